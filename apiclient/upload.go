@@ -24,6 +24,12 @@ type UploadOptions struct {
 	Rollback bool
 	// OwnBase allows a base snapshot that was taken of this volume, and not imported.
 	OwnBase bool
+	// NoSpaceCheck copies the data even if the store seems to have no room. If the store is tight,
+	// a failed upload may then have destroyed the disk's former data.
+	NoSpaceCheck bool
+	// IdempotencyKey, unless "", makes it safe to repeat the upload within an hour: if an upload
+	// with this key has succeeded, its job is returned, and the disk stays as it is.
+	IdempotencyKey string
 
 	// Create creates the volume. The other fields need Create, and are as in openapi.JobRequest.
 	Create                                                 bool
@@ -45,6 +51,7 @@ func (v *Volumes) Upload(ctx context.Context, volume string, from io.Reader, o U
 	for name, is := range map[string]bool{"replace": o.Replace, "rollback": o.Rollback, "own_base": o.OwnBase, "create": o.Create} {
 		setQuery(query, name, is)
 	}
+	setQuery(query, "no_space_check", o.NoSpaceCheck)
 	for name, n := range map[string]int64{
 		"size_bytes": o.SizeBytes, "log_capacity_bytes": o.LogCapacityBytes, "block_size_bytes": int64(o.BlockSizeBytes),
 		"copies": int64(o.Copies), "min_copies": int64(o.MinCopies), "replicas": int64(o.Replicas), "ack_quorum": int64(o.AckQuorum),
@@ -54,6 +61,9 @@ func (v *Volumes) Upload(ctx context.Context, volume string, from io.Reader, o U
 	body := &source{from: from, abandoned: ctx.Done()}
 	defer body.end()
 	header := http.Header{"Content-Type": {"application/octet-stream"}, "Expect": {"100-continue"}}
+	if o.IdempotencyKey != "" {
+		header.Set("Idempotency-Key", o.IdempotencyKey)
+	}
 	r, err := v.request(context.WithValue(ctx, sourceKey{}, body), http.MethodPut, []string{volume, "content"}, query, header)
 	if err != nil {
 		return nil, err

@@ -13,7 +13,7 @@ info:
     (log sequence number) is a byte position in a log. IDs match `[a-z0-9][a-z0-9._-]{0,62}`; an encoded slash (`%2F`) in a
     path is refused. Lists are `{"items": [...], "continue": "..."}`: repeat the request with `continue` for the next page.
     Single objects carry an `ETag`; writes that take `If-Match` answer 412 if the object has changed since. A create, open,
-    replacement or event that is repeated with the same `Idempotency-Key` returns the first answer again. Repeat a `DELETE`
+    replacement, upload or event that is repeated with the same `Idempotency-Key` returns the first answer again. Repeat a `DELETE`
     whose answer was lost: 404 `not-found` then means that the object is deleted.
 
     **Jobs.** To create, snapshot, clone, resize, roll back, move or delete a volume, post a job to `/v1/jobs`. The volume's
@@ -1867,6 +1867,8 @@ paths:
 
         If the download fails after it has begun, the server breaks the connection. A raw image can be continued with `Range` and
         `If-Range`. A diff has the format of `rbd export-diff`, leaves holes out, and has no ranges.
+
+        The server evaluates the conditional headers in the order of RFC 9110, section 13.2.2. A diff has no `ETag`.
       parameters:
         - name: format
           in: query
@@ -1884,14 +1886,21 @@ paths:
           example: bytes=0-1048575
         - name: If-Range
           in: header
-          description: The `ETag` of an earlier answer. If the name belongs to another snapshot now, the server sends the whole image.
+          description: The `ETag` of an earlier answer. If the name belongs to another snapshot now, the server sends the whole image. A date never matches.
           schema: {type: string}
+        - {name: If-Match, in: header, description: 'A list of ETags, or `*`. The answer is 412 unless one matches; a weak tag matches none.', schema: {type: string}}
+        - {name: If-Unmodified-Since, in: header, description: The answer is 412 if the snapshot is newer. Ignored with `If-Match`., schema: {type: string}}
+        - {name: If-None-Match, in: header, description: 'A list of ETags, or `*`. The answer is 304 if one matches, also as a weak tag.', schema: {type: string}}
+        - {name: If-Modified-Since, in: header, description: The answer is 304 unless the snapshot is newer. Ignored with `If-None-Match`., schema: {type: string}}
       responses:
         '200':
           description: The image or the diff.
           headers:
             ETag:
               description: The `snapshot_id`, in quotes; only for a raw image.
+              schema: {type: string}
+            Last-Modified:
+              description: When the snapshot was taken.
               schema: {type: string}
           content: &bytes
             application/octet-stream:
@@ -1903,9 +1912,15 @@ paths:
               description: The range and the snapshot's size.
               schema: {type: string}
           content: *bytes
+        '304':
+          description: The client has this snapshot already, by `If-None-Match` or `If-Modified-Since`.
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409': {$ref: '#/components/responses/Unreadable'}
+        '412':
+          description: '`If-Match` or `If-Unmodified-Since` does not hold.'
+          x-problem-types: [precondition-failed]
+          content: *problem
         '416':
           description: The range begins after the snapshot's end.
           x-problem-types: [range-not-satisfiable]
@@ -1958,6 +1973,15 @@ paths:
         an upload can't be served until an upload succeeds, or the volume is rolled back. With `create`, the agent deletes such a volume.
 
         After the body's end, the server waits for the job's end for 25 seconds, or as long as `Prefer` says.
+
+        An upload that is refused for its size, its format or a lack of room leaves the disk as it was. The problem's `detail`
+        says if that was not possible.
+
+        The conditional headers are evaluated in the order of RFC 9110, section 13.2.2, against the volume's `ETag`, which each
+        successful upload changes. With `create`, no `If-Match` holds.
+
+        A repetition with the same `Idempotency-Key` gets the first job and changes nothing. Its parameters and its body must be
+        the same. If the first job has failed or was cancelled, the repetition is a new upload, except after `outcome-unknown`.
       parameters:
         - name: format
           in: query
@@ -1975,6 +1999,10 @@ paths:
           in: query
           description: Accept a diff that begins with a snapshot that was taken of this volume, and not imported.
           schema: {type: boolean}
+        - name: no_space_check
+          in: query
+          description: Copy the body even if the store seems to have no room. In a tight store, a failure may then destroy the disk's data.
+          schema: {type: boolean}
         - name: create
           in: query
           description: Create the volume, whose name must be free. The next parameters are as in `JobRequest`, and need `create`.
@@ -1988,7 +2016,10 @@ paths:
         - {name: ack_quorum, in: query, schema: {type: integer, format: int32, minimum: 1, maximum: 7}}
         - {name: log_capacity_bytes, in: query, schema: {type: integer, format: int64, minimum: 67108864, maximum: 1099511627776, multipleOf: 4096}}
         - $ref: '#/components/parameters/Prefer'
+        - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/IfMatch'
+        - {name: If-Unmodified-Since, in: header, description: The upload is refused if a gateway or a command has had the volume open since. Ignored with `If-Match`., schema: {type: string}}
+        - {name: If-None-Match, in: header, description: 'A list of ETags, or `*`. The upload is refused if the volume has one of them, also as a weak tag.', schema: {type: string}}
       requestBody:
         required: true
         description: A raw image, or a diff in the format of `rbd export-diff`. The server ignores `Content-Type`.
@@ -2016,14 +2047,17 @@ paths:
           description: The job was refused, or has failed.
           x-problem-types: [job-conflict, jobs-unavailable, name-taken, log-in-use, other-host, loses-data, conflict, no-placement, job-failed, job-cancelled, outcome-unknown, store-full, store-unreachable, volume-damaged]
           content: *problem
-        '412': {$ref: '#/components/responses/PreconditionFailed'}
+        '412':
+          description: '`If-Match`, `If-Unmodified-Since` or `If-None-Match` does not hold.'
+          x-problem-types: [precondition-failed]
+          content: *problem
         '413':
           description: The image is larger than `size_bytes`, or than any volume.
           x-problem-types: [too-large]
           content: *problem
         '422':
-          description: The body is neither a whole raw image nor an intact diff.
-          x-problem-types: [not-a-disk]
+          description: The body is neither a whole raw image nor an intact diff, or the idempotency key was used for another request.
+          x-problem-types: [not-a-disk, idempotency-mismatch]
           content: *problem
         '429':
           description: There are too many unfinished jobs, or the client sends too many requests.
@@ -2938,8 +2972,8 @@ components:
       x-go-type-skip-optional-pointer: false
       description: |
         A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-        the first answer again; another request with the same key is refused.
-      schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,128}$'}
+        the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+      schema: {type: string, pattern: '^([A-Za-z0-9._:-]{1,128}|"[A-Za-z0-9._:-]{1,128}")$'}
   responses:
     BadRequest:
       description: The request is invalid; `fields` lists the wrong fields.
@@ -4019,6 +4053,7 @@ components:
         replace: {type: boolean}
         rollback: {type: boolean}
         own_base: {type: boolean}
+        no_space_check: {type: boolean}
         length_bytes: {type: integer, format: int64, description: 'The `Content-Length`, if the request had one.'}
     JobKind:
       type: string

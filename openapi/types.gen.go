@@ -2752,10 +2752,11 @@ type JobUpload struct {
 	Format string `json:"format,omitempty,omitzero"`
 
 	// LengthBytes The `Content-Length`, if the request had one.
-	LengthBytes int64 `json:"length_bytes,omitempty,omitzero"`
-	OwnBase     bool  `json:"own_base,omitempty,omitzero"`
-	Replace     bool  `json:"replace,omitempty,omitzero"`
-	Rollback    bool  `json:"rollback,omitempty,omitzero"`
+	LengthBytes  int64 `json:"length_bytes,omitempty,omitzero"`
+	NoSpaceCheck bool  `json:"no_space_check,omitempty,omitzero"`
+	OwnBase      bool  `json:"own_base,omitempty,omitzero"`
+	Replace      bool  `json:"replace,omitempty,omitzero"`
+	Rollback     bool  `json:"rollback,omitempty,omitzero"`
 }
 
 // JobVolume A volume of a job, and the job's snapshot of that volume. A volume or a snapshot that the job creates gets this ID, unless a second owner takes the snapshots of several volumes again.
@@ -5584,7 +5585,7 @@ type CreateJobParams struct {
 	Prefer *Prefer `json:"Prefer,omitempty"`
 
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-	// the first answer again; another request with the same key is refused.
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 
 	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
@@ -5654,7 +5655,7 @@ type ListLogsParams struct {
 // CreateLogParams defines parameters for CreateLog.
 type CreateLogParams struct {
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-	// the first answer again; another request with the same key is refused.
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
@@ -5668,14 +5669,14 @@ type DeleteLogParams struct {
 // RecordLogEventParams defines parameters for RecordLogEvent.
 type RecordLogEventParams struct {
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-	// the first answer again; another request with the same key is refused.
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
 // OpenLogParams defines parameters for OpenLog.
 type OpenLogParams struct {
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-	// the first answer again; another request with the same key is refused.
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
@@ -5696,7 +5697,7 @@ type AbandonReplacementParams struct {
 // StartReplacementParams defines parameters for StartReplacement.
 type StartReplacementParams struct {
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-	// the first answer again; another request with the same key is refused.
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
@@ -5775,7 +5776,7 @@ type ListVolumesParams struct {
 // CreateVolumeParams defines parameters for CreateVolume.
 type CreateVolumeParams struct {
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-	// the first answer again; another request with the same key is refused.
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
@@ -5807,6 +5808,9 @@ type UploadVolumeParams struct {
 	// OwnBase Accept a diff that begins with a snapshot that was taken of this volume, and not imported.
 	OwnBase bool `form:"own_base,omitempty" json:"own_base,omitempty,omitzero"`
 
+	// NoSpaceCheck Copy the body even if the store seems to have no room. In a tight store, a failure may then destroy the disk's data.
+	NoSpaceCheck bool `form:"no_space_check,omitempty" json:"no_space_check,omitempty,omitzero"`
+
 	// Create Create the volume, whose name must be free. The next parameters are as in `JobRequest`, and need `create`.
 	Create bool `form:"create,omitempty" json:"create,omitempty,omitzero"`
 
@@ -5824,9 +5828,19 @@ type UploadVolumeParams struct {
 	// alone means `wait=0`.
 	Prefer *Prefer `json:"Prefer,omitempty"`
 
+	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
+
 	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
 	// every version; a weak tag (`W/"42"`) matches none.
 	IfMatch *IfMatch `json:"If-Match,omitempty"`
+
+	// IfUnmodifiedSince The upload is refused if a gateway or a command has had the volume open since. Ignored with `If-Match`.
+	IfUnmodifiedSince string `json:"If-Unmodified-Since,omitempty,omitzero"`
+
+	// IfNoneMatch A list of ETags, or `*`. The upload is refused if the volume has one of them, also as a weak tag.
+	IfNoneMatch string `json:"If-None-Match,omitempty,omitzero"`
 }
 
 // GetVolumeHostsParams defines parameters for GetVolumeHosts.
@@ -5838,7 +5852,7 @@ type GetVolumeHostsParams struct {
 // ReplaceVolumeLogParams defines parameters for ReplaceVolumeLog.
 type ReplaceVolumeLogParams struct {
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-	// the first answer again; another request with the same key is refused.
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
@@ -5858,7 +5872,7 @@ type RetireVolumeParams struct {
 // CreateSnapshotParams defines parameters for CreateSnapshot.
 type CreateSnapshotParams struct {
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-	// the first answer again; another request with the same key is refused.
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
@@ -5888,8 +5902,20 @@ type DownloadSnapshotParams struct {
 	// Range One range of a raw image, at any byte. The server ignores a list of ranges.
 	Range string `json:"Range,omitempty,omitzero"`
 
-	// IfRange The `ETag` of an earlier answer. If the name belongs to another snapshot now, the server sends the whole image.
+	// IfRange The `ETag` of an earlier answer. If the name belongs to another snapshot now, the server sends the whole image. A date never matches.
 	IfRange string `json:"If-Range,omitempty,omitzero"`
+
+	// IfMatch A list of ETags, or `*`. The answer is 412 unless one matches; a weak tag matches none.
+	IfMatch string `json:"If-Match,omitempty,omitzero"`
+
+	// IfUnmodifiedSince The answer is 412 if the snapshot is newer. Ignored with `If-Match`.
+	IfUnmodifiedSince string `json:"If-Unmodified-Since,omitempty,omitzero"`
+
+	// IfNoneMatch A list of ETags, or `*`. The answer is 304 if one matches, also as a weak tag.
+	IfNoneMatch string `json:"If-None-Match,omitempty,omitzero"`
+
+	// IfModifiedSince The answer is 304 unless the snapshot is newer. Ignored with `If-None-Match`.
+	IfModifiedSince string `json:"If-Modified-Since,omitempty,omitzero"`
 }
 
 // MoveVolumeStoreParams defines parameters for MoveVolumeStore.

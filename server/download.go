@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -55,12 +56,23 @@ func (s *Server) sendSnapshot(ctx context.Context, w http.ResponseWriter, r *htt
 	if isDiff && !r.ProtoAtLeast(1, 1) {
 		return invalid("format", "diff needs HTTP/1.1, because %s can't tell a broken download from a whole download; in nginx, set proxy_http_version 1.1", r.Proto)
 	}
-	want, size, err := s.findContent(ctx, info.params["volume"], info.params["snapshot"], query.Get("since"))
+	want, found, err := s.findContent(ctx, info.params["volume"], info.params["snapshot"], query.Get("since"))
 	if err != nil {
 		return err
 	}
-	status, header := http.StatusOK, http.Header{"Content-Type": {"application/octet-stream"}, "Cache-Control": {"no-store"}, "X-Accel-Buffering": {"no"}}
-	if isDiff {
+	header := http.Header{"Cache-Control": {"no-store"}}
+	status, err := checkConditions(r, found, isDiff, header)
+	if err != nil {
+		return err
+	}
+	if status == http.StatusNotModified {
+		maps.Copy(w.Header(), header)
+		w.WriteHeader(status)
+		return nil
+	}
+	header.Set("Content-Type", "application/octet-stream")
+	header.Set("X-Accel-Buffering", "no")
+	if size := found.SizeBytes; isDiff {
 		want.Kind, want.Checked = transfer.Diff, isTrue(query.Get("checked"))
 	} else if status, err = chooseRange(r, &want, size, header); err != nil {
 		w.Header().Set("Content-Range", fmt.Sprintf("bytes */%d", size))
@@ -73,13 +85,29 @@ func (s *Server) sendSnapshot(ctx context.Context, w http.ResponseWriter, r *htt
 		}
 		defer d.stream.Close()
 	}
-	for name, values := range header {
-		w.Header()[name] = values
-	}
+	maps.Copy(w.Header(), header)
 	if w.WriteHeader(status); d == nil {
 		return nil
 	}
 	return s.relay(ctx, w, d)
+}
+
+// checkConditions returns 200 or 304 for a download, and adds the snapshot's validators to the answer's
+// header. A diff has no ETag, because another release may send other bytes for the same changes.
+func checkConditions(r *http.Request, of *store.Snapshot, isDiff bool, h http.Header) (status int, _ error) {
+	v := &validators{modified: of.CreatedAt}
+	if now := time.Now(); v.modified.After(now) { // the gateway's clock is ahead
+		v.modified = now
+	}
+	if h.Set("Last-Modified", v.modified.UTC().Format(http.TimeFormat)); !isDiff {
+		v.etag = `"` + of.SnapshotID + `"`
+		h.Set("ETag", v.etag)
+	}
+	c, _ := conditionsOf(r) // a download changes nothing, so a malformed list may simply not match
+	if status = c.evaluate(v); status == http.StatusPreconditionFailed {
+		return 0, fmt.Errorf("snapshot %s does not meet the request's conditions: %w", of.Name, store.ErrPrecondition)
+	}
+	return status, nil
 }
 
 // isTrue reads a boolean parameter that has been validated.
@@ -89,11 +117,11 @@ func isTrue(text string) bool {
 }
 
 // findContent checks the caller's rights. It returns a request with the IDs of a snapshot and of an
-// older snapshot, unless since is "", and the snapshot's size.
-func (s *Server) findContent(ctx context.Context, volume, snapshot, since string) (want transfer.Request, size int64, _ error) {
+// older snapshot, unless since is "", and the snapshot.
+func (s *Server) findContent(ctx context.Context, volume, snapshot, since string) (want transfer.Request, _ *store.Snapshot, _ error) {
 	id, all, err := s.store.ReadableSnapshots(ctx, volume)
 	if err != nil {
-		return want, 0, err
+		return want, nil, err
 	}
 	index := func(name string) int {
 		return slices.IndexFunc(all, func(one store.Snapshot) bool { return one.SnapshotID == name || one.Name == name })
@@ -101,22 +129,23 @@ func (s *Server) findContent(ctx context.Context, volume, snapshot, since string
 	at, older := index(snapshot), index(since)
 	switch {
 	case at < 0:
-		return want, 0, &notFoundError{"snapshot", volume + "@" + snapshot}
+		return want, nil, &notFoundError{"snapshot", volume + "@" + snapshot}
 	case since == "":
 	case older < 0:
-		return want, 0, &notFoundError{"snapshot", volume + "@" + since}
+		return want, nil, &notFoundError{"snapshot", volume + "@" + since}
 	case older >= at:
-		return want, 0, invalid("since", "must name a snapshot that is older than %s, not %s", snapshot, since)
+		return want, nil, invalid("since", "must name a snapshot that is older than %s, not %s", snapshot, since)
 	default:
 		want.SinceID = all[older].SnapshotID
 	}
 	want.VolumeID, want.SnapshotID = id, all[at].SnapshotID
-	return want, all[at].SizeBytes, nil
+	return want, &all[at], nil
 }
 
 // chooseRange completes the request for a raw image and the answer's header, and returns the answer's status.
+// A date in If-Range never matches: a name can belong to two snapshots within one second.
 func chooseRange(r *http.Request, want *transfer.Request, size int64, h http.Header) (status int, _ error) {
-	etag := `"` + want.SnapshotID + `"`
+	etag := h.Get("ETag")
 	status, want.Kind, want.Length = http.StatusOK, transfer.Raw, size
 	first, last, ok := parseRange(r.Header.Get("Range"), size)
 	if ok && cmp.Or(r.Header.Get("If-Range"), etag) == etag {
@@ -126,7 +155,6 @@ func chooseRange(r *http.Request, want *transfer.Request, size int64, h http.Hea
 		status, want.Offset, want.Length = http.StatusPartialContent, first, last-first+1
 		h.Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", first, last, size))
 	}
-	h.Set("ETag", etag)
 	h.Set("Accept-Ranges", "bytes")
 	h.Set("Content-Length", strconv.FormatInt(want.Length, 10))
 	return status, nil
@@ -260,10 +288,11 @@ func interrupt(ctx context.Context, setDeadline func(time.Time) error) (stop fun
 func (s volumeOps) ListSnapshotChanges(ctx context.Context, r volumeops.ListSnapshotChangesRequestObject) (volumeops.ListSnapshotChangesResponseObject, error) {
 	ctx, cancel := s.whileRunning(ctx)
 	defer cancel()
-	want, size, err := s.findContent(ctx, r.Volume, r.Snapshot, deref(r.Params.Since))
+	want, found, err := s.findContent(ctx, r.Volume, r.Snapshot, deref(r.Params.Since))
 	if err != nil {
 		return nil, err
 	}
+	size := found.SizeBytes
 	// A page names its snapshots, because a name may belong to another snapshot by the next page.
 	of := want.SnapshotID + want.SinceID + "@"
 	if page, _, err := pageStart(nil, r.Params.Continue); err != nil {

@@ -217,7 +217,8 @@ func TestReplayedKeyWithAnotherBody(t *testing.T) {
 			c.unchanged(before)
 		}
 	}
-	elsewhere := []string{"createSnapshot", "replaceVolumeLog"} // TestSnapshots and TestReplaceVolumeLog have what these need
+	// TestSnapshots, TestReplaceVolumeLog and TestRepeatedUpload have what these need.
+	elsewhere := []string{"createSnapshot", "replaceVolumeLog", "uploadVolume"}
 	for _, op := range operations(t) {
 		if _, ok := bodies[op.id]; !ok && op.takes("Idempotency-Key") && !slices.Contains(elsewhere, op.id) {
 			t.Errorf("%s takes an Idempotency-Key: give replayed its bodies", op.id)

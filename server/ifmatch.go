@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	ifMatchHeader = "If-Match"
+	ifMatchHeader     = "If-Match"
+	idempotencyHeader = "Idempotency-Key"
 	// maxVersions is the maximum number of ETags in one request: each may cost a
 	// transaction in etcd.
 	maxVersions = 16
@@ -25,6 +26,25 @@ func etag(rev int64) string { return `"` + strconv.FormatInt(rev, 10) + `"` }
 // entityTag matches one ETag of a list and the separator after it (RFC 9110, 5.6.1 and
 // 8.8.3). It also takes a bare number, because shells easily remove the quotes.
 var entityTag = regexp.MustCompile(`^[ \t,]*(?:(W/)?"([\x21\x23-\x7e\x80-\xff]*)"|([0-9]+))[ \t]*(?:,[ \t,]*|$)`)
+
+// parseTags returns the ETags in a header's list, with their quotes.
+func parseTags(header, text string) (tags []string, _ error) {
+	for rest := text; rest != "" || tags == nil; {
+		m := entityTag.FindStringSubmatch(rest)
+		if m == nil {
+			return nil, invalid(header, `must be * or a comma-separated list of ETags such as "42", not %.40q`, text)
+		}
+		rest, tags = rest[len(m[0]):], append(tags, m[1]+`"`+m[2]+m[3]+`"`)
+	}
+	return tags, nil
+}
+
+// unquoteKey removes the quotes around an idempotency key, in which the IETF's draft sends it.
+func unquoteKey(h http.Header) {
+	if key := h.Get(idempotencyHeader); len(key) > 2 && strings.Count(key, `"`) == 2 && key[0] == '"' && key[len(key)-1] == '"' {
+		h.Set(idempotencyHeader, key[1:len(key)-1])
+	}
+}
 
 // joinLines joins a header that is sent in several lines into one list, which has the
 // same meaning (RFC 9110, 5.3).
@@ -61,17 +81,15 @@ func ifMatch(now generation, tags *string, change func(version *int64) error) er
 // versionsOf returns the versions that the ETags stand for, at least one. A weak ETag, or
 // one that this API never issues, becomes noVersion, because If-Match uses strong
 // comparison (RFC 9110, 13.1.1).
-func versionsOf(tags string) ([]int64, error) {
+func versionsOf(text string) ([]int64, error) {
+	tags, err := parseTags(ifMatchHeader, text)
+	if err != nil {
+		return nil, err
+	}
 	var versions []int64
-	for rest := tags; rest != ""; {
-		m := entityTag.FindStringSubmatch(rest)
-		if m == nil {
-			return nil, invalid(ifMatchHeader, `must be * or a comma-separated list of ETags such as "42", not %.40q`, tags)
-		}
-		rest = rest[len(m[0]):]
-		opaque := m[2] + m[3]
-		rev, err := strconv.ParseInt(opaque, 10, 64)
-		if err != nil || m[1] != "" || etag(rev) != `"`+opaque+`"` {
+	for _, tag := range tags {
+		rev, err := strconv.ParseInt(strings.Trim(tag, `"`), 10, 64)
+		if err != nil || etag(rev) != tag {
 			rev = noVersion
 		}
 		versions = append(versions, rev)

@@ -89,15 +89,18 @@ func (s *Server) receive(ctx context.Context, c *http.ResponseController, r *htt
 	if err != nil {
 		return nil, err
 	}
-	var etags *string
-	if all := r.Header.Values(ifMatchHeader); len(all) > 0 {
-		etags = &all[0]
-	}
-	made, err := s.createJob(ctx, request, "", etags)
+	made, err := s.createUpload(ctx, request, r)
 	if err != nil {
 		return nil, err
 	}
 	infoOf(r).auditAttrs = []slog.Attr{slog.String("job", made.JobID), slog.Bool("create", request.Upload.Create), slog.Bool("replace", request.Upload.Replace)}
+	if made.Repeated {
+		return s.answerRepetition(ctx, c, r.Body, made)
+	}
+	body := io.Reader(r.Body)
+	if r.Header.Get(idempotencyHeader) != "" {
+		body = s.noteBody(ctx, body, made.JobID)
+	}
 
 	running, ended := context.WithCancel(ctx)
 	defer ended()
@@ -110,7 +113,7 @@ func (s *Server) receive(ctx context.Context, c *http.ResponseController, r *htt
 	switch {
 	case err == nil:
 		defer stream.Close()
-		if err = s.pump(running, c, r.Body, stream); err == nil {
+		if err = s.pump(running, c, body, stream); err == nil {
 			wait = preferredWait(new(r.Header.Get("Prefer")), uploadWait)
 		}
 	case running.Err() == nil, ctx.Err() != nil: // the owner has got no byte, so nothing was changed
@@ -128,6 +131,33 @@ func (s *Server) receive(ctx context.Context, c *http.ResponseController, r *htt
 		return nil, context.Cause(ctx)
 	}
 	return nil, contentErrorf(openapi.ProblemUploadIncomplete, "%v; job %s says what has become of the disk", err, made.JobID)
+}
+
+// createUpload creates the job of an upload if the request's conditions hold, or returns the job of
+// an earlier request with the same idempotency key.
+func (s *Server) createUpload(ctx context.Context, b openapi.JobRequest, r *http.Request) (*store.Job, error) {
+	request, err := s.jobRequest(b)
+	if err != nil {
+		return nil, err
+	}
+	c, err := conditionsOf(r)
+	if err != nil {
+		return nil, err
+	}
+	if request.IdempotencyKey = r.Header.Get(idempotencyHeader); !c.isEmpty() {
+		request.Precondition = func(v *store.VolumeVersion) bool {
+			if v == nil {
+				return c.evaluate(nil) == http.StatusOK
+			}
+			return c.evaluate(&validators{s.etag(v.ModRevision), v.Modified}) == http.StatusOK
+		}
+	}
+	made, err := s.store.CreateJob(ctx, request)
+	if err != nil || !made.Repeated || made.State.Ended() {
+		return made, err
+	}
+	s.awaitJob(ctx, made, preferredWait(new(r.Header.Get("Prefer")), uploadWait))
+	return s.store.CreateJob(ctx, request) // a new job, if the first one has failed meanwhile
 }
 
 // uploadRequest returns the request for an upload's job. The parameters have been validated.
@@ -155,6 +185,7 @@ func uploadRequest(r *http.Request) (b openapi.JobRequest, _ error) {
 		Upload: &openapi.JobUpload{
 			Create: isTrue(q.Get("create")), Format: q.Get("format"), LengthBytes: max(0, r.ContentLength),
 			Replace: isTrue(q.Get("replace")), Rollback: isTrue(q.Get("rollback")), OwnBase: isTrue(q.Get("own_base")),
+			NoSpaceCheck: isTrue(q.Get("no_space_check")),
 		},
 	}, nil
 }
@@ -182,8 +213,15 @@ func (s *Server) connectImporter(ctx context.Context, made *store.Job) (*transfe
 	return nil, contentErrorf(openapi.ProblemStoreUnreachable, "no agent has taken the upload, and nothing was changed; %s", remedy)
 }
 
+// receiver takes the body of an upload. A transfer.Stream is one.
+type receiver interface {
+	io.Writer
+	End() error
+	Fail(transfer.Failure) error
+}
+
 // pump copies a body to the job's owner. Each read has its own timeout. The first read sends 100 Continue.
-func (s *Server) pump(ctx context.Context, c *http.ResponseController, body io.Reader, to *transfer.Stream) error {
+func (s *Server) pump(ctx context.Context, c *http.ResponseController, body io.Reader, to receiver) error {
 	defer interrupt(ctx, c.SetReadDeadline)()
 	for p, sent := make([]byte, transfer.BufferSize), int64(0); ; {
 		if _ = c.SetReadDeadline(time.Now().Add(s.o.BodyTimeout)); ctx.Err() != nil {

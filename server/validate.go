@@ -82,6 +82,7 @@ func (s *Server) check(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	joinLines(r.Header, ifMatchHeader)
+	unquoteKey(r.Header)
 	streamed := route.Path == uploadPath
 	if streamed { // the validator would read the body into memory
 		r = r.Clone(r.Context())

@@ -102,6 +102,8 @@ type Job struct {
 	// Problem is the last part of a problem type of the API; "" unless the job has failed or was cancelled.
 	Problem, Detail               string
 	CreatedAt, StartedAt, EndedAt time.Time
+	// Repeated says, in the result of CreateJob, that an earlier request has created the job.
+	Repeated bool
 
 	created int64 // the revision of its creation, in the result of CreateJob
 }

@@ -38,11 +38,14 @@ type CreateJobRequest struct {
 	Request json.RawMessage
 	// IfMatch is the ModRevision that the first volume must have, or 0.
 	IfMatch int64
+	// Precondition, unless nil, must hold for the first volume of an exclusive job. With Creates, it gets nil.
+	Precondition func(*VolumeVersion) bool
 	// RequestHash distinguishes requests with the same IdempotencyKey.
 	IdempotencyKey, RequestHash string
 }
 
-// CreateJob records a job. A repetition with the same idempotency key returns the same job.
+// CreateJob records a job. A repetition with the same idempotency key returns the same job,
+// unless that job is an import that has failed: its bytes have to be sent again.
 //
 // Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrNameTaken; ErrLosesData; ErrPrecondition;
 // ErrJobConflict, as a JobError; ErrLogInUse and ErrOtherHost for an exclusive job;
@@ -95,7 +98,13 @@ func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 	if id, err := replay[string](es[0], c.hash); err != nil {
 		return nil, err
 	} else if id != nil {
-		return s.ReadJob(ctx, *id)
+		first, err := s.ReadJob(ctx, *id)
+		if err != nil {
+			return nil, err
+		}
+		if first.Repeated = true; !c.kind.once || first.Problem == "" || first.Problem == problemUnknown {
+			return first, nil
+		}
 	}
 	if err := c.begin(ctx, at, es[1].Exists()); err != nil {
 		return nil, err
@@ -113,6 +122,9 @@ func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 	rememberIf, rememberOp, err := s.remember(ctx, r.IdempotencyKey, c.hash, c.id)
 	if err != nil {
 		return nil, err
+	}
+	if es[0].Exists() {
+		rememberIf = []clientv3.Cmp{es[0].Unchanged()}
 	}
 	rev, ok, err := s.commit(ctx, append(c.cmps, rememberIf...), slices.Concat(c.ops, rememberOp, []clientv3.Op{put(schema.PrefixJobs+c.id, c.rec)}))
 	if err != nil || !ok {
@@ -163,7 +175,7 @@ func (c *jobCreation) addNewVolume(ctx context.Context) error {
 	if err := checkID("volume", name); err != nil {
 		return err
 	}
-	if r.IfMatch != 0 {
+	if r.IfMatch != 0 || r.Precondition != nil && !r.Precondition(nil) {
 		return fmt.Errorf("volume %s does not exist yet: %w", name, ErrPrecondition)
 	}
 	c.rec.Volumes = []JobVolume{{VolumeID: uuid.NewString(), Name: name}}
@@ -221,6 +233,9 @@ func (c *jobCreation) addVolumes(ctx context.Context) error {
 		r.Volumes[i], volumes[i] = v.id, v // only once: another volume may take the name before a retry
 		c.rec.Volumes = append(c.rec.Volumes, JobVolume{VolumeID: v.id, Name: v.rec.Name, SizeBytes: v.rec.SizeBytes})
 		c.rec.Related = append(c.rec.Related, c.s.view.originIDs(v.id)...)
+	}
+	if err := c.checkPrecondition(ctx, volumes[0]); err != nil {
+		return err
 	}
 	if err := c.enqueue(ctx); err != nil { // first, since the job that is in the way explains most
 		return err

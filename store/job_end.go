@@ -51,6 +51,13 @@ func (s *Store) endJob(ctx context.Context, j *jobEntries, end *jobEnd) (bool, e
 		}
 		cmps, ops = append(cmps, q.entry.Unchanged()), append(ops, op)
 	}
+	if j.kind.once && end.state == JobDone {
+		change, err := s.touchVolume(ctx, rec.Volumes[0].VolumeID)
+		if err != nil {
+			return false, err
+		}
+		cmps, ops = append(cmps, change.cmps...), append(ops, change.ops...)
+	}
 	_, ok, err := s.commit(ctx, cmps, ops)
 	return ok, err // the leases of the claim and the deadline expire
 }

@@ -86,6 +86,7 @@ func (m *Manager) Import(ctx context.Context, name string, from Image, o ImportO
 	}
 	defer func() { _ = im.Close() }() // it was only read
 	i := importer{target: c, image: im, o: o, noRoomCheck: from.NoSpaceCheck}
+	i.upload, _ = from.Reader.(*upload)
 	if err := i.steps(ctx); err != nil {
 		return nil, i.failed(ctx, err)
 	}

@@ -103,7 +103,12 @@ func (r refusal) Unwrap() error { return r.error }
 // copyFailed returns the error for a file that was not copied to its end.
 func (i *importer) copyFailed(ctx context.Context, err error) error {
 	_, damaged := errors.AsType[*rbddiff.Error](err)
-	if err = fmt.Errorf("import %s: %w", i.image.Name, err); ctx.Err() == nil && (damaged && !errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, image.ErrNoRoom)) {
+	cutOff := errors.Is(err, io.ErrUnexpectedEOF)
+	if i.upload != nil { // unlike a pipe, it says whether it has ended in order
+		cutOff = i.upload.broken
+	}
+	refused := damaged && !cutOff || errors.Is(err, image.ErrNoRoom) || errors.Is(err, image.ErrTooLarge)
+	if err = fmt.Errorf("import %s: %w", i.image.Name, err); ctx.Err() == nil && refused {
 		return refusal{err}
 	}
 	return err
@@ -116,8 +121,11 @@ func (i *importer) checkRead(before uint64) error {
 		return refusal{err}
 	}
 	if im.Diff == nil && im.DiskSize() < before && !i.created {
-		err := fmt.Errorf("%s has ended after %s, and volume %s has %s: the rest of the disk is empty", im.Name, words.ExactSize(int64(im.Size)), i.volume.Name, words.ExactSize(int64(before)))
-		if i.mark == nil {
+		err := fmt.Errorf("%s has ended after %s, and volume %s has %s", im.Name, words.ExactSize(int64(im.Size)), i.volume.Name, words.ExactSize(int64(before)))
+		if i.upload != nil && i.mark != nil {
+			return refusal{fault.WithHint(err, "if the image was not cut off, upload it to a new volume")}
+		}
+		if err = fmt.Errorf("%w: the rest of the disk is empty", err); i.mark == nil {
 			return fault.WithHint(err, "if the image was not cut off, the disk is complete")
 		}
 		return fault.WithHint(err, "if the image was not cut off, `graven volume snapshot rm %s@%s` accepts the disk", i.volume.Name, i.mark.Mark.Name)

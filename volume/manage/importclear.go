@@ -16,7 +16,7 @@ func (i *importer) clearDisk(ctx context.Context, v *volume.Volume, to *image.Bo
 	switch {
 	case i.image.Header().From != "" || v.Stats().Used == 0:
 		return nothing, nil
-	case !slices.ContainsFunc(v.Snapshots(), func(s volume.SnapshotInfo) bool { return !imported.IsMark(s.ID) }):
+	case !hasSnapshots(v):
 		return nothing, v.Discard(ctx, 0, v.Size())
 	}
 	replaced := &image.ReplacedDisk{Disk: to.Disk}
@@ -30,4 +30,9 @@ func (i *importer) clearDisk(ctx context.Context, v *volume.Volume, to *image.Bo
 		}
 	}
 	return replaced.ClearRest, nil
+}
+
+// hasSnapshots does not count the marks of imports.
+func hasSnapshots(v *volume.Volume) bool {
+	return slices.ContainsFunc(v.Snapshots(), func(s volume.SnapshotInfo) bool { return !imported.IsMark(s.ID) })
 }

@@ -24,7 +24,8 @@ type importer struct {
 	image       *image.Image
 	o           ImportOptions
 	noRoomCheck bool
-	created     bool // the volume was created for the image, and may be larger
+	created     bool    // the volume was created for the image, and may be larger
+	upload      *upload // the image's source, if that is an upload
 
 	copied    atomic.Uint64
 	unchanged bool                 // the volume had the snapshot already, and its disk stays

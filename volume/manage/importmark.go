@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,9 +18,13 @@ import (
 	"github.com/gravenio/graven/volume/internal/image"
 )
 
+func canMark(v *volume.Volume) bool {
+	return v.Stats().Version >= newestFormat && len(v.Snapshots()) < volume.MaxSnapshots
+}
+
 // setMark marks the volume before its disk is changed, unless an earlier import has left a mark.
 func (i *importer) setMark(ctx context.Context, g *gateway.Gateway, left *imported.Unfinished) error {
-	if left == nil && (g.Volume.Stats().Version < newestFormat || len(g.Volume.Snapshots()) >= volume.MaxSnapshots) {
+	if left == nil && !canMark(g.Volume) {
 		i.Feedback.Warnf("volume %s can't have another snapshot, so nothing marks its disk as incomplete if this import is cut off", i.volume.Name)
 		return nil
 	}
@@ -90,10 +95,37 @@ func (i *importer) withinRoom(ctx context.Context, g *gateway.Gateway) (*image.B
 	if i.noRoomCheck {
 		return to, nil
 	}
+	if replaces && i.image.IsStream() {
+		i.keepFormer(g, to, room)
+	}
 	if to.Most, to.Place = room.most, room.place; i.image.Data <= room.most {
 		return to, nil
 	}
 	return to, i.image.WantFit(ctx, room.most, room.place)
+}
+
+// keepFormer protects the disk's former data from a stream, which may be refused only at its end.
+// They are given up only if the stream needs their room, and is certain to fit then.
+func (i *importer) keepFormer(g *gateway.Gateway, to *image.BoundedDisk, room storeRoom) {
+	v, left := g.Volume, gateway.UnfinishedImport(g.Volume)
+	if left == nil && (to.MakeRoom == nil || !canMark(v)) || left != nil && left.RollbackTo == "" {
+		return // there is nothing to lose, or no way to keep it
+	}
+	stats, shared := v.Stats(), hasSnapshots(v) // which may keep the former data
+	spare := room.free + stats.Freeing
+	if left != nil && !shared {
+		spare += stats.Used // the data of the unfinished import
+	}
+	to.MakeRoom = nil
+	switch most := cmp.Or(i.image.Data, i.image.Size); {
+	case most == 0, most > room.most, shared:
+		to.Disk = &image.BoundedDisk{ // it lies below the disk that leaves out unchanged blocks
+			Disk: to.Disk, Most: spare, Place: room.place + " beside the data that the image would replace",
+			Hint: "free space there, or add disks; to give up the disk's data although the image may not fit, add --no-space-check",
+		}
+	case most > spare:
+		to.Crowded, to.MakeRoom = spare-spare/8, func(ctx context.Context) error { return i.giveUpFormer(ctx, g) }
+	}
 }
 
 // failed undoes an import that was refused halfway, and says what has become of the disk.

@@ -47,7 +47,7 @@ func (j *job) fill(ctx context.Context, body *upload) (*openapi.JobResult, error
 	if err := body.limit(q.Format, j.request.SizeBytes); err != nil {
 		return nil, err
 	}
-	from := Image{Reader: body, Name: "the upload", Format: q.Format}
+	from := Image{Reader: body, Name: "the upload", Format: q.Format, NoSpaceCheck: q.NoSpaceCheck}
 	if q.Create {
 		o := j.createOptions()
 		o.Image = &from
@@ -128,6 +128,7 @@ func (u *upload) problemOf(err error) openapi.ProblemType {
 func inTermsOfUploads(err error) error {
 	return fault.WithHint(err, "%s", strings.NewReplacer(
 		"add --yes", "set replace=true", "add --rollback", "set rollback=true", "add --own-base", "set own_base=true", "add --format raw", "set format=raw",
+		"add --no-space-check", "set no_space_check=true",
 		"repeat the command", "repeat the upload", "repeat the import", "repeat the upload",
 		"can be piped: name the file itself", "can be uploaded: convert the file with `qemu-img convert -O raw`",
 	).Replace(fault.Hint(err, func(error) string { return "" })))

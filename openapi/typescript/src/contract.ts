@@ -1209,6 +1209,8 @@ export interface paths {
          *
          *     If the download fails after it has begun, the server breaks the connection. A raw image can be continued with `Range` and
          *     `If-Range`. A diff has the format of `rbd export-diff`, leaves holes out, and has no ranges.
+         *
+         *     The server evaluates the conditional headers in the order of RFC 9110, section 13.2.2. A diff has no `ETag`.
          */
         get: operations["downloadSnapshot"];
         put?: never;
@@ -1273,6 +1275,15 @@ export interface paths {
          *     an upload can't be served until an upload succeeds, or the volume is rolled back. With `create`, the agent deletes such a volume.
          *
          *     After the body's end, the server waits for the job's end for 25 seconds, or as long as `Prefer` says.
+         *
+         *     An upload that is refused for its size, its format or a lack of room leaves the disk as it was. The problem's `detail`
+         *     says if that was not possible.
+         *
+         *     The conditional headers are evaluated in the order of RFC 9110, section 13.2.2, against the volume's `ETag`, which each
+         *     successful upload changes. With `create`, no `If-Match` holds.
+         *
+         *     A repetition with the same `Idempotency-Key` gets the first job and changes nothing. Its parameters and its body must be
+         *     the same. If the first job has failed or was cancelled, the repetition is a new upload, except after `outcome-unknown`.
          */
         put: operations["uploadVolume"];
         post?: never;
@@ -2475,6 +2486,7 @@ export interface components {
             replace?: boolean;
             rollback?: boolean;
             own_base?: boolean;
+            no_space_check?: boolean;
             /**
              * Format: int64
              * @description The `Content-Length`, if the request had one.
@@ -5527,7 +5539,7 @@ export interface components {
         IfMatch: string;
         /**
          * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-         *     the first answer again; another request with the same key is refused.
+         *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
          */
         IdempotencyKey: string;
     };
@@ -6189,7 +6201,7 @@ export interface operations {
             header?: {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-                 *     the first answer again; another request with the same key is refused.
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -6311,7 +6323,7 @@ export interface operations {
             header?: {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-                 *     the first answer again; another request with the same key is refused.
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -6604,7 +6616,7 @@ export interface operations {
             header?: {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-                 *     the first answer again; another request with the same key is refused.
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -6720,7 +6732,7 @@ export interface operations {
             header?: {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-                 *     the first answer again; another request with the same key is refused.
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -6816,7 +6828,7 @@ export interface operations {
             header?: {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-                 *     the first answer again; another request with the same key is refused.
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -7059,7 +7071,7 @@ export interface operations {
             header?: {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-                 *     the first answer again; another request with the same key is refused.
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -8010,7 +8022,7 @@ export interface operations {
             header?: {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-                 *     the first answer again; another request with the same key is refused.
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -8122,8 +8134,16 @@ export interface operations {
                  * @example bytes=0-1048575
                  */
                 Range?: string;
-                /** @description The `ETag` of an earlier answer. If the name belongs to another snapshot now, the server sends the whole image. */
+                /** @description The `ETag` of an earlier answer. If the name belongs to another snapshot now, the server sends the whole image. A date never matches. */
                 "If-Range"?: string;
+                /** @description A list of ETags, or `*`. The answer is 412 unless one matches; a weak tag matches none. */
+                "If-Match"?: string;
+                /** @description The answer is 412 if the snapshot is newer. Ignored with `If-Match`. */
+                "If-Unmodified-Since"?: string;
+                /** @description A list of ETags, or `*`. The answer is 304 if one matches, also as a weak tag. */
+                "If-None-Match"?: string;
+                /** @description The answer is 304 unless the snapshot is newer. Ignored with `If-None-Match`. */
+                "If-Modified-Since"?: string;
             };
             path: {
                 /**
@@ -8146,6 +8166,8 @@ export interface operations {
                 headers: {
                     /** @description The `snapshot_id`, in quotes; only for a raw image. */
                     ETag?: string;
+                    /** @description When the snapshot was taken. */
+                    "Last-Modified"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -8163,9 +8185,25 @@ export interface operations {
                     "application/octet-stream": string;
                 };
             };
+            /** @description The client has this snapshot already, by `If-None-Match` or `If-Modified-Since`. */
+            304: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
             409: components["responses"]["Unreadable"];
+            /** @description `If-Match` or `If-Unmodified-Since` does not hold. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description The range begins after the snapshot's end. */
             416: {
                 headers: {
@@ -8233,6 +8271,8 @@ export interface operations {
                 rollback?: boolean;
                 /** @description Accept a diff that begins with a snapshot that was taken of this volume, and not imported. */
                 own_base?: boolean;
+                /** @description Copy the body even if the store seems to have no room. In a tight store, a failure may then destroy the disk's data. */
+                no_space_check?: boolean;
                 /** @description Create the volume, whose name must be free. The next parameters are as in `JobRequest`, and need `create`. */
                 create?: boolean;
                 /** @description The size of the image if absent. */
@@ -8253,11 +8293,20 @@ export interface operations {
                  */
                 Prefer?: components["parameters"]["Prefer"];
                 /**
+                 * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 */
+                "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
+                /**
                  * @description An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
                  *     every version; a weak tag (`W/"42"`) matches none.
                  * @example "42"
                  */
                 "If-Match"?: components["parameters"]["IfMatch"];
+                /** @description The upload is refused if a gateway or a command has had the volume open since. Ignored with `If-Match`. */
+                "If-Unmodified-Since"?: string;
+                /** @description A list of ETags, or `*`. The upload is refused if the volume has one of them, also as a weak tag. */
+                "If-None-Match"?: string;
             };
             path: {
                 /**
@@ -8314,7 +8363,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            412: components["responses"]["PreconditionFailed"];
+            /** @description `If-Match`, `If-Unmodified-Since` or `If-None-Match` does not hold. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description The image is larger than `size_bytes`, or than any volume. */
             413: {
                 headers: {
@@ -8324,7 +8381,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The body is neither a whole raw image nor an intact diff. */
+            /** @description The body is neither a whole raw image nor an intact diff, or the idempotency key was used for another request. */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -8471,7 +8528,7 @@ export interface operations {
                 Prefer?: components["parameters"]["Prefer"];
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
-                 *     the first answer again; another request with the same key is refused.
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ type BoundedDisk struct {
 	Disk
 	Most  uint64
 	Place string // where the bytes go, for messages
+	Hint  string // for a refusal; "" for the usual hint
 
 	// MakeRoom, unless nil, is called once, before more than Crowded bytes are written.
 	Crowded  uint64
@@ -52,8 +54,8 @@ func (d *BoundedDisk) count(ctx context.Context, n uint64) error {
 }
 
 func (d *BoundedDisk) noRoom() error {
-	return fault.WithHint(fmt.Errorf("%w: there is room for %s in %s", ErrNoRoom, words.Size(d.Most), d.Place),
-		"free space there, add disks, or choose another store; if the store compresses data or grows by itself, add --no-space-check")
+	return fault.WithHint(fmt.Errorf("%w: there is room for %s in %s", ErrNoRoom, words.Size(d.Most), d.Place), "%s", cmp.Or(d.Hint,
+		"free space there, add disks, or choose another store; if the store compresses data or grows by itself, add --no-space-check"))
 }
 
 // Failure returns why writes were refused, which qemu-img does not pass on.

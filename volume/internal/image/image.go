@@ -90,6 +90,9 @@ func Open(ctx context.Context, from Source, sink *feedback.Sink) (*Image, error)
 // Close closes the file that Open has opened.
 func (im *Image) Close() error { return im.close() }
 
+// IsStream reports whether the image can be read only once, so that its checks end only with the copy.
+func (im *Image) IsStream() bool { return im.stream != nil }
+
 // HasPartialSector reports whether an image that was detected as raw ends within a sector.
 func (im *Image) HasPartialSector() bool { return im.begin != nil && im.Size%diskimage.Sector != 0 }
 
@@ -209,7 +212,7 @@ func (im *Image) openDiff(ctx context.Context, in io.Reader) error {
 	}
 	length := int64(im.Size)
 	im.Format, im.Diff, im.Size = FormatDiff, d, d.Header().Size
-	if im.file == nil {
+	if im.Data = uint64(length); im.file == nil {
 		return nil
 	}
 	if d, err = rbddiff.NewReader(io.NewSectionReader(im.file, 0, length)); err == nil {
@@ -218,7 +221,7 @@ func (im *Image) openDiff(ctx context.Context, in io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("read %s: %w", im.Name, err)
 	}
-	im.Data, im.Check, im.BlockSize = uint64(length), d.Check(), d.BlockSize()
+	im.Check, im.BlockSize = d.Check(), d.BlockSize()
 	return nil
 }
 
