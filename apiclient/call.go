@@ -41,15 +41,19 @@ func noteLost(ctx context.Context) {
 	}
 }
 
-// repeatable reports whether it is safe to send the request to two servers.
-func repeatable(r *http.Request) bool {
-	if r.Body != nil && r.GetBody == nil {
-		return false // it can be sent only once
-	}
+// canResend reports whether the request's body can be sent again.
+func canResend(r *http.Request) bool {
 	if upload := sourceOf(r); upload != nil {
 		return !upload.hasBegun()
 	}
+	return r.Body == nil || r.GetBody != nil
+}
+
+// repeatable reports whether it is safe to send the request to two servers.
+func repeatable(r *http.Request) bool {
 	switch {
+	case !canResend(r):
+		return false
 	case r.Method != http.MethodPost && r.Method != http.MethodPatch, r.Header.Get("Idempotency-Key") != "":
 		return true
 	}

@@ -19,6 +19,7 @@ type Client struct {
 	http    *http.Client
 	own     *renewing // nil if Options.Transport is set
 	servers *servers
+	holds   *holds
 	api     *openapi.ClientWithResponses
 }
 
@@ -38,7 +39,7 @@ func New(addresses []string, o Options) (*Client, error) {
 		}
 	}
 	o = o.withDefaults()
-	c := &Client{o: o, servers: newServers(urls)}
+	c := &Client{o: o, servers: newServers(urls), holds: &holds{}}
 	rt := o.Transport
 	if rt == nil {
 		c.own = newRenewing(o)
@@ -59,7 +60,7 @@ func (c *Client) generate() error {
 // Apart returns a client that shares the connections, but chooses its server separately: a
 // failure of one client's server does not affect the other client.
 func (c *Client) Apart() *Client {
-	apart := &Client{o: c.o, http: c.http, servers: newServers(c.servers.urls())}
+	apart := &Client{o: c.o, http: c.http, servers: newServers(c.servers.urls()), holds: &holds{}}
 	_ = apart.generate() // it succeeded with the same URLs before
 	return apart
 }
@@ -78,10 +79,8 @@ func (c *Client) Close() {
 	}
 }
 
-// Do implements openapi.HttpRequestDoer. The request must be addressed to the first server.
-//
-// Errors: a *NoAnswerError, or the cause of the request's cancelled context.
-func (c *Client) Do(r *http.Request) (*http.Response, error) {
+// failOver sends a request to one server after the other, until one gives the cluster's answer.
+func (c *Client) failOver(r *http.Request) (*http.Response, error) {
 	order := c.servers.order(time.Now())
 	none := &NoAnswerError{}
 	var answer *http.Response // of a failed server; returned if no other server answers

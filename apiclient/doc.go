@@ -39,6 +39,15 @@
 // If all servers fail, the client returns the last answer that it received, or a
 // [NoAnswerError] with the reason for each server.
 //
+// # Retry-After
+//
+// If the last answer has the status 429 or 503 and a Retry-After, in seconds or as a date, the
+// call waits and repeats its request: after a 429 always, and after a 503 if that is harmless.
+// It does so up to three times, and waits up to a minute in all. It returns the answer instead if
+// the wait would leave less than a second before the context's deadline, or if its attempts have
+// taken longer than [Options.Timeout]. A later call with the same method and URL first waits for
+// the rest of the time, at most a minute, if its deadline allows that.
+//
 // # Volumes and jobs
 //
 // [Volumes] has one call for each change of a volume, which waits for its job and reports the

@@ -27,6 +27,7 @@ type Events struct {
 	begun   bool // a stream has been opened before
 	open    *openapi.EventReader
 	backoff *backoff.ExponentialBackOff
+	least   time.Duration // of the next backoff, by the last answer's Retry-After
 
 	// OnBreak, if set, is called when a stream has failed or could not be resumed, before
 	// the next attempt. It is not called when a server ends the stream normally.
@@ -90,6 +91,7 @@ func (e *Events) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	e.least = pauseAfter(rsp)
 	e.open, err = openapi.NewEventReader(rsp)
 	return err
 }
@@ -121,7 +123,8 @@ func (e *Events) retry(ctx context.Context, err error) error {
 	case !ended && e.OnBreak != nil:
 		e.OnBreak(err)
 	}
-	t := time.NewTimer(e.backoff.NextBackOff())
+	t := time.NewTimer(max(e.backoff.NextBackOff(), e.least))
+	e.least = 0
 	defer t.Stop()
 	select {
 	case <-t.C:

@@ -99,7 +99,12 @@ func (j *Jobs) Wait(ctx context.Context, id string, progress func(*openapi.Job))
 	var last *openapi.Job
 	for answered := time.Now(); ; {
 		began := time.Now()
-		job, err := decodeJob(j.api.GetJobWithResponse(ctx, id, &openapi.GetJobParams{Prefer: new(jobPoll)}))
+		rsp, err := j.api.GetJobWithResponse(ctx, id, &openapi.GetJobParams{Prefer: new(jobPoll)})
+		pause := 250*time.Millisecond - time.Since(began)
+		if err == nil {
+			pause = max(pause, pauseAfter(rsp.HTTPResponse))
+		}
+		job, err := decodeJob(rsp, err)
 		switch {
 		case err == nil && JobEnded(job):
 			return job, JobError(job)
@@ -113,7 +118,7 @@ func (j *Jobs) Wait(ctx context.Context, id string, progress func(*openapi.Job))
 		select {
 		case <-ctx.Done():
 			return last, context.Cause(ctx)
-		case <-time.After(250*time.Millisecond - time.Since(began)):
+		case <-time.After(pause):
 		}
 	}
 }

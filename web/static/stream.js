@@ -3,10 +3,37 @@
 
 const IDLE_TIMEOUT_MS = 60_000; // the server sends a keep-alive every 15 s
 const MAX_BACKOFF_MS = 10_000;
+const MAX_RETRY_AFTER_MS = 60_000;
+
+// holds has a promise and the last error for each request that must wait because of Retry-After.
+const holds = new Map();
+
+// Date.parse takes almost any text, and takes a date without a zone for local time.
+const parseDate = (text) => /\d\d:\d\d:\d\d/.test(text) ? Date.parse(text.replace(/( GMT)?$/, " GMT")) : NaN;
+
+// hold delays the next request of this name as the answer's Retry-After says, by the server's clock.
+function hold(name, { headers }, error) {
+  const text = headers.get("Retry-After") ?? "";
+  const wait = /^\d+$/.test(text) ? text * 1000 : parseDate(text) - (parseDate(headers.get("Date")) || Date.now());
+  if (!(wait > 0)) return;
+  const over = new Promise((done) => { setTimeout(done, Math.min(wait, MAX_RETRY_AFTER_MS)); });
+  holds.set(name, { over, error });
+  over.then(() => holds.get(name)?.over === over && holds.delete(name));
+}
+
+// awaitHold throws the server's last error if the signal ends the wait.
+function awaitHold({ over, error }, signal) {
+  return new Promise((done, fail) => {
+    over.then(done);
+    signal?.addEventListener("abort", () => fail(error), { once: true });
+  });
+}
 
 // api sends a request to the server that this file came from. A proxy may have added a prefix
 // to the path.
 export async function api(path, token, options = {}) {
+  const name = `${options.method ?? "GET"} ${path}`;
+  if (holds.has(name)) await awaitHold(holds.get(name), options.signal);
   const headers = { ...options.headers };
   if (token) headers.Authorization = `Bearer ${token}`;
   const r = await fetch(new URL(`../${path}`, import.meta.url), { cache: "no-store", ...options, headers });
@@ -14,6 +41,7 @@ export async function api(path, token, options = {}) {
   const problem = await r.json().catch(() => ({}));
   const error = new Error(problem.detail || problem.title || `the server answered ${r.status}`);
   error.status = r.status;
+  if (r.status === 429 || r.status === 503) hold(name, r, error);
   throw error;
 }
 

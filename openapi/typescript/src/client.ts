@@ -4,6 +4,7 @@ import { Jobs } from "./jobs.js";
 import type { Answer, Input, Method, PathOf, Schemas } from "./operations.js";
 import { pause } from "./pause.js";
 import { ProblemError, isProblem, readProblem } from "./problem.js";
+import { Holds, type Refusal, retryAfter } from "./retry.js";
 import { readParts } from "./stream.js";
 import { Volumes } from "./volumes.js";
 
@@ -51,6 +52,7 @@ export class Client {
   readonly #servers: string[];
   readonly #token: ClientOptions["token"];
   readonly #timeout: number;
+  readonly #holds = new Holds();
   #current = 0;
 
   /** Creates and follows any job. */
@@ -157,12 +159,15 @@ export class Client {
    * Copies a raw image or a diff to an idle volume, or with `create` creates the volume. It returns the job when that is done.
    * A `Blob`, as from `fs.openAsBlob`, has a length, so an image of the wrong size is refused before the disk is changed.
    */
-  async upload(volume: string, body: Blob | BufferSource | ReadableStream<Uint8Array>, { signal, onProgress, ...query }: UploadOptions = {}): Promise<Schemas["Job"]> {
+  async upload(
+    volume: string, body: Blob | BufferSource | ReadableStream<Uint8Array>, { signal, onProgress, idempotencyKey, ...query }: UploadOptions = {},
+  ): Promise<Schemas["Job"]> {
     const sent = new AbortController();
     if (onProgress) this.#watchImport(volume, onProgress, sent.signal).catch(() => {}); // the upload reports failures
     const answer = await this.#send({
       method: "PUT", path: `/v1/volumes/${encodeURIComponent(volume)}/content${search(query)}`,
-      headers: new Headers({ "Content-Type": "application/octet-stream" }), body, signals: signal ? [signal] : [], repeatable: false,
+      headers: new Headers({ "Content-Type": "application/octet-stream", ...(idempotencyKey && { "Idempotency-Key": idempotencyKey }) }),
+      body, signals: signal ? [signal] : [], repeatable: false,
     }, Infinity).finally(() => sent.abort());
     const job = await answer.json() as Schemas["Job"];
     return job.state === "done" ? job : this.jobs.wait(job.job_id, { ...(signal && { signal }), ...(onProgress && { onProgress }) });
@@ -186,8 +191,13 @@ export class Client {
     return this.#send({ method: "GET", path, headers, signals: signal ? [signal] : [], repeatable: true }, Infinity);
   }
 
+  #send(request: Request, timeout = this.#timeout): Promise<Response> {
+    const name = `${request.method} ${request.path}`;
+    return this.#holds.obey(name, request.signals, (refusal) => this.#failOver(request, timeout, refusal));
+  }
+
   /** Sends the request to one server after the other, until one gives the cluster's answer. */
-  async #send(request: Request, timeout = this.#timeout): Promise<Response> {
+  async #failOver(request: Request, timeout: number, refusal: Refusal): Promise<Response> {
     const failures: unknown[] = [];
     for (const _ of this.#servers) {
       const server = this.#current;
@@ -196,12 +206,15 @@ export class Client {
         const answer = await this.#attempt(`${this.#servers[server]}${request.path}`, request, timeout);
         if (answer.ok) return answer;
         const final = isProblem(answer) && answer.status !== 401 && answer.status < 500;
+        refusal.wait = retryAfter(answer);
+        refusal.repeatable = repeatable || answer.status === 429 && !(request.body instanceof ReadableStream);
         failures.push(await readProblem(answer));
         if (final) break;
         repeatable ||= answer.status === 401; // another server may have newer tokens
       } catch (error) {
         if (request.signals.some((s) => s.aborted)) throw error;
         failures.push(error);
+        refusal.repeatable &&= repeatable;
       }
       request.onLost?.();
       if (this.#current === server) this.#current = (server + 1) % this.#servers.length; // else another call has moved on

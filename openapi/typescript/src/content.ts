@@ -31,4 +31,7 @@ export function downloadRequest({ offset, length, diff, since, checked }: Downlo
 }
 
 /** The parameters of the operation `uploadVolume`, such as `create` and `replace`. If `signal` ends before all bytes are sent, the job fails. */
-export type UploadOptions = NonNullable<operations["uploadVolume"]["parameters"]["query"]> & WaitOptions;
+export type UploadOptions = NonNullable<operations["uploadVolume"]["parameters"]["query"]> & WaitOptions & {
+  /** Makes it safe to repeat the upload within an hour: if an upload with this key has succeeded, its job is returned. */
+  idempotencyKey?: string;
+};

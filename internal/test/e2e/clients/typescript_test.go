@@ -71,6 +71,11 @@ func TestTypeScriptContent(t *testing.T) {
 	runTypeScript(t, "content.test.js")
 }
 
+func TestTypeScriptRetryAfter(t *testing.T) {
+	t.Parallel()
+	runTypeScript(t, "retry.test.js")
+}
+
 func TestTypeScriptJobs(t *testing.T) {
 	t.Parallel()
 	runTypeScript(t, "jobs.test.js")

@@ -1,0 +1,16 @@
+package web
+
+import (
+	"os/exec"
+	"testing"
+
+	"github.com/gravenio/graven/internal/test/disk"
+)
+
+func TestRetryAfter(t *testing.T) {
+	t.Parallel()
+	node := exec.CommandContext(t.Context(), disk.Tool(t, "node"), "--test", "testdata/retryafter.test.mjs")
+	if out, err := node.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
