@@ -137,6 +137,9 @@ func (c *publicationChange) takeReport(h *hostEntries, r *PublicationReport) err
 	c.Gateway, c.Failed, c.Error, c.Trouble = r.Gateway, nil, "", clipDetail(r.Error)
 	if r.Clients != nil {
 		c.Confirmed, c.Connections = max(c.Confirmed, min(r.Clients.Number, c.roster.Number)), stamped(r.Clients.Connections, c.Connections)
+		if r.Clients.Number == c.roster.Number && len(r.Clients.Dormant) == 0 { // a gateway of 0.9.0 would not report the next write
+			c.roster = c.roster.Resume("")
+		}
 	}
 	if r.Change == nil || r.Known != c.roster.Number || c.Stopping {
 		return nil

@@ -85,6 +85,25 @@ func TestComplaintCountsOnlyForThePresentGateway(t *testing.T) {
 	check(t, equal("trouble", fmt.Sprint(isTroubled(former, true), isTroubled(present, true), isTroubled(present, false)), "false true false"))
 }
 
+func TestOlderGatewayKeepsNoClientDormant(t *testing.T) {
+	t.Parallel()
+	_, s := jobPair(t)
+	v := makeVolume(t, s)
+	r := hostGateway(t, s, v)
+	report := func(change *ClientChange, confirmed *Clients) roster.Roster {
+		r.Change, r.Clients = change, confirmed
+		orders, err := s.ReportPublication(t.Context(), v.Name, r, nil)
+		check(t, err)
+		r.Known = orders.Roster.Number
+		return orders.Roster
+	}
+	report(&ClientChange{roster.Enter, "h1"}, nil)
+	now := report(nil, &Clients{Roster: report(&ClientChange{roster.Suspend, "h1"}, nil)})
+	check(t, equal("dormant", now.IsDormant("h1"), true))
+	now.Dormant = nil
+	check(t, equal("state", report(nil, &Clients{Roster: now}).StateOf("h1"), roster.Replaced))
+}
+
 func TestOldestNameForgetsItsClients(t *testing.T) {
 	t.Parallel()
 	_, s := jobPair(t)

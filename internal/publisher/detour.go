@@ -4,13 +4,17 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"slices"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/nbdproxy"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -45,7 +49,7 @@ func (t target) detour(ctx context.Context, except string) (*nbdproxy.Upstream, 
 		if route.Gateway != nil && route.DaemonID != t.daemonID { // the fault is not this host's
 			t.complain(ctx, &route)
 		}
-	case slices.ContainsFunc(errs, func(err error) bool { return errors.As(err, new(nbdproxy.Refusal)) }):
+	case !t.metPeer.Load(), slices.ContainsFunc(errs, isRefusal):
 	case slices.ContainsFunc(peers, func(p openapi.ProxyPeer) bool { return p.DaemonID != route.DaemonID }):
 		return nil, nbdproxy.ErrIsolated
 	}
@@ -66,25 +70,65 @@ func (t target) through(ctx context.Context, p openapi.ProxyPeer) (*nbdproxy.Ups
 	ctx, cancel := context.WithTimeout(ctx, detourTime)
 	defer cancel()
 	return t.connect(ctx, true, func(ctx context.Context, _ *openapi.ProxyRoute) (*nbdproxy.Upstream, error) {
-		var config *tls.Config
-		if t.tls != nil {
-			config = t.tls.ClientOf(identity.RoleDaemon, p.DaemonID)
-		}
-		conn, err := (&net.Dialer{Timeout: greetTime}).DialContext(ctx, "tcp", p.Address)
+		u, err := t.dialPeer(ctx, p, t.client)
 		if err != nil {
 			return nil, err
 		}
-		u, err := nbdproxy.Greet(ctx, conn)
-		if err == nil {
-			err = u.Relay(ctx, config, t.client)
-		}
-		if err == nil {
-			err = u.Reach(ctx, t.volume)
-		}
 		u.Again = func(ctx context.Context) (*nbdproxy.Upstream, error) { return t.through(ctx, p) }
 		u.Elsewhere = func(ctx context.Context) (*nbdproxy.Upstream, error) { return t.anyWayBut(ctx, p) }
-		return u, err
+		return u, u.Reach(ctx, t.volume)
 	})
+}
+
+func (r *routes) dialPeer(ctx context.Context, p openapi.ProxyPeer, c nbdproxy.Client) (*nbdproxy.Upstream, error) {
+	var config *tls.Config
+	if r.tls != nil {
+		config = r.tls.ClientOf(identity.RoleDaemon, p.DaemonID)
+	}
+	conn, err := (&net.Dialer{Timeout: greetTime}).DialContext(ctx, "tcp", p.Address)
+	if err != nil {
+		return nil, err
+	}
+	u, err := nbdproxy.Greet(ctx, conn)
+	if err == nil {
+		err = u.Relay(ctx, config, c)
+	}
+	if err == nil || isRefusal(err) { // a proxy of 0.9.0 refuses
+		r.metPeer.Store(true)
+	}
+	return u, err
+}
+
+func isRefusal(err error) bool { return errors.As(err, new(nbdproxy.Refusal)) }
+
+// meetPeer returns when a peer has answered, or ctx ends. Until then, silent peers are no sign that
+// this agent is isolated: a firewall may keep the proxies apart.
+func (r *routes) meetPeer(ctx context.Context, log *slog.Logger) {
+	warnings := rate.Sometimes{Interval: time.Hour}
+	for pause := time.Second; !r.metPeer.Load() && ctx.Err() == nil; {
+		r.mu.Lock()
+		peers, changed, needless := somePeers(r.peers, "", ""), r.changed, len(r.peers) == 0 || len(r.byName) == 0
+		r.mu.Unlock()
+		if needless {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		u, err := r.dialPeer(ctx, peers[0], nbdproxy.Client{Name: r.daemonID})
+		switch pause = min(2*pause, time.Minute); {
+		case err == nil:
+			u.End()
+		case pause == time.Minute && !isRefusal(err) && ctx.Err() == nil:
+			warnings.Do(func() {
+				log.Warn("can't reach the other agents' proxies, which a partition needs; open their NBD ports to this host", "err", err)
+			})
+			fallthrough
+		default:
+			_ = wait.Sleep(ctx, pause)
+		}
+	}
 }
 
 func (t target) anyWayBut(ctx context.Context, p openapi.ProxyPeer) (*nbdproxy.Upstream, error) {

@@ -31,16 +31,20 @@ func TestWhoIsAtFault(t *testing.T) {
 	})()
 	host := openapi.ProxyPeer{DaemonID: "host", Address: closed}
 	for name, c := range map[string]struct {
-		peers               []openapi.ProxyPeer
-		complains, isolated bool
+		peers                    []openapi.ProxyPeer
+		met, complains, isolated bool
 	}{
-		"a peer answers":  {[]openapi.ProxyPeer{host, {DaemonID: "peer", Address: ln.Addr().String()}}, true, false},
-		"no peer answers": {[]openapi.ProxyPeer{host, {DaemonID: "peer", Address: closed}}, false, true},
-		"no third proxy":  {[]openapi.ProxyPeer{host, {DaemonID: "own", Address: closed}}, false, false},
+		"a peer answers":  {[]openapi.ProxyPeer{host, {DaemonID: "peer", Address: ln.Addr().String()}}, true, true, false},
+		"no peer answers": {[]openapi.ProxyPeer{host, {DaemonID: "peer", Address: closed}}, true, false, true},
+		"none ever has":   {[]openapi.ProxyPeer{host, {DaemonID: "peer", Address: closed}}, false, false, false},
+		"no third proxy":  {[]openapi.ProxyPeer{host, {DaemonID: "own", Address: closed}}, true, false, false},
 	} {
 		var complained atomic.Bool
 		r := newRoutes("own", "")
 		r.complain = func(context.Context, *openapi.ProxyRoute) { complained.Store(true) }
+		if r.set(all, []openapi.ProxyPeer{{DaemonID: "peer", Address: ln.Addr().String()}}); c.met {
+			r.meetPeer(t.Context(), slog.New(slog.DiscardHandler))
+		}
 		r.set(all, c.peers)
 		_, err := target{r, "v1", nbdproxy.Client{Name: "a", Principal: identity.Principal{Via: identity.ViaNothing}}}.detour(t.Context(), "")
 		if err == nil || complained.Load() != c.complains || errors.Is(err, nbdproxy.ErrIsolated) != c.isolated {

@@ -43,7 +43,7 @@ func (r *routes) Dial(ctx context.Context, volume string, c nbdproxy.Client) (*n
 		}
 		u, err := t.direct(ctx)
 		unknown := errors.Is(err, errUnknown)
-		if err == nil || c.Relayed || errors.As(err, new(nbdproxy.Refusal)) || unknown && time.Since(begun) > newsTime {
+		if err == nil || c.Relayed || isRefusal(err) || unknown && time.Since(begun) > newsTime {
 			return u, err
 		}
 		if !unknown && time.Now().After(detourAt) {

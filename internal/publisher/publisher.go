@@ -70,6 +70,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	defer g.all.Wait()
 	defer stop()
 	defer wait.Background(serving, func(ctx context.Context) { nbdproxy.Serve(ctx, o.Listener, proxy) })()
+	defer wait.Background(ctx, func(ctx context.Context) { r.meetPeer(ctx, o.Logger) })()
 	o.follow(ctx, r.expiring, func(now *openapi.ProxyRoutes) {
 		r.set(now.Items, now.Peers)
 		g.start(serving, now.Items)

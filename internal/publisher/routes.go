@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/nbdproxy"
@@ -20,6 +21,7 @@ type routes struct {
 	// complain tells the control plane that no proxy reaches a route's gateway.
 	complain func(context.Context, *openapi.ProxyRoute)
 	expired  expired
+	metPeer  atomic.Bool // another agent's proxy has answered at some time
 
 	mu      sync.Mutex
 	byName  map[string]openapi.ProxyRoute // nil before the first answer; never changed

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/e2e"
@@ -183,9 +182,9 @@ func TestPublicationOutlastsARestore(t *testing.T) {
 	}
 }
 
-func TestPublicationStopsTheLastRelease(t *testing.T) {
+func TestPublicationStopsAReleaseWithoutPublications(t *testing.T) {
 	h := e2e.NewPublishedSite(t, e2e.LongLease)
-	old, second := e2e.ReleasedProgram(t, release.Last().Version), h.Servers()[1]
+	old, second := e2e.ReleasedProgram(t, e2e.BeforeJobs), h.Servers()[1]
 	h.Serves(second, old)
 	h.API = h.URLs()[0]
 	h.Until("the older server is known", func() bool {
