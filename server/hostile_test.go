@@ -265,7 +265,8 @@ func noClock(t *testing.T, where string, s *openapi3.SchemaRef, above []*openapi
 	if s == nil || slices.Contains(above, s.Value) {
 		return
 	}
-	if f := s.Value.Format; f == "date-time" || f == "date" {
+	const ofCertificate = "announceProxy.expiring[].expires" // no clock has made it, and an alarm only shows it
+	if f := s.Value.Format; (f == "date-time" || f == "date") && where != ofCertificate {
 		t.Errorf("%s takes a time of day", where)
 	}
 	above = append(above, s.Value)
