@@ -63,7 +63,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		if proxy.TLS, err = o.TLS.Server(tls.RequestClientCert); err != nil {
 			return err
 		}
-		proxy.Identify = r.identify
+		proxy.TLS, proxy.Identify = withTLS12(proxy.TLS), r.identify
 	}
 	g := &gateways{Options: &o, routes: r, running: map[string]bool{}}
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
