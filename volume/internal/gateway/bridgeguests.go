@@ -64,6 +64,16 @@ func (b *Bridge) noteLoss(ctx context.Context, connecting bool) error {
 	})
 }
 
+// leaveBridgedBehind refuses the clients that have used the volume on this socket while it was published. No tenure says what they have missed.
+func (s *Server) leaveBridgedBehind() error {
+	if !s.at.lock.Last(s.record.VolumeID).Bridged {
+		return nil
+	}
+	return s.at.lock.Update(s.record.VolumeID, func(r *socket.Record) {
+		r.Memory, r.Bridged = serving.Memory{Departures: r.Departures + 1, Clients: r.ForAnotherVolume().Clients}, false
+	})
+}
+
 // roster knows nothing without the control plane, since an admitted client must be able to reconnect then.
 func (b *Bridge) roster(ctx context.Context) (r roster.Roster, known bool) {
 	ctx, cancel := context.WithTimeout(ctx, bridgeAskTime)

@@ -76,10 +76,11 @@ func (c *Cluster) Start(ctx context.Context, name string, o ServerOptions) (_ *S
 		return nil, err
 	}
 	v := &s.record
-	if o.Program {
-		if err := s.checkNoGuest(); err != nil {
-			return nil, errors.Join(err, s.at.leave(false))
-		}
+	if err = s.leaveBridgedBehind(); err == nil && o.Program {
+		err = s.checkNoGuest()
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.at.leave(false))
 	}
 	s.Disk = serving.New(serving.Options{
 		Name: v.Name, Host: c.Hostname, Takeover: o.Takeover, Logger: c.Logger,
@@ -152,7 +153,7 @@ func (s *Server) Abort(ctx context.Context) error {
 }
 
 func (s *Server) remember(m serving.Memory) {
-	if err := s.at.lock.Update(s.record.VolumeID, func(r *socket.Record) { r.Memory, r.ServesOnly, r.Bridged = m, !s.o.Program, false }); err != nil {
+	if err := s.at.lock.Update(s.record.VolumeID, func(r *socket.Record) { r.Memory, r.ServesOnly = m, !s.o.Program }); err != nil {
 		s.c.Logger.Warn("the next gateway on this socket will not know its clients", "err", err)
 	}
 }
