@@ -1,15 +1,21 @@
 package manage_test
 
 import (
+	"context"
+	"errors"
+	"io"
 	"net"
+	"sync"
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/internal/test/latewrites"
 	"github.com/gravenio/graven/internal/test/testcluster"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
+	"github.com/gravenio/graven/volume/nbd"
 )
 
 // The gateway's host reaches the API and keeps its leases, but reaches no other agent's replica.
@@ -63,4 +69,34 @@ func TestGatewayThatIsCutOffMoves(t *testing.T) {
 		return now.Publication.DaemonID != p.DaemonID && now.Publication.State == openapi.PublicationServing
 	})
 	<-written
+}
+
+// A gateway can learn from its replicas that it has a successor, in the middle of a read. Its client must repeat that read there.
+func TestFencedGatewayOfASharedVolumeFailsNoRead(t *testing.T) {
+	t.Parallel()
+	d, ctx := newDisk(t, small(1<<20)), t.Context()
+	p := get(d.Publish(ctx, d.name, manage.PublishOptions{Shared: new(true)}))(t).Publication
+	defer func() { get(d.Unpublish(ctx, d.name, manage.UnpublishOptions{Force: true}))(t) }()
+	var readers sync.WaitGroup
+	for i := range 16 {
+		dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(i+1))}}
+		conn := latewrites.Conn{Conn: get(nbd.NewLink(ctx, get(dialer.Dial("tcp", p.Proxies[0].Address))(t), d.name))(t)}
+		readers.Go(func() {
+			defer conn.Close()
+			var err error
+			for err == nil {
+				_, err = conn.Get(0)
+			}
+			if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.As(err, new(net.Error)) {
+				t.Errorf("a read was answered with: %v", err)
+			}
+		})
+	}
+	v := get(d.Find(ctx, d.name))(t)
+	next := manage.HostOptions{
+		Agent:    manage.AgentOptions{DaemonID: p.DaemonID, TransferListen: "127.0.0.1:0"},
+		VolumeID: v.VolumeID, EntryID: v.Hosts[0].EntryID, Socket: socketIn(t).Socket, Listen: "127.0.0.1:0",
+	}
+	defer wait.Background(ctx, func(ctx context.Context) { _ = d.Host(ctx, next) })() // the agent's next gateway fences it in turn
+	readers.Wait()
 }

@@ -85,7 +85,8 @@ func (g *Gateway) laggingReplicas() (daemons map[string]error, stalled bool) {
 func (s *servedVolume) Confirm(ctx context.Context) error {
 	err := s.g.writer.Confirm(ctx)
 	if err != nil && s.g.writer.Err() != nil {
-		<-s.Done() // it follows its log
+		<-s.Done()                                         // it follows its log
+		return fmt.Errorf("%w: %w", volume.ErrClosed, err) // the client repeats its request at the next gateway
 	}
 	return err
 }
