@@ -5663,7 +5663,7 @@ components:
         wait: {type: boolean, description: Wait up to 20 seconds for new orders.}
         exited: {type: boolean, description: The gateway's process has ended.}
         error: {type: string, maxLength: 512, description: 'Why the gateway keeps failing on this agent; without `exited`, which replicas it can''t reach.'}
-        unreachable: {type: boolean, description: 'The report is from another agent. Neither that agent nor its peers can reach `gateway`.'}
+        unreachable: {type: boolean, description: 'The report is from a proxy that has found no way to `gateway`. With `error`, a peer has confirmed that.'}
       example: {daemon_id: d1, entry_id: 7c9e6679-7425-40de-944b-e07fc1f90ae7}
     PublicationOrders:
       type: object

@@ -3709,7 +3709,7 @@ type PublicationReport struct {
 	// Ticket From the last answer. It proves the assignment to a restored etcd.
 	Ticket string `json:"ticket,omitempty,omitzero"`
 
-	// Unreachable The report is from another agent. Neither that agent nor its peers can reach `gateway`.
+	// Unreachable The report is from a proxy that has found no way to `gateway`. With `error`, a peer has confirmed that.
 	Unreachable bool `json:"unreachable,omitempty,omitzero"`
 
 	// Wait Wait up to 20 seconds for new orders.

@@ -29,6 +29,8 @@ const (
 	moveRestarting
 	// moveSilent: a lease has ended, but the gateway is still connected to replicas, and may be serving.
 	moveSilent
+	// moveMissed: as moveSilent, and a client or an operator waits for the gateway.
+	moveMissed
 	// moveCutOff: the gateway can't reach the replicas, or the proxies can't reach the gateway.
 	moveCutOff
 )
@@ -40,10 +42,13 @@ func (t *tables) whyGatewayMoves(id string) (why string, _ moveCause) {
 	proxy, present := t.proxies.Get(p.DaemonID)
 	live := d != nil && d.rec != nil && d.live != nil
 	unless := func(otherwise moveCause) moveCause {
-		if t.connectedGateway(log) != nil && (otherwise == moveEnded || log.Epoch == p.Gateway.Epoch) {
-			return moveSilent
+		switch {
+		case t.connectedGateway(log) == nil, otherwise != moveEnded && log.Epoch != p.Gateway.Epoch:
+			return otherwise
+		case p.Missed, p.Stopping, p.Gateway.Epoch == 0, p.Confirmed < v.hosts.Roster.Number:
+			return moveMissed
 		}
-		return otherwise
+		return moveSilent
 	}
 	switch agent := hostOfAgent(p.DaemonID); {
 	case t.routes[id].EntryID == "":

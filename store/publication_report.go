@@ -28,7 +28,7 @@ type PublicationReport struct {
 	Change            *ClientChange // made only to that roster
 	Exited            bool
 	Error             string // with Exited, why the gateway fails; otherwise its Trouble
-	// Unreachable says that the report is from another agent, whose proxy can't reach Gateway.
+	// Unreachable says that the report is from a proxy that can't reach Gateway. With Error, a peer has confirmed that.
 	Unreachable bool
 }
 
@@ -100,7 +100,7 @@ func (s *Store) ReportPublication(ctx context.Context, idOrName string, r Public
 // takeComplaint ignores a complaint about a gateway that already has a successor.
 func (c *publicationChange) takeComplaint(h *hostEntries, r *PublicationReport) {
 	if c.Publication != nil && c.EntryID == r.EntryID && r.Gateway.Epoch > 0 && c.Gateway == r.Gateway && r.Gateway.Epoch == h.log.rec.Epoch {
-		c.Trouble = cmp.Or(c.Trouble, fmt.Sprintf("the proxy of agent %s and its peers can't reach it", r.DaemonID))
+		c.Missed, c.Trouble = true, cmp.Or(c.Trouble, clipDetail(r.Error))
 	}
 }
 
@@ -134,7 +134,7 @@ func (c *publicationChange) takeReport(h *hostEntries, r *PublicationReport) err
 		return errNotHosted(h.rec.Name)
 	}
 	c.cmps = append(c.cmps, h.log.log.Unchanged()) // only the log's writer confirms
-	c.Gateway, c.Failed, c.Error, c.Trouble = r.Gateway, nil, "", clipDetail(r.Error)
+	c.Gateway, c.Failed, c.Error, c.Trouble, c.Missed = r.Gateway, nil, "", clipDetail(r.Error), false
 	if r.Clients != nil {
 		c.Confirmed, c.Connections = max(c.Confirmed, min(r.Clients.Number, c.roster.Number)), stamped(r.Clients.Connections, c.Connections)
 		if r.Clients.Number == c.roster.Number && len(r.Clients.Dormant) == 0 { // a gateway of 0.9.0 would not report the next write

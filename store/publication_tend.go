@@ -11,46 +11,44 @@ import (
 	"github.com/gravenio/graven/store/internal/etcd"
 )
 
-// A lease also ends when the control plane fails, and not the lease's host. Then the leases of
-// all daemons end, but seconds apart, and the daemons come back seconds apart, too. So a gateway
-// moves only while other daemons are renewing their leases, and gets time after they have failed to.
+// A lease also ends when only the way to the control plane fails. If that hits all daemons, their
+// leases end seconds apart, and they come back seconds apart, too. So a gateway moves only while
+// other daemons are renewing their leases, and gets time as long as nobody misses it.
 
 const (
 	tendPublicationsEvery = 100 * time.Millisecond
 	// gatewayPatience is how long a gateway gets to restart, or to report to a restored etcd.
 	gatewayPatience = 10 * time.Second
-	// silentPatience is how long a gateway stays that may be serving, and outagePatience how long
-	// after a fault of the control plane.
-	silentPatience = 3 * time.Second
-	outagePatience = 30 * time.Second
+	// silentPatience is how long a gateway stays that may be serving. It can't admit new clients or do jobs meanwhile.
+	silentPatience = 30 * time.Second
+	missedPatience = 2 * time.Second
 	// witnessAge is less than the time for which a gateway has been cut off when that is reported.
 	witnessAge = 4 * time.Second
 )
 
 // gatewayTimer decides when the moves of one volume's gateway are due. It does no I/O.
 type gatewayTimer struct {
-	// trusted says that the control plane has worked ever since the gateway was seen in order.
-	trusted bool
-	since   time.Time // from when a move has been needed and possible; zero otherwise
+	since time.Time // from when a move has been needed and possible; zero otherwise
 }
 
 // isDue takes the present decision, and whether enough daemons are heard.
 func (g *gatewayTimer) isDue(m *gatewayMove, witnessed bool, now time.Time) bool {
 	if m == nil || m.blocked || !witnessed {
-		*g = gatewayTimer{trusted: m == nil}
+		*g = gatewayTimer{}
 		return false
 	}
 	if g.since.IsZero() {
 		g.since = now
 	}
 	var patience time.Duration
-	switch {
-	case m.cause == moveRestored, m.cause == moveRestarting:
+	switch m.cause {
+	case moveRestored, moveRestarting:
 		patience = gatewayPatience
-	case m.cause == moveSilent && g.trusted:
+	case moveSilent:
 		patience = silentPatience
-	case m.cause == moveSilent:
-		patience = outagePatience
+	case moveMissed:
+		patience = missedPatience
+	case moveOrdered, moveEnded, moveCutOff:
 	}
 	return now.Sub(g.since) >= patience
 }

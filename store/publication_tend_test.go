@@ -14,28 +14,20 @@ import (
 
 func TestWhenAGatewayMoves(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		cause  moveCause
-		outage bool // the other daemons were not heard for a while
-		want   time.Duration
-	}{
-		"its agent was killed":           {moveEnded, false, 0},
-		"its host is silent":             {moveSilent, false, silentPatience},
-		"the control plane was away":     {moveSilent, true, outagePatience},
-		"its agent was killed meanwhile": {moveEnded, true, 0},
-		"it restarts":                    {moveRestarting, false, gatewayPatience},
-		"it is cut off":                  {moveCutOff, true, 0},
+	for cause, want := range map[moveCause]time.Duration{
+		moveEnded: 0, moveCutOff: 0, moveMissed: missedPatience, moveRestarting: gatewayPatience, moveSilent: silentPatience,
 	} {
 		var timer gatewayTimer
-		m, begun, waited := &gatewayMove{cause: c.cause}, time.Unix(1, 0), time.Duration(0)
-		if timer.isDue(nil, false, begun) || c.outage && timer.isDue(m, false, begun) {
-			t.Errorf("%s: due without witnesses", name)
+		m, begun, waited := &gatewayMove{cause: cause}, time.Unix(3600, 0), time.Duration(0)
+		timer.isDue(m, true, time.Unix(1, 0))
+		if timer.isDue(m, false, begun) { // the time begins again
+			t.Errorf("cause %d: due without witnesses", cause)
 		}
 		for !timer.isDue(m, true, begun.Add(waited)) {
 			waited += time.Second
 		}
-		if waited != c.want {
-			t.Errorf("%s: due after %v, want %v", name, waited, c.want)
+		if waited != want {
+			t.Errorf("cause %d: due after %v, want %v", cause, waited, want)
 		}
 	}
 }
@@ -76,7 +68,7 @@ func TestComplaintCountsOnlyForThePresentGateway(t *testing.T) {
 	check(t, reportHosted(ctx, s, v, present))
 	isTroubled := func(r PublicationReport, unreachable bool) bool {
 		if r.Unreachable = unreachable; unreachable {
-			r.DaemonID = v.Log.Replicas[1].DaemonID
+			r.DaemonID, r.Error = v.Log.Replicas[1].DaemonID, "no proxy reaches it"
 		}
 		check(t, reportHosted(ctx, s, v, r))
 		rec, _ := recordIn[schema.HostsRecord](t, s, schema.PrefixHosts+v.VolumeID)

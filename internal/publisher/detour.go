@@ -41,16 +41,18 @@ func (t target) detour(ctx context.Context, except string) (*nbdproxy.Upstream, 
 		ways[i] = func(ctx context.Context) (*nbdproxy.Upstream, error) { return t.through(ctx, p) }
 	}
 	u, errs := nbdproxy.First(ctx, 0, ways...)
-	switch {
-	case u != nil:
+	if u != nil {
 		return u, nil
-	case ctx.Err() != nil:
-	case slices.ContainsFunc(errs, func(err error) bool { return errors.Is(err, nbdproxy.ErrUnreached) }):
-		if route.Gateway != nil && route.DaemonID != t.daemonID { // the fault is not this host's
-			t.complain(ctx, &route)
-		}
-	case !t.metPeer.Load(), slices.ContainsFunc(errs, isRefusal):
-	case slices.ContainsFunc(peers, func(p openapi.ProxyPeer) bool { return p.DaemonID != route.DaemonID }):
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	confirmed := errors.Is(errors.Join(errs...), nbdproxy.ErrUnreached) // so the fault is not this host's
+	if route.Gateway != nil {
+		t.complain(ctx, &route, confirmed)
+	}
+	third := slices.ContainsFunc(peers, func(p openapi.ProxyPeer) bool { return p.DaemonID != route.DaemonID })
+	if third && t.metPeer.Load() && !confirmed && !isRefusal(errors.Join(errs...)) {
 		return nil, nbdproxy.ErrIsolated
 	}
 	return nil, errors.Join(errors.New("no other proxy reaches the gateway"), errors.Join(errs...))

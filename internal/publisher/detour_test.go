@@ -41,7 +41,7 @@ func TestWhoIsAtFault(t *testing.T) {
 	} {
 		var complained atomic.Bool
 		r := newRoutes("own", "")
-		r.complain = func(context.Context, *openapi.ProxyRoute) { complained.Store(true) }
+		r.complain = func(_ context.Context, _ *openapi.ProxyRoute, confirmed bool) { complained.Store(confirmed) }
 		if r.set(all, []openapi.ProxyPeer{{DaemonID: "peer", Address: ln.Addr().String()}}); c.met {
 			r.meetPeer(t.Context(), slog.New(slog.DiscardHandler))
 		}

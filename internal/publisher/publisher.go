@@ -126,11 +126,13 @@ func (o *Options) follow(ctx context.Context, expiring func() []openapi.Expiring
 	}
 }
 
-// complain has the control plane move a gateway that neither this proxy nor its peers reach.
-func (o *Options) complain(ctx context.Context, route *openapi.ProxyRoute) {
+func (o *Options) complain(ctx context.Context, route *openapi.ProxyRoute, confirmed bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), complainTime)
 	defer cancel()
 	report := openapi.PublicationReport{DaemonID: o.DaemonID, EntryID: route.EntryID, Gateway: route.Gateway, Unreachable: true}
+	if confirmed {
+		report.Error = "the proxy of agent " + o.DaemonID + " and its peers can't reach it"
+	}
 	if _, err := apicall.Checked(apiclient.VolumeOps(o.API).ReportPublicationWithResponse(apiclient.Repeatable(ctx), route.VolumeID, report)); err != nil {
 		o.Logger.Debug("an unreachable gateway was not reported", "volume", route.Volume, "err", err)
 	}

@@ -3955,7 +3955,7 @@ export interface components {
             exited?: boolean;
             /** @description Why the gateway keeps failing on this agent; without `exited`, which replicas it can't reach. */
             error?: string;
-            /** @description The report is from another agent. Neither that agent nor its peers can reach `gateway`. */
+            /** @description The report is from a proxy that has found no way to `gateway`. With `error`, a peer has confirmed that. */
             unreachable?: boolean;
         };
         PublicationOrders: {

@@ -28,6 +28,8 @@ type Publication struct {
 	Error  string   `json:"error,omitempty"`
 	// Trouble says why the gateway can't serve although it runs: the network has cut it off.
 	Trouble string `json:"trouble,omitempty"`
+	// Missed says that a proxy has failed to reach the gateway since its last report. That may be the proxy's fault.
+	Missed bool `json:"missed,omitempty"`
 }
 
 // HostedGateway says how proxies reach the gateway of a published volume.

@@ -37,6 +37,8 @@ func TestProxyWithoutAPIFindsTheNextGateway(t *testing.T) {
 			g := startGuest(t, atProxy(h.Proxy(proxy)))
 			if h.ToAPI[proxy].Hold(true); !hosting {
 				h.OK(h.Agent(v.Publication.DaemonID).Kill())
+			} else {
+				h.Graven("volume", "evict", "v1", "another") // only the next gateway can confirm that
 			}
 			h.Served(v.Log.Epoch)
 			g.write(true)
@@ -73,6 +75,21 @@ func TestOutageOfTheAPIMovesNoGateway(t *testing.T) {
 		t.Errorf("the gateway was replaced:\n%s", h.Graven("events", "ls"))
 	}
 	h.OK(c.Put(0, 2))
+}
+
+func TestGatewayWithoutAPIKeepsItsClients(t *testing.T) {
+	h := e2e.NewPartitionedSite(t, e2e.ShortLease)
+	h.Graven("volume", "publish", "v1")
+	v, c := h.Served(0), connectTo(h, 0)
+	host := h.ToAPI[indexOf(h, v.Publication.DaemonID)]
+	host.Hold(true)
+	awaitLeaseEnd(h, v.Publication.DaemonID)
+	h.Until("the gateway's lease has ended, too", func() bool { return h.Volume().Log.Writer == nil })
+	host.Hold(false)
+	if now := h.Served(0); now.Log.Epoch != v.Log.Epoch {
+		t.Errorf("the gateway was replaced:\n%s", h.Graven("events", "ls"))
+	}
+	h.OK(c.Put(0, 1))
 }
 
 func TestServeLeavesAFrozenProxy(t *testing.T) {

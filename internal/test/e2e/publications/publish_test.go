@@ -51,6 +51,7 @@ func TestPublishedVolumeOutlastsItsAgents(t *testing.T) {
 		h.OK(c.Put(0, n))
 		begun := time.Now()
 		fault(v.Publication.DaemonID, int(v.Log.Writer.PID))
+		_, _ = c.Get(0)               // a hanging gateway is replaced sooner if a client waits
 		_, _ = io.Copy(io.Discard, c) // until the proxy ends the connection
 		c = connectTo(h, 0)
 		if got, err := c.Get(0); got != n || errors.Join(err, c.Put(1, n)) != nil || h.Served(v.Log.Epoch).Publication.DaemonID == v.Publication.DaemonID {
