@@ -131,11 +131,9 @@ const maxLinks = 40
 func resolve(path string) (dir, name string, err error) {
 	var owners []int // of the links
 	for range maxLinks {
-		dir, name = filepath.Split(path) // Dir would drop "link/.."
-		if dir, err = filepath.EvalSymlinks(cmp.Or(dir, ".")); err != nil {
-			return "", "", err
-		}
-		path = filepath.Join(dir, name)
+		// The kernel resolves the folder: Dir would drop "link/..", and links in /proc may name no path.
+		dir, name = filepath.Split(path)
+		dir = cmp.Or(dir, "./")
 		info, err := os.Lstat(path)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
@@ -150,7 +148,7 @@ func resolve(path string) (dir, name string, err error) {
 			return "", "", err
 		}
 		if !filepath.IsAbs(path) {
-			path = dir + "/" + path
+			path = dir + path
 		}
 	}
 	return "", "", errors.New("too many symbolic links")
