@@ -89,7 +89,11 @@ func (s *Store) trySetLogOwner(ctx context.Context, l *logEntries, to Ownership)
 		return s.commitIfAny(ctx, settled)
 	}
 	if l.writerRec != nil && !next.KeepsRightsOf(&l.rec) { // the writer would continue, but could not renew its lease
-		return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
+		inUse := &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
+		if v != nil && s.view.route(v.id).VolumeID != "" {
+			return false, &messageError{inUse, "rights can't be taken away while " + publishedText(v.rec.Name)}
+		}
+		return false, inUse
 	}
 	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalLogOwnerChanged, Detail: clipDetail(fmt.Sprintf("to %s; before: %s", describeOwnership(&next), describeOwnership(&l.rec)))})
 	if err != nil {

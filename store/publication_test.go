@@ -58,10 +58,13 @@ func TestPublishedVolumeIsLeftToItsAgent(t *testing.T) {
 	ctx, v := t.Context(), idleWithSnapshot(t, s)
 	check(t, answered(publish(ctx, s, v), ErrConflict)) // no proxy
 	r := hostGateway(t, s, v)
+	check(t, s.SetLogOwner(ctx, v.Log.LogID, Ownership{Groups: []string{"a"}}, 0))
+	regrouped := s.SetLogOwner(ctx, v.Log.LogID, Ownership{Groups: []string{"b"}}, 0)
 	expire(t, s, schema.PrefixWriters+v.Log.LogID) // between two gateways
 	_, listed := s.ListHost(ctx, v.Name, hostReq(HostTakeover, "h1"))
 	for what, err := range map[string]error{
 		"takeover":        listed,
+		"other groups":    regrouped,
 		"release":         s.ReleaseHost(ctx, v.Name, r.EntryID),
 		"another gateway": openOn(ctx, s, v, onHost("h1", r.EntryID, false)),
 		"older command":   openOn(ctx, s, v, func(r *OpenLogRequest) { r.Volume, r.Name = true, commandName }),
