@@ -43,6 +43,7 @@ func TestStoredBytes(t *testing.T) {
 		sample[SnapshotChangesRecord](t, PrefixSnapshotChanges),
 		sample[SnapshotTaskRecord](t, SnapshotTaskKey("volume", "task")),
 		sample[ProxyRecord](t, PrefixProxies+"daemon"),
+		sample[FormerClientsRecord](t, PrefixFormerClients+"name"),
 		sample[TransferRecord](t, PrefixTransfers+"transfer"),
 		sample[CloneRecord](t, CloneKey("volume", "clone")),
 		sample[RetiredRecord](t, PrefixRetired),
