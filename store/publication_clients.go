@@ -87,6 +87,9 @@ func (s *Store) ChangeClient(ctx context.Context, idOrName string, change Client
 		if err := s.inheritClients(ctx, h, c); err != nil {
 			return err
 		}
+		if c.Publication != nil {
+			c.Missed = true
+		}
 		switch {
 		case c.Publication == nil && c.roster.StateOf(change.Client) == "" && !c.roster.IsDormant(change.Client):
 			return nil

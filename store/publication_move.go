@@ -45,7 +45,7 @@ func (t *tables) whyGatewayMoves(id string) (why string, _ moveCause) {
 		switch {
 		case t.connectedGateway(log) == nil, otherwise != moveEnded && log.Epoch != p.Gateway.Epoch:
 			return otherwise
-		case p.Missed, p.Stopping, p.Gateway.Epoch == 0, p.Confirmed < v.hosts.Roster.Number:
+		case p.Missed, p.Stopping, p.Gateway.Epoch == 0:
 			return moveMissed
 		}
 		return moveSilent

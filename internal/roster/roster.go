@@ -257,6 +257,9 @@ type Connection struct {
 	Contested bool `json:"contested,omitempty"`
 }
 
+// ReleaseAll forgets each client that may use the disk. It is released as a method of store.Clients.
+func (r Roster) ReleaseAll() Roster { return r.with("", r.Active()...) }
+
 // SuspendAll makes each client dormant that may use the disk. It is for a roster from a backup, of a volume that is no longer published.
 func (r Roster) SuspendAll() Roster { return r.withDormant(r.Active()...) }
 

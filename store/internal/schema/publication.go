@@ -28,7 +28,8 @@ type Publication struct {
 	Error  string   `json:"error,omitempty"`
 	// Trouble says why the gateway can't serve although it runs: the network has cut it off.
 	Trouble string `json:"trouble,omitempty"`
-	// Missed says that a proxy has failed to reach the gateway since its last report. That may be the proxy's fault.
+	// Missed says that since the gateway's last report, an operator has changed the roster, or a proxy has
+	// failed to reach the gateway. That may be the proxy's fault.
 	Missed bool `json:"missed,omitempty"`
 }
 
