@@ -3981,10 +3981,10 @@ components:
       description: |
         Why the task was planned. The replica's daemon is `down` for longer than the grace time, `lost`, `read-only` or
         `draining`; the replica is `missing`, `damaged`, or `behind` while no writer fills it, or it shares a
-        `failure-domain` with another replica; a client `requested` the task; the log has `no-writer`; the replica is
+        `failure-domain` with another replica, or its daemon lacks a required `label`, which both also apply to copies; a client `requested` the task; the log has `no-writer`; the replica is
         `condemned`; the scrub is `due`; the pools or the store disks are out of `balance`; a copy moves to its gateway's host for `locality`.
-      enum: [down, lost, missing, damaged, behind, read-only, failure-domain, draining, requested, no-writer, condemned, due, balance, locality]
-      x-enum-varnames: [ReasonDown, ReasonLost, ReasonMissing, ReasonDamaged, ReasonBehind, ReasonReadOnly, ReasonFailureDomain, ReasonDraining, ReasonRequested, ReasonNoWriter, ReasonCondemned, ReasonDue, ReasonBalance, ReasonLocality]
+      enum: [down, lost, missing, damaged, behind, read-only, failure-domain, draining, requested, no-writer, condemned, due, balance, locality, label]
+      x-enum-varnames: [ReasonDown, ReasonLost, ReasonMissing, ReasonDamaged, ReasonBehind, ReasonReadOnly, ReasonFailureDomain, ReasonDraining, ReasonRequested, ReasonNoWriter, ReasonCondemned, ReasonDue, ReasonBalance, ReasonLocality, ReasonLabel]
     ContentFormat:
       type: string
       enum: [raw, diff]
@@ -4438,6 +4438,14 @@ components:
             balancing off. It is 5, and absent, until it is set. A request without it keeps the present value.
           minimum: 1
           maximum: 100
+        max_fill_percent:
+          type: integer
+          format: int32
+          description: |
+            Up to which fill rebuilds, moves and jobs may write to a store disk. The rest is kept for guests. It is 90, and absent, until it is
+            set. A request without it keeps the present value.
+          minimum: 1
+          maximum: 100
       example: {grace_seconds: 600, timeout_seconds: 900, per_daemon: 2, cluster: 16, max_down_percent: 25, scrub_every_seconds: 72000}
     NewOperatorLimits:
       type: object
@@ -4845,6 +4853,7 @@ components:
       required: [remove, tend, report_every_seconds]
       properties:
         several_disks: {type: boolean, description: 'All API servers know several disks for a daemon. Until then, it reports only one.'}
+        max_fill_percent: {type: integer, format: int32, description: 'Up to which fill rebuilds, moves and jobs may write to the disk. Servers before 0.10.0 leave it out.'}
         remove:
           type: array
           description: Copies that are no longer needed. The daemon removes them with all their objects.
@@ -5335,6 +5344,13 @@ components:
         name: {$ref: '#/components/schemas/ID'}
         state: {x-go-type: VolumeState, anyOf: [{$ref: '#/components/schemas/VolumeState'}, {type: string}]}
         no_locality: {type: boolean, description: No copy follows the volume's gateway to its host.}
+        independent_copies:
+          type: integer
+          format: int32
+          x-go-type-skip-optional-pointer: false
+          description: |
+            How many copies count in the weakest part of the volume and its origins: they are complete, available, in different failure domains,
+            and on daemons with the volume's labels. Absent for other stores, for a volume that was never opened, and from servers before 0.10.0.
         wanted_copies: {type: integer, format: int32, description: How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.}
         size_bytes: {$ref: '#/components/schemas/VolumeSize'}
         block_size_bytes:
@@ -5866,6 +5882,10 @@ components:
           type: boolean
           description: Its volume was deleted, and has no gateway any more. The gateways of its clones may replace it.
         state: {x-go-type: VolumeCopyState, anyOf: [{$ref: '#/components/schemas/VolumeCopyState'}, {type: string}]}
+        misplaced:
+          type: string
+          description: Why the copy does not count, if it shares its failure domain with another copy, or its daemon lacks a label that the volume requires.
+          example: shares the rack a with the copy on a1
         away_seconds:
           type: number
           format: double
@@ -6175,12 +6195,12 @@ components:
         balance: {$ref: '#/components/schemas/Backlog'}
     HostLoss:
       type: object
-      description: Whether the other hosts could take the copies of the host with the largest store disks. They could if both counts are 0.
+      description: Whether the other hosts could take the copies of any one host. They could if both counts are 0.
       required: [no_domain_count, no_room_count, no_room_bytes]
       properties:
-        host: {type: string, description: "Absent if no host has a store disk."}
+        host: {type: string, description: "The largest host whose copies would find no room, or else no failure domain; otherwise the largest host. Absent if no host has a store disk."}
         no_domain_count: {type: integer, description: "Copies for which no other failure domain has a suitable disk."}
-        no_room_count: {type: integer, description: "Other copies that would find no room."}
+        no_room_count: {type: integer, description: "Other copies that may find no room below `max_fill_percent`."}
         no_room_bytes: {type: integer, format: int64, description: "The size of these other copies."}
     Backlog:
       type: object
@@ -7279,8 +7299,8 @@ components:
           minimum: 0
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.

@@ -23,6 +23,7 @@ const (
 	AlarmGatewayLost        AlarmKind = "gateway-lost"
 	AlarmLogDegraded        AlarmKind = "log-degraded"
 	AlarmLogUnavailable     AlarmKind = "log-unavailable"
+	AlarmNoSpareRoom        AlarmKind = "no-spare-room"
 	AlarmNotReady           AlarmKind = "not-ready"
 	AlarmOperatorsBraked    AlarmKind = "operators-braked"
 	AlarmOperatorsPaused    AlarmKind = "operators-paused"
@@ -74,6 +75,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmLogDegraded:
 		return true
 	case AlarmLogUnavailable:
+		return true
+	case AlarmNoSpareRoom:
 		return true
 	case AlarmNotReady:
 		return true
@@ -788,6 +791,7 @@ const (
 	ReasonDraining      OperatorStatusReason = "draining"
 	ReasonDue           OperatorStatusReason = "due"
 	ReasonFailureDomain OperatorStatusReason = "failure-domain"
+	ReasonLabel         OperatorStatusReason = "label"
 	ReasonLocality      OperatorStatusReason = "locality"
 	ReasonLost          OperatorStatusReason = "lost"
 	ReasonMissing       OperatorStatusReason = "missing"
@@ -814,6 +818,8 @@ func (e OperatorStatusReason) Valid() bool {
 	case ReasonDue:
 		return true
 	case ReasonFailureDomain:
+		return true
+	case ReasonLabel:
 		return true
 	case ReasonLocality:
 		return true
@@ -2366,9 +2372,9 @@ type Host = string
 // another host uses the volume.
 type HostAction string
 
-// HostLoss Whether the other hosts could take the copies of the host with the largest store disks. They could if both counts are 0.
+// HostLoss Whether the other hosts could take the copies of any one host. They could if both counts are 0.
 type HostLoss struct {
-	// Host Absent if no host has a store disk.
+	// Host The largest host whose copies would find no room, or else no failure domain; otherwise the largest host. Absent if no host has a store disk.
 	Host string `json:"host,omitempty,omitzero"`
 
 	// NoDomainCount Copies for which no other failure domain has a suitable disk.
@@ -2377,7 +2383,7 @@ type HostLoss struct {
 	// NoRoomBytes The size of these other copies.
 	NoRoomBytes int64 `json:"no_room_bytes"`
 
-	// NoRoomCount Other copies that would find no room.
+	// NoRoomCount Other copies that may find no room below `max_fill_percent`.
 	NoRoomCount int `json:"no_room_count"`
 }
 
@@ -3296,6 +3302,10 @@ type OperatorLimits struct {
 	// MaxDownPercent Safety limit: no task starts while more than this percentage of the daemons, and more than one daemon, is down.
 	MaxDownPercent int32 `json:"max_down_percent"`
 
+	// MaxFillPercent Up to which fill rebuilds, moves and jobs may write to a store disk. The rest is kept for guests. It is 90, and absent, until it is
+	// set. A request without it keeps the present value.
+	MaxFillPercent int32 `json:"max_fill_percent,omitempty,omitzero"`
+
 	// MaxImbalancePercent How many percentage points the fill of a store disk or a pool may differ from the mean before copies or replicas move; 100 turns
 	// balancing off. It is 5, and absent, until it is set. A request without it keeps the present value.
 	MaxImbalancePercent int32 `json:"max_imbalance_percent,omitempty,omitzero"`
@@ -3411,7 +3421,7 @@ type OperatorStatus struct {
 
 // OperatorStatusReason Why the task was planned. The replica's daemon is `down` for longer than the grace time, `lost`, `read-only` or
 // `draining`; the replica is `missing`, `damaged`, or `behind` while no writer fills it, or it shares a
-// `failure-domain` with another replica; a client `requested` the task; the log has `no-writer`; the replica is
+// `failure-domain` with another replica, or its daemon lacks a required `label`, which both also apply to copies; a client `requested` the task; the log has `no-writer`; the replica is
 // `condemned`; the scrub is `due`; the pools or the store disks are out of `balance`; a copy moves to its gateway's host for `locality`.
 type OperatorStatusReason string
 
@@ -4485,7 +4495,7 @@ type Space struct {
 	// FreeBytes The raw free space.
 	FreeBytes int64 `json:"free_bytes"`
 
-	// HostLoss Whether the other hosts could take the copies of the host with the largest store disks. They could if both counts are 0.
+	// HostLoss Whether the other hosts could take the copies of any one host. They could if both counts are 0.
 	HostLoss HostLoss `json:"host_loss"`
 
 	// PromisedBytes The sum of the volumes' sizes.
@@ -4727,6 +4737,9 @@ type StoreTasks struct {
 	// Describe Copies whose description is missing or out of date. The daemon stores the text beside the copy's objects.
 	Describe []CopyDescription `json:"describe,omitempty,omitzero"`
 
+	// MaxFillPercent Up to which fill rebuilds, moves and jobs may write to the disk. Servers before 0.10.0 leave it out.
+	MaxFillPercent int32 `json:"max_fill_percent,omitempty,omitzero"`
+
 	// Remove Copies that are no longer needed. The daemon removes them with all their objects.
 	Remove             []UUID  `json:"remove"`
 	ReportEverySeconds float64 `json:"report_every_seconds"`
@@ -4914,6 +4927,10 @@ type Volume struct {
 	// Hosts The host that has the volume, and during a live migration the one to which it moves. Absent if there is none.
 	Hosts []VolumeHost `json:"hosts,omitempty,omitzero"`
 
+	// IndependentCopies How many copies count in the weakest part of the volume and its origins: they are complete, available, in different failure domains,
+	// and on daemons with the volume's labels. Absent for other stores, for a volume that was never opened, and from servers before 0.10.0.
+	IndependentCopies *int32 `json:"independent_copies,omitempty"`
+
 	// InitialFormat The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now. Absent
 	// from servers of older releases, for 1.
 	InitialFormat int32 `json:"initial_format,omitempty,omitzero"`
@@ -5069,6 +5086,11 @@ type VolumeCopy struct {
 	//
 	// Example: 2
 	DiskNumber DiskNumber `json:"disk_number,omitempty,omitzero"`
+
+	// Misplaced Why the copy does not count, if it shares its failure domain with another copy, or its daemon lacks a label that the volume requires.
+	//
+	// Example: shares the rack a with the copy on a1
+	Misplaced string `json:"misplaced,omitempty,omitzero"`
 
 	// Missing How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
 	Missing int32 `json:"missing,omitempty,omitzero"`

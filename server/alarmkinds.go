@@ -130,6 +130,7 @@ var alarmKinds = []alarmRules{
 		kind: openapi.AlarmVolumeCopies, severity: warning, effect: degraded, many: "{n} volumes have too few complete copies",
 		steps: steps{do("graven volume show {volume}", "shows its copies, and how long it takes to fill one")},
 	},
+	{kind: openapi.AlarmNoSpareRoom, severity: warning, steps: steps{do("graven df", "shows the fill of each disk")}},
 	{
 		kind: openapi.AlarmRecordOutdated, severity: warning, many: "the restored etcd differs from the stores and daemons in {n} places",
 		steps: steps{do("graven volume reconcile", "lists the differences of all volumes, each with its remedy")},

@@ -42,7 +42,7 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 	}
 	return openapi.ReportStore200JSONResponse{
 		Remove: convert[string](got.Remove), Tend: convert[string](got.Tend), Test: test, Audit: audit, ReportEverySeconds: got.ReportEvery.Seconds(),
-		Describe: s.toDescribe(b), SeveralDisks: got.SeveralDisks,
+		Describe: s.toDescribe(b), SeveralDisks: got.SeveralDisks, MaxFillPercent: int32(got.MaxFillPercent),
 	}, nil
 }
 

@@ -89,6 +89,7 @@ func (s *Server) SetOperatorLimits(ctx context.Context, r openapi.SetOperatorLim
 	limits := store.OperatorLimits{
 		GraceSeconds: b.GraceSeconds, TimeoutSeconds: b.TimeoutSeconds, PerDaemon: int(b.PerDaemon), Cluster: int(b.Cluster),
 		MaxDownPercent: int(b.MaxDownPercent), ScrubEverySeconds: b.ScrubEverySeconds, MaxImbalancePercent: int(b.MaxImbalancePercent),
+		MaxFillPercent: int(b.MaxFillPercent),
 	}
 	var now store.OperatorSettings
 	err := ifMatch(s.generation(), r.Params.IfMatch, func(version *int64) (err error) {
@@ -120,6 +121,7 @@ func settings(s *store.OperatorSettings) openapi.OperatorSettings {
 	return openapi.OperatorSettings{Paused: s.Paused, Limits: openapi.OperatorLimits{
 		GraceSeconds: l.GraceSeconds, TimeoutSeconds: l.TimeoutSeconds, PerDaemon: int32(l.PerDaemon), Cluster: int32(l.Cluster),
 		MaxDownPercent: int32(l.MaxDownPercent), ScrubEverySeconds: l.ScrubEverySeconds, MaxImbalancePercent: int32(l.MaxImbalancePercent),
+		MaxFillPercent: int32(l.MaxFillPercent),
 	}}
 }
 

@@ -43,6 +43,8 @@ type DiskTasks struct {
 	ReportEvery time.Duration
 	// SeveralDisks says that all API servers know several disks for a daemon.
 	SeveralDisks bool
+	// MaxFillPercent is the fill at which rebuilds, moves and jobs must stop writing to the disk.
+	MaxFillPercent int
 }
 
 // ReportDisk records what a daemon reports about its disk. An unchanged report writes nothing.
@@ -162,6 +164,6 @@ func (v *View) diskTasks(name string, o Options) *DiskTasks {
 	defer v.mu.RUnlock()
 	return &DiskTasks{
 		Remove: slices.Sorted(maps.Keys(v.t.unneeded[daemonOfDisk(name)])), Tend: v.t.volumesToRepair(name, o.RecoverAfter), Test: v.t.disksToProbe(name), ReportEvery: o.ReportEvery,
-		Audit: v.t.toAudit(name), SeveralDisks: v.t.requireSpreadLevel() == nil,
+		Audit: v.t.toAudit(name), SeveralDisks: v.t.requireSpreadLevel() == nil, MaxFillPercent: v.t.maxFillPercent(),
 	}
 }

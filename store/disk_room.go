@@ -15,6 +15,11 @@ const DefaultFullPercent = 80
 // collection.
 func diskReserve(d *Disk) int64 { return headroom.Of(d.SizeBytes) }
 
+// maxFillPercent returns the fill at which background work stops; see [headroom.ForGuests].
+func (t *tables) maxFillPercent() int {
+	return cmp.Or(t.planner.Limits.MaxFillPercent, headroom.DefaultMaxFill)
+}
+
 // fullThreshold is the free space below which a disk is nearly full. On a small disk, writes fail
 // before the percentage is reached.
 func (t *tables) fullThreshold(d *Disk) int64 {

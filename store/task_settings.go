@@ -55,6 +55,7 @@ func checkLimits(l *OperatorLimits) error {
 		{"max_down_percent", int64(l.MaxDownPercent), 0, 100},
 		{"scrub_every_seconds", l.ScrubEverySeconds, 0, maxScrubEvery},
 		{"max_imbalance_percent", int64(l.MaxImbalancePercent), 0, balanceOff},
+		{"max_fill_percent", int64(l.MaxFillPercent), 0, 100},
 	} {
 		if f.v < f.least || f.v > f.most {
 			return invalid(f.name, "must be %d to %d, not %d", f.least, f.most, f.v)
@@ -107,9 +108,13 @@ func (s *Store) SetOperatorLimits(ctx context.Context, l OperatorLimits, ifMatch
 	if l.MaxImbalancePercent != 0 {
 		detail += fmt.Sprintf(", imbalance %d%%", l.MaxImbalancePercent)
 	}
+	if l.MaxFillPercent != 0 {
+		detail += fmt.Sprintf(", fill %d%%", l.MaxFillPercent)
+	}
 	return s.setPlanner(ctx, ifMatch, JournalOperatorLimits, detail, func(rec *schema.PlannerRecord) bool {
 		next := l
 		next.MaxImbalancePercent = cmp.Or(l.MaxImbalancePercent, rec.Limits.MaxImbalancePercent) // older clients don't know it
+		next.MaxFillPercent = cmp.Or(l.MaxFillPercent, rec.Limits.MaxFillPercent)
 		changed := rec.Limits != next
 		rec.Limits = next
 		return changed

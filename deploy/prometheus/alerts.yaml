@@ -193,6 +193,13 @@ groups:
           summary: Store disks have failed, are slow or are nearly full
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#store-disk
+      - alert: GravenNoSpareRoom
+        expr: max by (job, kind, severity) (graven_alarms{kind="no-spare-room"}) > 0
+        for: 10m
+        annotations:
+          summary: The store disks have too little room to rebuild the copies of a lost host
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#no-spare-room
       - alert: GravenEtcdMemberDown
         expr: max by (job, kind, severity) (graven_alarms{kind="etcd-member-down"}) > 0
         for: 10m

@@ -59,7 +59,7 @@ func Table() []Package {
 		}},
 		{Path: "cmd/graven/internal/clustercmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/labels", "internal/release", "internal/wait",
-			"internal/words", "openapi",
+			"internal/headroom", "internal/words", "openapi",
 		}, Tests: []string{"store"}},
 		{Path: "cmd/graven/internal/poolcmd", Imports: []string{"agent", "apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/wait", "internal/words", "openapi", "pmemlog", "pmemlog/format", "volume/copies", "volume/manage"}},
 		{Path: "cmd/graven/internal/authcmd", Imports: []string{

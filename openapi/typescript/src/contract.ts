@@ -2426,11 +2426,11 @@ export interface components {
         /**
          * @description Why the task was planned. The replica's daemon is `down` for longer than the grace time, `lost`, `read-only` or
          *     `draining`; the replica is `missing`, `damaged`, or `behind` while no writer fills it, or it shares a
-         *     `failure-domain` with another replica; a client `requested` the task; the log has `no-writer`; the replica is
+         *     `failure-domain` with another replica, or its daemon lacks a required `label`, which both also apply to copies; a client `requested` the task; the log has `no-writer`; the replica is
          *     `condemned`; the scrub is `due`; the pools or the store disks are out of `balance`; a copy moves to its gateway's host for `locality`.
          * @enum {string}
          */
-        OperatorStatusReason: "down" | "lost" | "missing" | "damaged" | "behind" | "read-only" | "failure-domain" | "draining" | "requested" | "no-writer" | "condemned" | "due" | "balance" | "locality";
+        OperatorStatusReason: "down" | "lost" | "missing" | "damaged" | "behind" | "read-only" | "failure-domain" | "draining" | "requested" | "no-writer" | "condemned" | "due" | "balance" | "locality" | "label";
         /** @enum {string} */
         ContentFormat: "raw" | "diff";
         Extent: {
@@ -2913,6 +2913,12 @@ export interface components {
              *     balancing off. It is 5, and absent, until it is set. A request without it keeps the present value.
              */
             max_imbalance_percent?: number;
+            /**
+             * Format: int32
+             * @description Up to which fill rebuilds, moves and jobs may write to a store disk. The rest is kept for guests. It is 90, and absent, until it is
+             *     set. A request without it keeps the present value.
+             */
+            max_fill_percent?: number;
         };
         /** @description The `OperatorLimits` of a request, which take no other members. */
         NewOperatorLimits: {
@@ -2954,6 +2960,12 @@ export interface components {
              *     balancing off. It is 5, and absent, until it is set. A request without it keeps the present value.
              */
             max_imbalance_percent?: number;
+            /**
+             * Format: int32
+             * @description Up to which fill rebuilds, moves and jobs may write to a store disk. The rest is kept for guests. It is 90, and absent, until it is
+             *     set. A request without it keeps the present value.
+             */
+            max_fill_percent?: number;
         };
         OperatorSettings: {
             paused: boolean;
@@ -3304,6 +3316,11 @@ export interface components {
         StoreTasks: {
             /** @description All API servers know several disks for a daemon. Until then, it reports only one. */
             several_disks?: boolean;
+            /**
+             * Format: int32
+             * @description Up to which fill rebuilds, moves and jobs may write to the disk. Servers before 0.10.0 leave it out.
+             */
+            max_fill_percent?: number;
             /** @description Copies that are no longer needed. The daemon removes them with all their objects. */
             remove: components["schemas"]["UUID"][];
             /**
@@ -3658,6 +3675,12 @@ export interface components {
             state: components["schemas"]["VolumeState"] | string;
             /** @description No copy follows the volume's gateway to its host. */
             no_locality?: boolean;
+            /**
+             * Format: int32
+             * @description How many copies count in the weakest part of the volume and its origins: they are complete, available, in different failure domains,
+             *     and on daemons with the volume's labels. Absent for other stores, for a volume that was never opened, and from servers before 0.10.0.
+             */
+            independent_copies?: number;
             /**
              * Format: int32
              * @description How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.
@@ -4125,6 +4148,11 @@ export interface components {
             retired?: boolean;
             state: components["schemas"]["VolumeCopyState"] | string;
             /**
+             * @description Why the copy does not count, if it shares its failure domain with another copy, or its daemon lacks a label that the volume requires.
+             * @example shares the rack a with the copy on a1
+             */
+            misplaced?: string;
+            /**
              * Format: double
              * @description For how long the daemon has been down, or its disk has failed; absent while both work.
              */
@@ -4444,13 +4472,13 @@ export interface components {
             rebuild: components["schemas"]["Backlog"];
             balance: components["schemas"]["Backlog"];
         };
-        /** @description Whether the other hosts could take the copies of the host with the largest store disks. They could if both counts are 0. */
+        /** @description Whether the other hosts could take the copies of any one host. They could if both counts are 0. */
         HostLoss: {
-            /** @description Absent if no host has a store disk. */
+            /** @description The largest host whose copies would find no room, or else no failure domain; otherwise the largest host. Absent if no host has a store disk. */
             host?: string;
             /** @description Copies for which no other failure domain has a suitable disk. */
             no_domain_count: number;
-            /** @description Other copies that would find no room. */
+            /** @description Other copies that may find no room below `max_fill_percent`. */
             no_room_count: number;
             /**
              * Format: int64
@@ -5297,7 +5325,7 @@ export interface components {
             store_lag_seconds?: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */

@@ -79,4 +79,7 @@ type OperatorLimits struct {
 	// MaxImbalancePercent is how far the fill of a disk or a pool may differ from the mean. 0 means
 	// the default, and 100 turns balancing off.
 	MaxImbalancePercent int `json:"max_imbalance_percent,omitempty"`
+	// MaxFillPercent is the fill of a store disk at which rebuilds, moves and jobs stop. 0 means the
+	// default.
+	MaxFillPercent int `json:"max_fill_percent,omitempty"`
 }

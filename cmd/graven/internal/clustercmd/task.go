@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/headroom"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -235,7 +236,7 @@ type limitFlags struct {
 	set                         *pflag.FlagSet
 	grace, stuck, scrub         time.Duration
 	perDaemon, cluster, maxDown int32
-	imbalance                   int32
+	imbalance, fill             int32
 }
 
 func newTaskLimits(a *ui.App) *cobra.Command {
@@ -255,6 +256,8 @@ at once, but not to running tasks.`,
 	f.set.Int32Var(&f.cluster, "cluster", 0, "maximum number of tasks in the cluster")
 	f.set.Int32Var(&f.maxDown, "max-down", 0, "safety limit: start no tasks while more than this `PERCENT` of daemons are down")
 	f.set.Int32Var(&f.imbalance, "max-imbalance", 0, "move copies and replicas when the fill of a disk or a pool differs from the mean by more than this `PERCENT`; 100 for never")
+	f.set.Int32Var(&f.fill, "max-fill", 0,
+		"rebuilds, moves and jobs fill a store disk up to this `PERCENT`, and leave the rest to guests")
 	ui.DurationVar(f.set, &f.scrub, "scrub-every", 0, "interval between scrubs of each daemon's pool; 0 for never")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := f.check(); err != nil {
@@ -301,6 +304,9 @@ func (f *limitFlags) check() error {
 	if f.set.Changed("max-imbalance") && (f.imbalance < 1 || f.imbalance > 100) {
 		return fault.Invalidf("--max-imbalance is %d: must be 1 to 100; 100 turns balancing off", f.imbalance)
 	}
+	if f.set.Changed("max-fill") && (f.fill < 1 || f.fill > 100) {
+		return fault.Invalidf("--max-fill is %d: must be 1 to 100, such as 95", f.fill)
+	}
 	for _, d := range []struct {
 		flag  string
 		value time.Duration
@@ -325,7 +331,7 @@ func (f *limitFlags) named() bool {
 
 // apply changes the limits that the command line sets.
 func (f *limitFlags) apply(l openapi.OperatorLimits) openapi.OperatorLimits {
-	l.MaxImbalancePercent = 0 // the server keeps it, and an older server would refuse it
+	l.MaxImbalancePercent, l.MaxFillPercent = 0, 0 // the server keeps them, and an older server would refuse them
 	for flag, set := range f.setters(&l) {
 		if f.set.Changed(flag) {
 			set()
@@ -342,6 +348,7 @@ func (f *limitFlags) setters(l *openapi.OperatorLimits) map[string]func() {
 		"cluster":       func() { l.Cluster = f.cluster },
 		"max-down":      func() { l.MaxDownPercent = f.maxDown },
 		"max-imbalance": func() { l.MaxImbalancePercent = f.imbalance },
+		"max-fill":      func() { l.MaxFillPercent = f.fill },
 		"scrub-every":   func() { l.ScrubEverySeconds = int64(f.scrub / time.Second) },
 	}
 }
@@ -360,6 +367,7 @@ func showTaskSettings(a *ui.App, body []byte) error {
 		t.Row("max down", strconv.Itoa(int(s.Limits.MaxDownPercent))+"%")
 		t.Row("scrub every", everySeconds(s.Limits.ScrubEverySeconds))
 		t.Row("max imbalance", fmt.Sprintf("%d%%", cmp.Or(s.Limits.MaxImbalancePercent, defaultImbalance)))
+		t.Row("max fill", fmt.Sprintf("%d%%", cmp.Or(s.Limits.MaxFillPercent, headroom.DefaultMaxFill)))
 	})
 }
 

@@ -126,7 +126,7 @@ func TestOperatorCommands(t *testing.T) {
 	const list = "GET /v1/operators?limit=1000"
 	const settings = "GET /v1/operators/settings"
 	shown := func(paused, grace, scrub string) string {
-		return "paused " + paused + "\ngrace " + grace + "\nstuck after 15m0s\nper daemon 2\ncluster 16\nmax down 25%\nscrub every " + scrub + "\nmax imbalance 5%"
+		return "paused " + paused + "\ngrace " + grace + "\nstuck after 15m0s\nper daemon 2\ncluster 16\nmax down 25%\nscrub every " + scrub + "\nmax imbalance 5%\nmax fill 90%"
 	}
 	for name, tt := range map[string]struct {
 		args   []string
@@ -185,7 +185,7 @@ func TestOperatorCommands(t *testing.T) {
 		},
 		"all limits": {
 			[]string{"limits", "--grace", "1s", "--stuck-after", "2m", "--per-daemon", "3", "--cluster", "4", "--max-down", "0", "--scrub-every", "0"},
-			"paused false\ngrace 1s\nstuck after 2m0s\nper daemon 3\ncluster 4\nmax down 0%\nscrub every never\nmax imbalance 5%",
+			"paused false\ngrace 1s\nstuck after 2m0s\nper daemon 3\ncluster 4\nmax down 0%\nscrub every never\nmax imbalance 5%\nmax fill 90%",
 			[]string{settings, `PUT /v1/operators/settings "41" ` +
 				`{"cluster":4,"grace_seconds":1,"max_down_percent":0,"per_daemon":3,"scrub_every_seconds":0,"timeout_seconds":120}`},
 		},
