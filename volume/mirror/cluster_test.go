@@ -31,7 +31,9 @@ type host struct {
 	server  *httptest.Server
 	hidden  bool // gateways can't read its folder
 
-	draining bool // guarded by the cluster's lock
+	// The cluster's lock guards these.
+	draining bool
+	failing  time.Duration // for how long its agent has reported an error of the disk
 }
 
 func parse(t testing.TB, text string) format.ID {
@@ -202,6 +204,8 @@ func (c *cluster) Change(_ context.Context, ch Change) (*State, error) {
 		switch {
 		case o.Disk != h.id:
 			o.Condition = Lost
+		case h.failing > 0:
+			o.Condition, o.Away = Failed, h.failing
 		case h.server == nil:
 			o.Condition = Down
 		case h.draining:

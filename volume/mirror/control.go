@@ -83,7 +83,7 @@ type Copy struct {
 	Daemon           string
 	Complete         bool
 	Condition        Condition
-	Away             time.Duration // for how long the daemon has been down
+	Away             time.Duration // for how long the daemon has been down, or its disk has failed
 	Address          string
 	Dir              string // the disk's folder on the daemon's host
 	Retired          bool   // its volume was deleted

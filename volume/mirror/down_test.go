@@ -39,3 +39,24 @@ func TestNoWaitForHostThatIsDown(t *testing.T) {
 		t.Errorf("a write has asked the host %d times", n)
 	}
 }
+
+// An agent opens an idle volume only until nothing is left to do, so it can't time the failure of a disk itself. A disk
+// that is read-only even answers.
+func TestCopyOnFailedDiskIsReplaced(t *testing.T) {
+	t.Parallel()
+	for _, unmounted := range []bool{true, false} {
+		c := newCluster(t, 3)
+		s := c.gateway(c.options(), nil)
+		n, b := c.put(s, 1)
+		if unmounted {
+			c.hosts[0].stop()
+		}
+		c.mu.Lock()
+		c.hosts[0].failing = time.Hour
+		c.mu.Unlock()
+		c.until("the copy is replaced", c.isComplete("d2", "d3"))
+		if !c.has(c.hosts[2], n, b) {
+			t.Error("the new copy lacks the object")
+		}
+	}
+}

@@ -52,7 +52,8 @@ func (p *policy) wantsCopy() bool {
 // canStay reports whether a copy can stay.
 func (p *policy) canStay(m *member) bool {
 	c := m.registered()
-	return (c.Condition == OK || c.Condition == Failed || c.Condition == Down && c.Away < p.opts.Grace) && !m.isFull() && m.silence() < p.opts.Grace
+	mayReturn := (c.Condition == Failed || c.Condition == Down) && c.Away < p.opts.Grace
+	return (c.Condition == OK || mayReturn) && !m.isFull() && m.silence() < p.opts.Grace
 }
 
 // removable returns a copy that may be removed: its disk is lost, or it keeps a full set from getting a working copy, or it is the least useful copy and

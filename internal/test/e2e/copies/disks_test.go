@@ -91,3 +91,15 @@ func TestSecondDiskWaitsForTheLastServer(t *testing.T) {
 	await.Within(t, e2e.TendPatience, func() string { return h.Graven("df") }, func() bool { return disks() == 2 })
 	h.verify()
 }
+
+// No gateway serves the volume, and the agent of the missing disk keeps running.
+func TestIdleVolumeLeavesAnUnmountedDisk(t *testing.T) {
+	e2e.Long(t)
+	h := e2e.NewIdleSite(t, e2e.LongLease)
+	content := h.Written("v1", 8<<20)
+	h.StartAgent(true)
+	h.Graven("operator", "limits", "--grace", "3s")
+	h.Hide("d1")
+	tended(h, "the copy is rebuilt", func() bool { return h.Holders("v1") == "d2 d4" })
+	h.Has("v1", content)
+}
