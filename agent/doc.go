@@ -92,7 +92,9 @@
 //	{"version":0,"dir":"/var/lib/graven/store","disk":{"disk":"<ID>","opens":4}}
 //
 // tells the store disk from its older images, and a folder whose file system is not mounted from a
-// wrong one. If it is damaged, neither is detected at the next start.
+// wrong one. If it is damaged, neither is detected at the next start. "others" has further disks by
+// their folders, and "replaced" the last 64 disks whose folders got new disks. A disk is known by its
+// ID, so it may move to any folder.
 //
 // Writers speak rdmaio/tcp to the agent. The agent speaks HTTP to the control plane,
 // as package openapi defines.

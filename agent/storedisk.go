@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -61,20 +62,46 @@ func newStoreDisk(group *storeDisks, dir string) (*storeDisk, error) {
 	}
 	d.tests, d.audits = newDiskTests(a, d.news), newAudits(a.log, d.now, d.news)
 	d.descriptions = newDescriptions(a.log, d.now, d.news)
-	var err error
-	d.status.Incarnation, err = loadDisk(a.opts.Dir, d.dir)
-	if err != nil {
-		a.log.Warn("the record of the store disk can't be read; an older image of the disk is not detected", "err", err)
-	}
+	d.status.Incarnation = group.known.recall(dir, "")
 	peers, err := newStorePeers(a)
 	if err != nil {
 		return nil, err
 	}
-	d.options = copies.Options{Peers: peers.find, Daemon: a.id, Size: uint64(a.opts.StoreSize), Known: d.status.Incarnation, Spare: d.spare, Log: a.logPart}
+	d.options = copies.Options{
+		Peers: peers.find, Daemon: a.id, Size: uint64(a.opts.StoreSize), Spare: d.spare, Log: a.logPart,
+		Known: d.status.Incarnation,
+	}
 	if err := d.createFirst(); err != nil {
 		return nil, bad("StoreDir", "%v", err)
 	}
 	return d, examineStore(d.dir, &d.options)
+}
+
+// recall implements [copies.Options.Recall].
+func (d *storeDisk) recall(id string) (copies.Incarnation, error) {
+	if other := d.group.openAs(id); other != nil {
+		return copies.Incarnation{}, fmt.Errorf(
+			"%s is an image of the disk in %s; empty one of them, and format it with graven store format", d.dir, other.dir)
+	}
+	return d.group.known.recall(d.dir, id), nil
+}
+
+// remember records that the folder has this disk now. The caller holds the group's lock for openings.
+func (d *storeDisk) remember(disk copies.Incarnation) {
+	if dir := d.group.known.opened(d.dir, disk); dir != "" {
+		d.a.log.Info("the store disk has moved to another folder", "disk", disk.Disk, "from", dir, "dir", d.dir)
+		other := d.group.all[slices.Index(d.group.known.dirs, dir)]
+		d.mu.Lock()
+		status, reported := d.status, d.reported
+		d.mu.Unlock()
+		other.mu.Lock()
+		other.status, other.reported = status, reported
+		other.mu.Unlock()
+		signal(other.news)
+	}
+	if err := d.group.known.save(); err != nil {
+		d.a.log.Warn("can't store the record of the store disk; an older image of it would not be detected", "err", err)
+	}
 }
 
 // createFirst creates the disk if the daemon has never had one, and it should be in the daemon's own folder.
@@ -183,20 +210,19 @@ func (d *storeDisk) tellSpeed(rate uint64) {
 // open opens the disk and starts to serve and to scrub it.
 func (d *storeDisk) open(ctx context.Context) (*copies.Disk, error) {
 	d.findNeighbours()
-	disk, err := copies.Open(d.dir, d.options)
+	o := d.options
+	o.Recall = d.recall
+	disk, err := copies.Open(d.dir, o)
 	if err != nil {
 		return nil, err
 	}
 	s := disk.Status()
 	d.group.opening.Lock()
 	defer d.group.opening.Unlock()
-	if other := d.group.openAs(s.Disk); other != nil {
-		return nil, errors.Join(fmt.Errorf("%s is an image of the disk in %s; empty one of them, and format it with graven store format", d.dir, other.dir), disk.Close())
+	if _, err := d.recall(s.Disk); err != nil { // an image of it was opened meanwhile
+		return nil, errors.Join(err, disk.Close())
 	}
-	d.options.Known = s.Incarnation
-	if err := saveDisk(d.a.opts.Dir, d.dir, len(d.group.all) == 1, s.Incarnation); err != nil {
-		d.a.log.Warn("can't store the record of the store disk; an older image of it would not be detected", "err", err)
-	}
+	d.remember(s.Incarnation)
 	log := d.a.log.With("dir", d.dir, "disk", s.Disk, "addr", d.group.address, "place", s.Place.Text, "copies", len(disk.Copies()), "free_bytes", s.Free, "size_bytes", s.Size)
 	if log.Info("serving copies of volumes"); s.Volatile() {
 		log.Warn("the store disk is volatile: all copies on it are lost when the machine restarts; give the agent a folder on a disk")

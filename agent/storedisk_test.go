@@ -27,13 +27,14 @@ import (
 type desk struct {
 	mu      sync.Mutex
 	last    openapi.ReportStoreRequest
+	inDir   map[string]openapi.ReportStoreRequest // the last report about each folder
 	reports int
 	tasks   openapi.StoreTasks
 	old     bool // the server does not know the path
 }
 
 func newDesk(c *cluster) *desk {
-	d := &desk{tasks: openapi.StoreTasks{ReportEverySeconds: 0.05}}
+	d := &desk{tasks: openapi.StoreTasks{ReportEverySeconds: 0.05}, inDir: map[string]openapi.ReportStoreRequest{}}
 	c.gate.mu.Lock()
 	defer c.gate.mu.Unlock()
 	c.gate.stores = d
@@ -57,7 +58,7 @@ func (d *desk) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}
-	d.last = body
+	d.last, d.inDir[body.Dir] = body, body
 	_ = json.NewEncoder(w).Encode(d.tasks)
 }
 

@@ -19,6 +19,7 @@ const maxStoreDisks = 64
 type storeDisks struct {
 	a       *Agent
 	all     []*storeDisk
+	known   *knownDisks
 	address string // at which gateways reach them
 	// accepted is closed when the API servers know several disks for a daemon. An older server would take each for the
 	// replacement of the other, so only the first disk is reported until then.
@@ -39,8 +40,16 @@ func newStoreDisks(a *Agent) (*storeDisks, error) {
 	}
 	s := &storeDisks{a: a, accepted: make(chan struct{}), repairs: map[*storeDisk][]string{}}
 	s.accept = sync.OnceFunc(func() { close(s.accepted) })
-	for _, dir := range a.opts.storeDirs() {
-		d, err := newStoreDisk(s, absolute(dir))
+	dirs := a.opts.storeDirs()
+	for i := range dirs {
+		dirs[i] = absolute(dirs[i])
+	}
+	var err error
+	if s.known, err = loadKnownDisks(a.opts.Dir, dirs); err != nil {
+		a.log.Warn("the record of the store disk can't be read; an older image of the disk is not detected", "err", err)
+	}
+	for _, dir := range dirs {
+		d, err := newStoreDisk(s, dir)
 		if err != nil {
 			return nil, err
 		}

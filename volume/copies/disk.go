@@ -50,6 +50,9 @@ type Options struct {
 	// Known is the newest incarnation that the daemon knows, from [Status], if any. A newly formatted disk has another ID, and is accepted. One
 	// that was used before Known is not.
 	Known Incarnation
+	// Recall replaces Known for a daemon whose disks may change their folders. It gets the ID of the disk in the
+	// folder, or "". Its error ends the open before the disk is changed.
+	Recall func(disk string) (Incarnation, error)
 	// Log gives access to the daemon's replicas of logs. Nil: it has none.
 	Log Log
 	// Peers finds the other parts of a volume, for audits and for the rights of clones. Nil: these fail for a volume with several parts.
@@ -160,6 +163,12 @@ func (d *Disk) open(o *Options) error {
 func (d *Disk) check(o *Options) error {
 	m := &d.marker
 	err := load(d.root, markerName, m)
+	if o.Recall != nil {
+		var refused error
+		if o.Known, refused = o.Recall(m.Disk); refused != nil {
+			return refused
+		}
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && o.Known.Disk != "":
 		return fmt.Errorf("%w: %s has no file %s; mount the file system of disk %s there, or if that disk is lost, make a new one with: graven store format %s",
