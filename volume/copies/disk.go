@@ -96,7 +96,7 @@ type Disk struct {
 type Status struct {
 	Incarnation
 	Place            objects.Place // what kind of file system it is on; see Volatile
-	Size, Used, Free uint64        // bytes
+	Size, Used, Free uint64        // bytes; the disk's fill is Used / (Used + Free)
 	FromLog          uint64        // bytes of objects that were built from replicas of logs since the disk was opened
 	FewInodes        bool          // the free inodes limit Free
 	// SlowRate is how many bytes a second the disk moves while that is too slow; else 0. See [Disk.WatchSpeed].
@@ -193,12 +193,12 @@ func (d *Disk) check(o *Options) error {
 		return err
 	}
 	d.fs = o.statfs
-	_, whole, err := d.statfs()
+	system, err := d.statfs()
 	if err != nil {
 		return err
 	}
-	if d.size = o.Size; d.size > whole && !d.sizeVaries() {
-		return fmt.Errorf("%w: %d bytes, but the file system of %s has only %d; give a smaller size, or mount the disk's file system there", ErrSize, o.Size, d.dir, whole)
+	if d.size = o.Size; d.size > system.all && !d.sizeVaries() {
+		return fmt.Errorf("%w: %d bytes, but the file system of %s has only %d; give a smaller size, or mount the disk's file system there", ErrSize, o.Size, d.dir, system.all)
 	}
 	return nil
 }
@@ -232,15 +232,16 @@ func (d *Disk) Probe() error {
 
 // Status returns how the disk is now.
 func (d *Disk) Status() Status {
-	free, all, err := d.statfs()
-	s := Status{Incarnation: d.marker.Incarnation, Place: d.place, Size: d.sizeIn(all), FromLog: d.built.Load(), Err: cmp.Or(d.isThere(), err)}
+	room, err := d.statfs()
+	s := Status{Incarnation: d.marker.Incarnation, Place: d.place, Size: d.sizeIn(room.all), FromLog: d.built.Load()}
+	s.Err = cmp.Or(d.isThere(), err)
 	if system, err := d.fileSystem(); err == nil {
 		s.FewInodes = hasFewInodes(&system)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	s.SlowRate = d.speed.slow.Load()
-	s.Used, s.Free = d.used, d.left(free, s.Size)
+	s.Used, s.Free = d.fill(room)
 	return s
 }
 

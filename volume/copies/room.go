@@ -22,20 +22,23 @@ func (d *Disk) fileSystem() (s unix.Statfs_t, err error) {
 	return s, err
 }
 
-// statfs returns how many bytes the file system has free for copies, and how many in all.
-func (d *Disk) statfs() (free, all uint64, err error) {
+// space is a file system's bytes: those that are free for copies, those that any files take, and all.
+type space struct{ free, taken, all uint64 }
+
+func (d *Disk) statfs() (space, error) {
 	s, err := d.fileSystem()
 	if err != nil {
-		return 0, 0, fmt.Errorf("find the free space of %s: %w", d.dir, err)
+		return space{}, fmt.Errorf("find the free space of %s: %w", d.dir, err)
 	}
-	free, all = s.Bavail*uint64(s.Bsize), s.Blocks*uint64(s.Bsize)
+	block := uint64(s.Bsize)
+	fs := space{free: s.Bavail * block, taken: (s.Blocks - min(s.Blocks, s.Bfree)) * block, all: s.Blocks * block}
 	if d.spare != nil {
-		free -= min(free, d.spare())
+		fs.free -= min(fs.free, d.spare())
 	}
 	if hasFewInodes(&s) {
-		free = min(free, s.Ffree*bytesPerInode)
+		fs.free = min(fs.free, s.Ffree*bytesPerInode)
 	}
-	return free, all, nil
+	return fs, nil
 }
 
 // Each object takes an inode. Below fewInodes, an inode counts as bytesPerInode of room, so the disk
@@ -62,21 +65,35 @@ func (d *Disk) sizeIn(all uint64) uint64 {
 	return d.size
 }
 
-// left returns how many bytes can still be stored, of those that the file system has free. The lock is held.
-func (d *Disk) left(free, size uint64) uint64 {
-	return min(free, size-min(size, d.used+d.reserved))
+// fill returns the disk's used and free bytes, both by the same measure. Options.Size limits the lengths of the
+// objects. A file system that compresses needs fewer bytes, and can hold more than its size. The lock is held.
+func (d *Disk) fill(fs space) (used, free uint64) {
+	if left := d.size - min(d.size, d.used); d.size > 0 && left < fs.free {
+		return d.used, left
+	}
+	return min(d.used, fs.taken), fs.free
+}
+
+// left returns how many bytes can be stored besides the objects that are being put. The lock is held.
+func (d *Disk) left(fs space) uint64 {
+	written := min(d.reserved, fs.taken-min(fs.taken, d.used)) // at most
+	left := fs.free - min(fs.free, d.reserved-written)
+	if d.size > 0 {
+		left = min(left, d.size-min(d.size, d.used+d.reserved))
+	}
+	return left
 }
 
 // reserve keeps room for an object that is being put, until the returned function is called. The last room is for the objects of checkpoints.
 func (d *Disk) reserve(kind format.Kind, bytes int64) (release func(), err error) {
-	free, all, err := d.statfs()
+	fs, err := d.statfs()
 	if err != nil {
 		return nil, err
 	}
-	n, size := uint64(bytes), d.sizeIn(all)
+	n, size := uint64(bytes), d.sizeIn(fs.all)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	left := d.left(free, size)
+	left := d.left(fs)
 	if left -= min(left, reserve.OfDisk(size, kind, bytes)); left < n {
 		return nil, fmt.Errorf("%w: %s has room for %d bytes, and the object has %d", objects.ErrFull, d.dir, left, n)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -90,5 +91,56 @@ func TestDiskWithoutInodesIsFull(t *testing.T) {
 				t.Errorf("%+v: an object of kind %c: %v", c, kind, err)
 			}
 		}
+	}
+}
+
+// The fill of a disk is used / (used + free), so both count the same kind of bytes.
+func TestUsedAndFreeBytes(t *testing.T) {
+	t.Parallel()
+	for what, c := range map[string]struct{ limit, objects, taken, used, free uint64 }{ // MiB of a file system with 1000
+		"its own":                  {objects: 300, taken: 310, used: 300, free: 690},
+		"shared":                   {objects: 100, taken: 700, used: 100, free: 300},
+		"compressed":               {objects: 1040, taken: 260, used: 260, free: 740},
+		"limited":                  {limit: 400, objects: 300, taken: 310, used: 300, free: 100},
+		"limited and compressed":   {limit: 400, objects: 300, taken: 75, used: 300, free: 100},
+		"limited, and nearly full": {limit: 400, objects: 100, taken: 950, used: 100, free: 50},
+	} {
+		d := opened(t, formatted(t, t.TempDir()), Options{Size: c.limit << 20, statfs: func(s *unix.Statfs_t) error {
+			*s = unix.Statfs_t{Bsize: 1 << 20, Blocks: 1000, Bfree: 1000 - c.taken, Bavail: 1000 - c.taken}
+			return nil
+		}})
+		d.used = c.objects << 20
+		if s := d.Status(); s.Used != c.used<<20 || s.Free != c.free<<20 {
+			t.Errorf("%s: %d MiB are used and %d free, want %d and %d", what, s.Used>>20, s.Free>>20, c.used, c.free)
+		}
+	}
+}
+
+func TestBtrfsHoldsMoreThanItsSize(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compresses 300 MiB")
+	}
+	t.Parallel()
+	d := opened(t, formatted(t, disk.Btrfs(t, 256<<20)), Options{})
+	if err := d.Create(copyID, ownerID); err != nil {
+		t.Fatal(err)
+	}
+	c := serve(t, d, Handler(d))
+	for number := range uint64(38) {
+		name := format.Name{Volume: volumeID(), Kind: format.KindSegment, Number: format.Number{Number: number + 1}}
+		name.Term = format.Term{Epoch: 3, Nonce: 7}
+		b := format.NewBuilder(format.Trailer{Name: name, Version: format.Version2}, nil)
+		for i := range uint64(2048) {
+			if _, err := b.Add(i, func(p []byte) error { p[0] = 1; return nil }); err != nil {
+				t.Fatal(err)
+			}
+		}
+		content, _ := b.Finish()
+		if err := c.Put(t.Context(), name.String(), content); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if s := d.Status(); s.Used > s.Free {
+		t.Errorf("the disk seems more than half full: %+v", s)
 	}
 }

@@ -36,6 +36,14 @@ func Ext4On(t *testing.T, device string) string {
 	return mount(t, "ext4", map[string]string{"source": device})
 }
 
+// Btrfs returns the folder of a new Btrfs of size bytes, at least 128 MiB, which compresses with zstd.
+func Btrfs(t *testing.T, size int64) string {
+	t.Helper()
+	device := Loop(t, filepath.Join(t.TempDir(), "disk"), size)
+	run(t, "mkfs.btrfs", "-q", "-f", device)
+	return mount(t, "btrfs", map[string]string{"source": device, "compress-force": "zstd"})
+}
+
 // Ext4AfterPowerCut returns the folder of an ext4 file system as a power cut leaves it, with what its device has received. medium is the
 // file behind the device. Call [ShutDown] before, which ends the writing.
 func Ext4AfterPowerCut(t *testing.T, medium string) string {
