@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/google/uuid"
+	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
@@ -86,7 +87,8 @@ func openExisting(o *Options, path string, watch *observer) (*pmemlog.Pool, erro
 }
 
 // lookUnderThePool checks whether the pool is in memory that a restart of the machine
-// erases, whatever its medium is called, and logs a warning then.
+// erases, whatever its medium is called, and logs a warning then. It also warns of a
+// file system that can't keep the pool's space.
 func (a *Agent) lookUnderThePool(sysfs string) {
 	if a.opts.Media == MediaVolatile {
 		return
@@ -96,6 +98,21 @@ func (a *Agent) lookUnderThePool(sysfs string) {
 		a.log.Warn("the pool is volatile: all data in it is lost when the machine restarts; use a disk or persistent memory, or only logs that may be lost",
 			"pool", path, "reason", a.forgets)
 	}
+	if name := copiesOnWrite(path); name != "" {
+		a.log.Warn("the pool's file system needs free space for each overwrite: when it is full, open logs fail; "+
+			"put the pool on ext4, XFS or a partition", "pool", path, "file_system", name)
+	}
+}
+
+// copiesOnWrite returns the name of a pool file's file system if that never overwrites in place, and otherwise "".
+func copiesOnWrite(path string) string {
+	const zfsMagic = 0x2fc12fc1
+	var fs unix.Statfs_t
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || unix.Statfs(path, &fs) != nil {
+		return ""
+	}
+	names := map[uint32]string{unix.BTRFS_SUPER_MAGIC: "Btrfs", zfsMagic: "ZFS", unix.BCACHEFS_SUPER_MAGIC: "bcachefs"}
+	return names[uint32(fs.Type)]
 }
 
 // media returns the medium to report: volatile if the pool is lost with a restart of the

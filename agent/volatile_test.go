@@ -61,3 +61,20 @@ func TestPoolInMemoryIsVolatile(t *testing.T) {
 		})
 	}
 }
+
+func TestWarningAboutBtrfs(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	for dir, warned := range map[string]bool{disk.Btrfs(t, 256<<20): true, disk.Ext4(t, 64<<20): false} {
+		var log bytes.Buffer
+		o := c.options("d1")
+		o.Dir, o.Logger = dir, slog.New(slog.NewTextHandler(&log, nil))
+		a, err := New(o)
+		if err == nil {
+			err = a.Close()
+		}
+		if err != nil || strings.Contains(log.String(), "file_system=Btrfs") != warned {
+			t.Errorf("%v: %s", err, &log)
+		}
+	}
+}
