@@ -90,10 +90,32 @@ func (j jobs) rename(ctx context.Context, id, name string) error {
 }
 
 func (j jobs) delete(ctx context.Context, id string, withSnapshots bool) error {
+	if err := j.endJobs(ctx, id); err != nil {
+		return err
+	}
 	if _, err := j.run(ctx, openapi.JobRequest{Kind: openapi.JobDelete, Volume: id, WithSnapshots: withSnapshots}); !errors.Is(err, apiclient.ErrNoJobs) {
 		return err
 	}
 	return j.library.delete(ctx, id, withSnapshots)
+}
+
+// endJobs ends the jobs that would keep a volume from being deleted for long.
+func (j jobs) endJobs(ctx context.Context, id string) error {
+	all, err := j.unfinished(ctx, id)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	v, err := j.m.Find(ctx, id)
+	for i := 0; i < len(all) && err == nil; i++ {
+		if !apicall.YieldsToDeletion(v, &all[i]) {
+			continue
+		}
+		_, err = apiclient.NewJobs(j.api).Cancel(ctx, all[i].JobID, true)
+		if openapi.IsProblem(err, openapi.ProblemConflict) { // it has just ended
+			err = nil
+		}
+	}
+	return err
 }
 
 func (j jobs) createSnapshot(ctx context.Context, name manage.SnapshotName) error {
@@ -144,21 +166,28 @@ func isOrphan(job *openapi.Job) bool {
 	}, job.Kind)
 }
 
+// unfinished returns the unfinished jobs of a volume, the newest first.
+func (j jobs) unfinished(ctx context.Context, volume string) ([]openapi.Job, error) {
+	params := &openapi.ListJobsParams{Volume: volume, Unfinished: true}
+	rsp, err := apicall.Checked(apiclient.VolumeOps(j.api).ListJobsWithResponse(ctx, params))
+	if openapi.IsProblem(err, openapi.ProblemNotFound) || errors.Is(err, apiclient.ErrNoJobs) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, orUnavailable(err)
+	}
+	list, err := apicall.Decoded[openapi.JobList](rsp.Body)
+	return list.Items, err
+}
+
 // finish waits for the end of some unfinished jobs of a volume, and reports whether there were any.
 func (j jobs) finish(ctx context.Context, volume string, wanted func(*openapi.Job) bool) (found bool, _ error) {
 	if volume == "" {
 		return false, nil
 	}
-	rsp, err := apicall.Checked(apiclient.VolumeOps(j.api).ListJobsWithResponse(ctx, &openapi.ListJobsParams{Volume: volume, Unfinished: true}))
-	if openapi.IsProblem(err, openapi.ProblemNotFound) || errors.Is(err, apiclient.ErrNoJobs) {
-		return false, nil
-	}
-	if err != nil {
-		return false, orUnavailable(err)
-	}
-	list, err := apicall.Decoded[openapi.JobList](rsp.Body)
-	for i := range slices.Backward(list.Items) { // the oldest first
-		if job := &list.Items[i]; wanted(job) {
+	all, err := j.unfinished(ctx, volume)
+	for i := range slices.Backward(all) { // the oldest first
+		if job := &all[i]; wanted(job) {
 			if _, err := j.await(ctx, job); !apiclient.JobEnded(job) {
 				return true, err
 			}

@@ -106,3 +106,17 @@ func TestControllerFinishesTheJobsOfItsPredecessor(t *testing.T) {
 		t.Errorf("the group's first job is %+v", job)
 	}
 }
+
+// No agent reaches the folder, so the check would wait for ever.
+func TestDeleteVolumeEndsTheVolumesJobs(t *testing.T) {
+	t.Parallel()
+	o, r := optionsAt(t, api), newRequest()
+	d, ctx, jobs := newDriver(t, o), t.Context(), apiclient.NewJobs(o.API)
+	r.Parameters["store"] = t.TempDir()
+	d.gets(codes.OK)(d.CreateVolume(ctx, r))
+	job := get(jobs.Start(ctx, openapi.JobRequest{Kind: openapi.JobCheck, Volume: r.GetName()}, ""))(t)
+	d.gets(codes.OK)(d.DeleteVolume(ctx, &spec.DeleteVolumeRequest{VolumeId: r.GetName()}))
+	if job = get(jobs.Get(ctx, job.JobID))(t); job.State != openapi.JobCancelled {
+		t.Errorf("the job is %s", job.State)
+	}
+}

@@ -285,7 +285,7 @@ func (c *jobCreation) enqueue(ctx context.Context) error {
 		name := c.rec.Volumes[min(i, len(c.rec.Volumes)-1)].Name
 		for _, other := range q.rec.Jobs {
 			if mine.Locks || other.Locks || mine.Long && other.Long || c.rec.Creates {
-				return &JobError{other.JobID, fmt.Sprintf("job %s (%s) of volume %s has not ended: wait for it, or cancel it", other.JobID, other.Kind, name), ErrJobConflict}
+				return conflictError(&other, name)
 			}
 		}
 		if len(q.rec.Jobs) >= MaxVolumeJobs {

@@ -156,8 +156,30 @@ func (s *Store) spareGateway(ctx context.Context, o *opening, l *logEntries) err
 	return nil
 }
 
-// checkUnlocked returns an error if another job has locked a volume that the caller wants to delete,
-// and otherwise the comparison that guards this.
+// checkNoOtherJob returns an error if a volume that the caller wants to delete has an unfinished job,
+// unless the caller owns a job of the volume. Otherwise it returns the comparison that guards this.
+func (s *Store) checkNoOtherJob(ctx context.Context, v *volumeEntries, l *logEntries) ([]clientv3.Cmp, error) {
+	queues, err := s.readQueues(ctx, []string{v.id})
+	if err != nil {
+		return nil, err
+	}
+	q, c := queues[0], claimIn(ctx)
+	switch {
+	case len(q.rec.Jobs) == 0, c != nil && c.Changes(v.id):
+		return []clientv3.Cmp{q.entry.Unchanged()}, nil
+	case q.rec.Lock() != nil:
+		return nil, lockedError(q.rec.Lock(), v, l)
+	}
+	return nil, conflictError(&q.rec.Jobs[0], v.rec.Name)
+}
+
+func conflictError(other *schema.QueuedJobRecord, volume string) error {
+	const text = "job %s (%s) of volume %s has not ended: wait for it, or cancel it"
+	return &JobError{other.JobID, fmt.Sprintf(text, other.JobID, other.Kind, volume), ErrJobConflict}
+}
+
+// checkUnlocked returns an error if another job has locked a volume, and otherwise the comparison
+// that guards this.
 func (s *Store) checkUnlocked(ctx context.Context, v *volumeEntries, l *logEntries) ([]clientv3.Cmp, error) {
 	lock, cmps, err := s.checkLock(ctx, l, false)
 	if lock != nil {

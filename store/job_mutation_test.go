@@ -20,6 +20,7 @@ func jobMutations() []mutate.Mutation {
 		never("no exclusive job begins beside a gateway", "job_lock.go", "w != nil && !w.Recovering"),
 		never("no exclusive job begins under a waiting guest", "job_lock.go", "use != hostlist.Unused"),
 		never("only the owner opens a locked volume", "job_lock.go", "lock != nil && (c == nil || c.jobID != lock.JobID)"),
+		one("no deletion begins beside a job", "job_lock.go", "case len(q.rec.Jobs) == 0,", "case q.rec.Lock() == nil,"),
 		one("a lock stops older servers", "job_lock.go", "rec.V = schema.LockedVersion", "rec.V = schema.GuardedVersion"),
 		never("no job begins beside an older server", "job_create.go", "len(older) > 0 || v.downgrade || v.t.lowestLevel() < jobsLevel"),
 		never("no agent fences a gateway", "job_lock.go", "c.agent && isGateway(l.writerRec)"),

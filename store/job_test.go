@@ -136,6 +136,7 @@ func TestJobsOfAVolumeRunInOrder(t *testing.T) {
 			t.Errorf("%s beside other jobs: %v", kind, e)
 		}
 	}
+	check(t, answered(s.DeleteVolume(t.Context(), v.Name, 0, false), ErrJobConflict))
 	wantClaim(t, s, "the long job before the first", ClaimJobRequest{JobID: long.JobID}, nil)
 	wantClaim(t, s, "the last job before the first", ClaimJobRequest{JobID: last.JobID}, nil)
 	if !strings.Contains(last.WaitsFor, first.JobID) || last.NeedsOwner {

@@ -17,7 +17,8 @@ import (
 // have been removed from the store, call it again with emptied, to delete the volume and its log.
 // ifMatch is the ModRevision that the volume must have, or 0.
 //
-// Errors: those of DeleteLog; ErrLogInUse, in a JobError, while another job has locked the volume; ErrConflict if the volume has clones (see [Store.RetireVolume]) or is
+// Errors: those of DeleteLog; a JobError while the volume has another job: ErrLogInUse if that job has
+// locked the volume, else ErrJobConflict; ErrConflict if the volume has clones (see [Store.RetireVolume]) or is
 // being migrated, and for emptied if the deletion has not begun, or if it is the last clone of a
 // deleted volume, whose objects have to be removed, too (see [Store.DropOrigin]).
 func (s *Store) DeleteVolume(ctx context.Context, idOrName string, ifMatch int64, emptied bool) error {
@@ -68,7 +69,7 @@ func (s *Store) tryBeginDeletion(ctx context.Context, v *volumeEntries) (bool, e
 	if err := s.checkNoMigration(ctx, v); err != nil {
 		return false, err
 	}
-	unlocked, err := s.checkUnlocked(ctx, v, l)
+	unlocked, err := s.checkNoOtherJob(ctx, v, l)
 	if err != nil {
 		return false, err
 	}

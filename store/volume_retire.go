@@ -88,7 +88,7 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeDeletion) (*schema
 	if err := cmp.Or(s.checkNotPublished(ctx, v), s.checkNoMigration(ctx, v)); err != nil {
 		return nil, err
 	}
-	unlocked, err := s.checkUnlocked(ctx, v, l)
+	unlocked, err := s.checkNoOtherJob(ctx, v, l)
 	if err != nil {
 		return nil, err
 	}

@@ -58,7 +58,8 @@ type caller struct {
 // do does an operation that uses the cluster c, as a job if m makes jobs.
 func (m *Manager) do(ctx context.Context, c *gateway.Cluster, op operation) error {
 	o := &caller{operation: op, Cluster: c, m: m, jobs: apiclient.NewJobs(c.API)}
-	if !m.asJobs || op.request.Kind == "" {
+	deletes := op.request.Kind == openapi.JobDelete && c.Owner == nil // it ends the volume's jobs in any case
+	if !m.asJobs && !deletes || op.request.Kind == "" {
 		return o.withoutJob(ctx)
 	}
 	joined, err := o.makeWay(ctx)
@@ -69,7 +70,7 @@ func (m *Manager) do(ctx context.Context, c *gateway.Cluster, op operation) erro
 		return o.follow(ctx, joined)
 	}
 	var job *openapi.Job
-	if err == nil && !isInCommand(&o.record) {
+	if err == nil && m.asJobs && !isInCommand(&o.record) {
 		job, err = o.start(ctx)
 	}
 	switch {
@@ -79,6 +80,8 @@ func (m *Manager) do(ctx context.Context, c *gateway.Cluster, op operation) erro
 		return nil
 	case openapi.IsProblem(err, openapi.ProblemLosesData): // the volume has changed since the checks
 		return losesDataf("%w", err)
+	case deletes && openapi.IsProblem(err, openapi.ProblemJobConflict): // older servers would delete under that job
+		return err
 	case err == nil, isRefusal(err):
 		return o.withoutJob(ctx)
 	}

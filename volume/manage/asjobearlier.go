@@ -107,11 +107,13 @@ func (o *caller) stanceOn(job *openapi.Job) stance {
 		return replaces
 	case kind == openapi.JobDelete && (job.Kind == openapi.JobCreate || job.Kind == openapi.JobClone): // its next owner would create the volume again
 		return replaces
+	case kind == openapi.JobDelete && apicall.YieldsToDeletion(&o.record, job):
+		return replaces
 	case job.NeedsOwner, kind == openapi.JobCheck:
 		return passes
 	case same, o.deletesSnapshotOf(job), o.undoesGrow(job):
 		return awaits
-	case kind == openapi.JobDelete, jobKinds()[job.Kind].long, byCommand && !killed:
+	case kind == openapi.JobDelete && !jobKinds()[job.Kind].served, jobKinds()[job.Kind].long, byCommand && !killed:
 		return passes
 	}
 	return awaits

@@ -27,6 +27,9 @@ type DeleteOptions struct {
 
 // Delete permanently deletes a volume, its log and its objects. Its clones stay: the store keeps
 // the objects that they need until the last clone is deleted.
+//
+// Delete first ends the volume's jobs, or waits for short jobs that run. If a job rewrites the disk, the
+// error is ErrInUse, and names that job.
 func (m *Manager) Delete(ctx context.Context, name string, o DeleteOptions) (_ *Result, err error) {
 	defer classify(ctx, &err)
 	c := m.begin()
@@ -63,6 +66,9 @@ func (m *Manager) Delete(ctx context.Context, name string, o DeleteOptions) (_ *
 			return &openapi.JobResult{}, apicall.VolumeHint(deleteVolume(ctx, c, &v, o.KeepObjects))
 		},
 	})
+	if openapi.IsProblem(err, openapi.ProblemJobConflict) {
+		err = fault.Mark(err, ErrInUse)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -91,6 +97,9 @@ func deleteVolume(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, ke
 		if d.v = &now; ferr == nil && len(now.Clones) > 0 && openapi.IsProblem(err, openapi.ProblemConflict) {
 			return d.retire(ctx)
 		}
+		return err
+	}
+	if err := d.awaitClose(ctx); err != nil {
 		return err
 	}
 	if err := d.empty(ctx, v.VolumeID); err != nil {

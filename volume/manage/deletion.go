@@ -3,6 +3,7 @@ package manage
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -31,14 +32,54 @@ type deletion struct {
 
 // waitsForAgent reports whether a request was refused because an agent repairs the volume, and is to be repeated now.
 func (d *deletion) waitsForAgent(ctx context.Context, err error) bool {
-	if !apicall.IsHeldByAgent(err) {
-		return false
-	}
+	return apicall.IsHeldByAgent(err) && d.pause(ctx)
+}
+
+// pause waits a moment for the writer of the volume's log. It reports whether the deletion goes on waiting.
+func (d *deletion) pause(ctx context.Context) bool {
 	if d.waits.IsZero() {
 		d.waits = time.Now()
 		d.Feedback.Waiting("an agent repairs volume " + d.v.Name + "; waiting until it has closed it")
 	}
 	return time.Since(d.waits) < apicall.AgentTime && wait.Sleep(ctx, apicall.AgentPoll) == nil
+}
+
+// awaitClose returns when the log has no writer. Objects that a writer stores after the removal would
+// stay in a folder or a bucket for ever.
+func (d *deletion) awaitClose(ctx context.Context) error {
+	for d.store != nil {
+		now, err := d.Find(ctx, d.v.VolumeID)
+		switch {
+		case openapi.IsProblem(err, openapi.ProblemNotFound): // another command has finished it
+			return nil
+		case err != nil, now.Log.Writer == nil:
+			return err
+		case !d.pause(ctx):
+			err = gateway.InUsef("volume %s is still open in %s", now.Name, words.Writer(now.Log.Writer))
+			return fault.WithHint(err, "repeat the command: the volume can't be used any more, but has its objects")
+		}
+	}
+	return nil
+}
+
+// deletionPoll is how often long work on an idle volume looks whether the volume is being deleted.
+const deletionPoll = 2 * time.Second
+
+// untilDeleted returns a context that ends when the deletion of a volume has begun. The deletion waits
+// for the writer of the log, and can't end work that has no job.
+func untilDeleted(ctx context.Context, c *gateway.Cluster, id string) (_ context.Context, stop func()) {
+	ctx, end := context.WithCancelCause(ctx)
+	stopPolls := wait.Background(ctx, func(ctx context.Context) {
+		for wait.Sleep(ctx, deletionPoll) == nil {
+			v, err := c.Find(ctx, id)
+			if openapi.IsProblem(err, openapi.ProblemNotFound) {
+				end(err)
+			} else if err == nil && v.State == openapi.VolumeDeleting {
+				end(fault.Mark(fmt.Errorf("volume %s is being deleted", v.Name), gateway.ErrDeleting))
+			}
+		}
+	})
+	return ctx, func() { stopPolls(); end(nil) }
 }
 
 // retire deletes a volume that has clones, and removes the objects that they don't need.

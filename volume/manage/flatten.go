@@ -43,7 +43,8 @@ type FlattenResult struct {
 // error is ErrInUse: its gateway flattens it as a job.
 //
 // A gateway or another operation can take the volume over at any time, and the error is then
-// ErrFenced. After any error the volume is usable, and the next flatten keeps what was copied.
+// ErrFenced. The volume's deletion ends the flatten with ErrNotFound. After any other error the volume is
+// usable, and the next flatten keeps what was copied.
 func (m *Manager) Flatten(ctx context.Context, name string, o FlattenOptions) (_ *FlattenResult, err error) {
 	defer classify(ctx, &err)
 	if err := o.check(); err != nil {
@@ -59,6 +60,8 @@ func (m *Manager) Flatten(ctx context.Context, name string, o FlattenOptions) (_
 	}
 	r := &FlattenResult{}
 	if v.ClonedFrom != nil {
+		ctx, stopWatch := untilDeleted(ctx, c, v.VolumeID)
+		defer stopWatch()
 		err = c.Use(ctx, v.VolumeID, gateway.Options{Mode: gateway.Background, Writer: "volume flatten"}, func(g *gateway.Gateway) (err error) {
 			stop := g.RunTasks(ctx)
 			r.Copied, err = flatten(ctx, g, o.Rate, c.Feedback)

@@ -182,6 +182,9 @@ func isUnderRepair(v *openapi.Volume) bool {
 }
 
 func (m *volumeMove) interrupted(ctx context.Context, err error) error {
+	if errors.Is(err, gateway.ErrDeleting) {
+		return err
+	}
 	if ctx.Err() == nil {
 		return fault.WithHint(err, "the volume is usable, and its move is not done: repeat the command")
 	}
@@ -190,6 +193,8 @@ func (m *volumeMove) interrupted(ctx context.Context, err error) error {
 
 // here moves the volume in this process, until a gateway takes over.
 func (m *volumeMove) here(ctx context.Context, id string) error {
+	ctx, stop := untilDeleted(ctx, m.Cluster, id)
+	defer stop()
 	return m.Use(ctx, id, gateway.Options{Mode: gateway.Background, Writer: "volume move"}, func(g *gateway.Gateway) (err error) {
 		defer m.Feedback.Track(feedback.Move, func() feedback.Progress { return copying(m.name, g.Copying().Bytes) })()
 		for ended := false; err == nil && !ended && g.IsMoving(); {
