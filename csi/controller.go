@@ -241,6 +241,9 @@ func (c *Controller) delete(ctx context.Context, v *openapi.Volume) error {
 	} else if hosts := publishedOn(v.Hosts); len(hosts) > 0 {
 		return status.Errorf(codes.FailedPrecondition, "volume %s is published to %s", v.Name, strings.Join(hosts, " and "))
 	}
+	if err := c.reconcile(ctx, v); err != nil {
+		return err
+	}
 	kept, err := c.snapshotsOf(ctx, v)
 	if err != nil {
 		return err
@@ -255,6 +258,9 @@ func (c *Controller) delete(ctx context.Context, v *openapi.Volume) error {
 func (c *Controller) reap(ctx context.Context, id string) error {
 	v, err := c.find(ctx, id)
 	if err != nil || v == nil || !strings.HasPrefix(v.Name, deletedPrefix) {
+		return err
+	}
+	if err := c.reconcile(ctx, v); err != nil {
 		return err
 	}
 	if kept, err := c.snapshotsOf(ctx, v); err != nil || len(kept) > 0 {

@@ -77,7 +77,11 @@ func (g *groups) CreateVolumeGroupSnapshot(ctx context.Context, r *spec.CreateVo
 	volumes := r.GetSourceVolumeIds()
 	id := groupID(r.GetName(), volumes)
 	for _, volume := range volumes {
-		if _, err := g.c.volume(ctx, volume); err != nil {
+		v, err := g.c.volume(ctx, volume)
+		if err == nil {
+			err = g.c.reconcile(ctx, v)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -140,6 +144,11 @@ func (g *groups) GetVolumeGroupSnapshot(ctx context.Context, r *spec.GetVolumeGr
 	id, named := r.GetGroupSnapshotId(), slices.Sorted(slices.Values(r.GetSnapshotIds()))
 	if err := need("group_snapshot_id", id); err != nil {
 		return nil, err
+	}
+	for _, one := range named { // it fails while the list of the snapshot's volume is not known
+		if _, _, err := g.c.snapshot(ctx, one); err != nil && status.Code(err) != codes.NotFound {
+			return nil, err
+		}
 	}
 	members, err := g.members(ctx, func(group string) bool { return group == id })
 	switch {

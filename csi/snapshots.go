@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -26,6 +27,25 @@ func (c *Controller) allSnapshots(ctx context.Context, v *openapi.Volume) ([]ope
 	return rsp.JSON200.Items, nil
 }
 
+// reconcile returns an error while the list of a volume's snapshots is from a backup of etcd. Gateways and
+// agents correct that list, except for an idle volume in a folder or a bucket.
+func (c *Controller) reconcile(ctx context.Context, v *openapi.Volume) error {
+	if !v.Unreconciled {
+		return nil
+	}
+	why := "`graven volume reconcile " + v.Name + "` finds them"
+	if c.Volumes != nil && v.State != openapi.VolumeServed && v.Stores[0].URL != apicall.ClusterStore {
+		r, err := c.Volumes.Reconcile(ctx, v.VolumeID)
+		if err == nil {
+			*v = r.Record
+			return nil
+		}
+		why = err.Error()
+	}
+	const text = "etcd was restored, so the snapshots of volume %s are not known yet: %s"
+	return status.Errorf(codes.Unavailable, text, v.Name, why)
+}
+
 // snapshotsOf leaves out those that were taken for clones.
 func (c *Controller) snapshotsOf(ctx context.Context, v *openapi.Volume) ([]openapi.Snapshot, error) {
 	all, err := c.allSnapshots(ctx, v)
@@ -38,6 +58,9 @@ func (c *Controller) snapshot(ctx context.Context, id string) (*openapi.Volume, 
 	v, err := c.find(ctx, volume)
 	var all []openapi.Snapshot
 	if v != nil {
+		err = c.reconcile(ctx, v)
+	}
+	if v != nil && err == nil {
 		all, err = c.allSnapshots(ctx, v)
 	}
 	if err != nil {
@@ -62,7 +85,15 @@ func (c *Controller) everySnapshot(ctx context.Context, of string) (out []*spec.
 	volumes, err := c.volumes(ctx)
 	for i := range volumes {
 		v := &volumes[i]
-		if v.SnapshotCount == 0 || of != "" && strings.TrimPrefix(v.Name, deletedPrefix) != of {
+		if of != "" && strings.TrimPrefix(v.Name, deletedPrefix) != of {
+			continue
+		}
+		if of != "" { // one volume must not hide the snapshots of all others
+			if err := c.reconcile(ctx, v); err != nil {
+				return nil, err
+			}
+		}
+		if v.SnapshotCount == 0 {
 			continue
 		}
 		all, err := c.snapshotsOf(ctx, v)
@@ -90,6 +121,9 @@ func (c *Controller) CreateSnapshot(ctx context.Context, r *spec.CreateSnapshotR
 		return nil, err
 	}
 	name := snapshotName(r.GetName())
+	if _, _, err := c.snapshot(ctx, r.GetSourceVolumeId()+"@"+name); err != nil && status.Code(err) != codes.NotFound {
+		return nil, err // the volume's list may lack the snapshot of an earlier call
+	}
 	all, err := c.everySnapshot(ctx, "")
 	if err != nil {
 		return nil, err

@@ -119,6 +119,7 @@ func isTrue(text string) bool {
 // findContent checks the caller's rights. It returns a request with the IDs of a snapshot and of an
 // older snapshot, unless since is "", and the snapshot.
 func (s *Server) findContent(ctx context.Context, volume, snapshot, since string) (want transfer.Request, _ *store.Snapshot, _ error) {
+	before, _ := s.store.View().Volume(volume) // first, because a client reports the list before it reconciles
 	id, all, err := s.store.ReadableSnapshots(ctx, volume)
 	if err != nil {
 		return want, nil, err
@@ -128,6 +129,9 @@ func (s *Server) findContent(ctx context.Context, volume, snapshot, since string
 	}
 	at, older := index(snapshot), index(since)
 	switch {
+	case before.Unreconciled && (at < 0 || since != "" && older < 0):
+		return want, nil, fmt.Errorf("etcd was restored, so the snapshots of volume %s are not known yet: "+
+			"run `graven volume reconcile %[1]s`, and repeat the request: %w", before.Name, store.ErrConflict)
 	case at < 0:
 		return want, nil, &notFoundError{"snapshot", volume + "@" + snapshot}
 	case since == "":

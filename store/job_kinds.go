@@ -31,7 +31,7 @@ func jobKindOf(kind string) (jobKind, bool) {
 	case "snapshot":
 		return jobKind{byTask: true, admit: admitNewSnapshot}, true
 	case "delete_snapshot":
-		return jobKind{byTask: true, admit: admitSnapshot}, true
+		return jobKind{byTask: true, admit: admitSnapshotDeletion}, true
 	case "grow":
 		return jobKind{byTask: true, admit: admitGrow}, true
 	case "move":
@@ -60,7 +60,7 @@ func admitNewSnapshot(r *CreateJobRequest, v *snapshotVolume, to *JobVolume) err
 	if isUUID(r.Snapshot) {
 		return invalid("snapshot", "must not be a UUID, because snapshot IDs are UUIDs; choose another name")
 	}
-	if findSnapshot(v.snapshots, r.Snapshot) != nil {
+	if findSnapshot(v.snapshots, r.Snapshot) != nil && !v.outdated { // else the job's owner finds out
 		return fmt.Errorf("snapshot %s of volume %s: %w", r.Snapshot, v.rec.Name, ErrNameTaken)
 	}
 	to.SnapshotID, to.Snapshot = uuid.NewString(), r.Snapshot
@@ -71,10 +71,18 @@ func admitSnapshot(r *CreateJobRequest, v *snapshotVolume, to *JobVolume) error 
 	return chooseSnapshot(v, r.Snapshot, to)
 }
 
+func admitSnapshotDeletion(r *CreateJobRequest, v *snapshotVolume, to *JobVolume) error {
+	found, err := v.snapshotToDelete(r.Snapshot)
+	if err != nil {
+		return err
+	}
+	return chooseSnapshot(v, found.SnapshotID, to)
+}
+
 func chooseSnapshot(v *snapshotVolume, idOrName string, to *JobVolume) error {
-	found := findSnapshot(v.snapshots, idOrName)
-	if found == nil {
-		return fmt.Errorf("snapshot %s of volume %s: %w", clip(idOrName), v.rec.Name, ErrNotFound)
+	found, err := v.snapshot(idOrName)
+	if err != nil {
+		return err
 	}
 	to.SnapshotID, to.Snapshot = found.SnapshotID, found.Name
 	return nil

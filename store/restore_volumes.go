@@ -124,6 +124,30 @@ func (s *Store) checkReconciled(ctx context.Context, v *volumeEntries) error {
 	return err
 }
 
+// snapshot returns the snapshot of this ID or name. A list from a backup of etcd proves no absence.
+func (v *snapshotVolume) snapshot(idOrName string) (*Snapshot, error) {
+	switch found := findSnapshot(v.snapshots, idOrName); {
+	case found != nil:
+		return found, nil
+	case v.outdated:
+		return nil, v.unknownList()
+	}
+	return nil, fmt.Errorf("snapshot %s of volume %s: %w", clip(idOrName), v.rec.Name, ErrNotFound)
+}
+
+// snapshotToDelete trusts no name in a list from a backup: a newer snapshot may have that name, and would stay.
+func (v *snapshotVolume) snapshotToDelete(idOrName string) (*Snapshot, error) {
+	if v.outdated && !isUUID(idOrName) {
+		return nil, v.unknownList()
+	}
+	return v.snapshot(idOrName)
+}
+
+func (v *snapshotVolume) unknownList() error {
+	return &messageError{ErrConflict, fmt.Sprintf("etcd was restored, so the snapshots of volume %s are not known yet: "+
+		"run `graven volume reconcile %[1]s`, and repeat the request", v.rec.Name)}
+}
+
 // ReconcileVolume compares a volume's records with what a client has found in its object store. It
 // registers the clones that etcd does not know. The first successful call after a restore of etcd
 // also records the other differences; see [Volume.Differences].

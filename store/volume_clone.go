@@ -58,9 +58,9 @@ func (s *Store) addClone(ctx context.Context, v *volumeCreation) ([]clientv3.Cmp
 	if err != nil {
 		return nil, nil, err
 	}
-	from := findSnapshot(parent.snapshots, v.from.Snapshot)
-	if from == nil {
-		return nil, nil, fmt.Errorf("snapshot %s of volume %s: %w", clip(v.from.Snapshot), parent.rec.Name, ErrNotFound)
+	from, err := parent.snapshot(v.from.Snapshot)
+	if err != nil {
+		return nil, nil, err
 	}
 	cmps, err := s.mayClone(ctx, parent, from)
 	if err != nil {

@@ -66,9 +66,9 @@ func (s *Store) DeleteSnapshot(ctx context.Context, idOrName, snapshot string) e
 	if err != nil {
 		return err
 	}
-	old := findSnapshot(v.snapshots, snapshot)
-	if old == nil {
-		return fmt.Errorf("snapshot %s of volume %s: %w", snapshot, v.rec.Name, ErrNotFound)
+	old, err := v.snapshotToDelete(snapshot)
+	if err != nil {
+		return err
 	}
 	task := SnapshotTask{TaskID: uuid.NewString(), Kind: SnapshotDelete, SnapshotID: old.SnapshotID, Name: old.Name}
 	_, err = s.runGatewayTask(ctx, v, task, JournalEntry{Kind: JournalVolumeSnapshotDeleted, Detail: old.Name})
@@ -80,6 +80,7 @@ type snapshotVolume struct {
 	*volumeEntries
 	snapshots []Snapshot
 	served    bool
+	outdated  bool // the list is from a backup of etcd
 
 	log        *logEntries
 	list       *snapshotList
@@ -108,6 +109,10 @@ func (s *Store) readOwnVolume(ctx context.Context, idOrName string) (*snapshotVo
 	if err != nil {
 		return nil, err
 	}
+	restored, err := s.readReconciliation(ctx, v) // first, because a client reports the list before it reconciles
+	if err != nil {
+		return nil, err
+	}
 	l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixSnapshots+v.id, schema.PrefixSnapshotChanges+v.id)
 	if err != nil {
 		return nil, err
@@ -120,6 +125,7 @@ func (s *Store) readOwnVolume(ctx context.Context, idOrName string) (*snapshotVo
 		return nil, err
 	}
 	out := &snapshotVolume{volumeEntries: v, snapshots: list.Snapshots, served: l.writerRec != nil && !l.writerRec.Recovering, log: l, list: list}
+	out.outdated = restored.due
 	if list.Waits {
 		out.takesTasks = list.Epoch
 	}

@@ -71,8 +71,8 @@ func reconcile(ctx context.Context, c *gateway.Cluster, v *openapi.Volume) error
 			err = c.Use(ctx, v.VolumeID, gateway.Options{Mode: gateway.Command}, func(g *gateway.Gateway) error { return g.Close(context.WithoutCancel(ctx)) })
 		case moved != nil:
 			return fault.Mark(moved, move.ErrElsewhere)
-		case late: // its gateway is of an older release
-			return reconcileByStore(ctx, c, v)
+		case late: // its gateway is of an older release, or slow
+			return reconcileBesideGateway(ctx, c, v)
 		}
 		if err != nil && (late || !gateway.IsTakenOver(err)) {
 			return err
@@ -110,6 +110,26 @@ func reconcileIfPossible(ctx context.Context, c *gateway.Cluster, v *openapi.Vol
 func reconcileByStore(ctx context.Context, c *gateway.Cluster, v *openapi.Volume) error {
 	return withSurvey(ctx, c, v, func(store objects.Store, found *adoption.Volume) (err error) {
 		*v, err = c.Reconcile(ctx, v, store, openapi.ReconcileVolumeRequest{Holds: found.Holds(), Checkpoint: found.Checkpoint})
+		return err
+	})
+}
+
+// reconcileBesideGateway is reconcileByStore for a served volume. Only the gateway can correct the list of
+// snapshots, and clients trust the list of a reconciled volume.
+func reconcileBesideGateway(ctx context.Context, c *gateway.Cluster, v *openapi.Volume) error {
+	return withSurvey(ctx, c, v, func(store objects.Store, found *adoption.Volume) error {
+		list, err := (&target{Cluster: c, volume: *v}).listSnapshots(ctx)
+		if err != nil {
+			return err
+		}
+		for _, id := range found.SnapshotIDs {
+			if !slices.ContainsFunc(list, func(s openapi.Snapshot) bool { return s.SnapshotID == id }) {
+				err = fmt.Errorf("etcd was restored, so the snapshots of volume %s are not known yet", v.Name)
+				return fault.WithHint(fault.Mark(err, ErrUnavailable), "repeat the command, or restart its gateway")
+			}
+		}
+		r := openapi.ReconcileVolumeRequest{Holds: found.Holds(), Checkpoint: found.Checkpoint}
+		*v, err = c.Reconcile(ctx, v, store, r)
 		return err
 	})
 }

@@ -119,6 +119,9 @@ func (m *Manager) DeleteSnapshots(ctx context.Context, name string, snapshots ..
 
 // deleteSnapshots calls removed after each deletion.
 func (c *target) deleteSnapshots(ctx context.Context, names []string, removed func(name string)) error {
+	if err := c.refresh(ctx); err != nil { // in a restored list, a name may stand for a former snapshot
+		return err
+	}
 	var left []*openapi.Snapshot
 	for _, name := range names {
 		s, err := c.findSnapshot(ctx, name)
@@ -158,19 +161,47 @@ func (c *target) deleteSnapshots(ctx context.Context, names []string, removed fu
 
 // findSnapshot returns the snapshot of this name or ID.
 func (c *target) findSnapshot(ctx context.Context, name string) (*openapi.Snapshot, error) {
+	found, err := c.listedSnapshot(ctx, name)
+	if !errors.Is(err, ErrNotFound) {
+		return found, err
+	}
+	if err := c.refresh(ctx); err != nil {
+		return nil, err
+	}
+	return c.listedSnapshot(ctx, name)
+}
+
+// refresh reconciles the volume if etcd was restored during the operation.
+func (c *target) refresh(ctx context.Context) error {
+	now, err := c.Find(ctx, c.volume.VolumeID)
+	if err != nil || !now.Unreconciled {
+		return err
+	}
+	if now, err = findCurrent(ctx, c.Cluster, now.VolumeID); err == nil {
+		c.volume = now
+	}
+	return err
+}
+
+func (c *target) listSnapshots(ctx context.Context) ([]openapi.Snapshot, error) {
 	rsp, err := apicall.Checked(c.API.ListSnapshotsWithResponse(ctx, c.volume.VolumeID))
 	if err != nil {
 		return nil, apicall.OlderServer(err)
 	}
 	list, err := apicall.Decoded[openapi.SnapshotList](rsp.Body)
+	return list.Items, err
+}
+
+func (c *target) listedSnapshot(ctx context.Context, name string) (*openapi.Snapshot, error) {
+	list, err := c.listSnapshots(ctx)
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(list.Items, func(s openapi.Snapshot) bool { return s.Name == name || s.SnapshotID == name })
+	i := slices.IndexFunc(list, func(s openapi.Snapshot) bool { return s.Name == name || s.SnapshotID == name })
 	if i < 0 {
 		return nil, c.explain(volume.ErrNoSnapshot, name)
 	}
-	return &list.Items[i], nil
+	return &list[i], nil
 }
 
 // explain adds what to do to the error of a change of a snapshot.

@@ -27,6 +27,8 @@ type Volume struct {
 	Time       time.Time
 	Segments   int
 	Snapshots  int
+	// SnapshotIDs has the IDs of those snapshots.
+	SnapshotIDs []string
 	// Missing counts the objects that the checkpoint needs and the store lacks, and Beyond the segments that follow a missing one.
 	Missing, Beyond int
 	Origin          *description.Origin // nil unless it is a clone
@@ -213,6 +215,7 @@ func (h *holding) compare(v *Volume, top *format.Checkpoint) {
 		s := &top.Snapshots[i]
 		if !s.Deleted {
 			v.Snapshots++
+			v.SnapshotIDs = append(v.SnapshotIDs, s.ID.String())
 		}
 		for _, clone := range s.Holders {
 			v.holds, held = append(v.holds, hold{clone.String(), s.ID.String(), s.Name}), *s
