@@ -21,6 +21,8 @@ const (
 	gatewayGrace = 30 * time.Second
 	// orphanTime is how long a command that has lost its claim has to claim its job again.
 	orphanTime = 3 * time.Second
+	// maxRest limits how long agents leave a job alone that was given back; see jobRow.rests.
+	maxRest = 10 * time.Second
 )
 
 // jobNeeds says who can do a job now.
@@ -97,6 +99,12 @@ func (r *jobRow) isReserved() bool {
 	return r.rec.ByCaller && r.rec.StartedAt.IsZero() && time.Since(r.seen) < callerTime
 }
 
+// rests reports whether agents leave a job alone, for half the time that its last owner has tried in
+// vain. A client could otherwise never cancel a job whose opens stall.
+func (r *jobRow) rests() bool {
+	return r.rec.WaitsFor != "" && r.rec.Attempts == 0 && time.Since(r.left) < min(maxRest, r.left.Sub(r.taken)/2)
+}
+
 // waitsFor says why a job has no owner, and whether only a command can become its owner.
 func (t *tables) waitsFor(id string, row *jobRow) (text string, needsOwner bool) {
 	n := t.needsOf(id, row.rec)
@@ -108,7 +116,7 @@ func (t *tables) waitsFor(id string, row *jobRow) (text string, needsOwner bool)
 	case n.noAgent:
 		return cmp.Or(row.rec.WaitsFor, "the volume's gateway"), false
 	case t.hasAgent(row.rec.Kind, n.stores):
-		return cmp.Or(row.rec.WaitsFor, "an agent that is free"), false
+		return cmp.Or(t.unavailableFor(row.rec), row.rec.WaitsFor, "an agent that is free"), false
 	case len(n.stores) == 0:
 		return fmt.Sprintf("an agent of 0.9.0 or later that is up and takes jobs; or run `graven job wait %s`", id), true
 	}
@@ -144,8 +152,19 @@ func (v *View) jobsFor(ctx context.Context, r *ClaimJobRequest) (ids []string) {
 	case r.JobID != "":
 		consider(r.JobID)
 	case r.DaemonID != "":
-		t.jobs.unfinished.Scan(consider)
+		var givenBack []string // they come last, since they may stall again
+		t.jobs.unfinished.Scan(func(id string) bool {
+			if t.jobs.row(id).rec.WaitsFor == "" {
+				return consider(id)
+			}
+			givenBack = append(givenBack, id)
+			return true
+		})
 		rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+		slices.SortFunc(givenBack, func(a, b string) int { return t.jobs.row(a).left.Compare(t.jobs.row(b).left) })
+		for i := 0; i < len(givenBack) && len(ids) < offeredJobs; i++ {
+			consider(givenBack[i])
+		}
 	case q != nil:
 		for _, one := range q.Jobs {
 			consider(one.JobID)
@@ -167,7 +186,7 @@ func (t *tables) offersJob(id string, r *ClaimJobRequest, claimant string) bool 
 	case n.blocked != "" || t.mustEnd(id, row.rec):
 		return false
 	case r.DaemonID != "":
-		return !n.noAgent && reachesAll(r.Stores, n.stores)
+		return !n.noAgent && reachesAll(r.Stores, n.stores) && !row.rests() && t.unavailableFor(row.rec) == ""
 	case r.VolumeID != "":
 		return n.gateway != "" && n.gateway == r.WriterID
 	}

@@ -28,6 +28,7 @@ type JobReport struct {
 }
 
 // ReportJob renews a claim, gives the job back, or ends the job. A repeated final report changes nothing.
+// If the result of a renewal has WaitsFor, the volume has become unavailable, and the owner should give the job back.
 //
 // Errors: ErrInvalid; ErrJobLost; ErrConflict; ErrUnavailable.
 func (s *Store) ReportJob(ctx context.Context, id string, r JobReport) (job *Job, err error) {
@@ -48,6 +49,9 @@ func (s *Store) ReportJob(ctx context.Context, id string, r JobReport) (job *Job
 		}
 		ok, err := s.applyReport(ctx, j, &r)
 		job = s.jobAfter(id, &j.rec, r.State == JobRunning)
+		if job.State == JobRunning && j.claim.Agent && !j.kind.once {
+			job.WaitsFor = s.view.unavailableFor(&j.rec)
+		}
 		return ok, err
 	})
 	if err != nil {

@@ -33,7 +33,8 @@ type jobRow struct {
 	rec  *schema.JobRecord
 	mod  int64
 	seen time.Time // when this server first saw the job
-	left time.Time // when this server saw the last claim end
+	// When this server saw the last claim begin, and end.
+	taken, left time.Time
 }
 
 type agentRow struct {
@@ -56,6 +57,9 @@ func (t *tables) setJobKey(table, id string, e etcd.Entry, now time.Time) error 
 	case schema.TableJobs:
 		return load(e, func(rec *schema.JobRecord) { jobs.set(id, &jobRow{rec: rec, mod: e.ModRevision, seen: now}) })
 	case schema.TableJobOwners:
+		if row := jobs.row(id); row != nil {
+			row.taken = now
+		}
 		return load(e, func(rec *schema.JobOwnerRecord) { jobs.claims[id], jobs.claimed[rec.ClaimID] = rec.ClaimID, id })
 	case schema.TableJobQueues:
 		defer t.snapshotsChanged(id) // a gateway waits for its volume's first job without polling
@@ -89,9 +93,15 @@ func (t *tables) removeJobKey(table, id string, now time.Time) {
 	}
 }
 
+// row returns nil if there is no such job.
+func (j *jobTables) row(id string) *jobRow {
+	row, _ := j.rows.Get(id)
+	return row
+}
+
 func (j *jobTables) set(id string, row *jobRow) {
 	if old := j.remove(id); old != nil {
-		row.seen, row.left = old.seen, old.left
+		row.seen, row.taken, row.left = old.seen, old.taken, old.left
 	}
 	if j.rows.Set(id, row); row.rec.Outcome == "" {
 		j.unfinished.Insert(id)

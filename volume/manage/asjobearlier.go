@@ -111,6 +111,8 @@ func (o *caller) stanceOn(job *openapi.Job) stance {
 		return replaces
 	case job.NeedsOwner, kind == openapi.JobCheck:
 		return passes
+	case kind == openapi.JobRecover && !same && job.State == openapi.JobWaiting: // that job may need the recovery
+		return passes
 	case same, o.deletesSnapshotOf(job), o.undoesGrow(job):
 		return awaits
 	case kind == openapi.JobDelete && !jobKinds()[job.Kind].served, jobKinds()[job.Kind].long, byCommand && !killed:

@@ -99,6 +99,14 @@ func (m *Manager) doJob(ctx context.Context, c *owner.Claim, as *gateway.Owner, 
 		}
 	}
 	j := &job{Manager: own, Job: c.Job, request: c.Job.Request, volume: c.Job.Volumes[0], deadline: c.Deadline, gateway: g}
+	if !j.again() && c.Job.Kind == openapi.JobSnapshot { // a later owner must look whether the snapshot exists
+		as.Deadline = c.Deadline
+	}
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	if c.Job.Kind != openapi.JobImport { // no other owner could continue an upload
+		as.GiveUp = giveUp
+	}
 	result, err := kind.run(j, ctx)
 	if classify(ctx, &err); err == nil || owner.IsDecided(err) {
 		return result, err
@@ -106,7 +114,8 @@ func (m *Manager) doJob(ctx context.Context, c *owner.Claim, as *gateway.Owner, 
 	switch unnamed, isUnnamed := errors.AsType[*unnamedError](err); {
 	case isUnnamed && kind.served && unnamed.asGiven != j.request.Store: // the gateway that was to do the work has stopped
 		return nil, owner.Wait(err, kind.opens && !as.HasOpened())
-	case gateway.IsTakenOver(err), errors.Is(err, ErrInUse), logopen.LacksReplicas(err):
+	case gateway.IsTakenOver(err), errors.Is(err, ErrInUse), logopen.LacksReplicas(err),
+		errors.Is(err, gateway.ErrStalled):
 		return nil, owner.Wait(err, kind.opens && !as.HasOpened())
 	case isPassing(err):
 		return nil, owner.Wait(err, false)

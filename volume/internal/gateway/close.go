@@ -49,6 +49,9 @@ func (g *Gateway) Close(ctx context.Context) error {
 	}
 	flush, cancel := context.WithTimeout(ctx, flushTime)
 	defer cancel()
+	if g.isForJob() && g.storeOutage() != nil { // other jobs need the slot
+		cancel()
+	}
 	stop := g.Feedback.Track(feedback.Store, func() feedback.Progress {
 		left := g.Volume.Stats().Unstored
 		return feedback.Progress{Text: "storing what only the log has: " + words.Size(left) + " left", Left: int64(left)}

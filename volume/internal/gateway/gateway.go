@@ -96,6 +96,9 @@ func (c *Cluster) Use(ctx context.Context, name string, o Options, f func(*Gatew
 		return err
 	}
 	defer func() { err = errors.Join(err, closeRest()) }()
+	if g.isForJob() && c.Owner.GiveUp != nil {
+		defer wait.Background(ctx, g.watchStore)()
+	}
 	return f(g)
 }
 

@@ -45,8 +45,6 @@ func (g *Gateway) openLog(ctx context.Context) error {
 	}
 	g.writer, err = logopen.Open(opening, open, g.Feedback.Waiting)
 	switch {
-	case err == nil && g.Owner != nil:
-		g.Owner.opened.Store(true)
 	case lockingJob(err) != "":
 		return g.locked(ctx, err)
 	case errors.Is(err, replog.ErrInUse):

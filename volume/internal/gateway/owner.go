@@ -24,6 +24,8 @@ const (
 	shortJob = " (job)"
 	// ownerOpenTime is how long a job's owner waits for the replicas of a log before it gives the job back.
 	ownerOpenTime = 20 * time.Second
+	// ownerPatience is how long a job's owner waits for replicas or a store that don't answer, and then for its probe.
+	ownerPatience = ownerOpenTime / 2
 	// lockPoll is how often a gateway tries to open a volume that a job has locked.
 	lockPoll = 250 * time.Millisecond
 )
@@ -43,11 +45,15 @@ type Owner struct {
 	Reaches func(url string) error
 	// Listen, unless nil, listens for the API server of a download or an upload. peers are HOST:PORT.
 	Listen func(peers []string) (net.Listener, error)
+	// Deadline, unless zero, ends an open.
+	Deadline time.Time
+	// GiveUp, unless nil, ends the work with ErrStalled if the store of an open volume has an outage.
+	GiveUp context.CancelCauseFunc
 
 	opened atomic.Bool
 }
 
-// HasOpened reports whether the owner has opened the log of a volume.
+// HasOpened reports whether the owner has opened a volume, and so may have changed it.
 func (o *Owner) HasOpened() bool { return o.opened.Load() }
 
 // MayUse returns an error if this process must not use the store at a URL.

@@ -35,7 +35,16 @@ func (g *Gateway) openPatiently(ctx context.Context) error {
 	opening, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	waits := g.o.Mode == serve && !g.o.server.o.Program || g.o.Mode == Background || g.o.Recovery != nil || g.o.Adopt != nil
-	if patience := g.patience(ctx); patience > 0 && !waits {
+	patience := g.patience(ctx)
+	forJob := g.isForJob()
+	if forJob { // a job that waits can be cancelled, and needs no slot
+		patience, waits = ownerPatience, false
+		if at := g.Owner.Deadline; !at.IsZero() {
+			late := fault.Mark(fmt.Errorf("volume %s was not open at the job's deadline", g.Record.Name), ErrStalled)
+			defer time.AfterFunc(time.Until(at), func() { giveUp(late) }).Stop()
+		}
+	}
+	if patience > 0 && !waits {
 		defer wait.Background(ctx, func(ctx context.Context) { giveUp(g.awaitStall(ctx, patience)) })()
 	}
 	err := g.openLog(opening)
@@ -46,8 +55,19 @@ func (g *Gateway) openPatiently(ctx context.Context) error {
 		}
 		err = g.openVolume(opening)
 	}
-	if why := context.Cause(opening); err != nil && errors.Is(why, ErrStalled) && !errors.Is(err, ErrStalled) {
+	if err == nil && forJob {
+		if err = g.awaitStore(opening); err != nil {
+			g.abandon()
+			return err
+		}
+	}
+	switch why := context.Cause(opening); {
+	case err != nil && errors.Is(why, ErrStalled) && !errors.Is(err, ErrStalled):
 		return why
+	case err != nil && why != nil && forJob: // it has been told to give the job back
+		return fault.Mark(err, ErrStalled)
+	case g.Owner != nil && g.reach.logOpen.Load():
+		g.Owner.opened.Store(true)
 	}
 	return err
 }

@@ -129,6 +129,8 @@ func (c *Claim) renew(ctx context.Context, end context.CancelCauseFunc) {
 			pause = retryPause
 		case job.Cancelling:
 			end(errCancelled)
+		case job.WaitsFor != "":
+			end(errUnavailable)
 		}
 	}
 }

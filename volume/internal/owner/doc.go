@@ -3,9 +3,10 @@
 //
 // # What it promises
 //
-// Work ends as soon as the owner learns that its claim has ended, or that a client has cancelled
-// the job. The owner reports an outcome only after the work has returned. An owner that stops
-// gives its jobs back. A [Loop] logs nothing above the level debug while servers have no jobs.
+// Work ends as soon as the owner learns that its claim has ended, that a client has cancelled the
+// job, or that the job's volume is unavailable. The owner reports an outcome only after the work has
+// returned. An owner that stops gives its jobs back. A [Loop] logs nothing above the level debug
+// while servers have no jobs.
 //
 // # What it assumes
 //

@@ -22,6 +22,8 @@ const (
 var (
 	errLost      = errors.New("the job has ended, or has another owner")
 	errCancelled = errors.New("the job was cancelled")
+	// The control plane says what the job waits for, as long as it does.
+	errUnavailable = errors.New("its volume was unavailable")
 )
 
 // verdict is an error with the report that it leads to.
@@ -94,7 +96,11 @@ func outcome(ctx context.Context, result *openapi.JobResult, err error) openapi.
 		return openapi.JobReport{State: openapi.JobCancelled}
 	case decided && v.final:
 	case ctx.Err() != nil:
-		return openapi.JobReport{State: openapi.JobWaiting, WaitsFor: "its owner has stopped", Untouched: decided && v.untouched}
+		why := "its owner has stopped"
+		if errors.Is(context.Cause(ctx), errUnavailable) {
+			why = "an agent, since " + errUnavailable.Error()
+		}
+		return openapi.JobReport{State: openapi.JobWaiting, WaitsFor: why, Untouched: decided && v.untouched}
 	case !decided:
 		v = &verdict{problem: openapi.ProblemJobFailed}
 	case v.state == openapi.JobWaiting:

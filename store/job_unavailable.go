@@ -1,0 +1,83 @@
+package store
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// unavailableFor returns which disks or replicas an agent would have to wait for in a job, or "".
+// Such a job gets no agent, whose slot it would keep from other jobs.
+func (t *tables) unavailableFor(rec *schema.JobRecord) string {
+	volumes := rec.Volumes
+	switch {
+	case rec.Origin != nil:
+		volumes = []JobVolume{*rec.Origin}
+	case rec.Creates, rec.Kind == kindDelete, rec.Kind == "recover":
+		return ""
+	}
+	for _, v := range volumes {
+		l := t.volumeLog(v.VolumeID)
+		if l == nil || l.writer != nil && isGateway(l.writer.rec) {
+			continue
+		}
+		for _, id := range append([]string{v.VolumeID}, t.originIDs(v.VolumeID)...) {
+			if away := t.disksAway(id); len(away) > 0 {
+				return fmt.Sprintf("a store disk with a complete copy of %s; unavailable are %s",
+					t.titleOfVolume(id), strings.Join(away, ", "))
+			}
+		}
+		if away := t.replicasAway(l.rec); len(away) > 0 && rec.Kind != "check" {
+			return fmt.Sprintf("the replicas of the log of volume %s; down are %s", v.Name, strings.Join(away, ", "))
+		}
+	}
+	return ""
+}
+
+// disksAway returns the disks of a part of a volume that has complete copies, of which none is available.
+func (t *tables) disksAway(volumeID string) []string {
+	if v := t.volumes[volumeID]; v != nil && v.rec != nil && v.rec.Stores[0].URL != ClusterStore {
+		return nil
+	}
+	for _, rec := range t.setsOf(volumeID) {
+		set := rec.InGeneration(t.generation)
+		var away []string
+		for i := range set.Copies {
+			c := &set.Copies[i]
+			if state, on := t.copyState(c); c.Complete && state != CopyOK && state != CopyDraining {
+				away = append(away, on)
+			}
+		}
+		if len(away) > 0 && len(away) == set.CompleteCopies() {
+			slices.Sort(away)
+			return away
+		}
+	}
+	return nil
+}
+
+// replicasAway returns the daemons that are down, if too few replicas are left to open a log.
+func (t *tables) replicasAway(l *schema.LogRecord) (away []string) {
+	members := 0
+	for _, r := range t.endpoints(l.Replicas) {
+		if r.State == ReplicaLearner {
+			continue
+		}
+		if members++; !r.Live {
+			away = append(away, r.DaemonID)
+		}
+	}
+	if len(away) < l.AckQuorum && members-len(away) >= l.AckQuorum {
+		return nil
+	}
+	return away
+}
+
+// unavailableFor is that of the tables.
+func (v *View) unavailableFor(rec *schema.JobRecord) string {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return v.t.unavailableFor(rec)
+}
