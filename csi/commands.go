@@ -28,6 +28,10 @@ func (run commands) resize(ctx context.Context, id string, size int64) error {
 	return run(ctx, "resize", id, strconv.FormatInt(size, 10))
 }
 
+func (run commands) empty(ctx context.Context, id string) error {
+	return run(ctx, "resize", id, strconv.Itoa(blockSize), "--shrink", "--yes")
+}
+
 func (run commands) rename(ctx context.Context, id, name string) error {
 	return run(ctx, "rename", id, name)
 }

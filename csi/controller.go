@@ -254,7 +254,8 @@ func (c *Controller) delete(ctx context.Context, v *openapi.Volume) error {
 	return c.change().delete(ctx, v.VolumeID, true)
 }
 
-// reap deletes a volume that has stayed only for snapshots, and has none.
+// reap deletes a volume that has stayed only for snapshots, and has none. While it has some, its
+// disk is cut to the smallest size, so that the store keeps only what the snapshots need.
 func (c *Controller) reap(ctx context.Context, id string) error {
 	v, err := c.find(ctx, id)
 	if err != nil || v == nil || !strings.HasPrefix(v.Name, deletedPrefix) {
@@ -263,8 +264,13 @@ func (c *Controller) reap(ctx context.Context, id string) error {
 	if err := c.reconcile(ctx, v); err != nil {
 		return err
 	}
-	if kept, err := c.snapshotsOf(ctx, v); err != nil || len(kept) > 0 {
+	switch kept, err := c.snapshotsOf(ctx, v); {
+	case err != nil:
 		return err
+	case len(kept) == 0:
+		return c.change().delete(ctx, v.VolumeID, true)
+	case v.SizeBytes > blockSize && v.State != openapi.VolumeDeleting:
+		return c.change().empty(ctx, v.VolumeID)
 	}
-	return c.change().delete(ctx, v.VolumeID, true)
+	return nil
 }

@@ -76,6 +76,17 @@ func (j jobs) resize(ctx context.Context, id string, size int64) error {
 	return j.library.resize(ctx, id, size)
 }
 
+func (j jobs) empty(ctx context.Context, id string) error {
+	if err := j.endJobs(ctx, id, true); err != nil {
+		return err
+	}
+	_, err := j.run(ctx, openapi.JobRequest{Kind: openapi.JobShrink, Volume: id, SizeBytes: blockSize})
+	if !errors.Is(err, apiclient.ErrNoJobs) {
+		return err
+	}
+	return j.library.empty(ctx, id)
+}
+
 // rename leaves the volume's description on store disks to the agents, which the controller may not reach.
 func (j jobs) rename(ctx context.Context, id, name string) error {
 	v, err := j.m.Find(ctx, id)
@@ -90,7 +101,7 @@ func (j jobs) rename(ctx context.Context, id, name string) error {
 }
 
 func (j jobs) delete(ctx context.Context, id string, withSnapshots bool) error {
-	if err := j.endJobs(ctx, id); err != nil {
+	if err := j.endJobs(ctx, id, false); err != nil {
 		return err
 	}
 	if _, err := j.run(ctx, openapi.JobRequest{Kind: openapi.JobDelete, Volume: id, WithSnapshots: withSnapshots}); !errors.Is(err, apiclient.ErrNoJobs) {
@@ -99,15 +110,16 @@ func (j jobs) delete(ctx context.Context, id string, withSnapshots bool) error {
 	return j.library.delete(ctx, id, withSnapshots)
 }
 
-// endJobs ends the jobs that would keep a volume from being deleted for long.
-func (j jobs) endJobs(ctx context.Context, id string) error {
+// endJobs ends the jobs that would keep a volume from being deleted for long. If the volume stays
+// for its snapshots, so do the jobs of other calls.
+func (j jobs) endJobs(ctx context.Context, id string, stays bool) error {
 	all, err := j.unfinished(ctx, id)
 	if err != nil || len(all) == 0 {
 		return err
 	}
 	v, err := j.m.Find(ctx, id)
 	for i := 0; i < len(all) && err == nil; i++ {
-		if !apicall.YieldsToDeletion(v, &all[i]) {
+		if !apicall.YieldsToDeletion(v, &all[i]) || stays && isOfDriver(&all[i]) {
 			continue
 		}
 		_, err = apiclient.NewJobs(j.api).Cancel(ctx, all[i].JobID, true)
@@ -161,8 +173,14 @@ func (j jobs) run(ctx context.Context, r openapi.JobRequest) ([]string, error) {
 // isOrphan reports whether a job may be one that a controller has left without an owner. It would
 // block the later jobs of its volume.
 func isOrphan(job *openapi.Job) bool {
-	return job.NeedsOwner && slices.Contains([]openapi.JobKind{
-		openapi.JobCreate, openapi.JobClone, openapi.JobGrow, openapi.JobDelete, openapi.JobSnapshot, openapi.JobDeleteSnapshot,
+	return job.NeedsOwner && isOfDriver(job)
+}
+
+// isOfDriver reports whether the controller creates jobs of this kind.
+func isOfDriver(job *openapi.Job) bool {
+	return slices.Contains([]openapi.JobKind{
+		openapi.JobCreate, openapi.JobClone, openapi.JobGrow, openapi.JobShrink, openapi.JobDelete,
+		openapi.JobSnapshot, openapi.JobDeleteSnapshot,
 	}, job.Kind)
 }
 

@@ -15,6 +15,8 @@ type volumes interface {
 	// create makes an empty volume, or a clone unless from is zero. It returns warnings.
 	create(ctx context.Context, name string, size int64, from manage.SnapshotName, class map[string]string) ([]string, error)
 	resize(ctx context.Context, id string, size int64) error
+	// empty shrinks a disk to one block.
+	empty(ctx context.Context, id string) error
 	rename(ctx context.Context, id, name string) error
 	delete(ctx context.Context, id string, withSnapshots bool) error
 	createSnapshot(ctx context.Context, name manage.SnapshotName) error
@@ -69,6 +71,11 @@ func (l library) create(ctx context.Context, name string, size int64, from manag
 
 func (l library) resize(ctx context.Context, id string, size int64) error {
 	_, err := l.on(id).Resize(ctx, id, size, manage.ResizeOptions{})
+	return err
+}
+
+func (l library) empty(ctx context.Context, id string) error {
+	_, err := l.on(id).Resize(ctx, id, blockSize, manage.ResizeOptions{Shrink: true})
 	return err
 }
 

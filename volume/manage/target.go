@@ -17,6 +17,10 @@ import (
 // volume that only receives backups may never have a gateway that stays.
 const freeTime = time.Second
 
+// emptiedTime takes the place of freeTime for a disk of one block. Such a volume only keeps its
+// snapshots, so no gateway will free the rest.
+const emptiedTime = 10 * time.Minute
+
 // newestFormat is the format that Upgrade gives a volume.
 const newestFormat = format.Version2
 
@@ -74,7 +78,9 @@ func (c *target) openGateway(ctx context.Context, rolledBackTo string, change fu
 				c.Logger.Warn("the control plane does not know of this yet; the volume's next gateway reports it", "err", rerr)
 			}
 		}
-		if err == nil {
+		if err == nil && !c.reads && g.Volume.Size() == BlockSize {
+			g.Tidy(ctx, emptiedTime)
+		} else if err == nil {
 			g.Tidy(ctx, freeTime+c.frees)
 		}
 		return errors.Join(err, g.Close(context.WithoutCancel(ctx)))
