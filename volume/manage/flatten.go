@@ -3,6 +3,7 @@ package manage
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -78,6 +79,16 @@ func (m *Manager) Flatten(ctx context.Context, name string, o FlattenOptions) (_
 	return r, nil
 }
 
+// wantRoom returns an error if the store is known to lack room for a flatten, whose copies can't be taken back.
+func wantRoom(ctx context.Context, g *gateway.Gateway, bytes int64) error {
+	room, known := roomOf(ctx, g.Cluster, &g.Record, g.Volume.Stats().Freeing)
+	if !known || room.most >= uint64(bytes) {
+		return nil
+	}
+	err := fmt.Errorf("it has to copy %s, and %s has room for %s", words.Size(bytes), room.place, words.Size(room.most))
+	return fault.Mark(err, volume.ErrFull)
+}
+
 // flatten flattens an open volume with feedback, and returns how many bytes it has copied.
 func flatten(ctx context.Context, g *gateway.Gateway, rate int64, say *feedback.Sink) (int64, error) {
 	var done, total atomic.Int64
@@ -88,7 +99,14 @@ func flatten(ctx context.Context, g *gateway.Gateway, rate int64, say *feedback.
 		}
 		return p
 	})()
+	ctx, refuse := context.WithCancelCause(ctx)
+	defer refuse(nil)
 	err := g.Flatten(ctx, volume.FlattenOptions{Rate: rate, Progress: func(n, of int64) {
+		if n == 0 && of > 0 {
+			if err := wantRoom(ctx, g, of); err != nil {
+				refuse(err)
+			}
+		}
 		total.Store(of)
 		done.Store(n)
 	}}, say)

@@ -128,6 +128,29 @@ func (i *importer) keepFormer(g *gateway.Gateway, to *image.BoundedDisk, room st
 	}
 }
 
+// free discards what a failed import has stored. The volume keeps a mark, and so is not served.
+func (i *importer) free(ctx context.Context) error {
+	i.frees = time.Minute
+	err := i.open(ctx, "", func(v *volume.Volume) error {
+		if now := gateway.UnfinishedImport(v); now == nil || now.Mark.ID != i.mark.Mark.ID {
+			return errors.New("another command has changed the volume")
+		}
+		return v.Rollback(ctx, i.mark.Mark.ID) // unlike a discard, it needs no room in the log
+	})
+	if err != nil || i.mark.Kind != imported.Overwrites {
+		return err
+	}
+	return i.openGateway(ctx, "", func(g *gateway.Gateway) error { // this mark has the beginning of the image
+		if err := g.Volume.Discard(ctx, 0, g.Volume.Size()); err != nil {
+			return err
+		}
+		if err := gateway.TakeMark(ctx, g.Volume, imported.MarkOverwrites(i.mark.Size)); err != nil {
+			return err
+		}
+		return g.Unmark(ctx, gateway.UnfinishedImport(g.Volume))
+	})
+}
+
 // failed undoes an import that was refused halfway, and says what has become of the disk.
 func (i *importer) failed(ctx context.Context, err error) error {
 	if i.mark == nil {
@@ -140,6 +163,11 @@ func (i *importer) failed(ctx context.Context, err error) error {
 			return fmt.Errorf("%w; the disk is as before", err)
 		}
 		err = fmt.Errorf("%w; the import was not undone: %w", err, uerr)
+	}
+	if ctx.Err() == nil && (i.upload != nil || errors.Is(err, volume.ErrFull)) {
+		if ferr := i.free(ctx); ferr != nil {
+			i.Feedback.Notef("the store keeps the data of the failed import: %v", ferr)
+		}
 	}
 	return fault.AddHint(err, "the disk has only a part of the import, and is not served: "+apicall.ImportAdvice(i.volume.Name, i.mark.RollbackTo))
 }

@@ -31,7 +31,8 @@ type StoreResult struct {
 
 // Move moves all data of a volume to another store: a folder, an S3 URL or cluster://. Guests keep
 // running. Move returns when the former store has been emptied. If ctx ends first, a gateway that
-// serves the volume continues the move.
+// serves the volume continues the move. If the new store is full, Move calls the move off, empties that
+// store, and returns ErrFull.
 func (m *Manager) Move(ctx context.Context, name, store string) (_ *StoreResult, err error) {
 	defer classify(ctx, &err)
 	if store == "" {
@@ -91,7 +92,10 @@ func moveVolume(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to o
 	if v.State == openapi.VolumeServed {
 		m.earlier = v.FormerStores
 	}
-	return to, m.wait(ctx, v.VolumeID)
+	if err = m.wait(ctx, v.VolumeID); errors.Is(err, errTargetFull) {
+		err = m.callOff(ctx, v.VolumeID)
+	}
+	return to, err
 }
 
 // storeWithin returns a store within another store, for a volume that was there before and can't
@@ -137,6 +141,10 @@ type volumeMove struct {
 	*gateway.Cluster
 	name, target string
 	earlier      []openapi.FormerStore // that are not waited for: a gateway may empty them only at its next start
+
+	returns   bool      // it calls another move off
+	fullSince time.Time // since when the target has been full, with fullLeft bytes to copy
+	fullLeft  int64
 }
 
 // wait returns when the volume is only in its new store. It opens the volume while no gateway does.
@@ -152,7 +160,7 @@ func (m *volumeMove) wait(ctx context.Context, id string) error {
 		case err != nil:
 		case len(v.Stores) == 1 && left < 0:
 			return nil
-		case len(v.Stores) == 1 && v.Report != nil && v.Report.CopyError != "":
+		case len(v.Stores) == 1 && v.Report != nil && v.Report.CopyError != "" && !m.isStale(v.Report.CopyError):
 			m.Feedback.Notef("%s still has objects of the volume, which its gateway will remove: %s", v.FormerStores[left].URL, v.Report.CopyError)
 			return nil
 		case isUnderRepair(&v):
@@ -164,7 +172,9 @@ func (m *volumeMove) wait(ctx context.Context, id string) error {
 				}
 			}
 		default:
-			m.Feedback.Report(servedProgress(&v))
+			if m.Feedback.Report(servedProgress(&v)); v.Report != nil && len(v.Stores) > 1 {
+				err = m.checkTarget(v.Report.UncopiedBytes, v.Report.CopyError)
+			}
 		}
 		if err == nil {
 			err = wait.Sleep(ctx, pollTime)
@@ -202,6 +212,9 @@ func (m *volumeMove) here(ctx context.Context, id string) error {
 			case <-g.Volume.Done(): // a gateway has the volume
 				ended = true
 			case <-time.After(pollTime):
+				if p := g.Copying(); p.Err != nil && p.Bytes > 0 {
+					err = m.checkTarget(p.Bytes, p.Err.Error())
+				}
 			case <-ctx.Done():
 				err = context.Cause(ctx)
 			}
