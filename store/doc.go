@@ -306,7 +306,10 @@
 //
 // Each volume has a queue of its unfinished jobs. A job runs when only a long job is ahead of it. The
 // view decides who may claim a job (job_offer.go); a wrong choice costs only time, because the owner
-// needs the volume's log or its gateway like any client.
+// needs the volume's log or its gateway like any client. No agent gets a job whose volume lacks its
+// disks or replicas (job_unavailable.go), and the answer to a renewal tells an agent to give it back.
+//
+// No deletion begins while the volume has a job, except by that job's owner.
 //
 // # Journal
 //
@@ -381,7 +384,8 @@
 //
 // The transaction that starts a generation also writes a key whose revision tells restored volumes
 // from later ones. A restored volume is unreconciled until a client has sent what its object store
-// says (restore_volumes.go), and can't be deleted or moved until then. Servers never read a store.
+// says (restore_volumes.go), and can't be deleted or moved until then. Its list of snapshots proves no
+// absence meanwhile. Servers never read a store.
 // ReconcileVolume compares that the volume and its earlier result are unchanged. Only a user ends a
 // difference, by setting the value; the same transaction rewrites the result. Unknown clones get
 // ordinary clone records (restore_clones.go).
