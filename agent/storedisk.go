@@ -69,7 +69,7 @@ func newStoreDisk(group *storeDisks, dir string) (*storeDisk, error) {
 	}
 	d.options = copies.Options{
 		Peers: peers.find, Daemon: a.id, Size: uint64(a.opts.StoreSize), Spare: d.spare, Log: a.logPart,
-		Known: d.status.Incarnation,
+		Known: d.status.Incarnation, MaxFill: func() int { return int(group.maxFill.Load()) },
 	}
 	if err := d.createFirst(); err != nil {
 		return nil, bad("StoreDir", "%v", err)

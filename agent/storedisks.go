@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gravenio/graven/openapi"
@@ -26,6 +27,7 @@ type storeDisks struct {
 	accepted chan struct{}
 	accept   func()
 	warn     sync.Once
+	maxFill  atomic.Int32 // percent, as a server has last said; 0 if none has
 
 	opening sync.Mutex // held while a disk becomes the user of its ID
 
@@ -113,6 +115,9 @@ func (s *storeDisks) awaitFirstReport(ctx context.Context, d *storeDisk) bool {
 
 // answered takes what the answer to a disk's report means for all disks.
 func (s *storeDisks) answered(d *storeDisk, tasks *openapi.StoreTasks) {
+	if tasks.MaxFillPercent != 0 {
+		s.maxFill.Store(tasks.MaxFillPercent)
+	}
 	if tasks.SeveralDisks {
 		s.accept()
 	} else if len(s.all) > 1 {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/pace"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -202,8 +203,8 @@ func awaitPace(ctx context.Context, limit *rate.Limiter, n int) error {
 	return context.Cause(ctx)
 }
 
-// copyObject stores a shared object under the clone's own name. The copy leaves as much free space
-// as a segment does, so that checkpoints and the collector can still work.
+// copyObject stores a shared object under the clone's own name. The copy leaves the reserve for
+// checkpoints and the collector, and on store disks the guests' room.
 func (f *flattener) copyObject(ctx context.Context, o layout.Object) error {
 	buf, done := f.upload.buffers.get(o.Blocks)
 	defer done()
@@ -216,7 +217,7 @@ func (f *flattener) copyObject(ctx context.Context, o layout.Object) error {
 	}
 	name := f.upload.name(o.Kind, o.Number.Number)
 	err = f.reader.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
-		err := f.upload.tryPut(ctx, name, b, room{halves: 2})
+		err := f.upload.tryPut(ctx, name, b, room{halves: 2, class: reserve.Background})
 		return errors.Is(err, objects.ErrFull), err
 	})
 	if errors.Is(err, objects.ErrFull) {

@@ -16,6 +16,7 @@ import (
 type health struct {
 	mu      sync.Mutex
 	refused time.Time           // the start of the last PUT, if the store was full
+	refusal error               // of the last PUT that has found the store full
 	damaged map[string]string   // see Stats.Damaged
 	lost    map[string]lostPart // by object name
 	failing map[uint64]error    // by request number; see failingAfter
@@ -28,7 +29,7 @@ func (h *health) note(err error, begun time.Time) (full bool) {
 	defer h.mu.Unlock()
 	h.refused, full = time.Time{}, errors.Is(err, objects.ErrFull)
 	if full && !errors.Is(err, reserve.ErrMoving) {
-		h.refused = begun
+		h.refused, h.refusal = begun, err
 	}
 	return full
 }

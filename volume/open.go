@@ -11,6 +11,7 @@ import (
 
 	logformat "github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/layout"
 )
 
@@ -27,6 +28,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	}
 	v.store.measureBy(v.state.neededObjects)
 	v.sweeper.start()
+	v.packer.class = reserve.ClassOf(ctx)
 	v.packer.start(v.limits.puts)
 	v.life.running.Go(v.heads.run)
 	v.life.running.Go(v.reclaim.run)

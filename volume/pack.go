@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -24,6 +25,7 @@ type packer struct {
 
 	packAfter                 time.Duration // see Options
 	maxIndexed, segmentBlocks int
+	class                     reserve.Class // of the segments: Background if a job writes the disk
 
 	wakeup   chan struct{}        // capacity 1: changes were committed
 	flushes  chan chan struct{}   // each is closed when all committed changes are cut
@@ -210,6 +212,9 @@ func (pk *packer) putSegment(s *layout.Segment, object []byte) error {
 		older := pk.state.layout.UnstoredBefore(s) // older segments get space first
 		pk.state.mu.Unlock()
 		leave := room{halves: 2, more: older * pk.segmentBlocks * block}
+		if len(object) >= reserve.Small { // a job's trims free space, too
+			leave.class = pk.class
+		}
 		err = pk.upload.tryStore(ctx, len(object), leave, func(ctx context.Context) error { return pk.sendSegment(ctx, s, object) })
 		pk.state.mu.Lock()
 		pk.state.layout.Refused(s, err)

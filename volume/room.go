@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/gravenio/graven/volume/internal/reserve"
 )
 
 // logSpace is the part of a [Log] that tells how many bytes are free.
@@ -19,6 +21,17 @@ func (v *Volume) storeIsFull() {
 	v.state.broadcast() // waiting writes now fail, unless space is about to be freed
 }
 
+// errFull returns ErrFull. A job gets the store's words, too: it is refused while guests still have room.
+func (v *Volume) errFull() error {
+	h := &v.store.health
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if v.packer.class != reserve.Background || h.refusal == nil {
+		return ErrFull
+	}
+	return fmt.Errorf("%w: %w", ErrFull, h.refusal)
+}
+
 // unlessFull returns a context that ends with ErrFull when the store is full and no space is being
 // freed. A caller that waits for the store would otherwise wait forever.
 func (v *Volume) unlessFull(ctx context.Context) (_ context.Context, stop func()) {
@@ -32,8 +45,8 @@ func (v *Volume) unlessFull(ctx context.Context) (_ context.Context, stop func()
 			if h := v.state.layout.Head(); h.Upto != upto || h.Checkpoint.Number != checkpoint {
 				upto, checkpoint, since = h.Upto, h.Checkpoint.Number, time.Now()
 			}
-			if why = ErrFull; v.state.layout.UnstoredSnapshot() != nil {
-				why = fmt.Errorf("%w: snapshot %s needs writes for which the store has no room", ErrFull, v.state.layout.UnstoredSnapshot().Name)
+			if why = v.errFull(); v.state.layout.UnstoredSnapshot() != nil {
+				why = fmt.Errorf("%w: snapshot %s needs writes for which the store has no room", why, v.state.layout.UnstoredSnapshot().Name)
 			}
 			return v.isFullSince(since)
 		})

@@ -65,7 +65,7 @@ func (u *uploader) tryStore(ctx context.Context, n int, leave room, put func(con
 		return err
 	}
 	if err == nil {
-		err = put(reserve.Leaving(ctx, leave.halves))
+		err = put(reserve.As(reserve.Leaving(ctx, leave.halves), leave.class))
 	}
 	if u.store.health.note(err, begun) {
 		u.onFull()
@@ -81,8 +81,11 @@ func (u *uploader) tryStore(ctx context.Context, n int, leave room, put func(con
 func (u *uploader) deleted(bytes int64) { u.storedBytes.Add(-bytes) }
 
 // room is the free space that an object must leave in the store: halves of the reserve, and more
-// bytes for older objects.
-type room struct{ halves, more int }
+// bytes for older objects. The objects of a job also leave the guests' room.
+type room struct {
+	halves, more int
+	class        reserve.Class
+}
 
 var errOlderFirst = errors.New("the store is nearly full, and older segments get its room first")
 

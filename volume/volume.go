@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -202,8 +203,14 @@ func (v *Volume) Close(ctx context.Context) error {
 	return err
 }
 
-// pack stores all appended changes, and returns when a committed head names them.
+// pack stores all appended changes, and returns when a committed head names them. A job does not wait
+// for room that is kept for guests.
 func (v *Volume) pack(ctx context.Context) error {
+	if v.packer.class == reserve.Background {
+		var stop func()
+		ctx, stop = v.unlessFull(ctx)
+		defer stop()
+	}
 	if err := v.settleAll(background(ctx)); err != nil {
 		return err
 	}

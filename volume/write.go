@@ -254,7 +254,7 @@ func (v *Volume) full(size uint64, isTrim bool, came time.Time) (<-chan struct{}
 		return nil, nil
 	case !came.IsZero() && v.isFullSince(came):
 		v.refusing = true
-		return nil, ErrFull
+		return nil, v.errFull()
 	}
 	return v.state.progress, nil
 }

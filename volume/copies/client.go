@@ -16,6 +16,7 @@ import (
 
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/pace"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -139,6 +140,9 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 	r.Header.Set(headerDisk, c.disk)
 	if objects.IsInStream(ctx) {
 		r.Header.Set(headerStream, "1")
+	}
+	if class := reserve.ClassOf(ctx); class != "" {
+		r.Header.Set(headerClass, string(class))
 	}
 	if grant != "" {
 		r.Header.Set("Authorization", "Bearer "+grant)
@@ -295,6 +299,8 @@ type Health struct {
 	Damaged []string
 	// Doubts changes whenever the copy may have lost something: its agent has restarted, a scrub has ended, or a client has missed an object.
 	Doubts string
+	// ForGuests is how many bytes rebuilds, moves and jobs must leave free; 0 from agents before 0.10.0.
+	ForGuests uint64
 }
 
 // Health asks whether the disk still has the copy, and how both are.

@@ -47,6 +47,8 @@ type Options struct {
 	Size uint64
 	// Spare returns how many of the file system's free bytes are needed for something else, such as a log's pool. Nil: none.
 	Spare func() uint64
+	// MaxFill returns up to how many percent rebuilds, moves and jobs may fill the disk. It must not wait. Nil or 0: 90.
+	MaxFill func() int
 	// Known is the newest incarnation that the daemon knows, from [Status], if any. A newly formatted disk has another ID, and is accepted. One
 	// that was used before Known is not.
 	Known Incarnation
@@ -82,6 +84,8 @@ type Disk struct {
 	close  func() error
 	speed  speed
 	lines  openLines
+
+	maxFill func() int // see Options
 
 	creating sync.Mutex // held while a copy is created or removed
 
@@ -119,7 +123,7 @@ func Open(dir string, o Options) (*Disk, error) {
 	}
 	d := &Disk{
 		dir: dir, root: root, lock: lock, folder: objects.FolderIn(root), spare: o.Spare, log: o.Log, peers: o.Peers, opened: rand.Uint64(),
-		copies: map[string]*volumeCopy{}, writing: map[string]struct{}{},
+		copies: map[string]*volumeCopy{}, writing: map[string]struct{}{}, maxFill: o.MaxFill,
 	}
 	d.close = sync.OnceValue(func() error {
 		d.lines.close()

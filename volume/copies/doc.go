@@ -13,6 +13,9 @@
 // objects that the volume needs and the copy lacks, and these are named likewise. An audit is due when the disk is opened, after a scrub, and when a client
 // has asked for an object that the copy lacks.
 //
+// Rebuilds, moves and jobs can fill the disk only up to [Options.MaxFill]. The rest is for the writes of guests, and
+// for the repair of damaged objects.
+//
 // With [Guarded], a client needs a store grant to change a copy, and with TLS also to read it. A grant must be new when the copy sees it first,
 // and then stays valid until the copy sees a later grant that names other owners of the volume. It allows to create and change only copies of the volume that it names.
 //
@@ -49,6 +52,8 @@
 //
 // HTTP/1.1. Each request has the header Graven-Disk with the disk's ID, and the grant as Authorization: Bearer GRANT. With Graven-Stream: 1, a
 // stored object does not stay in the system's cache. With Graven-Fill: RATE, it belongs to a rebuild; see [Client.Fill].
+// Graven-Class: background has the fill limit apply to it, and Graven-Class: guests exempts it. Without that header,
+// the limit applies only to rebuilds.
 //
 //	GET    /v1/copies/COPY/OBJECT      an object, or the part that a Range header with one range names
 //	GET    /v1/copies/COPY/OBJECT/verify    the agent reads the object, and answers with an error if it is damaged or missing
@@ -58,7 +63,7 @@
 //	GET    /v1/copies/COPY?prefix=     text with a line for each object, in the order of names: its size and its name
 //	PUT    /v1/copies/COPY?volume=VOLUME    creates the copy, unless it exists
 //	GET    /v1/copies/COPY/reads       with Upgrade: graven-reads/1, turns the connection into a read line
-//	GET    /v1/copies/COPY/room        {"free":…,"size":…,"damaged":[…],"doubts":"…"}: see [Health]
+//	GET    /v1/copies/COPY/room        {"free":…,"size":…,"damaged":[…],"doubts":"…","for_guests":…}: see [Health]
 //	GET    /v1/copies/COPY/description    {"text":"…","at":"…"}: see [Description]
 //
 // The header Graven-Error of an answer says what is wrong, see the table in answers.go. The status alone says nothing: it may be a proxy's.

@@ -18,6 +18,7 @@ const (
 )
 
 // Fill is Put for a rebuild. All rebuilds onto the disk together keep to this rate, in bytes a second, or to 100 MB if that is more.
+// The disk refuses a rebuild beyond its fill limit with [objects.ErrFull]; see [Options.MaxFill].
 func (c *Client) Fill(ctx context.Context, name string, b []byte, rate int) error {
 	return c.change(ctx, http.MethodPut, name, b, http.Header{"Expect": {"100-continue"}, headerFill: {strconv.Itoa(rate)}})
 }

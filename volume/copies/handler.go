@@ -191,7 +191,7 @@ func (h *handler) put(x *exchange, name format.Name) error {
 	if err := h.fills.admit(x.r.Header.Get(headerFill), size); err != nil {
 		return err
 	}
-	return h.storing(x, name, func() error { return h.disk.put(x.copy, name, size, x) })
+	return h.storing(x, name, func() error { return h.disk.put(x.copy, name, size, x, x.classOf(name)) })
 }
 
 // storing calls f, which stores an object, if not too many are being stored, and answers.
@@ -285,6 +285,8 @@ type room struct {
 	Size    uint64   `json:"size"`
 	Damaged []string `json:"damaged,omitempty"` // the first ones
 	Doubts  string   `json:"doubts,omitempty"`  // see Health
+
+	ForGuests uint64 `json:"for_guests,omitempty"`
 }
 
 func (h *handler) room(x *exchange) error {
@@ -295,7 +297,7 @@ func (h *handler) room(x *exchange) error {
 	if s.Err != nil {
 		return s.Err
 	}
-	r := room{Free: s.Free, Size: s.Size}
+	r := room{Free: s.Free, Size: s.Size, ForGuests: h.disk.forGuests(s.Used, s.Free)}
 	if x.snapshot == "" {
 		r.Damaged, r.Doubts = h.disk.damagedOf(x.copy, shownDamaged), h.disk.doubtsOf(x.copy)
 	}

@@ -10,6 +10,7 @@ import (
 	"path"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -29,11 +30,11 @@ var (
 )
 
 // put stores an object of size bytes durably, after it has checked them.
-func (d *Disk) put(c *volumeCopy, name format.Name, size int64, body io.Reader) error {
+func (d *Disk) put(c *volumeCopy, name format.Name, size int64, body io.Reader, class reserve.Class) error {
 	if err := errors.Join(d.isThere(), c.isThere(d)); err != nil {
 		return err
 	}
-	release, err := d.reserve(name.Kind, size)
+	release, err := d.reserve(name.Kind, size, class)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/reserve"
 )
 
 // LogPart is a part of a log.
@@ -30,7 +31,7 @@ func (h *handler) build(x *exchange, name format.Name) error {
 		if _, err := io.ReadFull(x, b); err != nil {
 			return fmt.Errorf("read the recipe: %w", err)
 		}
-		return h.disk.build(x.r.Context(), x.copy, name, b, x.log)
+		return h.disk.build(reserve.As(x.r.Context(), x.classOf(name)), x.copy, name, b, x.log)
 	})
 }
 
@@ -51,7 +52,7 @@ func (d *Disk) build(ctx context.Context, c *volumeCopy, name format.Name, b []b
 	err = d.put(c, name, recipe.Size(), recipe.Object(func(p []byte, lsn uint64, off int) error {
 		unread = read(p, lsn, off)
 		return unread
-	}))
+	}), reserve.ClassOf(ctx))
 	if unread != nil || errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("%w: %w", ErrRecipe, err)
 	}

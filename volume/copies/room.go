@@ -85,7 +85,7 @@ func (d *Disk) left(fs space) uint64 {
 }
 
 // reserve keeps room for an object that is being put, until the returned function is called. The last room is for the objects of checkpoints.
-func (d *Disk) reserve(kind format.Kind, bytes int64) (release func(), err error) {
+func (d *Disk) reserve(kind format.Kind, bytes int64, class reserve.Class) (release func(), err error) {
 	fs, err := d.statfs()
 	if err != nil {
 		return nil, err
@@ -93,6 +93,11 @@ func (d *Disk) reserve(kind format.Kind, bytes int64) (release func(), err error
 	n, size := uint64(bytes), d.sizeIn(fs.all)
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if class == reserve.Background {
+		if err := d.admitBackground(fs, n); err != nil {
+			return nil, err
+		}
+	}
 	left := d.left(fs)
 	if left -= min(left, reserve.OfDisk(size, kind, bytes)); left < n {
 		return nil, fmt.Errorf("%w: %s has room for %d bytes, and the object has %d", objects.ErrFull, d.dir, left, n)

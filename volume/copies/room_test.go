@@ -9,6 +9,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -83,7 +84,7 @@ func TestDiskWithoutInodesIsFull(t *testing.T) {
 			t.Errorf("%+v: the status is %+v", c, s)
 		}
 		for kind, fits := range map[format.Kind]bool{format.KindSegment: c.segment, format.KindCheckpoint: c.checkpoint} {
-			release, err := d.reserve(kind, 1<<20)
+			release, err := d.reserve(kind, 1<<20, reserve.Guests)
 			if err == nil {
 				release()
 			}

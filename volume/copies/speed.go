@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/reserve"
 )
 
 const (
@@ -89,7 +90,7 @@ func (d *Disk) WatchSpeed(ctx context.Context) { d.speed.watch(ctx, d.testSpeed)
 
 // testSpeed writes a file and reads it from the medium, and returns the longer of the two times.
 func (d *Disk) testSpeed() (took time.Duration, err error) {
-	release, err := d.reserve(format.KindSegment, testBytes)
+	release, err := d.reserve(format.KindSegment, testBytes, reserve.Guests)
 	if err != nil {
 		return 0, err
 	}

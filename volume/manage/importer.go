@@ -15,6 +15,7 @@ import (
 	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/internal/image"
+	"github.com/gravenio/graven/volume/internal/reserve"
 )
 
 // importer reads a file into a volume. A volume takes no writes after a rollback or a shrink, so an
@@ -41,6 +42,7 @@ func (i *importer) steps(ctx context.Context) error {
 		}
 	}
 	begun := time.Now()
+	ctx = reserve.As(ctx, reserve.Background) // the volume that is opened with it leaves the guests' room
 	for i.next = i.begin; i.next != nil; {
 		step := i.next
 		i.next = nil

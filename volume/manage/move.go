@@ -206,7 +206,13 @@ func (m *volumeMove) here(ctx context.Context, id string) error {
 	ctx, stop := untilDeleted(ctx, m.Cluster, id)
 	defer stop()
 	return m.Use(ctx, id, gateway.Options{Mode: gateway.Background, Writer: "volume move"}, func(g *gateway.Gateway) (err error) {
-		defer m.Feedback.Track(feedback.Move, func() feedback.Progress { return copying(m.name, g.Copying().Bytes) })()
+		defer m.Feedback.Track(feedback.Move, func() feedback.Progress {
+			p := g.Copying()
+			if p.Err != nil {
+				return stalled(m.name, p.Err.Error(), p.Bytes)
+			}
+			return copying(m.name, p.Bytes)
+		})()
 		for ended := false; err == nil && !ended && g.IsMoving(); {
 			select {
 			case <-g.Volume.Done(): // a gateway has the volume
@@ -229,10 +235,14 @@ func servedProgress(v *openapi.Volume) feedback.Progress {
 	case r == nil:
 		return copying(v.Name, 0)
 	case r.CopyError != "":
-		return feedback.Progress{Step: feedback.Move, Text: fmt.Sprintf("moving %s: %s", v.Name, r.CopyError), Left: r.UncopiedBytes}
+		return stalled(v.Name, r.CopyError, r.UncopiedBytes)
 	default:
 		return copying(v.Name, r.UncopiedBytes)
 	}
+}
+
+func stalled(name, why string, left int64) feedback.Progress {
+	return feedback.Progress{Step: feedback.Move, Text: fmt.Sprintf("moving %s: %s", name, why), Left: left}
 }
 
 func copying(name string, left int64) feedback.Progress {

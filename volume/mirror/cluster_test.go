@@ -103,6 +103,8 @@ type cluster struct {
 	volume format.ID
 	hosts  []*host
 
+	forgetful bool // a small disk gets a copy again
+
 	mu     sync.Mutex
 	away   bool // the control plane does not answer
 	state  State
@@ -138,7 +140,7 @@ func (c *cluster) of(id format.ID) *Copy {
 
 // hasLeft reports whether a copy has left a small disk, which has no room for another.
 func (c *cluster) hasLeft(h *host) bool {
-	return h.options.Size > 0 && slices.Contains(c.log, h.name+" removed")
+	return !c.forgetful && h.options.Size > 0 && slices.Contains(c.log, h.name+" removed")
 }
 
 // Change implements Control.

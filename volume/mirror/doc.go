@@ -13,6 +13,10 @@
 //
 // A segment leaves the reserve of package reserve on each disk. A copy whose disk has no more moves to another disk, and the PUT's error says so meanwhile.
 //
+// Rebuilds and the PUTs of jobs stop at a disk's fill limit. A rebuild begins only if all that the copy lacks fits below
+// the limit. If the disk fills up later, a new copy is given up and removed. A copy that has only fallen behind is
+// kept, and may take half of the guests' room to catch up. The guest's writes go to incomplete copies in any case.
+//
 // [Store.PutByRecipe] sends a hundredth of a segment's bytes to a host that has its blocks in a replica of the volume's log, and everything to others.
 //
 // An object is absent only if every copy says so, and one of them is complete. While one of them can't be asked, a read of an object that the others lack fails with an error that
@@ -30,6 +34,7 @@
 //	auditor       which objects a copy lacks
 //	salvager      intact bytes of an object, or its loss
 //	rebuilder     copies the objects that a copy lacks
+//	backfill      whether a disk has room for a rebuild, and which copy is given up
 //	reconciler    the background loop that carries out the policy
 //
 // # What it assumes

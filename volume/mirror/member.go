@@ -37,10 +37,16 @@ type member struct {
 	full    bool
 	checked time.Time // when free was read
 	doubts  string    // see copies.Health
+
+	forGuests uint64 // the same
+	backfill  backfill
 }
 
 func newMember(o *Options, c Copy, grant string) *member {
 	m := &member{id: c.ID, volume: c.Volume, disk: c.Disk, options: o, copy: c, newest: grant, used: grant}
+	if c.Complete {
+		m.backfill.standing = behind
+	}
 	m.client = copies.NewClient(copies.ClientOptions{
 		Disk: c.Disk.String(), Copy: c.ID.String(), Address: c.Address, Grant: grant, TLS: o.TLS, Silence: o.requestTimeout, Transport: o.Transport,
 		Pool: o.Pool, Volume: c.Volume.String(),
@@ -95,7 +101,9 @@ func (m *member) update(c Copy, grant string) {
 	if c.Condition != m.copy.Condition && (m.copy.Condition == Down || m.copy.Condition == Failed) { // an older agent does not say that it has restarted
 		m.doubt()
 	}
-	m.copy, m.newest = c, grant
+	if m.copy, m.newest = c, grant; c.Complete {
+		m.backfill = backfill{standing: behind}
+	}
 }
 
 // doubt has the copy compared and swept, because its disk may have changed unseen. Daemons don't sync deletions, so a power cut can bring objects back.
@@ -213,7 +221,7 @@ func (m *member) check(ctx context.Context) (damaged []string, err error) {
 		if m.doubts != "" && m.doubts != h.Doubts {
 			m.doubt()
 		}
-		m.free, m.size, m.doubts, m.checked = h.Free, h.Size, h.Doubts, time.Now()
+		m.free, m.size, m.forGuests, m.doubts, m.checked = h.Free, h.Size, h.ForGuests, h.Doubts, time.Now()
 		m.full = m.full && h.Free < min(fullBelow, h.Size/2)
 	}
 	return h.Damaged, err

@@ -21,6 +21,7 @@ func mutations() []mutate.Mutation {
 		one("the copies that stay are compared before another one goes", "auditor.go", "_, err := a.compare(a.ctx, m, true)", "var err error"),
 		one("no copy goes before the volume says what it needs", "reconciler.go", "if _, err := r.requirements.current(r.ctx); err != nil ||", "if"),
 		one("an incomplete copy stays unless its place is needed", "policy.go", "hinders := p.wantsCopy() && ", "hinders := "),
+		one("a stopped copy stays unless another one is intact", "backfill.go", "p.set.MayGiveUp(m.id, answers)", "answers != nil"),
 		one("the log's replicas confirm the gateway", "registry_change.go", "len(c.Complete)+len(c.Remove) > 0 {\n\t\tif err := r.opts.Confirm", "false {\n\t\tif err := r.opts.Confirm"),
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/volume/internal/gather"
 	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/internal/parts"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -76,7 +77,10 @@ func (s *Store) GatherFrom(ctx context.Context, ranges []*gather.Part, storeOf f
 }
 
 // Load returns how well the copies can take objects.
-func (s *Store) Load() parts.Load { return s.writer.load() }
+func (s *Store) Load() parts.Load { return s.writer.load(reserve.Guests) }
+
+// LoadFor is Load for the PUTs of a context. Those of a job find less room than those of guests.
+func (s *Store) LoadFor(ctx context.Context) parts.Load { return s.writer.load(reserve.ClassOf(ctx)) }
 
 // Fits returns false if a complete copy has too little room for the PUT of n bytes.
 func (s *Store) Fits(ctx context.Context, n int) bool {

@@ -56,8 +56,8 @@ func (p *policy) canStay(m *member) bool {
 	return (c.Condition == OK || mayReturn) && !m.isFull() && m.silence() < p.opts.Grace
 }
 
-// removable returns a copy that may be removed: its disk is lost, or it keeps a full set from getting a working copy, or it is the least useful copy and
-// enough other copies are complete. The lock is held.
+// removable returns a copy that may be removed: its disk is lost, or its rebuild has stopped, or it keeps a full
+// set from getting a working copy, or it is the least useful copy and enough other copies are complete. The lock is held.
 func (p *policy) removable() (worst format.ID, found bool) {
 	stays := func(id format.ID) bool {
 		m := p.members[id]
@@ -68,14 +68,15 @@ func (p *policy) removable() (worst format.ID, found bool) {
 	for _, id := range p.set.IDs() {
 		m := p.members[id]
 		c := m.registered()
-		if c.Condition == Lost && !c.Complete && p.hasOtherIntact(id) {
+		if c.Condition == Lost && !c.Complete && p.hasOtherIntact(id) || p.givesUp(m) {
 			return id, true
 		}
 		// Only if its place is needed: until the new copy has read each object, this one may have the only intact instance.
 		hinders := p.wantsCopy() && !p.canStay(m) && p.set.IsHindrance(id, stays)
 		// Two copies that have to move leave one after the other, and the second counts until then.
 		makesWay := p.wantsCopy() && !p.canStay(m) && len(p.members) >= p.set.Most() && p.set.IsSpare(id, answers)
-		if !hinders && !makesWay && !p.set.IsSpare(id, stays) {
+		futile, _ := m.isFutile() // givesUp has decided against it
+		if (futile || !hinders && !makesWay) && !p.set.IsSpare(id, stays) {
 			continue
 		}
 		w := 1
@@ -156,7 +157,7 @@ func (p *policy) nextRebuild() (best *member) {
 		id := p.state.Copies[i].ID
 		m := p.members[id]
 		c, compared, lacks := m.registered(), p.set.IsCompared(id), p.set.Lacks(id)
-		works := (c.Condition == OK || c.Condition == Draining && c.Complete) && m.silence() == 0 && !m.isFull()
+		works := (c.Condition == OK || c.Condition == Draining && c.Complete) && m.silence() == 0 && m.mayRebuild()
 		if !works || compared && lacks == 0 && !m.doubted.Load() || !compared && !c.Complete && p.mayComplete(id) {
 			continue
 		}

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -56,7 +58,7 @@ func (b *rebuilder) rebuild(ctx context.Context, m *member) error {
 		}
 	}
 	limit := rate.NewLimiter(rate.Limit(b.opts.Rate), copies.MaxObject)
-	copied := 0
+	copied, refused := 0, false
 	for {
 		b.registry.mu.Lock()
 		missing := b.registry.set.Missing(m.id)
@@ -66,9 +68,20 @@ func (b *rebuilder) rebuild(ctx context.Context, m *member) error {
 		if len(missing) == 0 {
 			break
 		}
-		err := b.copyAll(ctx, m, missing, sizes, limit)
-		b.progress.end(err)
+		admitted, err := m.admit(ctx, missing, sizes)
 		if err != nil {
+			b.progress.end(err)
+			return err
+		}
+		err = b.copyAll(admitted, m, missing, sizes, limit)
+		b.progress.end(err)
+		switch full := errors.Is(err, objects.ErrFull); {
+		case full && !refused && !before: // the disk has filled up since, and admit decides again
+			refused = true
+		case full: // although the disk reports room
+			m.setFull()
+			return err
+		case err != nil:
 			return err
 		}
 	}
@@ -112,8 +125,9 @@ func (b *rebuilder) copyAll(ctx context.Context, m *member, missing []format.Nam
 	g.SetLimit(parallelCopies)
 	var mu sync.Mutex
 	var first error
+	var full atomic.Bool // the disk has refused an object of an incomplete copy
 	for _, n := range missing {
-		if ctx.Err() != nil {
+		if ctx.Err() != nil || full.Load() {
 			break
 		}
 		if m.silence() > b.opts.Patience { // other parts wait for the turn
@@ -137,8 +151,12 @@ func (b *rebuilder) copyAll(ctx context.Context, m *member, missing []format.Nam
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			if first == nil {
+			refused := errors.Is(err, objects.ErrFull)
+			if first == nil || refused {
 				first = fmt.Errorf("object %v: %w", n, err)
+			}
+			if refused && !m.registered().Complete {
+				full.Store(true)
 			}
 			return nil
 		})
@@ -166,10 +184,12 @@ func (b *rebuilder) putTo(ctx context.Context, m *member, n format.Name, object 
 	if err := limit.WaitN(ctx, len(object)); err != nil {
 		return err
 	}
-	err := m.do(ctx, func(ctx context.Context, c *copies.Client) error { return c.Fill(ctx, n.String(), object, b.opts.Rate) })
-	if errors.Is(err, objects.ErrFull) {
-		m.setFull()
+	if !m.registered().Complete && !reserve.IsBackground(ctx) { // beyond the fill limit, only the gateway keeps the reserve
+		if err := m.reserve(reserve.Leaving(ctx, 2), len(object)); err != nil {
+			return err
+		}
 	}
+	err := m.do(ctx, func(ctx context.Context, c *copies.Client) error { return c.Fill(ctx, n.String(), object, b.opts.Rate) })
 	if f := m.folder.Load(); f != nil { // the file that it has open may be the damaged one
 		f.Forget(n.String())
 	}

@@ -74,6 +74,7 @@ func (r *reconciler) run() {
 				if err := r.rebuilder.rebuild(r.ctx, m); err != nil && r.ctx.Err() == nil {
 					m.failed.Store(time.Now().UnixNano())
 					r.log.Info("a copy does not get what it lacks; trying again", "copy", m.id, "daemon", m.registered().Daemon, "err", err)
+					r.wake.send() // it may have to be given up
 					select {
 					case <-time.After(r.opts.Every):
 					case <-r.ctx.Done():

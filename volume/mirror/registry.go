@@ -27,6 +27,7 @@ type registry struct {
 	begun   bool                // a gateway uses the store
 	storing map[format.Name]int // the number of running PUTs of each object
 	noDisk  time.Time           // when no other disk had room; zero if a disk has
+	gaveUp  time.Time           // when a copy was last removed because its rebuild had stopped
 }
 
 func newRegistry(c *common, state *State) *registry {
@@ -79,6 +80,7 @@ func (r *registry) apply(state *State) (fresh []*member) {
 		delete(old, c.ID)
 	}
 	for _, m := range old {
+		r.noteRemoved(m)
 		r.disconnect(m)
 	}
 	before := map[format.ID]*member{}
@@ -149,6 +151,7 @@ func (r *registry) reset(m *member) {
 	if r.members[m.id] == m {
 		r.set.Gone(m.id)
 		r.members[m.id] = newMember(&r.opts, m.registered(), r.state.Grant)
+		r.members[m.id].backfill.standing = unmeasured
 		r.disconnect(m)
 	}
 }

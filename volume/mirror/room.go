@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/gravenio/graven/internal/headroom"
 	"github.com/gravenio/graven/volume/internal/reserve"
 )
 
@@ -11,9 +12,13 @@ import (
 // half of its size.
 const fullBelow = 1 << 30
 
-func (m *member) room() (free, size uint64) {
+// room returns the disk's free bytes, without those that a PUT of the class has to leave besides the reserve.
+func (m *member) room(class reserve.Class) (free, size uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if kept := max(m.forGuests, headroom.Of(m.size)) - headroom.Of(m.size); class == reserve.Background {
+		return m.free - min(m.free, kept), m.size
+	}
 	return m.free, m.size
 }
 
@@ -35,8 +40,9 @@ func (m *member) fits(ctx context.Context, n int) error {
 		return nil
 	}
 	const justNow = 5 * time.Millisecond
+	free, _ := m.room(reserve.ClassOf(ctx))
 	m.mu.Lock()
-	asks := m.free < fullBelow && (m.options.Part == nil || time.Since(m.checked) > justNow)
+	asks := free < fullBelow && (m.options.Part == nil || time.Since(m.checked) > justNow)
 	m.mu.Unlock()
 	if asks {
 		if _, err := m.check(ctx); err != nil {
@@ -45,16 +51,20 @@ func (m *member) fits(ctx context.Context, n int) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.size > 0 && m.free < uint64(n)+reserve.Bytes(m.size, halves) {
+	switch {
+	case m.size > 0 && m.free < uint64(n)+reserve.Bytes(m.size, halves):
 		return &daemonError{m.copy.Daemon, reserve.ErrReached}
+	case m.size > 0 && m.free < uint64(n)+m.forGuests && reserve.IsBackground(ctx):
+		return &daemonError{m.copy.Daemon, reserve.ErrForGuests}
 	}
 	return nil
 }
 
+// isFull reports whether the disk has no room for the guest's writes, or for the copy's rebuild.
 func (m *member) isFull() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.full
+	return m.full || m.isStopped()
 }
 
 func (m *member) setFull() {

@@ -10,6 +10,7 @@ import (
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/copyset"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -109,7 +110,7 @@ func (p *upload) sendTo(ctx context.Context, m *member) error {
 		if err == nil {
 			err = m.do(ctx, p.give)
 		}
-		if errors.Is(err, objects.ErrFull) {
+		if errors.Is(err, objects.ErrFull) && !reserve.IsBackground(ctx) {
 			m.setFull()
 		}
 		final := err == nil || isGone(err) || errors.Is(err, objects.ErrFull) || errors.Is(err, copies.ErrConflict) || errors.Is(err, copies.ErrRequest)
@@ -162,6 +163,7 @@ func (p *upload) askAgain(ctx context.Context) {
 }
 
 // mark has copies called incomplete. A full one is not: the volume counts as full then, unless another host has room.
+// Background work never costs a volume a copy.
 func (p *upload) mark(ctx context.Context, ids []format.ID) error {
 	p.mu.Lock()
 	i := slices.IndexFunc(ids, func(id format.ID) bool { return errors.Is(p.failed[id], objects.ErrFull) })
@@ -170,15 +172,15 @@ func (p *upload) mark(ctx context.Context, ids []format.ID) error {
 		full = p.failed[ids[i]]
 	}
 	p.mu.Unlock()
-	if full != nil && !p.policy.hasEnoughWithout(ids) {
+	switch {
+	case full != nil && reserve.IsBackground(ctx):
+		return p.withdraw(ids, full)
+	case full != nil && !p.policy.hasEnoughWithout(ids):
 		err := p.addCopy(ctx)
 		if err == nil && p.policy.hasEnoughWithout(ids) {
 			return nil // it is sent to the new copy first
 		}
-		p.registry.mu.Lock()
-		defer p.registry.mu.Unlock()
-		p.registry.set.Withdraw(p.name, ids)
-		return join(full, err)
+		return p.withdraw(ids, join(full, err))
 	}
 	err := p.registry.change(ctx, func() (Change, bool) { return Change{Incomplete: ids}, true })
 	if errors.Is(err, ErrChanged) {
@@ -188,6 +190,14 @@ func (p *upload) mark(ctx context.Context, ids []format.ID) error {
 		p.log.Warn("a copy of the volume does not take what is written, and is incomplete", "copies", ids, "err", p.reason(ids))
 		p.wake.send()
 	}
+	return err
+}
+
+// withdraw has the PUT fail with an error, and these copies stay complete.
+func (p *upload) withdraw(ids []format.ID, err error) error {
+	p.registry.mu.Lock()
+	defer p.registry.mu.Unlock()
+	p.registry.set.Withdraw(p.name, ids)
 	return err
 }
 

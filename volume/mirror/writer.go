@@ -131,7 +131,7 @@ func (w *writer) makeRoom(ctx context.Context, number uint64, failed error) erro
 }
 
 // load implements [Store.Load].
-func (w *writer) load() (l parts.Load) {
+func (w *writer) load(class reserve.Class) (l parts.Load) {
 	w.registry.mu.Lock()
 	defer w.registry.mu.Unlock()
 	complete, available := 0, 0
@@ -143,7 +143,7 @@ func (w *writer) load() (l parts.Load) {
 			available++
 		}
 		l.Local = l.Local || m.folder.Load() != nil
-		if free, size := m.room(); size > 0 {
+		if free, size := m.room(class); size > 0 {
 			if l.Size == 0 || free < l.Free {
 				l.Fullest, l.Free, l.Size = m.disk, free, size
 			}

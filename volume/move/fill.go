@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/needs"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -234,6 +235,7 @@ func (s *Store) copyOne(ctx context.Context, from, to *place, n format.Name, lim
 	if err := limit.WaitN(ctx, len(b)); err != nil {
 		return 0, err
 	}
+	ctx = reserve.As(reserve.Leaving(ctx, 2), reserve.Background)
 	return int64(len(b)), to.Store.Put(ctx, n.String(), b)
 }
 

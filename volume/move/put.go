@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -103,7 +104,7 @@ func (p *putting) send(ctx context.Context, to *place, must bool) error {
 		defer to.using.Done()
 		return p.give(ctx, to, p.b)
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.s.opts.Patience)
+	ctx, cancel := context.WithTimeout(reserve.As(ctx, reserve.Background), p.s.opts.Patience)
 	defer cancel()
 	answer, b := make(chan error, 1), bytes.Clone(p.b) // the caller uses the bytes again
 	go func() {

@@ -56,13 +56,13 @@ func (c *candidate) rank() (n int) {
 }
 
 // candidates returns the parts, the best first. Among equals, the open parts take turns, and otherwise the smallest comes first.
-func (g *grower) candidates() (all []candidate) {
+func (g *grower) candidates(ctx context.Context) (all []candidate) {
 	members := g.store.own.all()
 	state, _ := g.store.directory.newest()
 	sizes, stored := g.store.own.index.sizes()
 	for i, p := range members {
 		if i == 0 || p.ready.Load() {
-			c := candidate{part: p, Load: p.Load()}
+			c := candidate{part: p, Load: p.LoadFor(ctx)}
 			c.target = cmp.Or(state.PartBytes, partid.TargetBytes(stored, cmp.Or(int64(c.Smallest), math.MaxInt64)))
 			c.left = c.target - sizes[p.slot]
 			all = append(all, c)
@@ -95,11 +95,11 @@ func isShort(all []candidate) bool {
 // full, it waits for a new part. Without one, it returns a full part, whose copies may then move to other disks.
 func (g *grower) choose(ctx context.Context, n int, failed []*part) *part {
 	for waited := false; ; waited = true {
-		all := g.candidates()
+		all := g.candidates(ctx)
 		i := slices.IndexFunc(all, func(c candidate) bool { return c.Usable && !slices.Contains(failed, c.part) && c.Fits(ctx, n) })
 		var added <-chan struct{}
 		if i < 0 {
-			all = g.candidates() // Fits has asked the disks
+			all = g.candidates(ctx) // Fits has asked the disks
 		}
 		if isShort(all) {
 			added = g.grow(all)
