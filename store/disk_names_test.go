@@ -60,6 +60,15 @@ func TestDisksKeepTheirNumbers(t *testing.T) {
 	c.wantDisks(first, replaced.DiskID)
 }
 
+// A disk takes the folder of a disk that was removed, and is replaced there later.
+func TestNewDiskReplacesTheLastDiskOfItsFolder(t *testing.T) {
+	c := newSpreadVolume(t)
+	removed, moved := c.addDisk("/b"), c.addDisk("/c")
+	moved.Dir = "/b"
+	report(t, c.s, moved)
+	c.wantDisks(c.disks[0].DiskID, removed.DiskID, c.addDisk("/b").DiskID)
+}
+
 func TestCopyMovesWithinItsDaemon(t *testing.T) {
 	c := newSpreadVolume(t)
 	sibling, old := c.addDisk("/b"), c.v.Copies[0]
