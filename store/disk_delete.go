@@ -38,6 +38,8 @@ func (s *Store) deleteDisk(ctx context.Context, daemonID string, giveUp *GiveUp,
 	return []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixCopies).WithPrefix(), "<", on.seen+1)},
 		[]clientv3.Op{
 			clientv3.OpDelete(schema.PrefixDisks + daemonID), clientv3.OpDelete(schema.PrefixDisks+daemonID+":", clientv3.WithPrefix()),
+			clientv3.OpDelete(schema.PrefixDiskChanges + daemonID),
+			clientv3.OpDelete(schema.PrefixDiskChanges+daemonID+":", clientv3.WithPrefix()),
 			clientv3.OpDelete(schema.UnneededKey(daemonID, ""), clientv3.WithPrefix()),
 		}, nil
 }

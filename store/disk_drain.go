@@ -38,7 +38,7 @@ func (s *Store) ForgetDisk(ctx context.Context, daemonID string, number int) err
 		case t.offers(name):
 			why = fmt.Sprintf("the agent uses it; remove %s from its store-dir, and restart it", rec.Dir)
 		default:
-			return []clientv3.Op{clientv3.OpDelete(key)}, "forgotten", nil
+			return []clientv3.Op{clientv3.OpDelete(key), clientv3.OpDelete(schema.PrefixDiskChanges + name)}, "forgotten", nil
 		}
 		return nil, "", &messageError{ErrConflict, fmt.Sprintf("store disk %s:%d can't be forgotten: %s", daemonID, number, why)}
 	})

@@ -85,14 +85,15 @@ func (s *Store) tryReportDisk(ctx context.Context, name string, r *ReportDiskReq
 	if other := s.view.otherHolder(r.DiskID, r.DaemonID); other != "" {
 		return false, &DaemonError{DaemonID: r.DaemonID, Err: ErrConflict, Detail: fmt.Sprintf("daemon %s, which is up, has the disk %s, too: give each daemon a folder of its own", other, r.DiskID)}
 	}
-	es, seen, err := s.read(ctx, schema.PrefixDisks+name)
+	es, seen, err := s.read(ctx, schema.PrefixDisks+name, schema.PrefixDiskChanges+name)
 	if err != nil {
 		return false, err
 	}
-	before, err := decodeIf[schema.DiskRecord](es[0])
+	stored, err := s.view.decodeReport(name, es[0], es[1])
 	if err != nil {
 		return false, err
 	}
+	before, last := stored.last()
 	if before.DiskID != r.DiskID { // the view may have lacked another disk of the daemon
 		if err := s.view.WaitRevision(ctx, seen); err != nil {
 			return false, err
@@ -101,20 +102,23 @@ func (s *Store) tryReportDisk(ctx context.Context, name string, r *ReportDiskReq
 			return false, err
 		}
 	}
-	gone, unsure := s.view.removedCopies(r, es[0].ModRevision)
-	next := r.record(&before)
+	gone, unsure := s.view.removedCopies(r, last)
+	next := r.record(before)
 	if name != r.DaemonID {
 		next.V = schema.SpreadVersion
 	}
 	next.Leaving = s.view.copiesToEvict(r, before.Leaving)
-	if next.SameReport(&before) && !unsure && len(gone) == 0 && !s.view.predatesRestore(es[0].ModRevision) {
+	whole := !s.view.allReadDiskChanges()
+	due := unsure || len(gone) > 0 || whole && es[1].Exists() || s.view.predatesRestore(last)
+	if next.SameReport(before) && !due {
 		return true, nil
 	}
-	ops := []clientv3.Op{put(es[0].Key, next)}
+	ops := stored.write(es[0], es[1], &next, whole)
 	for _, id := range gone {
 		ops = append(ops, clientv3.OpDelete(schema.UnneededKey(r.DaemonID, id)))
 	}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixLive+r.DaemonID), "=", live.mod), es[0].Unchanged()}, ops)
+	isLive := clientv3.Compare(clientv3.ModRevision(schema.PrefixLive+r.DaemonID), "=", live.mod)
+	_, ok, err := s.commit(ctx, []clientv3.Cmp{isLive, es[0].Unchanged()}, ops)
 	return ok, err
 }
 

@@ -23,7 +23,7 @@ const (
 	// spreadLevel is the first level whose servers know moves of copies, and read schema.SpreadVersion.
 	spreadLevel = 4
 	// serverLevel is the level of this release.
-	serverLevel = 4
+	serverLevel = 5
 )
 
 // announce publishes this server's level for the duration of the lease.

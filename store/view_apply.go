@@ -88,7 +88,13 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 	case schema.TableRetired:
 		return loadGuarded(t, e, func(rec *schema.RetiredRecord) { t.retired[id] = rec })
 	case schema.TableDisks:
-		return load(e, func(rec *schema.DiskRecord) { t.setDisk(id, rec, e.ModRevision) })
+		return load(e, func(rec *schema.DiskRecord) {
+			t.changeReport(id, func(r *storedReport) { r.base, r.baseMod = rec, e.ModRevision })
+		})
+	case schema.TableDiskChanges:
+		return load(e, func(rec *schema.DiskChangesRecord) {
+			t.changeReport(id, func(r *storedReport) { r.changes, r.changesMod = rec, e.ModRevision })
+		})
 	case schema.TableCopies:
 		return loadGuarded(t, e, func(rec *schema.CopySetRecord) { t.setCopies(id, rec, e.ModRevision) })
 	case schema.TableUnneeded:
@@ -215,7 +221,9 @@ func (t *tables) remove(key string, now time.Time) {
 	case schema.TableRetired:
 		delete(t.retired, id)
 	case schema.TableDisks:
-		t.removeDisk(id)
+		t.changeReport(id, func(r *storedReport) { r.base = nil })
+	case schema.TableDiskChanges:
+		t.changeReport(id, func(r *storedReport) { r.changes = nil })
 	case schema.TableCopies:
 		t.removeCopies(id)
 	case schema.TableUnneeded:

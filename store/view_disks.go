@@ -14,6 +14,7 @@ import (
 // diskTables holds the view's store disks and the copies of volumes on them.
 type diskTables struct {
 	disks        map[string]*diskRow                // by name; see diskName
+	reports      map[string]storedReport            // the records from which these are made
 	disksOf      map[string][]string                // the names of each daemon's disks, in the order of their numbers
 	diskOwners   map[string]string                  // the name of each disk, by disk ID
 	sets         map[string]*schema.CopySetRecord   // of each part, by setID
@@ -56,6 +57,7 @@ func newDiskTables() diskTables {
 		disks: make(map[string]*diskRow), diskOwners: make(map[string]string), sets: make(map[string]*schema.CopySetRecord),
 		onDisk: make(map[string]map[string]bool), unneeded: make(map[string]map[string]unneededCopy), diskIndex: placement.NewIndex(),
 		rebuilding: make(map[string]map[string]bool), notFullIndex: placement.NewIndex(), copyMoves: make(map[string]*schema.TaskRecord),
+		reports: make(map[string]storedReport),
 	}
 }
 

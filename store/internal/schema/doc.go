@@ -44,6 +44,7 @@
 //	gone/<daemon>                  GoneRecord             at least IdempotencyTTL; permanent if lost
 //	stopped/<daemon>               StoppedRecord          a journal entry's
 //	stores/<daemon>[:<number>]     DiskRecord             the daemon's
+//	storechanges/<as in stores>    DiskChangesRecord      until the full report is rewritten
 //
 //	logs/<log>                     LogRecord              until the log is deleted
 //	lognames/<name>                LogNameRecord          the log's

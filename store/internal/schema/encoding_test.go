@@ -48,6 +48,7 @@ func TestStoredBytes(t *testing.T) {
 		sample[CloneRecord](t, CloneKey("volume", "clone")),
 		sample[RetiredRecord](t, PrefixRetired),
 		sample[DiskRecord](t, PrefixDisks),
+		sample[DiskChangesRecord](t, PrefixDiskChanges),
 		sample[CopySetRecord](t, PrefixCopies),
 		sample[UnneededRecord](t, UnneededKey("daemon", "copy")),
 		sample[Header](t, KeyPlaced),

@@ -1,0 +1,93 @@
+package store
+
+import (
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// A disk's last report is a base and the changes since; see schema.DiskChangesRecord.
+
+const (
+	// diskChangesLevel is the first level whose servers read these changes.
+	diskChangesLevel = 5
+	// leastForChanges is the number of copies below which a whole report is hardly larger than its changes.
+	leastForChanges = 8
+	// changesPerBase times its size may be written as changes before the base is replaced. Changes only grow, and each
+	// report repeats them.
+	changesPerBase = 8
+)
+
+// storedReport is the two records of a disk. Either may be nil.
+type storedReport struct {
+	base    *schema.DiskRecord
+	changes *schema.DiskChangesRecord
+
+	baseMod, changesMod int64
+}
+
+// last returns the last report and its revision. There must be a base.
+func (r *storedReport) last() (*schema.DiskRecord, int64) {
+	if r.changes.AppliesTo(r.base) {
+		return r.base.With(r.changes), max(r.baseMod, r.changesMod)
+	}
+	return r.base, r.baseMod
+}
+
+// changeReport applies the change of one of a disk's keys to the view.
+func (t *tables) changeReport(name string, change func(*storedReport)) {
+	r := t.reports[name]
+	change(&r)
+	if t.reports[name] = r; r.base == nil && r.changes == nil {
+		delete(t.reports, name)
+	}
+	if r.base == nil {
+		t.removeDisk(name)
+		return
+	}
+	rec, mod := r.last()
+	t.setDisk(name, rec, mod)
+}
+
+// decodeReport decodes a disk's two keys. A missing key gives an empty record. To decode a long list takes
+// milliseconds, so the view's base is used if it is the same.
+func (v *View) decodeReport(name string, base, changes etcd.Entry) (storedReport, error) {
+	v.mu.RLock()
+	r := v.t.reports[name]
+	v.mu.RUnlock()
+	if r.base == nil || r.baseMod != base.ModRevision {
+		rec, err := decodeIf[schema.DiskRecord](base)
+		if err != nil {
+			return r, err
+		}
+		r.base, r.baseMod = &rec, base.ModRevision
+	}
+	rec, err := decodeIf[schema.DiskChangesRecord](changes)
+	r.changes, r.changesMod = &rec, changes.ModRevision
+	return r, err
+}
+
+// allReadDiskChanges reports whether no API server would miss the changes of a report.
+func (v *View) allReadDiskChanges() bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return !v.downgrade && v.t.lowestLevel() >= diskChangesLevel && len(v.t.serversBelow(diskChangesLevel)) == 0
+}
+
+// write returns the operations that store the next report: as changes, unless whole is set or a new base is cheaper.
+func (r *storedReport) write(base, changes etcd.Entry, next *schema.DiskRecord, whole bool) []clientv3.Op {
+	if !whole && len(next.Copies) >= leastForChanges {
+		c, ok := r.base.ChangesTo(next)
+		if r.changes.AppliesTo(r.base) {
+			c.Written = r.changes.Written + len(changes.Value)
+		}
+		if ok && c.Written < changesPerBase*len(base.Value) && len(c.Added) < len(next.Copies)/2 {
+			return []clientv3.Op{put(changes.Key, c)}
+		}
+	}
+	if changes.Exists() {
+		return []clientv3.Op{put(base.Key, *next), clientv3.OpDelete(changes.Key)}
+	}
+	return []clientv3.Op{put(base.Key, *next)}
+}
