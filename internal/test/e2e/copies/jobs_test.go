@@ -25,6 +25,7 @@ func TestJobsOfVolumesWithoutDisksBlockNobody(t *testing.T) {
 		h.Graven("volume", "create", fmt.Sprint("v", i), "--size", "1MiB", "--capacity", "64MiB", "--store", folder)
 	}
 	disks := []*fleet.Agent{h.StartAgent(true, "--jobs", "0"), h.StartAgent(true, "--jobs", "0")}
+	h.StartAgent(false, "--jobs", "0") // the other pools are full
 	h.Until("the disks are known", func() bool { return len(h.Disks()) == 2 })
 	for i := range volumes {
 		h.Graven("volume", "snapshot", "create", fmt.Sprint("v", i, "@a"))
@@ -46,7 +47,7 @@ func TestJobsOfVolumesWithoutDisksBlockNobody(t *testing.T) {
 			return job.State == openapi.JobWaiting && strings.Contains(job.WaitsFor, "store disk")
 		})
 	}
-	h.Graven("job", "wait", start("create", "new", "--size", "1MiB", "--capacity", "64MiB", "--store", folder))
+	h.Graven("job", "wait", start("create", "new", "--size=1MiB", "--capacity=64MiB", "--replicas=1", "--store", folder))
 	h.Graven("job", "cancel", jobs[0])
 	h.Graven("volume", "rm", "v1", "--snapshots", "--yes")
 	for _, agent := range disks {
