@@ -65,6 +65,7 @@ func (g *Guest) Start() {
 func (g *Guest) console() string { return fmt.Sprint("console-", g.boots) }
 
 func (g *Guest) execute(script string) (string, error) {
+	g.Check(g.conn.SetDeadline(time.Now().Add(patience()))) // the last answer's deadline may have passed
 	if _, err := fmt.Fprintln(g.conn, base64.StdEncoding.EncodeToString([]byte(script))); err != nil {
 		return "", err
 	}

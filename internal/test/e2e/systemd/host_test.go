@@ -28,6 +28,12 @@ func TestHost(t *testing.T) {
 	h.Want("(enabled\n?){4}", "systemctl is-enabled "+services)
 	other := h.addAgent(l)
 
+	l.Step("unfence")
+	h.unfence()
+
+	l.Step("read, download and publish")
+	h.readLargeVolume(l)
+
 	l.Step("mount by fstab")
 	h.Run(`graven volume create v1 --size 1GiB --replicas 2 --capacity 64MiB
 		graven volume attach v1
@@ -40,12 +46,6 @@ func TestHost(t *testing.T) {
 		systemctl enable --now load
 		sync`)
 	h.awaitWrites()
-
-	l.Step("read, download and publish")
-	h.readLargeVolume(l)
-
-	l.Step("unfence")
-	h.unfence()
 
 	l.Step("upgrade")
 	before := strings.Fields(h.Run("systemctl show --value -p MainPID " + services))
@@ -112,7 +112,8 @@ func (h host) readLargeVolume(l *lab.Lab) {
 	l.Run(`curl -sSf --cacert ca.crt --cert pki/client-cert.pem --key pki/client-key.pem \
 		` + api + `/v1/volumes/large/snapshots/s/content | cmp - large.raw`)
 	l.Run(`graven volume publish large` + as + `
-		nbdcopy "nbds://` + lab.GuestAddress + `/large?tls-certificates=$PWD/pki" - | cmp - large.raw`)
+		nbdcopy "nbds://` + lab.GuestAddress + `/large?tls-certificates=$PWD/pki" - | cmp - large.raw
+		graven volume unpublish large` + as)
 	h.Want("(0\\s*){4}", "systemctl show --value -p NRestarts "+services)
 }
 
@@ -120,17 +121,18 @@ func (h host) readLargeVolume(l *lab.Lab) {
 // but can't be attached until Pacemaker has run. A unit that only unfences plays Pacemaker.
 func (h host) unfence() {
 	h.T.Helper()
-	h.Run(`graven volume publish large --shared
-		printf 'action=off\nvolumes=large\nplug=h1\n' | fence_graven
-		printf 'action=on\nvolumes=large\nplug=h1\n' >/run/unfence
-		printf '[Unit]\nWants=graven-disk@large.service\n[Service]\nType=oneshot\nStandardInput=file:/run/unfence\n%s\n' \
+	h.Run(`graven volume create both --size 16MiB --replicas 2 --capacity 64MiB
+		graven volume publish both --shared
+		printf 'action=off\nvolumes=both\nplug=vm-h1\n' | fence_graven
+		printf 'action=on\nvolumes=both\nplug=vm-h1\n' >/run/unfence
+		printf '[Unit]\nWants=graven-disk@both.service\n[Service]\nType=oneshot\nStandardInput=file:/run/unfence\n%s\n' \
 			ExecStart=/usr/sbin/fence_graven >/run/systemd/system/pacemaker.service
 		systemctl daemon-reload
 		systemctl start pacemaker`)
-	h.Await("active", "test -b /run/graven/disks/large/disk && systemctl is-active graven-disk@large")
-	h.Run(`graven volume detach large
-		systemctl stop graven-volume@large
-		graven volume unpublish large --force`)
+	h.Await("active", "test -b /run/graven/disks/both/disk && systemctl is-active graven-disk@both")
+	h.Run(`graven volume detach both
+		systemctl stop graven-volume@both
+		graven volume unpublish both --force`)
 }
 
 // awaitWrites waits until the load has written three more files, and checks that no unit has failed.
