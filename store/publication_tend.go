@@ -11,7 +11,7 @@ import (
 	"github.com/gravenio/graven/store/internal/etcd"
 )
 
-// A lease also ends when only the way to the control plane fails. If that hits all daemons, their
+// A lease also ends when only the path to the control plane fails. If that hits all daemons, their
 // leases end seconds apart, and they come back seconds apart, too. So a gateway moves only while
 // other daemons are renewing their leases, and gets time as long as nobody misses it.
 

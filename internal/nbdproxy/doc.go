@@ -5,8 +5,8 @@
 // A proxy repeats no request. One connection of a client is one connection to a server, and both end together. While a server is not
 // available, a handshake waits for up to a minute. With TLS, a client learns nothing before it has sent a valid certificate.
 //
-// While a client waits for an answer, the proxy tests the way to the server. It ends a connection that has been silent for 8 s, if
-// that way has failed and a new connection would work. So a server that is merely slow keeps its clients.
+// While a client waits for an answer, the proxy tests the path to the server. It ends a connection that has been silent for 8 s, if
+// that path has failed and a new connection would work. So a server that is merely slow keeps its clients.
 //
 // A proxy has at most 2048 connections, of which 128 from one address may be unauthenticated; it closes further connections at once.
 // A client has 10 s to authenticate, and then 10 s for each option.

@@ -26,7 +26,7 @@ var ErrUnreached = errors.New("the proxy does not reach the gateway")
 // Upstream is a connection to a server that is ready for options.
 type Upstream struct {
 	net.Conn
-	// Again, unless nil, connects once more on the same way. Elsewhere, unless nil, connects on any other way.
+	// Again, unless nil, connects once more on the same path. Elsewhere, unless nil, connects on any other path.
 	Again, Elsewhere Way
 	// Closed, unless nil, is called when the proxy has closed the connection.
 	Closed func()

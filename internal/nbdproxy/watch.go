@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// suspectTime is the silence after which the way to the server is tested, and the pause between two tests.
+	// suspectTime is the silence after which the path to the server is tested, and the pause between two tests.
 	suspectTime = time.Second
 	testTime    = 3 * time.Second
-	searchTime  = 6 * time.Second // for another way
+	searchTime  = 6 * time.Second // for another path
 	// giveUpTime is the shortest silence that ends a connection, which not every client can bear.
 	giveUpTime = 8 * time.Second
 )
@@ -48,7 +48,7 @@ func (w watch) run(ctx context.Context) {
 	}
 }
 
-// awaitBetterWay returns why the connection's way has failed, as soon as the client would gain by
+// awaitBetterWay returns why the connection's path has failed, as soon as the client would gain by
 // a new connection. It returns nil when the silence has ended.
 func (w watch) awaitBetterWay(ctx context.Context, silent func(pause time.Duration) bool) (failure error) {
 	for silent(suspectTime) {

@@ -94,7 +94,7 @@ func TestWhichSilentConnectionsEnd(t *testing.T) {
 	errDown := errors.New("down")
 	for name, c := range map[string]struct {
 		idle, simple     bool
-		broken, answered time.Duration // until when the way fails; when the answer comes
+		broken, answered time.Duration // until when the path fails; when the answer comes
 		elsewhere        error
 		ends             bool
 	}{

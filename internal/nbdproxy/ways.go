@@ -13,7 +13,7 @@ type Way func(ctx context.Context) (*Upstream, error)
 // ErrIsolated means that a proxy reaches neither the gateway nor its peers. Its clients do better at another proxy.
 var ErrIsolated = errors.New("this agent is cut off from the other agents")
 
-// First returns the first connection that any way makes, or else the error of each way. A way starts
+// First returns the first connection that any path makes, or else the error of each path. A path starts
 // when the one before it has failed, or has run for headStart.
 func First(ctx context.Context, headStart time.Duration, ways ...Way) (first *Upstream, errs []error) {
 	ctx, cancel := context.WithCancel(ctx)

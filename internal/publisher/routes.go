@@ -18,7 +18,7 @@ import (
 type routes struct {
 	daemonID, sockets string
 	tls               *identity.TLS // nil without TLS
-	// complain tells the control plane that there is no way to a route's gateway. confirmed says that a peer has failed, too.
+	// complain tells the control plane that there is no path to a route's gateway. confirmed says that a peer has failed, too.
 	complain func(ctx context.Context, route *openapi.ProxyRoute, confirmed bool)
 	expired  expired
 	metPeer  atomic.Bool // another agent's proxy has answered at some time

@@ -85,6 +85,7 @@ func TestGatewayWithoutAPIKeepsItsClients(t *testing.T) {
 	host.Hold(true)
 	awaitLeaseEnd(h, v.Publication.DaemonID)
 	h.Until("the gateway's lease has ended, too", func() bool { return h.Volume().Log.Writer == nil })
+	h.Until("the leader has acted on the outage", func() bool { return len(h.Journal("daemon-down")) > 0 })
 	host.Hold(false)
 	if now := h.Served(0); now.Log.Epoch != v.Log.Epoch {
 		t.Errorf("the gateway was replaced:\n%s", h.Graven("events", "ls"))
