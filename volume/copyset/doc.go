@@ -20,7 +20,7 @@
 //   - Only complete copies delete objects: an incomplete one stays as it was, so that a recovery can go back to it: [Set.Complete].
 //   - Each head in the volume's log names the complete copies. After a restore of etcd, whose record may know only copies that are gone, these count:
 //     [Restored]. So a copy is removed only when the newest head names enough others: [Set.IsSpare]. An incomplete one that stays away may go earlier if the
-//     set is full: [Set.IsHindrance].
+//     set is full: [Set.IsHindrance]. So may the second copy of a daemon: [Set.IsDouble].
 //   - A copy that is no longer on its disk is compared anew: [Set.Gone]. It is not created again while a head names it.
 //   - An object is absent if every copy of the set says so, and one of them is complete: [Set.IsAbsent].
 //

@@ -119,6 +119,13 @@ func (s *Set) IsHindrance(id format.ID, intact func(format.ID) bool) bool {
 	return m != nil && !m.Complete && !m.claimed && !m.named && len(s.copies) >= s.Most() && s.others(id, intact) > 0
 }
 
+// IsDouble reports whether a copy may be removed since its daemon has another, and the set can't have one on a further daemon before.
+func (s *Set) IsDouble(id format.ID, intact func(format.ID) bool) bool {
+	m := s.copies[id]
+	sibling := func(o format.ID) bool { return s.copies[o].Daemon == m.Daemon && intact(o) }
+	return m != nil && m.Daemon != "" && len(s.copies) >= s.Most() && s.others(id, sibling) > 0
+}
+
 // others returns how many other copies are complete for certain, also after a restore of etcd.
 func (s *Set) others(id format.ID, intact func(format.ID) bool) int {
 	var all []format.ID
