@@ -1057,7 +1057,7 @@ paths:
           description: |
             A gateway serves the volume, it has clones, it was changed at the same time, it is not `deleting` yet, or objects of a retired
             volume have to be removed first.
-          x-problem-types: [log-in-use, conflict]
+          x-problem-types: [log-in-use, conflict, job-conflict]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -1090,7 +1090,7 @@ paths:
           description: |
             A gateway serves the volume, it has no clones, no gateway keeps the snapshot for one of them yet, it was changed at the same time, or
             an API server is of an older release.
-          x-problem-types: [log-in-use, conflict]
+          x-problem-types: [log-in-use, conflict, job-conflict]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '503': {$ref: '#/components/responses/Unavailable'}
