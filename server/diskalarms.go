@@ -3,108 +3,12 @@ package server
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/dustin/go-humanize"
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
-
-// copyAlarms returns the alarms about volumes with too few complete copies on the cluster's own disks: unavailable has those without any.
-func copyAlarms(view *store.View) (unavailable, weak []alarm) {
-	all := view.WeakCopies()
-	for _, w := range all {
-		var at, others, causes []string
-		filling, lacking := false, false
-		for i := range w.Copies {
-			c := &w.Copies[i]
-			filling = filling || c.AtHand() && !c.Complete
-			lacking = lacking || c.AtHand() && c.Complete && c.Missing > 0
-			if c.AtHand() && c.Complete && c.Missing == 0 {
-				at = append(at, c.DaemonID)
-			} else {
-				others = append(others, copyText(c))
-			}
-			if !c.AtHand() {
-				causes = append(causes, c.DaemonID)
-			}
-		}
-		kind, detail := openapi.AlarmVolumeCopies, ""
-		why := strings.Join(others, "; ")
-		switch {
-		case !w.Known:
-			detail = fmt.Sprintf("%s: none of its copies is known to be complete (%s): a gateway, or an agent with a copy, checks them as soon as it serves the volume", w.Title, why)
-		case len(at) == 0 && lacking:
-			detail = fmt.Sprintf("%s: no copy that can be read has all its objects (%s): each object is repaired from any copy that has it, so start the agents that are down, "+
-				"and do not give their disks up; `graven volume check` lists the objects that no copy has", w.Title, why)
-		case lacking:
-			detail = fmt.Sprintf("%s has only %s (%s): the missing objects are being copied", w.Title, completeText(at, w.Wanted), why)
-		case len(at) == 0:
-			kind = openapi.AlarmVolumeUnavailable
-			detail = fmt.Sprintf("%s: no complete copy can be read (%s): start these agents again, or let others have their disks (`graven store release`)", w.Title, why)
-		default:
-			detail = fmt.Sprintf("%s has only %s%s: %s", w.Title, completeText(at, w.Wanted), prefixed(" (", why, ")"), copyRemedy(&w, filling))
-		}
-		a := newAlarm(kind, detail)
-		a.VolumeID, a.Volume, a.LogID, a.causes, a.inUse = w.VolumeID, w.Name, w.LogID, causes, w.Served
-		if kind == openapi.AlarmVolumeUnavailable {
-			unavailable = append(unavailable, a)
-		} else {
-			weak = append(weak, a)
-		}
-	}
-	return withClones(unavailable, all), withClones(weak, all)
-}
-
-// completeText says which daemons have the complete copies of a degraded volume.
-func completeText(at []string, wanted int) string {
-	if len(at) == 1 {
-		return "one complete copy, on " + at[0]
-	}
-	return fmt.Sprintf("%d of %d complete copies, on %s", len(at), wanted, strings.Join(at, " and "))
-}
-
-// copyRemedy says what gives the volume another copy.
-func copyRemedy(w *store.WeakCopies, filling bool) string {
-	switch {
-	case w.LogID == "":
-		return "start the other agent again, or let another one have its disk (`graven store release`)"
-	case filling:
-		return "another one is being filled"
-	case w.NoDisk != "":
-		return "start the other agent again, or make room for another copy: " + w.NoDisk
-	case w.Wanted > 2 && len(w.Copies) < w.Wanted:
-		return "its gateway, or an agent of 0.9.0 or later with a copy, adds another one"
-	}
-	return "its gateway adds another one if the other agent does not return"
-}
-
-func prefixed(before, text, after string) string {
-	if text == "" {
-		return ""
-	}
-	return before + text + after
-}
-
-// copyText says why a copy does not count.
-func copyText(c *store.VolumeCopy) string {
-	switch c.State {
-	case store.CopyDown:
-		return c.DaemonID + " is down"
-	case store.CopyFailed:
-		if c.Away == 0 {
-			return "the disk of " + c.DaemonID + " no longer has its copy"
-		}
-		return "the disk of " + c.DaemonID + " has failed"
-	case store.CopyLost:
-		return "the copy on " + c.DaemonID + " is lost"
-	}
-	if c.Complete {
-		return "the copy on " + c.DaemonID + " has lost objects"
-	}
-	return "the copy on " + c.DaemonID + " is incomplete"
-}
 
 // failedDisk is the place of the alarms about disks that can't be used at all.
 const failedDisk = "failed"

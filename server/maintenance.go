@@ -40,15 +40,23 @@ var lessRedundant = []openapi.AlarmKind{
 	openapi.AlarmVolumeUnavailable, openapi.AlarmVolumeCopies,
 }
 
-// maintenanceOf says whether a host may go down. etcd may be nil.
-func maintenanceOf(found []alarm, etcd *openapi.EtcdStatus) *openapi.Maintenance {
+// firstLessRedundant returns the first of these alarms, or nil.
+func firstLessRedundant(found []alarm) *alarm {
 	for i := range found {
 		if slices.Contains(lessRedundant, found[i].Kind) {
-			return &openapi.Maintenance{Reason: found[i].Detail}
+			return &found[i]
 		}
+	}
+	return nil
+}
+
+// maintenanceOf says whether a host may go down. etcd may be nil. neededHost is that of [store.Redundancy].
+func maintenanceOf(found []alarm, etcd *openapi.EtcdStatus, neededHost string) *openapi.Maintenance {
+	if a := firstLessRedundant(found); a != nil {
+		return &openapi.Maintenance{Reason: a.Detail}
 	}
 	if etcd == nil || etcd.Tolerates == 0 {
 		return &openapi.Maintenance{Reason: "the control plane stops while a member of etcd is down"}
 	}
-	return &openapi.Maintenance{Safe: true}
+	return &openapi.Maintenance{Safe: neededHost == "", Reason: neededHost}
 }

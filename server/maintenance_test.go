@@ -45,9 +45,16 @@ func TestWhetherAHostMayGoDown(t *testing.T) {
 		if c.alarm != "" {
 			found = append(found, newAlarm(c.alarm, "why"))
 		}
-		if m := maintenanceOf(found, etcd); etcd.Tolerates != c.tolerates || m.Safe != c.safe || m.Safe != (m.Reason == "") {
+		if m := maintenanceOf(found, etcd, ""); etcd.Tolerates != c.tolerates || m.Safe != c.safe || m.Safe != (m.Reason == "") {
 			t.Errorf("%+v: tolerates %d, %+v", c, etcd.Tolerates, m)
 		}
+	}
+}
+
+func TestNeededHostForbidsMaintenance(t *testing.T) {
+	t.Parallel()
+	if m := maintenanceOf(nil, etcdStatus(membersIn("up up up"), true), "why"); m.Safe || m.Reason != "why" {
+		t.Errorf("%+v", m)
 	}
 }
 

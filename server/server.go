@@ -140,7 +140,8 @@ type Server struct {
 	crossOrigin  *http.CrossOriginProtection
 	limits       limits
 	snapshots    snapshots
-	space        spaceCache
+	space        costly[store.Space]
+	hostLoss     costly[store.HostLoss]
 	certificates *certificates
 	metrics      *metrics
 	audits       *auditLog

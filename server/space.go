@@ -13,19 +13,19 @@ import (
 	"github.com/gravenio/graven/store"
 )
 
-// spaceCache limits the share of the time in which the sums of a large cluster keep the view locked.
-type spaceCache struct {
+// costly keeps a figure of a large cluster, to limit the share of the time in which its computation locks the view.
+type costly[T any] struct {
 	mu    sync.Mutex
-	last  store.Space
+	last  T
 	until time.Time
 }
 
-func (c *spaceCache) of(st *store.Store) store.Space {
+func (c *costly[T]) get(compute func() T) T {
 	const cheap = 20 * time.Millisecond
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if begun := time.Now(); !begun.Before(c.until) {
-		c.last = st.Space()
+		c.last = compute()
 		c.until = begun.Add(40 * (time.Since(begun) - cheap))
 	}
 	return c.last
@@ -33,7 +33,7 @@ func (c *spaceCache) of(st *store.Store) store.Space {
 
 // GetSpace implements volumeops.StrictServerInterface.
 func (s volumeOps) GetSpace(context.Context, volumeops.GetSpaceRequestObject) (volumeops.GetSpaceResponseObject, error) {
-	p := s.space.of(s.store)
+	p := s.space.get(s.store.Space)
 	loss := p.HostLoss
 	return volumeops.GetSpace200JSONResponse{
 		SizeBytes: p.SizeBytes, UsedBytes: p.UsedBytes, FreeBytes: p.FreeBytes,
@@ -58,7 +58,7 @@ func newSpaceCollector(s *Server) *spaceCollector {
 		s:       s,
 		data:    prometheus.NewDesc("graven_space_bytes", "Data of volumes on the daemons' disks, counted once: stored, usable in addition, and promised.", []string{"kind"}, nil),
 		backlog: prometheus.NewDesc("graven_space_backlog_bytes", "Data that has to be copied between the daemons' disks: for rebuild, and for balance.", []string{"kind"}, nil),
-		noRoom:  prometheus.NewDesc("graven_space_unrebuildable_bytes", "Size of the copies that would find no room after the loss of the largest host.", nil, nil),
+		noRoom:  prometheus.NewDesc("graven_space_unrebuildable_bytes", "Size of the copies that may find no room after the loss of a host.", nil, nil),
 	}
 }
 
@@ -71,7 +71,7 @@ func (c *spaceCollector) Describe(out chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c *spaceCollector) Collect(out chan<- prometheus.Metric) {
-	p := c.s.space.of(c.s.store)
+	p := c.s.space.get(c.s.store.Space)
 	gauge := func(d *prometheus.Desc, bytes int64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(bytes), labels...)
 	}

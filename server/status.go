@@ -47,7 +47,7 @@ func (s *Server) GetStatus(ctx context.Context, _ openapi.GetStatusRequestObject
 		Alarms: make([]openapi.Alarm, min(len(all.found), maxAlarms)), AlarmCount: len(all.found),
 	}
 	body.Etcd, body.Versions = etcdStatus(members, all.ready), agentVersions(all.members)
-	body.Maintenance = maintenanceOf(slices.Concat(all.found, memberAlarms(members)), body.Etcd)
+	body.Maintenance = maintenanceOf(slices.Concat(all.found, memberAlarms(members)), body.Etcd, all.neededHost)
 	disks := view.CountDisks()
 	body.StoreBytes = &openapi.StoreByteCounts{Size: disks.SizeBytes, Free: disks.FreeBytes}
 	for i := range body.Alarms {
@@ -86,18 +86,25 @@ type survey struct {
 	ready   bool
 	volumes store.VolumeSummary
 	found   []alarm
+	// neededHost is that of [store.Redundancy].
+	neededHost string
 }
 
 func (s *Server) survey(now time.Time) *survey {
 	view, ready := s.store.View(), s.store.Ready()
 	all := &survey{snapshot: s.snapshots.of(view), ready: ready == nil, volumes: view.SumVolumes()}
-	unavailable, weak := copyAlarms(view)
+	safety := view.Redundancy()
+	unavailable, weak := copyAlarms(safety.Weak)
 	var flapping []alarm
 	for _, d := range all.returned {
 		flapping = append(flapping, flappingAlarm(d, now)...)
 	}
 	all.found = slices.Concat(serverAlarms(ready, s.store.Health()), s.certificates.alarms(), all.alarms,
-		unavailable, volumeAlarms(view, all.volumes.Notable), unknownWriterAlarms(view), weak, flapping, memberAlarms(s.store.EtcdMembers()), taskAlarms(view))
+		unavailable, volumeAlarms(view, all.volumes.Notable), unknownWriterAlarms(view), weak, placementAlarms(&safety), flapping,
+		memberAlarms(s.store.EtcdMembers()), taskAlarms(view))
+	if all.neededHost = safety.NeededHost; firstLessRedundant(all.found) == nil { // else each restart of a host would raise it
+		all.found = append(all.found, spareRoomAlarm(s.hostLoss.get(view.HostLoss))...)
+	}
 	for i := range all.found {
 		if a := &all.found[i]; a.Kind == openapi.AlarmLogUnavailable {
 			a.since = view.UnavailableSince(a.LogID)

@@ -216,6 +216,9 @@ func volume(v *store.Volume) openapi.Volume {
 	}
 	out.BlockSizeBytes = int32(v.BlockSize)
 	out.NoLocality = v.NoLocality
+	if v.IndependentCopies != nil {
+		out.IndependentCopies = new(int32(*v.IndependentCopies))
+	}
 	for _, p := range v.Parts {
 		out.Parts = append(out.Parts, openapi.VolumePart{PartID: p.PartID, Copies: volumeCopies(p.Copies)})
 	}

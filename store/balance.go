@@ -23,10 +23,12 @@ type balancer struct {
 	pools map[poolClass]*balance.Balancer
 	local locality
 	moves moveWatch
+	wrong misplacements
 	next  time.Time // of the next round
 }
 
-// rebalance ends finished moves, and starts the moves that even out store disks and pools. repairs is the plan that was just carried out.
+// rebalance ends finished moves, and starts the moves of misplaced copies, and those that even out store disks and pools.
+// repairs is the plan that was just carried out.
 func (l *leader) rebalance(ctx context.Context, repairs *planner.Plan) {
 	b, v, begun := &l.balancer, l.s.view, time.Now()
 	if begun.Before(b.next) {
@@ -55,19 +57,25 @@ func (l *leader) rebalance(ctx context.Context, repairs *planner.Plan) {
 // plan returns the moves to start. Moves of copies take hours, so they have a limit of their own and delay no repair of a log.
 func (b *balancer) plan(t *tables, repairing bool, now planner.Duration) (copies, replicas []balance.Move) {
 	percent, limits := cmp.Or(t.planner.Limits.MaxImbalancePercent, DefaultImbalancePercent), plannerLimits(&t.planner.Limits, 0)
-	if percent == balanceOff || t.planner.Paused || t.liveness.Brake(limits) != "" || len(t.serversBelow(spreadLevel)) > 0 {
+	halted := t.planner.Paused || t.liveness.Brake(limits) != "" || len(t.serversBelow(spreadLevel)) > 0
+	if halted {
+		b.wrong = misplacements{}
+	} else {
+		copies = t.withoutDelayOfRepairs(b.wrong.plan(t, &limits, now))
+	}
+	if halted || percent == balanceOff {
 		b.disks, b.pools, b.local = balance.Balancer{}, nil, locality{} // the delays begin anew
-		return nil, nil
+		return copies, nil
 	}
 	most := max(1, limits.Cluster/4)
 	l := balance.Limits{Tolerance: float64(percent) / 100, Delay: limits.Grace, Moves: most - len(t.copyMoves)}
-	disks := t.diskBins()
-	if copies = b.disks.Plan(disks, t.movableCopies, l, now); len(copies) == 0 {
-		copies = b.local.plan(t, disks, l, now)
+	if len(copies) == 0 {
+		disks := t.diskBins()
+		if copies = b.disks.Plan(disks, t.movableCopies, l, now); len(copies) == 0 {
+			copies = b.local.plan(t, disks, l, now)
+		}
+		copies = t.withoutDelayOfRepairs(copies)
 	}
-	copies = slices.DeleteFunc(copies, func(m balance.Move) bool {
-		return slices.ContainsFunc(t.holdersOf(t.sets[m.Owner]), func(id string) bool { return t.hasRepairs(id, "") })
-	})
 
 	busy, running := t.logTasks()
 	if repairing {
@@ -80,6 +88,13 @@ func (b *balancer) plan(t *tables, repairing bool, now planner.Duration) (copies
 		replicas = append(replicas, b.pools[class].Plan(bins, t.movableReplicas, l, now)...)
 	}
 	return copies, replicas
+}
+
+// withoutDelayOfRepairs drops the moves of the volumes whose agents have another volume to repair.
+func (t *tables) withoutDelayOfRepairs(moves []balance.Move) []balance.Move {
+	return slices.DeleteFunc(moves, func(m balance.Move) bool {
+		return slices.ContainsFunc(t.holdersOf(t.sets[m.Owner]), func(id string) bool { return t.hasRepairs(id, "") })
+	})
 }
 
 // isUndisturbedByMove reports whether a log has a writer that carries out a move, or was closed. A writer that has lost

@@ -13,6 +13,18 @@ func BenchmarkThousandDisks(b *testing.B) {
 			t.space(2)
 		}
 	})
+	view := &View{t: t}
+	b.Run("status", func(b *testing.B) {
+		for b.Loop() {
+			view.WeakCopies()
+			view.CountDisks()
+		}
+	})
+	b.Run("host loss", func(b *testing.B) {
+		for b.Loop() {
+			view.HostLoss()
+		}
+	})
 	for name, labels := range map[string]map[string]string{"new disk": {"rack": "0"}, "new disk that fits no copy": nil} {
 		b.Run(name, func(b *testing.B) {
 			t.addHost("new", 8<<40, labels)

@@ -28,7 +28,7 @@ func (t *tables) diskBins() (bins []balance.Bin) {
 	}
 	for id, row := range t.disks {
 		d, disk := t.daemons[daemonOfDisk(id)], &row.rec.Disk
-		if !t.offers(id) || d.rec == nil || d.rec.Draining || row.rec.Draining || disk.Error != "" || disk.ZeroWeight || disk.UsedBytes+disk.FreeBytes == 0 {
+		if !t.offers(id) || d.rec == nil || d.rec.Draining || row.rec.Draining || disk.Error != "" || disk.ZeroWeight || capacityOf(disk) == 0 {
 			continue
 		}
 		used := row.stored + row.incoming + change[id]
@@ -38,7 +38,7 @@ func (t *tables) diskBins() (bins []balance.Bin) {
 			}
 		}
 		bins = append(bins, balance.Bin{
-			ID: id, Used: used, Capacity: disk.UsedBytes + disk.FreeBytes, Weight: cmp.Or(disk.Weight, 1), Busy: busy[id] || len(row.rec.Leaving) > 0,
+			ID: id, Used: used, Capacity: capacityOf(disk), Weight: cmp.Or(disk.Weight, 1), Busy: busy[id] || len(row.rec.Leaving) > 0,
 		})
 	}
 	return bins
@@ -76,17 +76,25 @@ const wideningCost = 16
 // movableCopies returns the copies that the balancer may take from a daemon's disk. A copy whose move has failed or was
 // cancelled stays as long as that task is listed.
 func (t *tables) movableCopies(on string) (items []balance.Item) {
-	row, unreachable := t.disks[on], t.unreachableDisks()
+	row, unreachable, inDomain := t.disks[on], t.unreachableDisks(), t.allowsSuccessorInDomain()
 	for _, c := range row.rec.Copies {
 		set, l := t.setOf(c.VolumeID, c.CopyID), t.logOfVolume(c.VolumeID)
 		if set == nil || set.Find(c.CopyID) == nil || t.tasks[copyMoveID(c.CopyID)] != nil || t.whyImmovable(c.VolumeID, set) != "" || l != nil && !l.isUndisturbedByMove() {
 			continue
 		}
-		r := t.requestExcluding(set, 1, placementHints{exclude: unreachable})
+		r := t.requestExcluding(set, 1, t.optionalHints(c.VolumeID, set, unreachable))
+		holders := r.Beside
+		if inDomain { // as displacing does, but only once for all targets
+			r.Beside = without(holders, []string{on})
+		}
 		items = append(items, balance.Item{
-			ID: c.CopyID, Owner: c.VolumeID, Bytes: c.Bytes, Partners: r.Beside,
+			ID: c.CopyID, Owner: c.VolumeID, Bytes: c.Bytes, Partners: holders,
 			Cost: func(to string) (int, bool) {
-				if !t.takesMovedCopy(to, displacing(r, on, to)) || daemonOfDisk(on) == daemonOfDisk(to) && l.hasOlderWriter() {
+				request := r
+				if !inDomain {
+					request = t.displacing(r, on, to)
+				}
+				if !t.takesMovedCopy(to, request) || daemonOfDisk(on) == daemonOfDisk(to) && l.hasOlderWriter() {
 					return 0, false
 				}
 				return wideningCost*t.widening(set, c.CopyID, to) + t.affinity(l, on) - t.affinity(l, to), true

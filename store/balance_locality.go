@@ -35,7 +35,7 @@ func (y *locality) plan(t *tables, bins []balance.Bin, l balance.Limits, now pla
 		disksOn[t.hostOf(b.ID)] = append(disksOn[t.hostOf(b.ID)], b.ID)
 	}
 	a, unreachable := balance.NewAttraction(bins, l.Tolerance), t.unreachableDisks()
-	for id := range t.volumes {
+	for _, id := range t.volumeNames.Values() {
 		s := stay{id, t.remoteGatewayHost(id)}
 		if s.host == "" {
 			continue
@@ -82,7 +82,7 @@ func (t *tables) attract(a *balance.Attraction, s stay, set *schema.CopySetRecor
 			return balance.Move{}, false
 		}
 	}
-	holders, r := t.holdersOf(set), t.requestExcluding(set, 1, placementHints{exclude: unreachable})
+	holders, r := t.holdersOf(set), t.requestExcluding(set, 1, t.optionalHints(s.volumeID, set, unreachable))
 	for _, to := range targets {
 		if !t.takesMovedCopy(to, r) || set.IsSpread() && t.widening(set, "", to) > 0 || t.whyImmovable(s.volumeID, set) != "" {
 			continue

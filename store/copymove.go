@@ -108,7 +108,7 @@ func (t *tables) indexOfDisk(names []string, text string) int {
 // moveTarget checks the daemon or the disk that a user has named, or chooses a disk.
 func (t *tables) moveTarget(set *schema.CopySetRecord, from, to string) (string, error) {
 	if to == "" {
-		ids, err := t.place(set, 1, placementHints{})
+		ids, err := t.place(set, 1, placementHints{replacing: from})
 		if err != nil {
 			return "", err
 		}
@@ -129,7 +129,7 @@ func diskRefusal(e *placement.RefusedError) string {
 	case placement.RuleFailureDomain:
 		return "its failure domain has a copy already, on " + e.Shares
 	case placement.RuleSpace:
-		return "its disk has too little free space"
+		return "its disk has too little free space below the limit of `graven operator limits --max-fill`"
 	case ruleZeroWeight:
 		return "its store weight is 0"
 	case placement.RuleReadOnly:
@@ -190,14 +190,18 @@ func (t *tables) whyUnhealthy(volumeID string, set *schema.CopySetRecord, c *sch
 	return fmt.Sprintf("the copy on %s is %s", on, state)
 }
 
+func copyMoveTask(m balance.Move, volume string) schema.TaskRecord {
+	return schema.TaskRecord{Header: schema.NewHeader(), Operator: Operator{
+		OperatorID: copyMoveID(m.Item), Kind: planner.MoveCopy, Reason: m.Reason, State: planner.Running,
+		VolumeID: m.Owner, Volume: volume, CopyID: m.Item, DaemonID: m.From, To: m.To,
+	}}
+}
+
 // startCopyMove records the task of a move if the comparisons hold, and otherwise returns nil.
 func (s *Store) startCopyMove(ctx context.Context, m balance.Move, cmps []clientv3.Cmp) (*Operator, error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	rec := schema.TaskRecord{Header: schema.NewHeader(), Operator: Operator{
-		OperatorID: copyMoveID(m.Item), Kind: planner.MoveCopy, Reason: m.Reason, State: planner.Running,
-		VolumeID: m.Owner, Volume: s.view.nameOfVolume(m.Owner), CopyID: m.Item, DaemonID: m.From, To: m.To,
-	}}
+	rec := copyMoveTask(m, s.view.nameOfVolume(m.Owner))
 	es, _, err := s.read(ctx, schema.PrefixTasks+rec.OperatorID)
 	if err != nil {
 		return nil, err

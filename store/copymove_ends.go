@@ -78,6 +78,9 @@ func (t *tables) endOfMove(o *schema.TaskRecord) (planner.State, string) {
 		if _, err := t.moveTarget(set, o.DaemonID, fmt.Sprintf("%s:%d", daemonID, number)); err != nil {
 			return planner.Failed, err.Error()
 		}
+		if t.optionalMove(set) != "" && !t.takesMovedCopy(o.To, t.displacing(t.placementRequest(set, 1, placementHints{}), o.DaemonID, o.To)) {
+			return planner.Cancelled, "the target has become too full, or slow"
+		}
 	default:
 		if state, _ := t.copyState(&set.Copies[target]); state != CopyOK {
 			return planner.Failed, fmt.Sprintf("the new copy on %s is %s", o.To, state)
@@ -100,9 +103,11 @@ func (t *tables) delaysRepair(volumeID string) bool {
 	return t.hasRepairs(t.repairDisk(t.sets[volumeID]), volumeID)
 }
 
-// hasRepairs reports whether a degraded idle volume waits for a daemon, except for one volume.
+// hasRepairs reports whether an idle volume that lacks a copy waits for a daemon, except for one volume.
 func (t *tables) hasRepairs(on, except string) bool {
 	return slices.ContainsFunc(t.volumesToRepair(on, 0), func(id string) bool {
-		return id != except && t.completeAndAvailable(t.weakestSet(id)) < t.sets[id].Wanted()
+		return id != except && slices.ContainsFunc(t.setsOf(id), func(set *schema.CopySetRecord) bool {
+			return t.account(set).Whole.Len() < set.Wanted() // a misplaced copy needs a move itself
+		})
 	})
 }

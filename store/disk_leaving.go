@@ -29,7 +29,7 @@ func (v *View) copiesToEvict(r *ReportDiskRequest, before []string) (ids []strin
 			if _, removed := t.unneeded[r.DaemonID][c.CopyID]; removed {
 				lacking -= c.Bytes
 			}
-		case slices.Contains(before, c.CopyID) && len(set.Copies) > set.Wanted() && !t.yields(set, c.CopyID):
+		case slices.Contains(before, c.CopyID) && t.account(set).Staying.Len() >= set.Wanted() && !t.yields(set, c.CopyID):
 			ids, lacking = append(ids, c.CopyID), lacking-c.Bytes
 		case c.Bytes > 0:
 			others = append(others, c)
@@ -38,11 +38,17 @@ func (v *View) copiesToEvict(r *ReportDiskRequest, before []string) (ids []strin
 	if !t.isNearlyFull(&r.Disk) || r.Error != "" || t.planner.Paused {
 		return ids
 	}
+	var roomiest int64 // spares a full cluster a failing placement for each copy
+	for _, row := range t.disks {
+		if row.placeable.Up && !row.placeable.Draining && !row.placeable.ReadOnly {
+			roomiest = max(roomiest, row.rec.FreeBytes-t.fullThreshold(&row.rec.Disk))
+		}
+	}
 	for _, c := range sortForEviction(others, lacking) {
 		if lacking <= 0 || len(ids) == maxEvictions {
 			break
 		}
-		if t.canEvict(c) {
+		if c.Bytes <= roomiest && t.canEvict(c) {
 			ids, lacking = append(ids, c.CopyID), lacking-c.Bytes
 		}
 	}
@@ -89,11 +95,8 @@ func (t *tables) canEvict(stored StoredCopy) bool {
 			return false
 		}
 	}
-	r := t.placementRequest(&set, 1, placementHints{})
+	r := t.placementRequest(&set, 1, t.optionalHints(stored.VolumeID, &set, nil))
 	r.ReplicaBytes = max(r.ReplicaBytes, stored.Bytes)
-	_, err := t.notFullIndex.Place(r, 0)
-	if from := t.diskOwners[set.Find(stored.CopyID).DiskID]; err != nil {
-		_, err = t.roomiest(t.notFullIndex, r, from, t.disksOf[daemonOfDisk(from)])
-	}
+	_, err := t.search(t.notFullIndex, &set, r, placementHints{replacing: t.diskOwners[set.Find(stored.CopyID).DiskID]})
 	return len(set.Copies) == set.Wanted() && err == nil
 }

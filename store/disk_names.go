@@ -6,9 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/placement"
 )
 
 // The view, the placement and the tasks know a store disk by its name: the daemon's ID for its disk 1, as in releases
@@ -83,39 +80,4 @@ func (v *View) nameFor(r *ReportDiskRequest) (string, error) {
 		}
 	}
 	return "", &DaemonError{DaemonID: r.DaemonID, Err: ErrConflict, Detail: fmt.Sprintf("it has %d store disks: remove a former disk with `graven store forget`", MaxDisks)}
-}
-
-// displacing returns the request for a target that takes over the copy on another disk. If both belong to one daemon, the
-// old copy does not occupy the failure domain.
-func displacing(r placement.Request, from, to string) placement.Request {
-	if from != to && daemonOfDisk(from) == daemonOfDisk(to) {
-		r.Beside = slices.DeleteFunc(slices.Clone(r.Beside), func(name string) bool { return name == from })
-	}
-	return r
-}
-
-// roomiest returns the candidate with the most room that can take over the copy on a disk. The error is the first refusal.
-func (t *tables) roomiest(index *placement.Index, r placement.Request, from string, candidates []string) (best string, err error) {
-	for _, to := range candidates {
-		refusal := index.Check(displacing(r, from, to), to)
-		if err = cmp.Or(err, refusal); refusal == nil && (best == "" || t.disks[to].placeable.FreeBytes > t.disks[best].placeable.FreeBytes) {
-			best = to
-		}
-	}
-	if best != "" {
-		return best, nil
-	}
-	return "", cmp.Or[error](err, &placement.RefusedError{Rule: placement.RuleUnknown})
-}
-
-// siblingFor returns another disk of the same daemon for a copy that has to leave its disk, or "".
-func (t *tables) siblingFor(set *schema.CopySetRecord, index *placement.Index, r placement.Request) string {
-	for i := range set.Copies {
-		if state, from := t.copyState(&set.Copies[i]); state != CopyOK && state != CopyLost {
-			if to, err := t.roomiest(index, r, from, t.disksOf[daemonOfDisk(from)]); err == nil {
-				return to
-			}
-		}
-	}
-	return ""
 }

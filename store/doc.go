@@ -57,6 +57,7 @@
 //	volume_clone*.go         clones; volume_retire.go keeps a deleted origin for its clones
 //	volume_flatten.go        releases the origins of a flattened clone
 //	volume_copies*.go        a volume's copies on store disks: placement, access, repair
+//	redundancy*.go           how many copies of a volume count, and what the status says about that
 //	balance*.go, copymove*   moves of copies and replicas
 //	space*.go                the sums of the store disks
 //	volume_hosts*.go         which host may serve a volume; live migration

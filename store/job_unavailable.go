@@ -38,24 +38,18 @@ func (t *tables) unavailableFor(rec *schema.JobRecord) string {
 
 // disksAway returns the disks of a part of a volume that has complete copies, of which none is available.
 func (t *tables) disksAway(volumeID string) []string {
-	if v := t.volumes[volumeID]; v != nil && v.rec != nil && v.rec.Stores[0].URL != ClusterStore {
+	set := t.unreadablePart(volumeID)
+	if set == nil {
 		return nil
 	}
-	for _, rec := range t.setsOf(volumeID) {
-		set := rec.InGeneration(t.generation)
-		var away []string
-		for i := range set.Copies {
-			c := &set.Copies[i]
-			if state, on := t.copyState(c); c.Complete && state != CopyOK && state != CopyDraining {
-				away = append(away, on)
-			}
-		}
-		if len(away) > 0 && len(away) == set.CompleteCopies() {
-			slices.Sort(away)
-			return away
+	var away []string
+	for i, on := range t.holdersOf(set) {
+		if set.Copies[i].Complete {
+			away = append(away, on)
 		}
 	}
-	return nil
+	slices.Sort(away)
+	return away
 }
 
 // replicasAway returns the daemons that are down, if too few replicas are left to open a log.

@@ -22,6 +22,8 @@ const (
 	jobsLevel = 4
 	// spreadLevel is the first level whose servers know moves of copies, and read schema.SpreadVersion.
 	spreadLevel = 4
+	// domainsLevel is the first level whose servers count copies by their failure domains.
+	domainsLevel = 5
 	// serverLevel is the level of this release.
 	serverLevel = 5
 )

@@ -51,7 +51,7 @@ func (s *Store) Space() Space {
 }
 
 func (t *tables) space(copies int) Space {
-	out, rooms := Space{Copies: copies, HostLoss: t.lossOf(t.largestHost())}, map[string]int64{}
+	out, rooms := Space{Copies: copies, HostLoss: t.hostLoss()}, map[string]int64{}
 	for id, row := range t.disks {
 		d := &row.rec.Disk
 		if !t.offers(id) || d.Error != "" {
@@ -59,7 +59,7 @@ func (t *tables) space(copies int) Space {
 		}
 		out.SizeBytes, out.UsedBytes, out.FreeBytes = out.SizeBytes+d.SizeBytes, out.UsedBytes+d.UsedBytes, out.FreeBytes+d.FreeBytes
 		if !row.placeable.Draining && !d.ZeroWeight {
-			rooms[t.hostOf(id)] += max(0, d.FreeBytes-row.incoming-diskReserve(d))
+			rooms[t.hostOf(id)] += max(0, guestsRoom(d)-row.incoming)
 		}
 	}
 	out.UsableBytes = headroom.Usable(slices.Collect(maps.Values(rooms)), copies)
@@ -112,20 +112,17 @@ func (t *tables) addVolume(s *Space, volumeID string) {
 
 // backlogOf returns how many more complete copies that can stay a part needs, how many bytes these have already, and where they count.
 func (t *tables) backlogOf(s *Space, set *schema.CopySetRecord) (b *Backlog, lacking int, begun int64) {
-	staying, leaving := 0, 0
+	a := t.account(set)
+	if a.Settled.Len() >= set.Wanted() {
+		return nil, 0, 0
+	}
 	for i := range set.Copies {
-		c := &set.Copies[i]
-		switch state, _ := t.copyState(c); {
-		case state == CopyOK && c.Complete:
-			staying++
-		case state == CopyOK:
-			begun += t.reported(c).Bytes
-		case state == CopyDraining && c.Complete:
-			leaving++
+		if state, _ := t.stateIn(set, &a, i); state == CopyOK && !a.Readable.Has(i) {
+			begun += t.reported(&set.Copies[i]).Bytes
 		}
 	}
-	if b = &s.Balance; staying+leaving < set.Wanted() {
+	if b = &s.Balance; a.IsDegraded() {
 		b = &s.Rebuild
 	}
-	return b, set.Wanted() - staying, begun
+	return b, set.Wanted() - a.Settled.Len(), begun
 }

@@ -2,74 +2,198 @@ package store
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 )
 
-// HostLoss says whether the other hosts could take the copies of a host.
+// HostLoss says whether the other hosts could take the copies of any one host.
 type HostLoss struct {
-	// Host has the largest store disks; "" if there are none.
+	// Host is the largest host with NoRoom, or else with NoDomain, or else the largest host; "" if no
+	// host has a store disk.
 	Host string
 	// NoDomain counts the copies for which no other failure domain has a suitable disk.
 	NoDomain int
-	// NoRoom counts the other copies that would find no room, and NoRoomBytes is their size.
+	// NoRoom counts the other copies that may find no room, and NoRoomBytes is their size. If it is 0,
+	// the copies fit in whichever order, and on whichever disks, they are placed.
 	NoRoom      int
 	NoRoomBytes int64
 }
 
-// largestHost returns the host with the largest store disks. Of several, it returns the fullest.
-func (t *tables) largestHost() string {
-	size, used := map[string]int64{}, map[string]int64{}
-	for id, row := range t.disks {
-		size[t.hostOf(id)] += row.rec.SizeBytes
-		used[t.hostOf(id)] += row.rec.UsedBytes
-	}
-	if len(size) == 0 {
-		return ""
-	}
-	return slices.MaxFunc(slices.Collect(maps.Keys(size)), func(a, b string) int {
-		return cmp.Or(cmp.Compare(size[a], size[b]), cmp.Compare(used[a], used[b]), cmp.Compare(b, a))
-	})
+// HostLoss returns the figure of [Store.Space]. Its cost grows with the number of copies.
+func (v *View) HostLoss() HostLoss {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return v.t.hostLoss()
 }
 
-// lossOf places the copies of a host on the other hosts, the largest copy first.
-func (t *tables) lossOf(host string) HostLoss {
-	index, others, unreachable := placement.NewIndex(), map[string]placement.Daemon{}, t.unreachableDisks()
-	var lost []placement.Request
-	for _, id := range slices.Sorted(maps.Keys(t.disks)) {
-		row := t.disks[id]
-		if t.hostOf(id) != host {
-			d := row.placeable
-			d.ID, d.FreeBytes = id, max(1, d.FreeBytes) // an empty copy always fits
-			others[id] = d
-			index.Put(d)
-			continue
-		}
-		for _, key := range slices.Sorted(maps.Keys(t.onDisk[row.rec.DiskID])) {
-			if set := t.sets[key]; len(set.Copies) <= set.Wanted() {
-				lost = append(lost, t.requestExcluding(set, 1, placementHints{exclude: unreachable}))
-			}
+func (t *tables) hostLoss() (worst HostLoss) {
+	e := newLossEstimate(t)
+	for _, h := range e.hosts {
+		switch loss := e.of(h); {
+		case loss.NoRoom > 0:
+			return loss
+		case worst.Host == "", worst.NoDomain == 0 && loss.NoDomain > 0:
+			worst = loss
 		}
 	}
-	slices.SortStableFunc(lost, func(a, b placement.Request) int { return cmp.Compare(b.ReplicaBytes, a.ReplicaBytes) })
-	out := HostLoss{Host: host}
-	for i, r := range lost {
-		bytes := r.ReplicaBytes
-		if to, err := index.Place(r, uint64(i)); err == nil {
-			d := others[to[0]]
-			d.FreeBytes = max(1, d.FreeBytes-bytes)
-			others[d.ID] = d
-			index.Put(d)
-			continue
+	return worst
+}
+
+// lossEstimate has what the estimates for all hosts share.
+type lossEstimate struct {
+	t           *tables
+	hosts       []*storageHost   // the largest first
+	targets     []lossTarget     // the roomiest first
+	rules       *placement.Index // in which no disk lacks room
+	unreachable []string
+}
+
+type storageHost struct {
+	name       string
+	disks      []string
+	size, used int64
+}
+
+type lossTarget struct {
+	disk, host string
+	room       int64
+}
+
+// lostCopies are the copies of a lost host that the same disks could take.
+type lostCopies struct {
+	request placement.Request
+	sizes   []int64 // in ascending order
+	bytes   int64
+	targets []int // indexes into lossEstimate.targets, in ascending order
+}
+
+func newLossEstimate(t *tables) *lossEstimate {
+	e, hosts := &lossEstimate{t: t, rules: placement.NewIndex(), unreachable: t.unreachableDisks()}, map[string]*storageHost{}
+	for _, id := range slices.Sorted(maps.Keys(t.disks)) {
+		row, name := t.disks[id], t.hostOf(id)
+		if hosts[name] == nil {
+			hosts[name] = &storageHost{name: name}
+			e.hosts = append(e.hosts, hosts[name])
 		}
-		r.ReplicaBytes = 0
-		if _, err := index.Place(r, 0); err != nil {
-			out.NoDomain++
-		} else {
-			out.NoRoom, out.NoRoomBytes = out.NoRoom+1, out.NoRoomBytes+bytes
+		h, d := hosts[name], row.placeable
+		h.disks, h.size, h.used = append(h.disks, id), h.size+row.rec.SizeBytes, h.used+row.rec.UsedBytes
+		e.targets = append(e.targets, lossTarget{id, name, d.FreeBytes})
+		d.ID, d.FreeBytes = id, 1
+		e.rules.Put(d)
+	}
+	slices.SortStableFunc(e.hosts, func(a, b *storageHost) int { return cmp.Or(cmp.Compare(b.size, a.size), cmp.Compare(b.used, a.used)) })
+	slices.SortStableFunc(e.targets, func(a, b lossTarget) int { return cmp.Compare(b.room, a.room) })
+	return e
+}
+
+// of estimates the loss of a host. A copy finds no room only if each of its targets has less left than its
+// size. That can't happen if the targets' room beyond this size exceeds all other copies that they may get.
+func (e *lossEstimate) of(h *storageHost) HostLoss {
+	out := HostLoss{Host: h.name}
+	groups, all := e.copiesOn(h)
+	if !slices.ContainsFunc(groups, func(g *lostCopies) bool { return !e.findTargets(h, g, all) }) {
+		return out
+	}
+	for _, g := range groups {
+		if e.findTargets(h, g, MaxBytes<<8); len(g.targets) == 0 {
+			out.NoDomain += len(g.sizes)
+		}
+	}
+	for _, g := range groups {
+		var load int64
+		for _, other := range groups {
+			if haveCommon(g.targets, other.targets) {
+				load += other.bytes
+			}
+		}
+		for _, size := range slices.Backward(g.sizes) {
+			if size == 0 || len(g.targets) == 0 || e.spare(g.targets, size) > load-size {
+				break
+			}
+			out.NoRoom, out.NoRoomBytes = out.NoRoom+1, out.NoRoomBytes+size
+			load, g.bytes = load-size, g.bytes-size
 		}
 	}
 	return out
+}
+
+// copiesOn returns the copies that would be rebuilt after the loss of a host, and their size.
+func (e *lossEstimate) copiesOn(h *storageHost) (groups []*lostCopies, bytes int64) {
+	type key struct {
+		domain, labels string
+		spread         bool
+		beside         [schema.MaxWanted]string
+	}
+	t, byKey := e.t, map[key]*lostCopies{}
+	for _, disk := range h.disks {
+		for id := range t.onDisk[t.disks[disk].rec.DiskID] {
+			set := t.sets[id]
+			if len(set.Copies) > set.Wanted() {
+				continue
+			}
+			k, n := key{domain: set.FailureDomain, spread: set.IsSpread()}, 0
+			if len(set.Labels) > 0 {
+				k.labels = fmt.Sprintf("%q", set.Labels)
+			}
+			for i := range set.Copies {
+				if on := t.diskOwners[set.Copies[i].DiskID]; on != "" && !slices.Contains(h.disks, on) {
+					k.beside[n], n = on, n+1
+				}
+			}
+			slices.Sort(k.beside[:n])
+			g := byKey[k]
+			if g == nil {
+				g = &lostCopies{request: t.requestExcluding(set, 1, placementHints{exclude: e.unreachable})}
+				g.request.ReplicaBytes, g.request.Beside = 0, slices.Clone(k.beside[:n])
+				byKey[k], groups = g, append(groups, g)
+			}
+			size := t.largest(set)
+			g.sizes, g.bytes, bytes = append(g.sizes, size), g.bytes+size, bytes+size
+		}
+	}
+	for _, g := range groups {
+		slices.Sort(g.sizes)
+	}
+	slices.SortFunc(groups, func(a, b *lostCopies) int {
+		return cmp.Or(cmp.Compare(b.bytes, a.bytes), slices.Compare(a.request.Beside, b.request.Beside))
+	})
+	return groups, bytes
+}
+
+// findTargets lists a group's targets until they are sure to take its largest copy, although they get
+// this load. It reports whether they are.
+func (e *lossEstimate) findTargets(h *storageHost, g *lostCopies, load int64) bool {
+	size, spare := g.sizes[len(g.sizes)-1], int64(0)
+	g.targets = g.targets[:0]
+	for i, to := range e.targets {
+		if to.host == h.name || e.rules.Check(g.request, to.disk) != nil {
+			continue
+		}
+		g.targets = append(g.targets, i)
+		if spare += to.spare(size); spare > load-size {
+			return true
+		}
+	}
+	return false
+}
+
+// spare returns how many bytes a disk must get before a copy of this size no longer fits.
+func (to *lossTarget) spare(size int64) int64 { return max(0, to.room-size+1) }
+
+func (e *lossEstimate) spare(targets []int, size int64) (sum int64) {
+	for _, i := range targets {
+		sum += e.targets[i].spare(size)
+	}
+	return sum
+}
+
+func haveCommon(a, sorted []int) bool {
+	return slices.ContainsFunc(a, func(i int) bool {
+		_, found := slices.BinarySearch(sorted, i)
+		return found
+	})
 }

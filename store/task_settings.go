@@ -35,6 +35,13 @@ func newPlannerRecord() *schema.PlannerRecord {
 	return &schema.PlannerRecord{Header: schema.NewHeader(), Limits: DefaultLimits()}
 }
 
+func (t *tables) setPlanner(rec *schema.PlannerRecord, mod int64) {
+	t.planner, t.plannerMod = rec, mod
+	for name := range t.disks { // their room depends on the limits
+		t.placeDisk(name)
+	}
+}
+
 // The ranges of the limits.
 const (
 	maxGrace      = 7 * 24 * 3600

@@ -102,7 +102,7 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 	case schema.TableTasks:
 		return load(e, func(rec *schema.TaskRecord) { t.setTask(id, rec, e.ModRevision) })
 	case schema.TablePlanner:
-		return load(e, func(rec *schema.PlannerRecord) { t.planner, t.plannerMod = rec, e.ModRevision })
+		return load(e, func(rec *schema.PlannerRecord) { t.setPlanner(rec, e.ModRevision) })
 	case schema.TableElection:
 		t.candidates[e.Key] = candidate{name: string(e.Value), since: e.ModRevision}
 	case schema.TableServers:
@@ -231,7 +231,7 @@ func (t *tables) remove(key string, now time.Time) {
 	case schema.TableTasks:
 		t.removeTask(id)
 	case schema.TablePlanner:
-		t.planner, t.plannerMod = newPlannerRecord(), 0
+		t.setPlanner(newPlannerRecord(), 0)
 	case schema.TableElection:
 		delete(t.candidates, key)
 	case schema.TableServers:
@@ -372,6 +372,7 @@ func (t *tables) unlist(id string, rec *schema.LogRecord) {
 func (t *tables) inherit(old *tables) {
 	t.changes = old.changes
 	t.inheritHistory(old.history)
+	t.inheritFailures(old)
 	for id := range old.snapshotWaits {
 		old.snapshotsChanged(id)
 	}

@@ -78,8 +78,10 @@ func (t *tables) setCopies(volumeID string, rec *schema.CopySetRecord, mod int64
 func (t *tables) removeCopies(volumeID string) {
 	for _, p := range t.parts[volumeID] {
 		t.removeSet(setID(volumeID, p.PartID))
+		delete(t.departures, setID(volumeID, p.PartID))
 	}
 	t.removeSet(volumeID)
+	delete(t.departures, volumeID)
 	delete(t.parts, volumeID)
 }
 
@@ -105,6 +107,7 @@ func (t *tables) removeSet(id string) {
 	if set == nil {
 		return
 	}
+	t.noteDepartures(id, set)
 	t.scatter.Remove(set.Wanted(), diskIDsOf(set.Copies))
 	for _, c := range set.Copies {
 		delete(t.onDisk[c.DiskID], id)

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -28,10 +29,12 @@ type diskTables struct {
 	auditRound   int64                              // the highest round that any record has had
 	rebuilding   map[string]map[string]bool         // like onDisk, for the copies that the disk has not yet reported as complete
 	copyMoves    map[string]*schema.TaskRecord      // the running moves, by copy ID
-	diskIndex    *placement.Index                   // the disks, with the space that is available for copies
+	departures   map[string][]departure             // by set ID
+	diskIndex    *placement.Index                   // the disks, with the room that rebuilds and moves may take
 	notFullIndex *placement.Index                   // the same, with the space up to the nearly-full threshold
 
-	fullPercent int // see Options
+	fullPercent int           // see Options
+	random      func() uint64 // the seeds of placements
 }
 
 // unneededCopy is a copy that its daemon has to remove.
@@ -48,12 +51,13 @@ type diskRow struct {
 	stored    int64            // the bytes of these copies
 	incoming  int64            // see tables.incoming
 	placeable placement.Daemon // as in diskIndex
+	failingAt time.Time        // when this server first saw that it takes no writes; zero while it does
 }
 
 func newDiskTables() diskTables {
 	return diskTables{
-		complaints: make(map[string]bool),
-		parts:      make(map[string][]schema.PartRecord), older: make(map[string]bool), scatter: scatter.Graph{}, disksOf: make(map[string][]string),
+		complaints: make(map[string]bool), random: rand.Uint64, departures: make(map[string][]departure),
+		parts: make(map[string][]schema.PartRecord), older: make(map[string]bool), scatter: scatter.Graph{}, disksOf: make(map[string][]string),
 		disks: make(map[string]*diskRow), diskOwners: make(map[string]string), sets: make(map[string]*schema.CopySetRecord),
 		onDisk: make(map[string]map[string]bool), unneeded: make(map[string]map[string]unneededCopy), diskIndex: placement.NewIndex(),
 		rebuilding: make(map[string]map[string]bool), notFullIndex: placement.NewIndex(), copyMoves: make(map[string]*schema.TaskRecord),
@@ -80,6 +84,9 @@ func (t *tables) setDisk(name string, rec *schema.DiskRecord, mod int64) {
 	for i := range rec.Copies {
 		row.copies[rec.Copies[i].CopyID] = &rec.Copies[i]
 		row.stored += rec.Copies[i].Bytes
+	}
+	if old := t.disks[name]; old != nil {
+		row.failingAt = old.failingAt
 	}
 	t.disks[name], t.auditRound = row, max(t.auditRound, rec.AuditRound)
 	if delete(t.older, name); rec.ClientLevel < schema.SpreadLevel {
@@ -136,7 +143,11 @@ func (t *tables) removeUnneeded(key string) {
 // offers reports whether the daemon's current process offers the registered disk.
 func (t *tables) offers(name string) bool {
 	d, row := t.daemons[daemonOfDisk(name)], t.disks[name]
-	return d != nil && d.live != nil && row != nil && row.rec.Incarnation == d.live.rec.Incarnation
+	return d != nil && row != nil && row.isOfferedBy(d)
+}
+
+func (r *diskRow) isOfferedBy(d *daemonRow) bool {
+	return d.live != nil && r.rec.Incarnation == d.live.rec.Incarnation
 }
 
 // disk returns the public form of a daemon's disk, or nil.
@@ -208,25 +219,20 @@ func (v *View) otherHolder(diskID, daemonID string) string {
 	return ""
 }
 
-// failingFor returns how long the daemon's disk has been unavailable for writes, or zero if it is
-// available.
+// failingFor returns for how long this server has seen that a disk takes no writes, or zero if it
+// does. The times in the records come from wall clocks, so they don't count.
 func (t *tables) failingFor(name string) time.Duration {
-	d, row := t.daemons[daemonOfDisk(name)], t.disks[name]
-	var since time.Time
-	switch {
-	case d == nil || d.rec == nil || row == nil:
-		return 0
-	case d.live == nil:
-		if since = d.downAt; !d.rec.DownSince.IsZero() {
-			since = d.rec.DownSince
+	if row := t.disks[name]; row != nil && !row.failingAt.IsZero() {
+		return max(1, time.Since(row.failingAt))
+	}
+	return 0
+}
+
+// inheritFailures keeps these times when the view is rebuilt.
+func (t *tables) inheritFailures(old *tables) {
+	for name, row := range t.disks {
+		if o := old.disks[name]; o != nil && o.rec.DiskID == row.rec.DiskID && !o.failingAt.IsZero() && !row.failingAt.IsZero() {
+			row.failingAt = o.failingAt
 		}
-	case !t.offers(name):
-		since = d.rec.RegisteredAt
-	default:
-		since = row.rec.FailingSince
 	}
-	if since.IsZero() {
-		return 0
-	}
-	return max(0, time.Since(since))
 }

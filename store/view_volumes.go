@@ -77,6 +77,7 @@ func (t *tables) volume(id string) (Volume, bool) {
 	out, ok := t.volumeWithoutCopies(id)
 	if ok {
 		out.Copies, out.Parts, out.Origins = t.volumeCopies(id), t.volumeParts(id), t.origins(id)
+		out.IndependentCopies = t.independentCopies(id)
 	}
 	return out, ok
 }

@@ -61,12 +61,15 @@ type Volume struct {
 	// Import is nil unless the disk has only a part of an import.
 	Import *UnfinishedImport
 	// Copies are the volume's copies on store disks; nil if the volume uses another object store.
-	// With several parts, they are the copies of the part with the fewest complete, available copies.
+	// With several parts, they are the copies of the part in which the fewest copies count.
 	Copies []VolumeCopy
 	// Parts is nil unless the volume has several parts.
 	Parts []VolumePart
 	// WantedCopies is how many such copies the volume shall have.
 	WantedCopies int
+	// IndependentCopies is how many copies count in the weakest part of the volume and its origins; nil while
+	// the volume has no objects on store disks.
+	IndependentCopies *int
 	// NoLocality says that no copy follows the gateway to its host.
 	NoLocality bool
 	// Origins are the volumes from which this volume descends, and whose copies it also reads.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/redundancy"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -41,7 +42,11 @@ type VolumeCopy struct {
 	// Retired says that its volume was deleted before its clones.
 	Retired bool
 	State   CopyState
-	// Away is how long the daemon has been down, or its disk has been failing.
+	// Counts says that the copy is complete and available, lacks no object, and is not misplaced.
+	Counts bool
+	// Misplaced says which rule of placement the copy breaks, as in "shares the rack a with d1"; "" if none.
+	Misplaced string
+	// Away is for how long this server has seen the daemon down, or its disk failing.
 	Away time.Duration
 	// Bytes, Damaged and Missing are as in the daemon's last report.
 	Bytes            int64
@@ -50,21 +55,27 @@ type VolumeCopy struct {
 	Address, Dir string
 }
 
-// copyState returns the state of a copy, and the name of its disk.
+// copyState returns the state of a copy, whatever the other copies are, and the name of its disk.
 func (t *tables) copyState(c *schema.CopyRecord) (CopyState, string) {
+	state, on, _ := t.stateAndRow(c)
+	return state, on
+}
+
+// stateAndRow is copyState with the disk's row, which is nil for a lost copy.
+func (t *tables) stateAndRow(c *schema.CopyRecord) (CopyState, string, *diskRow) {
 	holder := t.diskOwners[c.DiskID]
 	d, row := t.daemons[daemonOfDisk(holder)], t.disks[holder]
 	switch {
 	case d == nil || d.rec == nil || row == nil:
-		return CopyLost, c.DaemonID
-	case d.live == nil, !t.offers(holder) && t.leadingDisk(daemonOfDisk(holder)) != "": // it runs without this disk
-		return CopyDown, holder
-	case !t.offers(holder) || row.rec.Error != "", isCopyMissing(c, row):
-		return CopyFailed, holder
+		return CopyLost, c.DaemonID, nil
+	case d.live == nil, !row.isOfferedBy(d) && t.leadingDisk(daemonOfDisk(holder)) != "": // it runs without this disk
+		return CopyDown, holder, row
+	case !row.isOfferedBy(d) || row.rec.Error != "", isCopyMissing(c, row):
+		return CopyFailed, holder, row
 	case d.rec.Draining, row.rec.Draining, slices.Contains(row.rec.Leaving, c.CopyID), t.copyMoves[c.CopyID] != nil:
-		return CopyDraining, holder
+		return CopyDraining, holder, row
 	}
-	return CopyOK, holder
+	return CopyOK, holder, row
 }
 
 // isCopyMissing reports whether the disk's last report omits the copy although the report is newer
@@ -93,12 +104,14 @@ func (t *tables) isRepairable(set *schema.CopySetRecord, c *schema.CopyRecord) b
 
 // publicCopies returns the public form of a volume's copies. set may be newer than the view's.
 func (t *tables) publicCopies(volumeID string, set *schema.CopySetRecord) []VolumeCopy {
-	out := make([]VolumeCopy, len(set.Copies))
+	out, rules, facts := make([]VolumeCopy, len(set.Copies)), rulesOf(set), t.factsOf(nil, set, nil)
+	a := redundancy.Of(rules, facts)
 	for i := range set.Copies {
 		c := &set.Copies[i]
-		state, on := t.copyState(c)
+		state, on := t.stateIn(set, &a, i)
 		out[i] = VolumeCopy{CopyID: c.CopyID, VolumeID: volumeID, DaemonID: daemonOfDisk(on), DiskID: c.DiskID, Complete: c.Complete, State: state}
-		out[i].Retired = t.retired[volumeID] != nil
+		out[i].Retired, out[i].Counts = t.retired[volumeID] != nil, a.Independent.Has(i)
+		out[i].Misplaced = whyMisplaced(&rules, facts, &a, i)
 		if state == CopyLost {
 			continue
 		}

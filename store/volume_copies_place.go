@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/redundancy"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 )
@@ -22,6 +22,10 @@ type NoDiskError struct {
 	CutOff []string // the daemons whose disks are unreachable
 	Wanted int      // the volume's number of copies; two if zero
 	Err    *placement.NoPlacementError
+
+	rules    redundancy.Rules
+	tooLarge int64 // the size of the copy, if only its size keeps it off a disk
+	maxFill  int
 }
 
 func (e *NoDiskError) Error() string {
@@ -29,7 +33,13 @@ func (e *NoDiskError) Error() string {
 	if e.Wanted > newCopies {
 		wanted = fmt.Sprintf("the volume needs %d copies on different hosts", e.Wanted)
 	}
+	if domain := e.rules.FailureDomain; domain == placement.Rack || domain == placement.Zone {
+		wanted = fmt.Sprintf("the volume needs %d copies in different %ss", e.rules.Wanted, domain)
+	}
 	switch {
+	case e.tooLarge > 0:
+		return fmt.Sprintf("a copy takes %d MiB, and would fill each suitable disk beyond the limit of %d%%, which keeps room for guests: "+
+			"add a disk, or allow more with `graven operator limits --max-fill`", (e.tooLarge-1)>>20+1, e.maxFill)
 	case len(e.Disks) == 0:
 		return wanted + ", and no agent offers a disk: start agents with --store-dir"
 	case e.Err.Rule == placement.RuleDaemons && len(e.Disks) > 1:
@@ -37,7 +47,7 @@ func (e *NoDiskError) Error() string {
 	case e.Err.Rule == placement.RuleDaemons:
 		return fmt.Sprintf("%s, and only the agent %s offers a disk: start one on another host with --store-dir", wanted, e.Disks[0])
 	case e.Err.Rule == placement.RuleFailureDomain:
-		return fmt.Sprintf("%s, and all disks with room are in the failure domains that have one (agents %s): start an agent on another host with --store-dir", wanted, listNames(e.Disks))
+		return fmt.Sprintf("%s, and all disks with room are in the failure domains that have one (agents %s): start an agent %s with --store-dir", wanted, listNames(e.Disks), e.elsewhere())
 	}
 	var why []string
 	for _, rule := range slices.Sorted(maps.Keys(e.Err.Removed)) {
@@ -57,6 +67,18 @@ func (e *NoDiskError) Error() string {
 	return text
 }
 
+// elsewhere says where a further agent would help.
+func (e *NoDiskError) elsewhere() string {
+	where := "on another host"
+	if domain := e.rules.FailureDomain; domain == placement.Rack || domain == placement.Zone {
+		where = "in another " + string(domain)
+	}
+	if len(e.rules.Labels) > 0 {
+		where += ", with the volume's labels and"
+	}
+	return where
+}
+
 // Unwrap makes the placement's details available.
 func (e *NoDiskError) Unwrap() error { return e.Err }
 
@@ -65,6 +87,8 @@ type placementHints struct {
 	prefer  []string // daemons with a replica of the log, to which the gateway need not send the data again
 	exclude []string // disks that get no copy now
 	older   bool     // the client would count two copies on one daemon twice
+	// replacing is the disk of a copy that is about to move, although nothing marks it as draining yet.
+	replacing string
 }
 
 // placeCopies adds n incomplete copies to a set, on disks in failure domains that the set does not
@@ -118,26 +142,32 @@ func (g placeGuard) add(cmps []clientv3.Cmp, ops []clientv3.Op) ([]clientv3.Cmp,
 // place returns disks that can take n more copies, if possible without becoming nearly
 // full. The error is a NoDiskError if there are too few.
 func (t *tables) place(set *schema.CopySetRecord, n int, w placementHints) ([]string, error) {
+	widest := t.diskIndex
+	if volumeID := t.optionalMove(set); volumeID != "" {
+		widest, w.exclude = t.notFullIndex, t.optionalHints(volumeID, set, w.exclude).exclude
+	}
 	r := t.placementRequest(set, n, w)
 	for _, c := range set.Copies {
-		if o := t.copyMoves[c.CopyID]; o != nil && n == 1 && (t.diskIndex.Check(r, o.To) == nil || !w.older && t.diskIndex.Check(displacing(r, o.DaemonID, o.To), o.To) == nil) {
+		if o := t.copyMoves[c.CopyID]; o != nil && n == 1 && (widest.Check(r, o.To) == nil || !w.older && widest.Check(t.displacing(r, o.DaemonID, o.To), o.To) == nil) {
 			return []string{o.To}, nil
 		}
 	}
-	var err error
-	for _, index := range []*placement.Index{t.notFullIndex, t.diskIndex} {
-		var ids []string
-		if ids, err = index.Place(r, rand.Uint64()); err == nil {
-			return ids, nil
-		}
-		if to := t.siblingFor(set, index, r); to != "" && n == 1 && !w.older {
-			return []string{to}, nil
+	ids, err := t.search(t.notFullIndex, set, r, w)
+	if err != nil && widest != t.notFullIndex {
+		ids, err = t.search(widest, set, r, w)
+	}
+	e, refused := errors.AsType[*placement.NoPlacementError](err)
+	if !refused {
+		return ids, err
+	}
+	noDisk := &NoDiskError{Disks: slices.Clone(t.withDisks), CutOff: t.unreachableDisks(), Wanted: set.Wanted(), Err: e, rules: rulesOf(set)}
+	if bytes := r.ReplicaBytes; bytes > 0 && e.Removed[placement.RuleSpace] > 0 {
+		r.ReplicaBytes = 0
+		if _, err := t.search(t.diskIndex, set, r, w); err == nil {
+			noDisk.tooLarge, noDisk.maxFill = bytes, t.maxFillPercent()
 		}
 	}
-	if e, ok := errors.AsType[*placement.NoPlacementError](err); ok {
-		return nil, &NoDiskError{Disks: slices.Sorted(maps.Keys(t.disksOf)), CutOff: t.unreachableDisks(), Wanted: set.Wanted(), Err: e}
-	}
-	return nil, err
+	return nil, noDisk
 }
 
 // placementRequest returns the placement request for n more copies. Each needs as much space as the
@@ -158,7 +188,7 @@ func (t *tables) requestExcluding(set *schema.CopySetRecord, n int, w placementH
 	}
 	for _, id := range w.prefer[:min(len(w.prefer), placement.MaxReplicas)] {
 		if all := t.disksOf[id]; len(all) > 0 { // an empty copy does not change the fill, so the emptiest disk would get all
-			r.Prefer = append(r.Prefer, all[rand.IntN(len(all))])
+			r.Prefer = append(r.Prefer, all[t.random()%uint64(len(all))])
 		}
 	}
 	for i := range set.Copies {

@@ -65,5 +65,5 @@ func (v *View) mayWantMore(volumeID string, set *schema.CopySetRecord) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	row := v.t.volumes[volumeID]
-	return row != nil && v.t.reconciliation(row).due && len(set.Copies) == schema.MaxWanted && v.t.completeAndAvailable(set) == schema.MaxWanted
+	return row != nil && v.t.reconciliation(row).due && len(set.Copies) == schema.MaxWanted && v.t.account(set).Whole.Len() == schema.MaxWanted
 }

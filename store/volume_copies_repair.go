@@ -86,10 +86,10 @@ func (t *tables) repairDisk(set *schema.CopySetRecord) string {
 // needsGateway reports whether a gateway could bring the volume closer to its number of complete, available
 // copies. A volume that was never opened has no objects, so its copies are complete.
 func (t *tables) needsGateway(set *schema.CopySetRecord, neverOpened bool) bool {
-	good, wanted := map[string]bool{}, false
+	good, wanted, a := map[string]bool{}, false, t.account(set)
 	for i := range set.Copies {
 		c := &set.Copies[i]
-		state, on := t.copyState(c)
+		state, on := t.stateIn(set, &a, i)
 		switch {
 		case state == CopyOK && t.isRepairable(set, c), state == CopyFailed && t.failingFor(on) == 0: // the disk is available, but has lost the copy
 			return true
@@ -102,7 +102,7 @@ func (t *tables) needsGateway(set *schema.CopySetRecord, neverOpened bool) bool 
 		}
 	}
 	if len(good) >= set.Wanted() {
-		return len(set.Copies) > len(good) // the others can be removed
+		return len(set.Copies) > set.Wanted() // the others can be removed
 	}
 	if !wanted && len(set.Copies) >= set.Wanted() {
 		return false

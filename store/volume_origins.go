@@ -68,18 +68,17 @@ func (t *tables) isServed(id string) bool {
 	return w != nil && !w.Recovering
 }
 
-// isUnreadable reports whether a part of a volume has complete copies, and all of them are unavailable.
-func (t *tables) isUnreadable(id string) bool {
-	set := t.sets[id]
-	if v := t.volumes[id]; set == nil || set.Generation < t.generation || v != nil && v.rec != nil && v.rec.Stores[0].URL != ClusterStore {
-		return false
+// unreadablePart returns a part of a volume that has complete copies, all of which are unavailable; otherwise nil.
+func (t *tables) unreadablePart(id string) *schema.CopySetRecord {
+	if v := t.volumes[id]; v != nil && v.rec != nil && v.rec.Stores[0].URL != ClusterStore {
+		return nil
 	}
-	return slices.ContainsFunc(t.setsOf(id), func(set *schema.CopySetRecord) bool {
-		return set.CompleteCopies() > 0 && !slices.ContainsFunc(set.Copies, func(c schema.CopyRecord) bool {
-			state, _ := t.copyState(&c)
-			return c.Complete && (state == CopyOK || state == CopyDraining)
-		})
-	})
+	for _, set := range t.setsOf(id) {
+		if set.Generation >= t.generation && set.CompleteCopies() > 0 && t.account(set).Readable == 0 {
+			return set
+		}
+	}
+	return nil
 }
 
 // storeFailure returns why a volume can't use its store, or "". A gateway notices only the failures
@@ -87,11 +86,11 @@ func (t *tables) isUnreadable(id string) bool {
 // outage has already started, until the copies are available again.
 func (t *tables) storeFailure(id string, already bool) string {
 	if already || t.isServed(id) {
-		if t.isUnreadable(id) {
+		if t.unreadablePart(id) != nil {
 			return "no complete copy can be read"
 		}
 		for _, origin := range t.originIDs(id) {
-			if t.isUnreadable(origin) {
+			if t.unreadablePart(origin) != nil {
 				return fmt.Sprintf("no complete copy of its origin, %s, can be read", t.titleOfVolume(origin))
 			}
 		}

@@ -36,14 +36,14 @@ func (t *tables) volumeParts(volumeID string) (all []VolumePart) {
 	return all
 }
 
-// weakestSet returns the part with the fewest complete, available copies, or nil. Of several, it prefers a part with work to do.
+// weakestSet returns the part in which the fewest copies count, or nil. Of several, it prefers a part with work to do.
 func (t *tables) weakestSet(volumeID string) *schema.CopySetRecord {
 	sets := t.setsOf(volumeID)
 	if len(sets) == 0 {
 		return nil
 	}
 	strength := func(set *schema.CopySetRecord) int {
-		n := 2 * min(set.Wanted(), t.completeAndAvailable(set))
+		n := 2 * min(set.Wanted(), t.account(set).Independent.Len())
 		if slices.ContainsFunc(set.Copies, func(c schema.CopyRecord) bool { return t.whyUnhealthy(volumeID, set, &c) != "" }) || len(set.Copies) > set.Wanted() {
 			n--
 		}

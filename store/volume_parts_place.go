@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -44,15 +43,59 @@ func (t *tables) placePart(volumeID string, rec *schema.CopySetRecord, part stri
 	for _, id := range fullDisks {
 		w.exclude = append(w.exclude, t.diskOwners[id])
 	}
-	r := t.placementRequest(set, 1, w)
+	r, bias := t.placementRequest(set, 1, w), t.partBias(volumeID)
 	r.ReplicaBytes = leastPartRoom
-	bias := t.partBias(volumeID)
-	for _, index := range []*placement.Index{t.notFullIndex, t.diskIndex} {
-		if ids := t.chooseDisks(index, r, set.Wanted(), nil, set.Wanted(), bias); ids != nil {
+	if ids := t.chooseDisks(t.notFullIndex, r, set.Wanted(), nil, set.Wanted(), bias); ids != nil {
+		return t.newCopies(part, ids), nil
+	}
+	full := w.exclude
+	for id, row := range t.disks { // a part is for the guest's writes, so it may take the room that background work leaves
+		if guestsRoom(&row.rec.Disk) < leastPartRoom {
+			full = append(full, id)
+		}
+	}
+	r.ReplicaBytes, r.Exclude = 0, append(r.Exclude, full...)
+	least := set.Wanted()
+	if !t.hasOpenPart(volumeID, full) {
+		least = max(1, set.MinCopies)
+	}
+	for n := set.Wanted(); n >= least; n-- {
+		if ids := t.chooseDisks(t.diskIndex, r, set.Wanted(), nil, n, bias); ids != nil && t.domainsWithAbsent(set, ids) >= set.Wanted() {
 			return t.newCopies(part, ids), nil
 		}
 	}
 	return nil, fmt.Errorf("fewer than %d failure domains have a disk with room", set.Wanted())
+}
+
+// hasOpenPart reports whether a volume can still store objects in one of its parts.
+func (t *tables) hasOpenPart(volumeID string, full []string) bool {
+	return slices.ContainsFunc(t.setsOf(volumeID), func(set *schema.CopySetRecord) bool {
+		readable := t.account(set).Readable
+		for i, on := range t.holdersOf(set) {
+			if readable.Has(i) && slices.Contains(full, on) {
+				return false
+			}
+		}
+		return readable.Len() >= max(1, set.MinCopies)
+	})
+}
+
+// domainsWithAbsent counts the failure domains of the chosen disks and of the unavailable disks, up to the wanted
+// number. A new part may lack copies because of an outage, like the other parts, but not because disks are full.
+func (t *tables) domainsWithAbsent(set *schema.CopySetRecord, chosen []string) int {
+	all, rules := slices.Clone(chosen), rulesOf(set)
+	for id, row := range t.disks {
+		if len(all) >= set.Wanted() {
+			break
+		}
+		shares := func(other string) bool {
+			return placement.Share(&row.placeable, &t.disks[other].placeable, rules.FailureDomain)
+		}
+		if t.failingFor(id) > 0 && placement.MissingLabel(&row.placeable, rules.FailureDomain, rules.Labels) == "" && !slices.ContainsFunc(all, shares) {
+			all = append(all, id)
+		}
+	}
+	return len(all)
 }
 
 // partBias returns what is added to the fill of disks when a volume gets a new part: the volume's other parts will grow to
@@ -82,11 +125,6 @@ func (t *tables) partBias(volumeID string) map[string]float64 {
 	return bias
 }
 
-// share returns the disk's capacity, scaled by its weight.
-func (r *diskRow) share() float64 {
-	return float64(max(1, r.rec.UsedBytes+r.rec.FreeBytes)) * cmp.Or(r.rec.Weight, 1)
-}
-
 // chooseDisks returns n disks for a part that wants this number of copies, or nil. Each is the emptiest disk that keeps the
 // scatter width. partners are the disk IDs of the part's copies that stay.
 func (t *tables) chooseDisks(index *placement.Index, r placement.Request, wanted int, partners []string, n int, bias map[string]float64) (ids []string) {
@@ -94,12 +132,13 @@ func (t *tables) chooseDisks(index *placement.Index, r placement.Request, wanted
 	for range n {
 		best, least := "", math.Inf(1)
 		consider := func(id string, row *diskRow) {
-			cost := float64(row.rec.UsedBytes+row.incoming)/row.share() + bias[id]
-			if cost < least {
+			copies := len(t.onDisk[row.rec.DiskID]) // also empty copies must make a disk less attractive
+			cost := float64(max(row.rec.UsedBytes+row.incoming, int64(copies)*leastPartRoom))/row.share() + bias[id]
+			if cost <= least {
 				cost += widthPenalty * float64(t.scatter.Excess(wanted, partners, row.rec.DiskID))
 				cost += crowdingPenalty * t.scatter.Crowding(wanted, partners, row.rec.DiskID)
 			}
-			if cost < least && len(t.onDisk[row.rec.DiskID]) < MaxStoredCopies && index.Check(r, id) == nil {
+			if (cost < least || cost == least && id < best) && copies < MaxStoredCopies && index.Check(r, id) == nil {
 				best, least = id, cost
 			}
 		}
@@ -136,12 +175,13 @@ func (t *tables) partnersOf(wanted int, diskIDs []string) (names []string) {
 // narrow replaces the chosen disks that would exceed the target scatter width, if other disks are not nearly full.
 func (t *tables) narrow(set *schema.CopySetRecord, chosen []string, w placementHints) []string {
 	var partners []string
+	a := t.account(set)
 	for i := range set.Copies {
 		c := &set.Copies[i]
-		if t.copyMoves[c.CopyID] != nil { // the task has chosen
+		if t.copyMoves[c.CopyID] != nil || t.isLeaving(c) { // the task, or the rule for optional moves, has chosen
 			return chosen
 		}
-		if state, _ := t.copyState(c); state == CopyOK {
+		if state, _ := t.stateIn(set, &a, i); state == CopyOK {
 			partners = append(partners, c.DiskID)
 		}
 	}

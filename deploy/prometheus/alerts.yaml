@@ -193,13 +193,6 @@ groups:
           summary: Store disks have failed, are slow or are nearly full
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#store-disk
-      - alert: GravenNoSpareRoom
-        expr: max by (job, kind, severity) (graven_alarms{kind="no-spare-room"}) > 0
-        for: 10m
-        annotations:
-          summary: The store disks have too little room to rebuild the copies of a lost host
-          description: *status
-          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#no-spare-room
       - alert: GravenEtcdMemberDown
         expr: max by (job, kind, severity) (graven_alarms{kind="etcd-member-down"}) > 0
         for: 10m
@@ -254,9 +247,9 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The other hosts have no room for the copies of the largest host
+          summary: The other hosts may have no room for the copies of a lost host
           description: "`graven df` shows how much is lacking. Add disks, or delete volumes and snapshots."
-          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/disks.md#see-the-space
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#no-spare-room
       - alert: GravenRebuildStalled
         expr: min by (job) (min_over_time(graven_space_backlog_bytes{kind="rebuild"}[1h])) > 0 and min by (job) (delta(graven_space_backlog_bytes{kind="rebuild"}[1h])) >= 0
         for: 15m

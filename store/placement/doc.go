@@ -17,7 +17,7 @@
 // failure domains are then not used again.
 //
 // A request can also name daemons that it prefers. They are chosen unless they are more than a
-// tenth of their capacity fuller than others, so all daemons still fill up evenly.
+// tenth of their capacity fuller than others, or much smaller, so all daemons still fill up evenly.
 //
 // A daemon's failure domain is the value of its label "host", "rack" or "zone". In the
 // failure domain "daemon", each daemon is separate. A daemon without the label "host"

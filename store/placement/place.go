@@ -98,11 +98,12 @@ func (p *picker) next() (int, bool) {
 }
 
 // orPreferred returns the least filled preferred daemon, or s if there is none or it is much
-// fuller.
+// fuller. A daemon with less than half the free space of s takes part only in proportion to its
+// space: new replicas are often empty, so a small daemon would stay the least filled and get all.
 func (p *picker) orPreferred(s int) int {
 	best := -1
 	for _, id := range p.req.Prefer {
-		if other, known := p.index.slot[id]; known && p.fits(other) {
+		if other, known := p.index.slot[id]; known && p.fits(other) && p.rnd.Uint64N(weight(p.index.daemons[s])) < 2*weight(p.index.daemons[other]) {
 			best = p.lessFilled(best, other)
 		}
 	}

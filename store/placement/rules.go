@@ -147,3 +147,17 @@ func Share(a, b *Daemon, fd FailureDomain) bool {
 	y, other := domainOf(b, fd)
 	return known && other && x == y
 }
+
+// MissingLabel returns the name of a label that a daemon lacks for a failure domain, or that does not
+// have the required value; "" if the daemon has all. fd is Host if empty.
+func MissingLabel(d *Daemon, fd FailureDomain, required map[string]string) (name string) {
+	if fd != "" && !hasDomain(d, fd) {
+		return string(fd)
+	}
+	for k, v := range required {
+		if have, ok := d.Labels[k]; (!ok || have != v) && (name == "" || k < name) {
+			name = k
+		}
+	}
+	return name
+}

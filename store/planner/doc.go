@@ -7,9 +7,9 @@
 //
 // It replaces a replica if its daemon has been down for longer than the grace time, was removed as
 // lost, takes no writes or is being drained. It also replaces a replica that is missing, that stays
-// damaged or behind although its writer should have repaired it, or that shares a failure domain
-// with another one. It recovers a log without a writer if its replicas differ, or if one of them is
-// damaged or behind. It scrubs each daemon's pool at regular intervals.
+// damaged or behind although its writer should have repaired it, that shares a failure domain with
+// another one, or whose daemon lacks a required label. It recovers a log without a writer if its
+// replicas differ, or if one of them is damaged or behind. It scrubs each daemon's pool at regular intervals.
 //
 //   - It never touches the last copies: a task starts only if the log can be opened without data
 //     loss.

@@ -25,7 +25,7 @@ func (r Reason) urgency() int {
 		return urgentGone
 	case ReadOnly:
 		return urgentUnfit
-	case FailureDomain:
+	case FailureDomain, Label:
 		return urgentDomain
 	}
 	return urgentDrain
@@ -93,6 +93,7 @@ func (r *round) reason(l *Log, rep *Replica) Reason {
 	behind := d.Up && rep.Behind && r.after(fmt.Sprintf("behind/%s/%d", rep.ID, rep.DurableLSN))
 	readOnly := d.Up && d.ReadOnly && r.after("read-only/"+d.ID)
 	shares := r.shares(l, rep) && r.after("domain/"+rep.ID)
+	unlabeled := placement.MissingLabel(&d.Daemon, l.FailureDomain, l.Labels) != "" && r.after("label/"+rep.ID)
 	switch {
 	case down:
 		return Down
@@ -112,6 +113,8 @@ func (r *round) reason(l *Log, rep *Replica) Reason {
 		return Draining
 	case shares:
 		return FailureDomain
+	case unlabeled:
+		return Label
 	}
 	return ""
 }

@@ -178,6 +178,7 @@ func (m *model) troubles(l *Log, r *Replica) (all []Reason) {
 		{d.Up && d.ReadOnly, ReadOnly},
 		{d.Draining, Draining},
 		{m.shares(l, r), FailureDomain},
+		{lacksLabel(l, d), Label},
 	} {
 		if c.is {
 			all = append(all, c.of)
@@ -208,9 +209,9 @@ func (m *model) lookAtReplica(l *Log, r *Replica) {
 			at = "read-only " + d.ID
 		case Behind:
 			at = fmt.Sprint("behind ", r.ID, r.DurableLSN)
-		case FailureDomain:
+		case FailureDomain, Label:
 		}
-		if held := m.held(at); held >= after && due == "" && (t != FailureDomain || d.Up) {
+		if held := m.held(at); held >= after && due == "" && (t != FailureDomain && t != Label || d.Up) {
 			due = t
 		}
 	}
@@ -342,20 +343,24 @@ func (m *model) together(l *Log, a, b string) bool {
 	return of(x) != "" && of(x) == of(y)
 }
 
+func lacksLabel(l *Log, d *Daemon) bool {
+	for k, v := range l.Labels {
+		if d.Labels[k] != v {
+			return true
+		}
+	}
+	return l.FailureDomain != "" && l.FailureDomain != placement.Host && d.Labels[string(l.FailureDomain)] == ""
+}
+
 // fits says whether a daemon is suitable for the replacement of a log's replica, regardless of the limits.
 func (m *model) fits(l *Log, old *Replica, d *Daemon) bool {
 	switch {
 	case !d.Up || d.Draining || d.ReadOnly || d.ID == old.DaemonID,
 		l.Media != d.Media && (l.Media != "" || d.Media == placement.MediaVolatile),
 		l.Transport != "" && !slices.Contains(d.Transports, l.Transport),
-		l.FailureDomain != "" && l.FailureDomain != placement.Host && d.Labels[string(l.FailureDomain)] == "",
+		lacksLabel(l, d),
 		d.FreeBytes-m.taken[d.ID] < l.ReplicaBytes:
 		return false
-	}
-	for k, v := range l.Labels {
-		if d.Labels[k] != v {
-			return false
-		}
 	}
 	return !slices.ContainsFunc(l.Replicas, func(r Replica) bool { return r.ID != old.ID && m.together(l, d.ID, r.DaemonID) })
 }

@@ -133,7 +133,7 @@ func (c *tally) add(saw map[string]int) {
 func (c *tally) complete(t *testing.T) {
 	t.Helper()
 	var never []string
-	for _, r := range []Reason{Lost, Missing, Damaged, Down, ReadOnly, FailureDomain, Draining, NoWriter, Due} {
+	for _, r := range []Reason{Lost, Missing, Damaged, Down, ReadOnly, FailureDomain, Label, Draining, NoWriter, Due} {
 		never = append(never, "begun: "+string(r))
 	}
 	for _, s := range []State{Done, Failed, Cancelled} {

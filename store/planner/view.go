@@ -30,6 +30,7 @@ const (
 	Down          Reason = "down"           // the daemon is down
 	ReadOnly      Reason = "read-only"      // the daemon's pool takes no writes
 	FailureDomain Reason = "failure-domain" // another replica is in the same failure domain
+	Label         Reason = "label"          // the daemon lacks a label that the log or the volume requires
 	Draining      Reason = "draining"       // the daemon is being drained
 	NoWriter      Reason = "no-writer"      // the log has no writer, and its replicas differ
 	Due           Reason = "due"            // of a scrub

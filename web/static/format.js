@@ -45,7 +45,7 @@ export const clock = (iso, seconds = false) => time(iso, (at) => new Date(at).to
 
 const tones = {
   good: ["up", "open", "served", "present", "ok", "done", "daemon-up", "quorum-back", "gateway-back", "store-back"],
-  warn: ["deleting", "draining", "recovering", "learner", "degraded", "read-only", "volatile", "unfilled", "behind", "incomplete",
+  warn: ["deleting", "draining", "recovering", "learner", "degraded", "read-only", "volatile", "unfilled", "behind", "incomplete", "misplaced",
     "comes and goes", "daemon-restarted", "store-failing", "daemon-refused", "waiting", "cancelling", "warning", "evicted", "replaced"],
   bad: ["failed", "lost", "down", "missing", "suspect", "unreachable", "damaged", "unavailable", "writes wait", "writes fail", "gateway lost", "contested",
     "daemon-down", "quorum-lost", "gateway-lost", "daemon-lost", "data-loss-accepted", "etcd-restored"],

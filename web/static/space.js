@@ -38,7 +38,7 @@ function hostLoss(l) {
     l.no_domain_count && `no failure domain for ${count(l.no_domain_count, "part")}`,
     l.no_room_count && `no room for ${count(l.no_room_count, "part")} (${size(l.no_room_bytes)})`,
   ].filter(Boolean);
-  if (!lacks.length) return ["the copies on ", own(l.host), " can be rebuilt elsewhere"];
+  if (!lacks.length) return "the copies of any one host can be rebuilt elsewhere";
   return [tag("warning"), " a rebuild of ", own(l.host), ` would find ${lacks.join(", and ")}`];
 }
 
@@ -53,7 +53,7 @@ export const sums = {
     Raw: (s) => `${size(s.used_bytes)} used, ${size(s.free_bytes)} free, of ${size(s.size_bytes)}`,
     Usable: (s) => `${size(s.stored_bytes)} stored, ${size(s.usable_bytes)} free with ${s.copies} copies`,
     "Promised to volumes": (s) => size(s.promised_bytes),
-    "Loss of the largest host": (s) => (s.host_loss.host ? hostLoss(s.host_loss) : "no host has a store disk"),
+    "Loss of a host": (s) => (s.host_loss.host ? hostLoss(s.host_loss) : "no host has a store disk"),
     Rebuild: (s) => backlog(s.rebuild),
     Balance: (s) => backlog(s.balance),
   },

@@ -34,6 +34,7 @@ type grower struct {
 	adding  chan struct{} // closed when the running attempt has ended; nil if none runs
 	refused time.Time
 	why     string
+	full    int // how many disks were full in the last attempt
 }
 
 // candidate is a part that may take objects.
@@ -125,7 +126,7 @@ func (g *grower) grow(all []candidate) <-chan struct{} {
 	s := g.store
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.adding != nil || !s.directory.open.Load() || !g.refused.IsZero() && time.Since(g.refused) < refusalTurns*s.opts.Every {
+	if g.adding != nil || !s.directory.open.Load() {
 		return g.adding
 	}
 	full := map[format.ID]bool{}
@@ -134,8 +135,12 @@ func (g *grower) grow(all []candidate) <-chan struct{} {
 			full[all[i].Fullest] = true
 		}
 	}
+	// During an outage, the volume gets a part with fewer copies only when its last part is full.
+	if len(full) <= g.full && !g.refused.IsZero() && time.Since(g.refused) < refusalTurns*s.opts.Every {
+		return nil
+	}
 	if s.background(func() { g.add(slices.Collect(maps.Keys(full))) }) {
-		g.adding = make(chan struct{})
+		g.adding, g.full = make(chan struct{}), len(full)
 	}
 	return g.adding
 }

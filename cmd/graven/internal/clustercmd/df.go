@@ -35,8 +35,8 @@ func NewDF(a *ui.App) *cobra.Command {
 		Use:   "df",
 		Short: "Show the space on the cluster's own disks",
 		Long: `Show how full each store disk is, how much more data volumes can store, whether
-the other hosts could take the copies of the largest host, and how much remains
-to be rebuilt or balanced.`,
+the other hosts could take the copies of any one host, and how much remains to
+be rebuilt or balanced.`,
 		Example: "  graven df",
 		Args:    ui.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -130,9 +130,9 @@ func hostLossText(l *openapi.HostLoss) string {
 		lacks = append(lacks, fmt.Sprintf("no room for %s (%s)", words.Count(uint64(l.NoRoomCount), "part"), words.Size(l.NoRoomBytes)))
 	}
 	if lacks == nil {
-		return fmt.Sprintf("the copies on the largest host, %s, can be rebuilt elsewhere", l.Host)
+		return "the copies of any one host can be rebuilt elsewhere"
 	}
-	return fmt.Sprintf("a rebuild of the largest host, %s, would find %s", l.Host, strings.Join(lacks, ", and "))
+	return fmt.Sprintf("a rebuild of host %s would find %s", ui.Printable(l.Host), strings.Join(lacks, ", and "))
 }
 
 func backlogText(b *openapi.Backlog) string {

@@ -114,7 +114,7 @@ func (w *drainWait) await(ctx context.Context, a *ui.App) ([]byte, error) {
 		State: func(d *openapi.Daemon) ui.DrainState {
 			now := ui.DrainState{Undrained: d.State == openapi.DaemonUp, Empty: d.ReservedBytes == 0 && volumesOn(d) == 0}
 			if !now.Undrained && !now.Empty {
-				now.Left = w.left(ctx, d)
+				now.Left, now.HasCopies = w.left(ctx, d), volumesOn(d) > 0
 			}
 			return now
 		},
@@ -134,35 +134,11 @@ func (w *drainWait) left(ctx context.Context, d *openapi.Daemon) string {
 	text := fmt.Sprintf("%s: %s left; %s", w.daemon, words.Size(d.ReservedBytes), w.operators(ctx))
 	switch n := volumesOn(d); {
 	case n == 1:
-		text += "; the copy of a volume has to move" + w.noDisk(ctx)
+		text += "; the copy of a volume has to move"
 	case n > 1:
-		text += fmt.Sprintf("; the copies of %d volumes have to move", n) + w.noDisk(ctx)
+		text += fmt.Sprintf("; the copies of %d volumes have to move", n)
 	}
 	return text
-}
-
-// noDisk says why copies can't move if fewer than two other daemons have a usable store disk.
-func (w *drainWait) noDisk(ctx context.Context) string {
-	body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
-		return w.api.ListDaemonsWithResponse(ctx, &openapi.ListDaemonsParams{State: ui.Optional(openapi.DaemonUp), Limit: limit, Continue: from})
-	})
-	if err != nil {
-		return ""
-	}
-	list, err := apicall.Decoded[openapi.DaemonList](body)
-	n := 0
-	for _, d := range list.Items {
-		if d.Store != nil && d.Store.Error == "" {
-			n++
-		}
-	}
-	if err != nil || n > 2 {
-		return ""
-	}
-	if n == 2 {
-		return "; a volume with three copies needs another daemon with a store disk for that"
-	}
-	return fmt.Sprintf(", which needs two other daemons with a store disk, and there are %d: start one on another host with --store-dir", n)
 }
 
 // operators counts the tasks, and says what the waiting tasks are waiting for.

@@ -89,7 +89,7 @@ func (d *namedDisk) drainState(daemon *openapi.Daemon) ui.DrainState {
 	}
 	n := all[i].VolumeCount
 	return ui.DrainState{
-		Empty: n == 0, Undrained: n > 0 && !all[i].Draining,
+		Empty: n == 0, HasCopies: n > 0, Undrained: n > 0 && !all[i].Draining,
 		Left: fmt.Sprintf("%s: the copies of %s have to move to disks with room", d, words.Count(uint64(n), "volume")),
 	}
 }

@@ -17,11 +17,14 @@ const (
 	drainPoll = 500 * time.Millisecond
 	// maxUndrained is how many answers in a row must show that a drain has ended: a server may be behind.
 	maxUndrained = 4
+	// pollsPerStatus spares a large cluster, whose status is expensive.
+	pollsPerStatus = 10
 )
 
 // DrainState is what an answer of the API says about a drain.
 type DrainState struct {
 	Empty, Undrained, Removed bool
+	HasCopies                 bool
 	Left                      string // what has yet to move
 }
 
@@ -37,7 +40,7 @@ type Drain struct {
 // are down, since the drain continues without this command.
 func (a *App) AwaitDrain(ctx context.Context, api *openapi.ClientWithResponses, d Drain) ([]byte, error) {
 	line := WaitLine{App: a}
-	for undrained := 0; ; {
+	for polls, undrained, alarms := 0, 0, ""; ; polls++ {
 		body, now, err := d.look(ctx, api)
 		switch {
 		case ctx.Err() != nil:
@@ -54,8 +57,12 @@ func (a *App) AwaitDrain(ctx context.Context, api *openapi.ClientWithResponses, 
 		case now.Empty:
 			return body, line.Ended(nil)
 		default:
-			undrained = 0
-			line.Progress(now.Left)
+			if undrained = 0; !now.HasCopies {
+				alarms = ""
+			} else if polls%pollsPerStatus == 0 {
+				alarms = d.diskAlarms(ctx, api)
+			}
+			line.Progress(now.Left + alarms)
 		}
 		if wait.Sleep(ctx, drainPoll) != nil {
 			why := "interrupted"
@@ -77,6 +84,20 @@ func (d *Drain) look(ctx context.Context, api *openapi.ClientWithResponses) ([]b
 		return nil, DrainState{}, err
 	}
 	return rsp.Body, d.State(&daemon), nil
+}
+
+// diskAlarms returns the alarms about the daemon's store disks, which say why copies can't move.
+func (d *Drain) diskAlarms(ctx context.Context, api *openapi.ClientWithResponses) (text string) {
+	rsp, err := apicall.Checked(api.GetStatusWithResponse(ctx))
+	if err != nil || rsp.JSON200 == nil {
+		return ""
+	}
+	for i := range rsp.JSON200.Alarms {
+		if a := &rsp.JSON200.Alarms[i]; a.Kind == openapi.AlarmStoreDisk && a.DaemonID == d.DaemonID {
+			text += "; " + Printable(a.Detail)
+		}
+	}
+	return text
 }
 
 func isDenied(err error) bool {

@@ -132,6 +132,8 @@ func holdersText(copies []openapi.VolumeCopy, opened bool) string {
 			parts[i] += "(" + string(c.State) + ")"
 		case !c.Complete && opened, c.Missing > 0:
 			parts[i] += "(incomplete)"
+		case c.Misplaced != "":
+			parts[i] += "(misplaced)"
 		}
 	}
 	return strings.Join(parts, ",")

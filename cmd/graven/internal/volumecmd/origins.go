@@ -21,7 +21,7 @@ func originName(o *openapi.OriginCopies) string {
 func originsText(v *openapi.Volume) (text string) {
 	for i := range v.Origins {
 		o := &v.Origins[i]
-		if slices.ContainsFunc(o.Copies, func(c openapi.VolumeCopy) bool { return c.State != openapi.CopyOK || !c.Complete || c.Missing > 0 }) {
+		if slices.ContainsFunc(o.Copies, func(c openapi.VolumeCopy) bool { return c.State != openapi.CopyOK || !isHealthy(&c) }) {
 			text += fmt.Sprintf("; origin %s: %s", originName(o), holdersText(o.Copies, true))
 		}
 	}

@@ -33,7 +33,7 @@ func holdings(parts []openapi.VolumePart) map[string]holding {
 }
 
 func isHealthy(c *openapi.VolumeCopy) bool {
-	return c.Complete && c.Missing == 0 && (c.State == openapi.CopyOK || c.State == openapi.CopyDraining)
+	return c.Complete && c.Missing == 0 && c.Misplaced == "" && (c.State == openapi.CopyOK || c.State == openapi.CopyDraining)
 }
 
 // partsText sums up the parts of a volume that has several.

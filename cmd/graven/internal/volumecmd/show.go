@@ -97,7 +97,9 @@ func volumeDetails(t *ui.Table, v *openapi.Volume) {
 	if v.NoLocality {
 		t.Row("locality", "off")
 	}
-	if v.WantedCopies > 2 {
+	if n := v.IndependentCopies; n != nil && *n < v.WantedCopies {
+		t.Row("copies", fmt.Sprintf("only %d of %d are complete, available and independent", *n, v.WantedCopies))
+	} else if v.WantedCopies > 2 {
 		t.Row("copies", v.WantedCopies)
 	}
 	for _, f := range v.FormerStores {
@@ -188,6 +190,8 @@ func copyTable(t *ui.Table, title string, copies []openapi.VolumeCopy, opened bo
 		switch {
 		case c.Missing > 0:
 			state = "lacks objects"
+		case c.Complete && c.Misplaced != "":
+			state = "complete, but " + ui.Printable(c.Misplaced)
 		case c.Complete:
 			state = "complete"
 		case !opened:

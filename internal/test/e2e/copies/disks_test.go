@@ -103,3 +103,25 @@ func TestIdleVolumeLeavesAnUnmountedDisk(t *testing.T) {
 	tended(h, "the copy is rebuilt", func() bool { return h.Holders("v1") == "d2 d4" })
 	h.Has("v1", content)
 }
+
+// The volume is larger than a disk, and only one host takes its objects.
+func TestVolumeGrowsWhileTheOtherHostIsDown(t *testing.T) {
+	h := newEmptySpreadSite(t, e2e.ShortLease, 300)
+	for _, id := range []string{"d1", "d2"} {
+		h.StartAgent(true, "--store-size", "256MiB", "--store-dir", h.Disk(id)+"b, "+h.Disk(id)+"c")
+	}
+	h.StartAgent(false)
+	h.Up()
+	h.Until("all disks are known", func() bool { return strings.Count(h.Graven("df"), " up ") == 6 })
+	h.Graven("volume", "create", "v1", "--size", "300MiB", "--capacity", "64MiB")
+	h.Serve()
+	h.fio("--do_verify=0", "--size=4M")
+	h.OK(h.Agent("d2").Kill())
+	h.write()
+	if n := len(h.volume().Parts); n < 2 || n > 3 {
+		t.Errorf("the volume has %d parts on three disks", n)
+	}
+	h.OK(h.Agent("d2").Start())
+	h.awaitHealthy()
+	h.verifyWithout("d1")
+}

@@ -27,7 +27,7 @@ func TestDrainMovesCopies(t *testing.T) {
 	c.AwaitState(drained, openapi.DaemonDown)
 	e2e.Must(t, "daemon", "rm", drained, "--api", c.API)
 	s.Must("read -P 1 0 16M")
-	if _, errs, status := e2e.Run(t, nil, "daemon", "drain", copies[0].DaemonID, "--wait", "--timeout", "3s", "--api", c.API); status == 0 || !strings.Contains(errs, "needs two other daemons with a store disk, and there are 1") {
+	if _, errs, status := e2e.Run(t, nil, "daemon", "drain", copies[0].DaemonID, "--wait", "--timeout", "3s", "--api", c.API); status == 0 || !strings.Contains(errs, "no other disk can take the copy of volume v1") {
 		t.Errorf("a drain without a third disk: %d, %s", status, errs)
 	}
 	e2e.Must(t, "daemon", "undrain", copies[0].DaemonID, "--api", c.API)

@@ -1,0 +1,80 @@
+package store
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/planner"
+)
+
+// misplacements moves the copies that share a failure domain, or whose daemon lacks a required label. It waits
+// for the grace time, since an operator changes the labels of several hosts one after the other.
+type misplacements struct {
+	since   map[string]planner.Duration // by set ID: when it was found, or last tried; nil before the first scan
+	scanned planner.Duration            // the time of the last scan
+}
+
+// plan returns the moves to start. Each disk is the target of one move at a time.
+func (p *misplacements) plan(t *tables, l *planner.Limits, now planner.Duration) (moves []balance.Move) {
+	if p.since == nil || now-p.scanned >= l.Grace/scansPerGrace {
+		p.scan(t, now)
+	}
+	var targets []string
+	for _, o := range t.copyMoves {
+		targets = append(targets, o.To)
+	}
+	for _, id := range slices.Sorted(maps.Keys(p.since)) {
+		set := t.sets[id]
+		if len(targets) >= l.Cluster {
+			break
+		}
+		if now-p.since[id] < l.Grace || set == nil || t.whyImmovable(volumeOfSet(id), set) != "" {
+			continue
+		}
+		m, err := t.correction(set, targets)
+		if err == nil && m.Item != "" {
+			m.Owner = volumeOfSet(id)
+			moves, targets = append(moves, m), append(targets, m.To)
+		} else if len(targets) == 0 { // no disk fits: try again with the next scan
+			p.since[id] = now - l.Grace + l.Grace/scansPerGrace
+		}
+	}
+	return moves
+}
+
+func (p *misplacements) scan(t *tables, now planner.Duration) {
+	before := p.since
+	p.since, p.scanned = map[string]planner.Duration{}, now
+	for id, set := range t.sets {
+		if t.account(set).Misplaced == 0 { // also while the copy moves, so a move that has failed waits again
+			continue
+		}
+		since, known := before[id]
+		if !known {
+			since = now
+		}
+		p.since[id] = since
+	}
+}
+
+// correction returns the move of one of a part's misplaced copies, without its Owner. The error is a NoDiskError.
+func (t *tables) correction(set *schema.CopySetRecord, busy []string) (m balance.Move, err error) {
+	a, rules, facts := t.account(set), rulesOf(set), t.factsOf(nil, set, nil)
+	for i := range set.Copies {
+		if !a.Misplaced.Has(i) {
+			continue
+		}
+		var to []string
+		if to, err = t.place(set, 1, placementHints{replacing: facts[i].Disk.ID, exclude: busy}); err != nil {
+			continue
+		}
+		m = balance.Move{Item: set.Copies[i].CopyID, From: facts[i].Disk.ID, To: to[0], Reason: planner.FailureDomain}
+		if rules.MissingLabel(&facts[i]) != "" {
+			m.Reason = planner.Label
+		}
+		return m, nil
+	}
+	return m, err
+}

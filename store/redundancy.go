@@ -1,0 +1,102 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/gravenio/graven/store/internal/redundancy"
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/placement"
+)
+
+// account returns the redundancy of a part. set may be newer than the view's, or of an earlier generation.
+func (t *tables) account(set *schema.CopySetRecord) redundancy.Account {
+	var few [maxCopies]redundancy.Copy
+	return redundancy.Of(rulesOf(set), t.factsOf(few[:0], set, nil))
+}
+
+func rulesOf(set *schema.CopySetRecord) redundancy.Rules {
+	return redundancy.Rules{Wanted: set.Wanted(), FailureDomain: placement.FailureDomain(set.FailureDomain), Labels: set.Labels}
+}
+
+// factsOf appends what is known about each copy of a part. Copies on the unreachable disks are doubtful.
+func (t *tables) factsOf(out []redundancy.Copy, set *schema.CopySetRecord, unreachable []string) []redundancy.Copy {
+	for i := range set.Copies {
+		c := &set.Copies[i]
+		state, on, row := t.stateAndRow(c)
+		facts := redundancy.Copy{
+			Available: state == CopyOK || state == CopyDraining, Leaving: state == CopyDraining,
+			Complete: c.Complete && set.Generation >= t.generation, Doubtful: slices.Contains(unreachable, on),
+		}
+		if row != nil {
+			facts.Disk = &row.placeable
+			if stored := row.copies[c.CopyID]; stored != nil {
+				facts.Lacks, facts.Doubtful = stored.Missing > 0, facts.Doubtful || stored.Damaged > 0
+			}
+		}
+		out = append(out, facts)
+	}
+	return out
+}
+
+// stateIn is copyState for the copy i of a part with this account: the state on which gateways act.
+func (t *tables) stateIn(set *schema.CopySetRecord, a *redundancy.Account, i int) (CopyState, string) {
+	state, on := t.copyState(&set.Copies[i])
+	switch {
+	case a.Going.Has(i):
+		return CopyDraining, on
+	case state == CopyDraining: // another copy leaves first
+		return CopyOK, on
+	}
+	return state, on
+}
+
+// whyMisplaced says which rule of placement keeps the copy or the replica i from counting; "" if none does.
+func whyMisplaced(r *redundancy.Rules, all []redundancy.Copy, a *redundancy.Account, i int) string {
+	if all[i].Disk == nil || a.Independent.Has(i) {
+		return ""
+	}
+	if name := r.MissingLabel(&all[i]); name != "" {
+		if value, required := r.Labels[name]; required {
+			name += "=" + value
+		}
+		return "is on a daemon without the label " + name
+	}
+	j := r.Rival(all, a, i)
+	if j < 0 || !a.Whole.Has(i) {
+		return ""
+	}
+	domain := string(cmp.Or(r.FailureDomain, placement.Host))
+	if value := all[i].Disk.Labels[domain]; value != "" {
+		domain += " " + value
+	}
+	return fmt.Sprintf("shares the %s with %s", domain, all[j].Disk.ID)
+}
+
+// independentCopies returns how many copies count in the weakest part of a volume and its origins. It
+// returns nil if the volume has no objects on store disks.
+func (t *tables) independentCopies(volumeID string) (least *int) {
+	if !t.needsCopies(volumeID) {
+		return nil
+	}
+	for _, id := range append(t.originIDs(volumeID), volumeID) {
+		for _, set := range t.setsOf(id) {
+			if n := t.account(set).Independent.Len(); least == nil || n < *least {
+				least = &n
+			}
+		}
+	}
+	return least
+}
+
+// needsCopies reports whether a volume's copies matter. They don't before its first open, during its
+// deletion, and until a move to the store disks has finished.
+func (t *tables) needsCopies(volumeID string) bool {
+	v := t.volumes[volumeID]
+	if v == nil || v.rec == nil {
+		return true // it was deleted before its clones
+	}
+	l := t.logs[v.rec.LogID]
+	return l != nil && l.rec.Epoch > 0 && v.rec.DeletingSince.IsZero() && v.rec.Stores[0].URL == ClusterStore
+}
