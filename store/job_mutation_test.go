@@ -46,7 +46,7 @@ func TestMutationOfJobs(t *testing.T) {
 
 func TestMutationsFit(t *testing.T) {
 	t.Parallel()
-	for _, m := range jobMutations() {
+	for _, m := range append(jobMutations(), repairMutations()...) {
 		mutate.Fit(t, "..", m)
 	}
 }
