@@ -221,6 +221,10 @@ func (c *Client) Get(ctx context.Context, name string, off int64, p []byte) erro
 	if err := c.getByLine(ctx, name, off, p); !errors.Is(err, errAskHTTP) {
 		return err
 	}
+	return c.getByHTTP(ctx, name, off, p)
+}
+
+func (c *Client) getByHTTP(ctx context.Context, name string, off int64, p []byte) error {
 	for len(p) > 0 {
 		_, n, err := c.get(ctx, name, fmt.Sprintf("%d-%d", off, off+int64(len(p))-1), func(part span) ([]byte, error) {
 			if part.off != off || part.n > int64(len(p)) {
@@ -241,6 +245,9 @@ func (c *Client) Get(ctx context.Context, name string, off int64, p []byte) erro
 
 // Tail implements [objects.Store].
 func (c *Client) Tail(ctx context.Context, name string, most int64) (b []byte, err error) {
+	if g := pace.GovernorOf(ctx); g != nil && most > firstPiece {
+		return c.tailInPieces(ctx, g, name, most)
+	}
 	part, n, err := c.get(ctx, name, fmt.Sprint(-most), func(part span) ([]byte, error) {
 		if part.n > most {
 			return nil, fmt.Errorf("copy %s: GET %s: the answer has %d bytes, not %d", c.copy, name, part.n, most)
@@ -301,6 +308,8 @@ type Health struct {
 	Doubts string
 	// ForGuests is how many bytes rebuilds, moves and jobs must leave free; 0 from agents before 0.10.0.
 	ForGuests uint64
+	// InUse says that the disk has served guests in the last minute; false from agents before 0.10.0.
+	InUse bool
 }
 
 // Health asks whether the disk still has the copy, and how both are.

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/gravenio/graven/volume/internal/pace"
 )
 
 const (
@@ -15,12 +17,53 @@ const (
 	leastFillRate = 100e6
 	// fillBurst is how far rebuilds may be ahead of their rate.
 	fillBurst = 2 * time.Second
+	// maxFills is how many of maxPuts rebuilds may take. They can be slow, and guests must not wait for them.
+	maxFills = maxPuts / 2
+	// firstPiece is how many bytes of an object a paced read asks for, to learn its size.
+	firstPiece = 16 << 10
+	// inUseFor is how long after a request a disk counts as used by guests. Gateways store segments more often.
+	inUseFor = time.Minute
 )
 
 // Fill is Put for a rebuild. All rebuilds onto the disk together keep to this rate, in bytes a second, or to 100 MB if that is more.
 // The disk refuses a rebuild beyond its fill limit with [objects.ErrFull]; see [Options.MaxFill].
 func (c *Client) Fill(ctx context.Context, name string, b []byte, rate int) error {
 	return c.change(ctx, http.MethodPut, name, b, http.Header{"Expect": {"100-continue"}, headerFill: {strconv.Itoa(rate)}})
+}
+
+// tailInPieces is Tail at a governor's pace. The agent would send a whole object as fast as the network takes it.
+func (c *Client) tailInPieces(ctx context.Context, g *pace.Governor, name string, most int64) (b []byte, err error) {
+	last, n, err := c.get(ctx, name, fmt.Sprint(-firstPiece), func(part span) ([]byte, error) {
+		if part.n > firstPiece || part.off < 0 || part.off > MaxObject {
+			return nil, fmt.Errorf("copy %s: GET %s: the answer has another part", c.copy, name)
+		}
+		b = make([]byte, min(most, part.off+part.n))
+		return b[int64(len(b))-part.n:], nil
+	})
+	begin, left := last.off+last.n-int64(len(b)), b
+	switch {
+	case err == nil:
+		left = b[:len(b)-n]
+	case n == 0:
+		return nil, err
+	}
+	for ; len(left) > 0; begin, left = begin+int64(n), left[n:] {
+		if n, err = g.Next(ctx, pace.Reading, len(left)); err == nil {
+			err = c.getByHTTP(ctx, name, begin, left[:n])
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return b, nil
+}
+
+// servesGuest notes a request on which a guest may depend.
+func (h *handler) servesGuest() { h.lastGuest.Store(int64(time.Since(h.begun))) }
+
+func (h *handler) isInUse() bool {
+	last := time.Duration(h.lastGuest.Load())
+	return last > 0 && time.Since(h.begun)-last < inUseFor
 }
 
 // fillPace limits the rebuilds onto a disk.

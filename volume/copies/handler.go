@@ -8,12 +8,14 @@ import (
 	"net/http"
 	"path"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/internal/scope"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -41,6 +43,10 @@ type handler struct {
 	excerpts chan struct{} // has an element for each excerpt of a checkpoint that is being sent
 	answers  sync.Pool     // of *lineAnswer
 	silence  time.Duration
+
+	filling   chan struct{} // has an element for each PUT of a rebuild that runs
+	begun     time.Time
+	lastGuest atomic.Int64 // since begun; 0 for never
 }
 
 // Guarded returns the disk's HTTP interface for clients with store grants; see the package's description. The server needs a
@@ -59,6 +65,7 @@ func newHandler(d *Disk, trust Trust, silence time.Duration) http.Handler {
 	h := &handler{
 		disk: d, trust: trust, verified: verified, puts: make(chan struct{}, maxPuts),
 		guard: scope.New(), firsts: firsts, excerpts: make(chan struct{}, maxExcerpts), silence: silence,
+		filling: make(chan struct{}, maxFills), begun: time.Now(),
 	}
 	mux := http.NewServeMux()
 	const object = "/v1/copies/{copy}/{volume}/{kind}/{number}"
@@ -188,6 +195,14 @@ func (h *handler) put(x *exchange, name format.Name) error {
 	if size < 0 || size > MaxObject {
 		return fmt.Errorf("%w: a PUT needs a Content-Length of at most %d", ErrRequest, MaxObject)
 	}
+	if x.r.Header.Get(headerFill) != "" {
+		select {
+		case h.filling <- struct{}{}:
+			defer func() { <-h.filling }()
+		default:
+			return fmt.Errorf("%w: it stores %d objects of rebuilds", ErrBusy, maxFills)
+		}
+	}
 	if err := h.fills.admit(x.r.Header.Get(headerFill), size); err != nil {
 		return err
 	}
@@ -201,6 +216,9 @@ func (h *handler) storing(x *exchange, name format.Name, f func() error) error {
 		defer func() { <-h.puts }()
 	default:
 		return fmt.Errorf("%w: it stores %d objects", ErrBusy, maxPuts)
+	}
+	if x.r.Header.Get(headerFill) == "" && x.classOf(name) != reserve.Background {
+		h.servesGuest()
 	}
 	if err := f(); err != nil {
 		return err
@@ -287,6 +305,7 @@ type room struct {
 	Doubts  string   `json:"doubts,omitempty"`  // see Health
 
 	ForGuests uint64 `json:"for_guests,omitempty"`
+	InUse     bool   `json:"in_use,omitempty"`
 }
 
 func (h *handler) room(x *exchange) error {
@@ -297,7 +316,7 @@ func (h *handler) room(x *exchange) error {
 	if s.Err != nil {
 		return s.Err
 	}
-	r := room{Free: s.Free, Size: s.Size, ForGuests: h.disk.forGuests(s.Used, s.Free)}
+	r := room{Free: s.Free, Size: s.Size, ForGuests: h.disk.forGuests(s.Used, s.Free), InUse: h.isInUse()}
 	if x.snapshot == "" {
 		r.Damaged, r.Doubts = h.disk.damagedOf(x.copy, shownDamaged), h.disk.doubtsOf(x.copy)
 	}

@@ -152,6 +152,7 @@ func (s *lineServer) answer(r *lineRequest) error {
 			reads = append(reads, read)
 		}
 	}
+	s.x.h.servesGuest()
 	s.readAll(reads, r.stream)
 	data = b[:size]
 	for i, c := range r.ranges {

@@ -34,6 +34,7 @@
 //	auditor       which objects a copy lacks
 //	salvager      intact bytes of an object, or its loss
 //	rebuilder     copies the objects that a copy lacks
+//	probe         the latencies that a rebuild's pace follows; see package pace
 //	backfill      whether a disk has room for a rebuild, and which copy is given up
 //	reconciler    the background loop that carries out the policy
 //

@@ -24,23 +24,23 @@ const (
 // errOutrun ends a read that the other copy has answered.
 var errOutrun = errors.New("another copy has answered first")
 
-// pace times the reads of similar size, and limits their hedges.
-type pace struct {
+// pacer times the reads of similar size, and limits their hedges.
+type pacer struct {
 	mu     sync.Mutex
 	usual  time.Duration // a moving average
 	credit int           // in reads
 	probed time.Time
 }
 
-// paces has a pace for reads of up to 4 KiB, 16 KiB, and so on.
-type paces [6]pace
+// paces has a pacer for reads of up to 4 KiB, 16 KiB, and so on.
+type paces [6]pacer
 
-func (p *paces) of(size int) *pace {
+func (p *paces) of(size int) *pacer {
 	return &p[min((bits.Len(uint(max(0, size-1)/format.BlockSize))+1)/2, len(p)-1)]
 }
 
 // begin counts a read. It returns when the read is late, and whether a hedge could be paid.
-func (p *pace) begin(now time.Time) (late time.Duration, mayHedge bool) {
+func (p *pacer) begin(now time.Time) (late time.Duration, mayHedge bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.credit = min(p.credit+1, hedgeBurst*hedgeCost); p.credit < hedgeCost {
@@ -54,7 +54,7 @@ func (p *pace) begin(now time.Time) (late time.Duration, mayHedge bool) {
 }
 
 // pay reports whether a hedge may be sent.
-func (p *pace) pay() bool {
+func (p *pacer) pay() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.credit < hedgeCost {
@@ -65,7 +65,7 @@ func (p *pace) pay() bool {
 }
 
 // note records the time of an answer. A single stall changes little.
-func (p *pace) note(took time.Duration) {
+func (p *pacer) note(took time.Duration) {
 	const weight = 16
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -74,7 +74,7 @@ func (p *pace) note(took time.Duration) {
 
 // race calls first, and concurrently second if first is late. Each reports whether it has succeeded, and ends with its context. race returns when both have ended,
 // and reports whether only second has succeeded.
-func (p *pace) race(ctx context.Context, first, second func(context.Context) bool) (outrun bool) {
+func (p *pacer) race(ctx context.Context, first, second func(context.Context) bool) (outrun bool) {
 	timed := func(ctx context.Context, read func(context.Context) bool) bool {
 		begun := time.Now()
 		ok := read(ctx)

@@ -40,7 +40,7 @@ func TestHedgesAreBounded(t *testing.T) {
 		"one often stalls":     {func(i int) time.Duration { return ms + time.Duration(i%5/4)*500*ms }, ms, reads / hedgeCost, reads / hedgeCost},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var p pace
+			var p pacer
 			var asked, hedges, won int
 			for i := range reads {
 				if p.race(t.Context(), taking(tc.first(i), &asked), taking(tc.second, &hedges)) {
@@ -57,7 +57,7 @@ func TestHedgesAreBounded(t *testing.T) {
 func TestAFailedHedgeLeavesTheReadAlone(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		p, calls, done := pace{credit: hedgeCost}, 0, false
+		p, calls, done := pacer{credit: hedgeCost}, 0, false
 		outrun := p.race(t.Context(), func(ctx context.Context) bool {
 			done = taking(time.Second, &calls)(ctx)
 			return done

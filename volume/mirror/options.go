@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/internal/parts"
 )
 
@@ -28,6 +29,8 @@ type Options struct {
 	Grace time.Duration
 	// Rate is how many bytes a second are copied to a copy that lacks them; 100 MB if zero.
 	Rate int
+	// Guests has the latencies by which rebuilds stay below Rate. Nil: they don't.
+	Guests *pace.Guests
 	// GiveUp is for a recovery. If no complete copy can be read, it is called with all copies that can't, and returns nil if the volume shall go on without them:
 	// what only they have is lost.
 	GiveUp func(ctx context.Context, lost []Copy) error

@@ -121,6 +121,8 @@ func (b *rebuilder) copyAll(ctx context.Context, m *member, missing []format.Nam
 		limit = shared
 		b.progress.begin(m.id, missing, sizes) // the wait does not count
 	}
+	ctx, stop := b.govern(ctx, m, len(missing))
+	defer stop()
 	var g errgroup.Group
 	g.SetLimit(parallelCopies)
 	var mu sync.Mutex

@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/internal/readcache"
 	"github.com/gravenio/graven/volume/move"
 	"github.com/gravenio/graven/volume/serving"
@@ -73,6 +74,7 @@ type Gateway struct {
 	monitor Monitor                       // or nil
 	memory  uint64                        // that the gateway may use, in bytes; 0 for no limit
 	reach   reach
+	latency pace.Guests // of the volume's requests
 }
 
 // Use opens a volume, by its name or ID, and calls f, which has to call [Gateway.Close]. Then Use

@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/internal/spread"
 	"github.com/gravenio/graven/volume/mirror"
 	"github.com/gravenio/graven/volume/move"
@@ -85,6 +86,9 @@ func (c *Cluster) openCopies(ctx context.Context, volumeID string, o mirror.Opti
 	key, config := c.Daemons.Proof()
 	list := control.NewCopies(c.API, volumeID, key)
 	o.Volume, o.Control = id, list
+	if o.Guests == nil {
+		o.Guests = new(pace.Guests)
+	}
 	if config != nil {
 		o.TLS = config
 	}

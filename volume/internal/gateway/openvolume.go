@@ -59,9 +59,7 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 	if g.Dedicated {
 		o.Rested = freeMemory
 	}
-	if g.monitor != nil {
-		o.Observe = g.monitor.Observe
-	}
+	o.Observe = g.observe
 	vol, err := g.openOrRecover(ctx, o)
 	if errors.Is(err, move.ErrElsewhere) {
 		g.noteMoved(ctx, &g.Record)
@@ -85,6 +83,17 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 		return &v, err
 	}, vol.Reported)
 	return nil
+}
+
+// observe is called after each request. Only small requests of guests say whether a rebuild delays them.
+func (g *Gateway) observe(r *volume.Request) {
+	const small = 64 << 10
+	if g.o.Mode == serve && r.Bytes <= small && r.Err == nil {
+		g.latency.Observe(r.Took - r.Wait)
+	}
+	if g.monitor != nil {
+		g.monitor.Observe(r)
+	}
 }
 
 // openOrRecover opens the volume's disk, after a recovery if the options allow a recovery and the disk needs it.

@@ -71,7 +71,10 @@ func (o *origins) serve(ctx context.Context, g *Gateway, who control.Gateway, id
 	key, config := g.Daemons.Proof()
 	c := control.NewCopies(g.API, id.String(), key)
 	c.Serve(who)
-	store, err := spread.New(ctx, mirror.Options{Volume: id, Control: c, Logger: g.Logger, TLS: config, Grace: g.grace(), Rate: int(g.CopyRate), Lost: g.lost})
+	store, err := spread.New(ctx, mirror.Options{
+		Volume: id, Control: c, Logger: g.Logger, TLS: config, Grace: g.grace(), Rate: int(g.CopyRate), Lost: g.lost,
+		Guests: &g.latency,
+	})
 	if err != nil { // it exists, and only its own gateway may do this, or it was another client's
 		g.Logger.Debug("the copies of the volume from which this one was cloned are not this gateway's", "volume", id, "err", err)
 		return

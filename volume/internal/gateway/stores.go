@@ -73,7 +73,7 @@ func (g *Gateway) openPlace(ctx context.Context, at *openapi.VolumeStore, later 
 		}
 		return move.Place{ID: id, Store: store}, err
 	}
-	o := mirror.Options{Logger: g.Logger, Grace: g.grace(), Rate: int(g.CopyRate), Lost: g.lost}
+	o := mirror.Options{Logger: g.Logger, Grace: g.grace(), Rate: int(g.CopyRate), Lost: g.lost, Guests: &g.latency}
 	o.Confirm = func(ctx context.Context) error { return g.writer.Confirm(ctx) } // the log is opened after the stores
 	o.ListsAll = g.Record.Adopting
 	if g.o.Recovery != nil {

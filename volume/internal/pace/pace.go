@@ -20,8 +20,11 @@ func With(ctx context.Context, rate int64) context.Context {
 	return context.WithValue(ctx, pauseKey{}, piece*time.Second/time.Duration(max(rate, minRate)))
 }
 
-// Reader returns a reader of b, which keeps to the rate of ctx if that has one.
+// Reader returns a reader of b, which keeps to the rate or the governor of ctx if that has one.
 func Reader(ctx context.Context, b []byte) io.Reader {
+	if g := GovernorOf(ctx); g != nil {
+		return &governed{next: func(left int) (int, error) { return g.Next(ctx, Writing, left) }, rest: b}
+	}
 	if pause, _ := ctx.Value(pauseKey{}).(time.Duration); pause > 0 && len(b) > piece {
 		return &reader{rest: b, pause: pause}
 	}

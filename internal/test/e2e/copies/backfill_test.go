@@ -57,6 +57,24 @@ func TestRebuildLeavesRoomToGuests(t *testing.T) {
 	tended(h, "the copy is rebuilt", func() bool { return h.Holders("big") == "d2 d4" })
 }
 
+// The rebuild fits when it is placed, and then the guest needs the room.
+func TestRebuildYieldsToGuests(t *testing.T) {
+	e2e.Long(t)
+	h, guest := newCrowdedSite(t, "280MiB")
+	big := e2e.Start(t, nil, "volume", "serve", "big", "--socket", filepath.Join(t.TempDir(), "s"), "--api", h.API,
+		"--copy-rate", "6MiB")
+	big.Await(t, "is ready at")
+	h.Graven("daemon", "rm", "d1", "--lost")
+	tended(h, "the rebuild has begun", func() bool { return bytesOn(h, "d4", "big") > 0 })
+	guest.do("write 0 64M")
+	tended(h, "the rebuild is given up", func() bool { return strings.Contains(big.Stderr(), "a rebuild is given up") })
+	tended(h, "its room is free", func() bool { return h.Holders("big") == "d2" && bytesOn(h, "d4", "big") == 0 })
+	guest.do("write 64M 128M")
+	if n := strings.Count(big.Stderr(), "a rebuild is given up"); n != 1 || h.Holders("healthy") != "d2 d4" {
+		t.Errorf("%d rebuilds were given up: %s", n, big.Stderr())
+	}
+}
+
 // Each job would fit beside the reserve of the small disk, which has 100 MiB.
 func TestJobsLeaveRoomToGuests(t *testing.T) {
 	e2e.Long(t)
@@ -64,9 +82,10 @@ func TestJobsLeaveRoomToGuests(t *testing.T) {
 	h.Written("origin", 24<<20)
 	h.Graven("volume", "snapshot", "create", "origin@s")
 	h.Graven("operator", "limits", "--max-fill", "70")
+	before := h.Show().Daemon("d1").Incarnation
 	h.OK(h.Agent("d1").Kill()) // it gets the limit with its first report
 	h.OK(h.Agent("d1").Start())
-	h.Until("d1 has reported", func() bool { return len(h.Disks()) == 2 })
+	h.Until("d1 has reported", func() bool { return h.Show().Daemon("d1").Incarnation > before && len(h.Disks()) == 2 })
 
 	h.Graven("volume", "create", "clone", "--from", "origin@s", "--capacity", "64MiB")
 	h.Fails("--max-fill", "volume", "flatten", "clone")
@@ -76,9 +95,14 @@ func TestJobsLeaveRoomToGuests(t *testing.T) {
 	h.Fails("log and store are full: daemon d1: the store is full: the rest of the disk is kept for guests",
 		"volume", "create", "imported", "--from", image, "--capacity", "64MiB", "--no-space-check")
 	h.OK(os.Truncate(image, 32<<20))
-	h.Graven("volume", "rm", "clone", "--yes") // the pools hold three logs
+	h.Graven("volume", "rm", "clone", "--yes")
 
-	h.Graven("volume", "create", "moved", "--size", "32MiB", "--capacity", "64MiB", "--store", t.TempDir())
+	folder := t.TempDir()
+	h.Until("the pools have room for another log", func() bool {
+		_, _, status := e2e.Run(t, nil, "volume", "create", "moved", "--size", "32MiB", "--capacity", "64MiB",
+			"--store", folder, "--api", h.API)
+		return status == e2e.ExitOK
+	})
 	h.Graven("volume", "import", "moved", image, "--yes")
 	h.Fails("has no room for volume moved", "volume", "move", "moved", "--store", "cluster://")
 
