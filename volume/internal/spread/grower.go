@@ -44,7 +44,11 @@ type candidate struct {
 	left, target int64 // bytes
 }
 
-func (c *candidate) hasRoom() bool { return c.Size == 0 || c.Free >= headroom.Of(c.Size)+leastRoom }
+// hasRoom is false for a degraded part of half a disk, which must still fit below another disk's fill limit.
+func (c *candidate) hasRoom() bool {
+	stored := uint64(c.target - c.left)
+	return c.Size == 0 || c.Free >= headroom.Of(c.Size)+leastRoom && (c.Healthy || stored < c.Size/2)
+}
 
 // rank is lowest for the best part. The target size is soft.
 func (c *candidate) rank() (n int) {
@@ -135,7 +139,7 @@ func (g *grower) grow(all []candidate) <-chan struct{} {
 			full[all[i].Fullest] = true
 		}
 	}
-	// During an outage, the volume gets a part with fewer copies only when its last part is full.
+	// During an outage, the volume gets a part with fewer copies only when its last part has no room.
 	if len(full) <= g.full && !g.refused.IsZero() && time.Since(g.refused) < refusalTurns*s.opts.Every {
 		return nil
 	}
