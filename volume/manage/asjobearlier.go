@@ -16,6 +16,7 @@ import (
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/internal/gateway"
 )
 
 // commandRole begins the name of a command as a job's owner.
@@ -36,11 +37,7 @@ func (o *caller) makeWay(ctx context.Context) (joined *openapi.Job, _ error) {
 	if err := o.load(ctx); err != nil {
 		return nil, err
 	}
-	rsp, err := apicall.Checked(apiclient.VolumeOps(o.API).ListJobsWithResponse(ctx, &openapi.ListJobsParams{Volume: o.request.Volume, Unfinished: true}))
-	if err != nil {
-		return nil, err
-	}
-	list, err := apicall.Decoded[openapi.JobList](rsp.Body)
+	list, err := o.unfinishedJobs(ctx)
 	if err != nil || len(list.Items) == 0 {
 		return nil, err
 	}
@@ -53,6 +50,27 @@ func (o *caller) makeWay(ctx context.Context) (joined *openapi.Job, _ error) {
 		return joined, nil
 	}
 	return nil, o.load(ctx)
+}
+
+func (o *caller) unfinishedJobs(ctx context.Context) (openapi.JobList, error) {
+	rsp, err := apicall.Checked(apiclient.VolumeOps(o.API).ListJobsWithResponse(ctx, &openapi.ListJobsParams{Volume: o.request.Volume, Unfinished: true}))
+	if err != nil {
+		return openapi.JobList{}, err
+	}
+	return apicall.Decoded[openapi.JobList](rsp.Body)
+}
+
+// endCreation ends the job that is to create a volume that does not exist yet. It reports whether it has done so.
+func (m *Manager) endCreation(ctx context.Context, c *gateway.Cluster, name string) bool {
+	o := &caller{operation: operation{request: openapi.JobRequest{Volume: name}}, Cluster: c, m: m, jobs: apiclient.NewJobs(c.API)}
+	list, _ := o.unfinishedJobs(ctx) // the caller reports the missing volume
+	for i := range list.Items {
+		if job := &list.Items[i]; (job.Kind == openapi.JobCreate || job.Kind == openapi.JobClone) && job.Request.Volume == name {
+			err := o.replace(ctx, job)
+			return err == nil || openapi.IsProblem(err, openapi.ProblemNotFound)
+		}
+	}
+	return false
 }
 
 func (o *caller) creates() bool {

@@ -34,6 +34,11 @@ func (m *Manager) Delete(ctx context.Context, name string, o DeleteOptions) (_ *
 	defer classify(ctx, &err)
 	c := m.begin()
 	v, err := findAfterKilled(ctx, c, name)
+	if openapi.IsProblem(err, openapi.ProblemNotFound) && c.Owner == nil && m.endCreation(ctx, c, name) {
+		if v, err = c.Find(ctx, name); openapi.IsProblem(err, openapi.ProblemNotFound) { // else the job was faster
+			return new(resultOf(c, &openapi.Volume{Name: name})), nil
+		}
+	}
 	if err == nil {
 		err = reconcileForDeletion(ctx, c, &v, &o)
 	}

@@ -89,3 +89,16 @@ func TestDeletionEndsAFlattenWithoutAJob(t *testing.T) {
 		t.Errorf("%d objects are left", n)
 	}
 }
+
+// No agent reaches the folder, so the volume does not exist yet. The job would create it later.
+func TestDeletionEndsAWaitingCreation(t *testing.T) {
+	t.Parallel()
+	d := futureDisk(t)
+	id := d.post(openapi.JobRequest{Kind: openapi.JobCreate, SizeBytes: 1 << 20, Store: inFolder(t, 1<<20).Store})
+	_, err := d.Delete(t.Context(), d.name, manage.DeleteOptions{})
+	if d.wantJob(id, openapi.JobCancelled); err != nil {
+		t.Errorf("the deletion: %v", err)
+	}
+	_, err = d.Delete(t.Context(), d.name, manage.DeleteOptions{})
+	wantProblem(t, "a second deletion", err, openapi.ProblemNotFound)
+}
