@@ -260,7 +260,7 @@ func (c *creation) withoutCopies(ctx context.Context) error {
 
 // warnThin warns if the store can't hold the whole size of the new volume.
 func (c *creation) warnThin(ctx context.Context) {
-	room, known := roomOf(ctx, c.Cluster, &c.made, 0)
+	room, known := roomOf(ctx, c.Cluster, &c.made, 0, noFillLimit)
 	if known && room.most < uint64(c.made.SizeBytes) {
 		c.Feedback.Warnf("the volume can hold %s, and its store has room for only %s: writes beyond that fail until you add room", words.Size(c.made.SizeBytes), words.Size(room.most))
 	}

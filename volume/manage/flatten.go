@@ -81,7 +81,7 @@ func (m *Manager) Flatten(ctx context.Context, name string, o FlattenOptions) (_
 
 // wantRoom returns an error if the store is known to lack room for a flatten, whose copies can't be taken back.
 func wantRoom(ctx context.Context, g *gateway.Gateway, bytes int64) error {
-	room, known := roomOf(ctx, g.Cluster, &g.Record, g.Volume.Stats().Freeing)
+	room, known := roomForJob(ctx, g.Cluster, &g.Record, g.Volume.Stats().Freeing)
 	if !known || room.most >= uint64(bytes) {
 		return nil
 	}

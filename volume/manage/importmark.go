@@ -85,7 +85,7 @@ func (i *importer) withinRoom(ctx context.Context, g *gateway.Gateway) (*image.B
 	if r := g.Record.Report; r != nil && stats.Stored == 0 { // it is being counted
 		stored = max(stored, uint64(r.StoredBytes))
 	}
-	room, known := roomOf(ctx, i.Cluster, &g.Record, max(stats.Freeing, stored-min(stored, kept)))
+	room, known := roomForJob(ctx, i.Cluster, &g.Record, max(stats.Freeing, stored-min(stored, kept)))
 	if !known {
 		return to, nil
 	}
