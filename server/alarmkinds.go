@@ -124,10 +124,10 @@ var alarmKinds = []alarmRules{
 	},
 	{
 		kind: openapi.AlarmLogDegraded, severity: warning, effect: degraded, follows: alarmKindList{openapi.AlarmReplicaMissing, openapi.AlarmReplicaSuspect},
-		many: "{n} logs have replicas that are not complete", steps: steps{do("graven operator ls", "shows the repairs, and what they wait for")},
+		many: "{n} logs have replicas that are incomplete or misplaced", steps: steps{do("graven operator ls", "shows the repairs, and what they wait for")},
 	},
 	{
-		kind: openapi.AlarmVolumeCopies, severity: warning, effect: degraded, many: "{n} volumes have too few complete copies",
+		kind: openapi.AlarmVolumeCopies, severity: warning, effect: degraded, many: "{n} volumes have too few complete, independent copies",
 		steps: steps{do("graven volume show {volume}", "shows its copies, and how long it takes to fill one")},
 	},
 	{kind: openapi.AlarmNoSpareRoom, severity: warning, steps: steps{do("graven df", "shows the fill of each disk")}},
@@ -174,7 +174,10 @@ var alarmKinds = []alarmRules{
 		steps: steps{do("graven daemon show {daemon}", "lists them")},
 	},
 	{kind: openapi.AlarmOperatorsPaused, severity: warning, steps: steps{do("graven events ls --kind operators-paused", "shows who paused them")}},
-	{kind: openapi.AlarmVolatileMedia, severity: warning, steps: steps{do("graven daemon ls", "shows the media; move these pools to disks, unless this is intended")}},
+	{
+		kind: openapi.AlarmVolatileMedia, severity: warning, many: "several store disks or pools are in memory",
+		steps: steps{do("graven daemon ls", "shows the media; move these pools to disks, unless this is intended")},
+	},
 	{
 		kind: openapi.AlarmReplacement, severity: openapi.SeverityInfo, effect: replacing, many: "{n} replicas are being replaced",
 		follows: alarmKindList{openapi.AlarmLogUnavailable, openapi.AlarmLogDegraded}, steps: steps{do("graven operator ls", "shows the progress")},

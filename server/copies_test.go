@@ -89,6 +89,7 @@ func TestVolumeOnDisks(t *testing.T) {
 		c.do(http.MethodPut, "/v1/daemons/"+cp.DaemonID+"/store", storeReport(cp.DiskID, `,"error":"input/output error"`))
 	}
 	alarm(openapi.AlarmVolumeUnavailable, "volume v1: no complete copy can be read")
+	alarm(openapi.AlarmVolumeUnavailable, "): mount or repair each failed disk")
 	alarm(openapi.AlarmStoreDisk, "can't be used: input/output error")
 	if a := c.do(http.MethodGet, "/metrics", ""); !strings.Contains(string(a.body), `graven_volume_copies{complete="true",state="failed"} 1`) {
 		t.Errorf("metrics: %s", a.body)

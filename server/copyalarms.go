@@ -6,6 +6,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -27,6 +28,7 @@ func copyAlarms(all []store.WeakCopies) (unavailable, weak []alarm) {
 type copyTally struct {
 	at, others, causes          []string // the daemons whose copies count, why the others don't, and the daemons that are away
 	filling, lacking, misplaced bool
+	down, failed                bool // why copies are away
 }
 
 func tally(copies []store.VolumeCopy) (t copyTally) {
@@ -40,6 +42,7 @@ func tally(copies []store.VolumeCopy) (t copyTally) {
 		switch {
 		case !c.AtHand():
 			t.causes = append(t.causes, c.DaemonID)
+			t.down, t.failed = t.down || c.State == store.CopyDown, t.failed || c.State == store.CopyFailed
 		case !c.Complete:
 			t.filling = t.filling || c.State == store.CopyOK
 		case c.Missing > 0:
@@ -49,6 +52,18 @@ func tally(copies []store.VolumeCopy) (t copyTally) {
 		}
 	}
 	return t
+}
+
+// revival says what brings the unavailable copies back. forAgents is the remedy for agents that are down.
+func (t *copyTally) revival(forAgents string) string {
+	const forDisks = "mount or repair each failed disk"
+	switch {
+	case t.failed && t.down:
+		return forDisks + ", or " + forAgents
+	case t.failed:
+		return forDisks
+	}
+	return forAgents
 }
 
 func copyAlarm(w *store.WeakCopies) alarm {
@@ -66,9 +81,10 @@ func copyAlarm(w *store.WeakCopies) alarm {
 		detail = fmt.Sprintf("%s has only %s (%s): the missing objects are being copied", w.Title, completeText(t.at, w.Wanted), why)
 	case len(t.at) == 0:
 		kind = openapi.AlarmVolumeUnavailable
-		detail = fmt.Sprintf("%s: no complete copy can be read (%s): start these agents again, or let others have their disks (`graven store release`)", w.Title, why)
+		detail = fmt.Sprintf("%s: no complete copy can be read (%s): %s", w.Title, why,
+			t.revival("start these agents again, or let others have their disks (`graven store release`)"))
 	default:
-		detail = fmt.Sprintf("%s has only %s%s: %s", w.Title, completeText(t.at, w.Wanted), prefixed(" (", why, ")"), copyRemedy(w, t.filling))
+		detail = fmt.Sprintf("%s has only %s%s: %s", w.Title, completeText(t.at, w.Wanted), prefixed(" (", why, ")"), copyRemedy(w, &t))
 	}
 	a := newAlarm(kind, detail)
 	a.VolumeID, a.Volume, a.LogID, a.causes, a.inUse = w.VolumeID, w.Name, w.LogID, t.causes, w.Served
@@ -83,7 +99,7 @@ func misplacedRemedy(w *store.WeakCopies, t *copyTally) string {
 	case w.NoDisk != "":
 		return "correct the daemons' labels, or make room for another copy: " + w.NoDisk
 	}
-	return "a copy moves to another disk after the grace time, unless the daemons' labels are corrected"
+	return "a copy moves to another disk after the grace time, unless repair is paused"
 }
 
 // completeText says which daemons have the complete copies of a degraded volume.
@@ -95,16 +111,21 @@ func completeText(at []string, wanted int) string {
 }
 
 // copyRemedy says what gives the volume another copy.
-func copyRemedy(w *store.WeakCopies, filling bool) string {
+func copyRemedy(w *store.WeakCopies, t *copyTally) string {
 	switch {
 	case w.LogID == "":
-		return "start the other agent again, or let another one have its disk (`graven store release`)"
-	case filling:
+		return t.revival("start the other agent again, or let another one have its disk (`graven store release`)")
+	case t.filling:
 		return "another one is being filled"
 	case w.NoDisk != "":
-		return "start the other agent again, or make room for another copy: " + w.NoDisk
+		if len(t.causes) == 0 {
+			return "make room for another copy: " + w.NoDisk
+		}
+		return t.revival("start the other agent again") + ", or make room for another copy: " + w.NoDisk
 	case w.Wanted > 2 && len(w.Copies) < w.Wanted:
 		return "its gateway, or an agent of 0.9.0 or later with a copy, adds another one"
+	case t.failed && !t.down:
+		return "its gateway adds another one if the disk stays unavailable"
 	}
 	return "its gateway adds another one if the other agent does not return"
 }
@@ -133,7 +154,7 @@ func copyText(c *store.VolumeCopy) string {
 	case c.Complete && c.Missing > 0:
 		return "the copy on " + c.DaemonID + " has lost objects"
 	case c.Complete:
-		return "the copy on " + c.DaemonID + " " + c.Misplaced
+		return "the copy on " + apicall.DiskName(c.DaemonID, c.DiskNumber) + " " + c.Misplaced
 	}
 	return "the copy on " + c.DaemonID + " is incomplete"
 }

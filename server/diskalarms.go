@@ -50,6 +50,10 @@ func alarmsOfDisk(d *store.Daemon, disk *store.DaemonDisk) []alarm {
 		}
 		add("is nearly full: %s of %s are free, and copies take %d%% of their room; %s", humanize.IBytes(uint64(free)), humanize.IBytes(uint64(disk.SizeBytes)), disk.Percent(), remedy)
 	}
+	if disk.Volatile && d.Media != string(openapi.MediaVolatile) { // otherwise its pool has that alarm
+		out = append(out, daemonAlarm(openapi.AlarmVolatileMedia, d, fmt.Sprintf(
+			"the disk for volumes of daemon %s%s is in memory, and loses its copies when the host restarts", d.DaemonID, prefixed(" (", disk.Dir, ")"))))
+	}
 	if disk.Unreachable != "" {
 		add("can't be reached by all hosts: %s; open the port between the hosts, or correct --store-advertise", disk.Unreachable)
 	}

@@ -66,7 +66,7 @@ func TestIncidents(t *testing.T) {
 		"logs whose daemon was removed": {
 			nil,
 			[]alarm{about(openapi.AlarmLogDegraded, "a", true, "d9"), about(openapi.AlarmLogDegraded, "b", true, "d9")},
-			"warning: 2 logs have replicas that are not complete\n",
+			"warning: 2 logs have replicas that are incomplete or misplaced\n",
 		},
 	} {
 		for _, d := range c.daemons {

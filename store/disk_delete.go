@@ -162,7 +162,7 @@ func (t *tables) titleOfVolume(id string) string {
 		return "volume " + v.rec.Name
 	}
 	if retired := t.retired[id]; retired != nil {
-		return "the deleted volume " + retired.Name + ", which its clones need"
+		return "the deleted volume " + retired.Name + " (its clones need it)"
 	}
 	return "volume " + id
 }

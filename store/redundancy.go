@@ -67,11 +67,14 @@ func whyMisplaced(r *redundancy.Rules, all []redundancy.Copy, a *redundancy.Acco
 	if j < 0 || !a.Whole.Has(i) {
 		return ""
 	}
+	if owner := all[i].Disk.Owner; owner != "" && owner == all[j].Disk.Owner {
+		return "shares its daemon with another copy"
+	}
 	domain := string(cmp.Or(r.FailureDomain, placement.Host))
 	if value := all[i].Disk.Labels[domain]; value != "" {
 		domain += " " + value
 	}
-	return fmt.Sprintf("shares the %s with %s", domain, all[j].Disk.ID)
+	return fmt.Sprintf("shares the %s with %s", domain, cmp.Or(all[j].Disk.Owner, all[j].Disk.ID))
 }
 
 // independentCopies returns how many copies count in the weakest part of a volume and its origins. It

@@ -103,7 +103,7 @@ func (s *redundancySurvey) addPart(volumeID string, set *schema.CopySetRecord) {
 		s.needs(volumeID, "host %s has the only usable copies of %s", s.t.hostOf(facts[a.OnOneHost].Disk.ID), s.t.titleOfVolume(volumeID))
 	case s.t.volumes[volumeID] != nil:
 		if host := s.t.irreplaceableHost(set); host != "" {
-			s.needs(volumeID, "writes to %s wait while host %s is down: it must have %d copies, and no other disk can take one",
+			s.needs(volumeID, "writes to %s would wait without host %s: it must have %d copies, and no other disk can take one",
 				s.t.titleOfVolume(volumeID), host, set.MinCopies)
 		}
 	}
@@ -169,7 +169,7 @@ func (s *redundancySurvey) addLog(id string, l *logRow) {
 		if name := s.t.volumeNameOf(id, l.rec.Name); name != "" {
 			title = "the log of volume " + name
 		}
-		s.needs(id, "%s has too few replicas while host %s is down", title, s.t.hostOf(daemons[i].ID))
+		s.needs(id, "%s would have too few replicas without host %s", title, s.t.hostOf(daemons[i].ID))
 	}
 }
 

@@ -20,8 +20,8 @@ func TestNeededHost(t *testing.T) {
 		"all is well":         {func(*tables) {}, ""},
 		"a damaged copy":      {func(t *tables) { t.disks["a"].copies["a1"].Damaged = 1 }, "host b has the only usable copies of volume 1"},
 		"min_copies":          {func(t *tables) { t.sets["1"].MinCopies = 2 }, ""},
-		"and no spare disk":   {withoutSpare, "writes to volume 1 wait while host a is down"},
-		"a log with two acks": {func(t *tables) { t.logs["2"].rec.Replicas = t.logs["2"].rec.Replicas[:2] }, "log 2 has too few replicas while host a is down"},
+		"and no spare disk":   {withoutSpare, "writes to volume 1 would wait without host a"},
+		"a log with two acks": {func(t *tables) { t.logs["2"].rec.Replicas = t.logs["2"].rec.Replicas[:2] }, "log 2 would have too few replicas without host a"},
 	} {
 		all := unevenCluster()
 		for _, l := range all.logs {

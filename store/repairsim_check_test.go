@@ -93,7 +93,7 @@ func (w *simWorld) checkPart(p *simPart, said *Redundancy) (degraded bool) {
 	w.t.Helper()
 	set, readable := p.set(), w.readable(p)
 	degraded = len(w.domainsOf(p)) < set.Wanted()
-	if len(readable) == 0 || w.waitsForRoom(p) {
+	if len(readable) == 0 || len(w.readable(p.volume.parts[0])) == 0 || w.waitsForRoom(p) { // the first part has the map
 		return degraded
 	}
 	if d := w.placeFor(p, readable); degraded && d != nil {
@@ -102,7 +102,8 @@ func (w *simWorld) checkPart(p *simPart, said *Redundancy) (degraded bool) {
 	for i, from := range readable {
 		others := slices.Delete(slices.Clone(readable), i, i+1)
 		counts := len(domainsAmong(others, set)) < len(w.domainsOf(p))
-		if d := w.placeFor(p, others); d != nil && (from.leaves() && !degraded || degraded && !counts && len(readable) == len(set.Copies)) {
+		movable := len(readable) == len(set.Copies) && !slices.ContainsFunc(readable, (*simDisk).leaves)
+		if d := w.placeFor(p, others); d != nil && (from.leaves() && !degraded || degraded && !counts && movable) {
 			w.fail("the copy on %s could move to %s: %s", from.name, d.name, w.describe(p))
 		}
 		stuck := slices.ContainsFunc(said.Stuck, func(s StuckDrain) bool { return s.Disk == from.name })

@@ -47,7 +47,12 @@ func (e *NoDiskError) Error() string {
 	case e.Err.Rule == placement.RuleDaemons:
 		return fmt.Sprintf("%s, and only the agent %s offers a disk: start one on another host with --store-dir", wanted, e.Disks[0])
 	case e.Err.Rule == placement.RuleFailureDomain:
-		return fmt.Sprintf("%s, and all disks with room are in the failure domains that have one (agents %s): start an agent %s with --store-dir", wanted, listNames(e.Disks), e.elsewhere())
+		suitable := "room"
+		if len(e.rules.Labels) > 0 {
+			suitable += " and the volume's labels"
+		}
+		return fmt.Sprintf("%s, and all disks with %s are in the failure domains that have one (agents %s): start an agent %s with --store-dir",
+			wanted, suitable, listNames(e.Disks), e.elsewhere())
 	}
 	var why []string
 	for _, rule := range slices.Sorted(maps.Keys(e.Err.Removed)) {
@@ -69,14 +74,10 @@ func (e *NoDiskError) Error() string {
 
 // elsewhere says where a further agent would help.
 func (e *NoDiskError) elsewhere() string {
-	where := "on another host"
 	if domain := e.rules.FailureDomain; domain == placement.Rack || domain == placement.Zone {
-		where = "in another " + string(domain)
+		return "in another " + string(domain)
 	}
-	if len(e.rules.Labels) > 0 {
-		where += ", with the volume's labels and"
-	}
-	return where
+	return "on another host"
 }
 
 // Unwrap makes the placement's details available.
@@ -163,7 +164,10 @@ func (t *tables) place(set *schema.CopySetRecord, n int, w placementHints) ([]st
 	noDisk := &NoDiskError{Disks: slices.Clone(t.withDisks), CutOff: t.unreachableDisks(), Wanted: set.Wanted(), Err: e, rules: rulesOf(set)}
 	if bytes := r.ReplicaBytes; bytes > 0 && e.Removed[placement.RuleSpace] > 0 {
 		r.ReplicaBytes = 0
-		if _, err := t.search(t.diskIndex, set, r, w); err == nil {
+		_, err := t.search(t.diskIndex, set, r, w)
+		if other, refused := errors.AsType[*placement.NoPlacementError](err); refused { // more room would not help
+			noDisk.Err = other
+		} else {
 			noDisk.tooLarge, noDisk.maxFill = bytes, t.maxFillPercent()
 		}
 	}

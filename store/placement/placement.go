@@ -170,7 +170,7 @@ func (e *NoPlacementError) Error() string {
 		s += "; " + space
 	}
 	if e.Rule == RuleFailureDomain {
-		s += fmt.Sprintf("; the others are in only %d failure domains; to test with several replicas on one machine, use the failure domain %s", e.Domains, SingleDaemon)
+		s += fmt.Sprintf("; the others are in only %d failure domains: add a daemon in another one, or correct the labels; to test with several replicas on one machine, use the failure domain %s", e.Domains, SingleDaemon)
 	}
 	return s
 }

@@ -27,7 +27,7 @@ func newStore(ctx context.Context, c *gateway.Cluster, text string) (openapi.Vol
 			text = rsp.JSON200.DefaultStore
 		}
 		if text == "" {
-			return none(fault.Invalidf("--store is missing: name a folder or an S3 URL; the API servers have no --volume-store, and there are no two hosts whose daemons offer a disk for volumes"))
+			return none(fault.Invalidf("--store is missing: name a folder or an S3 URL; the API servers have no --volume-store, and there are no two hosts whose daemons offer a disk for volumes, other than one in memory"))
 		}
 	}
 	if gateway.NamesCluster(text) {
