@@ -68,6 +68,7 @@ type volumeCopy struct {
 	scrub          progress
 	audit          audit
 	changed        bool // the record has to be stored
+	vanished       bool // its folder was gone at the last probe
 }
 
 // Folder returns the folder of a copy on the disk in dir. A gateway on the same host can read there with [objects.OpenFolder], whose ID is the copy's.
@@ -104,6 +105,7 @@ func (d *Disk) Create(id, volume string) error {
 	}
 	d.creating.Lock()
 	defer d.creating.Unlock()
+	d.forgetIfVanished(id)
 	d.mu.Lock()
 	had, n := d.copies[id], len(d.copies)
 	d.mu.Unlock()
@@ -153,12 +155,15 @@ func (d *Disk) makeCopy(c *volumeCopy) error {
 	return syncFolder(d.root, copiesDir)
 }
 
-// Copies lists the copies in the order of their IDs.
+// Copies lists the copies in the order of their IDs. It omits those whose folders [Disk.Probe] has missed.
 func (d *Disk) Copies() []Copy {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	all := make([]Copy, 0, len(d.copies))
 	for _, c := range d.copies {
+		if c.vanished && !c.removing {
+			continue
+		}
 		c.audit.heed()
 		all = append(all, Copy{
 			ID: c.id, Volume: c.volume.String(), Bytes: c.bytes, Objects: c.objects,

@@ -222,6 +222,7 @@ func (d *Disk) Probe() error {
 	if err != nil {
 		return err
 	}
+	d.findVanished()
 	const name = markerName + "-probe"
 	f, err := d.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err == nil {

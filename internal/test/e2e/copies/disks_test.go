@@ -3,6 +3,7 @@ package copies
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -124,4 +125,18 @@ func TestVolumeGrowsWhileTheOtherHostIsDown(t *testing.T) {
 	h.OK(h.Agent("d2").Start())
 	h.awaitHealthy()
 	h.verifyWithout("d1")
+}
+
+func TestRemovedFolderOfAnIdleVolumeIsRebuilt(t *testing.T) {
+	e2e.Long(t)
+	h := e2e.NewIdleSite(t, e2e.LongLease)
+	content := h.Written("v1", 8<<20)
+	all := h.Copies("v1")
+	i := slices.IndexFunc(all, func(c openapi.VolumeCopy) bool { return c.DaemonID == "d1" })
+	h.RemoveAll(filepath.Join(h.Disk("d1"), "copies", all[i].CopyID))
+	id := h.Show().Volume("v1").VolumeID
+	tended(h, "the copy is back", func() bool { return len(h.Objects("d1", id)) > 0 && h.Holders("v1") == "d1 d2" })
+	h.OK(h.Agent("d2").Kill())
+	h.Hide("d2")
+	h.Has("v1", content)
 }
