@@ -132,17 +132,17 @@ func (e *lossEstimate) copiesOn(h *storageHost) (groups []*lostCopies, bytes int
 	for _, disk := range h.disks {
 		for id := range t.onDisk[t.disks[disk].rec.DiskID] {
 			set := t.sets[id]
-			if len(set.Copies) > set.Wanted() {
-				continue
-			}
 			k, n := key{domain: set.FailureDomain, spread: set.IsSpread()}, 0
 			if len(set.Labels) > 0 {
 				k.labels = fmt.Sprintf("%q", set.Labels)
 			}
 			for i := range set.Copies {
-				if on := t.diskOwners[set.Copies[i].DiskID]; on != "" && !slices.Contains(h.disks, on) {
+				if on := t.diskOwners[set.Copies[i].DiskID]; on != "" && !slices.Contains(h.disks, on) && n < set.Wanted() {
 					k.beside[n], n = on, n+1
 				}
+			}
+			if n == set.Wanted() { // its successor has its room already
+				continue
 			}
 			slices.Sort(k.beside[:n])
 			g := byKey[k]

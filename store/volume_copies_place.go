@@ -37,6 +37,8 @@ func (e *NoDiskError) Error() string {
 		wanted = fmt.Sprintf("the volume needs %d copies in different %ss", e.rules.Wanted, domain)
 	}
 	switch {
+	case e.tooLarge > 0 && e.maxFill == 100:
+		return fmt.Sprintf("a copy takes %d MiB, and no suitable disk has that beyond its reserve: add a disk, or free space", (e.tooLarge-1)>>20+1)
 	case e.tooLarge > 0:
 		return fmt.Sprintf("a copy takes %d MiB, and would fill each suitable disk beyond the limit of %d%%, which keeps room for guests: "+
 			"add a disk, or allow more with `graven operator limits --max-fill`", (e.tooLarge-1)>>20+1, e.maxFill)
