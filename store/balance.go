@@ -61,7 +61,7 @@ func (b *balancer) plan(t *tables, repairing bool, now planner.Duration) (copies
 	if halted {
 		b.wrong = misplacements{}
 	} else {
-		copies = t.withoutDelayOfRepairs(b.wrong.plan(t, &limits, now))
+		copies = b.wrong.plan(t, &limits, now) // these are repairs, too
 	}
 	if halted || percent == balanceOff {
 		b.disks, b.pools, b.local = balance.Balancer{}, nil, locality{} // the delays begin anew

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // returnGraces is for how many grace times no optional move takes a part back to a disk that it has
@@ -57,7 +56,7 @@ func (t *tables) optionalMove(set *schema.CopySetRecord) (volumeID string) {
 		case state == CopyOK:
 		case row.placeable.Draining, guestsRoom(&row.rec.Disk) < leastPartRoom:
 			return ""
-		case o != nil && o.Reason != planner.Balance && o.Reason != planner.Locality:
+		case o != nil && !isForBalance(o):
 			return ""
 		default:
 			volumeID = t.reported(c).VolumeID

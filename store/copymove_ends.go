@@ -71,7 +71,7 @@ func (t *tables) endOfMove(o *schema.TaskRecord) (planner.State, string) {
 		return planner.Cancelled, "the copy was replaced on another daemon"
 	case t.requireSpreadLevel() != nil:
 		return planner.Cancelled, "an API server older than 0.9.0 is running"
-	case o.Reason != ReasonRequested && t.delaysRepair(o.VolumeID):
+	case isForBalance(o) && t.delaysRepair(o.VolumeID):
 		return planner.Cancelled, "the agent that moves the copy has to repair another volume"
 	case target < 0:
 		daemonID, number := SplitDiskName(o.To)
@@ -94,6 +94,11 @@ func (t *tables) endOfMove(o *schema.TaskRecord) (planner.State, string) {
 	return "", ""
 }
 
+// isForBalance reports whether a move only improves the balance or the locality.
+func isForBalance(o *schema.TaskRecord) bool {
+	return o.Reason == planner.Balance || o.Reason == planner.Locality
+}
+
 // delaysRepair reports whether the agent that would move a copy of an idle volume has a degraded volume to repair. An
 // agent works on one volume at a time.
 func (t *tables) delaysRepair(volumeID string) bool {
@@ -107,7 +112,8 @@ func (t *tables) delaysRepair(volumeID string) bool {
 func (t *tables) hasRepairs(on, except string) bool {
 	return slices.ContainsFunc(t.volumesToRepair(on, 0), func(id string) bool {
 		return id != except && slices.ContainsFunc(t.setsOf(id), func(set *schema.CopySetRecord) bool {
-			return t.account(set).Whole.Len() < set.Wanted() // a misplaced copy needs a move itself
+			a := t.account(set) // nothing repairs a part without a source
+			return a.Whole.Len() < set.Wanted() && (a.Readable != 0 || set.Generation < t.generation)
 		})
 	})
 }

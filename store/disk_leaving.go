@@ -29,7 +29,7 @@ func (v *View) copiesToEvict(r *ReportDiskRequest, before []string) (ids []strin
 			if _, removed := t.unneeded[r.DaemonID][c.CopyID]; removed {
 				lacking -= c.Bytes
 			}
-		case slices.Contains(before, c.CopyID) && t.account(set).Staying.Len() >= set.Wanted() && !t.yields(set, c.CopyID):
+		case slices.Contains(before, c.CopyID) && t.hasSuccessor(set) && !t.yields(set, c.CopyID):
 			ids, lacking = append(ids, c.CopyID), lacking-c.Bytes
 		case c.Bytes > 0:
 			others = append(others, c)
@@ -66,6 +66,12 @@ func sortForEviction(all []StoredCopy, lacking int64) []StoredCopy {
 		return cmp.Compare(b.Bytes, a.Bytes)
 	})
 	return all
+}
+
+// hasSuccessor reports whether a part has enough available copies besides those that leave.
+func (t *tables) hasSuccessor(set *schema.CopySetRecord) bool {
+	a := t.account(set)
+	return (a.Staying | a.Misplaced).Len() >= set.Wanted()
 }
 
 // yields reports whether another copy of the volume must be moved first. Two disks may have chosen

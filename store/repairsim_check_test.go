@@ -96,7 +96,8 @@ func (w *simWorld) checkPart(p *simPart, said *Redundancy) (degraded bool) {
 	if len(readable) == 0 || len(w.readable(p.volume.parts[0])) == 0 || w.waitsForRoom(p) { // the first part has the map
 		return degraded
 	}
-	if d := w.placeFor(p, readable); degraded && d != nil {
+	crowded := set.CompleteCopies() >= set.Most() // a gateway gives up no complete copy before it has enough others
+	if d := w.placeFor(p, readable); degraded && d != nil && !crowded {
 		w.fail("%s could take a copy of %s", d.name, w.describe(p))
 	}
 	for i, from := range readable {

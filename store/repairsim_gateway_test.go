@@ -125,7 +125,7 @@ func (g *simGateway) remove() bool {
 	worst, worth, crowded := -1, 0, g.wantsCopy() && len(g.copies) >= g.set.Most()
 	for _, i := range g.w.random.Perm(len(g.copies)) {
 		c := &g.copies[i]
-		inTheWay := crowded && !g.canStay(c) && (!c.Complete && g.count(g.stays, i) > 0 || g.isDouble(i) || g.count(g.answers, i) >= g.set.Wanted())
+		inTheWay := crowded && !g.canStay(c) && (!c.Complete && g.count(g.answers, i) > 0 || g.isDouble(i) || g.count(g.answers, i) >= g.set.Wanted())
 		if c.State != CopyLost && !inTheWay && g.count(g.stays, i) < g.set.Wanted() {
 			continue
 		}

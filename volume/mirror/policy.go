@@ -72,7 +72,7 @@ func (p *policy) removable() (worst format.ID, found bool) {
 			return id, true
 		}
 		// Only if its place is needed: until the new copy has read each object, this one may have the only intact instance.
-		hinders := p.wantsCopy() && !p.canStay(m) && (p.set.IsHindrance(id, stays) || p.set.IsDouble(id, stays))
+		hinders := p.wantsCopy() && !p.canStay(m) && (p.set.IsHindrance(id, answers) || p.set.IsDouble(id, stays))
 		// Two copies that have to move leave one after the other, and the second counts until then.
 		makesWay := p.wantsCopy() && !p.canStay(m) && len(p.members) >= p.set.Most() && p.set.IsSpare(id, answers)
 		futile, _ := m.isFutile() // givesUp has decided against it

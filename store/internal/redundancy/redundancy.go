@@ -121,7 +121,7 @@ func (r *Rules) Rival(copies []Copy, a *Account, i int) int {
 // doubles returns the copies of a set that share their failure domain with a better copy of that set.
 func (r *Rules) doubles(copies []Copy, among, unlabeled Set) (out Set) {
 	rank := func(i int) (n int) {
-		for _, good := range [...]bool{!copies[i].Leaving, !unlabeled.Has(i), copies[i].Complete, !copies[i].Lacks} {
+		for _, good := range [...]bool{!unlabeled.Has(i), !copies[i].Leaving, copies[i].Complete, !copies[i].Lacks} {
 			if n *= 2; good {
 				n++
 			}

@@ -52,6 +52,7 @@ func TestOf(t *testing.T) {
 		{2, "a1 a2~ b1-", "a1", "a2", ""},     // a draining copy would not be filled
 		{2, "a1> b1> a2", "b1 a2", "", "a1"},  // b1 waits, or a gateway might remove it first
 		{2, "a1> b1x c1", "a1 c1", "b1", "b1"},
+		{2, "a1> b1 a2x", "a1 b1", "a2", "a2"},
 		{3, "a1 a2 b1> b2", "a1 b2", "a2", "b1"},
 	} {
 		copies := parse(c.copies)
