@@ -199,7 +199,7 @@ func TestRepairWithinARack(t *testing.T) {
 		for range 5 {
 			w.tick()
 		}
-		if len(v.rec.Copies) != 3 {
+		if len(w.hosts[3].disks[0].copies) > 0 {
 			w.fail("beside an older server, a rack has two copies: %s", w.describe(v.parts[0]))
 		}
 		w.remove(schema.KeyElection + "/1")

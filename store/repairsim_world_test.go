@@ -112,7 +112,8 @@ func (w *simWorld) fail(format string, args ...any) {
 // elect starts a new server, which reads all records and becomes the leader.
 func (w *simWorld) elect() {
 	w.view, w.balancer, w.elected = &View{t: newTables()}, balancer{}, time.Now()
-	w.view.t.random = w.random.Uint64
+	// The view ranges over maps, so a sequence of numbers would reach its placements in a different order each time.
+	w.view.t.random = func() uint64 { return rand.NewPCG(w.seed, uint64(w.revision)).Uint64() }
 	for _, key := range slices.Sorted(maps.Keys(w.records)) {
 		w.apply(w.records[key])
 	}
