@@ -234,6 +234,7 @@ func Table() []Package {
 		{Path: "internal/roster"},
 		{Path: "internal/bulktls", Imports: []string{"internal/rawsock"}},
 		{Path: "internal/rawsock"},
+		{Path: "internal/aio"},
 		{Path: "internal/demand"},
 		{Path: "volume/internal/idle"},
 		{Path: "volume/internal/diskimage"},
