@@ -155,9 +155,9 @@ func (w *drainWait) operators(ctx context.Context) string {
 			running++
 		case openapi.OperatorPlanned:
 			if planned++; waits == "" && o.WaitsFor != "" {
-				waits = ", for " + o.WaitsFor
+				waits = " for " + o.WaitsFor
 			}
 		}
 	}
-	return fmt.Sprintf("%d tasks run, %d wait%s", running, planned, waits)
+	return fmt.Sprintf("%s running, %d waiting%s", words.Count(uint64(running), "task"), planned, waits)
 }

@@ -89,11 +89,15 @@ func (d *Drain) look(ctx context.Context, api *openapi.ClientWithResponses) ([]b
 // diskAlarms returns the alarms about the daemon's store disks, which say why copies can't move.
 func (d *Drain) diskAlarms(ctx context.Context, api *openapi.ClientWithResponses) (text string) {
 	rsp, err := apicall.Checked(api.GetStatusWithResponse(ctx))
-	if err != nil || rsp.JSON200 == nil {
-		return ""
+	var status openapi.Status
+	if err == nil {
+		status, err = apicall.Decoded[openapi.Status](rsp.Body)
 	}
-	for i := range rsp.JSON200.Alarms {
-		if a := &rsp.JSON200.Alarms[i]; a.Kind == openapi.AlarmStoreDisk && a.DaemonID == d.DaemonID {
+	if err != nil {
+		return "; the alarms of its disks are unknown: " + Printable(err.Error())
+	}
+	for i := range status.Alarms {
+		if a := &status.Alarms[i]; a.Kind == openapi.AlarmStoreDisk && a.DaemonID == d.DaemonID {
 			text += "; " + Printable(a.Detail)
 		}
 	}

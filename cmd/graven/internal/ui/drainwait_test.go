@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -27,5 +28,18 @@ func TestDrainWaitOutlastsAnOutageButNoRefusal(t *testing.T) {
 	defer cancel()
 	if _, err := (&App{Streams: Streams{Err: io.Discard}}).AwaitDrain(ctx, api, Drain{DaemonID: "d1"}); !isDenied(err) || requests.Load() != 2 {
 		t.Errorf("after %d requests: %v", requests.Load(), err)
+	}
+}
+
+func TestDrainSaysThatTheAlarmsAreUnknown(t *testing.T) {
+	t.Parallel()
+	srv := httptest.NewServer(http.NotFoundHandler())
+	defer srv.Close()
+	api, err := openapi.NewClientWithResponses(srv.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text := (&Drain{DaemonID: "d1"}).diskAlarms(t.Context(), api); !strings.Contains(text, "404") {
+		t.Errorf("the progress ends with %q", text)
 	}
 }
