@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/gravenio/graven/internal/headroom"
 	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
@@ -48,9 +49,10 @@ func (t *tables) placePart(volumeID string, rec *schema.CopySetRecord, part stri
 	if ids := t.chooseDisks(t.notFullIndex, r, set.Wanted(), nil, set.Wanted(), bias); ids != nil {
 		return t.newCopies(part, ids), nil
 	}
-	full := w.exclude
-	for id, row := range t.disks { // a part is for the guest's writes, so it may take the room that background work leaves
-		if guestsRoom(&row.rec.Disk) < leastPartRoom {
+	full, forJob := w.exclude, t.isFilledByJob(volumeID)
+	for id, row := range t.disks { // a part for the guest's writes may take the room that background work leaves
+		d := &row.rec.Disk
+		if guestsRoom(d) < leastPartRoom || forJob && d.FreeBytes-headroom.ForGuests(capacityOf(d), t.maxFillPercent()) < leastPartRoom {
 			full = append(full, id)
 		}
 	}
@@ -65,6 +67,16 @@ func (t *tables) placePart(volumeID string, rec *schema.CopySetRecord, part stri
 		}
 	}
 	return nil, fmt.Errorf("fewer than %d failure domains have a disk with room", set.Wanted())
+}
+
+// isFilledByJob reports whether an import, or the job of a flatten or a move, writes a volume that no gateway serves.
+func (t *tables) isFilledByJob(volumeID string) bool {
+	if l := t.volumeLog(volumeID); l == nil || l.writer == nil || isGateway(l.writer.rec) {
+		return false
+	}
+	q := t.jobs.queues[volumeID]
+	return t.volumes[volumeID].unfinishedImport() != nil ||
+		q != nil && slices.ContainsFunc(q.Jobs, func(j schema.QueuedJobRecord) bool { return j.Kind == kindFlatten || j.Kind == "move" })
 }
 
 // hasOpenPart reports whether a volume can still store objects in one of its parts.

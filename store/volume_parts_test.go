@@ -189,3 +189,36 @@ func TestRepeatedRecoveryFindsALatePart(t *testing.T) {
 		t.Errorf("%+v", set.Parts)
 	}
 }
+
+// A job can't write to the room that is kept for guests, so its part would stay empty.
+func TestJobGetsNoPartBeyondTheFillLimit(t *testing.T) {
+	c := newSpreadVolume(t)
+	for i := range c.disks {
+		d := &c.disks[i]
+		d.SizeBytes, d.UsedBytes, d.FreeBytes = 100<<30, 95<<30, 5<<30
+		report(t, c.s, *d)
+	}
+	c.s.view.mu.Lock()
+	defer c.s.view.mu.Unlock()
+	tables, id := c.s.view.t, c.v.VolumeID
+	place := func() error {
+		_, err := tables.placePart(id, tables.setsOf(id)[0], partid.New(), nil)
+		return err
+	}
+	tables.jobs.queues[id] = &schema.JobQueueRecord{Jobs: []schema.QueuedJobRecord{{Kind: kindFlatten, Long: true}}}
+	if err := place(); err != nil {
+		t.Errorf("for a gateway: %v", err)
+	}
+	tables.volumeLog(id).writer.rec.Recovering = true
+	if place() == nil {
+		t.Error("a flatten has got a part")
+	}
+	delete(tables.jobs.queues, id)
+	if err := place(); err != nil {
+		t.Errorf("for a repair, which stores the writes of a guest: %v", err)
+	}
+	tables.volumes[id].rec.ForImport, tables.volumes[id].report = true, nil
+	if place() == nil {
+		t.Error("an import has got a part")
+	}
+}
