@@ -97,7 +97,11 @@ func checkVolume(ctx context.Context, c *gateway.Cluster, v openapi.Volume) (*Ch
 		c.Feedback.Notef("the clone %s has never been served, so its data is still that of %s: check that volume", v.Name, from.Volume)
 	}
 	judgeGaps(c, &v, found)
-	r := &CheckResult{Objects: found.Objects, Bytes: found.Bytes, Damaged: []DamagedObject{}, DamagedCopies: judgeCopies(c, &v, found), record: v}
+	vanished, err := judgeUnread(ctx, c, &v, found)
+	if err != nil {
+		return nil, err
+	}
+	r := &CheckResult{Objects: found.Objects, Bytes: found.Bytes, Damaged: []DamagedObject{}, DamagedCopies: append(judgeCopies(c, &v, found), vanished...), record: v}
 	for _, d := range found.Damaged {
 		r.Damaged = append(r.Damaged, DamagedObject{d.Object, gateway.ObjectPlace(v.Stores[0].URL, d.Object), d.Blocks, d.Why.Error()})
 	}
@@ -135,11 +139,32 @@ func lacksCopies(ctx context.Context, store objects.Store, v *openapi.Volume) bo
 	return errors.Is(store.List(ctx, v.VolumeID+"/", func(string, int64) error { return nil }), copies.ErrNoCopy)
 }
 
-// judgeCopies returns the objects that are damaged or missing in single copies. It leaves out missing segments that a crashed gateway may not have finished storing.
-func judgeCopies(c *gateway.Cluster, v *openapi.Volume, found *volume.Checked) []DamagedCopy {
+// judgeUnread returns the copies that their disks have lost, with the prefix of all objects as the object. A copy that
+// has moved during the check is no longer registered.
+func judgeUnread(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, found *volume.Checked) (vanished []DamagedCopy, _ error) {
 	for _, unread := range found.Unread {
+		if errors.Is(unread.Why, copies.ErrNoCopy) {
+			now, err := c.Find(ctx, v.VolumeID)
+			if err != nil {
+				return nil, err
+			}
+			if id := unread.Copy.String(); hasCopy(&now, id) {
+				vanished = append(vanished, DamagedCopy{unread.Daemon, id, v.VolumeID + "/", "missing"})
+				continue
+			}
+		}
 		c.Feedback.Notef("the copy on %s was not checked: %v", unread.Daemon, unread.Why)
 	}
+	return vanished, nil
+}
+
+func hasCopy(v *openapi.Volume, id string) bool {
+	isIt := func(c openapi.VolumeCopy) bool { return c.CopyID == id }
+	return slices.ContainsFunc(v.Copies, isIt) || slices.ContainsFunc(v.Parts, func(p openapi.VolumePart) bool { return slices.ContainsFunc(p.Copies, isIt) })
+}
+
+// judgeCopies returns the objects that are damaged or missing in single copies. It leaves out missing segments that a crashed gateway may not have finished storing.
+func judgeCopies(c *gateway.Cluster, v *openapi.Volume, found *volume.Checked) []DamagedCopy {
 	finished := v.State == openapi.VolumeServed || v.Report != nil && v.Report.UnstoredBytes == 0
 	all := []DamagedCopy{}
 	for _, d := range found.Copies {

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/manage"
 )
 
@@ -91,4 +93,17 @@ func TestRepairOfAForgottenVolumeEnds(t *testing.T) {
 	c.Restore(t, backup)
 	close(restored)
 	ended.Wait()
+}
+
+func TestCheckFindsAVanishedCopy(t *testing.T) {
+	t.Parallel()
+	d := newDisk(t, small(1<<20))
+	d.fill(1, 0, 1<<20)
+	gone := d.record().Copies[0]
+	must(t, os.RemoveAll(copies.Folder(sharedCluster.Disk(gone.DaemonID), gone.CopyID)))
+	r := get(d.Check(t.Context(), d.name))(t)
+	wantKind(t, "the check", r.Err(), manage.ErrDamaged)
+	if len(r.Damaged) > 0 || len(r.DamagedCopies) != 1 || r.DamagedCopies[0].CopyID != gone.CopyID {
+		t.Errorf("the check has found %+v and %+v", r.Damaged, r.DamagedCopies)
+	}
 }

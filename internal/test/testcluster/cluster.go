@@ -134,8 +134,11 @@ func (c *Cluster) AddAgent(t *testing.T, id, url string) {
 	})
 }
 
+// Disk returns the folder of a daemon's store disk.
+func (c *Cluster) Disk(daemonID string) string { return filepath.Join(c.dir, daemonID+"-store") }
+
 func (c *Cluster) startAgent(id, url string) error {
-	disk := filepath.Join(c.dir, id+"-store")
+	disk := c.Disk(id)
 	if err := os.Mkdir(disk, 0o700); err != nil {
 		return err
 	}
