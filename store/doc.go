@@ -300,6 +300,7 @@
 //     log's lease, and the next open fences it.
 //   - A job that has begun is never called cancelled, unless its owner can stop at any point. It can
 //     only be abandoned, with an unknown outcome.
+//   - An upload is never repeated. Its second owner only frees the received data (job_failed.go).
 //   - No job survives a restore of etcd, which could revive a job that has ended. For a minute after
 //     a restore, while gateways register again, exclusive jobs are refused.
 //   - Older servers would ignore a lock. No job is created while such a server is announced, and the

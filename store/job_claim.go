@@ -151,7 +151,7 @@ func (s *Store) tryClaim(ctx context.Context, id string, r *ClaimJobRequest) (*J
 			return nil, err
 		}
 		return s.claimOf(ctx, j)
-	case j.rec.Outcome != "" || j.owner.Exists() || j.dueEnd() != nil:
+	case j.rec.Outcome != "" || j.owner.Exists() || j.dueEnd() != nil || !slices.Contains(r.Kinds, claimedAs(&j.rec)):
 		return nil, nil //nolint:nilnil // not this job
 	}
 	lease, _, err := s.etcd.GrantLease(ctx, JobClaimTTL)

@@ -98,6 +98,8 @@ func (s *Store) tryCancelJob(ctx context.Context, j *jobEntries, abandon bool) (
 		return s.endJob(ctx, j, j.dueEnd())
 	case rec.Attempts == 0, j.kind.stoppable && !j.owner.Exists():
 		return s.endJob(ctx, j, endCancelled())
+	case abandon && j.kind.long: // the request does not say why
+		return s.endJob(ctx, j, &jobEnd{JobFailed, problemUnknown, "a client has ended the job, or is deleting its volume, so its work may be done wholly, partly or not at all"})
 	case abandon:
 		return s.endJob(ctx, j, &jobEnd{JobFailed, problemUnknown, "a client has abandoned the job, so its work may be done wholly, partly or not at all: look at the volume"})
 	case !j.kind.stoppable:
@@ -132,8 +134,8 @@ func (j *jobEntries) endWithoutOwner() *jobEnd {
 		return &jobEnd{JobFailed, problemFailed, fmt.Sprintf("no owner has begun the job within %d seconds, so nothing was changed: repeat the upload", rec.DeadlineSeconds)}
 	case rec.Attempts == 0 && rec.DeadlineSeconds > 0 && !j.deadline.Exists():
 		return &jobEnd{JobFailed, problemExpired, fmt.Sprintf("no owner has begun the job within %d seconds: start it again, if necessary with a larger deadline_seconds", rec.DeadlineSeconds)}
-	case rec.Attempts > 0 && j.kind.once:
-		return &jobEnd{JobFailed, problemFailed, fmt.Sprintf("the job's owner, %s, has stopped, so the disk of volume %s may be incomplete: repeat the upload", rec.Owner, rec.Volumes[0].Name)}
+	case rec.Attempts > 1 && j.kind.once:
+		return endOfUpload(rec)
 	case rec.Claimed && rec.Lost+1 >= maxLostOwners:
 		return &jobEnd{JobFailed, problemUnknown, fmt.Sprintf("%d owners have stopped during the job, the last being %s: look at their logs and at the volume", maxLostOwners, rec.Owner)}
 	}
@@ -162,7 +164,7 @@ func (s *Store) sweepOnce(ctx context.Context) error {
 		case j.dueEnd() != nil:
 			_, err = s.endJob(ctx, j, j.dueEnd())
 		case j.job.ModRevision == orphans[id]:
-			_, err = s.endJob(ctx, j, &jobEnd{JobFailed, problemUnknown, "the job's command has died, and no agent can take the job, so its work may be done wholly, partly or not at all: repeat the command"})
+			_, err = s.endJob(ctx, j, endOfOrphan(&j.rec))
 		}
 		if err != nil && !errors.Is(err, ErrNotFound) {
 			return err

@@ -15,7 +15,7 @@ type jobKind struct {
 	long      bool // later short jobs run beside it
 	exclusive bool // it locks its volumes, because a repetition would destroy later writes
 	stoppable bool // its owner can stop at any point, and leaves the disk as it was
-	once      bool // it can't be repeated, so it fails with its owner
+	once      bool // it can't be repeated, so it fails if its owner stops; see job_failed.go
 	// byTask says that any gateway does the work as a task, so an agent needs no access to the store
 	// of a served volume. beside says that an agent with that access does the work beside a gateway.
 	byTask, beside bool

@@ -111,6 +111,8 @@ func (t *tables) waitsFor(id string, row *jobRow) (text string, needsOwner bool)
 	switch {
 	case n.blocked != "":
 		return n.blocked, false
+	case needsCleanup(row.rec):
+		return "an agent that frees the data of the broken upload", false
 	case row.isReserved():
 		return "the client that has created the job", false
 	case n.noAgent:
@@ -124,9 +126,12 @@ func (t *tables) waitsFor(id string, row *jobRow) (text string, needsOwner bool)
 		strings.Join(slices.Compact(n.stores), " and "), id), true
 }
 
-// isOrphan reports whether a command has died with a job that locks its volume, and no other owner
-// can take that job. The lock would keep guests out until a user notices.
+// isOrphan reports whether a command has died with a job that locks its volume, or an agent with an upload,
+// and no other owner takes that job. The lock would keep guests out until a user notices.
 func (t *tables) isOrphan(id string, row *jobRow) bool {
+	if needsCleanup(row.rec) {
+		return t.jobs.claims[id] == "" && time.Since(latest(row.seen, row.left)) >= cleanupTime
+	}
 	if kind, _ := jobKindOf(row.rec.Kind); !kind.exclusive || !row.rec.ByCaller || len(row.rec.Volumes) > 1 || t.jobs.claims[id] != "" {
 		return false
 	}
@@ -177,7 +182,7 @@ func (v *View) jobsFor(ctx context.Context, r *ClaimJobRequest) (ids []string) {
 func (t *tables) offersJob(id string, r *ClaimJobRequest, claimant string) bool {
 	row, _ := t.jobs.rows.Get(id)
 	switch {
-	case row == nil, row.rec.Outcome != "", t.jobs.claims[id] != "", !slices.Contains(r.Kinds, row.rec.Kind), slices.Contains(r.Skip, id):
+	case row == nil, row.rec.Outcome != "", t.jobs.claims[id] != "", !slices.Contains(r.Kinds, claimedAs(row.rec)), slices.Contains(r.Skip, id):
 		return false
 	case row.isReserved() && (r.JobID == "" || claimant != row.rec.Creator.Name):
 		return false

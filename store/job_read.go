@@ -80,6 +80,9 @@ func (s *Store) jobAfter(id string, rec *schema.JobRecord, owned bool) *Job {
 	if shown, _ := s.view.Job(id); job.State == JobWaiting {
 		job.WaitsFor, job.NeedsOwner = shown.WaitsFor, shown.NeedsOwner
 	}
+	s.view.mu.RLock()
+	defer s.view.mu.RUnlock()
+	job.Detail = s.view.t.detailOf(rec)
 	return &job
 }
 

@@ -71,7 +71,7 @@ func (s *Store) applyReport(ctx context.Context, j *jobEntries, r *JobReport) (b
 	case JobRunning:
 		return s.renewClaim(ctx, j, same)
 	case JobWaiting:
-		if r.Untouched {
+		if r.Untouched && (!j.kind.once || j.rec.Attempts == 1) { // the cleanup of an upload has one attempt
 			j.rec.Attempts--
 		}
 		j.rec.Claimed, j.rec.WaitsFor, j.rec.Progress = false, r.WaitsFor, nil

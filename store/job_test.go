@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/imported"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -287,6 +288,20 @@ func TestJobsThatEndWithoutAReport(t *testing.T) {
 	ownJob(t, s, job)
 	expire(t, s, schema.PrefixJobOwners+job.JobID)
 	wantClaim(t, s, "an import a second time", ClaimJobRequest{JobID: job.JobID}, nil)
+	cleanup := ClaimJobRequest{JobID: job.JobID, Kinds: []string{imported.CleanupKind}}
+	wantClaim(t, s, "the cleanup of an import", cleanup, job)
+	expire(t, s, schema.PrefixJobOwners+job.JobID)
+	wantClaim(t, s, "a second cleanup", cleanup, nil)
+	jobEnds(t, s, job, "failed job-failed")
+
+	// The lock of an import ends without a cleanup, too.
+	job = makeJob(t, s, jobReq("import", v))
+	ownJob(t, s, job)
+	expire(t, s, schema.PrefixJobOwners+job.JobID)
+	s.view.mu.Lock()
+	row := s.view.t.jobs.row(job.JobID)
+	row.seen, row.left = row.seen.Add(-cleanupTime), row.left.Add(-cleanupTime)
+	s.view.mu.Unlock()
 	jobEnds(t, s, job, "failed job-failed")
 
 	// A long job that makes progress outlasts any number of outages.

@@ -161,7 +161,7 @@ func (t *tables) job(id string) (Job, bool) {
 		return Job{}, false
 	}
 	job := publicJob(id, row.rec, t.jobs.claims[id] != "")
-	if job.State == JobWaiting {
+	if job.Detail = t.detailOf(row.rec); job.State == JobWaiting {
 		job.WaitsFor, job.NeedsOwner = t.waitsFor(id, row)
 	}
 	return job, true

@@ -61,16 +61,21 @@ func (o *caller) unfinishedJobs(ctx context.Context) (openapi.JobList, error) {
 }
 
 // endCreation ends the job that is to create a volume that does not exist yet. It reports whether it has done so.
-func (m *Manager) endCreation(ctx context.Context, c *gateway.Cluster, name string) bool {
+func (m *Manager) endCreation(ctx context.Context, c *gateway.Cluster, name string) (bool, error) {
 	o := &caller{operation: operation{request: openapi.JobRequest{Volume: name}}, Cluster: c, m: m, jobs: apiclient.NewJobs(c.API)}
-	list, _ := o.unfinishedJobs(ctx) // the caller reports the missing volume
+	list, err := o.unfinishedJobs(ctx)
+	if err != nil && !openapi.IsProblem(err, openapi.ProblemNotFound) { // older servers have no jobs
+		return false, fmt.Errorf("volume %s does not exist, but a job may be about to create it: list the jobs: %w", name, err)
+	}
 	for i := range list.Items {
 		if job := &list.Items[i]; (job.Kind == openapi.JobCreate || job.Kind == openapi.JobClone) && job.Request.Volume == name {
-			err := o.replace(ctx, job)
-			return err == nil || openapi.IsProblem(err, openapi.ProblemNotFound)
+			if err := o.replace(ctx, job); err != nil && !openapi.IsProblem(err, openapi.ProblemNotFound) {
+				return false, fmt.Errorf("end job %s, which would create volume %s: %w", job.JobID, name, err)
+			}
+			return true, nil
 		}
 	}
-	return false
+	return false, nil
 }
 
 func (o *caller) creates() bool {

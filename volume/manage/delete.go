@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -34,7 +35,10 @@ func (m *Manager) Delete(ctx context.Context, name string, o DeleteOptions) (_ *
 	defer classify(ctx, &err)
 	c := m.begin()
 	v, err := findAfterKilled(ctx, c, name)
-	if openapi.IsProblem(err, openapi.ProblemNotFound) && c.Owner == nil && m.endCreation(ctx, c, name) {
+	if openapi.IsProblem(err, openapi.ProblemNotFound) && c.Owner == nil {
+		if ended, jerr := m.endCreation(ctx, c, name); !ended {
+			return nil, cmp.Or(jerr, err)
+		}
 		if v, err = c.Find(ctx, name); openapi.IsProblem(err, openapi.ProblemNotFound) { // else the job was faster
 			return new(resultOf(c, &openapi.Volume{Name: name})), nil
 		}

@@ -2,8 +2,11 @@ package manage_test
 
 import (
 	"context"
+	"errors"
+	"net/http"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
@@ -35,6 +38,59 @@ func TestDeletionEndsAFlattenJob(t *testing.T) {
 	d.delete(manage.DeleteOptions{})
 	plain.wantJob(id, openapi.JobFailed)
 	wantTexts(t, said.String(), "job "+id+" (flatten) was unfinished")
+	wantTexts(t, errorOf(plain.awaitJob(id)).Error(), "volume "+plain.name+" has been deleted")
+}
+
+// A command is killed at each step of its deletion: none of its later requests arrives.
+func TestKilledDeletionUnderAFlatten(t *testing.T) { // not parallel: see agentFor
+	if testing.Short() {
+		t.Skip("waits for the end of a flatten at each step")
+	}
+	o := inFolder(t, 32<<20)
+	origin := newDisk(t, o)
+	origin.fill(1, 0, 32<<20)
+	origin.snapshot("a")
+	agentFor(t, o.Store)
+	for changes, killed := int32(1), true; killed; changes++ {
+		d := origin.clone("a", 0)
+		dir := filepath.Join(o.Store, d.record().VolumeID)
+		id := d.post(openapi.JobRequest{Kind: openapi.JobFlatten, BytesPerSecond: 1 << 20})
+		await.Until(t, "an agent's open", func() bool { return d.record().Log.Writer != nil })
+		killed = d.deleteUntil(t, changes)
+		if _, err := d.WithJobs().Delete(t.Context(), d.name, manage.DeleteOptions{}); err != nil && !errors.Is(err, manage.ErrNotFound) {
+			t.Fatalf("after a kill at change %d: %v", changes, err)
+		}
+		wantKind(t, "the volume", errorOf(d.Find(t.Context(), d.name)), manage.ErrNotFound)
+		d.wantJob(id, openapi.JobFailed)
+		if n, _ := stored(t, dir); n > 0 {
+			t.Errorf("after a kill at change %d, %d objects are left", changes, n)
+		}
+	}
+	origin.wantIntact()
+}
+
+// deleteUntil deletes the volume as a command that is killed after so many requests that change something.
+func (d *disk) deleteUntil(t *testing.T, changes int32) (killed bool) {
+	t.Helper()
+	ctx, kill := context.WithCancel(t.Context())
+	defer kill()
+	var sent atomic.Int32
+	m := managerBehind(t, func(w http.ResponseWriter, r *http.Request) bool {
+		if sent.Load() >= changes {
+			kill()
+			w.WriteHeader(http.StatusForbidden)
+			return true
+		}
+		if r.Method != http.MethodGet {
+			sent.Add(1)
+		}
+		return false
+	})
+	_, err := m.WithJobs().Delete(ctx, d.name, manage.DeleteOptions{})
+	if ctx.Err() == nil {
+		must(t, err)
+	}
+	return err != nil
 }
 
 // No agent reaches the folder, so the jobs wait.
@@ -101,4 +157,25 @@ func TestDeletionEndsAWaitingCreation(t *testing.T) {
 	}
 	_, err = d.Delete(t.Context(), d.name, manage.DeleteOptions{})
 	wantProblem(t, "a second deletion", err, openapi.ProblemNotFound)
+}
+
+func TestDeletionReportsThatItCannotListJobs(t *testing.T) {
+	t.Parallel()
+	for _, older := range []bool{false, true} {
+		m := managerBehind(t, func(w http.ResponseWriter, r *http.Request) bool {
+			switch {
+			case r.URL.Path != "/v1/jobs":
+			case older: // the server lacks the route
+				r.URL.Path = "/v1/no-jobs"
+			default:
+				w.WriteHeader(http.StatusForbidden)
+				return true
+			}
+			return false
+		})
+		_, err := m.Delete(t.Context(), newName(), manage.DeleteOptions{})
+		if err == nil || errors.Is(err, manage.ErrNotFound) != older {
+			t.Errorf("with an older server: %t: %v", older, err)
+		}
+	}
 }

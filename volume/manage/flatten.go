@@ -17,6 +17,9 @@ import (
 // flattenTidy is how long the copies of a flatten are compacted before the volume is closed.
 const flattenTidy = 30 * time.Second
 
+// sweepTime is how long a flatten that has failed or was interrupted removes its unused copies.
+const sweepTime = 10 * time.Second
+
 // ErrHasClones means that a clone can't be flattened, because it has clones of its own.
 var ErrHasClones = volume.ErrHasClones
 
@@ -63,20 +66,38 @@ func (m *Manager) Flatten(ctx context.Context, name string, o FlattenOptions) (_
 	if v.ClonedFrom != nil {
 		ctx, stopWatch := untilDeleted(ctx, c, v.VolumeID)
 		defer stopWatch()
-		err = c.Use(ctx, v.VolumeID, gateway.Options{Mode: gateway.Background, Writer: "volume flatten"}, func(g *gateway.Gateway) (err error) {
+		var failed error // of the flatten itself
+		err = c.Use(ctx, v.VolumeID, gateway.Options{Mode: gateway.Background, Writer: "volume flatten"}, func(g *gateway.Gateway) error {
 			stop := g.RunTasks(ctx)
-			r.Copied, err = flatten(ctx, g, o.Rate, c.Feedback)
-			if stop(); err == nil {
+			r.Copied, failed = flatten(ctx, g, o.Rate, c.Feedback)
+			if stop(); failed == nil {
 				g.Tidy(ctx, flattenTidy)
 			}
-			return errors.Join(err, g.Close(context.WithoutCancel(ctx)))
+			return errors.Join(failed, g.Close(context.WithoutCancel(ctx)))
 		})
+		if failed != nil && !gateway.IsTakenOver(err) && !errors.Is(err, gateway.ErrDeleting) && !errors.Is(err, gateway.ErrStalled) {
+			sweep(ctx, c, v.VolumeID)
+		}
 	}
 	if err != nil {
 		return nil, err
 	}
 	r.Result = resultOf(c, &v)
 	return r, nil
+}
+
+// sweep removes the copies that a failed flatten has stored, and that no checkpoint names. Only a later writer of the
+// log can do so: the same writer might store them again, under the same names.
+func sweep(ctx context.Context, c *gateway.Cluster, id string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sweepTime)
+	defer cancel()
+	err := c.Use(ctx, id, gateway.Options{Mode: gateway.Background, Writer: "volume flatten"}, func(g *gateway.Gateway) error {
+		g.Tidy(ctx, sweepTime)
+		return g.Close(context.WithoutCancel(ctx))
+	})
+	if err != nil {
+		c.Logger.Info("the store may keep the last copies of the flatten until the volume is next opened", "err", err)
+	}
 }
 
 // wantRoom returns an error if the store is known to lack room for a flatten, whose copies can't be taken back.
@@ -110,5 +131,8 @@ func flatten(ctx context.Context, g *gateway.Gateway, rate int64, say *feedback.
 		total.Store(of)
 		done.Store(n)
 	}}, say)
+	if n := done.Load(); err != nil && n > 0 && n < total.Load() && !errors.Is(err, gateway.ErrDeleting) {
+		err = fault.AddHint(err, fmt.Sprintf("the clone keeps the copies that a checkpoint names, and only `graven volume rm %s` frees them", g.Record.Name))
+	}
 	return done.Load(), err
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
@@ -120,7 +122,29 @@ func (m *Manager) doJob(ctx context.Context, c *owner.Claim, as *gateway.Owner, 
 	case isPassing(err):
 		return nil, owner.Wait(err, false)
 	}
-	return nil, owner.Fail(problemOf(err), err)
+	return nil, owner.Fail(problemOf(err), withNames(err, c.Job))
+}
+
+// namedError is an error with names in place of the IDs by which a job finds its volumes and snapshots.
+type namedError struct {
+	error
+	names *strings.Replacer
+}
+
+func (e *namedError) Error() string { return e.names.Replace(e.error.Error()) }
+func (e *namedError) Unwrap() error { return e.error }
+
+func withNames(err error, job *openapi.Job) error {
+	all, pairs := slices.Clone(job.Volumes), []string(nil)
+	if job.Origin != nil {
+		all = append(all, *job.Origin)
+	}
+	for _, v := range all {
+		if pairs = append(pairs, "volume "+v.VolumeID, "volume "+v.Name); v.SnapshotID != "" {
+			pairs = append(pairs, "snapshot "+v.SnapshotID, "snapshot "+v.Snapshot)
+		}
+	}
+	return &namedError{err, strings.NewReplacer(pairs...)}
 }
 
 // isPassing reports whether a job may succeed when it is repeated, without the help of its creator.

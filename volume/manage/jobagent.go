@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/imported"
 	"github.com/gravenio/graven/internal/limits"
 	"github.com/gravenio/graven/internal/ports"
 	"github.com/gravenio/graven/internal/wait"
@@ -105,7 +106,7 @@ func (m *Manager) TakeJobs(ctx context.Context, o AgentOptions) error {
 		Request: openapi.ClaimJobRequest{Owner: name, DaemonID: o.DaemonID, Stores: stores.urls()},
 		Lanes: []owner.Lane{
 			{Kinds: kindsWhere(func(k jobKind) bool { return !k.long }), Slots: slots},
-			{Kinds: kindsWhere(func(k jobKind) bool { return k.long }), Slots: (slots + 1) / 2},
+			{Kinds: append(kindsWhere(func(k jobKind) bool { return k.long }), imported.CleanupKind), Slots: (slots + 1) / 2},
 		},
 		Work: func(ctx context.Context, c *owner.Claim) (*openapi.JobResult, error) {
 			lane, needs := memory[jobKinds()[c.Job.Kind].long], min(most, ringOf(ctx, c))

@@ -25,6 +25,9 @@ func (j *job) importUpload(ctx context.Context) (*openapi.JobResult, error) {
 	if q == nil {
 		return nil, fault.Invalidf("the job has no upload")
 	}
+	if j.again() {
+		return nil, j.cleanUpUpload(ctx)
+	}
 	taker := &owner.Taker{API: j.cluster.API, Request: openapi.ClaimTransferRequest{DaemonID: as.DaemonID}, Listen: as.Listen}
 	if taker.Listen == nil {
 		taker.Listen = new(ports.Default()).Listen

@@ -89,6 +89,9 @@ func moveVolume(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to o
 		return to, explainMove(v, err)
 	}
 	m := volumeMove{Cluster: c, name: v.Name, target: to.URL}
+	if from := v.Stores[0]; from.StoreID != to.StoreID {
+		m.source = from.URL
+	}
 	if v.State == openapi.VolumeServed {
 		m.earlier = v.FormerStores
 	}
@@ -140,6 +143,7 @@ func explainMove(v *openapi.Volume, err error) error {
 type volumeMove struct {
 	*gateway.Cluster
 	name, target string
+	source       string                // to which the volume can be moved back, or ""
 	earlier      []openapi.FormerStore // that are not waited for: a gateway may empty them only at its next start
 
 	returns   bool      // it calls another move off
@@ -154,6 +158,9 @@ func (m *volumeMove) wait(ctx context.Context, id string) error {
 		v, err := m.Find(ctx, id)
 		if err == nil && len(v.Stores) == 1 && v.Stores[0].URL != m.target {
 			return fmt.Errorf("the move of volume %s was called off: it is in %s", m.name, v.Stores[0].URL)
+		}
+		if err == nil && len(v.Stores) == 1 { // it is too late to call the move off
+			m.source = ""
 		}
 		left := slices.IndexFunc(v.FormerStores, func(f openapi.FormerStore) bool { return !f.Emptied && !slices.Contains(m.earlier, f) })
 		switch {
@@ -196,9 +203,14 @@ func (m *volumeMove) interrupted(ctx context.Context, err error) error {
 		return err
 	}
 	if ctx.Err() == nil {
-		return fault.WithHint(err, "the volume is usable, and its move is not done: repeat the command")
+		err = fault.WithHint(err, "the volume is usable, and its move is not done: repeat the command")
+	} else {
+		err = fault.WithHint(err, "a gateway that serves the volume continues the move; `graven volume show %s` says how far it is", m.name)
 	}
-	return fault.WithHint(err, "a gateway that serves the volume continues the move; `graven volume show %s` says how far it is", m.name)
+	if m.source == "" {
+		return err
+	}
+	return fault.AddHint(err, fmt.Sprintf("%s keeps what was copied: `graven volume move %s --store %s` calls the move off, and frees it", m.target, m.name, m.source))
 }
 
 // here moves the volume in this process, until a gateway takes over.
