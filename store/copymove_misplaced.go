@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/internal/redundancy"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -14,6 +15,8 @@ import (
 type misplacements struct {
 	since   map[string]planner.Duration // by set ID: when it was found, or last tried; nil before the first scan
 	scanned planner.Duration            // the time of the last scan
+
+	suspects suspects
 }
 
 // plan returns the moves to start. Each disk is the target of one move at a time.
@@ -47,8 +50,8 @@ func (p *misplacements) plan(t *tables, l *planner.Limits, now planner.Duration)
 func (p *misplacements) scan(t *tables, now planner.Duration) {
 	before := p.since
 	p.since, p.scanned = map[string]planner.Duration{}, now
-	for id, set := range t.sets {
-		if t.account(set).Misplaced == 0 { // also while the copy moves, so a move that has failed waits again
+	for id := range p.suspects.update(t) {
+		if t.account(t.sets[id]).Misplaced == 0 { // also while the copy moves, so a move that has failed waits again
 			continue
 		}
 		since, known := before[id]
@@ -57,6 +60,51 @@ func (p *misplacements) scan(t *tables, now planner.Duration) {
 		}
 		p.since[id] = since
 	}
+}
+
+// suspects are the parts that would have a misplaced copy if all their copies were available. Only a change of a disk's
+// owner, labels or parts can add one, so a scan need not examine the parts of the other disks.
+type suspects struct {
+	disks map[string]examinedDisk // by disk ID
+	sets  map[string]bool
+}
+
+type examinedDisk struct {
+	name     string
+	labels   map[string]string
+	arrivals uint64
+}
+
+// update returns the IDs of the suspect sets.
+func (s *suspects) update(t *tables) map[string]bool {
+	before, changed := s.disks, s.sets
+	s.disks, s.sets = make(map[string]examinedDisk, len(before)), map[string]bool{}
+	if changed == nil {
+		changed = map[string]bool{}
+	}
+	for diskID, name := range t.diskOwners {
+		was, is := before[diskID], examinedDisk{name, t.disks[name].placeable.Labels, t.arrivals[diskID]}
+		if s.disks[diskID] = is; was.name != is.name || was.arrivals != is.arrivals || !maps.Equal(was.labels, is.labels) {
+			maps.Copy(changed, t.onDisk[diskID])
+		}
+	}
+	for id := range changed {
+		if set := t.sets[id]; set != nil && t.isSuspect(set) {
+			s.sets[id] = true
+		}
+	}
+	return s.sets
+}
+
+func (t *tables) isSuspect(set *schema.CopySetRecord) bool {
+	var few [maxCopies]redundancy.Copy
+	facts := few[:0]
+	for i := range set.Copies {
+		if row := t.disks[t.diskOwners[set.Copies[i].DiskID]]; row != nil {
+			facts = append(facts, redundancy.Copy{Disk: &row.placeable, Available: true})
+		}
+	}
+	return redundancy.Of(rulesOf(set), facts).Misplaced != 0
 }
 
 // correction returns the move of one of a part's misplaced copies, without its Owner. The error is a NoDiskError.

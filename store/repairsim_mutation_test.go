@@ -20,6 +20,7 @@ func repairMutations() []mutate.Mutation {
 		never("a copy needs the volume's labels", account, `r.MissingLabel(c) != ""`),
 		never("a gateway removes the second copy of a domain", account, "surplus > 0 && unlabeled|doubles != 0"),
 		one("a misplaced copy moves", "balance.go", "b.wrong.plan(t, &limits, now)", "nil"),
+		never("a scan notices new labels", "copymove_misplaced.go", "!maps.Equal(was.labels, is.labels)"),
 		one("a successor may be in the same domain", "volume_copies_successor.go", "r.Replicas > 1 || w.older", "true"),
 		one("not beside an older server", "volume_copies_successor.go", "len(t.serversBelow(domainsLevel)) == 0", "true"),
 		one("no wall clock times a failure", "view_disks.go", "return max(1, time.Since(row.failingAt))",

@@ -95,6 +95,7 @@ func (t *tables) addSet(id string, set *schema.CopySetRecord, mod int64) {
 			t.onDisk[c.DiskID], t.rebuilding[c.DiskID] = make(map[string]bool), make(map[string]bool)
 		}
 		t.onDisk[c.DiskID][id], t.rebuilding[c.DiskID][id] = true, true
+		t.arrivals[c.DiskID]++
 		t.daemonChanged(daemonOfDisk(t.diskOwners[c.DiskID]))
 	}
 	for _, c := range set.Copies {

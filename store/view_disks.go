@@ -27,6 +27,7 @@ type diskTables struct {
 	onDisk       map[string]map[string]bool         // the IDs of the sets that have a copy on a disk, by disk ID
 	unneeded     map[string]map[string]unneededCopy // by daemon ID and copy ID
 	auditRound   int64                              // the highest round that any record has had
+	arrivals     map[string]uint64                  // by disk ID: how often a set was added to onDisk
 	rebuilding   map[string]map[string]bool         // like onDisk, for the copies that the disk has not yet reported as complete
 	copyMoves    map[string]*schema.TaskRecord      // the running moves, by copy ID
 	departures   map[string][]departure             // by set ID
@@ -61,7 +62,7 @@ func newDiskTables() diskTables {
 		disks: make(map[string]*diskRow), diskOwners: make(map[string]string), sets: make(map[string]*schema.CopySetRecord),
 		onDisk: make(map[string]map[string]bool), unneeded: make(map[string]map[string]unneededCopy), diskIndex: placement.NewIndex(),
 		rebuilding: make(map[string]map[string]bool), notFullIndex: placement.NewIndex(), copyMoves: make(map[string]*schema.TaskRecord),
-		reports: make(map[string]storedReport),
+		reports: make(map[string]storedReport), arrivals: make(map[string]uint64),
 	}
 }
 
