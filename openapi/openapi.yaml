@@ -2274,7 +2274,7 @@ paths:
             schema: {$ref: '#/components/schemas/JobReport'}
       responses:
         '200':
-          description: The job, after the change.
+          description: The job, after the change. If the answer to a renewal has `waits_for`, the job's volume is unavailable, and the owner gives the job back.
           content: *job
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -5882,6 +5882,12 @@ components:
           type: boolean
           description: Its volume was deleted, and has no gateway any more. The gateways of its clones may replace it.
         state: {x-go-type: VolumeCopyState, anyOf: [{$ref: '#/components/schemas/VolumeCopyState'}, {type: string}]}
+        counts:
+          type: boolean
+          x-go-type-skip-optional-pointer: false
+          description: |
+            Whether the copy counts towards `wanted_copies`: it is complete and available, lacks no object, and is not misplaced.
+            Servers older than 0.10.0 omit it.
         misplaced:
           type: string
           description: Why the copy does not count, if it shares its failure domain with another copy, or its daemon lacks a label that the volume requires.

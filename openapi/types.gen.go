@@ -5066,6 +5066,10 @@ type VolumeCopy struct {
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	CopyID UUID `json:"copy_id"`
 
+	// Counts Whether the copy counts towards `wanted_copies`: it is complete and available, lacks no object, and is not misplaced.
+	// Servers older than 0.10.0 omit it.
+	Counts *bool `json:"counts,omitempty"`
+
 	// DaemonID An ID or name.
 	//
 	// Example: d1

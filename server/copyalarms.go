@@ -26,9 +26,9 @@ func copyAlarms(all []store.WeakCopies) (unavailable, weak []alarm) {
 
 // copyTally sorts the copies of a degraded volume.
 type copyTally struct {
-	at, others, causes          []string // the daemons whose copies count, why the others don't, and the daemons that are away
+	at, others, causes          []string // the daemons whose copies count, why the others don't, and the daemons that are down or have a failed disk
 	filling, lacking, misplaced bool
-	down, failed                bool // why copies are away
+	down, failed                bool // why copies are unavailable
 }
 
 func tally(copies []store.VolumeCopy) (t copyTally) {

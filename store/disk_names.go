@@ -66,7 +66,7 @@ func (v *View) nameFor(r *ReportDiskRequest) (string, error) {
 	if len(known) == 0 || !r.Several && !t.hasSeveralDisks(r.DaemonID) {
 		return r.DaemonID, nil
 	}
-	// A disk that has left its folder to another disk may still be on record with that folder.
+	// A disk that has left its folder to another disk may still be registered with that folder.
 	newestFirst := func(a, b string) int { return cmp.Compare(t.disks[b].mod, t.disks[a].mod) }
 	known = slices.SortedFunc(slices.Values(known), newestFirst)
 	for _, same := range []func(*Disk) bool{func(d *Disk) bool { return d.DiskID == r.DiskID }, func(d *Disk) bool { return d.Dir == r.Dir }} {

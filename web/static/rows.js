@@ -126,7 +126,7 @@ function store(v) {
   const time = r.uncopied_seconds ? `, for about ${duration(r.uncopied_seconds < 60 ? r.uncopied_seconds : Math.ceil(r.uncopied_seconds / 60) * 60)} more` : "";
   return [own(v.stores.map((s) => s.url).join(", moving to ")),
     v.parts ? dim(`${count(v.parts.length, "part")} on ${count(new Set(v.parts.flatMap((p) => p.copies.map((c) => c.daemon_id))).size, "daemon")}`) : "",
-    v.copies && !(v.parts && v.copies.every((c) => c.complete && c.state === "ok" && !c.damaged && !c.misplaced)) ? el("ul", { class: "inline" }, ...v.copies.map((c) => diskCopy(c, v.log.epoch > 0))) : "",
+    v.copies && !(v.parts && v.copies.every((c) => c.counts && c.state === "ok" && !c.damaged)) ? el("ul", { class: "inline" }, ...v.copies.map((c) => diskCopy(c, v.log.epoch > 0))) : "",
     v.independent_copies < v.wanted_copies ? note("degraded", `${v.independent_copies} of ${v.wanted_copies} independent copies`) : "",
     r.stored_bytes ? dim(`${size(r.stored_bytes)} stored`, r.freeing_bytes ? `, ${size(r.freeing_bytes)} being freed` : "") : "",
     r.uncopied_bytes ? dim(`${size(r.uncopied_bytes)} left to copy${time}`) : "",

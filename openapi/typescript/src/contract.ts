@@ -4148,6 +4148,11 @@ export interface components {
             retired?: boolean;
             state: components["schemas"]["VolumeCopyState"] | string;
             /**
+             * @description Whether the copy counts towards `wanted_copies`: it is complete and available, lacks no object, and is not misplaced.
+             *     Servers older than 0.10.0 omit it.
+             */
+            counts?: boolean;
+            /**
              * @description Why the copy does not count, if it shares its failure domain with another copy, or its daemon lacks a label that the volume requires.
              * @example shares the rack a with the copy on a1
              */
@@ -8710,7 +8715,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The job, after the change. */
+            /** @description The job, after the change. If the answer to a renewal has `waits_for`, the job's volume is unavailable, and the owner gives the job back. */
             200: {
                 headers: {
                     [name: string]: unknown;

@@ -41,6 +41,11 @@ func TestCopiesInOneRackCountAsOne(t *testing.T) {
 	if !slices.Contains(alarms, openapi.AlarmVolumeCopies) || !slices.Contains(alarms, openapi.AlarmLogDegraded) || *v.IndependentCopies != 1 {
 		t.Errorf("%d independent copies, and the alarms %v", *v.IndependentCopies, h.AlarmTexts())
 	}
+	for _, c := range v.Copies {
+		if *c.Counts != (c.Misplaced == "") {
+			t.Errorf("the copy on %s counts: %v, although it %q", c.DaemonID, *c.Counts, c.Misplaced)
+		}
+	}
 	t.Log(h.AlarmTexts(), h.Graven("volume", "show", "v1"), h.Graven("df"))
 
 	addToRack(h, "c")
