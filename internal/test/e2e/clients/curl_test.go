@@ -73,7 +73,7 @@ func TestDisksWithCurl(t *testing.T) {
 	c.Kill(strings.TrimPrefix(jobs.Items[0].Owner, "agent "))
 	_, _ = io.Copy(pipe, bytes.NewReader(image))
 	_ = pipe.Close()
-	if _ = upload.Wait(); !strings.Contains(answer.String(), "may be incomplete: repeat the upload") {
+	if _ = upload.Wait(); !strings.Contains(answer.String(), "may be incomplete: repeat the upload; the received data were discarded") {
 		t.Errorf("the upload has ended with %s", &answer)
 	}
 	curl("alice", "unfinished_import", "volumes/v1")
