@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -106,7 +107,7 @@ func (c *Cluster) gateway(socket string) (manage.GatewayOptions, error) {
 	if o.ReadCacheSize == 0 && c.given.text("read-cache-size") != "" { // as a setting, 0 means no cache
 		o.ReadCache = ""
 	}
-	return o, err
+	return o, cmp.Or(err, parse(*c.given, "page-cache", &o.PageCache, settings.ParseBool))
 }
 
 // OpenVolume opens a volume for reading and writing, by its name or ID. This program is the

@@ -68,7 +68,7 @@ func newStoreDisk(group *storeDisks, dir string) (*storeDisk, error) {
 		return nil, err
 	}
 	d.options = copies.Options{
-		Peers: peers.find, Daemon: a.id, Size: uint64(a.opts.StoreSize), Spare: d.spare, Log: a.logPart,
+		Peers: peers.find, Daemon: a.id, Size: uint64(a.opts.StoreSize), Spare: d.spare, Log: a.logPart, PageCache: a.opts.PageCache,
 		Known: d.status.Incarnation, MaxFill: func() int { return int(group.maxFill.Load()) },
 	}
 	if err := d.createFirst(); err != nil {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gravenio/graven/internal/aio"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -19,7 +20,7 @@ import (
 const (
 	segmentWindows = 8   // windows in a segment, so each has 1 MiB
 	streamWindows  = 8   // the most windows ahead of one sequence
-	cachedWindows  = 128 // a longer sequence bypasses the page cache
+	longWindows    = 128 // a longer sequence is a stream, which fills no cache
 
 	minStreamed = 128 << 10       // bytes; shorter runs always use the page cache
 	windowTime  = 5 * time.Second // a window's timeout: no read may need its blocks
@@ -33,7 +34,7 @@ type window struct {
 	begun         time.Time
 	filled        chan struct{} // closed when runs is set
 	runs          []run         // in disk order; nil if the read has failed
-	buf           *[]byte
+	buf           *aio.Buffer
 	unread        atomic.Int64 // bytes of runs that no read has used yet
 	loans         atomic.Int32
 }
@@ -59,7 +60,7 @@ type prefetcher struct {
 	timeout      time.Duration // for filling a window
 
 	sequences  sequences
-	buffers    sync.Pool
+	buffers    aio.Pool
 	hasWindows atomic.Bool
 	loans      atomic.Int32 // the sum over the windows
 
@@ -73,9 +74,10 @@ type prefetcher struct {
 type windowLoader func(r *request, p []byte, place uint64) ([]run, error)
 
 func newPrefetcher(life lifetime, o *Options, l limits, st *state, load windowLoader, onNoDirectIO func(error)) prefetcher {
+	windowBlocks := max(1, o.SegmentBlocks/segmentWindows)
 	return prefetcher{
 		life: life, state: st, load: load, onNoDirectIO: onNoDirectIO,
-		windowBlocks: uint64(max(1, o.SegmentBlocks/segmentWindows)), maxWindows: l.windows,
+		windowBlocks: uint64(windowBlocks), maxWindows: l.windows, buffers: aio.Pool{Size: windowBlocks * block},
 		timeout: min(windowTime, o.AbsentAfter/2), // only a client's read may declare an object lost
 	}
 }
@@ -90,7 +92,7 @@ func (a *prefetcher) noteRead(r *request, off, n, size uint64) {
 		if !a.addWindow(w) {
 			return
 		}
-		a.startWindow(w, length >= cachedWindows*width)
+		a.startWindow(w, length >= longWindows*width)
 	}
 }
 
@@ -162,12 +164,9 @@ func (a *prefetcher) fillWindow(w *window, stream bool) {
 	if stream {
 		ctx = objects.InStream(ctx, a.onNoDirectIO)
 	}
-	if w.buf, _ = a.buffers.Get().(*[]byte); w.buf == nil {
-		// An allocation of this size is page-aligned.
-		w.buf = new(make([]byte, a.windowBlocks*block))
-	}
-	r := &request{Context: ctx, snapshot: w.snapshot, stream: stream, forClient: true}
-	runs, err := a.load(r, (*w.buf)[:w.blocks*block], w.place)
+	w.buf = a.buffers.Get()
+	r := &request{Context: ctx, snapshot: w.snapshot, window: true, stream: stream, forClient: true}
+	runs, err := a.load(r, w.buf.Bytes[:w.blocks*block], w.place)
 	if err != nil {
 		if ctx.Err() != nil {
 			a.mu.Lock()

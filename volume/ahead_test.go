@@ -82,7 +82,7 @@ func (d *disk) wantInSequence(v *Volume, from, to, step uint64) {
 func TestReadAhead(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const size = (cachedWindows + 32) << 20
+		const size = (longWindows + 32) << 20
 		d, v, store := newFarDisk(t, size)
 		n := waits(func() { d.wantInSequence(v, 0, size, 64<<10) })
 		if n > size>>20/2 || store.bytes.Load() > size+2<<20 {

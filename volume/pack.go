@@ -193,7 +193,7 @@ func (pk *packer) storeOne(s *layout.Segment) error {
 // would use up the last space, and the log can't be trimmed without the oldest segment.
 func (pk *packer) putSegment(s *layout.Segment, object []byte) error {
 	ctx := pk.life.ctx
-	if s.Sequence > cachedWindows/segmentWindows {
+	if s.Sequence > longWindows/segmentWindows {
 		ctx = objects.InStream(ctx, pk.upload.store.logNoDirectIO)
 	}
 	return pk.upload.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {

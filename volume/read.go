@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/fastread"
 	"github.com/gravenio/graven/volume/layout"
 )
 
@@ -34,13 +35,9 @@ func (v *Volume) ReadNow(ctx context.Context, p []byte, off uint64) bool {
 
 // Fetch is like ReadNow. If the read is not done, begun reports whether a local disk has started to
 // read its blocks.
-func (v *Volume) Fetch(_ context.Context, p []byte, off uint64) (done, begun bool) {
-	r := v.begin(v.canceled, OpRead, off, uint64(len(p))) // it must not wait for the log either
-	r.noWait = true
-	if err := v.read(r, p, off); err != nil {
-		return false, errors.Is(err, errBegun)
-	}
-	return v.done(r, nil) == nil, false
+func (v *Volume) Fetch(ctx context.Context, p []byte, off uint64) (done, begun bool) {
+	state := v.FetchOrQueue(ctx, p, off, nil, nil)
+	return state == fastread.Done, state == fastread.Begun
 }
 
 func (v *Volume) read(r *request, p []byte, off uint64) error {
@@ -61,7 +58,7 @@ func (v *Volume) read(r *request, p []byte, off uint64) error {
 		v.ahead.noteRead(r, off, uint64(len(p)), size)
 	}
 	err := v.readBytes(r, p, off)
-	if r.noWait && err == nil { // a failed attempt is repeated, and counts then
+	if r.noWait && (err == nil || errors.Is(err, errQueued)) { // a failed attempt is repeated, and counts then
 		v.ahead.noteRead(r, off, uint64(len(p)), size)
 	}
 	return err

@@ -13,6 +13,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -30,6 +31,7 @@ type reader struct {
 	id          format.ID
 	limits      limits
 	absentAfter time.Duration
+	noDirect    bool   // see Options.PageCache
 	state       *state // locates the objects for requests that don't bring a checkpoint
 	store       storeClient
 	prober      prober
@@ -47,6 +49,7 @@ type reader struct {
 // init prepares a reader in place, because its prober points into it.
 func (rd *reader) init(life lifetime, o *Options, l limits, st *state) error {
 	rd.id, rd.limits, rd.absentAfter, rd.state = o.ID, l, o.AbsentAfter, st
+	rd.noDirect = o.PageCache
 	rd.store = newStoreClient(life, o)
 	rd.prober = newProber(life, &rd.store)
 	rd.host = newHostCache(o.Store, st)
@@ -176,6 +179,9 @@ func (rd *reader) readVersion2(r *request, p []byte, o layout.Object, ref format
 	if !ok {
 		return fmt.Errorf("%w: it has no block %v", format.ErrCorrupt, ref)
 	}
+	if rd.enqueue(r, p, o, ref, index, front.Sums[index:]) {
+		return errQueued
+	}
 	if err := rd.fetch(r, p, o, ref, index); err != nil {
 		return err
 	}
@@ -249,7 +255,12 @@ func (rd *reader) get(r *request, p []byte, o layout.Object, ref format.Ref, off
 			return isLost(err), err
 		})
 	}
-	return rd.readUntilLost(r, o, ref, off, int64(len(p)), func(ctx context.Context) error { return rd.store.backend.Get(ctx, name, off, p) })
+	return rd.readUntilLost(r, o, ref, off, int64(len(p)), func(ctx context.Context) error {
+		if r.window && rd.bypassesCache(o) {
+			ctx = direct.Mark(ctx)
+		}
+		return rd.store.backend.Get(ctx, name, off, p)
+	})
 }
 
 // readUntilLost retries f, which reads a range of an object, while the store is unavailable. A

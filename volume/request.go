@@ -39,13 +39,15 @@ type request struct {
 	begun           time.Time
 	noWait          bool // fail with errWait instead of waiting for the store
 	oneTrip         bool // fail with errWait if a gathered read is not enough
+	window          bool // read ahead of a sequence
 	stream          bool // read ahead of a long sequence
 	forClient       bool // reads data for a client, so the host's read cache may answer
 	uncached        bool // don't cache map pages
 	paused          bool // a snapshot fails unless writes are paused for it
 
-	from objects.Store // the only copy of the store that is read; nil for any
-	loan *loan         // if set, blocks may stay in the windows that have them
+	from  objects.Store // the only copy of the store that is read; nil for any
+	loan  *loan         // if set, blocks may stay in the windows that have them
+	queue queue
 
 	top      *format.Checkpoint // the newest checkpoint when the blocks were located
 	tree     *format.Checkpoint // if set, its table of objects replaces the layout's
@@ -58,6 +60,14 @@ func (v *Volume) begin(ctx context.Context, op Op, off, n uint64) *request {
 
 // done reports a request, and logs a slow one.
 func (v *Volume) done(r *request, err error) error {
+	if v.count(r, err); r.about.Took >= v.opts.SlowAfter {
+		v.slow.note(v, &r.about)
+	}
+	return err
+}
+
+// count ends a request's time, and reports the request.
+func (v *Volume) count(r *request, err error) {
 	r.about.Err, r.about.Took = err, time.Since(r.begun)
 	if err != nil {
 		v.settler.notify()
@@ -68,10 +78,6 @@ func (v *Volume) done(r *request, err error) error {
 	if v.opts.Observe != nil {
 		v.opts.Observe(&r.about)
 	}
-	if r.about.Took >= v.opts.SlowAfter {
-		v.slow.note(v, &r.about)
-	}
-	return err
 }
 
 // background returns an internal request, whose timings are not reported.

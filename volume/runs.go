@@ -117,10 +117,10 @@ func (v *Volume) readRun(r *request, c run) error {
 // started I/O, and the remaining runs.
 func (v *Volume) fetchRuns(r *request, runs []run) (begun, others []run, err error) {
 	quick := *r
-	quick.noWait = true
+	quick.noWait, quick.queue = true, queue{}
 	for _, c := range runs {
 		err := errWait
-		if !r.stream || len(c.p) < minStreamed { // a streamed run must bypass the page cache
+		if !r.window || len(c.p) < minStreamed { // a long run of a window may bypass the page cache
 			err = v.readRun(&quick, c)
 		}
 		switch {

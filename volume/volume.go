@@ -55,7 +55,7 @@ type Options struct {
 	// minute if zero.
 	AbsentAfter time.Duration
 
-	// Observe is called after each request, from any goroutine. It must not keep its argument.
+	// Observe is called after each request, from any goroutine. It must not block, or keep its argument.
 	Observe func(*Request)
 	// SlowAfter is how long a request takes that is logged as slow; 1 s if zero.
 	SlowAfter time.Duration
@@ -83,6 +83,9 @@ type Options struct {
 	// MapOnlySnapshots makes each new snapshot keep only its map, and not a full checkpoint. A volume
 	// that has such a snapshot does so in any case, and releases before 0.9.0 can't open it.
 	MapOnlySnapshots bool
+	// PageCache makes the first read of a block on this host fill the page cache. Otherwise only a
+	// read that is repeated within a minute does.
+	PageCache bool
 	// Reports means that the caller registers each checkpoint, and then calls [Volume.Reported].
 	// Until then, the volume keeps the objects of older checkpoints.
 	Reports bool

@@ -53,6 +53,9 @@ func (p *Pool) Get() *Buffer {
 	if b, ok := p.free.Get().(*Buffer); ok {
 		return b
 	}
+	if p.Size < hugePage/16 { // a few of them would not fill a huge page
+		return &Buffer{Bytes: Aligned(p.Size)}
+	}
 	stride := (p.Size + Unit - 1) / Unit * Unit
 	length := max(stride, hugePage)
 	all, err := unix.Mmap(-1, 0, length+hugePage, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)

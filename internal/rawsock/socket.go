@@ -124,6 +124,20 @@ func (s *Socket) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// WriteNow writes as much as the socket takes without waiting, and returns how much that was. An error is
+// left for the next Write. No other write may be waiting.
+func (s *Socket) WriteNow(b []byte) (n int) {
+	s.out.mu.Lock()
+	defer s.out.mu.Unlock()
+	for full := false; n < len(b) && !full; n += s.out.n {
+		s.out.b, s.out.n = b[n:min(len(b), n+ShortWrite)], 0
+		full = s.raw.Write(s.out.call) != nil || s.out.n < len(s.out.b)
+		s.out.n = max(0, s.out.n)
+	}
+	s.out.b = nil
+	return n
+}
+
 // explain makes an error look as if package net had returned it.
 func (s *Socket) explain(op string, err error) error {
 	var known *net.OpError

@@ -59,6 +59,8 @@ type Options struct {
 	Log Log
 	// Peers finds the other parts of a volume, for audits and for the rights of clones. Nil: these fail for a volume with several parts.
 	Peers Peers
+	// PageCache makes the first read of a block fill the page cache. Otherwise only a read that is repeated within a minute does.
+	PageCache bool
 
 	statfs func(*unix.Statfs_t) error // in the place of the file system's answer, for tests
 }
@@ -73,17 +75,19 @@ type Disk struct {
 	inode  fs.FileInfo
 	folder *objects.Folder // all copies' objects, by their paths below root
 	marker marker
-	place  objects.Place
-	size   uint64 // see Options
-	fs     func(*unix.Statfs_t) error
-	spare  func() uint64 // see Options
-	log    Log
-	peers  Peers
-	built  atomic.Uint64 // see Status.FromLog
-	opened uint64        // at random: an older image of the disk repeats the count of opens
-	close  func() error
-	speed  speed
-	lines  openLines
+
+	noDirect bool // see Options.PageCache
+	place    objects.Place
+	size     uint64 // see Options
+	fs       func(*unix.Statfs_t) error
+	spare    func() uint64 // see Options
+	log      Log
+	peers    Peers
+	built    atomic.Uint64 // see Status.FromLog
+	opened   uint64        // at random: an older image of the disk repeats the count of opens
+	close    func() error
+	speed    speed
+	lines    openLines
 
 	maxFill func() int // see Options
 
@@ -123,7 +127,7 @@ func Open(dir string, o Options) (*Disk, error) {
 	}
 	d := &Disk{
 		dir: dir, root: root, lock: lock, folder: objects.FolderIn(root), spare: o.Spare, log: o.Log, peers: o.Peers, opened: rand.Uint64(),
-		copies: map[string]*volumeCopy{}, writing: map[string]struct{}{}, maxFill: o.MaxFill,
+		copies: map[string]*volumeCopy{}, writing: map[string]struct{}{}, maxFill: o.MaxFill, noDirect: o.PageCache,
 	}
 	d.close = sync.OnceValue(func() error {
 		d.lines.close()

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"path"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -41,7 +40,7 @@ type handler struct {
 	firsts   *lru.Cache[format.ID, *peerPart] // the first parts of volumes whose clones read further parts
 	fills    fillPace
 	excerpts chan struct{} // has an element for each excerpt of a checkpoint that is being sent
-	answers  sync.Pool     // of *lineAnswer
+	answers  *answerBuffers
 	silence  time.Duration
 
 	filling   chan struct{} // has an element for each PUT of a rebuild that runs
@@ -65,7 +64,7 @@ func newHandler(d *Disk, trust Trust, silence time.Duration) http.Handler {
 	h := &handler{
 		disk: d, trust: trust, verified: verified, puts: make(chan struct{}, maxPuts),
 		guard: scope.New(), firsts: firsts, excerpts: make(chan struct{}, maxExcerpts), silence: silence,
-		filling: make(chan struct{}, maxFills), begun: time.Now(),
+		filling: make(chan struct{}, maxFills), begun: time.Now(), answers: newAnswerBuffers(),
 	}
 	mux := http.NewServeMux()
 	const object = "/v1/copies/{copy}/{volume}/{kind}/{number}"

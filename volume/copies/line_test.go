@@ -253,7 +253,7 @@ func FuzzLineRequest(f *testing.F) {
 		for _, c := range r.ranges {
 			size += int(c.n)
 		}
-		if !bytes.HasPrefix(b, r.append(nil)) || size+len(r.ranges) > len(lineAnswer{}) {
+		if !bytes.HasPrefix(b, r.append(nil)) || size+len(r.ranges) > newAnswerBuffers().poolFor(size).Size {
 			t.Errorf("%x is read as %+v", b, r)
 		}
 	})

@@ -2,7 +2,6 @@ package copies
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"net"
 	"net/http"
@@ -10,8 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gravenio/graven/internal/aio"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/internal/direct"
 )
 
 const (
@@ -86,9 +86,10 @@ func (h *handler) line(x *exchange) error {
 
 // lineServer is the agent's end of a read line.
 type lineServer struct {
-	x    *exchange // the request that has opened the line
-	conn net.Conn
-	in   *bufio.Reader
+	x     *exchange // the request that has opened the line
+	conn  net.Conn
+	in    *bufio.Reader
+	batch direct.Batch
 }
 
 func (s *lineServer) serve() error {
@@ -121,29 +122,33 @@ func (s *lineServer) send(b []byte) error {
 	return err
 }
 
-// lineAnswer has room for the largest answer. An allocation of this size is page-aligned, as direct reads need it.
-type lineAnswer [lineBytes + maxRanges]byte
+// longAnswer is from how many bytes on an answer is read into huge pages.
+const longAnswer = 128 << 10
 
-// lineRead is a range that is being read.
-type lineRead struct {
-	copy   *volumeCopy
-	name   format.Name
-	off    int64
-	p      []byte
-	status *byte
+// answerBuffers are those of a handler's lines. Each has room for the status of all ranges.
+type answerBuffers struct{ short, long aio.Pool }
+
+func newAnswerBuffers() *answerBuffers {
+	return &answerBuffers{aio.Pool{Size: longAnswer - aio.Unit + maxRanges}, aio.Pool{Size: lineBytes + maxRanges}}
+}
+
+func (a *answerBuffers) poolFor(size int) *aio.Pool {
+	if size+maxRanges <= a.short.Size {
+		return &a.short
+	}
+	return &a.long
 }
 
 // answer sends the bytes of all ranges, and then the status of each.
 func (s *lineServer) answer(r *lineRequest) error {
-	b, ok := s.x.h.answers.Get().(*lineAnswer)
-	if !ok {
-		b = new(lineAnswer)
-	}
-	defer s.x.h.answers.Put(b)
 	size := 0
 	for _, c := range r.ranges {
 		size += int(c.n)
 	}
+	pool := s.x.h.answers.poolFor(size)
+	buffer := pool.Get()
+	defer pool.Put(buffer)
+	b := buffer.Bytes
 	reads, data, status := make([]lineRead, 0, len(r.ranges)), b[:size], b[size:][:len(r.ranges)]
 	clear(status)
 	for i, c := range r.ranges {
@@ -173,45 +178,4 @@ func (s *lineServer) copyOf(r *lineRequest, i int) *volumeCopy {
 		return c
 	}
 	return nil
-}
-
-// readAll has the disk begin all reads before it waits for the first.
-func (s *lineServer) readAll(reads []lineRead, stream bool) {
-	d, ctx := s.x.h.disk, context.Background()
-	finish := func(r lineRead) {
-		if d.readIn(ctx, r.copy, r.name, r.off, r.p) == nil {
-			*r.status = rangeDone
-		}
-	}
-	if len(reads) == 1 {
-		if stream {
-			ctx = objects.InStream(ctx, func(error) {}) // if the file system refuses, the cache is used
-		}
-		finish(reads[0])
-		return
-	}
-	var others sync.WaitGroup
-	begun := reads[:0]
-	for _, r := range reads {
-		switch d.folder.Fetch(r.copy.dir()+"/"+r.name.String(), r.off, r.p) {
-		case objects.Done:
-			*r.status = rangeDone
-		case objects.Begun:
-			begun = append(begun, r)
-		case objects.NotBegun:
-			if d.lines.waiting.Add(1) > maxWaiting {
-				d.lines.waiting.Add(-1)
-				begun = append(begun, r)
-				continue
-			}
-			others.Go(func() {
-				defer d.lines.waiting.Add(-1)
-				finish(r)
-			})
-		}
-	}
-	for _, r := range begun {
-		finish(r)
-	}
-	others.Wait()
 }

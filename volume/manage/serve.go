@@ -19,7 +19,7 @@ import (
 
 // Monitor measures a volume while this host has it.
 type Monitor interface {
-	// Observe is called after each request, from any goroutine. It must not keep its argument.
+	// Observe is called after each request, from any goroutine. It must not block, or keep its argument.
 	Observe(*volume.Request)
 	// Opened is called when the volume is open. The arguments can be used until Closed is called.
 	Opened(stats func() volume.Stats, copying func() mirror.Progress, log *replog.Writer)
@@ -50,6 +50,9 @@ type GatewayOptions struct {
 	// MapOnlySnapshots makes new snapshots keep only their map, which takes less space. Releases
 	// before 0.9.0 can't open a volume that has such a snapshot.
 	MapOnlySnapshots bool
+	// PageCache makes the first read of a block on this host fill the page cache. Otherwise only a
+	// read that is repeated within a minute does.
+	PageCache bool
 	// Monitor, unless nil, is called each time that the volume is opened on this host.
 	Monitor func(volume string) Monitor
 }
@@ -121,7 +124,7 @@ func (m *Manager) start(ctx context.Context, name string, o GatewayOptions, fenc
 	}
 	return m.begin().Start(ctx, name, gateway.ServerOptions{
 		Socket: o.Socket, SocketUser: o.SocketUser, Migration: migration, Takeover: o.Takeover, Attached: o.Attached, Monitor: monitor,
-		ReadCache: o.ReadCache, ReadCacheSize: size, MapOnlySnapshots: o.MapOnlySnapshots,
+		ReadCache: o.ReadCache, ReadCacheSize: size, MapOnlySnapshots: o.MapOnlySnapshots, PageCache: o.PageCache,
 		Program: fenced != nil, Fenced: fenced, TakeJobs: m.takeServedJobs, JobKinds: kindsWhere(func(k jobKind) bool { return k.served }),
 	})
 }

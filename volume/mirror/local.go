@@ -56,6 +56,7 @@ func (l *local) watch(folders *atomic.Int64) {
 		if !hangs {
 			l.turn.Store(now + 1)
 		}
+		hangs = hangs || l.Hangs()
 		switch before := l.hanging.Swap(hangs); {
 		case hangs && !before:
 			l.log.Warn("a disk on this host does not answer; other copies of the volume are read until it does", "dir", l.dir)
@@ -66,7 +67,7 @@ func (l *local) watch(folders *atomic.Int64) {
 }
 
 // hangs reports whether a read has lasted for long, and has not ended.
-func (l *local) hangs() bool { return l.hanging.Load() }
+func (l *local) hangs() bool { return l.hanging.Load() || l.Hangs() }
 
 // begin counts a read. The caller subtracts it again.
 func (l *local) begin() *atomic.Int64 {

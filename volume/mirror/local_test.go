@@ -10,8 +10,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/internal/aio/aiotest"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -100,4 +103,26 @@ func TestBackgroundReadInFolderHangs(t *testing.T) {
 		t.Error(err)
 	}
 	end()
+}
+
+// After a direct read was given up, its repetition and all other reads go to another copy.
+func TestDirectReadInFolderHangs(t *testing.T) {
+	n := newNearby(t)
+	if err := n.read(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	aiotest.Uncache(t, copies.Folder(n.hosts[0].dir, n.copy.String()))
+	file := n.store.Direct(n.object.String(), format.BlockSize, format.BlockSize)
+	if file == nil {
+		disk.Lacks(t, "the temporary folder has no direct reads")
+	}
+	resume := aiotest.Stall(t)
+	var batch direct.Batch
+	ended := make(chan bool)
+	batch.Add(file, format.BlockSize, make([]byte, format.BlockSize), func(ok bool) { ended <- ok })
+	if batch.Submit(); <-ended || n.isFirst() {
+		t.Error("the read has succeeded, or the folder is still read first")
+	}
+	resume()
+	n.until("the folder is read again", n.isFirst)
 }

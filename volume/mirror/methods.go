@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/gather"
 	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/objects"
@@ -92,6 +93,14 @@ func (s *Store) Fetch(text string, off int64, p []byte) objects.Fetched {
 	return s.reader.fetch(text, off, p)
 }
 
+// Direct is for this module's gateways. It returns an object's file if a short range should be read from the copy on this host, past the system's cache.
+func (s *Store) Direct(text string, off int64, n int) *direct.File {
+	if f := s.registry.localCopy(text); f != nil {
+		return f.Direct(text, off, n)
+	}
+	return nil
+}
+
 // List implements [objects.Store]. A complete copy has all objects. The others may have more that nothing needs, and are listed, too, if they can be reached.
 func (s *Store) List(ctx context.Context, prefix string, visit func(name string, size int64) error) error {
 	return s.reader.list(ctx, prefix, visit)
@@ -141,6 +150,7 @@ func (s *Store) Suspect(text string) {
 func (s *Store) Progress() Progress { return s.rebuilder.status() }
 
 var (
+	_ direct.Store     = (*Store)(nil)
 	_ gather.Store     = (*Store)(nil)
 	_ needs.Measured   = (*Store)(nil)
 	_ needs.Inspected  = (*Store)(nil)

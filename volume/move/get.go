@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/gather"
 	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/objects"
@@ -66,6 +67,16 @@ func (s *Store) Fetch(name string, off int64, p []byte) objects.Fetched {
 		return objects.Fetch(now.Store, name, off, p)
 	}
 	return objects.NotBegun
+}
+
+// Direct is for this module's gateways. It returns an object's file if a short range should be read past the system's cache.
+func (s *Store) Direct(name string, off int64, n int) *direct.File {
+	if now := s.current.Load(); now != nil {
+		if d, ok := now.Store.(direct.Store); ok {
+			return d.Direct(name, off, n)
+		}
+	}
+	return nil
 }
 
 // Gather reads many ranges at once, if the place that counts can do that.
@@ -145,6 +156,7 @@ func (s *Store) Forget(name string) {
 }
 
 var (
+	_ direct.Store      = (*Store)(nil)
 	_ objects.Quick     = (*Store)(nil)
 	_ objects.Roomy     = (*Store)(nil)
 	_ objects.Forgetful = (*Store)(nil)

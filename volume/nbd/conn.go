@@ -43,6 +43,7 @@ type conn struct {
 	busy    sync.WaitGroup // workers that have passed their turn on, and do requests
 	gone    atomic.Bool    // the client has gone; see leaving.go
 	out     outbox
+	queued  queuedReads
 
 	mu  sync.Mutex
 	why error
@@ -72,6 +73,7 @@ func newConn(s *server, accepted net.Conn) *conn {
 	socket := rawsock.Of(accepted)
 	c := &conn{server: s, export: s.live, net: accepted, proxied: far, in: bufio.NewReaderSize(socket, 64<<10), turn: make(chan struct{}, 1)}
 	c.out.init(accepted, socket)
+	c.queued.init(c)
 	return c
 }
 
@@ -84,6 +86,7 @@ type request struct {
 	memory         *buffers       // that data were taken from; nil for none
 	buf            *[]byte        // which has them
 	loan           *fastread.Loan // if set, it has the bytes of a READ instead of data
+	queued         bool           // a READ whose reply must not wait for room in the outbox
 }
 
 // release gives the memory for the data back.
@@ -120,6 +123,7 @@ func (c *conn) serve() {
 	c.turn <- struct{}{}
 	c.running.Done()
 	c.running.Wait()
+	c.queued.running.Wait()
 	if c.unread != nil {
 		c.unread.release()
 	}
@@ -149,6 +153,7 @@ func (c *conn) work() {
 		if errors.Is(err, errLeaves) { // all requests before that have to be done
 			_ = w.finish(r, code)
 			c.busy.Wait()
+			c.queued.running.Wait()
 			_ = c.out.flush()
 		}
 		if err != nil {
@@ -224,6 +229,7 @@ func (c *conn) read() (*request, Code, error) {
 			memory = c.writes
 		}
 		if !memory.TryAcquire(int64(r.length)) {
+			c.queued.batch.Submit()
 			if err := memory.Acquire(c.ctx, int64(r.length)); err != nil {
 				return nil, OK, err
 			}
@@ -233,6 +239,9 @@ func (c *conn) read() (*request, Code, error) {
 		r.data = (*r.buf)[:r.length]
 	}
 	if r.command == cmdWrite {
+		if c.in.Buffered() < len(r.data) {
+			c.queued.batch.Submit()
+		}
 		if _, err := io.ReadFull(c.in, r.data); err != nil {
 			return r, OK, err
 		}
@@ -326,6 +335,10 @@ func (c *conn) doRead(r *request) (err error) {
 
 // sendData sends the reply to a READ that has succeeded.
 func (c *conn) sendData(head []byte, r *request, more bool) error {
+	if r.queued {
+		c.out.add(head, r.data)
+		return nil
+	}
 	if r.loan != nil {
 		return c.out.sendLarge(head, r.loan.Pieces...)
 	}

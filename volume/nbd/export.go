@@ -16,6 +16,7 @@ type export struct {
 	disk     Disk
 	quick    Quick            // the disk, if it is one
 	fetcher  Fetcher          // the same
+	queuer   fastread.Queuer  // the same
 	batcher  fastread.Batcher // the same
 	lender   fastread.Lender  // the same
 	mapper   Mapper           // the same
@@ -31,6 +32,7 @@ func (s *server) diskExport(disk Disk) *export {
 	e := &export{name: s.opts.Name, flags: exportFlags, disk: disk, reads: s.newMemory(), writes: s.newMemory()}
 	e.quick, _ = disk.(Quick)
 	e.fetcher, _ = disk.(Fetcher)
+	e.queuer, _ = disk.(fastread.Queuer)
 	e.batcher, _ = disk.(fastread.Batcher)
 	e.lender, _ = disk.(fastread.Lender)
 	e.mapper, _ = disk.(Mapper)

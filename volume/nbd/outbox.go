@@ -4,6 +4,8 @@ import (
 	"io"
 	"net"
 	"sync"
+
+	"github.com/gravenio/graven/internal/rawsock"
 )
 
 // outbox sends replies. Those that are ready at about the same time leave in one write.
@@ -93,6 +95,26 @@ func (o *outbox) flush() error {
 		return nil
 	}
 	return o.send(nil, nil, false)
+}
+
+// add leaves a reply for flushNow, however many wait.
+func (o *outbox) add(head, data []byte) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.waiting = append(append(o.waiting, head...), data...)
+}
+
+// flushNow sends what the socket takes without waiting. It returns false if the caller has to call send for the rest.
+func (o *outbox) flushNow() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.writing {
+		return len(o.waiting) <= maxWaiting
+	}
+	if socket, ok := o.fast.(*rawsock.Socket); ok && len(o.waiting) > 0 {
+		o.waiting = append(o.waiting[:0], o.waiting[socket.WriteNow(o.waiting):]...)
+	}
+	return len(o.waiting) == 0
 }
 
 func (o *outbox) write(b []byte, data [][]byte) error {

@@ -3,6 +3,8 @@ package nbd
 import (
 	"encoding/binary"
 	"sync"
+
+	"github.com/gravenio/graven/volume/internal/fastread"
 )
 
 // worker does requests.
@@ -17,6 +19,7 @@ type worker struct {
 // request that this worker has to do.
 func (w *worker) take() (*request, Code, error) {
 	c := w.conn
+	defer c.queued.batch.Submit()
 	for {
 		if c.gone.Load() {
 			return nil, OK, c.finishLeft()
@@ -46,6 +49,12 @@ func (w *worker) take() (*request, Code, error) {
 		if n := w.pending(); n > 0 && (!c.more() || n == maxBegun || len(w.remote) == maxRemote) {
 			return nil, OK, nil
 		}
+		if !c.more() { // the next request may take long
+			c.queued.batch.Submit()
+			if err := c.unlessGone(c.out.flush()); err != nil {
+				return nil, OK, err
+			}
+		}
 	}
 }
 
@@ -54,12 +63,13 @@ func (w *worker) begin(r *request) (taken bool, err error) {
 	c := w.conn
 	switch {
 	case r.command == cmdRead && r.length <= maxCopied:
-		done, begun := c.fetch(r)
-		if done {
+		switch c.queued.fetch(r) {
+		case fastread.Done:
 			defer r.release()
 			return true, c.answer(r, OK, c.more())
-		}
-		if begun {
+		case fastread.Queued:
+			return true, nil
+		case fastread.Begun:
 			w.fetched = append(w.fetched, r)
 			return true, nil
 		}
@@ -81,12 +91,12 @@ func (w *worker) begin(r *request) (taken bool, err error) {
 	return false, nil
 }
 
-// fetch reads as far as the disk can without waiting.
-func (c *conn) fetch(r *request) (done, begun bool) {
+// fetch reads as far as the disk can without waiting, and queues nothing.
+func (c *conn) fetch(r *request) fastread.State {
 	if c.fetcher != nil {
-		return c.fetcher.Fetch(c.allowed, r.data, r.off)
+		return fastread.StateOf(c.fetcher.Fetch(c.allowed, r.data, r.off))
 	}
-	return c.quick.ReadNow(c.allowed, r.data, r.off), false
+	return fastread.StateOf(c.quick.ReadNow(c.allowed, r.data, r.off), false)
 }
 
 // pending is how many requests have begun.

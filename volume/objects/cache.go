@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/internal/aio"
 )
 
 // How a folder uses the system's cache.
@@ -63,13 +63,13 @@ func IsInStream(ctx context.Context) bool { return ctx.Value(streamKey{}) != nil
 
 const (
 	directUnit = 4096 // of direct requests, in bytes; disks with smaller blocks take it, too
-	// leastDirect is the shortest direct request, in bytes. For shorter ones, to open the object once more costs more than it saves.
+	// leastDirect is the shortest direct request, in bytes. A shorter one that a thread waits for gains nothing.
 	leastDirect = 128 << 10
 )
 
 // mayPass reports whether a request can pass the cache.
 func (f *Folder) mayPass(p []byte, off int64) bool {
-	return len(p) >= leastDirect && (uint64(off)|uint64(len(p))|uint64(uintptr(unsafe.Pointer(&p[0]))))%directUnit == 0 && !f.noDirect.Load()
+	return len(p) >= leastDirect && aio.IsAligned(p, off) && !f.noDirect.Load()
 }
 
 // refuses reports whether an error says that the file system has no direct requests, or larger blocks. None is tried from then on.
@@ -81,22 +81,6 @@ func (f *Folder) refuses(ctx context.Context, err error) bool {
 		refused(fmt.Errorf("%s: O_DIRECT: %w", f.path, unix.EINVAL))
 	}
 	return true
-}
-
-// getDirectly reads past the cache, unless that has the bytes. It returns false if it has not read them, for whatever reason: the usual read finds that out.
-func (f *Folder) getDirectly(ctx context.Context, name string, off int64, p []byte) bool {
-	if !f.mayPass(p, off) {
-		return false
-	}
-	file, err := f.root().OpenFile(name, os.O_RDONLY|unix.O_DIRECT, 0)
-	if err == nil {
-		defer file.Close()
-		if isCached(file, off, len(p)) {
-			return false
-		}
-		_, err = f.read(file, p, off)
-	}
-	return !f.refuses(ctx, err) && err == nil
 }
 
 // writeDirectly writes the whole blocks of an object past the cache, if it can, and returns the rest. Commit makes them durable like any others.
@@ -124,24 +108,4 @@ func (f *Folder) DropCache(name string) {
 		_ = control(file, func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) }) // advice
 		_ = file.Close()
 	}
-}
-
-// isCached reports whether the system's cache has all of a range. For a file that this user may not write, the system always says so.
-func isCached(file *os.File, off int64, n int) bool {
-	page := int64(os.Getpagesize())
-	from := off / page * page
-	n += int(off - from)
-	pages := make([]byte, (int64(n)+page-1)/page)
-	err := control(file, func(fd int) error {
-		b, err := unix.Mmap(fd, from, n, unix.PROT_READ, unix.MAP_SHARED)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = unix.Munmap(b) }() // it fails only for an address that is not mapped
-		if _, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&b[0])), uintptr(n), uintptr(unsafe.Pointer(&pages[0]))); errno != 0 {
-			return errno
-		}
-		return nil
-	})
-	return err == nil && !slices.ContainsFunc(pages, func(state byte) bool { return state&1 == 0 })
 }

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/internal/aio/aiotest"
 	"github.com/gravenio/graven/internal/test/disk"
 )
 
@@ -52,12 +53,7 @@ func (s *streamed) want(ctx context.Context, off, n int) {
 
 func (s *streamed) inCache(off int64) bool {
 	s.t.Helper()
-	file, err := os.Open(filepath.Join(s.path, "a"))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	defer file.Close()
-	return isCached(file, off, 4096)
+	return aiotest.IsCached(s.t, filepath.Join(s.path, "a"), off)
 }
 
 func TestStreamPassesTheCache(t *testing.T) {

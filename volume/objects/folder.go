@@ -15,6 +15,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/pace"
 )
 
@@ -34,6 +35,7 @@ type Folder struct {
 	read      func(file *os.File, p []byte, off int64) (int, error)
 	syncRange func(fd int, off, n int64, flags int) error
 	noDirect  atomic.Bool // the file system has refused a request past its cache
+	disk      direct.Disk
 
 	mu     sync.Mutex
 	synced map[string]bool // folders whose entry is durable
@@ -131,7 +133,7 @@ func (f *Folder) syncFolder(dir string) error {
 
 // Get implements [Store].
 func (f *Folder) Get(ctx context.Context, name string, off int64, p []byte) error {
-	if IsInStream(ctx) && f.getDirectly(ctx, name, off, p) {
+	if f.getDirectly(ctx, name, off, p) {
 		return nil
 	}
 	return f.failed("read", name, f.readable(name, func() error {
@@ -141,6 +143,9 @@ func (f *Folder) Get(ctx context.Context, name string, off int64, p []byte) erro
 				return err
 			}
 			file.willRead(off, len(p))
+			if file.direct != nil {
+				file.direct.NoteCachedRead()
+			}
 			_, err = f.read(file.File, p, off)
 			switch {
 			case err == nil:

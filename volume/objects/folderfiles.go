@@ -2,6 +2,8 @@ package objects
 
 import (
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/volume/internal/direct"
 )
 
 // maxFiles is how many objects a folder keeps open for reads, which are 128 GiB of a disk. A process may have several folders, so
@@ -44,6 +46,9 @@ func (f *Folder) open(name string) (*openObject, error) {
 		return nil, err
 	}
 	file := newOpenObject(opened)
+	if !f.noDirect.Load() && direct.HasRoom() {
+		file.direct, _ = f.disk.Open(f.root(), name) // without it, the cache is used
+	}
 	other, ok, _ := f.files.PeekOrAdd(name, file)
 	if ok {
 		return other, file.Close()

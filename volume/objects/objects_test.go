@@ -253,17 +253,18 @@ func TestOpenFilesAreBounded(t *testing.T) {
 	t.Parallel()
 	f, dir := newFolder(t)
 	ctx, p := context.Background(), make([]byte, 1)
-	open := func() (n int) {
+	open := func() int {
+		files := map[string]bool{}
 		fds, err := os.ReadDir("/proc/self/fd")
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, fd := range fds {
 			if to, err := os.Readlink("/proc/self/fd/" + fd.Name()); err == nil && strings.HasPrefix(to, dir+"/") {
-				n++
+				files[to] = true // it may be open for direct reads, too
 			}
 		}
-		return n
+		return len(files)
 	}
 	for i := range filesToKeep() + 5 {
 		name := strconv.Itoa(i)

@@ -5,6 +5,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/volume/internal/direct"
 )
 
 // The kernel takes a random read next to cached pages for a sequence, and reads ahead. A folder therefore turns the kernel's read-ahead on only for files that
@@ -51,6 +53,8 @@ func (p *pattern) note(off, n int64) (changed bool) {
 // openObject is an object's file that stays open for reads.
 type openObject struct {
 	*os.File
+	direct *direct.File // the same with O_DIRECT, or nil
+
 	mu      sync.Mutex
 	pattern pattern
 }
@@ -61,13 +65,22 @@ func newOpenObject(file *os.File) *openObject {
 	return o
 }
 
-// willRead adjusts the kernel's read-ahead before a read.
-func (o *openObject) willRead(off int64, n int) {
+// willRead adjusts the kernel's read-ahead before a read, and reports whether it is on.
+func (o *openObject) willRead(off int64, n int) (ahead bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.pattern.note(off, int64(n)) {
 		o.advise()
 	}
+	return o.pattern.ahead
+}
+
+// Close closes both files.
+func (o *openObject) Close() error {
+	if o.direct != nil {
+		_ = o.direct.Close() // it was only read
+	}
+	return o.File.Close()
 }
 
 func (o *openObject) advise() {

@@ -3,6 +3,7 @@ package serving
 import (
 	"context"
 
+	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/fastread"
 	"github.com/gravenio/graven/volume/nbd"
 	"github.com/gravenio/graven/volume/relay"
@@ -69,6 +70,15 @@ func (g *Gateway) Fetch(ctx context.Context, p []byte, off uint64) (done, begun 
 		return f.Fetch(ctx, p, off)
 	}
 	return g.ReadNow(ctx, p, off), false
+}
+
+// FetchOrQueue implements fastread.Queuer.
+func (g *Gateway) FetchOrQueue(ctx context.Context, p []byte, off uint64, batch *direct.Batch, then func(ok bool)) fastread.State {
+	r := g.route.Load()
+	if q, ok := r.own.(fastread.Queuer); ok && r.first {
+		return q.FetchOrQueue(ctx, p, off, batch, then)
+	}
+	return fastread.StateOf(g.Fetch(ctx, p, off))
 }
 
 // Batches implements fastread.Batcher.

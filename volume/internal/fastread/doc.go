@@ -1,5 +1,6 @@
-// Package fastread has two shortcuts between the NBD server and a volume: small reads from another
-// host share a round trip, and large reads send what was read ahead without copying it.
+// Package fastread has three shortcuts between the NBD server and a volume: small reads from this host
+// need no goroutine, small reads from another host share a round trip, and large reads send what was read
+// ahead without copying it.
 //
 // # What it promises
 //
@@ -7,9 +8,9 @@
 //
 // # What it assumes
 //
-// The caller repeats with Read what a batch has left undone, and returns each loan.
+// The caller repeats with Read what a shortcut has left undone, and returns each loan.
 //
 // # Concurrency
 //
-// A [Batcher] and a [Lender] may be called from any goroutine. A [Loan] belongs to one goroutine.
+// A [Queuer], a [Batcher] and a [Lender] may be called from any goroutine. A [Loan] belongs to one goroutine.
 package fastread

@@ -3,6 +3,7 @@ package gate
 import (
 	"context"
 
+	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/fastread"
 	"github.com/gravenio/graven/volume/nbd"
 )
@@ -66,6 +67,14 @@ func (s *session) Fetch(ctx context.Context, p []byte, off uint64) (done, begun 
 		return false, false
 	}
 	return s.Volume.Fetch(ctx, p, off)
+}
+
+// FetchOrQueue implements fastread.Queuer.
+func (s *session) FetchOrQueue(ctx context.Context, p []byte, off uint64, batch *direct.Batch, then func(ok bool)) fastread.State {
+	if q, ok := s.Volume.(fastread.Queuer); ok && s.alone.Load() {
+		return q.FetchOrQueue(ctx, p, off, batch, then)
+	}
+	return fastread.StateOf(s.Fetch(ctx, p, off))
 }
 
 // Batches implements fastread.Batcher.

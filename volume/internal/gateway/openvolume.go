@@ -18,7 +18,7 @@ import (
 
 // Monitor measures a volume while a [Server] has it open.
 type Monitor interface {
-	// Observe is called after each request, from any goroutine. It must not keep its argument.
+	// Observe is called after each request, from any goroutine. It must not block, or keep its argument.
 	Observe(*volume.Request)
 	// Opened is called when the volume is open. The arguments can be used until Closed is called.
 	Opened(stats func() volume.Stats, copying func() mirror.Progress, log *replog.Writer)
@@ -50,7 +50,7 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 		Version: uint32(max(1, g.Record.InitialFormat)), ID: id, Size: uint64(g.Record.SizeBytes), Log: volume.LogOf(g.writer), Ring: grant.Capacity,
 		Term:  format.Term{Epoch: grant.Term.Epoch, Nonce: grant.Term.Nonce},
 		Store: g.volumeStore(), Logger: g.Logger, Reports: true, Upgrade: g.o.Upgrade, Shorten: g.o.Shorten, CollectRate: int(g.CollectRate), Memory: g.memory,
-		MapOnlySnapshots: g.o.Mode == serve && g.o.server.o.MapOnlySnapshots,
+		MapOnlySnapshots: g.o.Mode == serve && g.o.server.o.MapOnlySnapshots, PageCache: g.o.Mode == serve && g.o.server.o.PageCache,
 		Progress: func(done, of int) {
 			text := fmt.Sprintf("opening volume %s: %d of %d objects read", g.Record.Name, done, of)
 			read.Store(&feedback.Progress{Text: text, Done: int64(done), Left: int64(of - done)})

@@ -29,6 +29,7 @@ type ServerOptions struct {
 	ReadCacheSize int64
 
 	MapOnlySnapshots bool // see volume.Options
+	PageCache        bool // the same
 
 	// Attached says that a disk of the kernel is about to use the socket, and needs its lock file.
 	Attached bool

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/gather"
 	"github.com/gravenio/graven/volume/internal/parts"
 	"github.com/gravenio/graven/volume/mirror"
@@ -141,14 +142,27 @@ func (s *Store) GetNow(name string, off int64, p []byte) bool {
 
 // Fetch implements [objects.Fetcher].
 func (s *Store) Fetch(name string, off int64, p []byte) objects.Fetched {
-	from := s.first
-	if s.directory.spread.Load() {
-		n, _ := format.ParseName(name)
-		if from = s.storeOf(n); from == nil {
-			return objects.NotBegun
-		}
+	if from := s.storeByName(name); from != nil {
+		return from.Fetch(name, off, p)
 	}
-	return from.Fetch(name, off, p)
+	return objects.NotBegun
+}
+
+// Direct implements [direct.Store].
+func (s *Store) Direct(name string, off int64, n int) *direct.File {
+	if from := s.storeByName(name); from != nil {
+		return from.Direct(name, off, n)
+	}
+	return nil
+}
+
+// storeByName is storeOf for a name that is parsed only if the volume has several parts.
+func (s *Store) storeByName(name string) *mirror.Store {
+	if !s.directory.spread.Load() {
+		return s.first
+	}
+	n, _ := format.ParseName(name)
+	return s.storeOf(n)
 }
 
 // List implements [objects.Store].

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/gather"
 	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/mirror"
@@ -132,6 +133,7 @@ func (s *Store) GathersAll() bool { return !s.directory.someLocal.Load() && s.fi
 func (*Store) KeepsReserve() bool { return true }
 
 var (
+	_ direct.Store     = (*Store)(nil)
 	_ gather.Store     = (*Store)(nil)
 	_ needs.Inspected  = (*Store)(nil)
 	_ needs.Replicated = (*Store)(nil)

@@ -102,6 +102,7 @@ func (fl *AgentFlags) publisher(a *ui.App, log *slog.Logger) (func(context.Conte
 		o.Gateway = func(ctx context.Context, as publisher.Assignment) error {
 			return runHosted(ctx, a, hostedOrder{Level: fl.level, Spin: fl.spin, Options: manage.HostOptions{
 				Agent: agent, VolumeID: as.VolumeID, EntryID: as.EntryID, Socket: as.Socket, Listen: fl.nbd.gatewayListen, TLS: o.TLS != nil,
+				PageCache: fl.Store.pageCache,
 			}})
 		}
 		log.Info("serving published volumes over NBD", "addr", o.Announce.Proxy.Address)

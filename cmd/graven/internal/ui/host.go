@@ -7,3 +7,8 @@ func HostnameFlag(f *pflag.FlagSet, name *string) {
 	f.StringVar(name, "hostname", "", "`NAME` of this host in the volume's list of hosts (default the machine's)")
 	_ = f.SetAnnotation("hostname", SettingKey, nil)
 }
+
+// PageCacheFlag adds --page-cache.
+func PageCacheFlag(f *pflag.FlagSet, on *bool) {
+	f.BoolVar(on, "page-cache", false, "keep each block that is read from this host's disks in the page cache, and not only blocks that are read again within a minute")
+}

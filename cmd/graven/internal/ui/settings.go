@@ -82,9 +82,11 @@ func ApplySetting(g settings.Value, set *pflag.FlagSet, f *pflag.Flag) error {
 	if !isList {
 		text := strings.Join(g.Texts, ",")
 		if f.Value.Type() == "bool" {
-			if text = boolText(text); text == "" {
+			on, err := settings.ParseBool(text)
+			if err != nil {
 				return fault.Invalidf("%s is %q: must be yes or no", g.Where, g.Texts[0])
 			}
+			text = strconv.FormatBool(on)
 		}
 		if err := set.Set(f.Name, text); err != nil {
 			return fault.Invalidf("%s: %s", g.Where, err)
@@ -104,20 +106,6 @@ func ApplySetting(g settings.Value, set *pflag.FlagSet, f *pflag.Flag) error {
 	}
 	f.Changed = true
 	return nil
-}
-
-// boolText translates yes, no, on and off. It returns "" for a text that is neither true nor false.
-func boolText(text string) string {
-	switch strings.ToLower(text) {
-	case "yes", "y", "on":
-		return "true"
-	case "no", "n", "off":
-		return "false"
-	}
-	if _, err := strconv.ParseBool(text); err != nil {
-		return ""
-	}
-	return text
 }
 
 // RunsForLong reports whether the command is a server: server, agent, dev, etcd, manager, a volume's

@@ -33,7 +33,7 @@ type serveFlags struct {
 	collectRate, copyRate  ui.Size
 	readCache              string
 	readCacheSize          ui.Size
-	mapOnly                bool
+	mapOnly, pageCache     bool
 	transport              ui.TransportFlags
 }
 
@@ -81,6 +81,7 @@ it here, if the other host has no gateway and the volume is not pinned there.`,
 	f.StringVar(&fl.readCache, "read-cache", "", "`FOLDER` in which this host's gateways cache the blocks that they read from other hosts or from S3, such as /var/cache/graven (default: no cache)")
 	f.Var(&fl.readCacheSize, "read-cache-size", "size of the read cache for all its gateways together, 64MiB to 1TiB; 0 for no cache")
 	f.BoolVar(&fl.mapOnly, "map-only-snapshots", false, "make new snapshots keep only their map, which takes less space; this restricts downgrades, so upgrade all hosts first")
+	ui.PageCacheFlag(f, &fl.pageCache)
 	fl.transport.Register(f, verbs.Auto)
 	f.StringVar(&fl.level, "log-level", "info", "lowest `LEVEL` to log: debug, info, warn or error")
 	ui.AsSettings(f, "takeover") // as a lasting setting, it would make two gateways take the volume from each other endlessly
@@ -137,7 +138,7 @@ func (fl *serveFlags) serve(ctx context.Context, a *ui.App, name string) error {
 	defer func() { stopMetrics() }()
 	return m.Serve(ctx, name, manage.GatewayOptions{
 		Socket: fl.socket, SocketUser: fl.socketUser, MigrationListen: fl.migration.String(), Takeover: fl.takeover, Attached: fl.flusher,
-		ReadCache: fl.readCache, ReadCacheSize: int64(fl.readCacheSize), MapOnlySnapshots: fl.mapOnly, Monitor: current.monitor,
+		ReadCache: fl.readCache, ReadCacheSize: int64(fl.readCacheSize), MapOnlySnapshots: fl.mapOnly, PageCache: fl.pageCache, Monitor: current.monitor,
 	}, func(s manage.Served) error {
 		switch stop, err := a.ServeMetrics(fl.metrics, &current); {
 		case err == nil:

@@ -1,0 +1,78 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/direct"
+	"github.com/gravenio/graven/volume/internal/fastread"
+	"github.com/gravenio/graven/volume/layout"
+)
+
+var _ fastread.Queuer = (*Volume)(nil)
+
+// errQueued means that a read has been added to its request's queue.
+var errQueued = errors.New("the read is queued")
+
+// queue is where a request may leave its read.
+type queue struct {
+	volume *Volume
+	batch  *direct.Batch // nil if it may not
+	then   func(ok bool)
+}
+
+// FetchOrQueue is Fetch for the NBD server. It adds a read to the batch instead, if all that is not in
+// memory lies in one piece of an object on this host.
+func (v *Volume) FetchOrQueue(_ context.Context, p []byte, off uint64, batch *direct.Batch, then func(ok bool)) fastread.State {
+	r := v.begin(v.canceled, OpRead, off, uint64(len(p))) // it must not wait for the log either
+	r.noWait = true
+	if isWholeBlocks(p, off) {
+		r.queue = queue{v, batch, then}
+	}
+	switch err := v.read(r, p, off); {
+	case err == nil:
+		_ = v.done(r, nil) // returns its argument
+		return fastread.Done
+	case errors.Is(err, errQueued):
+		return fastread.Queued
+	case errors.Is(err, errBegun):
+		return fastread.Begun
+	}
+	return fastread.NotBegun
+}
+
+// bypassesCache reports whether clients read an object past the page cache. The objects of origins
+// stay there, because clones share them.
+func (rd *reader) bypassesCache(o layout.Object) bool { return !rd.noDirect && o.Volume == rd.id }
+
+// enqueue reports whether it has queued the read of consecutive blocks, which have these checksums.
+func (rd *reader) enqueue(r *request, p []byte, o layout.Object, ref format.Ref, index int, sums []uint32) bool {
+	store, ok := rd.store.backend.(direct.Store)
+	if !ok || r.queue.batch == nil || !rd.bypassesCache(o) {
+		return false
+	}
+	name, off := o.String(), o.Offset(index)
+	file := store.Direct(name, off, len(p))
+	if file == nil {
+		return false
+	}
+	begun := time.Now()
+	r.queue.batch.Add(file, off, p, func(ok bool) {
+		if ok = ok && verifyBlocks(p, ref, sums) == nil; ok {
+			rd.store.health.found(name, off, int64(len(p)))
+			r.measure(stored, begun)
+			r.queue.volume.doneAtOnce(r)
+		}
+		r.queue.then(ok)
+	})
+	return true
+}
+
+// doneAtOnce is done for a goroutine that must not wait for the log of slow requests.
+func (v *Volume) doneAtOnce(r *request) {
+	if v.count(r, nil); r.about.Took >= v.opts.SlowAfter {
+		go v.slow.note(v, &r.about)
+	}
+}

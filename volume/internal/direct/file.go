@@ -1,0 +1,68 @@
+package direct
+
+import (
+	"errors"
+	"os"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/internal/aio"
+)
+
+// File is an object that is open with O_DIRECT.
+type File struct {
+	*os.File
+	disk    *Disk
+	mapping []byte // only for mincore; it is never touched
+	release sync.Once
+	async   bool // the file system begins a read without waiting for it
+	prompt  bool // see aio.Op
+	recent  recent
+
+	shortReads  atomic.Uint32
+	wasUncached atomic.Bool // at the last probe for a short read
+}
+
+func (f *File) inspect(fd int, keepsAtime bool) (err error) {
+	var st unix.Stat_t
+	var fs unix.Statfs_t
+	if err := errors.Join(unix.Fstat(fd, &st), unix.Fstatfs(fd, &fs)); err != nil {
+		return err
+	}
+	// An update of the access time may wait for the journal.
+	switch fs.Type {
+	case unix.XFS_SUPER_MAGIC:
+		f.async, f.prompt = true, !keepsAtime
+	case unix.EXT4_SUPER_MAGIC: // it ignores RWF_NOWAIT when it loads extents, which few files have outside of their inode
+		f.async, f.prompt = true, !keepsAtime && st.Blocks*512 < st.Size+int64(fs.Bsize)
+	}
+	if f.mapping, err = unix.Mmap(fd, 0, int(st.Size), unix.PROT_NONE, unix.MAP_SHARED); err != nil {
+		return errors.ErrUnsupported // and not EINVAL, which is for all files
+	}
+	return nil
+}
+
+// Close does not wait for reads, which end as if the file were open.
+func (f *File) Close() error {
+	f.release.Do(func() {
+		_ = unix.Munmap(f.mapping) // it fails only for an address that is not mapped
+		opened.Add(-1)
+	})
+	return f.File.Close()
+}
+
+// CanQueue reports whether a Batch can read a range at present.
+func (f *File) CanQueue(off int64, n int) bool {
+	return f.async && n <= MaxQueued && (off|int64(n))%aio.Unit == 0 && !f.disk.refused.Load() && !f.disk.Hangs()
+}
+
+// IsCold reports whether a range should be read directly: the page cache seems to lack it, and it was not asked for lately.
+func (f *File) IsCold(off int64, n int) bool {
+	return f.has(off, n) && f.seemsUncached(off, n) && !f.recent.note(off/aio.Unit, int64(len(f.mapping))/aio.Unit+1)
+}
+
+func (f *File) has(off int64, n int) bool {
+	return off >= 0 && n > 0 && off <= int64(len(f.mapping)-n)
+}
