@@ -2,6 +2,7 @@ package copies
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -30,8 +31,9 @@ func (s *lineServer) readAll(reads []lineRead, stream bool) {
 	case !d.noDirect:
 		ctx = direct.Mark(ctx)
 	}
-	// More ranges are a scattered window, for which the kernel's read-ahead pays.
-	if !stream && !d.noDirect && len(reads) <= convoyReads {
+	// More ranges are a scattered window, for which the kernel's read-ahead pays. With several processors,
+	// the completion would wake another thread for this goroutine, which costs more than it saves.
+	if !stream && !d.noDirect && len(reads) <= convoyReads && runtime.GOMAXPROCS(0) == 1 {
 		var wait func() []lineRead
 		if reads, wait = s.queue(reads); wait != nil {
 			defer func() { d.readEach(context.Background(), wait()) }()

@@ -2,6 +2,7 @@ package copies
 
 import (
 	"bytes"
+	"runtime"
 	"testing"
 
 	"github.com/gravenio/graven/internal/aio/aiotest"
@@ -51,7 +52,7 @@ func (c *coldObject) read(blocks int, firsts ...int64) (cached int) {
 }
 
 func TestWhichRangesOfALineFillThePageCache(t *testing.T) {
-	t.Parallel()
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for _, pageCache := range []bool{false, true} {
 		for what, r := range map[string]struct {
 			blocks int
@@ -75,6 +76,7 @@ func TestWhichRangesOfALineFillThePageCache(t *testing.T) {
 }
 
 func TestLineRepeatsADirectReadThatHangs(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	c := newColdObject(t, Options{})
 	aiotest.Stall(t)
 	if cached := c.read(1, 100, 900); cached != 2 {

@@ -3,6 +3,7 @@ package copies
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/aio"
+	"github.com/gravenio/graven/internal/rawsock"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/direct"
 )
@@ -79,7 +81,7 @@ func (h *handler) line(x *exchange) error {
 	defer conn.Close()
 	defer h.disk.lines.remove(conn)
 	if h.disk.lines.add(conn) {
-		_ = (&lineServer{x: x, conn: conn, in: buffered.Reader}).serve() // the client asks by HTTP, which reports errors
+		_ = newLineServer(x, conn, buffered.Reader).serve() // the client asks by HTTP, which reports errors
 	}
 	return nil
 }
@@ -89,7 +91,16 @@ type lineServer struct {
 	x     *exchange // the request that has opened the line
 	conn  net.Conn
 	in    *bufio.Reader
+	out   io.Writer
 	batch direct.Batch
+}
+
+func newLineServer(x *exchange, conn net.Conn, in *bufio.Reader) *lineServer {
+	socket := rawsock.Of(conn)
+	if in.Buffered() == 0 { // as with every client that waits for the upgrade
+		in = bufio.NewReader(socket)
+	}
+	return &lineServer{x: x, conn: conn, in: in, out: socket}
 }
 
 func (s *lineServer) serve() error {
@@ -118,7 +129,7 @@ func (s *lineServer) send(b []byte) error {
 	if err := s.conn.SetWriteDeadline(time.Now().Add(s.x.h.silence)); err != nil {
 		return err
 	}
-	_, err := s.conn.Write(b)
+	_, err := s.out.Write(b)
 	return err
 }
 
