@@ -42,12 +42,13 @@ func (c *Core) cutBelow(lost uint64, why error) {
 }
 
 // Unneeded returns an LSN below which nothing reads the mirror any more. Up to most bytes below the
-// trim LSN stay for replicas that are behind. It cuts the sessions of those that need more; the
-// driver must carry out these Cut effects before it frees the memory.
+// trim LSN stay for replicas that are behind, and at least as many as may be deferred. It cuts the
+// sessions of those that need more; the driver must carry out these Cut effects before it frees the memory.
 func (c *Core) Unneeded(most uint64) uint64 {
 	if c.phase != Open {
 		return 0
 	}
+	most = max(most, 2*c.mostDeferred()) // one send is under way, and the next one is deferred
 	c.cutBelow(c.trim.LSN-min(most, c.trim.LSN), errNoMemory)
 	below := c.trim.LSN
 	for i := range c.replicas {
@@ -73,9 +74,7 @@ func (c *Core) Appended(end uint64) {
 		return
 	}
 	c.tail = end
-	for i := range c.replicas {
-		c.pump(&c.replicas[i])
-	}
+	c.pumpAll()
 }
 
 // Placed is [Core.Appended] for records that need not be sent yet. They leave with the next send
@@ -83,6 +82,12 @@ func (c *Core) Appended(end uint64) {
 func (c *Core) Placed(end uint64) {
 	if c.phase == Open {
 		c.tail = end
+	}
+}
+
+func (c *Core) pumpAll() {
+	for i := range c.replicas {
+		c.pump(&c.replicas[i])
 	}
 }
 
@@ -94,7 +99,7 @@ func (c *Core) pump(r *replica) {
 	switch {
 	case r.stage == filling:
 		limit = c.seal.T // rule: seal before append
-	case r.stage != member:
+	case r.stage != member, c.heldBack(r) > 0, c.gathers(r):
 		return
 	}
 	limit = c.cutAt(r.sent, min(limit, r.trimmed+c.cfg.Capacity)) // rule: space per replica
@@ -110,6 +115,12 @@ func (c *Core) pump(r *replica) {
 		r.sent = to
 		r.pending = append(r.pending, to)
 	}
+}
+
+// gathers says whether records wait for the answer to a small send, and then leave together. A second
+// small send would cost the daemon another sync.
+func (c *Core) gathers(r *replica) bool {
+	return len(r.pending) > 0 && !r.byCard && c.tail-r.durable < c.cfg.SmallSend
 }
 
 // cutAt lowers the limit of a send to a record boundary.
@@ -153,6 +164,7 @@ func (c *Core) advance() {
 		if c.phase == Open && quorum > c.commit {
 			c.commit = quorum
 			c.emit(Effect{Kind: Committed, To: c.commit})
+			c.countCommit()
 		}
 	}
 	c.advanceChange()

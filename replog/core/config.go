@@ -55,6 +55,12 @@ type Config struct {
 	Cut      func(from, to, max uint64) uint64
 	MaxBatch uint64 // bytes in one send; default 512 KiB
 
+	// SmallSend keeps a second send to a replica back until the replica lacks so many bytes; 0 for never.
+	SmallSend uint64
+	// DeferAfter is the number of commits after which the slowest replicas beyond the ack quorum are
+	// deferred; 0 for never. The driver must call [Core.Tick] then.
+	DeferAfter int
+
 	// Daemon returns the daemon of a replica, or "", for texts. It may be nil.
 	Daemon func(replica format.ID) string
 }

@@ -55,6 +55,10 @@ type replica struct {
 	trimmed uint64   // its persisted trim LSN
 	trims   bool     // a Trim is under way while it is a member
 	reseals bool     // a Reseal is under way
+	byCard  bool     // a network card writes its ring in this session
+
+	missed   int  // commits of the trial for which it was too late
+	deferred bool // it is sent records later than the others
 
 	// What the replica has persisted in this term. It stays true when the session ends.
 	sealed     bool
@@ -85,6 +89,8 @@ type Core struct {
 	tail   uint64
 	commit uint64
 	change *change // the replacement under way, or nil
+
+	deferral deferral
 
 	accepted     *Loss // the loss that an operator has accepted, or nil
 	forced       bool  // the log goes on only because the loss was accepted
@@ -191,7 +197,8 @@ func (c *Core) Disconnected(p Peer, why error) {
 		return
 	}
 	r.peer, r.stage, r.reason = p, away, why
-	r.pending, r.trims, r.reseals = r.pending[:0], false, false
+	r.pending, r.trims, r.reseals, r.byCard = r.pending[:0], false, false, false
+	c.SendAll() // rule: a lost session ends a deferral
 	if r.leaving {
 		c.retire(r)
 	}

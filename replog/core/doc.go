@@ -31,6 +31,9 @@
 //	switched    the control plane has changed the set: the new set alone counts as soon as
 //	            an ack quorum of it names the new set in its seals
 //
+// With [Config.DeferAfter], the replicas beyond the ack quorum get records later and in fewer
+// sends. Time is an event, too: [Core.Tick].
+//
 // # What it assumes
 //
 // The driver owns the sessions, the connection to the control plane, and the mirror: a

@@ -39,6 +39,8 @@ func TestAnyEvents(t *testing.T) {
 			"trim":       m.trim,
 			"answer":     m.answer,
 			"over":       m.over,
+			"tick":       func(*rapid.T) { m.c.Tick() },
+			"byCard":     func(t *rapid.T) { m.c.ByCard(m.peer(t)) },
 		})
 	})
 }
@@ -62,6 +64,7 @@ func newAnything(t *rapid.T) *anything {
 	cfg := Config{
 		Term: format.Term{Epoch: 3, Nonce: 3}, Capacity: 1024, SetVersion: 1, Cut: everywhere, MaxBatch: 256,
 		AckQuorum: rapid.IntRange(n/2+1, n).Draw(t, "quorum"), Window: rapid.IntRange(1, 3).Draw(t, "window"),
+		DeferAfter: rapid.IntRange(0, 2).Draw(t, "defer"), SmallSend: uint64(rapid.IntRange(0, 1).Draw(t, "small")) * 256,
 	}
 	for i := range n {
 		cfg.Replicas = append(cfg.Replicas, Replica{ID: format.ID{byte(i + 1)}, State: State(rapid.IntRange(0, 1).Draw(t, "state"))})

@@ -57,6 +57,7 @@ func (c *Core) Replace(r Replacement) (int, error) {
 	}
 	to := c.place(Replica{ID: r.Learner, State: Learner})
 	c.change = &change{from: from, to: to}
+	c.SendAll() // rule: a replacement ends a deferral
 	return to, nil
 }
 

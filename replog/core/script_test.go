@@ -16,12 +16,16 @@ import (
 // TestScripts runs the stories in testdata/scripts. Each command is an event, what is
 // printed are its effects; run with -rewrite to see what a change does to them.
 //
-//	new [states=PPA] [quorum=2] [capacity=1024] [epoch=2] [nonce=epoch] [set=1] [window=2] [batch=256]
+//	new [states=PPA] [quorum=2] [capacity=1024] [epoch=2] [nonce=epoch] [set=1] [window=2] [batch=256] [small=0] [defer]
 //	connect r0 | disconnect r0 <why> | present r0 | prepared r0 | sealed r0 | loadfailed r0
 //	reported r0 [tail=0] [trim=lsn/epoch] [pairs=(1.1@0,..)] [seals=(1.1@0,..)] [evidence=1/64] [set=1]
 //	loaded r0 [tail=..]     what its report said, unless told otherwise
 //	flushed r0 64 | trimmed r0 64 | fenced r0 3.3 | superseded 3.3
 //	append 64 ..            one record each; admitted first, as a driver does
+//	join                    all replicas connect, empty, and become members; prints nothing
+//	commit 8 r0 r1 ..       so many appends of 64 bytes, which these replicas flush in this order; prints who is deferred
+//	busy 10                 up to so many ticks of a deferral, each after an append that is committed
+//	tick | sendall | bycard r0 | deferred | unneeded 0
 //	trim 64 | trimkept | close | status | waiting | recovery
 //
 // Events are of the newest session, r0.1 names an older one. A pair is
@@ -84,6 +88,10 @@ func (s *script) begin() string {
 	cfg := Config{
 		Term: format.Term{Epoch: epoch, Nonce: nonce}, AckQuorum: quorum, Capacity: capacity,
 		SetVersion: set, Window: window, MaxBatch: batch, Cut: s.cut,
+	}
+	s.d.MaybeScanArgs(s.t, "small", &cfg.SmallSend)
+	if s.d.HasArg("defer") {
+		cfg.DeferAfter = 8
 	}
 	for i, st := range states {
 		r := Replica{ID: format.ID{byte(i + 1)}, State: Present}
@@ -258,9 +266,98 @@ func (s *script) event() string {
 	case "waiting":
 		return c.Waiting() + "\n"
 	default:
+		return s.deferralEvent()
+	}
+	return ""
+}
+
+func (s *script) deferralEvent() string {
+	switch s.d.Cmd {
+	case "join":
+		s.join()
+	case "commit":
+		for range s.number(s.word(0)) {
+			s.c.Appended(s.c.Tail() + format.Align)
+			s.bounds = append(s.bounds, s.c.Tail())
+			for _, name := range s.words()[1:] {
+				r := &s.c.replicas[s.number(name[1:])]
+				for len(r.pending) > 0 {
+					s.c.Flushed(r.peer, r.sent)
+				}
+			}
+		}
+		s.c.Effects(nil)
+		return s.deferred()
+	case "tick":
+		s.c.Tick()
+	case "busy":
+		return s.busy()
+	case "sendall":
+		s.c.SendAll()
+	case "bycard":
+		s.c.ByCard(s.peer())
+	case "deferred":
+		return s.deferred()
+	case "unneeded":
+		return fmt.Sprintf("below %d\n", s.c.Unneeded(s.number(s.word(0))))
+	default:
 		s.d.Fatalf(s.t, "unknown command %s", s.d.Cmd)
 	}
 	return ""
+}
+
+func (s *script) join() {
+	for i := range s.sessions {
+		s.sessions[i]++
+		s.c.Connected(Peer{i, s.sessions[i]})
+	}
+	for effects := s.c.Effects(nil); len(effects) > 0; effects = s.c.Effects(nil) {
+		for _, e := range effects {
+			switch e.Kind {
+			case Fence:
+				s.c.Reported(e.Peer, s.report())
+			case Load:
+				s.c.Loaded(e.Peer, format.ScanResult{Pairs: s.report().Pairs})
+			case Seal:
+				s.c.Sealed(e.Peer)
+			}
+		}
+	}
+}
+
+// busy appends a record before each tick, and flushes all that is sent. It counts the sends, until
+// the deferral ends.
+func (s *script) busy() string {
+	sends, ticks := make([]int, len(s.sessions)), uint64(0)
+	flush := func() {
+		for effects := s.c.Effects(nil); len(effects) > 0; effects = s.c.Effects(effects[1:]) {
+			if e := effects[0]; e.Kind == Send {
+				sends[e.Peer.Index]++
+				s.c.Flushed(e.Peer, e.To)
+			}
+		}
+	}
+	for ; ticks < s.number(s.word(0)) && s.c.Deferring(); ticks++ {
+		s.bounds = append(s.bounds, s.c.Tail()+format.Align)
+		s.c.Appended(s.c.Tail() + format.Align)
+		flush()
+		s.c.Tick()
+		flush()
+	}
+	return fmt.Sprintf("%d ticks, sends %v\n", ticks, sends) + s.deferred()
+}
+
+func (s *script) deferred() string {
+	if !s.c.Deferring() {
+		return "none is deferred\n"
+	}
+	out := ""
+	for _, r := range s.c.Status() {
+		if s.c.replicas[r.Index].deferred {
+			out += fmt.Sprintf("r%d is deferred, lag %d, of which %d held back\n", r.Index, r.Lag, r.Deferred)
+		}
+	}
+	return out
 }
 
 func (s *script) append() string {

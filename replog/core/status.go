@@ -17,6 +17,7 @@ type ReplicaStatus struct {
 	Durable   uint64
 	Trimmed   uint64
 	Lag       uint64 // bytes of the log that it has not acknowledged
+	Deferred  uint64 // those of them that the writer holds back because the replica is deferred
 	Reason    error  // why it is away, or nil
 	Settled   bool   // nothing is under way that would change it: it counts and has everything, or could not be reached, or is a learner
 }
@@ -33,7 +34,7 @@ func (c *Core) Status() []ReplicaStatus {
 		s := ReplicaStatus{
 			Replica: r.Replica, Index: i, Stage: stageNames[r.stage], Counts: r.sealed && r.State == Present && r.stage == member,
 			Replacing: c.change != nil && c.change.from == i,
-			Durable:   r.durable, Trimmed: r.trimmed, Lag: c.tail - min(c.tail, r.durable), Reason: r.reason,
+			Durable:   r.durable, Trimmed: r.trimmed, Lag: c.tail - min(c.tail, r.durable), Deferred: c.heldBack(r), Reason: r.reason,
 		}
 		s.Settled = !r.voter || s.Counts && s.Lag == 0 || r.stage == away && r.reason != errNotYet //nolint:errorlint // it is never wrapped
 		out = append(out, s)

@@ -25,6 +25,7 @@ func (c *Core) Trim(to format.TrimPoint) error {
 		c.trims = append(c.trims[:0], c.trims[1:]...)
 	}
 	c.trims = append(c.trims, to)
+	c.SendAll() // a replica is trimmed only as far as it holds the log
 	for i := range c.replicas {
 		c.trimReplica(&c.replicas[i])
 	}

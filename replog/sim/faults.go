@@ -19,6 +19,7 @@ func (w *world) planFaults() {
 	w.hasty = []float64{0, 0.01, 0.1, 0.3}[w.rng.IntN(4)]
 	w.batch = []uint64{256, 1024}[w.rng.IntN(2)]
 	w.swift = []float64{0.3, 0.03, 0.003}[w.rng.IntN(3)]
+	w.small, w.trial = []uint64{0, 512}[w.cfg.Seed/3%2], min(1, int(w.cfg.Seed%3)) // a longer trial would seldom end between two trims
 	w.newWriter()
 	w.planWriters()
 	w.planDaemons()

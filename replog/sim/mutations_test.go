@@ -23,6 +23,7 @@ const (
 	coreTrim   = "replog/core/trim.go"
 	coreRepl   = "replog/core/replace.go"
 	coreStatus = "replog/core/status.go"
+	coreDefer  = "replog/core/deferral.go"
 
 	simControl = "replog/sim/control.go"
 	simNode    = "replog/sim/node.go"
@@ -153,6 +154,14 @@ func mutations() []mutation {
 		{"a present replica is never created again", []patch{{coreStatus, "return r.State != Present && !r.everSealed // rule: a present replica is never created again", "return r != nil"}}},
 		{"a removed replica is never created again", []patch{{createGo, "if p.dir.removed(s.Replica) { // rule: a removed replica is never created again", "if false {"}}},
 		{"a sealed replica is never created again", []patch{{coreStatus, "return r.State != Present && !r.everSealed // rule: a present replica is never created again", "return r.State != Present"}}},
+
+		// The rules of a deferral. Without the tick the log stops; the others bound a delay.
+		{"the tick ends a deferral", []patch{{coreDefer, "if !c.Deferring() { // rule: the tick ends a deferral", "if true {"}}},
+		{"a pause ends a deferral", []patch{{coreDefer, "paused := c.tail == d.tail // rule: a pause ends a deferral", "paused := false"}}},
+		{"a late record ends a deferral", []patch{{coreDefer, "late := c.commit < d.tail  // rule: a late record ends a deferral", "late := false"}}},
+		{"a deferred replica catches up", []patch{{coreDefer, "case d.ticks%catchUpTicks == 0: // rule: a deferred replica catches up", "case false:"}}},
+		{"a lost session ends a deferral", []patch{{coreGo, "c.SendAll() // rule: a lost session ends a deferral", "// weakened"}}},
+		{"a replacement ends a deferral", []patch{{coreRepl, "c.SendAll() // rule: a replacement ends a deferral", "// weakened"}}},
 
 		// The rules of the control plane, which this package simulates.
 		{"control compares the epoch", []patch{{simControl, "case now.Epoch > term.Epoch: // rule: control compares the epoch\n", "case now.Epoch > term.Epoch && term.Epoch > 0:\n\t\treturn nil, false\n\tcase now.Epoch > term.Epoch:\n"}}},

@@ -22,9 +22,10 @@ import (
 //
 // All records are 128 bytes and have a letter for a name.
 //
-//	stage [replicas=3] [ack=2] [spares=0] [allocated] [lanes]    replicas r0.. are empty and present
+//	stage [replicas=3] [ack=2] [spares=0] [allocated] [lanes] [defer]    replicas r0.. are empty and present
 //
-// With lanes, the network cards of writers that run the core write into the rings.
+// With lanes, the network cards of writers that run the core write into the rings. With defer, these writers
+// defer replicas, and the ring takes 256 records.
 //
 // A writer by hand:
 //
@@ -56,8 +57,12 @@ import (
 //	start w | open w | open w wait       wait: it must not open
 //	run w until=loading|joint|promoted   or a phase, or r2=sealing
 //	append w A B [nowait|hangs]          nowait: not yet, hangs: never acknowledged
+//	append w A within=5ms                it must be acknowledged so soon
+//	stream w for=5ms [waits=5ms]         a record each millisecond, which must be acknowledged so soon
+//	deferred w                           the replicas from which it holds records back
+//	has w r2 A within=5ms [streaming]    the replica must acknowledge the record so soon
 //	trim w at=A | die w [drop] | sleep w 10s | hold w r2 | release w r2
-//	waiting w | acceptloss w
+//	waiting w | acceptloss w | renew w | break w r0
 //	time 10s
 func TestScenario(t *testing.T) {
 	t.Parallel()
@@ -138,7 +143,7 @@ func (s *story) act() (string, error) {
 		return s.onDaemon()
 	case "replace", "abandon", "backup", "restore", "record", "control":
 		return s.onControl()
-	case "start", "open", "run", "die", "sleep", "hold", "release", "waiting", "acceptloss":
+	case "start", "open", "run", "die", "sleep", "hold", "release", "waiting", "acceptloss", "stream", "deferred", "has", "renew", "break":
 		return s.onWriter()
 	case "time":
 		d, err := time.ParseDuration(s.word(0))
@@ -164,7 +169,14 @@ func (s *story) begin() (string, error) {
 			lanes = true
 		}
 	}
-	s.stage = newStage(replicas, ack, spares, state, lanes)
+	capacity := uint64(0)
+	if s.says("defer") {
+		capacity = 256 * 128
+	}
+	s.stage = newStage(replicas, ack, spares, state, lanes, capacity)
+	if s.says("defer") {
+		s.w.trial, s.w.small = 8, 1024
+	}
 	return fmt.Sprintf("%d of %d replicas acknowledge", ack, replicas), nil
 }
 
@@ -184,6 +196,18 @@ func (s *story) number(key string) int {
 		panic(err)
 	}
 	return n
+}
+
+// duration returns the value of key=5ms, or else otherwise.
+func (s *story) duration(key string, otherwise time.Duration) time.Duration {
+	if s.arg(key) == "" {
+		return otherwise
+	}
+	d, err := time.ParseDuration(s.arg(key))
+	if err != nil {
+		panic(err)
+	}
+	return d
 }
 
 // word returns the i-th word that is not a key=value, or "".

@@ -20,8 +20,8 @@ type stage struct {
 	images  map[int]*pmemtest.Medium // of pools, for later
 }
 
-func newStage(replicas, ack, spares int, state core.State, lanes bool) *stage {
-	cfg := Config{Seed: 1, Replicas: replicas, Ack: ack, Lanes: lanes, Trace: true}.withDefaults()
+func newStage(replicas, ack, spares int, state core.State, lanes bool, capacity uint64) *stage {
+	cfg := Config{Seed: 1, Replicas: replicas, Ack: ack, Lanes: lanes, Capacity: capacity, Trace: true}.withDefaults()
 	cfg.Spares = spares
 	w := newWorld(cfg)
 	w.faults, w.byHand, w.sizes, w.batch = false, true, 1, 1024

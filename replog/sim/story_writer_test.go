@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,6 +41,17 @@ func (s *story) onWriter() (string, error) {
 		return s.until(name, s.arg("until"))
 	case "append":
 		return s.appendTo(x)
+	case "stream":
+		s.stream(x, s.duration("for", 0), s.duration("waits", patience))
+	case "deferred":
+		return deferredOf(x), nil
+	case "renew":
+		now := s.w.control.clone()
+		x.follow(&now)
+	case "break":
+		s.seat(x).link.broke()
+	case "has":
+		s.has(x)
 	case "trim":
 		return s.trimTo(x)
 	case "die":
@@ -148,7 +161,7 @@ func (s *story) appendTo(x *writer) (string, error) {
 	if s.says("nowait") {
 		return "not acknowledged yet", nil
 	}
-	done := s.run(patience, func() bool { return x.core.Commit() >= last || x.core.Phase() == core.Over })
+	done := s.within(s.duration("within", patience), func() bool { return x.core.Commit() >= last || x.core.Phase() == core.Over })
 	switch {
 	case x.core.Phase() == core.Over:
 		return "", x.core.Err()
@@ -158,6 +171,52 @@ func (s *story) appendTo(x *writer) (string, error) {
 		return "not acknowledged", nil
 	}
 	return "acknowledged", nil
+}
+
+// stream appends a record each millisecond, without waiting for the one before.
+func (s *story) stream(x *writer, d, waits time.Duration) {
+	for end := s.w.now + d; s.w.now < end && s.w.violation == nil; {
+		if err := x.admit(payload('.')); err != nil {
+			panic(err)
+		}
+		h := x.record(payload('.'))
+		s.w.after(waits, func() {
+			if !x.dead && x.core.Commit() < h.End() {
+				s.w.fail("liveness", "the record at LSN %d is not acknowledged after %v", h.LSN, waits)
+			}
+		})
+		s.within(time.Millisecond, func() bool { return false })
+	}
+}
+
+// within is run, but takes no step after the time is over.
+func (s *story) within(d time.Duration, done func() bool) bool {
+	s.w.after(d, func() {})
+	return s.run(d, done)
+}
+
+func deferredOf(x *writer) string {
+	var names []string
+	for _, r := range x.core.Status() {
+		if r.Deferred > 0 {
+			names = append(names, r.ID.String())
+		}
+	}
+	return cmp.Or(strings.Join(names, " "), "none")
+}
+
+// has expects that a replica acknowledges a record in time.
+func (s *story) has(x *writer) {
+	id, end, within := s.seat(x).id, s.record(s.names()[0]).to, s.duration("within", patience)
+	has := func() bool { return slices.Contains(x.core.Copies(end), id) }
+	if s.says("streaming") {
+		s.stream(x, within, patience)
+	} else {
+		s.within(within, has)
+	}
+	if !has() {
+		s.w.fail("liveness", "replica %v lacks the log up to LSN %d after %v", id, end, within)
+	}
 }
 
 func (s *story) trimTo(x *writer) (string, error) {

@@ -62,6 +62,7 @@ type Stats struct {
 	Abandoned    int // replacements that were abandoned
 	Restores     int // of the control plane from a backup
 	Shrinks      int // of a thin pool's rings
+	Ticks        int // of writers that defer replicas
 }
 
 // Add adds another run's counts.
@@ -78,6 +79,7 @@ func (s *Stats) Add(o Stats) {
 	s.Losses += o.Losses
 	s.Trims += o.Trims
 	s.Shrinks += o.Shrinks
+	s.Ticks += o.Ticks
 	s.Takeovers += o.Takeovers
 	s.Replacements += o.Replacements
 	s.Promotions += o.Promotions
@@ -130,6 +132,8 @@ type world struct {
 	brittle   float64            // how often a daemon crashes right after a request
 	hasty     float64            // how often a writer dies right after an append
 	batch     uint64             // largest send, in bytes
+	small     uint64             // see core.Config.SmallSend
+	trial     int                // see core.Config.DeferAfter
 	swift     float64            // how often a piece of a post lands during one access of the pool to its medium
 	damaged   map[format.ID]bool // replicas that have lost records and were not repaired yet
 	others    int                // number of replicas of other logs so far

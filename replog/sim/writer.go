@@ -32,6 +32,7 @@ type writer struct {
 	again   *writer       // the same process, retrying with a higher epoch
 	goal    int           // number of appends after which it is done
 	asked   bool          // it has requested its learner's promotion
+	ticking bool          // a tick is planned
 }
 
 // newWriter starts a writer. It gets an epoch from the control plane and opens the log.
@@ -47,7 +48,7 @@ func (w *world) newWriterAbove(epoch uint64) *writer {
 	x := &writer{w: w, granted: now, goal: 10}
 	cfg := core.Config{
 		Term: term, AckQuorum: w.cfg.Ack, Capacity: w.cfg.Capacity, SetVersion: now.version,
-		Window: 1 + w.rng.IntN(3), MaxBatch: w.batch,
+		Window: 1 + w.rng.IntN(3), MaxBatch: w.batch, DeferAfter: w.trial, SmallSend: w.small,
 	}
 	for _, m := range now.set {
 		cfg.Replicas = append(cfg.Replicas, core.Replica{ID: m.id, State: m.state})
@@ -176,6 +177,7 @@ func (x *writer) learn(m member, replaces format.ID) {
 	if err != nil {
 		return // another one is under way; a later renewal repeats this
 	}
+	x.dispatch()
 	for len(x.seats) <= i {
 		x.seats = append(x.seats, &seat{gone: true})
 	}
@@ -211,6 +213,22 @@ func (x *writer) dispatch() {
 		}
 		x.w.model.check(&claims[i])
 	}
+	x.tickLater()
+}
+
+// tickLater plans the next tick while replicas are deferred.
+func (x *writer) tickLater() {
+	if x.ticking || !x.core.Deferring() {
+		return
+	}
+	x.ticking = true
+	x.w.after(core.TickMillis*time.Millisecond, func() {
+		x.event(func(c *core.Core) {
+			x.ticking = false
+			x.w.stats.Ticks++
+			c.Tick()
+		})
+	})
 }
 
 // ask implements [carrier].
