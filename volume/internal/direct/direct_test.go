@@ -80,6 +80,7 @@ func TestFailedReadsDisturbNoOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	var b Batch
+	aiotest.Uncache(t, f.Name()) // or else the dirty page fails the read
 	_, first := add(t, &b, f, 1)
 	_, evicted := add(t, &b, closed, 2)
 	_, short := add(t, &b, f, 9)
