@@ -4205,7 +4205,7 @@ components:
         problem:
           type: object
           x-go-type-skip-optional-pointer: false
-          description: Why the job has failed or was cancelled.
+          description: Why the job has failed or was cancelled. Its `detail` also says which room the job keeps now, so it can change.
           allOf:
             - $ref: '#/components/schemas/Problem'
         created_at: {type: string, format: date-time}
@@ -4294,7 +4294,7 @@ components:
       type: object
       required: [object, detail]
       properties:
-        object: {type: string, maxLength: 256}
+        object: {type: string, maxLength: 256, description: 'Its name; the volume''s ID and a slash if a whole copy is missing.'}
         place: {type: string, maxLength: 512}
         blocks: {type: integer, format: int64, description: How many blocks can't be read.}
         daemon_id: {type: string, maxLength: 64, description: Set if only the copy on this daemon is damaged.}
@@ -4313,7 +4313,7 @@ components:
         owner: {type: string, minLength: 1, maxLength: 320, description: 'The caller, as text for users.'}
         kinds:
           type: array
-          description: The kinds of jobs that the caller can do.
+          description: The kinds of jobs that the caller can do. With `import_cleanup`, an agent also discards the data of an upload whose owner has gone.
           maxItems: 32
           items: {type: string, maxLength: 32}
         daemon_id: {$ref: '#/components/schemas/ID'}

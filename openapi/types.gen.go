@@ -1500,7 +1500,7 @@ type ClaimJobRequest struct {
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	JobID UUID `json:"job_id,omitempty,omitzero"`
 
-	// Kinds The kinds of jobs that the caller can do.
+	// Kinds The kinds of jobs that the caller can do. With `import_cleanup`, an agent also discards the data of an upload whose owner has gone.
 	Kinds []string `json:"kinds"`
 
 	// Owner The caller, as text for users.
@@ -2496,7 +2496,7 @@ type Job struct {
 	// Owner The gateway, agent or command that works on the job, or that was the last to do so.
 	Owner string `json:"owner,omitempty,omitzero"`
 
-	// Problem Why the job has failed or was cancelled.
+	// Problem Why the job has failed or was cancelled. Its `detail` also says which room the job keeps now, so it can change.
 	Problem *Problem `json:"problem,omitempty"`
 
 	// Progress How far the present step of a job is. Owners report it about every 2 seconds.
@@ -2538,8 +2538,10 @@ type JobDamage struct {
 	// DaemonID Set if only the copy on this daemon is damaged.
 	DaemonID string `json:"daemon_id,omitempty,omitzero"`
 	Detail   string `json:"detail"`
-	Object   string `json:"object"`
-	Place    string `json:"place,omitempty,omitzero"`
+
+	// Object Its name; the volume's ID and a slash if a whole copy is missing.
+	Object string `json:"object"`
+	Place  string `json:"place,omitempty,omitzero"`
 }
 
 // JobKind defines model for JobKind.

@@ -2691,7 +2691,7 @@ export interface components {
             /** @description What the job's owner has said so far. */
             notices?: components["schemas"]["JobNotice"][];
             result?: components["schemas"]["JobResult"];
-            /** @description Why the job has failed or was cancelled. */
+            /** @description Why the job has failed or was cancelled. Its `detail` also says which room the job keeps now, so it can change. */
             problem?: components["schemas"]["Problem"];
             /** Format: date-time */
             created_at: string;
@@ -2796,6 +2796,7 @@ export interface components {
             changed?: boolean;
         };
         JobDamage: {
+            /** @description Its name; the volume's ID and a slash if a whole copy is missing. */
             object: string;
             place?: string;
             /**
@@ -2814,7 +2815,7 @@ export interface components {
             claim_id: components["schemas"]["UUID"];
             /** @description The caller, as text for users. */
             owner: string;
-            /** @description The kinds of jobs that the caller can do. */
+            /** @description The kinds of jobs that the caller can do. With `import_cleanup`, an agent also discards the data of an upload whose owner has gone. */
             kinds: string[];
             daemon_id?: components["schemas"]["ID"];
             /** @description The folders and buckets that an agent reaches, as URLs. Each includes the places below it. */
