@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -64,8 +65,13 @@ func needsDirtyBytes(t *testing.T, path string) {
 }
 
 // TestFileSyncIsWritten checks that nothing is left unwritten after a sync.
-func TestFileSyncIsWritten(t *testing.T) {
-	t.Parallel()
+func TestFileSyncIsWritten(t *testing.T) { // not parallel: with one processor, AIO would sync
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	syncIsWritten(t)
+}
+
+func syncIsWritten(t *testing.T) {
+	t.Helper()
 	path, p := newFilePool(t, 1<<20)
 	must(t, p.Close())
 	needsDirtyBytes(t, path)

@@ -26,13 +26,8 @@ func main() {
 	}
 	ui.CleanVariables()
 	ctx, stop := ui.Signals(context.Background())
-	code := run(ctx, os.Args[1:], ui.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
+	a := &ui.App{Streams: ui.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}, OwnsProcess: true}
+	code := a.Execute(ctx, newRootCommand(a), os.Args[1:])
 	stop()
 	os.Exit(code)
-}
-
-// run executes a command line and returns the exit status.
-func run(ctx context.Context, args []string, s ui.Streams) int {
-	a := &ui.App{Streams: s}
-	return a.Execute(ctx, newRootCommand(a), args)
 }

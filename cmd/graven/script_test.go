@@ -29,3 +29,9 @@ func call(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("exit status %d, want %s", status, args[0])
 	}
 }
+
+// run executes a command line and returns the exit status.
+func run(ctx context.Context, args []string, s ui.Streams) int {
+	a := &ui.App{Streams: s}
+	return a.Execute(ctx, newRootCommand(a), args)
+}

@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/internal/aio"
 )
 
 // File is a medium in a file or on a block device, written with pwrite and synced with
@@ -80,8 +83,14 @@ func (m *File) WriteAt(p []byte, off int64) error {
 	return err
 }
 
-// Sync implements [Medium] with fdatasync.
+// Sync implements [Medium] with fdatasync. A process with one processor submits it by AIO if it can: Go would
+// otherwise have to hand that processor to another thread for each sync.
 func (m *File) Sync() error {
+	if runtime.GOMAXPROCS(0) == 1 {
+		if err := aio.Fdatasync(m.f); !errors.Is(err, aio.ErrRefused) {
+			return err
+		}
+	}
 	return uninterrupted("fdatasync", func() error { return unix.Fdatasync(int(m.f.Fd())) })
 }
 

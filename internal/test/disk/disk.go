@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -142,6 +143,26 @@ func ShutDown(t *testing.T, folder string) {
 	if err := unix.IoctlSetPointerInt(int(f.Fd()), shutdown, 2); err != nil { // without flushing the journal
 		t.Fatalf("shut down %s: %v", folder, err)
 	}
+}
+
+// Freeze makes all writes to the file system of a folder hang, until thaw is called or the test ends.
+func Freeze(t *testing.T, folder string) (thaw func()) {
+	t.Helper()
+	const freezeCall, thawCall = 0xc0045877, 0xc0045878 // FIFREEZE, FITHAW
+	f, err := os.Open(folder)
+	if err != nil {
+		t.Fatal(err)
+	}
+	thaw = sync.OnceFunc(func() {
+		if err := errors.Join(unix.IoctlSetInt(int(f.Fd()), thawCall, 0), f.Close()); err != nil {
+			t.Errorf("thaw %s: %v", folder, err)
+		}
+	})
+	t.Cleanup(thaw)
+	if err := unix.IoctlSetInt(int(f.Fd()), freezeCall, 0); err != nil {
+		t.Fatalf("freeze %s: %v", folder, err)
+	}
+	return thaw
 }
 
 // Tool returns the path of a tool. If it is not installed, Tool skips the test, or fails it

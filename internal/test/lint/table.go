@@ -77,7 +77,8 @@ func Table() []Package {
 		}},
 		{Path: "cmd/graven/internal/cmdtest/scene", Imports: []string{"cmd/graven/internal/ui", "server", "store", "volume/control"}, Harness: true},
 		{Path: "cmd/graven/internal/cmdtest", Imports: []string{"cmd/graven/internal/ui", "openapi"}, Harness: true},
-		{Path: "cmd/graven/internal/ui", Imports: []string{".", "agent", "apiclient", "identity", "internal/apicall", "internal/fault", "internal/labels", "internal/logopen", "internal/settings", "internal/textfile", "internal/wait", "internal/words", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "replog", "volume/manage"}, Tests: []string{"pmemlog/format"}},
+		{Path: "cmd/graven/internal/ui", Imports: []string{".", "agent", "apiclient", "cmd/graven/internal/procs", "identity", "internal/apicall", "internal/fault", "internal/labels", "internal/logopen", "internal/settings", "internal/textfile", "internal/wait", "internal/words", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "replog", "volume/manage"}, Tests: []string{"pmemlog/format"}},
+		{Path: "cmd/graven/internal/procs", Imports: []string{"internal/aio"}},
 		{Path: "internal/test/testcluster", Imports: []string{
 			".", "agent", "internal/publisher", "internal/test/await", "internal/test/controlplane", "internal/test/testport", "internal/wait", "openapi", "rdmaio", "replog", "store", "volume/copies", "volume/manage",
 		}, Harness: true},
@@ -181,7 +182,7 @@ func Table() []Package {
 		{Path: "rdmaio/card"},
 		{Path: "pmemlog/pmemtest", Imports: []string{"pmemlog", "pmemlog/crc32c", "pmemlog/media"}, Harness: true},
 		{Path: "pmemlog", Imports: []string{"internal/demand", "pmemlog/format", "pmemlog/media", "pmemlog/crc32c"}},
-		{Path: "pmemlog/media", Imports: []string{"pmemlog/format", "pmemlog/persist", "pmemlog/crc32c"}},
+		{Path: "pmemlog/media", Imports: []string{"internal/aio", "pmemlog/format", "pmemlog/persist", "pmemlog/crc32c"}},
 		{Path: "pmemlog/persist", Imports: []string{"pmemlog/crc32c"}},
 		{Path: "pmemlog/format", Imports: []string{"pmemlog/crc32c"}, Pure: true},
 		{Path: "pmemlog/crc32c", Pure: true},

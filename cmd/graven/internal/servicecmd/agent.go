@@ -124,6 +124,9 @@ runs the gateways of some of them.`,
 			return m.RepairCopies(ctx, volumeID, "agent "+fl.ID)
 		}
 		defer watchExpiry(cmd.Context(), a.Loaded)()
+		if o.Media != agent.MediaPmem { // a fault in a mapped pool keeps its processor while it waits for a disk
+			a.ScaleProcessors(cmd.Context(), fl.spin)
+		}
 		return asFlag(agent.Serve(cmd.Context(), o))
 	}
 	return cmd

@@ -87,6 +87,7 @@ func host(ctx context.Context, a *ui.App) error {
 	if o.Logger, err = ui.NewLogger(a.LogTo(), order.Level); err != nil {
 		return err
 	}
+	a.ScaleProcessors(ctx, order.Spin)
 	m, err := manage.New(o)
 	if err != nil {
 		return err

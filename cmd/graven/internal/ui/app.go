@@ -38,6 +38,8 @@ type App struct {
 	Given     map[string]settings.Value // settings from variables and the config file, for flags that the command line does not set
 	log       *logQueue                 // in front of Err, for server, agent and dev
 	Build     Build
+	// OwnsProcess says that the command is all that this process runs, unlike in a test.
+	OwnsProcess bool
 
 	adminFileDenied bool // AdminFile would apply if this user could read it
 

@@ -2,12 +2,14 @@ package ui
 
 import (
 	"cmp"
+	"context"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	sdk "github.com/gravenio/graven"
+	"github.com/gravenio/graven/cmd/graven/internal/procs"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -58,6 +60,14 @@ func TCPSpinFlag(f *pflag.FlagSet, spin *time.Duration) {
 // Check returns a usage error for an invalid flag.
 func (s *SpinFlags) Check() error {
 	return cmp.Or(CheckSpin(rdmaSpin, s.RDMA), CheckSpin(TCPSpin, s.TCP))
+}
+
+// ScaleProcessors has the number of Go's processors follow the load until ctx ends, for a gateway or an agent.
+// A process that polls keeps all.
+func (a *App) ScaleProcessors(ctx context.Context, s SpinFlags) {
+	if a.OwnsProcess && s == (SpinFlags{}) {
+		go procs.Govern(ctx)
+	}
 }
 
 // CheckSpin checks the value of the flag --rdma-spin or --tcp-spin.

@@ -126,6 +126,7 @@ func (fl *serveFlags) serve(ctx context.Context, a *ui.App, name string) error {
 	if fl.flusher {
 		ui.BecomeFlusher(ctx, o.Logger)
 	}
+	a.ScaleProcessors(ctx, fl.transport.Spin)
 	m, err := a.VolumesWith(o)
 	if err != nil {
 		return err
