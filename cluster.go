@@ -32,8 +32,8 @@ import (
 
 // Config says how to reach a cluster, and how logs and volumes are opened. The zero value reaches the
 // same cluster as the command line: empty fields come from the variables GRAVEN_API, GRAVEN_TLS_CA,
-// GRAVEN_TLS_CERT, GRAVEN_TLS_KEY, GRAVEN_TOKEN, GRAVEN_TOKEN_FILE, GRAVEN_VIA and GRAVEN_TCP_SPIN, or
-// from the file that GRAVEN_CONFIG names. Volumes also take these settings of `graven volume serve`:
+// GRAVEN_TLS_CERT, GRAVEN_TLS_KEY, GRAVEN_TOKEN, GRAVEN_TOKEN_FILE, GRAVEN_VIA, GRAVEN_TCP_SPIN and GRAVEN_NO_DEFERRAL,
+// or from the file that GRAVEN_CONFIG names. Volumes also take these settings of `graven volume serve`:
 // hostname, replace-after, collect-rate, copy-rate, read-cache, read-cache-size, page-cache, migration-listen, socket-user and rdma-spin.
 type Config struct {
 	// API has the URLs of the API servers, separated by commas. The default is http://127.0.0.1:7070.
@@ -51,6 +51,9 @@ type Config struct {
 	// TCPSpin is how long an append that waits alone polls the TCP connections to the daemons before it sleeps, such as 20 µs.
 	// That saves the time of waking up if this program and the daemons have free CPUs. It has no effect with TLS. The default is 0.
 	TCPSpin time.Duration
+	// NoDeferral sends each record, and each write to a volume, to all replicas at once. By default, the replicas beyond
+	// the ack quorum get them up to 20 ms later while appends follow each other closely, which saves syncs and CPU time.
+	NoDeferral bool
 	// Name, Takeover, WaitForSpace and QuorumTimeout apply only to logs.
 
 	// Name is what the control plane shows other users about this writer. The default is the program's name.
@@ -97,7 +100,7 @@ func (c *Config) complete(g given) error {
 	if c.TCPSpin < 0 || c.TCPSpin > time.Second {
 		return fmt.Errorf("graven: Config.TCPSpin is %v: must be 0 to 1s", c.TCPSpin)
 	}
-	return nil
+	return parse(g, "no-deferral", &c.NoDeferral, settings.ParseBool)
 }
 
 // Cluster is a connection to a cluster. Make it with [Connect].

@@ -141,6 +141,11 @@ func TestConfig(t *testing.T) { // not in parallel: it changes the environment
 		t.Errorf("a setting that is no duration: %v", err)
 	}
 	t.Setenv("GRAVEN_TCP_SPIN", "20us")
+	t.Setenv("GRAVEN_NO_DEFERRAL", "maybe")
+	if _, err := graven.Connect(graven.Config{}); err == nil || !strings.Contains(err.Error(), `GRAVEN_NO_DEFERRAL is "maybe"`) {
+		t.Errorf("a setting that is no switch: %v", err)
+	}
+	t.Setenv("GRAVEN_NO_DEFERRAL", "yes")
 	write("- nothing")
 	if _, err := graven.Connect(graven.Config{}); err == nil || !strings.Contains(err.Error(), file) {
 		t.Errorf("a broken file: %v", err)

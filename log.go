@@ -106,7 +106,7 @@ func (l *Log) Close() error {
 // Open opens a log for writing. It uses the cluster's connections, which must stay open.
 func (c *Cluster) Open(ctx context.Context, log string) (*Log, error) {
 	w, err := replog.Open(ctx, c.Daemons.Control(c.API(), c.cfg.Name), replog.OpenRequest{Log: log, Takeover: c.cfg.Takeover}, c.Daemons.Options(replog.Options{
-		WaitForSpace: c.cfg.WaitForSpace, QuorumTimeout: c.cfg.QuorumTimeout, ReplaceAfter: c.cfg.ReplaceAfter, Log: c.cfg.Logger,
+		WaitForSpace: c.cfg.WaitForSpace, QuorumTimeout: c.cfg.QuorumTimeout, ReplaceAfter: c.cfg.ReplaceAfter, NoDeferral: c.cfg.NoDeferral, Log: c.cfg.Logger,
 	}))
 	if errors.Is(err, ErrInUse) {
 		return nil, fmt.Errorf("%w; wait until it has closed the log, or set Config.Takeover to fence it", err)

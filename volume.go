@@ -48,7 +48,7 @@ func (c *Cluster) Volumes() (*manage.Manager, error) { return (*c.volumes)() }
 
 func (c *Cluster) newManager() (*manage.Manager, error) {
 	g := *c.given
-	o := manage.Options{API: c.API(), Hostname: g.text("hostname"), ReplaceAfter: c.cfg.ReplaceAfter, Memory: c.cfg.Memory, Logger: c.cfg.Logger}
+	o := manage.Options{API: c.API(), Hostname: g.text("hostname"), ReplaceAfter: c.cfg.ReplaceAfter, NoDeferral: c.cfg.NoDeferral, Memory: c.cfg.Memory, Logger: c.cfg.Logger}
 	transport := verbs.Options{Mode: verbs.Mode(c.cfg.Via), TCP: tcp.Options{Spin: c.cfg.TCPSpin}}
 	err := errors.Join(
 		parse(g, "collect-rate", &o.CollectRate, words.ParseSize), parse(g, "copy-rate", &o.CopyRate, words.ParseSize),

@@ -25,7 +25,12 @@ func (p *peer) carryOut(ctx context.Context, conn rdmaio.Session, e core.Effect)
 		}
 		p.report = rep
 		p.noteRoute(conn)
-		p.w.event(func(c *core.Core) { c.Reported(e.Peer, rep) })
+		p.w.event(func(c *core.Core) {
+			if p.route.Card != "" {
+				c.ByCard(e.Peer)
+			}
+			c.Reported(e.Peer, rep)
+		})
 		return nil
 	case core.Load:
 		return p.load(ctx, conn, e)

@@ -32,6 +32,9 @@ func (w *Writer) dispatch() {
 		case core.Committed:
 			w.timeline.committed(&w.waiting, e.To)
 			w.finish(e.To, nil)
+			if w.core.Deferring() { // only a commit begins a deferral
+				w.ticks.Start()
+			}
 			continue
 		case core.Opened:
 			w.signalOpened()

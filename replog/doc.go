@@ -21,7 +21,8 @@
 // A Writer may be used from any number of goroutines. [core.Core] makes its decisions, under
 // one lock. Records that are appended while a flush is under way are sent together with the
 // next one (group commit without timers). While appends come one at a time, each caller receives
-// the acknowledgements itself, unless they come with TLS ([rdmaio.Inbox]).
+// the acknowledgements itself, unless they come with TLS ([rdmaio.Inbox]). The replicas beyond the
+// ack quorum may get records later ([Options.NoDeferral]); a timer runs only for as long.
 //
 // # On the wire
 //

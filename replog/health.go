@@ -100,7 +100,7 @@ func (h *health) update(status []core.ReplicaStatus, lag float64) (worst, learne
 	since := make(map[format.ID]time.Time, len(status))
 	for i := range status {
 		s := &status[i]
-		if well := s.Counts && float64(s.Lag) <= lag || s.State == core.Learner && s.Stage != "away"; well {
+		if well := s.Counts && float64(s.Lag-s.Deferred) <= lag || s.State == core.Learner && s.Stage != "away"; well {
 			continue
 		}
 		begun, known := h.since[s.ID]

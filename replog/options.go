@@ -8,6 +8,7 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
+	"github.com/gravenio/graven/internal/demand"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -72,6 +73,12 @@ type Options struct {
 	// ends.
 	AcceptLoss func(ctx context.Context, l core.Loss) bool
 
+	// NoDeferral has each record sent to all replicas at once. Otherwise, while appends follow each other closely, the
+	// slowest replicas beyond the ack quorum get the records up to 20 ms later, and no replica gets a second message
+	// until it lacks 64 KiB. That saves syncs and CPU time, but the newest records are only on an ack quorum, and
+	// a replica that stalls delays appends once by up to 4 ms. Sessions by RDMA defer nothing.
+	NoDeferral bool
+
 	// Short says that the caller keeps the log shorter than this process's memory, and calls
 	// [Writer.Release] after each trim. Then a log is opened whose ring does not fit, as long as
 	// its records do. Its sessions use TCP, since an RDMA card needs all of the ring.
@@ -79,6 +86,10 @@ type Options struct {
 
 	// room returns how much memory the process may still use, in bytes. Tests replace it.
 	room func() uint64
+
+	// Tests replace the clock of the ticks, and catchUpTime.
+	clock   func(do func()) demand.Clock
+	catchUp time.Duration
 }
 
 func (o Options) withDefaults() Options {
@@ -89,6 +100,7 @@ func (o Options) withDefaults() Options {
 		o.room = cgroupRoom
 	}
 	setDefault(&o.Window, core.DefaultWindow)
+	setDefault(&o.catchUp, catchUpTime)
 	setDefault(&o.RetryFirst, 20*time.Millisecond)
 	setDefault(&o.RetryMax, 2*time.Second)
 	setDefault(&o.DialTimeout, 3*time.Second)

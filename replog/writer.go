@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/demand"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"
@@ -50,6 +51,7 @@ type Writer struct {
 
 	quorum   quorumWatch
 	guard    *guard
+	ticks    demand.Timer
 	loss     *core.Loss    // the accepted loss of acknowledged records, or nil
 	recorded chan struct{} // closed once the control plane has recorded the loss
 
@@ -80,6 +82,10 @@ func start(g Grant, c Control, o Options, begun time.Time) (*Writer, error) {
 		Term: g.Term, AckQuorum: g.AckQuorum, Capacity: g.Capacity, SetVersion: g.SetVersion,
 		Daemon: w.daemonOf, Window: o.Window, Cut: func(from, to, most uint64) uint64 { return w.mirror.Cut(from, to, most) }, // which is mapped later
 	}
+	if !o.NoDeferral {
+		cfg.DeferAfter, cfg.SmallSend = deferAfter, smallSend
+	}
+	w.initTicks()
 	members := setOf(g.Replicas)
 	for _, r := range members {
 		cfg.Replicas = append(cfg.Replicas, core.Replica{ID: r.ID, State: r.State})
@@ -210,16 +216,25 @@ func (w *Writer) Waiting() string {
 // Settle waits until no replica is being filled any more: each one either holds everything or
 // is unreachable.
 func (w *Writer) Settle(ctx context.Context) error {
+	return w.awaitAll(ctx, func(s *core.ReplicaStatus) bool { return s.Settled })
+}
+
+// awaitAll waits until something holds for all replicas. None stays deferred meanwhile.
+func (w *Writer) awaitAll(ctx context.Context, holds func(*core.ReplicaStatus) bool) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.settling++
 	defer func() { w.settling-- }()
 	for {
-		if err := w.errLocked(); err != nil || w.settledLocked() {
+		if err := w.errLocked(); err != nil || w.holdsForAll(holds) {
 			return err
 		}
+		if w.core.Deferring() {
+			w.core.SendAll()
+			w.dispatch()
+		}
 		changed := w.changed
-		w.mu.Unlock()
+		w.unlockAndSend()
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -231,9 +246,9 @@ func (w *Writer) Settle(ctx context.Context) error {
 	}
 }
 
-func (w *Writer) settledLocked() bool {
+func (w *Writer) holdsForAll(holds func(*core.ReplicaStatus) bool) bool {
 	for _, s := range w.core.Status() {
-		if !s.Settled {
+		if !holds(&s) {
 			return false
 		}
 	}
@@ -245,7 +260,10 @@ func (w *Writer) settledLocked() bool {
 // the mirror's memory, so Read and Trim fail afterwards. It returns when everything that the
 // writer started has ended, and may be called twice. Its error is ErrTrimLost if the last trim may
 // be undone at the next open.
+//
+// Close first waits up to 200 ms for connected replicas that lack committed records, unless Options.NoDeferral is set.
 func (w *Writer) Close() error {
+	w.catchUp()
 	trimmed := w.keepTrim()
 	if !w.stop() {
 		return nil
@@ -281,6 +299,7 @@ func (w *Writer) stop() bool {
 	w.dispatch()
 	w.unlockAndSend()
 	w.quorum.stop()
+	w.ticks.Stop()
 	w.cancel()
 	w.running.Wait()
 	if first {

@@ -19,11 +19,23 @@ type logStore struct {
 	t     *testing.T
 	log   *ringLog
 	built atomic.Int64 // blocks
+	sent  atomic.Int64 // calls of SendAll that no recipe has followed yet
 }
+
+// deferringLog counts the calls of SendAll.
+type deferringLog struct {
+	Log
+	calls *atomic.Int64
+}
+
+func (l deferringLog) SendAll() { l.calls.Add(1) }
 
 var _ objects.ByRecipe = (*logStore)(nil)
 
 func (s *logStore) PutByRecipe(ctx context.Context, name string, b, recipe []byte) error {
+	if s.sent.Add(-1) < 0 {
+		s.t.Errorf("deferred replicas were not sent the records of %s", name)
+	}
 	n, _ := format.ParseName(name)
 	r, err := format.DecodeRecipe(recipe, n)
 	if err != nil {
@@ -45,7 +57,7 @@ func TestSegmentsByRecipe(t *testing.T) {
 	d, m := newTrueDisk(t, size, 1)
 	store := &logStore{memory: m, t: t, log: d.log}
 	edit := d.edit
-	d.edit = func(o *Options) { edit(o); o.Store = store }
+	d.edit = func(o *Options) { edit(o); o.Store, o.Log = store, deferringLog{o.Log, &store.sent} }
 	v, seed := d.open(), testseed.New(t)
 	random, want := rand.New(rand.NewPCG(seed, 0)), make([]byte, size)
 	for written := 0; written < 4*size; {

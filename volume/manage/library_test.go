@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -84,6 +85,32 @@ func TestServeAnswersDuringReady(t *testing.T) {
 		return done
 	}), done)
 	d.want(0, 0, 4096)
+}
+
+// watchedDaemons remember the options of the last writer.
+type watchedDaemons struct {
+	*graven.Daemons
+	last *atomic.Pointer[replog.Options]
+}
+
+func (d watchedDaemons) Options(o replog.Options) replog.Options {
+	d.last.Store(&o)
+	return d.Daemons.Options(o)
+}
+
+func TestNoDeferralReachesTheLog(t *testing.T) {
+	t.Parallel()
+	d := newDisk(t, single(4096))
+	c := get(graven.Connect(graven.Config{API: api, Via: "tcp", NoEnvironment: true}))(t)
+	defer c.Close()
+	for _, off := range []bool{false, true} {
+		var last atomic.Pointer[replog.Options]
+		m := get(manage.New(manage.Options{API: c.API(), Daemons: watchedDaemons{c.Daemons, &last}, Hostname: "h1", NoDeferral: off}))(t)
+		must(t, get(m.Open(t.Context(), d.name, manage.GatewayOptions{}))(t).Close())
+		if got := last.Load().NoDeferral; got != off {
+			t.Errorf("NoDeferral is %v, and %v for the log", off, got)
+		}
+	}
 }
 
 // silentDaemons are daemons whose replicas never answer.

@@ -39,6 +39,8 @@ type Options struct {
 	// CollectRate limits garbage collection while a volume is idle, and CopyRate limits rebuilds and
 	// moves. Both are in bytes a second, at least 1 MiB; 0 selects the default.
 	CollectRate, CopyRate int64
+	// NoDeferral sends each write to all replicas of its volume's log at once; see replog.Options.
+	NoDeferral bool
 
 	// OpenTimeout is how long a call that opens a volume waits while too few replicas, or the store,
 	// answer. It then fails with [ErrUnavailable]: after 30 s if 0, never if negative. A deadline of
@@ -87,7 +89,7 @@ func New(o Options) (*Manager, error) {
 	}
 	return &Manager{cluster: gateway.Cluster{
 		API: o.API, Daemons: o.Daemons, Logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), Hostname: host, Dedicated: o.Dedicated,
-		ReplaceAfter: cmp.Or(o.ReplaceAfter, defaultReplaceAfter), CollectRate: o.CollectRate, CopyRate: o.CopyRate,
+		ReplaceAfter: cmp.Or(o.ReplaceAfter, defaultReplaceAfter), CollectRate: o.CollectRate, CopyRate: o.CopyRate, NoDeferral: o.NoDeferral,
 		OpenTimeout: cmp.Or(o.OpenTimeout, defaultOpenTimeout), Memory: &gateway.MemoryBudget{Limit: uint64(o.Memory)},
 	}}, nil
 }

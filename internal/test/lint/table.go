@@ -151,7 +151,7 @@ func Table() []Package {
 		{Path: "volume/rbddiff", Pure: true},
 		{Path: "replog/control", Imports: []string{"apiclient", "internal/release", "openapi", "pmemlog/format", "replog", "replog/core"}},
 		{
-			Path: "replog", Imports: []string{"internal/burst", "rdmaio/card", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "pmemlog/format", "replog/core"},
+			Path: "replog", Imports: []string{"internal/burst", "internal/demand", "rdmaio/card", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "pmemlog/format", "replog/core"},
 			Tests: []string{"pmemlog"},
 		},
 		{Path: "replog/sim", Imports: []string{"replog/core", "pmemlog", "pmemlog/format", "pmemlog/pmemtest"}, Harness: true},

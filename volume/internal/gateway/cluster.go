@@ -31,6 +31,7 @@ type Cluster struct {
 	Hostname              string        // of this host, in the volumes' lists of hosts
 	ReplaceAfter          time.Duration // of unavailable replicas and copies; negative for never
 	CollectRate, CopyRate int64         // in bytes a second; 0 for the defaults
+	NoDeferral            bool          // see replog.Options
 
 	// OpenTimeout is how long an open without a deadline waits for what does not answer; forever unless positive.
 	OpenTimeout time.Duration

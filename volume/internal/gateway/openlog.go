@@ -30,7 +30,7 @@ func (g *Gateway) openLog(ctx context.Context) error {
 		return err
 	}
 	writer, r := g.openRequest()
-	open := logopen.For(g.logAPI(), g.Daemons, writer, r, replog.Options{ReplaceAfter: g.ReplaceAfter, Log: g.Logger, Short: short})
+	open := logopen.For(g.logAPI(), g.Daemons, writer, r, replog.Options{ReplaceAfter: g.ReplaceAfter, NoDeferral: g.NoDeferral, Log: g.Logger, Short: short})
 	open.Control, open.Options.Dial = recordedOpen{open.Control, g}, g.reach.watching(open.Options.Dial)
 	if recovery != nil {
 		open.AcceptLoss = func(quiet func(), refuse context.CancelCauseFunc) func(context.Context, core.Loss) bool {

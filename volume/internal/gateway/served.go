@@ -74,7 +74,7 @@ func (g *Gateway) laggingReplicas() (daemons map[string]error, stalled bool) {
 	daemons = map[string]error{}
 	status := g.writer.Status()
 	for i, r := range g.writer.Routes() { // in the order of status
-		if i < len(status) && status[i].ID == r.Replica && status[i].State != core.Learner && (!status[i].Counts || status[i].Lag > 0) {
+		if i < len(status) && status[i].ID == r.Replica && status[i].State != core.Learner && (!status[i].Counts || status[i].Lag > status[i].Deferred) {
 			daemons[r.Daemon] = status[i].Reason
 		}
 	}

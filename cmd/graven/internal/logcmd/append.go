@@ -38,6 +38,7 @@ type appendFlags struct {
 
 	quorumTimeout time.Duration
 	replaceAfter  time.Duration
+	noDeferral    bool
 }
 
 func newLogAppend(a *ui.App) *cobra.Command {
@@ -76,6 +77,7 @@ commit.`,
 	fl.transport.Register(f, verbs.Auto)
 	ui.DurationVar(f, &fl.quorumTimeout, "quorum-timeout", 0, "fail after this time without an ack quorum, such as 5s; 0 waits")
 	ui.DurationVar(f, &fl.replaceAfter, "replace-after", fl.replaceAfter, "replace a replica that is unavailable, or far behind, for this time; 0 or less for never")
+	ui.NoDeferralFlag(f, &fl.noDeferral)
 	f.StringVar(&fl.metrics, "metrics-listen", "", "`HOST:PORT` on this machine to serve /metrics on, while the command runs")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := fl.check(); err != nil {
@@ -107,7 +109,7 @@ func (fl *appendFlags) check() error {
 }
 
 func (fl *appendFlags) options() replog.Options {
-	o := replog.Options{WaitForSpace: fl.trim, QuorumTimeout: fl.quorumTimeout, ReplaceAfter: fl.replaceAfter}
+	o := replog.Options{WaitForSpace: fl.trim, QuorumTimeout: fl.quorumTimeout, ReplaceAfter: fl.replaceAfter, NoDeferral: fl.noDeferral}
 	if o.ReplaceAfter <= 0 {
 		o.ReplaceAfter = -1 // in the options, 0 selects the default
 	}

@@ -27,6 +27,7 @@ const (
 type nbdFlags struct {
 	listen, advertise, gatewayListen string
 	gateways                         int32
+	noDeferral                       bool
 }
 
 func (fl *nbdFlags) register(f *pflag.FlagSet) {
@@ -34,6 +35,7 @@ func (fl *nbdFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&fl.advertise, "nbd-advertise", "", "`HOST` or HOST:PORT at which NBD clients connect (default that of --nbd-listen, or else the host of --advertise)")
 	f.Int32Var(&fl.gateways, "gateways", defaultGateways, "with --nbd-listen: how many gateways of published volumes to run at most, `N`; 0 to be only a proxy")
 	f.StringVar(&fl.gatewayListen, "gateway-listen", ":10810-11833", "`PORTS` at which other agents reach these gateways, as [ADDRESS]:PORT[-PORT]; without an address, the one by which this host reaches the daemons")
+	ui.NoDeferralFlag(f, &fl.noDeferral)
 }
 
 // splitAddress reads HOST or HOST:PORT.
@@ -100,7 +102,7 @@ func (fl *AgentFlags) publisher(a *ui.App, log *slog.Logger) (func(context.Conte
 			Proxy: openapi.Proxy{Address: net.JoinHostPort(fl.nbdHost(), port), TLS: o.TLS != nil}, Gateways: fl.nbd.gateways, Stores: agent.StoreURLs(),
 		}
 		o.Gateway = func(ctx context.Context, as publisher.Assignment) error {
-			return runHosted(ctx, a, hostedOrder{Level: fl.level, Spin: fl.spin, Options: manage.HostOptions{
+			return runHosted(ctx, a, hostedOrder{Level: fl.level, Spin: fl.spin, NoDeferral: fl.nbd.noDeferral, Options: manage.HostOptions{
 				Agent: agent, VolumeID: as.VolumeID, EntryID: as.EntryID, Socket: as.Socket, Listen: fl.nbd.gatewayListen, TLS: o.TLS != nil,
 				PageCache: fl.Store.pageCache,
 			}})

@@ -28,6 +28,8 @@ type hostedOrder struct {
 	Options manage.HostOptions
 	Level   string
 	Spin    ui.SpinFlags
+
+	NoDeferral bool
 }
 
 // runHosted runs a gateway in a process of its own, so that it can't take the agent's pool down.
@@ -88,6 +90,7 @@ func host(ctx context.Context, a *ui.App) error {
 		return err
 	}
 	a.ScaleProcessors(ctx, order.Spin)
+	o.NoDeferral = order.NoDeferral
 	m, err := manage.New(o)
 	if err != nil {
 		return err

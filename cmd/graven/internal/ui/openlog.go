@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
@@ -32,3 +34,8 @@ func (a *App) ExplainWait(ctx context.Context, api *openapi.ClientWithResponses,
 }
 
 func (a *App) noteWait(reason string) { Note(a.Err, "note: %s", reason) }
+
+// NoDeferralFlag adds --no-deferral.
+func NoDeferralFlag(f *pflag.FlagSet, on *bool) {
+	f.BoolVar(on, "no-deferral", false, "send each write to all replicas of its log at once, and not up to 20ms later to those beyond the ack quorum")
+}

@@ -34,6 +34,7 @@ type serveFlags struct {
 	readCache              string
 	readCacheSize          ui.Size
 	mapOnly, pageCache     bool
+	noDeferral             bool
 	transport              ui.TransportFlags
 }
 
@@ -82,6 +83,7 @@ it here, if the other host has no gateway and the volume is not pinned there.`,
 	f.Var(&fl.readCacheSize, "read-cache-size", "size of the read cache for all its gateways together, 64MiB to 1TiB; 0 for no cache")
 	f.BoolVar(&fl.mapOnly, "map-only-snapshots", false, "make new snapshots keep only their map, which takes less space; this restricts downgrades, so upgrade all hosts first")
 	ui.PageCacheFlag(f, &fl.pageCache)
+	ui.NoDeferralFlag(f, &fl.noDeferral)
 	fl.transport.Register(f, verbs.Auto)
 	f.StringVar(&fl.level, "log-level", "info", "lowest `LEVEL` to log: debug, info, warn or error")
 	ui.AsSettings(f, "takeover") // as a lasting setting, it would make two gateways take the volume from each other endlessly
@@ -108,6 +110,7 @@ func (fl *serveFlags) options(a *ui.App) (o manage.Options, err error) {
 	o, err = a.VolumeOptions(fl.transport)
 	o.Logger, o.Hostname, o.CollectRate, o.CopyRate = log, host, int64(fl.collectRate), int64(fl.copyRate)
 	o.ReplaceAfter = cmp.Or(fl.replaceAfter, -1) // as a flag, 0 means never
+	o.NoDeferral = fl.noDeferral
 	return o, err
 }
 
