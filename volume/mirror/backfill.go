@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/internal/headroom"
@@ -32,6 +33,28 @@ type backfill struct {
 	lacks    uint64    // bytes, while the rebuild is stopped
 	stopped  time.Time // zero unless the disk had no room for them
 	begun    bool      // a rebuild was admitted
+
+	refused []format.Name // the last objects of background work that the disk has refused, at most maxRefused
+}
+
+// maxRefused exceeds the objects that a job stores at a time.
+const maxRefused = 64
+
+// notePut takes the result of a PUT.
+func (m *member) notePut(n format.Name, refused bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	b := &m.backfill
+	if b.refused = slices.DeleteFunc(b.refused, func(o format.Name) bool { return o == n }); refused {
+		b.refused = append(b.refused[max(0, len(b.refused)+1-maxRefused):], n)
+	}
+}
+
+// wasRefused reports whether the disk has refused each of these objects to background work.
+func (m *member) wasRefused(names []format.Name) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return !slices.ContainsFunc(names, func(n format.Name) bool { return !slices.Contains(m.backfill.refused, n) })
 }
 
 // classFor returns the class in which a copy can get so many bytes, or "" if its disk has no room for them. A copy that
@@ -51,7 +74,8 @@ func (m *member) classFor(lacks uint64) reserve.Class {
 // unless all of them fit: a part of a copy would take room, and protect nothing. sizes has the objects that the copy
 // must have.
 func (m *member) admit(ctx context.Context, missing []format.Name, sizes map[format.Name]int64) (context.Context, error) {
-	if m.registered().Complete { // a repair restores what the disk had
+	refused := m.wasRefused(missing)
+	if m.registered().Complete && !refused { // a repair restores what the disk had
 		return reserve.As(ctx, reserve.Guests), nil
 	}
 	if _, err := m.check(ctx); err != nil {
@@ -67,6 +91,12 @@ func (m *member) admit(ctx context.Context, missing []format.Name, sizes map[for
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b := &m.backfill
+	if refused { // another copy has taken them from a job, which must not pass the limit by way of a repair
+		if m.classFor(lacks) != reserve.Background {
+			return nil, &daemonError{m.copy.Daemon, reserve.ErrForGuests}
+		}
+		b.refused = nil
+	}
 	if b.standing == unmeasured {
 		if b.standing = fresh; 2*lacks <= all {
 			b.standing = behind

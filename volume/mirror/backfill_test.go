@@ -238,3 +238,30 @@ func TestJobStopsAtTheLimit(t *testing.T) {
 		t.Errorf("%q", c.log)
 	}
 }
+
+// The other copy has taken the object, so a comparison finds it missing. That is no loss to repair with the guests' room.
+func TestRefusedObjectIsNotRepaired(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	small(c.hosts[0])
+	s := c.gateway(c.options(), nil)
+	c.putSegments(s, 1, 9)
+	refused, b := c.object(10, 64)
+	if err := s.Put(reserve.As(t.Context(), reserve.Background), refused.String(), b); !errors.Is(err, objects.ErrFull) {
+		t.Fatal(err)
+	}
+	lost, _ := c.object(9, 64)
+	all := s.registry.all()
+	m := all[slices.IndexFunc(all, func(m *member) bool { return m.copy.Daemon == "d1" })]
+	sizes := map[format.Name]int64{refused: int64(len(b)), lost: int64(len(b))}
+	if _, err := m.admit(t.Context(), []format.Name{refused}, sizes); !errors.Is(err, reserve.ErrForGuests) {
+		t.Errorf("the job's object: %v", err)
+	}
+	if ctx, err := m.admit(t.Context(), []format.Name{lost}, sizes); err != nil || reserve.IsBackground(ctx) {
+		t.Errorf("a lost object is not repaired as a guest's write: %v", err)
+	}
+	c.putSegments(s, 10, 10)
+	if _, err := m.admit(t.Context(), []format.Name{refused}, sizes); err != nil {
+		t.Errorf("after a guest has stored the object: %v", err)
+	}
+}

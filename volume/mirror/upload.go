@@ -110,10 +110,11 @@ func (p *upload) sendTo(ctx context.Context, m *member) error {
 		if err == nil {
 			err = m.do(ctx, p.give)
 		}
-		if errors.Is(err, objects.ErrFull) && !reserve.IsBackground(ctx) {
+		full := errors.Is(err, objects.ErrFull)
+		if m.notePut(p.name, full && reserve.IsBackground(ctx)); full && !reserve.IsBackground(ctx) {
 			m.setFull()
 		}
-		final := err == nil || isGone(err) || errors.Is(err, objects.ErrFull) || errors.Is(err, copies.ErrConflict) || errors.Is(err, copies.ErrRequest)
+		final := err == nil || isGone(err) || full || errors.Is(err, copies.ErrConflict) || errors.Is(err, copies.ErrRequest)
 		if final || !complete || ctx.Err() != nil || max(time.Since(begun), m.silence()) > p.opts.Patience {
 			return err
 		}
