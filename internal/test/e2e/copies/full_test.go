@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/openapi"
 )
 
 // newSmallSite is an idleSite on which the disk of d1 has 100 MiB.
@@ -79,7 +80,9 @@ func TestCopyLeavesASlowlyFillingDisk(t *testing.T) {
 		})
 	})
 	h.StartAgent(true)
-	tended(h, "the copy has moved", func() bool { return h.Holders("v1") == "d2 d4" && len(h.AlarmTexts()) == 0 })
+	tended(h, "the copy has moved", func() bool { // d1 is still too small to stand in for another host
+		return h.Holders("v1") == "d2 d4" && slices.Equal(h.Alarms(), []openapi.AlarmKind{openapi.AlarmNoSpareRoom})
+	})
 	useVolume(h, "v1").do("write 66M 64M")
 }
 
