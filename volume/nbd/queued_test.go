@@ -138,7 +138,7 @@ func TestClientGoesDuringQueuedReads(t *testing.T) {
 	resume := aiotest.Stall(t)
 	gone.send(blockReads(queuedBlocks))
 	await.Until(t, "all reads are queued", func() bool { return disk.queued.Load() == queuedBlocks })
-	gone.Close()
+	_ = gone.Close()
 	resume()
 	next := chosen(t, path)
 	next.send(blockReads(queuedBlocks))

@@ -85,7 +85,7 @@ func TestFailedReadsDisturbNoOthers(t *testing.T) {
 	_, evicted := add(t, &b, closed, 2)
 	_, short := add(t, &b, f, 9)
 	_, last := add(t, &b, f, 3)
-	closed.Close()
+	_ = closed.Close()
 	b.Submit()
 	if got := [...]bool{first(), evicted(), short(), last()}; got != [...]bool{true, false, false, true} || !f.CanQueue(0, unit) {
 		t.Errorf("the reads have succeeded: %v; further reads are queued: %v", got, f.CanQueue(0, unit))
@@ -180,8 +180,8 @@ func TestOpenFilesAreCountedOnce(t *testing.T) {
 	full := !HasRoom()
 	opened.Add(-maxOpen)
 	during := opened.Load()
-	f.Close()
-	f.Close()
+	_ = f.Close()
+	_ = f.Close()
 	if !full || during != before+1 || opened.Load() != before {
 		t.Errorf("full: %v; %d files, then %d, then %d", full, before, during, opened.Load())
 	}

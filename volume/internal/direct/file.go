@@ -36,7 +36,7 @@ func (f *File) inspect(fd int, keepsAtime bool) (err error) {
 	case unix.XFS_SUPER_MAGIC:
 		f.async, f.prompt = true, !keepsAtime
 	case unix.EXT4_SUPER_MAGIC: // it ignores RWF_NOWAIT when it loads extents, which few files have outside of their inode
-		f.async, f.prompt = true, !keepsAtime && st.Blocks*512 < st.Size+int64(fs.Bsize)
+		f.async, f.prompt = true, !keepsAtime && uint64(st.Blocks)*512 < uint64(st.Size)+uint64(fs.Bsize)
 	}
 	if f.mapping, err = unix.Mmap(fd, 0, int(st.Size), unix.PROT_NONE, unix.MAP_SHARED); err != nil {
 		return errors.ErrUnsupported // and not EINVAL, which is for all files
