@@ -58,7 +58,7 @@ func TestReadmeQuotesTheBenchmarks(t *testing.T) {
 		pages[i] = string(text)
 	}
 	readme, benchmarks := pages[0], pages[1]
-	rows := regexp.MustCompile(`(?m)^\|[^|]+(\| [\d,]+ )(\| [\d,]+ \| [\d,]+ \|)$`).FindAllStringSubmatch(readme, -1)
+	rows := regexp.MustCompile(`(?m)^\|[^|]+(\| [\d,]+ )(\| [\d,]+ \| [\d,–]+ \|)$`).FindAllStringSubmatch(readme, -1)
 	if len(rows) == 0 {
 		t.Fatal("README.md has no row with the figures of Graven and two peers")
 	}
