@@ -33,8 +33,6 @@ type backfill struct {
 	lacks    uint64    // bytes, while the rebuild is stopped
 	stopped  time.Time // zero unless the disk had no room for them
 	begun    bool      // a rebuild was admitted
-
-	refused []format.Name // the last objects of background work that the disk has refused, at most maxRefused
 }
 
 // maxRefused exceeds the objects that a job stores at a time.
@@ -44,9 +42,8 @@ const maxRefused = 64
 func (m *member) notePut(n format.Name, refused bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b := &m.backfill
-	if b.refused = slices.DeleteFunc(b.refused, func(o format.Name) bool { return o == n }); refused {
-		b.refused = append(b.refused[max(0, len(b.refused)+1-maxRefused):], n)
+	if m.refused = slices.DeleteFunc(m.refused, func(o format.Name) bool { return o == n }); refused {
+		m.refused = append(m.refused[max(0, len(m.refused)+1-maxRefused):], n)
 	}
 }
 
@@ -54,7 +51,7 @@ func (m *member) notePut(n format.Name, refused bool) {
 func (m *member) wasRefused(names []format.Name) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return !slices.ContainsFunc(names, func(n format.Name) bool { return !slices.Contains(m.backfill.refused, n) })
+	return !slices.ContainsFunc(names, func(n format.Name) bool { return !slices.Contains(m.refused, n) })
 }
 
 // classFor returns the class in which a copy can get so many bytes, or "" if its disk has no room for them. A copy that
@@ -95,7 +92,7 @@ func (m *member) admit(ctx context.Context, missing []format.Name, sizes map[for
 		if m.classFor(lacks) != reserve.Background {
 			return nil, &daemonError{m.copy.Daemon, reserve.ErrForGuests}
 		}
-		b.refused = nil
+		m.refused = nil
 	}
 	if b.standing == unmeasured {
 		if b.standing = fresh; 2*lacks <= all {

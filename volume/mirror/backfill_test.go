@@ -250,6 +250,7 @@ func TestRefusedObjectIsNotRepaired(t *testing.T) {
 	if err := s.Put(reserve.As(t.Context(), reserve.Background), refused.String(), b); !errors.Is(err, objects.ErrFull) {
 		t.Fatal(err)
 	}
+	s.reconciler.poll() // the control plane's answer must not make the gateway forget the refusal
 	lost, _ := c.object(9, 64)
 	all := s.registry.all()
 	m := all[slices.IndexFunc(all, func(m *member) bool { return m.copy.Daemon == "d1" })]

@@ -40,6 +40,7 @@ type member struct {
 
 	forGuests uint64 // the same
 	backfill  backfill
+	refused   []format.Name // the last objects of background work that the disk has refused, at most maxRefused
 }
 
 func newMember(o *Options, c Copy, grant string) *member {
