@@ -53,6 +53,7 @@ func (d *Disk) put(c *volumeCopy, name format.Name, size int64, body io.Reader, 
 	if err != nil {
 		return err
 	}
+	u.Expect(size)
 	if err = receive(u, name, size, body); err == nil {
 		err = d.mayReplace(u, file, name, size)
 	}

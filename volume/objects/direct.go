@@ -3,6 +3,8 @@ package objects
 import (
 	"context"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/gravenio/graven/volume/internal/direct"
 )
 
@@ -44,4 +46,16 @@ func (f *Folder) getDirectly(ctx context.Context, name string, off int64, p []by
 	}
 	_, err = f.read(file.File, p, off)
 	return !f.refuses(ctx, err) && err == nil
+}
+
+// Expect tells an empty upload its final size. On ext4 it allocates the object in one piece, whose reads need not wait for
+// a block of extents. Elsewhere it does nothing: some file systems don't compress what was allocated ahead.
+func (u *Upload) Expect(size int64) {
+	_ = control(u.file, func(fd int) error { // the writes report a lack of room
+		var fs unix.Statfs_t
+		if size <= writeBehind || unix.Fstatfs(fd, &fs) != nil || fs.Type != unix.EXT4_SUPER_MAGIC {
+			return nil
+		}
+		return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, 0, size)
+	})
 }

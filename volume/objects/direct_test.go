@@ -1,7 +1,10 @@
 package objects
 
 import (
+	"errors"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/internal/aio/aiotest"
 	"github.com/gravenio/graven/volume/internal/direct"
@@ -37,5 +40,24 @@ func TestMarkedReadFillsTheCacheWhenItIsRepeated(t *testing.T) {
 		if s.want(direct.Mark(t.Context()), 8192, 1<<20); s.inCache(8192) != repeated {
 			t.Errorf("repeated: %v, cached: %v", repeated, !repeated)
 		}
+	}
+}
+
+func TestExpectAllocatesOnlyOnExt4(t *testing.T) {
+	t.Parallel()
+	const size = 4 << 20
+	u, err := newStreamed(t, aiotest.Dir(t)).Upload("b")
+	if err != nil {
+		t.Fatal(err)
+	}
+	u.Expect(size)
+	var st unix.Stat_t
+	var fs unix.Statfs_t
+	fd := int(u.file.Fd())
+	if err := errors.Join(unix.Fstat(fd, &st), unix.Fstatfs(fd, &fs), u.Abort()); err != nil {
+		t.Fatal(err)
+	}
+	if st.Size != 0 || (st.Blocks*512 >= size) != (fs.Type == unix.EXT4_SUPER_MAGIC) {
+		t.Errorf("%d bytes in %d sectors, on a file system of type %#x", st.Size, st.Blocks, fs.Type)
 	}
 }
