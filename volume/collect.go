@@ -221,7 +221,7 @@ func (gc *collector) moveSpan(ctx context.Context, m *merger, b *format.Builder,
 	if err := gc.reader.fetch(r, *buf, from.Object, some[0].Ref, int(first)); err != nil {
 		return err
 	}
-	var front *format.Front
+	var front *front
 	if from.Version == format.Version2 {
 		var err error
 		if front, err = gc.reader.frontOf(r, from.Object, some[0].Ref); err != nil {

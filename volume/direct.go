@@ -47,13 +47,30 @@ func (v *Volume) FetchOrQueue(_ context.Context, p []byte, off uint64, batch *di
 // stay there, because clones share them.
 func (rd *reader) bypassesCache(o layout.Object) bool { return !rd.noDirect && o.Volume == rd.id }
 
+// fetchOrQueue is fetch for a request that must not wait. It returns errQueued if it has queued the read.
+func (rd *reader) fetchOrQueue(r *request, p []byte, o layout.Object, ref format.Ref, f *front, index int) error {
+	off, trusted := o.Offset(index), f.trusted.Load()
+	if trusted == 0 && rd.bypassesCache(o) && rd.enqueue(r, p, f.name, off, ref, f.Sums[index:]) {
+		return errQueued
+	}
+	err := rd.getNow(f.name, off, p)
+	switch {
+	case err != nil:
+		f.trusted.Store(0)
+	case trusted == 0:
+		f.trusted.Store(trustedReads)
+	default:
+		f.trusted.Store(trusted - 1)
+	}
+	return err
+}
+
 // enqueue reports whether it has queued the read of consecutive blocks, which have these checksums.
-func (rd *reader) enqueue(r *request, p []byte, o layout.Object, ref format.Ref, index int, sums []uint32) bool {
+func (rd *reader) enqueue(r *request, p []byte, name string, off int64, ref format.Ref, sums []uint32) bool {
 	store, ok := rd.store.backend.(direct.Store)
-	if !ok || r.queue.batch == nil || !rd.bypassesCache(o) {
+	if !ok || r.queue.batch == nil {
 		return false
 	}
-	name, off := o.String(), o.Offset(index)
 	file := store.Direct(name, off, len(p))
 	if file == nil {
 		return false

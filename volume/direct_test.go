@@ -22,6 +22,18 @@ type coldDisk struct {
 	segment layout.Object
 	path    string
 	reads   atomic.Int64
+	asked   atomic.Int64 // calls of Direct
+}
+
+// askedFolder counts the calls of Direct.
+type askedFolder struct {
+	*objects.Folder
+	asked *atomic.Int64
+}
+
+func (f askedFolder) Direct(name string, off int64, n int) *direct.File {
+	f.asked.Add(1)
+	return f.Folder.Direct(name, off, n)
 }
 
 func newColdDisk(t *testing.T, pageCache bool) *coldDisk {
@@ -40,7 +52,7 @@ func newColdDisk(t *testing.T, pageCache bool) *coldDisk {
 	t.Cleanup(func() { folder.Close() })
 	d.edit = func(o *Options) {
 		edit(o)
-		o.Store, o.PageCache, o.Observe = folder, pageCache, func(*Request) { c.reads.Add(1) }
+		o.Store, o.PageCache, o.Observe = askedFolder{folder, &c.asked}, pageCache, func(*Request) { c.reads.Add(1) }
 	}
 	c.v = d.open()
 	t.Cleanup(func() { kill(c.v) })
@@ -97,6 +109,28 @@ func TestFirstReadIsQueuedAndRepeatedReadIsCached(t *testing.T) {
 	if state, _ := c.queue(200*block+512, 512); state == fastread.Queued {
 		t.Error("a part of a block is queued")
 	}
+}
+
+func TestCachedReadsSeldomAskForADirectRead(t *testing.T) {
+	t.Parallel()
+	c := newColdDisk(t, false)
+	c.want(c.v, 100*block, numbered(100*block, block))
+	for range 2 * (trustedReads + 1) {
+		if state, _ := c.queue(100*block, block); state != fastread.Done {
+			t.Fatalf("a cached block has the state %d", state)
+		}
+	}
+	if n := c.asked.Load(); n != 2 {
+		t.Errorf("the store was asked %d times", n)
+	}
+	for i := range uint64(2 * trustedReads) {
+		off := (200 + 8*i) * block
+		if state, ended := c.queue(off, block); state == fastread.Queued && <-ended {
+			return
+		}
+		c.want(c.v, off, numbered(off, block))
+	}
+	t.Error("no read of a cold block is queued any more")
 }
 
 func TestQueuedReadVerifiesItsBlocks(t *testing.T) {

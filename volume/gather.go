@@ -12,8 +12,8 @@ import (
 type gathered struct {
 	run
 	object layout.Object
-	front  *format.Front // nil while it is not known
-	index  int           // of the run's first block in the object
+	front  *front // nil while it is not known
+	index  int    // of the run's first block in the object
 	part   gather.Part
 }
 
@@ -69,14 +69,14 @@ func (rd *reader) gatherFronts(r *request, store gather.Store, all []gathered) {
 		return
 	}
 	store.Gather(r, parts)
-	decoded := map[format.Name]*format.Front{}
+	decoded := map[format.Name]*front{}
 	for i := range all {
 		g, o := &all[i], &all[i].object
 		if g.front != nil || !asked[o.Name].Done {
 			continue
 		}
 		if decoded[o.Name] == nil {
-			decoded[o.Name] = format.DecodeFront(asked[o.Name].P, o.Kind, o.Blocks)
+			decoded[o.Name] = decodeFront(asked[o.Name].P, *o)
 			rd.fronts.Add(o.Name, decoded[o.Name])
 		}
 		g.front = decoded[o.Name]

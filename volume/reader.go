@@ -38,7 +38,7 @@ type reader struct {
 	host        hostCache
 
 	pageCache *lru.Cache[format.Ref, *format.Page]
-	fronts    *lru.Cache[format.Name, *format.Front]        // the checksums of objects
+	fronts    *lru.Cache[format.Name, *front]               // the checksums of objects
 	trees     *lru.Cache[format.Number, *format.Checkpoint] // the maps of snapshots
 	buffers   sync.Pool
 
@@ -55,7 +55,7 @@ func (rd *reader) init(life lifetime, o *Options, l limits, st *state) error {
 	rd.host = newHostCache(o.Store, st)
 	var errs [3]error
 	rd.pageCache, errs[0] = lru.New[format.Ref, *format.Page](l.pages)
-	rd.fronts, errs[1] = lru.New[format.Name, *format.Front](l.fronts)
+	rd.fronts, errs[1] = lru.New[format.Name, *front](l.fronts)
 	rd.trees, errs[2] = lru.New[format.Number, *format.Checkpoint](cachedTrees)
 	return errors.Join(errs[:]...)
 }
@@ -179,10 +179,12 @@ func (rd *reader) readVersion2(r *request, p []byte, o layout.Object, ref format
 	if !ok {
 		return fmt.Errorf("%w: it has no block %v", format.ErrCorrupt, ref)
 	}
-	if rd.enqueue(r, p, o, ref, index, front.Sums[index:]) {
-		return errQueued
+	if r.noWait {
+		err = rd.fetchOrQueue(r, p, o, ref, front, index)
+	} else {
+		err = rd.fetch(r, p, o, ref, index)
 	}
-	if err := rd.fetch(r, p, o, ref, index); err != nil {
+	if err != nil {
 		return err
 	}
 	if err := verifyBlocks(p, ref, front.Sums[index:]); err != nil {
@@ -221,23 +223,6 @@ func (rd *reader) readVersion1(r *request, p []byte, o layout.Object, ref format
 	return nil
 }
 
-// frontOf returns the checksums of an object's blocks. A request for a specific copy bypasses the
-// cache, which may have the damaged checksums of another copy.
-func (rd *reader) frontOf(r *request, o layout.Object, ref format.Ref) (*format.Front, error) {
-	if f, ok := rd.fronts.Get(o.Name); ok && r.from == nil {
-		return f, nil
-	}
-	b := make([]byte, format.FrontSize(o.Version, o.Kind, o.Blocks))
-	if err := rd.get(r, b, o, ref, 0); err != nil {
-		return nil, notBegun(err)
-	}
-	f := format.DecodeFront(b, o.Kind, o.Blocks)
-	if r.from == nil {
-		rd.fronts.Add(o.Name, f)
-	}
-	return f, nil
-}
-
 // fetch reads consecutive blocks into p in their stored form, without verifying them.
 func (rd *reader) fetch(r *request, p []byte, o layout.Object, ref format.Ref, index int) error {
 	return rd.get(r, p, o, ref, o.Offset(index))
@@ -245,10 +230,10 @@ func (rd *reader) fetch(r *request, p []byte, o layout.Object, ref format.Ref, i
 
 // get reads a part of an object.
 func (rd *reader) get(r *request, p []byte, o layout.Object, ref format.Ref, off int64) error {
-	if r.noWait {
-		return [...]error{objects.NotBegun: errWait, objects.Begun: errBegun, objects.Done: nil}[objects.Fetch(rd.store.backend, o.String(), off, p)]
-	}
 	name := o.String()
+	if r.noWait {
+		return rd.getNow(name, off, p)
+	}
 	if r.from != nil {
 		return rd.retryRead(r, name, func(ctx context.Context) (bool, error) {
 			err := r.from.Get(ctx, name, off, p)
@@ -261,6 +246,11 @@ func (rd *reader) get(r *request, p []byte, o layout.Object, ref format.Ref, off
 		}
 		return rd.store.backend.Get(ctx, name, off, p)
 	})
+}
+
+// getNow reads a part of an object if that needs no waiting.
+func (rd *reader) getNow(name string, off int64, p []byte) error {
+	return [...]error{objects.NotBegun: errWait, objects.Begun: errBegun, objects.Done: nil}[objects.Fetch(rd.store.backend, name, off, p)]
 }
 
 // readUntilLost retries f, which reads a range of an object, while the store is unavailable. A

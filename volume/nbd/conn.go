@@ -23,6 +23,7 @@ type conn struct {
 	net        net.Conn
 	proxied    proxied            // nil for a client on this machine
 	in         *bufio.Reader      // used by the worker whose turn it is
+	head       [headerSize]byte   // the same; it saves an allocation for each request
 	ctx        context.Context    //nolint:containedctx // the connection's
 	cancel     context.CancelFunc // closes the socket
 	allowed    context.Context    //nolint:containedctx // of requests: it ends with ctx, or by refuseAll
@@ -251,11 +252,11 @@ func (c *conn) read() (*request, Code, error) {
 
 // readHeader reads a request without its data.
 func (c *conn) readHeader() (*request, error) {
-	var head [headerSize]byte
-	if _, err := io.ReadFull(c.in, head[:]); err != nil {
+	head := c.head[:]
+	if _, err := io.ReadFull(c.in, head); err != nil {
 		return nil, err
 	}
-	if magic := binary.BigEndian.Uint32(head[:]); magic != magicRequest {
+	if magic := binary.BigEndian.Uint32(head); magic != magicRequest {
 		return nil, fmt.Errorf("a request with magic %#x", magic)
 	}
 	r := &request{
