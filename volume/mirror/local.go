@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"sync/atomic"
 	"time"
 
+	"github.com/gravenio/graven/internal/aio"
 	"github.com/gravenio/graven/volume/internal/idle"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -26,13 +28,14 @@ type local struct {
 	turn    atomic.Uint64
 	hanging atomic.Bool
 	speed   diskSpeed
+	buffers aio.Pool
 }
 
 // errHangs means that a read was left behind.
 var errHangs = errors.New("the disk does not answer")
 
 func newLocal(f *objects.Folder, dir string, o *Options) *local {
-	l := &local{Folder: f, dir: dir, log: o.Logger, patience: o.Patience, closed: make(chan struct{})}
+	l := &local{Folder: f, dir: dir, log: o.Logger, patience: o.Patience, closed: make(chan struct{}), buffers: aio.Pool{Size: apartPiece}}
 	go l.watch(cmp.Or(o.folders, new(atomic.Int64)))
 	return l
 }
@@ -86,11 +89,33 @@ func (l *local) Get(ctx context.Context, name string, off int64, p []byte) error
 	if len(p) > quickRead {
 		limit = l.patience
 	}
+	for ; len(p) > apartPiece; off, p = off+apartPiece, p[apartPiece:] {
+		if err := l.getApart(ctx, limit, name, off, p[:apartPiece]); err != nil {
+			return err
+		}
+	}
+	return l.getApart(ctx, limit, name, off, p)
+}
+
+// apartPiece is the most bytes that getApart reads.
+const apartPiece = 1 << 20
+
+// getApart reads through a buffer, because p may be used for something else when the read ends.
+func (l *local) getApart(ctx context.Context, limit time.Duration, name string, off int64, p []byte) error {
+	var buf *aio.Buffer
+	pooled := len(p) >= apartPiece/8
+	if pooled {
+		buf = l.buffers.Get()
+	} else {
+		buf = &aio.Buffer{Bytes: make([]byte, len(p))}
+	}
 	b, err := l.apart(ctx, limit, func() ([]byte, error) {
-		b := make([]byte, len(p)) // p may be used for something else when the read ends
-		return b, l.get(ctx, name, off, b)
+		defer runtime.KeepAlive(buf) // also if the read is left behind
+		return buf.Bytes[:len(p)], l.get(ctx, name, off, buf.Bytes[:len(p)])
 	})
-	copy(p, b)
+	if copy(p, b); pooled && b != nil {
+		l.buffers.Put(buf)
+	}
 	return err
 }
 
