@@ -51,7 +51,8 @@ type Options struct {
 	Memory int64
 
 	// Dedicated says that the process does little else. An open volume then sets the memory limit of
-	// the Go runtime by the process's cgroup, and forces a garbage collection after a burst of requests.
+	// the Go runtime by the process's cgroup, lowers GOGC for a large heap, and forces a garbage
+	// collection after a burst of requests.
 	Dedicated bool
 	// Logger gets the log of the volumes that this process opens; nil for none.
 	Logger *slog.Logger

@@ -37,7 +37,7 @@ type Cluster struct {
 	OpenTimeout time.Duration
 	// Memory is shared by all operations.
 	Memory *MemoryBudget
-	// Dedicated lets a gateway set the memory limit of the Go runtime, and return memory to the system.
+	// Dedicated lets a gateway set GOGC and the memory limit of the Go runtime, and return memory to the system.
 	Dedicated bool
 	// Owner is nil unless the operation is a job.
 	Owner *Owner

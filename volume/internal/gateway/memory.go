@@ -22,6 +22,7 @@ type MemoryBudget struct {
 
 	mu     sync.Mutex
 	shares map[*Gateway]memoryShare
+	tight  sync.Once // runs keepHeapTight
 }
 
 // memoryShare is what a gateway uses at most, and how much of that is its log.

@@ -58,6 +58,7 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 	}
 	if g.Dedicated {
 		o.Rested = freeMemory
+		g.Memory.tight.Do(keepHeapTight)
 	}
 	o.Observe = g.observe
 	vol, err := g.openOrRecover(ctx, o)
