@@ -55,7 +55,7 @@ import (
 //     merger.unshare records the progress of a flatten.
 //  4. The collector copies the live blocks of sparse objects into merged objects, within a budget.
 //     Steps 3 and 4 stop early when the next checkpoint is due, or when a caller waits for this
-//     checkpoint (backlog.go).
+//     checkpoint (backlog.go). Step 4 slows down while the guest reads much (giveway.go).
 //  5. The merger stores the map of a map-only snapshot and then the checkpoint, and wakes the head
 //     writer.
 //  6. The head writer commits a head that names the checkpoint. Reads now use the new map.
@@ -93,6 +93,7 @@ type checkpointer struct {
 
 	gc          collector          // used only by the checkpoint in progress
 	uncommitted []storedCheckpoint // what merger.run has stored, and no head names yet; guarded by state.mu
+	outdated    []format.Ref       // see merger.outdated; the same
 	lastForRoom atomic.Int64       // startForRoom's last start, in ns since the open
 }
 
@@ -136,7 +137,7 @@ func (c *checkpointer) start(next *layout.Merge, collectTime time.Duration) {
 		}
 		c.state.mu.Lock()
 		c.state.layout.Merged(next.Name(), next)
-		c.uncommitted = stored
+		c.uncommitted, c.outdated = stored, m.outdated
 		c.state.mu.Unlock()
 		c.wakeHeads()
 	})
@@ -226,12 +227,14 @@ func (c *checkpointer) expedite(snapshot string) (end func()) {
 	}
 }
 
-// committed finishes a checkpoint that a committed head names. In the background, it stores the
-// second copy, and then hands the dropped objects to the deleter. The caller holds state.mu.
+// committed finishes a checkpoint that a committed head names. In the background, it evicts what
+// the checkpoint has replaced from the caches, stores the second copy, and then hands the dropped
+// objects to the deleter. The caller holds state.mu.
 func (c *checkpointer) committed(checkpoint format.Number, dropped []layout.Dropped) {
-	stored := c.uncommitted
-	c.uncommitted = nil
+	stored, outdated := c.uncommitted, c.outdated
+	c.uncommitted, c.outdated = nil, nil
 	c.deleter.produce(func() {
+		c.reader.evict(outdated, dropped)
 		for _, s := range stored {
 			c.upload.putCopy(format.KindCopy, s.number, s.object)
 		}

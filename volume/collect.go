@@ -52,6 +52,7 @@ func (gc *collector) collect(ctx context.Context, m *merger) error {
 				return err
 			}
 			budget -= moved
+			clear(some) // their directories are large
 		}
 		m.Settle()
 	}
@@ -82,6 +83,9 @@ func (gc *collector) collectSome(ctx context.Context, m *merger, groups []layout
 	}
 	for i := range groups {
 		g := &groups[i]
+		if g.Movable() {
+			gc.giveWay(ctx, m, len(g.Living))
+		}
 		if gc.yields(m) {
 			return moved, false, nil
 		}
@@ -156,6 +160,7 @@ func (gc *collector) readDirectories(ctx context.Context, m *merger, groups []la
 			if gc.yields(m) {
 				return g.Wait()
 			}
+			m.turns.yield()
 			victim := &groups[i].Victims[j]
 			g.Go(func() error {
 				one, cancel := context.WithTimeout(gctx, storeTimeout)
@@ -181,8 +186,11 @@ func (gc *collector) move(ctx context.Context, m *merger, g *layout.Group) error
 	defer done()
 	b := format.NewBuilder(format.Trailer{Name: name, Version: format.Version2}, buf)
 	for left := g.Living; len(left) > 0; {
-		n := span(left)
-		if err := gc.moveSpan(ctx, m, b, g.Victims[left[0].Victim], left[:n]); err != nil {
+		n := 1
+		for n < len(left) && left[n].Victim == left[0].Victim {
+			n++
+		}
+		if err := gc.moveFrom(ctx, m, b, g.Victims[left[0].Victim], left[:n]); err != nil {
 			return err
 		}
 		left = left[n:]
@@ -202,37 +210,47 @@ func (gc *collector) move(ctx context.Context, m *merger, g *layout.Group) error
 	return nil
 }
 
-// span returns how many of the first blocks one request reads.
+// moveFrom copies the live blocks of one object into the new object.
+func (gc *collector) moveFrom(ctx context.Context, m *merger, b *format.Builder, from layout.Victim, left []layout.Living) (err error) {
+	r := inTree(ctx, m.Top)
+	r.uncached = true // the object is about to go
+	var checksums *front
+	if from.Version == format.Version2 {
+		checksums, err = gc.reader.frontOf(r, from.Object, left[0].Ref)
+	}
+	for len(left) > 0 && err == nil {
+		n := span(left)
+		err, left = gc.moveSpan(r, m, b, from, checksums, left[:n]), left[n:]
+	}
+	return err
+}
+
+// isCollecting reports whether a request is the collector's read of an object, which no cache should keep.
+func (r *request) isCollecting(o layout.Object) bool { return r.uncached && o.Kind != format.KindPages }
+
+// span returns how many of the first blocks of an object one request reads.
 func span(left []layout.Living) int {
 	n := 1
-	for n < len(left) && left[n].Victim == left[0].Victim && left[n].Index <= left[n-1].Index+spanGap {
+	for n < len(left) && left[n].Index <= left[n-1].Index+spanGap {
 		n++
 	}
 	return n
 }
 
 // moveSpan verifies blocks of one object, and copies them into the new object.
-func (gc *collector) moveSpan(ctx context.Context, m *merger, b *format.Builder, from layout.Victim, some []layout.Living) error {
+func (gc *collector) moveSpan(r *request, m *merger, b *format.Builder, from layout.Victim, checksums *front, some []layout.Living) error {
 	first := some[0].Index
 	size := int(format.BlockBytes(from.Version))
 	buf := gc.reader.buffer(int(some[len(some)-1].Index-first+1) * size)
 	defer gc.reader.buffers.Put(buf)
-	r := inTree(ctx, m.Top)
 	if err := gc.reader.fetch(r, *buf, from.Object, some[0].Ref, int(first)); err != nil {
 		return err
-	}
-	var front *front
-	if from.Version == format.Version2 {
-		var err error
-		if front, err = gc.reader.frontOf(r, from.Object, some[0].Ref); err != nil {
-			return err
-		}
 	}
 	for _, l := range some {
 		stored := (*buf)[int(l.Index-first)*size:][:size]
 		sum, want := format.Sum(stored, l.Ref), uint32(0)
-		if front != nil {
-			want = front.Sums[l.Index]
+		if checksums != nil {
+			want = checksums.Sums[l.Index]
 		} else {
 			want = format.StoredSum(stored)
 		}
@@ -246,6 +264,7 @@ func (gc *collector) moveSpan(ctx context.Context, m *merger, b *format.Builder,
 			return gc.reader.damaged(from.Object, fmt.Errorf("%w: block %v", format.ErrCorrupt, l.Ref))
 		}
 		b.Move(l.Place, l.Ref, stored, sum)
+		m.turns.yield()
 	}
 	return nil
 }

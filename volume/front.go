@@ -33,7 +33,7 @@ func (rd *reader) frontOf(r *request, o layout.Object, ref format.Ref) (*front, 
 		return nil, notBegun(err)
 	}
 	f := decodeFront(b, o)
-	if r.from == nil {
+	if r.from == nil && !r.isCollecting(o) {
 		rd.fronts.Add(o.Name, f)
 	}
 	return f, nil

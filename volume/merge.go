@@ -24,10 +24,13 @@ type merger struct {
 	gc          *collector
 	limits      limits
 	collectTime time.Duration // see checkpointer.start
-	// uncached means that more pages change than the cache holds. Caching them would only evict the
-	// pages that reads need.
-	uncached bool
-	moving   time.Time // when the collector began to move blocks; zero before
+	// uncached means that the changed pages would fill much of the cache, which is for reads. With
+	// refreshes, they still fit, and so replace the cached pages of the old map.
+	uncached, refreshes bool
+	outdated            []format.Ref // cached pages of the old map that the new map lacks
+	turns               turns
+	moving              time.Time // when the collector began to move blocks; zero before
+	moves               int       // objects that it has begun to build
 
 	name    format.Name // of the page object that is being built
 	builder *format.Builder
@@ -45,9 +48,12 @@ type storedCheckpoint struct {
 // run builds and stores the checkpoint. It also returns the map of a map-only snapshot, as the
 // second element.
 func (m *merger) run(ctx context.Context) ([]storedCheckpoint, error) {
+	defer m.turns.close()
+	m.Yield = m.turns.yield
 	m.Start(time.Now().UnixMilli())
 	m.Revert()
-	m.uncached = m.ChangedPages() > m.limits.pages
+	changed := m.ChangedPages()
+	m.uncached, m.refreshes = changed+m.reader.pageCache.Len() > m.limits.pages/4, changed <= m.limits.pages
 	m.puts.SetLimit(m.limits.puts / 2)
 	err := m.Changes(mergeStep, func(some []layout.PageChange) error { return m.mergeSome(ctx, some) })
 	if err = m.stored(ctx, err); err == nil {
@@ -106,6 +112,7 @@ func (m *merger) mergeSome(ctx context.Context, some []layout.PageChange) error 
 	for i := range some {
 		page := *pages[i]
 		if !m.Apply(&some[i], &page) {
+			m.outdate(some[i].Old)
 			continue
 		}
 		if err := m.write(ctx, some[i].Number, &page); err != nil {
@@ -188,15 +195,24 @@ func (m *merger) write(ctx context.Context, number uint64, page *format.Page) er
 	if err != nil {
 		return err
 	}
-	m.Place(number, ref)
-	if !m.uncached {
+	if m.outdate(m.Top.Pages[number]) && m.refreshes || !m.uncached {
 		m.reader.pageCache.Add(ref, page)
 	}
+	m.Place(number, ref)
+	m.turns.yield()
 	if m.builder.Blocks() == format.MaxBlocks {
 		m.many = true
 		m.putPages(ctx)
 	}
 	return nil
+}
+
+// outdate notes that the new map lacks a page, and reports whether the page is cached.
+func (m *merger) outdate(ref format.Ref) (cached bool) {
+	if cached = m.reader.pageCache.Contains(ref); cached {
+		m.outdated = append(m.outdated, ref)
+	}
+	return cached
 }
 
 // putPages finishes the current page object, and stores it in the background.

@@ -36,6 +36,7 @@ type reader struct {
 	store       storeClient
 	prober      prober
 	host        hostCache
+	meter       readMeter
 
 	pageCache *lru.Cache[format.Ref, *format.Page]
 	fronts    *lru.Cache[format.Name, *front]               // the checksums of objects
@@ -49,7 +50,7 @@ type reader struct {
 // init prepares a reader in place, because its prober points into it.
 func (rd *reader) init(life lifetime, o *Options, l limits, st *state) error {
 	rd.id, rd.limits, rd.absentAfter, rd.state = o.ID, l, o.AbsentAfter, st
-	rd.noDirect = o.PageCache
+	rd.noDirect, rd.meter.opened = o.PageCache, life.opened
 	rd.store = newStoreClient(life, o)
 	rd.prober = newProber(life, &rd.store)
 	rd.host = newHostCache(o.Store, st)
@@ -102,6 +103,17 @@ func (rd *reader) shrinkCaches() {
 	rd.fronts.Resize(idleFronts)
 	rd.fronts.Resize(rd.limits.fronts)
 	rd.trees.Purge()
+}
+
+// evict drops pages of the map, and the checksums of objects, from the caches. A cache that is large
+// enough for the whole disk would otherwise fill up with what no read asks for any more.
+func (rd *reader) evict(pages []format.Ref, dropped []layout.Dropped) {
+	for _, ref := range pages {
+		rd.pageCache.Remove(ref)
+	}
+	for i := range dropped {
+		rd.fronts.Remove(dropped[i].Name)
+	}
 }
 
 // memory estimates the size of the caches in bytes.
@@ -241,7 +253,7 @@ func (rd *reader) get(r *request, p []byte, o layout.Object, ref format.Ref, off
 		})
 	}
 	return rd.readUntilLost(r, o, ref, off, int64(len(p)), func(ctx context.Context) error {
-		if r.window && rd.bypassesCache(o) {
+		if (r.window || r.isCollecting(o)) && rd.bypassesCache(o) {
 			ctx = direct.Mark(ctx)
 		}
 		return rd.store.backend.Get(ctx, name, off, p)

@@ -42,7 +42,7 @@ type request struct {
 	window          bool // read ahead of a sequence
 	stream          bool // read ahead of a long sequence
 	forClient       bool // reads data for a client, so the host's read cache may answer
-	uncached        bool // don't cache map pages
+	uncached        bool // don't cache map pages; see also isCollecting
 	paused          bool // a snapshot fails unless writes are paused for it
 
 	from  objects.Store // the only copy of the store that is read; nil for any

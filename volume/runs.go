@@ -61,6 +61,9 @@ func (v *Volume) readRuns(r *request, runs []run) error {
 	}
 	v.reclaim.noteStoreRead()
 	v.reader.fitCaches(v.Size())
+	for i := range runs {
+		v.reader.meter.note(uint64(len(runs[i].p) / block))
+	}
 	if v.reader.host.serves(r) {
 		return v.reader.host.read(r, runs, v.readFromStore)
 	}

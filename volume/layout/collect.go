@@ -186,13 +186,6 @@ func (m *Merge) Open(all []Group) []Group {
 	return all
 }
 
-// lookup is a part of a victim's directory, for one page of the map.
-type lookup struct {
-	Living
-	blocks uint64
-	group  *Group
-}
-
 // Find is [Merge.FindIn] for the new map. It spares groups for which the map of a snapshot says what is alive.
 func (m *Merge) Find(all []Group, some int, pages func([]format.Ref) ([]*format.Page, error)) error {
 	for i := range all {
@@ -206,58 +199,15 @@ func (m *Merge) Find(all []Group, some int, pages func([]format.Ref) ([]*format.
 // FindIn finds out which blocks of the groups are alive: those to which the map leads that is the groups' Tree. Counts in the table are no reason
 // to delete. pages returns pages of the map, of which it is asked for some at a time.
 func (m *Merge) FindIn(all []Group, tree []format.Ref, some int, pages func([]format.Ref) ([]*format.Page, error)) error {
-	if err := findLiving(all, tree, some, pages); err != nil {
+	if err := m.findLiving(all, tree, some, pages); err != nil {
 		return err
 	}
 	for i := range all {
 		m.correct(&all[i])
-		slices.SortFunc(all[i].Living, func(a, b Living) int { return cmp.Compare(a.Ref, b.Ref) })
-	}
-	return nil
-}
-
-// findLiving adds the blocks to which a map leads to the groups.
-func findLiving(all []Group, tree []format.Ref, some int, pages Pages) error {
-	var looks []lookup
-	for i := range all {
-		g := &all[i]
-		for j := range g.Victims {
-			v := &g.Victims[j]
-			if v.spared = v.Directory == nil; v.spared {
-				continue
-			}
-			for _, e := range v.Directory.Extents {
-				looks = g.look(looks, j, e)
-			}
-		}
-	}
-	slices.SortFunc(looks, func(a, b lookup) int { return cmp.Compare(a.Place, b.Place) })
-	for len(looks) > 0 {
-		n, refs := 0, []format.Ref{}
-		for last := uint64(0); n < len(looks); n++ {
-			number := looks[n].Place / format.PageRefs
-			if len(refs) == 0 || number != last {
-				if len(refs) == some {
-					break
-				}
-				ref := format.Hole // of a place that the disk had when it was larger
-				if number < uint64(len(tree)) {
-					ref = tree[number]
-				}
-				refs, last = append(refs, ref), number
-			}
-		}
-		read, err := pages(refs)
-		if err != nil {
-			return err
-		}
-		for i, last := 0, looks[0].Place/format.PageRefs; len(looks) > 0 && n > 0; n-- {
-			if number := looks[0].Place / format.PageRefs; number != last {
-				i, last = i+1, number
-			}
-			looks[0].check(read[i])
-			looks = looks[1:]
-		}
+		slices.SortFunc(all[i].Living, func(a, b Living) int {
+			m.step()
+			return cmp.Compare(a.Ref, b.Ref)
+		})
 	}
 	return nil
 }
@@ -272,28 +222,6 @@ func (m *Merge) correct(g *Group) {
 	for i, v := range g.Victims {
 		if !v.spared {
 			m.Top.Objects[g.at+i].Alive = alive[i]
-		}
-	}
-}
-
-// look adds an extent of a victim, cut at the borders of pages.
-func (g *Group) look(looks []lookup, victim int, e format.Extent) []lookup {
-	for e.Blocks > 0 && e.Ref.Stored() {
-		n := min(uint64(e.Blocks), format.PageRefs-e.Place%format.PageRefs)
-		looks = append(looks, lookup{Living{e.Place, e.Ref, victim, e.Index}, n, g})
-		e = format.Extent{Place: e.Place + n, Ref: e.Ref + format.Ref(n), Blocks: e.Blocks - uint32(n), Index: e.Index + uint32(n)}
-	}
-	return looks
-}
-
-// check notes which blocks a page of the map leads to.
-func (l *lookup) check(page *format.Page) {
-	for i := range l.blocks {
-		switch page[(l.Place+i)%format.PageRefs] {
-		case l.Ref.Plus(i):
-			l.group.Living = append(l.group.Living, Living{l.Place + i, l.Ref.Plus(i), l.Victim, l.Index + uint32(i)})
-		case format.Damaged: // it may be this block that the lost page named
-			l.group.Victims[l.Victim].spared = true
 		}
 	}
 }

@@ -14,6 +14,7 @@ type Merge struct {
 	Before format.Number      // names the last checkpoint
 	Top    *format.Checkpoint // the new map; Start makes it
 	PutOff bool               // the caller has left space that it could free to the next checkpoint, which is then made at once
+	Yield  func()             // unless nil, it is called often during long computations
 
 	o       Options
 	version uint32
@@ -35,6 +36,7 @@ type Merge struct {
 	replaced []replacement
 	dropped  []Dropped
 	sum      summary // of the finished checkpoint
+	steps    uint    // see step
 
 	unsharing unsharing // see Unshare
 }
@@ -43,6 +45,13 @@ type Merge struct {
 type Dropped struct {
 	format.Name
 	Size int64 // in bytes; nearly right for objects of pages, whose directory was not read
+}
+
+// step counts a unit of work that takes less than a microsecond.
+func (m *Merge) step() {
+	if m.steps++; m.steps%256 == 0 && m.Yield != nil {
+		m.Yield()
+	}
 }
 
 // NextMerge returns a checkpoint to be made, or nil if it is not time for one, or one is being made.
@@ -152,6 +161,9 @@ func (m *Merge) letsGo() bool {
 // NewBlocks is how many blocks the new segments have.
 func (m *Merge) NewBlocks() int { return int(blocksOf(m.rows)) }
 
+// NewSegments is how many they are.
+func (m *Merge) NewSegments() int { return len(m.rows) }
+
 func blocksOf(rows map[uint64]segmentRow) (n uint64) {
 	for _, row := range rows {
 		n += uint64(row.blocks)
@@ -240,6 +252,7 @@ type refPiece struct {
 func (m *Merge) ChangedPages() (n int) {
 	next := uint64(0) // the first page that was not counted
 	m.layer.all(func(place, blocks uint64, ref format.Ref) bool {
+		m.step()
 		if end := (place+blocks-1)/format.PageRefs + 1; ref != format.Hole {
 			n, next = n+int(end-max(next, place/format.PageRefs)), end
 		}
@@ -254,6 +267,7 @@ func (m *Merge) Changes(most int, f func([]PageChange) error) error {
 	var err error
 	m.layer.all(func(place, blocks uint64, ref format.Ref) bool {
 		for blocks > 0 && err == nil {
+			m.step()
 			number := place / format.PageRefs
 			n := min(blocks, (number+1)*format.PageRefs-place)
 			if ref == format.Hole && m.Top.Pages[number] == format.Hole {
@@ -287,6 +301,7 @@ func (m *Merge) Apply(c *PageChange, page *format.Page) bool {
 			m.removed(*slot)
 			*slot = p.ref.Plus(at)
 			m.added(*slot)
+			m.step()
 		}
 	}
 	if *page == (format.Page{}) {

@@ -38,7 +38,7 @@ func (m *Merge) Pin(all []Group, tree []format.Ref, some int, pages Pages) error
 			others[i].Victims = slices.Clone(all[i].Victims)
 		}
 	}
-	if err := findLiving(others, tree, some, pages); err != nil {
+	if err := m.findLiving(others, tree, some, pages); err != nil {
 		return err
 	}
 	for i := range all {

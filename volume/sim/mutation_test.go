@@ -33,7 +33,7 @@ func mutations() []mutate.Mutation {
 		one("an open reads the records that the store lacks", "layout/layout.go", "if c.At.LSN >= head.Upto {", "if false {"),
 		one("an open reads the segments behind the checkpoint", "layout/layer.go", ".load(segments[:n])", ".load(nil)"),
 		one("a merge keeps the reference of each block", "layout/merge.go", "*slot = p.ref.Plus(at)", "*slot = p.ref"),
-		one("a collection keeps the blocks to which the map leads", "layout/collect.go", "looks[0].check(read[i])", "_ = read[i]"),
+		one("a collection keeps the blocks to which the map leads", "layout/living.go", "looks[0].check(read[i])", "_ = read[i]"),
 		one("an object of pages never has the number of another", "layout/merge.go", "LastObject: m.old.LastObject,", ""),
 		one("objects are deleted when a head names the checkpoint that does not need them", "collect.go", "		m.Replace(g, 0)\n", "		_ = gc.reader.store.backend.Delete(ctx, g.Victims[0].String())\n		m.Replace(g, 0)\n"),
 		one("a sweep keeps what is named", "sweep.go", "&& !keeps(n)", "&& (!keeps(n) || isOld(n, ok))"),
