@@ -20,23 +20,24 @@
 // # Versions
 //
 // A new volume has version 2. One of version 1 stays so, and can be served by the release that wrote it, until it is upgraded. From then
-// on its heads, checkpoints and new objects have version 2, and its older objects are read as they are. All
+// on its heads, checkpoints and new objects have version 2, and its older objects are read as they are. Version 3 is
+// version 2 with staged writes: it adds a record, a kind of object, and segments whose extents are in any order. All
 // integers are little endian. Offsets and lengths on the disk are multiples of
 // [BlockSize]. What is zero here is reserved, and another value there is another version.
 //
 // The metadata of a log record, 16 bytes:
 //
-//	0   u8   operation: 1 write, 2 zero, 3 head, 4 change of a snapshot
+//	0   u8   operation: 1 write, 2 zero, 3 head, 4 change of a snapshot, 5 staged write
 //	1   u8   zero
 //	2   u16  zero
 //	4   u32  length in bytes
 //	8   u64  offset in bytes
 //
-// A write has the data as its payload. A zero has no payload: its range reads as zeroes. A
+// A write has the data as its payload, and a staged write their place, see [Staged]. A zero has no payload: its range reads as zeroes. A
 // head has no range, nor has the change of a snapshot, see [SnapshotChange]. A head's payload says what in the store belongs to the disk:
 //
 //	0    u32  magic "GVHD"
-//	4    u32  version; 3 is version 2 with changes of snapshots; plus 256 with more than 4 stores
+//	4    u32  version; 3 is version 2 with changes of snapshots; plus 256 with more than 4 stores; plus 512 for a volume of version 3
 //	8    u64  size of the disk in bytes
 //	16   u64  upto: the store holds all records below this LSN
 //	24   u64  number of the last segment
@@ -52,7 +53,8 @@
 // Objects are named <volume UUID>/<kind>/<number>-<epoch>-<nonce>, the three as 16
 // hexadecimal digits. Epoch and nonce are those of the writer, so no name is used twice.
 // Kinds are s (segment: blocks of the disk), p (pages of the map), c (checkpoint) and, since version 2, m (merged: what is
-// left of several segments, with the references that it had there). An object of kind d has the same bytes as the checkpoint of its number. Any
+// left of several segments, with the references that it had there). An object of kind d has the same bytes as the checkpoint of its number. One of
+// kind t (stage) has blocks where a segment will have them, and nothing else that counts. Any
 // other object is
 //
 //	a front       in version 2 only: u32 CRC32C of reference (u64) and content of each block, for kind m followed by the u64
@@ -64,7 +66,7 @@
 //	a trailer     192 bytes, see [Trailer]
 //
 // A place is a block of the disk, or the number of a map page. Extents are in the order of
-// their places and don't overlap; in an object of kind m they are in the order of their references. A checkpoint has its content in place of blocks and a
+// their places and don't overlap; in an object of kind m they are in the order of their references, and in a segment of version 3 in the order of their blocks. A checkpoint has its content in place of blocks and a
 // directory, see [Checkpoint].
 //
 // A reference, u64, names a block in the store for ever: bits 0 to 10 are the block's

@@ -17,6 +17,8 @@ const (
 
 	// wideHeadVersion is added to the version of a head with more than MaxStores stores.
 	wideHeadVersion = 256
+	// stagedHeadVersion is added to the version of a head of a volume of version 3.
+	stagedHeadVersion = 512
 
 	// MaxStores is the maximum number of stores in a head that releases before 0.9.0 read.
 	MaxStores = 4
@@ -55,6 +57,7 @@ type Head struct {
 	Writers     []Writer         // of the segments after the checkpoint's last one, in the order of First
 	LastTerm    Term             // in which the last segment was written; zero in version 1
 	Records     []SnapshotRecord // changes of snapshots below Upto that the checkpoint does not include, in the order of LSNs
+	Staged      bool             // the volume has version 3, and Version is 2
 }
 
 // Number names an object of a volume and a kind.
@@ -86,6 +89,9 @@ func (h *Head) Encode() []byte {
 	}
 	if len(h.Stores) > MaxStores {
 		le.PutUint32(b[4:], le.Uint32(b[4:])|wideHeadVersion)
+	}
+	if h.Staged {
+		le.PutUint32(b[4:], le.Uint32(b[4:])|stagedHeadVersion)
 	}
 	le.PutUint64(b[8:], h.Size)
 	le.PutUint64(b[16:], h.Upto)
@@ -135,13 +141,14 @@ func DecodeHead(b []byte) (*Head, error) {
 	if len(b) < headFixed || le.Uint32(b) != headMagic {
 		return nil, fmt.Errorf("%w: head of %d bytes", ErrCorrupt, len(b))
 	}
-	version, end, snapshots := le.Uint32(b[4:])&^wideHeadVersion, 0, false
-	switch version {
-	case Version1:
-	case headSnapshots:
+	version, end, snapshots := le.Uint32(b[4:])&^(wideHeadVersion|stagedHeadVersion), 0, false
+	staged := le.Uint32(b[4:])&stagedHeadVersion != 0
+	switch {
+	case version == Version1 && !staged:
+	case version == headSnapshots:
 		version, snapshots = Version2, true
 		fallthrough
-	case Version2:
+	case version == Version2:
 		end = headEnd
 	default:
 		return nil, fmt.Errorf("%w: head of version %d", ErrVersion, le.Uint32(b[4:]))
@@ -151,7 +158,7 @@ func DecodeHead(b []byte) (*Head, error) {
 		return nil, fmt.Errorf("%w: head of %d bytes with %d stores and %d writers", ErrCorrupt, len(b), stores, writers)
 	}
 	h := &Head{
-		Version: version, Size: le.Uint64(b[8:]), Upto: le.Uint64(b[16:]), LastSegment: le.Uint64(b[24:]), Checkpoint: number(b[32:]),
+		Version: version, Size: le.Uint64(b[8:]), Upto: le.Uint64(b[16:]), LastSegment: le.Uint64(b[24:]), Checkpoint: number(b[32:]), Staged: staged,
 	}
 	if !isSize(h.Size) || h.LastSegment > MaxNumber || h.Checkpoint.Number > MaxNumber {
 		return nil, fmt.Errorf("%w: head %+v", ErrCorrupt, h)

@@ -16,6 +16,7 @@ const (
 	KindCheckpoint Kind = 'c'
 	KindMerged     Kind = 'm' // what was left of several segments
 	KindCopy       Kind = 'd' // a checkpoint's second copy, with the same bytes
+	KindStage      Kind = 't' // a future segment, whose blocks records of the log name
 )
 
 // Name names an object in the store.
@@ -50,7 +51,7 @@ func ParseName(text string) (Name, bool) {
 	}
 	n.Kind = Kind(kind[0])
 	n.Number, ok = ParseNumber(number)
-	return n, ok && strings.Contains("spcmd", kind)
+	return n, ok && strings.Contains("spcmdt", kind)
 }
 
 // ParseNumber reads the last part of an object's name.

@@ -11,6 +11,7 @@ import (
 const (
 	Version1 = 1 // each block of an object is followed by its checksum, and nothing is merged
 	Version2 = 2 // blocks begin on page boundaries, with their checksums together before them
+	Version3 = 3 // large writes may be staged; see Head.Staged and Trailer.Unordered
 )
 
 const (
@@ -63,6 +64,9 @@ type Trailer struct {
 	Content    uint64 // length of a checkpoint's content, in bytes
 	Blocks     uint32
 	Extents    uint32
+	// Unordered is stored as version 3, and Version is 2 then. The places of the segment's extents are in any
+	// order. Where they overlap, the later extent counts.
+	Unordered bool
 }
 
 // Size returns the size of the whole object, in bytes.
@@ -126,7 +130,7 @@ func (b *Builder) ref() Ref {
 	return SegmentRef(b.trailer.Number.Number, b.Blocks())
 }
 
-// Add appends a block for a place, which must not be below the places before it, and returns its
+// Add appends a block for a place, which must not be below the places before it unless the segment is unordered, and returns its
 // reference. fill writes the BlockSize bytes of its content.
 func (b *Builder) Add(place uint64, fill func([]byte) error) (Ref, error) {
 	ref, at := b.ref(), len(b.buf)
@@ -212,6 +216,9 @@ func appendTrailer(b []byte, t *Trailer, directory uint32) []byte {
 	p := b[at:]
 	le.PutUint64(p, trailerMagic)
 	le.PutUint32(p[8:], max(Version1, t.Version))
+	if t.Unordered {
+		le.PutUint32(p[8:], Version3)
+	}
 	le.PutUint32(p[12:], uint32(t.Kind))
 	copy(p[16:], t.Volume[:])
 	putNumber(p[32:], t.Number)
@@ -245,7 +252,7 @@ func DecodeTail(tail []byte, want Name) (Trailer, []Extent, error) {
 	for i := range extents {
 		p := tail[end-n+i*extentSize:]
 		e := Extent{Place: le.Uint64(p), Ref: Ref(le.Uint64(p[8:])), Blocks: le.Uint32(p[16:]), Index: le.Uint32(p[20:])}
-		ok := e.Blocks > 0 && (merged || e.Place >= place) && e.End() > e.Place && e.End() <= MaxSize/BlockSize
+		ok := e.Blocks > 0 && (merged || t.Unordered || e.Place >= place) && e.End() > e.Place && e.End() <= MaxSize/BlockSize
 		if merged {
 			ok = ok && e.Ref >= after && int(e.Blocks) <= MaxBlocks-e.Ref.Block() && e.Ref.check(KindSegment)
 			after = e.Ref + Ref(e.Blocks)
@@ -278,13 +285,13 @@ func decodeTrailer(tail []byte, want Name) (t Trailer, directory uint32, err err
 		return t, 0, fmt.Errorf("%w: trailer of object %s", ErrCorrupt, want)
 	}
 	version := le.Uint32(p[8:])
-	if version < Version1 || version > Version2 {
+	if version < Version1 || version > Version3 || version == Version3 && want.Kind != KindSegment {
 		return t, 0, fmt.Errorf("%w: object %s has version %d", ErrVersion, want, version)
 	}
 	t = Trailer{
-		Version: version,
-		Name:    Name{Volume: ID(p[16:32]), Kind: Kind(le.Uint32(p[12:])), Number: number(p[32:])},
-		Before:  number(p[56:]), First: le.Uint64(p[80:]), End: le.Uint64(p[88:]),
+		Version: min(version, Version2), Unordered: version == Version3,
+		Name:   Name{Volume: ID(p[16:32]), Kind: Kind(le.Uint32(p[12:])), Number: number(p[32:])},
+		Before: number(p[56:]), First: le.Uint64(p[80:]), End: le.Uint64(p[88:]),
 		Blocks: le.Uint32(p[96:]), Extents: le.Uint32(p[100:]), Content: le.Uint64(p[104:]),
 	}
 	if t.Name != want {

@@ -24,6 +24,7 @@ const (
 	OpZero     Op = 2 // the range reads as zeroes from then on
 	OpHead     Op = 3 // the payload is a Head
 	OpSnapshot Op = 4 // the payload is a SnapshotChange
+	OpStaged   Op = 5 // the data that the payload names replace the range; see Staged
 )
 
 // Change is what a log record changes on the disk.
@@ -48,12 +49,13 @@ func (c Change) Encode() (meta [16]byte) {
 func DecodeChange(meta [16]byte, payload uint32) (Change, error) {
 	le := binary.LittleEndian
 	c := Change{Op: Op(meta[0]), Length: le.Uint32(meta[4:]), Offset: le.Uint64(meta[8:])}
-	if meta[1] != 0 || meta[2] != 0 || meta[3] != 0 || c.Op < OpWrite || c.Op > OpSnapshot {
+	if meta[1] != 0 || meta[2] != 0 || meta[3] != 0 || c.Op < OpWrite || c.Op > OpStaged {
 		return c, fmt.Errorf("%w: log record with metadata %x", ErrVersion, meta)
 	}
 	aligned := c.Offset%BlockSize == 0 && c.Length%BlockSize == 0 && c.Length > 0 && c.Offset <= MaxSize && c.End() <= MaxSize
 	switch {
 	case c.Op == OpWrite && aligned && payload == c.Length:
+	case c.Op == OpStaged && aligned && payload == stagedSize:
 	case c.Op == OpZero && aligned && payload == 0:
 	case (c.Op == OpHead || c.Op == OpSnapshot) && c.Length == 0 && c.Offset == 0:
 	default:

@@ -4,6 +4,9 @@ import "fmt"
 
 // Verify checks a whole object. It returns how many blocks are damaged: all if it is not known where they are.
 func Verify(b []byte, name Name) (damaged int, err error) {
+	if name.Kind == KindStage { // only the log has its checksums
+		return 0, nil
+	}
 	if name.Kind == KindCheckpoint || name.Kind == KindCopy {
 		name.Kind = KindCheckpoint
 		_, err := DecodeMap(b, name)

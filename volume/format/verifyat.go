@@ -15,6 +15,9 @@ const chunkBlocks = 128
 // VerifyAt checks that an object is as it was built, with less than 1 MiB of memory. Blocks that were lost when it was built are as they were,
 // see [Builder.AddDamaged]. Of a checkpoint it checks the checksum, not what it says. The error is ErrCorrupt, ErrVersion, or that of r.
 func VerifyAt(r io.ReaderAt, size int64, name Name) error {
+	if name.Kind == KindStage { // only the log has its checksums
+		return nil
+	}
 	if name.Kind == KindCheckpoint || name.Kind == KindCopy {
 		name.Kind = KindCheckpoint
 		return verifyContent(r, size, name)
