@@ -20,6 +20,9 @@
 //  4. From time to time, a checkpoint merges the references to new segments into the map, and
 //     collects garbage. A head names the new checkpoint.
 //
+// In format 3, the data of a large write may go into a stage in the store before step 1, and the
+// record then only names them. Package volume/internal/staging has the rules.
+//
 // [Open] reads the newest head, its checkpoint, the directories of later segments, and the records
 // that no segment has. A fenced writer can't commit a head, and no object name is used twice, so
 // the objects that a fenced writer still stores are ignored, and later deleted.
@@ -49,6 +52,7 @@
 //	checkpointer  1 per checkpoint  see checkpoint.go        builds it, runs the collector
 //	              1 per checkpoint  its committed head       stores its second copy
 //	deleter       1                 registrations, garbage   deletes dropped objects
+//	stages        1                 heads                    deletes covered stages
 //	sweeper       1                 the open, a store copy   finds orphaned objects
 //	settler       1                 a failed request         indexes its records
 //	prober        1                 an abandoned read        retries until the store answers
@@ -68,7 +72,7 @@
 //     precedes the mutexes of the older snapshots that it has opened.
 //  2. appendOrder.mu. It is held during [Log.Submit], but not while the append is being committed.
 //  3. state.mu, which guards the layout. It is never held during I/O.
-//  4. deleter.mu or health.mu.
+//  4. deleter.mu, health.mu or stages.mu.
 //
 // throttle.mu and prefetcher.mu are never held together with the locks 2 to 4. prefetcher.mu
 // precedes sequences.mu.

@@ -119,6 +119,7 @@ func (hw *headWriter) commit(h format.Head, before format.Number) error {
 		return err
 	}
 	hw.onTrimmed(freed)
+	hw.state.stages.cover(h.Upto)
 	if segments > 0 {
 		hw.state.mu.Lock()
 		more := hw.state.layout.Waiting() > 0

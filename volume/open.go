@@ -30,6 +30,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	v.sweeper.start()
 	v.packer.class = reserve.ClassOf(ctx)
 	v.packer.start(v.limits.puts)
+	v.stages.start(v.packer.class)
 	v.life.running.Go(v.heads.run)
 	v.life.running.Go(v.reclaim.run)
 	v.life.running.Go(v.settler.run)
@@ -44,6 +45,9 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	v.life.running.Go(v.reader.prober.run)
 	v.checkpoints.startIfDue()
 	v.packer.notify()
+	if v.stages.unstored() > 0 { // no scrub or repair looks after the blocks of a stage
+		v.life.running.Go(func() { _, _ = v.packer.requestFlush(v.life.ctx) }) // it fails only when the volume ends
+	}
 	return v, nil
 }
 
@@ -64,6 +68,10 @@ func (v *Volume) whileLogIsOpen(parent context.Context) context.Context {
 // newVolume connects the parts of a volume. It starts no goroutine.
 func newVolume(o Options) (*Volume, error) {
 	o.setDefaults()
+	staged := o.Version == format.Version3
+	if staged {
+		o.Version, o.Upgrade = format.Version2, true
+	}
 	limits, err := limitsOf(&o)
 	if err != nil {
 		return nil, err
@@ -87,6 +95,9 @@ func newVolume(o Options) (*Volume, error) {
 	}
 	v.store = &v.reader.store
 	v.upload = uploader{life: life, id: o.ID, term: o.Term, store: v.store, onFull: v.storeIsFull, onStored: v.reclaim.noteBytes}
+
+	v.stages.init(life, &o, limits, staged, &v.upload)
+	st.stages = &v.stages
 
 	v.deleter = newDeleter(life, v.store, o.Reports, v.upload.deleted)
 	v.sweeper = newSweeper(life, st, v.store, &v.upload, v.deleter)
@@ -124,9 +135,13 @@ func (v *Volume) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := v.stages.load(ctx, changes, newest.Upto); err != nil {
+		return err
+	}
+	before := *newest
 	v.setLayout(newest, top, segments, changes)
 	// Commit an upgrade before anything is written in the new format.
-	if head := v.state.layout.Head(); head.Version != newest.Version {
+	if head := v.state.layout.Head(); head.Version != before.Version || head.Staged != before.Staged {
 		return v.heads.append(ctx, &head)
 	}
 	return nil
@@ -137,6 +152,7 @@ func (v *Volume) setLayout(head *format.Head, top *format.Checkpoint, segments [
 	if v.opts.Upgrade {
 		upgrade = format.Version2
 	}
+	head.Staged = head.Staged || v.stages.allowed
 	v.state.version = max(head.Version, upgrade)
 	v.state.size.Store(head.Size)
 	v.state.layout = layout.New(layout.Options{
@@ -149,7 +165,7 @@ func (v *Volume) setLayout(head *format.Head, top *format.Checkpoint, segments [
 func (v *Volume) readLog() (*format.Head, []layout.Change, error) {
 	var newest *logformat.Header
 	var changes []layout.Change
-	snapshots := map[int]uint32{} // record lengths, by index in changes
+	payloads := map[int]uint32{} // lengths of those that have to be decoded, by index in changes
 	_, err := v.log.Headers(v.log.TrimLSN(), func(h logformat.Header) error {
 		c, err := format.DecodeChange(h.Meta, h.Length)
 		switch {
@@ -158,11 +174,11 @@ func (v *Volume) readLog() (*format.Head, []layout.Change, error) {
 		case c.Op == format.OpHead:
 			newest = &h
 		default:
-			if c.Op == format.OpSnapshot {
-				snapshots[len(changes)] = h.Length
+			if c.Op == format.OpSnapshot || c.Op == format.OpStaged {
+				payloads[len(changes)] = h.Length
 			}
 			changes = append(changes, layout.Change{
-				Place: c.Offset / block, Blocks: uint64(c.Length) / block, At: layout.LogRef{LSN: h.LSN, Zero: c.Op == format.OpZero}, End: h.End(),
+				Place: c.Offset / block, Blocks: uint64(c.Length) / block, At: logRef(h.LSN, c.Op), End: h.End(),
 			})
 		}
 		return nil
@@ -170,16 +186,14 @@ func (v *Volume) readLog() (*format.Head, []layout.Change, error) {
 	if err != nil || newest == nil {
 		return nil, nil, err
 	}
-	for i, n := range snapshots {
+	for i, n := range payloads {
 		b, err := v.readRecord(changes[i].At.LSN, n)
 		if err != nil {
 			return nil, nil, err
 		}
-		c, err := format.DecodeSnapshotChange(b)
-		if err != nil {
+		if err := decodePayload(&changes[i], b); err != nil {
 			return nil, nil, fmt.Errorf("volume: record at LSN %d of its log: %w", changes[i].At.LSN, err)
 		}
-		changes[i].Snapshot = &c
 	}
 	b, err := v.readRecord(newest.LSN, newest.Length)
 	if err != nil {
@@ -187,6 +201,22 @@ func (v *Volume) readLog() (*format.Head, []layout.Change, error) {
 	}
 	head, err := format.DecodeHead(b)
 	return head, changes, err
+}
+
+// logRef returns the place of the first block of the record at an LSN.
+func logRef(lsn uint64, op format.Op) layout.LogRef {
+	return layout.LogRef{LSN: lsn, Zero: op == format.OpZero, Staged: op == format.OpStaged}
+}
+
+// decodePayload completes a staged write, or the change of a snapshot.
+func decodePayload(c *layout.Change, b []byte) (err error) {
+	if c.At.Staged {
+		c.Staged, err = format.DecodeStaged(b, c.Blocks)
+		return err
+	}
+	s, err := format.DecodeSnapshotChange(b)
+	c.Snapshot = &s
+	return err
 }
 
 func (v *Volume) readRecord(lsn uint64, n uint32) ([]byte, error) {

@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
@@ -30,6 +31,14 @@ type packer struct {
 	wakeup   chan struct{}        // capacity 1: changes were committed
 	flushes  chan chan struct{}   // each is closed when all committed changes are cut
 	segments chan *layout.Segment // from the cutter to the workers
+}
+
+// readChange fills p with blocks that a record has or names.
+func readChange(log logReader, staged *stages, p []byte, at layout.LogRef) error {
+	if at.Staged {
+		return staged.ReadAt(p, at.LSN, int(at.Block)*block)
+	}
+	return log.ReadAt(p, at.LSN, int(at.Block)*block)
 }
 
 // logReader is the part of a [Log] that reads records.
@@ -172,14 +181,14 @@ func (pk *packer) storeSegments() {
 }
 
 func (pk *packer) storeOne(s *layout.Segment) error {
-	buf, done := pk.upload.buffers.get(s.Blocks)
+	buf, staged, done := pk.bufferFor(s)
 	defer done()
-	b, err := pk.build(s, buf)
+	b, err := pk.build(s, buf, staged)
 	if err != nil {
 		return err
 	}
 	object, extents := b.Finish()
-	if err := pk.putSegment(s, object); err != nil {
+	if err := pk.putSegment(s, object, pk.recipeFor(s, object, b.Blocks(), len(staged))); err != nil {
 		return err
 	}
 	pk.state.mu.Lock()
@@ -189,9 +198,18 @@ func (pk *packer) storeOne(s *layout.Segment) error {
 	return nil
 }
 
+// bufferFor returns the buffer in which a segment is built. If that is the buffer of the segment's
+// stage, staged has the checksums of the blocks that are in place.
+func (pk *packer) bufferFor(s *layout.Segment) (buf []byte, staged []uint32, done func()) {
+	if buf, staged, done = pk.state.stages.seal(s); staged == nil {
+		buf, done = pk.upload.buffers.get(s.Blocks)
+	}
+	return buf, staged, done
+}
+
 // putSegment stores a segment. It waits while the store refuses an older segment: newer segments
 // would use up the last space, and the log can't be trimmed without the oldest segment.
-func (pk *packer) putSegment(s *layout.Segment, object []byte) error {
+func (pk *packer) putSegment(s *layout.Segment, object, recipe []byte) error {
 	ctx := pk.life.ctx
 	if s.Sequence > longWindows/segmentWindows {
 		ctx = objects.InStream(ctx, pk.upload.store.logNoDirectIO)
@@ -215,7 +233,7 @@ func (pk *packer) putSegment(s *layout.Segment, object []byte) error {
 		if len(object) >= reserve.Small { // a job's trims free space, too
 			leave.class = pk.class
 		}
-		err = pk.upload.tryStore(ctx, len(object), leave, func(ctx context.Context) error { return pk.sendSegment(ctx, s, object) })
+		err = pk.upload.tryStore(ctx, len(object), leave, func(ctx context.Context) error { return pk.sendSegment(ctx, s, object, recipe) })
 		pk.state.mu.Lock()
 		pk.state.layout.Refused(s, err)
 		pk.state.mu.Unlock()
@@ -223,22 +241,32 @@ func (pk *packer) putSegment(s *layout.Segment, object []byte) error {
 	})
 }
 
-// build reads the segment's blocks from the log.
-func (pk *packer) build(s *layout.Segment, buf []byte) (*format.Builder, error) {
-	b := format.NewBuilder(format.Trailer{Name: pk.upload.name(format.KindSegment, s.Number), Version: pk.state.version, Before: s.Before, First: s.First, End: s.End}, buf)
-	var err error
-	s.Pieces(func(place, blocks uint64, at layout.LogRef) bool {
-		if at.Zero {
-			b.AddZeroes(place, uint32(blocks))
-			return true
-		}
-		for i := range blocks {
-			from := at.Plus(i)
-			if _, err = b.Add(place+i, func(p []byte) error { return pk.log.ReadAt(p, from.LSN, int(from.Block)*block) }); err != nil {
-				return false
+// build reads the segment's blocks from the log and from stages, unless they are in place.
+func (pk *packer) build(s *layout.Segment, buf []byte, staged []uint32) (*format.Builder, error) {
+	b := format.NewBuilder(format.Trailer{
+		Name: pk.upload.name(format.KindSegment, s.Number), Version: pk.state.version, Before: s.Before, First: s.First, End: s.End, Unordered: staged != nil,
+	}, buf)
+	if staged != nil {
+		for _, c := range s.Staged() {
+			for i := range c.Blocks {
+				b.AddInPlace(c.Place+i, staged[b.Blocks()])
 			}
 		}
-		return true
+	}
+	var err error
+	s.Pieces(func(place, blocks uint64, at layout.LogRef) bool {
+		switch {
+		case at.Zero:
+			b.AddZeroes(place, uint32(blocks))
+		case !at.Staged || staged == nil:
+			for i := uint64(0); i < blocks && err == nil; i++ {
+				_, err = b.Add(place+i, func(p []byte) error { return readChange(pk.log, pk.state.stages, p, at.Plus(i)) })
+				if errors.Is(err, ErrDamaged) {
+					_, err = b.AddDamaged(place + i)
+				}
+			}
+		}
+		return err == nil
 	})
 	return b, err
 }

@@ -144,7 +144,7 @@ func (v *Volume) locate(r *request, runs []run, p []byte, place uint64) (_ []run
 		case c.Log.Zero:
 			clear(b)
 		default:
-			err = v.log.ReadAt(b, c.Log.LSN, int(c.Log.Block)*block)
+			err = readChange(v.log, &v.stages, b, c.Log)
 			if errors.Is(err, ErrOverwritten) && v.state.moved(c) {
 				err = errMoved
 			}

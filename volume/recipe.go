@@ -16,19 +16,30 @@ type deferrer interface{ SendAll() }
 
 var _ deferrer = writer{}
 
-// sendSegment sends a segment to the store. A store on hosts with replicas of the log also gets a
-// recipe, because those hosts already have the blocks.
-func (pk *packer) sendSegment(ctx context.Context, s *layout.Segment, object []byte) error {
-	name := pk.upload.name(format.KindSegment, s.Number).String()
-	if store, ok := pk.upload.store.backend.(objects.ByRecipe); ok && len(object) >= minRecipe {
-		if recipe := format.EncodeRecipe(object, pk.state.version, sourcesOf(s)); recipe != nil {
-			if log, ok := pk.log.(deferrer); ok {
-				log.SendAll() // or a host with a deferred replica would wait for the last blocks
-			}
-			return store.PutByRecipe(ctx, name, object, recipe)
-		}
+// recipeFor returns how hosts that have a segment's blocks can build it, or nil. The blocks are in
+// their replicas of the log, or the first ones are in a stage.
+func (pk *packer) recipeFor(s *layout.Segment, object []byte, blocks, staged int) []byte {
+	_, follows := pk.upload.store.backend.(objects.ByRecipe)
+	switch {
+	case staged > 0:
+		return format.EncodeLink(object, blocks, s.Staged()[0].Staged.Stage, staged)
+	case !follows, len(object) < minRecipe, len(s.Staged()) > 0:
+		return nil
 	}
-	return pk.upload.store.backend.Put(ctx, name, object)
+	return format.EncodeRecipe(object, pk.state.version, sourcesOf(s))
+}
+
+// sendSegment sends a segment to the store, with its recipe if there is one.
+func (pk *packer) sendSegment(ctx context.Context, s *layout.Segment, object, recipe []byte) error {
+	name := pk.upload.name(format.KindSegment, s.Number).String()
+	store, ok := pk.upload.store.backend.(objects.ByRecipe)
+	if !ok || recipe == nil {
+		return pk.upload.store.backend.Put(ctx, name, object)
+	}
+	if log, ok := pk.log.(deferrer); ok {
+		log.SendAll() // or a host with a deferred replica would wait for the last blocks
+	}
+	return store.PutByRecipe(ctx, name, object, recipe)
 }
 
 // sourcesOf returns where the log has the segment's blocks, in their order.

@@ -34,6 +34,7 @@ type Recovery struct {
 	number   format.Number // of the checkpoint; zero if there is none
 	highest  uint64        // the highest checkpoint number in use
 	version  uint32        // of the volume
+	staged   bool          // it has version 3
 	segments []layout.Directory
 	upto     uint64 // the LSN up to which the recovered objects have the disk
 }
@@ -97,6 +98,7 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 	}
 	r.joinLog(head)
 	r.fit()
+	r.staged = v.stages.allowed || head != nil && head.Staged || slices.ContainsFunc(r.segments, func(d layout.Directory) bool { return d.Unordered })
 	return r, nil
 }
 

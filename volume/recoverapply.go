@@ -41,7 +41,7 @@ func (r *Recovery) Apply(ctx context.Context) error {
 	}
 	h := &format.Head{
 		Version: r.headVersion(), Size: top.Size, Upto: r.upto, Checkpoint: name.Number, Stores: []format.ID{v.opts.StoreID},
-		LastSegment: top.LastSegment + uint64(len(r.segments)), LastTerm: top.LastTerm, Writers: r.writers(kept),
+		LastSegment: top.LastSegment + uint64(len(r.segments)), LastTerm: top.LastTerm, Writers: r.writers(kept), Staged: r.staged,
 	}
 	if n := len(h.Writers); n > 0 && h.Version != format.Version1 {
 		h.LastTerm = h.Writers[n-1].Term
@@ -51,6 +51,9 @@ func (r *Recovery) Apply(ctx context.Context) error {
 
 // headVersion returns the volume's format, which may have been upgraded since the checkpoint.
 func (r *Recovery) headVersion() uint32 {
+	if r.staged {
+		return format.Version2
+	}
 	if n := len(r.segments); n > 0 {
 		return max(r.version, r.segments[n-1].Version)
 	}
@@ -146,7 +149,7 @@ func (r *Recovery) copySegment(ctx context.Context, i int, isFirst bool) error {
 	if !isFirst {
 		before.Term = v.opts.Term
 	}
-	b := format.NewBuilder(format.Trailer{Name: v.upload.name(format.KindSegment, d.Number.Number), Version: r.headVersion(), Before: before, First: d.First, End: d.End}, nil)
+	b := format.NewBuilder(format.Trailer{Name: v.upload.name(format.KindSegment, d.Number.Number), Version: r.headVersion(), Before: before, First: d.First, End: d.End, Unordered: d.Unordered}, nil)
 	from := layout.Object{Name: d.Name, Version: d.Version, Blocks: int(d.Blocks)}
 	tree := &format.Checkpoint{Objects: []format.Object{{
 		First: format.SegmentRef(d.Number.Number, 0), Number: d.Number.Number, Blocks: uint16(d.Blocks), Version: uint8(d.Version),

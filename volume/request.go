@@ -48,6 +48,7 @@ type request struct {
 	from  objects.Store // the only copy of the store that is read; nil for any
 	loan  *loan         // if set, blocks may stay in the windows that have them
 	queue queue
+	piece *piece // of the staged write that is being appended
 
 	top      *format.Checkpoint // the newest checkpoint when the blocks were located
 	tree     *format.Checkpoint // if set, its table of objects replaces the layout's

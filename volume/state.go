@@ -18,6 +18,7 @@ type state struct {
 	term    format.Term
 	version uint32 // the format of new objects; constant once the volume is open
 	size    atomic.Uint64
+	stages  *stages
 
 	mu       sync.Mutex // guards the fields below; never held during I/O
 	layout   *layout.Layout
@@ -114,12 +115,19 @@ func (st *state) findSnapshot(f func(*format.Snapshot) bool) (format.Snapshot, e
 	return format.Snapshot{}, ErrNoSnapshot
 }
 
-// neededObjects returns the objects that the newest head needs.
+// neededObjects returns the objects that the newest head and the later records need.
 func (st *state) neededObjects() *needs.Set {
+	set, _, _ := st.needed()
+	return set
+}
+
+// needed is neededObjects with the head and its checkpoint.
+func (st *state) needed() (*needs.Set, format.Head, *format.Checkpoint) {
+	staged, keeps := st.stages.needed() // first: a stage goes after the head that names its segment
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	head := st.layout.Head()
-	return needs.OfHead(st.id, st.term, &head, st.layout.Top(), st.layout.Named())
+	head, top := st.layout.Head(), st.layout.Top()
+	return needs.OfHead(st.id, st.term, &head, top, st.layout.Named()).WithStages(staged, keeps), head, top
 }
 
 // checkpointDue reports whether the next checkpoint is waiting for the checkpoint in progress.

@@ -1,6 +1,10 @@
 package volume
 
-import "time"
+import (
+	"time"
+
+	"github.com/gravenio/graven/volume/format"
+)
 
 // Stats is the state of a volume.
 type Stats struct {
@@ -19,10 +23,12 @@ type Stats struct {
 	Segment string
 	// Version is the volume's format; see package volume/format.
 	Version uint32
-	// Unstored is the number of log bytes that the store does not have yet. UnstoredSince is when
+	// Unstored is the number of bytes in the log and in stages that no segment has yet. UnstoredSince is when
 	// their oldest change was acknowledged, or when the volume was opened.
 	Unstored      uint64
 	UnstoredSince time.Time
+	// Staged is how many written bytes have gone straight to the store since the open.
+	Staged uint64
 	// Fill is how full the log is, from 0 to 1. Above one half, writes are throttled.
 	Fill float64
 	// Rate is how fast packing frees the log, in bytes a second; 0 before the first measurement.
@@ -46,6 +52,9 @@ func (v *Volume) Stats() Stats {
 	s.Used = min(v.state.layout.Used()*block, v.Size())
 	s.Freeing += v.state.layout.Freeing()
 	head := v.state.layout.Head()
+	if head.Staged {
+		s.Version = format.Version3
+	}
 	if head.Checkpoint.Number > 0 {
 		s.Checkpoint = head.Checkpoint.String()
 	}
@@ -57,6 +66,7 @@ func (v *Volume) Stats() Stats {
 		}
 	}
 	v.state.mu.Unlock()
+	s.Staged, s.Unstored = v.stages.written.Load(), s.Unstored+v.stages.unstored()
 	s.ReadCache = v.reader.host.stats()
 	s.Rate = v.throttle.currentRate()
 	s.Damaged, s.StoreError = v.store.health.report()

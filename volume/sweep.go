@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -77,10 +76,8 @@ func (sw *sweeper) sweep(again bool, isUncounted func(format.Name) bool) {
 	isOld := func(n format.Name, ok bool) bool {
 		return ok && n.Volume == sw.id && n.Epoch < sw.term.Epoch
 	}
-	sw.state.mu.Lock()
-	head, top := sw.state.layout.Head(), sw.state.layout.Top()
-	keeps, checkpoint := needs.OfHead(sw.id, sw.term, &head, top, sw.state.layout.Named()).Keeps, head.Checkpoint
-	sw.state.mu.Unlock()
+	needed, head, top := sw.state.needed()
+	keeps, checkpoint := needed.Keeps, head.Checkpoint
 	known := sw.deleter.pendingNames()
 	copies := map[format.Number]int{} // of checkpoints
 	var left []layout.Dropped
@@ -90,6 +87,9 @@ func (sw *sweeper) sweep(again bool, isUncounted func(format.Name) bool) {
 		clear(copies)
 		return false, sw.store.backend.List(ctx, sw.id.String()+"/", func(name string, size int64) error {
 			n, ok := format.ParseName(name)
+			if n.Kind == format.KindStage { // it takes the space of its segment
+				size = 0
+			}
 			if ok && isUncounted(n) {
 				sum += size
 			}

@@ -70,12 +70,15 @@ type Options struct {
 	// garbage collector.
 	Rested func()
 
-	// Version is the format of a new volume; the newest if zero. See package volume/format.
+	// Version is the format of a new volume; 2 if zero. See package volume/format. Version 3 also
+	// upgrades an older volume, and has large writes staged on store disks.
 	Version uint32
+	// NoStaging has all writes go through the log, also with Version 3.
+	NoStaging bool
 	// Origin is the snapshot from which a new disk is cloned; nil for an empty disk of the given
 	// Size.
 	Origin *Origin
-	// Upgrade gives the volume the newest format.
+	// Upgrade gives a volume of format 1 the format 2.
 	Upgrade bool
 	// Shorten converts a disk of more than 1 TiB to short checkpoints, which new disks of that size
 	// have already; see [Volume.Shorten]. It needs the newest format.
@@ -152,6 +155,7 @@ type Volume struct {
 	// The paths of reads and writes. Parts that each request uses are held by value.
 	order    appendOrder
 	throttle throttle
+	stages   stages
 	refusing bool // a write has failed with ErrFull, and the log is still full; guarded by state.mu
 	reader   reader
 	canceled context.Context // for reads that must not wait
@@ -217,7 +221,11 @@ func (v *Volume) pack(ctx context.Context) error {
 	if err := v.settleAll(background(ctx)); err != nil {
 		return err
 	}
-	return v.packer.flush(ctx)
+	if err := v.packer.flush(ctx); err != nil {
+		return err
+	}
+	v.stages.awaitDeleted(ctx)
+	return nil
 }
 
 func wake(c chan struct{}) {

@@ -27,20 +27,20 @@ func (v *Volume) write(r *request, p []byte, off uint64) error {
 		return err
 	}
 	if off%block == 0 && len(p)%block == 0 {
-		last, err := v.appendWrites(r, p, off, nil)
+		last, err := v.stageWrites(r, p, off)
 		return v.commit(r, last, err)
 	}
 	return v.writePart(r, p, off)
 }
 
 // Start starts an asynchronous write of whole blocks, and copies p. It returns nil, without any
-// effect, if the write is invalid or would have to wait before its append. The caller then uses
+// effect, if the write is invalid, may be staged, or would have to wait before its append. The caller then uses
 // Write, which waits or returns the error.
 func (v *Volume) Start(ctx context.Context, p []byte, off uint64) interface {
 	Ended() bool
 	Wait() error
 } {
-	if off%block != 0 || len(p)%block != 0 || len(p) == 0 || len(p) > v.maxWrite || checkRange(v.Size(), off, uint64(len(p))) != nil || v.fill() > throttleFill {
+	if off%block != 0 || len(p)%block != 0 || len(p) == 0 || len(p) > v.maxWrite || checkRange(v.Size(), off, uint64(len(p))) != nil || v.fill() > throttleFill || v.stages.wants(len(p)) {
 		return nil
 	}
 	r := v.begin(ctx, OpWrite, off, uint64(len(p)))
@@ -202,7 +202,11 @@ func (v *Volume) tryAppend(r *request, c format.Change, payload []byte, size uin
 	if wait, err := v.full(size, c.Op == format.OpZero, came); wait != nil || err != nil {
 		return nil, wait, err
 	}
-	t, err := v.submit(r, c, payload, layout.Change{Place: first, Blocks: blocks})
+	change := layout.Change{Place: first, Blocks: blocks}
+	if c.Op == format.OpStaged {
+		change.Staged = &r.piece.Staged
+	}
+	t, err := v.submit(r, c, payload, change)
 	return t, nil, err
 }
 
@@ -214,7 +218,13 @@ func (v *Volume) submit(r *request, c format.Change, payload []byte, change layo
 	}
 	v.order.last = t
 	lsn, end := t.Span()
-	change.At, change.End = layout.LogRef{LSN: lsn, Zero: c.Op == format.OpZero}, end
+	change.At, change.End = logRef(lsn, c.Op), end
+	switch c.Op {
+	case format.OpStaged:
+		v.stages.recorded(r.piece, lsn, end)
+	case format.OpWrite:
+		v.stages.logged(len(payload))
+	}
 	v.state.mu.Lock()
 	defer v.state.mu.Unlock()
 	v.state.layout.Appended(change)

@@ -23,7 +23,7 @@ const (
 	copiesDir    = "copies"
 	recordName   = "graven-copy"
 	removedStart = "removed-" // begins the name of a copy's folder while its objects are removed
-	kinds        = "cdmps"    // of objects, in the order of lists
+	kinds        = "cdmpst"   // of objects, in the order of lists
 )
 
 // Errors of requests for a copy; test with errors.Is.

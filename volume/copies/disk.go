@@ -10,8 +10,10 @@ import (
 	"sync"
 	"sync/atomic"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/internal/aio"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -91,6 +93,9 @@ type Disk struct {
 
 	maxFill func() int // see Options
 
+	stages *lru.Cache[string, *stage] // by their paths
+	pieces aio.Pool
+
 	creating sync.Mutex // held while a copy is created or removed
 
 	mu       sync.Mutex // guards what follows, and is never held during I/O
@@ -125,7 +130,9 @@ func Open(dir string, o Options) (*Disk, error) {
 	if err != nil {
 		return nil, err
 	}
+	stages, _ := lru.New[string, *stage](maxStages) // it fails only for a size below 1
 	d := &Disk{
+		stages: stages, pieces: aio.Pool{Size: pieceBuffer},
 		dir: dir, root: root, lock: lock, folder: objects.FolderIn(root), spare: o.Spare, log: o.Log, peers: o.Peers, opened: rand.Uint64(),
 		copies: map[string]*volumeCopy{}, writing: map[string]struct{}{}, maxFill: o.MaxFill, noDirect: o.PageCache,
 	}

@@ -9,6 +9,9 @@
 // A segment can also be built from a replica of the volume's log on the same host, see [Log], if the grant names that log. Its checksums decide whether the replica has
 // the right blocks. If not, the error is [ErrRecipe], and nothing is stored.
 //
+// A stage is the one kind of object that is written in pieces; see package volume/internal/staging. When a piece succeeds, it is durable. No block is
+// written twice, only the process that has created a stage writes to it, and a PUT never replaces it. A recipe links a stage only if the segment has all its pieces.
+//
 // [Disk.Scrub] finds objects whose bytes have changed on the medium. They stay, and are named, until they are put again. [Disk.Audit] finds
 // objects that the volume needs and the copy lacks, and these are named likewise. An audit is due when the disk is opened, after a scrub, and when a client
 // has asked for an object that the copy lacks.
@@ -58,7 +61,8 @@
 //	GET    /v1/copies/COPY/OBJECT      an object, or the part that a Range header with one range names
 //	GET    /v1/copies/COPY/OBJECT/verify    the agent reads the object, and answers with an error if it is damaged or missing
 //	PUT    /v1/copies/COPY/OBJECT      needs a Content-Length; Expect: 100-continue saves sending what is refused
-//	POST   /v1/copies/COPY/OBJECT      builds a segment from the agent's replica of the volume's log; the body is a [format.Recipe]
+//	POST   /v1/copies/COPY/OBJECT      builds a segment from the agent's replica of the volume's log; the body is a [format.Recipe], or a [format.Link]
+//	PATCH  /v1/copies/COPY/OBJECT      writes a piece of a stage; Graven-Piece: BLOCK/BLOCKS SUM has its first block, the stage's size, and its checksum in hexadecimal
 //	DELETE /v1/copies/COPY/OBJECT      a success also if there is none
 //	GET    /v1/copies/COPY?prefix=     text with a line for each object, in the order of names: its size and its name
 //	PUT    /v1/copies/COPY?volume=VOLUME    creates the copy, unless it exists

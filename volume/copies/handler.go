@@ -36,6 +36,7 @@ type handler struct {
 	// verified has the claims of grants whose signature was verified, by digest.
 	verified *lru.Cache[string, grant.StoreClaims]
 	puts     chan struct{} // has an element for each PUT that runs
+	pieces   chan struct{} // the same for pieces of stages
 	guard    *scope.Guard
 	firsts   *lru.Cache[format.ID, *peerPart] // the first parts of volumes whose clones read further parts
 	fills    fillPace
@@ -62,7 +63,7 @@ func newHandler(d *Disk, trust Trust, silence time.Duration) http.Handler {
 		panic(err) // only for a size below 1
 	}
 	h := &handler{
-		disk: d, trust: trust, verified: verified, puts: make(chan struct{}, maxPuts),
+		disk: d, trust: trust, verified: verified, puts: make(chan struct{}, maxPuts), pieces: make(chan struct{}, maxPieces),
 		guard: scope.New(), firsts: firsts, excerpts: make(chan struct{}, maxExcerpts), silence: silence,
 		filling: make(chan struct{}, maxFills), begun: time.Now(), answers: newAnswerBuffers(),
 	}
@@ -72,6 +73,7 @@ func newHandler(d *Disk, trust Trust, silence time.Duration) http.Handler {
 	mux.Handle("GET "+object+"/verify", h.object(h.verify))
 	mux.Handle("PUT "+object, h.object(h.put))
 	mux.Handle("POST "+object, h.object(h.build))
+	mux.Handle("PATCH "+object, h.object(h.piece))
 	mux.Handle("DELETE "+object, h.object(h.delete))
 	mux.Handle("PUT /v1/copies/{copy}", h.serve(h.create))
 	mux.Handle("GET /v1/copies/{copy}", h.copy(h.list))
@@ -111,7 +113,7 @@ func (h *handler) serve(do func(*exchange) error) http.Handler {
 		}
 		if err != nil {
 			x.moving()
-			if r.Method == http.MethodPut {
+			if r.Method == http.MethodPut || r.Method == http.MethodPatch {
 				w.Header().Set("Connection", "close") // else the server waits for the object before it answers
 			}
 			refuse(w, err)

@@ -31,6 +31,23 @@ var (
 
 // put stores an object of size bytes durably, after it has checked them.
 func (d *Disk) put(c *volumeCopy, name format.Name, size int64, body io.Reader, class reserve.Class) error {
+	err := d.upload(c, name, size, class, func(u *objects.Upload) error {
+		if name.Kind == format.KindStage && d.has(c, name) { // it may have newer pieces than the copy from which this one was read
+			return errHasStage
+		}
+		u.Expect(size)
+		if err := receive(u, name, size, body); err != nil {
+			return err
+		}
+		return d.mayReplace(u, path.Join(c.dir(), name.String()), name, size)
+	})
+	return ignore(err, errHasStage)
+}
+
+var errHasStage = errors.New("the copy has the stage")
+
+// upload stores an object of size bytes durably, if write succeeds.
+func (d *Disk) upload(c *volumeCopy, name format.Name, size int64, class reserve.Class, write func(*objects.Upload) error) error {
 	if err := errors.Join(d.isThere(), c.isThere(d)); err != nil {
 		return err
 	}
@@ -53,14 +70,14 @@ func (d *Disk) put(c *volumeCopy, name format.Name, size int64, body io.Reader, 
 	if err != nil {
 		return err
 	}
-	u.Expect(size)
-	if err = receive(u, name, size, body); err == nil {
-		err = d.mayReplace(u, file, name, size)
+	begun := false
+	if err = write(u); err == nil {
+		err = d.publish(c, name, func() error { begun = true; return u.Commit() })
 	}
-	if err != nil {
+	if !begun {
 		return errors.Join(err, u.Abort())
 	}
-	return d.commit(c, u, name)
+	return err
 }
 
 // receive writes the body and checks it.
@@ -128,16 +145,16 @@ func same(a, b io.ReaderAt, size int64) bool {
 	return true
 }
 
-// commit makes an object visible, unless its copy has gone.
-func (d *Disk) commit(c *volumeCopy, u *objects.Upload, name format.Name) error {
+// publish calls commit, which makes an object visible, unless its copy has gone.
+func (d *Disk) publish(c *volumeCopy, name format.Name, commit func() error) error {
 	c.visible.RLock()
 	defer c.visible.RUnlock()
 	if c.removing {
-		return errors.Join(fmt.Errorf("%w: %s is being removed", ErrNoCopy, c.id), u.Abort())
+		return fmt.Errorf("%w: %s is being removed", ErrNoCopy, c.id)
 	}
 	file := path.Join(c.dir(), name.String())
 	old, before := d.root.Stat(file)
-	err := u.Commit()
+	err := commit()
 	d.folder.Forget(file) // it may be open with what it had before
 	now, after := d.root.Stat(file)
 	d.mu.Lock()
@@ -179,6 +196,7 @@ func (d *Disk) delete(c *volumeCopy, name format.Name) error {
 		return fmt.Errorf("%w: %s is being removed", ErrNoCopy, c.id)
 	}
 	old, before := d.root.Stat(file)
+	d.stages.Remove(file)
 	if err := d.folder.Delete(context.Background(), file); err != nil {
 		return err
 	}

@@ -21,15 +21,21 @@ type LogPart struct {
 // part of the payload of the record at an LSN, without checking it.
 type Log func(ctx context.Context, part LogPart) (read func(p []byte, lsn uint64, off int) error, err error)
 
-// build answers a request for a segment whose blocks are in the daemon's replica of the volume's log.
+// build answers a request for a segment whose blocks are in the daemon's replica of the volume's log, or in a stage.
 func (h *handler) build(x *exchange, name format.Name) error {
-	if size := x.r.ContentLength; size < 0 || size > format.MaxRecipe {
-		return fmt.Errorf("%w: a recipe needs a Content-Length of at most %d", ErrRequest, format.MaxRecipe)
+	if size := x.r.ContentLength; size < 0 || size > format.MaxLink {
+		return fmt.Errorf("%w: a recipe needs a Content-Length of at most %d", ErrRequest, format.MaxLink)
 	}
 	return h.storing(x, name, func() error {
 		b := make([]byte, x.r.ContentLength)
 		if _, err := io.ReadFull(x, b); err != nil {
 			return fmt.Errorf("read the recipe: %w", err)
+		}
+		if _, staged := format.StageOf(b, name.Volume); staged {
+			if err := h.disk.link(x.copy, name, b, x.classOf(name)); err != nil { // the PUT that follows finds any lasting cause
+				return fmt.Errorf("%w: %w", ErrRecipe, err)
+			}
+			return nil
 		}
 		return h.disk.build(reserve.As(x.r.Context(), x.classOf(name)), x.copy, name, b, x.log)
 	})

@@ -95,7 +95,7 @@ func TestBuildFromLog(t *testing.T) {
 	if err := c.PutByRecipe(ctx, name, recipe); err != nil {
 		t.Errorf("the same again: %v", err)
 	}
-	if err := c.PutByRecipe(ctx, name, make([]byte, format.MaxRecipe+1)); !errors.Is(err, ErrRequest) {
+	if err := c.PutByRecipe(ctx, name, make([]byte, format.MaxLink+1)); !errors.Is(err, ErrRequest) {
 		t.Errorf("a recipe that is too long: %v", err)
 	}
 }

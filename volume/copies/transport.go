@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/gravenio/graven/internal/rawsock"
@@ -27,7 +28,7 @@ func newTransport(secure Secure, silence time.Duration) *http.Transport {
 		if err != nil {
 			return nil, err
 		}
-		return &patient{c, rawsock.Of(c), silence}, nil
+		return &patient{Conn: c, socket: rawsock.Of(c), silence: silence}, nil
 	}
 	t := &http.Transport{
 		DialContext: dial, DisableCompression: true, MaxIdleConnsPerHost: maxIdle,
@@ -35,6 +36,7 @@ func newTransport(secure Secure, silence time.Duration) *http.Transport {
 		ExpectContinueTimeout: silence,
 	}
 	if secure != nil {
+		batches := new(sync.Pool)
 		t.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 			host, _, err := net.SplitHostPort(address)
 			if err != nil {
@@ -48,11 +50,12 @@ func newTransport(secure Secure, silence time.Duration) *http.Transport {
 			if err != nil {
 				return nil, err
 			}
-			c := tls.Client(plain, config)
+			wire := &batching{Conn: plain, batches: batches}
+			c := tls.Client(wire, config)
 			if err := c.HandshakeContext(ctx); err != nil {
 				return nil, errors.Join(err, plain.Close())
 			}
-			return c, nil
+			return tlsConn{c, wire}, nil
 		}
 	}
 	return t

@@ -101,6 +101,7 @@ type Change struct {
 	End           uint64 // LSN after the record
 
 	Snapshot *format.SnapshotChange // instead of a change of blocks; else nil
+	Staged   *format.Staged         // where a stage has the blocks; nil if the record has them
 }
 
 // LogRef is the place of a block in the log.
@@ -108,6 +109,8 @@ type LogRef struct {
 	LSN   uint64 // of the record
 	Block uint32 // in its payload
 	Zero  bool   // the record has no payload
+	// Staged means that Block counts in the data that the payload names.
+	Staged bool
 }
 
 // Plus implements location.
@@ -169,6 +172,8 @@ func (l *Layout) Named() func(format.Name) bool {
 			return n.Number == checkpoint || isKept(n.Number)
 		case format.KindMerged:
 			return merged()[n]
+		case format.KindStage: // only records name it
+			return false
 		case format.KindPages:
 			ref = format.PageRef(n.Number.Number, 0)
 		case format.KindSegment:

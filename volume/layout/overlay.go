@@ -13,11 +13,27 @@ func overlay(segments []Directory) []refPiece {
 	}
 	var all []refPiece
 	for _, s := range segments {
+		if s.Unordered {
+			return sorted(s.Extents)
+		}
 		all = make([]refPiece, len(s.Extents))
 		for i, e := range s.Extents {
 			all[i] = refPiece{e.Place, uint64(e.Blocks), e.Ref}
 		}
 	}
+	return all
+}
+
+// sorted returns what the extents of an unordered segment hold together.
+func sorted(es []format.Extent) (all []refPiece) {
+	var m extents[format.Ref]
+	for _, e := range es {
+		m.set(e.Place, uint64(e.Blocks), e.Ref)
+	}
+	m.all(func(place, blocks uint64, ref format.Ref) bool {
+		all = append(all, refPiece{place, blocks, ref})
+		return true
+	})
 	return all
 }
 

@@ -12,7 +12,9 @@ type Segment struct {
 	Sequence   int           // how many segments in a row, up to this one, have few and long extents
 
 	pieces extents[LogRef]
-	since  int64 // when its first change came; 0 if it has none
+	staged []Change // all of one stage; the first one has begun the segment
+	taken  int      // blocks of all changes, also of those that were overwritten
+	since  int64    // when its first change came; 0 if it has none
 
 	// snapshot is what stands in the place of a segment where a snapshot is taken or deleted: such a place holds nothing, and has no number.
 	snapshot *format.SnapshotRecord
@@ -29,6 +31,10 @@ func (s *Segment) IsStored() bool { return s.snapshot != nil }
 
 // Pieces visits what the segment holds, in the order of the disk, until f returns false.
 func (s *Segment) Pieces(f func(place, blocks uint64, at LogRef) bool) { s.pieces.all(f) }
+
+// Staged returns the segment's staged writes, in the order of LSNs. They are of one stage, which has room for the
+// segment's other blocks behind them.
+func (s *Segment) Staged() []Change { return s.staged }
 
 // sequentialRun is how many blocks follow one another in a segment of sequential writes, on average and at least.
 const sequentialRun = 64
@@ -52,8 +58,11 @@ func (s *Segment) add(c *Change, most int) bool {
 	if c.At.Zero {
 		blocks = 0
 	}
-	if s.pieces.len() > 0 && (s.Blocks+blocks > most || s.pieces.len()+2 > format.MaxExtents) {
+	if s.pieces.len() > 0 && !s.fits(c, blocks, most) {
 		return false
+	}
+	if s.taken += blocks; c.Staged != nil {
+		s.staged = append(s.staged, *c)
 	}
 	before := s.pieces.data
 	s.pieces.set(c.Place, c.Blocks, c.At)
@@ -62,11 +71,21 @@ func (s *Segment) add(c *Change, most int) bool {
 	return true
 }
 
+// fits reports whether a change with so many blocks can join other changes.
+func (s *Segment) fits(c *Change, blocks, most int) bool {
+	used, extents := s.Blocks, s.pieces.len()+2
+	if len(s.staged) > 0 { // overwritten blocks stay in the stage
+		used, extents = s.taken, extents+len(s.staged)+1
+	}
+	sameStage := c.Staged == nil || len(s.staged) > 0 && s.staged[0].Staged.Stage == c.Staged.Stage
+	return sameStage && used+blocks <= most && extents <= format.MaxExtents
+}
+
 // cutStep is how many changes are packed in one call: writes wait for the same lock.
 const cutStep = 256
 
 // Cut packs some of the committed changes. It returns a segment when one is complete: when it is full, when a quarter of the ring waits
-// for it, or with all, when it has everything. A snapshot ends a segment. It returns true if there is more to be packed.
+// for it, or with all, when it has everything. A snapshot ends a segment, and so does a new stage. It returns true if there is more to be packed.
 // now is on any clock of the caller that runs forward from above 0.
 func (l *Layout) Cut(all bool, now int64) (*Segment, bool) {
 	if l.abandoned {

@@ -19,6 +19,8 @@
 //
 // [Store.PutByRecipe] sends a hundredth of a segment's bytes to a host that has its blocks in a replica of the volume's log, and everything to others.
 //
+// [Store.NewStage] lets large writes rest on the copies alone; see package volume/internal/staging.
+//
 // An object is absent only if every copy says so, and one of them is complete. While one of them can't be asked, a read of an object that the others lack fails with an error that
 // may be temporary.
 //

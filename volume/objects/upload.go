@@ -80,6 +80,19 @@ func (u *Upload) startWriteback(fd int) (err error) {
 	return os.NewSyscallError("sync_file_range", err)
 }
 
+// Allocate makes the object so many zeroes, and reserves their space if the file system can.
+func (u *Upload) Allocate(size int64) error {
+	err := errors.ErrUnsupported
+	if !isBtrfs(u.file) {
+		err = control(u.file, func(fd int) error { return os.NewSyscallError("fallocate", unix.Fallocate(fd, 0, 0, size)) })
+	}
+	if errors.Is(err, errors.ErrUnsupported) {
+		err = u.file.Truncate(size)
+	}
+	u.size = size
+	return u.f.failed("write", u.name, err)
+}
+
 // ReadAt reads what was written.
 func (u *Upload) ReadAt(p []byte, off int64) (int, error) { return u.file.ReadAt(p, off) }
 

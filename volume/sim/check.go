@@ -59,13 +59,16 @@ func (w *world) needed(head *format.Head) map[string]bool {
 	return needed
 }
 
-// needs returns what the newest head needs now. The second copy of a checkpoint comes later.
+// needs returns what the newest head and the later records need now. The second copy of a checkpoint comes later.
 func (w *world) needs() map[string]bool {
 	_, head := w.log.newestHead()
 	if head == nil {
 		return nil
 	}
 	needed := w.needed(head)
+	for _, name := range w.log.stagesFrom(w.id, head.Upto) {
+		needed[name] = true
+	}
 	maps.DeleteFunc(needed, func(name string, _ bool) bool { return strings.Contains(name, "/"+string(format.KindCopy)+"/") })
 	return needed
 }

@@ -16,6 +16,7 @@ func copiesMutations() []mutate.Mutation {
 		one("only complete copies delete", "mirror/writer.go", "if !w.registry.begun || slices.Contains(w.registry.set.Complete(), id) {", "if id == m.id {"),
 		one("a copy that can't be asked may have an object", "mirror/reader.go", "if away != nil {", "if away != nil && false {"),
 		one("a copy is measured against what the volume needs", "mirror/auditor.go", "a.addNeeded(wanted, has, needed)", "_ = has"),
+		one("a stage is copied like any object", "copies/copy.go", `"cdmpst"`, `"cdmps"`),
 		// of package volume
 		one("heads name the complete copies", "move/move.go", "append([]format.ID{p.ID}, p.copies.ToName()...)", "[]format.ID{p.ID}"),
 		one("what is damaged in one copy is read from another", "store.go", "range s.copies.Each(name) {", "range s.copies.Each(name)[:0] {"),

@@ -20,6 +20,8 @@
 // complete, each object that is needed is intact in some copy, and none of these is called absent. In the end, what has vanished is
 // repaired. A restored etcd may take a fenced gateway for the present one.
 //
+// Volumes of format 3 stage their larger writes, in both kinds of store. A stage is needed while a record that no head covers names it.
+//
 // Most worlds have segments of a few blocks, so that checkpoints, takeovers and full logs are frequent. Others have segments of the size
 // that users have.
 //

@@ -89,7 +89,7 @@ func (c *cluster) listCopy(r copyRecord, volume format.ID) (names map[string]boo
 		return nil, false
 	}
 	names = map[string]bool{}
-	for _, kind := range "scmpd" {
+	for _, kind := range "scmpdt" {
 		in := volume.String() + "/" + string(kind) + "/"
 		files, _ := os.ReadDir(filepath.Join(dir, in)) // there may be none yet
 		for _, f := range files {

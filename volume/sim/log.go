@@ -72,6 +72,7 @@ type history struct {
 	broken  string // a rule that the volume has broken
 
 	rollbacks []rollback
+	pieces    map[pieceAt][]byte // that gateways have sent to stages
 }
 
 var errFenced = errors.New("another writer has opened the log")
@@ -151,9 +152,9 @@ func (h *history) replay(size, upto, now uint64) []byte {
 		if err != nil {
 			panic(err)
 		}
-		if c.Op == format.OpWrite || c.Op == format.OpZero {
+		if c.Length > 0 {
 			clear(disk[c.Offset:c.End()])
-			copy(disk[c.Offset:], r.payload)
+			copy(disk[c.Offset:], h.data(r))
 		}
 	}
 	return disk

@@ -56,6 +56,12 @@ func mutations() []mutate.Mutation {
 		one("a clone is made when its hold is on record", "clone.go", " && slices.Contains(s.Holders, v.opts.ID) })", " })"),
 		one("a rollback leaves the number of a segment out", "layout/rollback.go", "	m.Top.LastSegment = max(m.Top.LastSegment, m.revert.segment) + 1\n	m.Top.LastTerm = m.o.Term\n", ""),
 		one("no merged object has blocks from before and after a snapshot", "layout/collect.go", "top.Objects[i:min(end, i+mostVictims)]", "top.Objects[i:min(entriesUpto(top, len(top.Snapshots)), i+mostVictims)]"),
+		one("a piece gets its record when it is stored", "stagewrite.go", "	return err == nil\n", "	return true\n"),
+		one("a stage stays until a head covers its records", "stages.go", "s.users > 0 || s.end > st.covered", "s.users > 0 || s.end > st.covered && st.open == s"),
+		one("a sweep keeps the stages that records name", "stages.go", "slices.Contains(used, n) || ", "len(used) < 0 || "),
+		one("a stage is linked only to a segment with all its pieces", "stages.go", " || staged != s.blocks", ""),
+		one("the later extent of a segment counts", "layout/overlay.go", "if s.Unordered {", "if false {"),
+		one("an open loads the staged writes", "stageload.go", "c.Staged != nil && c.At.LSN >= from", "c.Staged != nil && c.At.LSN > from"),
 		one("a clone counts on from the numbers that it shares", "layout/clones.go", "LastSegment: newest.LastSegment, LastTerm: newest.LastTerm, ", ""),
 	}
 }

@@ -203,7 +203,7 @@ func (h *history) changes(from, to uint64) bool {
 	defer h.mu.Unlock()
 	return slices.ContainsFunc(h.records, func(r *record) bool {
 		c, _ := format.DecodeChange(r.Meta, r.Length)
-		return r.LSN >= from && r.LSN < to && (c.Op == format.OpWrite || c.Op == format.OpZero)
+		return r.LSN >= from && r.LSN < to && c.Length > 0
 	})
 }
 

@@ -166,7 +166,7 @@ func (c *cluster) dependsOn(h *host, volume format.ID, part *copySet, needed map
 // rot damages an object in a copy, if another complete one has it, and nothing else is damaged.
 func (c *cluster) rot(volume format.ID, name string) {
 	s := c.of(volume)
-	if !c.isKnown(volume) || c.deciding.Load() > 0 {
+	if n, _ := format.ParseName(name); !c.isKnown(volume) || c.deciding.Load() > 0 || n.Kind == format.KindStage { // no scrub finds that
 		return
 	}
 	var having []copyRecord

@@ -116,7 +116,7 @@ func (w *world) openLog(volume format.ID, l *history) *session {
 // openVolume opens a volume whose log is open.
 func (w *world) openVolume(ctx context.Context, s *session, o volume.Options, calm bool) (*gateway, error) {
 	to := w.store.connect(o.ID, s.epoch, calm)
-	o.Store = move.New(move.Options{Volume: o.ID, Logger: o.Logger}, move.Place{ID: o.StoreID, Store: to})
+	o.Store = witness{move.New(move.Options{Volume: o.ID, Logger: o.Logger}, move.Place{ID: o.StoreID, Store: to}), s.h}
 	v, err := volume.Open(ctx, o)
 	if err != nil {
 		return nil, errors.Join(err, to.Close())
@@ -136,7 +136,7 @@ func run(seed uint64, s scale) string {
 	c := newChance(seed)
 	w := &world{
 		chance: c, scale: s, store: newBucket(c),
-		ledger: newLedger(s.disk), id: format.ID{1}, place: format.ID{2}, version: uint32(1 + c.n(2)), mapOnly: seed%3 == 0, calm: func() {},
+		ledger: newLedger(s.disk), id: format.ID{1}, place: format.ID{2}, version: uint32(1 + c.n(3)), mapOnly: seed%3 == 0, calm: func() {},
 	}
 	w.log = w.newLog()
 	if s.spread {
@@ -144,7 +144,7 @@ func run(seed uint64, s scale) string {
 		c.partBytes = s.partBytes
 		defer c.close()
 		stop, stopped := make(chan struct{}), make(chan struct{})
-		w.version, w.store, w.calm = format.Version2, c, sync.OnceFunc(func() {
+		w.version, w.store, w.calm = uint32(format.Version2+seed%2), c, sync.OnceFunc(func() {
 			close(stop)
 			<-stopped
 			c.calm()
@@ -346,6 +346,10 @@ func (w *world) request(v *volume.Volume) {
 			w.pause(300 * time.Microsecond)
 			cancel()
 		}()
+	}
+	if w.version == format.Version3 && w.oneIn(30) {
+		w.burst(v)
+		return
 	}
 	if w.oneIn(25) {
 		w.snapshotRequest(ctx, v)

@@ -49,11 +49,26 @@ func OfHead(volume format.ID, own format.Term, head *format.Head, top *format.Ch
 			return n.Number.Number > head.LastSegment
 		case format.KindPages, format.KindMerged:
 			return n.Number.Number > top.LastObject
+		case format.KindStage: // see WithStages
+			return false
 		}
 		return n.Number.Number > head.Checkpoint.Number
 	}
 	isCopy := copiesOfShared(volume, top)
 	return &Set{All: all, Keeps: func(n format.Name) bool { return n.Term == own && (isNewer(n) || isCopy(n)) || named(n) }}
+}
+
+// WithStages returns a set that also has the stages which records of the log name. It keeps those for which keeps is true.
+func (s *Set) WithStages(named []format.Name, keeps func(format.Name) bool) *Set {
+	all := func(yield func(format.Name, int64) bool) {
+		for _, n := range named {
+			if !yield(n, format.BlockSize) {
+				return
+			}
+		}
+		s.All(yield)
+	}
+	return &Set{All: all, Keeps: func(n format.Name) bool { return n.Kind == format.KindStage && keeps(n) || s.Keeps(n) }}
 }
 
 // copiesOfShared returns a function that reports whether an object has the kind and number of another volume's object in the table. A flatten stores

@@ -37,4 +37,6 @@ type Load struct {
 }
 
 // IsData reports whether an object can be in any part. The first part has all other objects.
-func IsData(n format.Name) bool { return n.Kind == format.KindSegment || n.Kind == format.KindMerged }
+func IsData(n format.Name) bool {
+	return n.Kind == format.KindSegment || n.Kind == format.KindMerged || n.Kind == format.KindStage
+}

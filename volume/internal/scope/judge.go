@@ -27,7 +27,7 @@ func neededIf(ok bool) verdict {
 // judge finds out whether a snapshot needs an object.
 func (g *Guard) judge(ctx context.Context, store Objects, t *tree, name format.Name) (verdict, error) {
 	switch {
-	case name.Volume != t.volume:
+	case name.Volume != t.volume, name.Kind == format.KindStage:
 		return needless, nil
 	case slices.Contains(checkpointKinds, name.Kind):
 		return neededIf(name.Number == t.Checkpoint), nil

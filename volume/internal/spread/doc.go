@@ -3,7 +3,8 @@
 // # What it promises
 //
 // A volume has 1 to 256 parts. Each is a copy set with the rules of package mirror. The first part has the checkpoints and
-// the pages of the map, so agents and tools know where to find them. Segments and merged objects go to any part.
+// the pages of the map, so agents and tools know where to find them. Segments, merged objects and stages go to any part;
+// the segment of a stage goes to the same part first.
 //
 // No table says which part has an object. Objects never change, and no name is used twice, so any part that has the name
 // has the right bytes. An index in memory remembers where a name was stored or listed.

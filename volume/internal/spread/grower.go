@@ -125,6 +125,18 @@ func (g *grower) choose(ctx context.Context, n int, failed []*part) *part {
 	}
 }
 
+// forStage is choose for a guest that waits: it returns nil unless the best part is healthy and has room.
+func (g *grower) forStage(ctx context.Context) *part {
+	all := g.candidates(ctx)
+	if isShort(all) {
+		g.grow(all)
+	}
+	if !all[0].Healthy || !all[0].hasRoom() {
+		return nil
+	}
+	return all[0].part
+}
+
 // grow adds a part in the background. The result is closed when that has ended; nil if it was refused lately.
 func (g *grower) grow(all []candidate) <-chan struct{} {
 	s := g.store

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/parts"
+	"github.com/gravenio/graven/volume/internal/staging"
 )
 
 // maxAttempts is how many parts one PUT tries.
@@ -24,7 +25,13 @@ func (s *Store) PutByRecipe(ctx context.Context, name string, b, recipe []byte) 
 	}
 	var failed []*part
 	for len(failed) < maxAttempts {
-		p := s.grower.choose(ctx, len(b), failed)
+		var p *part
+		if stage, ok := format.StageOf(recipe, n.Volume); ok && len(failed) == 0 {
+			p = s.own.holder(stage)
+		}
+		if p == nil {
+			p = s.grower.choose(ctx, len(b), failed)
+		}
 		if p == nil {
 			break
 		}
@@ -39,6 +46,26 @@ func (s *Store) PutByRecipe(ctx context.Context, name string, b, recipe []byte) 
 		}
 	}
 	return err
+}
+
+// NewStage implements [staging.Store].
+func (s *Store) NewStage(n format.Name, blocks int) staging.Stage {
+	p := s.grower.forStage(s.ctx)
+	if p == nil {
+		return nil
+	}
+	write := p.NewStage(n, blocks)
+	if write == nil {
+		return nil
+	}
+	s.own.index.note(n, entry{slot: p.slot, size: uint32(blocks * format.BlockSize)})
+	return func(ctx context.Context, piece staging.Piece) error {
+		err := write(ctx, piece)
+		if err == nil {
+			p.saw(n, 0)
+		}
+		return err
+	}
 }
 
 // Delete implements [objects.Store].

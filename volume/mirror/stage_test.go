@@ -1,0 +1,84 @@
+package mirror
+
+import (
+	"bytes"
+	"errors"
+	"net/http"
+	"sync"
+	"testing"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/staging"
+)
+
+func (c *cluster) stageName() format.Name {
+	return format.Name{Volume: c.volume, Kind: format.KindStage, Number: format.Number{Number: 1, Term: format.Term{Epoch: 1, Nonce: 7}}}
+}
+
+// newStage waits until a head names the copies, and returns a stage of two blocks.
+func (c *cluster) newStage(s *Store) (write staging.Stage) {
+	c.t.Helper()
+	s.Named(s.ToName())
+	c.until("the copies take a stage", func() bool { write = s.NewStage(c.stageName(), 2); return write != nil })
+	return write
+}
+
+func piece(at int) staging.Piece {
+	data := bytes.Repeat([]byte{byte(1 + at)}, format.BlockSize)
+	return staging.Piece{Block: at, Data: data, Sum: format.SumOfBlocks(format.BlockCRCs(nil, data))}
+}
+
+func TestPieceNeedsEachCopy(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	s := c.gateway(c.options(), nil)
+	write := c.newStage(s)
+	c.hosts[1].stop()
+	if err := write(t.Context(), piece(0)); err == nil {
+		t.Error("a piece counts with one copy")
+	}
+	c.put(s, 1)
+	if s.NewStage(c.stageName(), 2) != nil {
+		t.Errorf("a stage begins beside an incomplete copy: %q", c.log)
+	}
+}
+
+// meanwhile calls a function before a piece's first request returns.
+type meanwhile struct {
+	http.Transport
+	once sync.Once
+	f    func()
+}
+
+func (m *meanwhile) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Header.Get("Graven-Piece") != "" && r.Header.Get("Graven-Piece")[0] == '1' {
+		m.once.Do(m.f)
+	}
+	return m.Transport.RoundTrip(r)
+}
+
+// A new copy gets the pieces that records name. A piece that was on its way during the rebuild gets no record.
+func TestNewCopyEndsAndGetsTheStage(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	o, wire := c.options(), &meanwhile{}
+	o.Transport = wire
+	s := c.gateway(o, nil)
+	write := c.newStage(s)
+	if err := write(t.Context(), piece(0)); err != nil {
+		t.Fatal(err)
+	}
+	wire.f = func() {
+		c.mu.Lock()
+		c.state.Wanted = 3
+		c.mu.Unlock()
+		c.until("the new copy is complete", c.isComplete("d1", "d2", "d3"))
+	}
+	if err := write(t.Context(), piece(1)); !errors.Is(err, staging.ErrEnded) {
+		t.Errorf("the piece on its way: %v", err)
+	}
+	has := func(second []byte) bool { return c.has(c.hosts[2], c.stageName(), append(piece(0).Data, second...)) }
+	if !has(make([]byte, format.BlockSize)) && !has(piece(1).Data) {
+		t.Errorf("the new copy lacks the first piece: %q", c.log)
+	}
+}

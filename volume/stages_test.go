@@ -1,0 +1,213 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/staging"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// stagingFolder is a folder with stages. It counts the links, and stores their bytes.
+type stagingFolder struct {
+	*faulty
+	dir    string
+	hangs  atomic.Bool
+	linked atomic.Int32
+}
+
+func (s *stagingFolder) NewStage(n format.Name, _ int) staging.Stage {
+	return func(ctx context.Context, p staging.Piece) error {
+		if s.hangs.Load() {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		file := filepath.Join(s.dir, n.String())
+		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+			return err
+		}
+		f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE, 0o600)
+		if err != nil {
+			return err
+		}
+		_, err = f.WriteAt(p.Data, int64(p.Block)*block)
+		return errors.Join(err, f.Close())
+	}
+}
+
+func (s *stagingFolder) PutByRecipe(ctx context.Context, name string, b, recipe []byte) error {
+	if _, ok := format.StageOf(recipe, format.ID{}); ok {
+		s.linked.Add(1)
+	}
+	return s.Put(ctx, name, b)
+}
+
+func (s *stagingFolder) stages(t *testing.T) []string {
+	t.Helper()
+	all, err := filepath.Glob(filepath.Join(s.dir, "*", "t", "*"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// A stage of these tests has 56 blocks, and a large write 8.
+const largeWrite = 8 * block
+
+// streaming returns a volume that stages the next large write. The first 64 blocks are 1s.
+func streaming(t *testing.T, edit func(*Options)) (*disk, *stagingFolder, *Volume) {
+	t.Helper()
+	d := newDisk(t)
+	s := &stagingFolder{faulty: d.store, dir: d.dir}
+	d.edit = func(o *Options) {
+		o.Store, o.Version = s, format.Version3
+		edit(o)
+	}
+	v := d.open()
+	for i := range uint64(8) {
+		d.write(v, 1, i*largeWrite, largeWrite)
+	}
+	return d, s, v
+}
+
+func TestStagedWritesBecomeSegments(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d, s, v := streaming(t, func(*Options) {})
+		logged := d.log.Tail()
+		check := func(v *Volume) {
+			t.Helper()
+			d.want(v, 0, fill(2, block))
+			d.want(v, block, fill(3, block))
+			d.want(v, 2*block, fill(2, 2*block))
+			d.want(v, 4*block, fill(4, largeWrite))
+			d.want(v, 12*block, fill(2, 4*block))
+		}
+		d.write(v, 9, 0, block) // the staged write replaces it
+		d.write(v, 2, largeWrite, largeWrite)
+		d.write(v, 2, 0, largeWrite)
+		d.write(v, 3, block, block)
+		d.write(v, 4, 4*block, largeWrite)
+		if got := v.Stats(); got.Staged != 3*largeWrite || got.Version != format.Version3 || d.log.Tail()-logged > 3*block {
+			t.Errorf("format %d has %d bytes in stages, and %d in the log", got.Version, got.Staged, d.log.Tail()-logged)
+		}
+		check(v)
+		if err := v.Close(t.Context()); err != nil || s.linked.Load() != 1 || len(s.stages(t)) > 0 {
+			t.Errorf("%d links, and the stages %q are left: %v", s.linked.Load(), s.stages(t), err)
+		}
+		v = d.open()
+		defer kill(v)
+		check(v)
+	})
+}
+
+func TestWritesThatAreNotStaged(t *testing.T) {
+	t.Parallel()
+	for name, edit := range map[string]func(*Options){
+		"with NoStaging":    func(o *Options) { o.NoStaging = true },
+		"in format 2":       func(o *Options) { o.Version = format.Version2 },
+		"short of memory":   func(o *Options) { o.Memory = MinMemory },
+		"after a long rest": nil,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d, _, v := streaming(t, func(o *Options) {
+				if edit != nil {
+					edit(o)
+				}
+			})
+			defer kill(v)
+			if edit == nil {
+				<-time.After(2 * streamTime)
+			}
+			if d.write(v, 2, 0, largeWrite); v.Stats().Staged > 0 {
+				t.Errorf("%s, a write is staged", name)
+			}
+		})
+	}
+}
+
+func TestLateCopyDelaysOneWrite(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d, s, v := streaming(t, func(*Options) {})
+		defer kill(v)
+		s.hangs.Store(true)
+		d.write(v, 2, 0, largeWrite)
+		s.hangs.Store(false)
+		stream := func() {
+			for range 20 {
+				d.write(v, 3, largeWrite, largeWrite)
+			}
+		}
+		if stream(); v.Stats().Staged > 0 {
+			t.Error("writes are staged right after a late piece")
+		}
+		d.want(v, 0, fill(2, largeWrite))
+		<-time.After(stagePause)
+		if stream(); v.Stats().Staged == 0 {
+			t.Error("no write is staged after the pause")
+		}
+	})
+}
+
+// A crash leaves an acknowledged write only in its stage.
+func TestOpenLoadsStages(t *testing.T) {
+	t.Parallel()
+	for name, spoil := range map[string]func(file string) error{
+		"intact":  nil,
+		"missing": os.Remove,
+		"short":   func(file string) error { return os.Truncate(file, 2*block) },
+		"damaged": func(file string) error { return os.WriteFile(file, make([]byte, 64*block), 0o600) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d, s, v := streaming(t, func(*Options) {})
+			d.write(v, 2, 0, largeWrite)
+			synctest.Wait()
+			kill(v)
+			if spoil != nil {
+				if err := spoil(s.stages(t)[0]); err != nil {
+					t.Fatal(err)
+				}
+			}
+			for range 2 { // the second open finds the blocks in a segment
+				v = d.open()
+				if spoil == nil {
+					d.want(v, 0, fill(2, largeWrite))
+				} else if err := v.Read(t.Context(), make([]byte, block), block); !errors.Is(err, ErrDamaged) || len(v.Stats().Damaged) == 0 {
+					t.Errorf("%s: %v, and the damage is %v", name, err, v.Stats().Damaged)
+				}
+				d.want(v, largeWrite, fill(1, largeWrite))
+				if err := v.Close(t.Context()); err != nil || len(s.stages(t)) > 0 {
+					t.Errorf("%s: the stages %q are left: %v", name, s.stages(t), err)
+				}
+			}
+		})
+	}
+}
+
+// Denied access says nothing about the data, so it must not make them damaged for good.
+func TestOpenGivesNoUnreadStageUp(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d, s, v := streaming(t, func(*Options) {})
+		d.write(v, 2, 0, largeWrite)
+		synctest.Wait()
+		kill(v)
+		s.fail(objects.ErrRefused)
+		if _, err := d.tryOpen(); !errors.Is(err, objects.ErrRefused) {
+			t.Fatal(err)
+		}
+		s.fail(errors.New("no answer"))
+		time.AfterFunc(time.Hour, func() { s.fail(nil) })
+		v = d.open()
+		defer kill(v)
+		d.want(v, 0, fill(2, largeWrite))
+	})
+}
