@@ -5247,7 +5247,7 @@ components:
           format: int32
           description: The format of its objects.
           minimum: 1
-          maximum: 2
+          maximum: 3
         owner: &adoptedOwner
           type: string
           description: Its owner; the caller if absent.
@@ -5395,7 +5395,7 @@ components:
           format: int32
           description: |
             The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now. Absent
-            from servers of older releases, for 1.
+            from servers of older releases, for 1. It becomes 3 when a first open or an upgrade gives the volume that format.
           minimum: 0
         report:
           type: object
@@ -6219,7 +6219,7 @@ components:
     ClientLevel:
       type: integer
       format: int32
-      description: Which volumes the caller can maintain. Level 1 knows three copies, and parts.
+      description: Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3.
       minimum: 0
     CopyCount:
       type: integer

@@ -1353,7 +1353,7 @@ type AnnounceGatewayRequest struct {
 	// Example: 10.0.0.1:7100
 	Address string `json:"address,omitempty,omitzero"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts.
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Ending The gateway is stopping while it has clients, which wait for the next gateway on this host.
@@ -1403,7 +1403,7 @@ type ChangeCopiesRequest struct {
 	// certificate, the grant names no key, and only daemons that serve without TLS accept it.
 	ClientKey ClientKey `json:"client_key,omitempty,omitzero"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts.
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Complete Copies that lack nothing.
@@ -1585,7 +1585,7 @@ type ClientConnection struct {
 // certificate, the grant names no key, and only daemons that serve without TLS accept it.
 type ClientKey = string
 
-// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts.
+// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3.
 type ClientLevel = int32
 
 // ClientState A `writer` uses the disk. A `joining` client is the target of a live migration; with its first write, the source is `replaced`.
@@ -2952,7 +2952,7 @@ type ListHostRequest struct {
 	// another host uses the volume.
 	Action HostAction `json:"action"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts.
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// EntryID A new random ID for the entry. A request that is repeated with it changes nothing.
@@ -3151,7 +3151,7 @@ type OpenLogRequest struct {
 	// certificate, the grant names no key, and only daemons that serve without TLS accept it.
 	ClientKey ClientKey `json:"client_key,omitempty,omitzero"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts.
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Clone Set with `volume` by a gateway that knows that the volume is a clone. Without it, the log of a clone is not opened (400): a gateway
@@ -4146,7 +4146,7 @@ type ReportStoreRequest struct {
 	// Audits The daemon audits copies when an answer asks for it. Daemons of older releases don't.
 	Audits bool `json:"audits,omitempty,omitzero"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts.
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Copies All copies on the disk.
@@ -4934,7 +4934,7 @@ type Volume struct {
 	IndependentCopies *int32 `json:"independent_copies,omitempty"`
 
 	// InitialFormat The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now. Absent
-	// from servers of older releases, for 1.
+	// from servers of older releases, for 1. It becomes 3 when a first open or an upgrade gives the volume that format.
 	InitialFormat int32 `json:"initial_format,omitempty,omitzero"`
 
 	// Log The volume's log. Its writer is the gateway that serves the volume, its owner is the volume's.

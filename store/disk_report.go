@@ -58,7 +58,7 @@ func (s *Store) ReportDisk(ctx context.Context, r ReportDiskRequest) (*DiskTasks
 	if err := checkDisk(&r.Disk); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(checkStoredCopies(r.Copies), checkUnreachable(r.Unreachable)); err != nil {
+	if err := errors.Join(checkStoredCopies(r.Copies), checkUnreachable(r.Unreachable), s.view.checkAgentLevel(r.ClientLevel)); err != nil {
 		return nil, err
 	}
 	r.Copies = slices.SortedFunc(slices.Values(r.Copies), func(a, b StoredCopy) int { return strings.Compare(a.CopyID, b.CopyID) })

@@ -46,7 +46,7 @@ func jobKindOf(kind string) (jobKind, bool) {
 		return jobKind{exclusive: true, admit: admitShrink}, true
 	case "import":
 		return jobKind{exclusive: true, once: true}, true
-	case "upgrade", "recover":
+	case kindUpgrade, "recover":
 		return jobKind{exclusive: true}, true
 	case kindDelete:
 		return jobKind{exclusive: true, admit: admitDelete}, true
@@ -54,7 +54,10 @@ func jobKindOf(kind string) (jobKind, bool) {
 	return jobKind{}, false
 }
 
-const kindDelete = "delete"
+const (
+	kindDelete  = "delete"
+	kindUpgrade = "upgrade"
+)
 
 func admitNewSnapshot(r *CreateJobRequest, v *snapshotVolume, to *JobVolume) error {
 	if isUUID(r.Snapshot) {

@@ -65,8 +65,8 @@ func (a *Adoption) check(mostOrigins int) error {
 	if a.Epoch >= MaxLife<<generationShift {
 		return invalid("adopt.epoch", "must be below %d, not %d", MaxLife<<generationShift, a.Epoch)
 	}
-	if a.InitialFormat < 1 || a.InitialFormat > NewVolumeFormat {
-		return invalid("adopt.initial_format", "must be 1 to %d, not %d", NewVolumeFormat, a.InitialFormat)
+	if a.InitialFormat < 1 || a.InitialFormat > schema.StagedFormat {
+		return invalid("adopt.initial_format", "must be 1 to %d, not %d", schema.StagedFormat, a.InitialFormat)
 	}
 	if len(a.Origins) > mostOrigins {
 		return invalid("adopt.origins", "must be at most %d, not %d", mostOrigins, len(a.Origins))
@@ -110,7 +110,11 @@ func (s *Store) beginAdoption(ctx context.Context, v *volumeCreation, a *Adoptio
 	if err := a.check(mostOrigins); err != nil {
 		return err
 	}
-	v.id, v.adopt, v.rec.Adopted, v.rec.InitialFormat = a.VolumeID, a, true, a.InitialFormat
+	if a.InitialFormat == schema.StagedFormat && !s.view.allReadStaged() {
+		return invalid("adopt.initial_format", "is %d, which needs 0.10.0 or later on all agents and API servers, without --allow-downgrade", a.InitialFormat)
+	}
+	v.id, v.adopt, v.rec.Adopted = a.VolumeID, a, true
+	v.rec.SetFormat(a.InitialFormat)
 	if len(a.Origins) > 0 {
 		v.rec.Origin = &a.Origins[0].VolumeOrigin
 	}

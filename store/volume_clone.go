@@ -67,6 +67,7 @@ func (s *Store) addClone(ctx context.Context, v *volumeCreation) ([]clientv3.Cmp
 		return nil, nil, err
 	}
 	v.rec.SizeBytes, v.rec.Stores = from.SizeBytes, parent.rec.Stores
+	v.rec.SetFormat(max(v.rec.InitialFormat, parent.rec.InitialFormat)) // it shares the origin's objects
 	v.rec.Origin = &VolumeOrigin{VolumeID: parent.id, SnapshotID: from.SnapshotID, Volume: parent.rec.Name, Snapshot: from.Name}
 	return append(append(cmps, noFlatten...), parent.volume.Unchanged()), []clientv3.Op{put(schema.CloneKey(parent.id, v.id), newCloneRecord(v.rec.Origin, v.rec.Name, schema.CloneWanted))}, nil
 }

@@ -94,6 +94,9 @@ func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopies
 	if !v.rec.UsesStoreDisks() {
 		return nil, fmt.Errorf("volume %s has no copies on the cluster's own disks, its store is elsewhere: %w", v.rec.Name, ErrNotFound)
 	}
+	if err := checkFormatLevel(r.ClientLevel, v.rec.Name, v.rec.InitialFormat); err != nil {
+		return nil, err
+	}
 	gateway := r.Writer.WriterID != ""
 	if r.changes() && !gateway {
 		return nil, invalid("writer_id", "is required for a change: only the volume's gateway may change its copies")

@@ -54,8 +54,11 @@ func (v *View) checkOriginsLevel(volumeID string, level int) error {
 // protectCopies refuses the open of a volume by such a client, before that client fences the running gateway.
 func (s *Store) protectCopies(ctx context.Context, o *opening, v *volumeEntries) error {
 	o.copiesIf = nil
-	if v == nil || !o.req.Volume || !v.rec.UsesStoreDisks() || o.req.ClientLevel >= schema.SpreadLevel {
+	if v == nil || !o.req.Volume {
 		return nil
+	}
+	if err := checkFormatLevel(o.req.ClientLevel, v.rec.Name, v.rec.InitialFormat); err != nil || !v.rec.UsesStoreDisks() || o.req.ClientLevel >= schema.SpreadLevel {
+		return err
 	}
 	es, _, err := s.read(ctx, schema.PrefixCopies+v.id)
 	if err != nil {
@@ -82,7 +85,7 @@ func (l *logEntries) checkWriterLevel(v *volumeEntries, set *schema.CopySetRecor
 // the volume's host, nor become the target of a live migration.
 func (v *View) CheckClientLevel(idOrName string, level int) error {
 	vol, _ := v.Volume(idOrName)
-	return cmp.Or(checkClientLevel(level, vol.Name, new(v.copySetOf(vol.VolumeID))), v.checkOriginsLevel(vol.VolumeID, level))
+	return cmp.Or(checkFormatLevel(level, vol.Name, vol.InitialFormat), checkClientLevel(level, vol.Name, new(v.copySetOf(vol.VolumeID))), v.checkOriginsLevel(vol.VolumeID, level))
 }
 
 // checkNoTarget returns an error during a live migration, because the level of the target's gateway is not known.

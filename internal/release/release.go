@@ -3,6 +3,7 @@ package release
 import (
 	_ "embed"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -37,6 +38,12 @@ func Version() string {
 func Last() Release {
 	all := All()
 	return all[len(all)-2]
+}
+
+// IsEarlier reports whether a process has reported the version of a release before this source.
+func IsEarlier(reported string) bool {
+	all := All()
+	return slices.ContainsFunc(all[:len(all)-1], func(r Release) bool { return r.Version == Number(reported) })
 }
 
 // byCommit matches how programs before 0.7.0 report their version: as a commit if make built them,

@@ -21,8 +21,8 @@ type HostOptions struct {
 	Socket, Listen string
 	// TLS encrypts the connections of other proxies.
 	TLS bool
-	// PageCache is that of [GatewayOptions].
-	PageCache bool
+	// PageCache and NoStaging are those of [GatewayOptions].
+	PageCache, NoStaging bool
 }
 
 // Host runs the gateway of a published volume for an agent, until ctx ends, the volume is unpublished, or another agent has it.
@@ -41,7 +41,7 @@ func (m *Manager) Host(ctx context.Context, o HostOptions) (err error) {
 	c.API, c.Hostname = apicall.WithHeader(c.API, apicall.PublicationHeader, o.VolumeID+"."+o.EntryID), "agent "+h.DaemonID
 	c.Owner = &gateway.Owner{Serves: true, Shared: true, Reaches: stores.reach}
 	return hosted.begin().Host(ctx, h, gateway.ServerOptions{
-		Socket: o.Socket, Migration: transfers, PageCache: o.PageCache, TakeJobs: hosted.takeServedJobs, JobKinds: kindsWhere(func(k jobKind) bool { return k.served }),
+		Socket: o.Socket, Migration: transfers, PageCache: o.PageCache, NoStaging: o.NoStaging, TakeJobs: hosted.takeServedJobs, JobKinds: kindsWhere(func(k jobKind) bool { return k.served }),
 	})
 }
 

@@ -19,7 +19,7 @@ import (
 )
 
 func canMark(v *volume.Volume) bool {
-	return v.Stats().Version >= newestFormat && len(v.Snapshots()) < volume.MaxSnapshots
+	return v.Stats().Version >= snapshotFormat && len(v.Snapshots()) < volume.MaxSnapshots
 }
 
 // setMark marks the volume before its disk is changed, unless an earlier import has left a mark.

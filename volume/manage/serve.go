@@ -53,6 +53,8 @@ type GatewayOptions struct {
 	// PageCache makes the first read of a block on this host fill the page cache. Otherwise only a
 	// read that is repeated within a minute does.
 	PageCache bool
+	// NoStaging has large writes go through the log like small ones, and not straight to the store disks.
+	NoStaging bool
 	// Monitor, unless nil, is called each time that the volume is opened on this host.
 	Monitor func(volume string) Monitor
 }
@@ -124,7 +126,7 @@ func (m *Manager) start(ctx context.Context, name string, o GatewayOptions, fenc
 	}
 	return m.begin().Start(ctx, name, gateway.ServerOptions{
 		Socket: o.Socket, SocketUser: o.SocketUser, Migration: migration, Takeover: o.Takeover, Attached: o.Attached, Monitor: monitor,
-		ReadCache: o.ReadCache, ReadCacheSize: size, MapOnlySnapshots: o.MapOnlySnapshots, PageCache: o.PageCache,
+		ReadCache: o.ReadCache, ReadCacheSize: size, MapOnlySnapshots: o.MapOnlySnapshots, PageCache: o.PageCache, NoStaging: o.NoStaging,
 		Program: fenced != nil, Fenced: fenced, TakeJobs: m.takeServedJobs, JobKinds: kindsWhere(func(k jobKind) bool { return k.served }),
 	})
 }

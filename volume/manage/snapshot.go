@@ -207,7 +207,7 @@ func (c *target) listedSnapshot(ctx context.Context, name string) (*openapi.Snap
 // explain adds what to do to the error of a change of a snapshot.
 func (c *target) explain(err error, name string) error {
 	v := c.volume.Name
-	old := c.volume.Report != nil && c.volume.Report.FormatVersion > 0 && c.volume.Report.FormatVersion < newestFormat
+	old := c.volume.Report != nil && c.volume.Report.FormatVersion > 0 && c.volume.Report.FormatVersion < snapshotFormat
 	switch {
 	case errors.Is(err, volume.ErrNoSnapshot):
 		return fault.WithHint(fault.Mark(fmt.Errorf("volume %s has no snapshot %s", v, name), ErrNotFound), "`graven volume snapshot ls %s` lists them", v)

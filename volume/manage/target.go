@@ -21,8 +21,8 @@ const freeTime = time.Second
 // snapshots, so no gateway will free the rest.
 const emptiedTime = 10 * time.Minute
 
-// newestFormat is the format that Upgrade gives a volume.
-const newestFormat = format.Version2
+// snapshotFormat is the first format with snapshots.
+const snapshotFormat = format.Version2
 
 // target is the volume of an operation, which opens the volume if no gateway serves it.
 type target struct {
@@ -32,7 +32,7 @@ type target struct {
 	// These say how the volume is opened.
 	reads    bool          // to read a snapshot; other clients may change snapshots meanwhile
 	rewrites bool          // to change the disk's contents
-	upgrades bool          // with the newest format
+	upgrades bool          // with snapshotFormat at least
 	frees    time.Duration // garbage is collected for this time after a change, beyond freeTime
 }
 
@@ -90,9 +90,9 @@ func (c *target) openGateway(ctx context.Context, rolledBackTo string, change fu
 // hasOldFormat reports whether a volume's record says that it has the format of an older release. Gateways of that release report no format.
 func hasOldFormat(v *openapi.Volume) bool {
 	if v.Report == nil {
-		return v.InitialFormat < newestFormat
+		return v.InitialFormat < snapshotFormat
 	}
-	return v.Report.FormatVersion < newestFormat
+	return v.Report.FormatVersion < snapshotFormat
 }
 
 // pollTime is the pause between two requests for the record of a volume that an operation waits for.

@@ -42,6 +42,18 @@ func (c *Dev) ServeVolumeAt(t *testing.T, name, socket string, args ...string) *
 	return s
 }
 
+// ServeAs starts a gateway of a program, and waits until it is ready. It waits for the lease of a gateway that was killed.
+func (s *Site) ServeAs(program, name, socket string, args ...string) *Gateway {
+	s.T.Helper()
+	g := &Gateway{T: s.T}
+	s.Until("a gateway opens "+name, func() bool {
+		g.Process = StartProgram(s.T, nil, program, append([]string{"volume", "serve", name, "--api", s.API, "--socket", socket, "-o", "json"}, args...)...)
+		g.URI = g.Process.Await(s.T, `"uri": "(.*)"|`+Leased)[1]
+		return g.URI != ""
+	})
+	return g
+}
+
 // IO runs commands of qemu-io on the disk.
 func (s *Gateway) IO(commands ...string) (string, error) {
 	args := []string{"-f", "raw"}

@@ -3716,7 +3716,7 @@ export interface components {
             /**
              * Format: int32
              * @description The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now. Absent
-             *     from servers of older releases, for 1.
+             *     from servers of older releases, for 1. It becomes 3 when a first open or an upgrade gives the volume that format.
              */
             initial_format?: number;
             /** @description The last gateway's last report; null if there is none yet. */
@@ -4509,7 +4509,7 @@ export interface components {
         };
         /**
          * Format: int32
-         * @description Which volumes the caller can maintain. Level 1 knows three copies, and parts.
+         * @description Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3.
          */
         ClientLevel: number;
         /**

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Version is the schema version of all values, except for KeyRingVersion, GuardedVersion, LockedVersion, SpreadVersion and PublishedVersion.
+// Version is the schema version of all values, except for KeyRingVersion, GuardedVersion, LockedVersion, SpreadVersion, PublishedVersion and StagedVersion.
 const Version = 1
 
 // KeyRingVersion is the schema version of the grant keys. Version 1 had a single key; the first

@@ -28,6 +28,28 @@ type VolumeRecord struct {
 	DeletingSince time.Time `json:"deleting_since,omitzero"`
 }
 
+const (
+	// StagedFormat is the format of volumes with staged writes.
+	StagedFormat = 3
+	// StagedVersion is the schema version of the record of such a volume. It stops servers older than
+	// 0.10.0, which would let an older gateway open the volume.
+	StagedVersion = 2
+	// StagedLevel is the first level of clients that read such volumes.
+	StagedLevel = 2
+)
+
+func (VolumeRecord) newestSchema() int { return StagedVersion }
+
+// SetFormat sets the format that the volume's next gateway gives the disk.
+func (v *VolumeRecord) SetFormat(format int) {
+	if v.InitialFormat = format; v.IsStaged() {
+		v.V = StagedVersion
+	}
+}
+
+// IsStaged reports whether the volume may have staged writes.
+func (v *VolumeRecord) IsStaged() bool { return v.InitialFormat >= StagedFormat }
+
 // UsesStoreDisks reports whether the volume has copies on the daemons' store disks.
 func (v *VolumeRecord) UsesStoreDisks() bool {
 	return slices.ContainsFunc(v.Stores, func(st VolumeStore) bool { return st.URL == ClusterStore })

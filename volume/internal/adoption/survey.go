@@ -201,7 +201,7 @@ func (h *holding) checkpoint(ctx context.Context, at format.Number) (top *format
 
 // compare notes what a checkpoint says, and which of its objects are missing.
 func (h *holding) compare(v *Volume, top *format.Checkpoint) {
-	v.Size, v.Time, v.version = int64(top.Size), time.UnixMilli(top.Time).UTC(), top.Version
+	v.Size, v.Time, v.version = int64(top.Size), time.UnixMilli(top.Time).UTC(), max(v.version, top.Version)
 	var held format.Snapshot // the newest one that a clone needs
 	gone, left := 0, 0       // of what a deletion removes at once
 	count := func(has bool) {
@@ -281,7 +281,9 @@ func (h *holding) measure(ctx context.Context, v *Volume, segments []format.Name
 			if err != nil {
 				return err
 			}
-			v.version = max(v.version, t.Version)
+			if v.version = max(v.version, t.Version); t.Unordered {
+				v.version = format.Version3
+			}
 			for _, e := range extents {
 				v.Least = max(v.Least, int64(e.End())*format.BlockSize)
 			}

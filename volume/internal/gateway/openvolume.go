@@ -46,11 +46,19 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 	if own := g.own(); own != nil {
 		g.origins.start(g, own, g.who)
 	}
+	if g.Record.Log.Epoch == 0 || g.o.Shorten { // the open of the log may have raised the format
+		now, err := g.Find(ctx, g.Record.VolumeID)
+		if err != nil {
+			return err
+		}
+		g.Record.InitialFormat = now.InitialFormat
+	}
 	o := volume.Options{
 		Version: uint32(max(1, g.Record.InitialFormat)), ID: id, Size: uint64(g.Record.SizeBytes), Log: volume.LogOf(g.writer), Ring: grant.Capacity,
 		Term:  format.Term{Epoch: grant.Term.Epoch, Nonce: grant.Term.Nonce},
 		Store: g.volumeStore(), Logger: g.Logger, Reports: true, Upgrade: g.o.Upgrade, Shorten: g.o.Shorten, CollectRate: int(g.CollectRate), Memory: g.memory,
 		MapOnlySnapshots: g.o.Mode == serve && g.o.server.o.MapOnlySnapshots, PageCache: g.o.Mode == serve && g.o.server.o.PageCache,
+		NoStaging: g.o.Mode == serve && g.o.server.o.NoStaging,
 		Progress: func(done, of int) {
 			text := fmt.Sprintf("opening volume %s: %d of %d objects read", g.Record.Name, done, of)
 			read.Store(&feedback.Progress{Text: text, Done: int64(done), Left: int64(of - done)})

@@ -30,6 +30,7 @@ type ServerOptions struct {
 
 	MapOnlySnapshots bool // see volume.Options
 	PageCache        bool // the same
+	NoStaging        bool // the same
 
 	// Attached says that a disk of the kernel is about to use the socket, and needs its lock file.
 	Attached bool

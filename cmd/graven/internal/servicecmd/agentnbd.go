@@ -27,7 +27,7 @@ const (
 type nbdFlags struct {
 	listen, advertise, gatewayListen string
 	gateways                         int32
-	noDeferral                       bool
+	noDeferral, noStaging            bool
 }
 
 func (fl *nbdFlags) register(f *pflag.FlagSet) {
@@ -36,6 +36,7 @@ func (fl *nbdFlags) register(f *pflag.FlagSet) {
 	f.Int32Var(&fl.gateways, "gateways", defaultGateways, "with --nbd-listen: how many gateways of published volumes to run at most, `N`; 0 to be only a proxy")
 	f.StringVar(&fl.gatewayListen, "gateway-listen", ":10810-11833", "`PORTS` at which other agents reach these gateways, as [ADDRESS]:PORT[-PORT]; without an address, the one by which this host reaches the daemons")
 	ui.NoDeferralFlag(f, &fl.noDeferral)
+	ui.NoStagingFlag(f, &fl.noStaging)
 }
 
 // splitAddress reads HOST or HOST:PORT.
@@ -104,7 +105,7 @@ func (fl *AgentFlags) publisher(a *ui.App, log *slog.Logger) (func(context.Conte
 		o.Gateway = func(ctx context.Context, as publisher.Assignment) error {
 			return runHosted(ctx, a, hostedOrder{Level: fl.level, Spin: fl.spin, NoDeferral: fl.nbd.noDeferral, Options: manage.HostOptions{
 				Agent: agent, VolumeID: as.VolumeID, EntryID: as.EntryID, Socket: as.Socket, Listen: fl.nbd.gatewayListen, TLS: o.TLS != nil,
-				PageCache: fl.Store.pageCache,
+				PageCache: fl.Store.pageCache, NoStaging: fl.nbd.noStaging,
 			}})
 		}
 		log.Info("serving published volumes over NBD", "addr", o.Announce.Proxy.Address)

@@ -8,6 +8,11 @@ func HostnameFlag(f *pflag.FlagSet, name *string) {
 	_ = f.SetAnnotation("hostname", SettingKey, nil)
 }
 
+// NoStagingFlag adds --no-staging.
+func NoStagingFlag(f *pflag.FlagSet, on *bool) {
+	f.BoolVar(on, "no-staging", false, "send large writes through the log like small ones, and not straight to the store disks; for store disks that are much slower than the pools")
+}
+
 // PageCacheFlag adds --page-cache.
 func PageCacheFlag(f *pflag.FlagSet, on *bool) {
 	f.BoolVar(on, "page-cache", false, "keep each block that is read from this host's disks in the page cache, and not only blocks that are read again within a minute")

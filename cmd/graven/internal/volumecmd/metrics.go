@@ -62,7 +62,7 @@ type volumeMetrics struct {
 	seconds                                                              *prometheus.HistogramVec
 	parts, bytes, errors                                                 *prometheus.CounterVec
 	used, stored, freeing, unstored, behind, fill, rate, failing, damage *prometheus.Desc
-	uncopied, uncopiedTime, memory, cached, cacheFailing                 *prometheus.Desc
+	uncopied, uncopiedTime, memory, cached, cacheFailing, staged         *prometheus.Desc
 	ops                                                                  map[volume.Op]*opMetrics // read-only
 }
 
@@ -103,6 +103,7 @@ func newVolumeMetrics(name string) *volumeMetrics {
 			[]string{"use"}, labels),
 		cached: prometheus.NewDesc("graven_volume_read_cache_bytes_total",
 			"Bytes of remote objects that a gateway with a read cache has read, by result: hit (from the cache) or miss (from another host or S3).", []string{"result"}, labels),
+		staged:       prometheus.NewDesc("graven_volume_staged_bytes_total", "Bytes of large writes that have gone straight to the store disks, and not through the log.", nil, labels),
 		cacheFailing: gauge("read_cache_failing", "1 while the read cache takes no blocks. The gateway's log says why."),
 
 		ops: map[volume.Op]*opMetrics{},
@@ -155,7 +156,7 @@ func (m *volumeMetrics) Describe(c chan<- *prometheus.Desc) {
 	for _, v := range m.counters() {
 		v.Describe(c)
 	}
-	for _, d := range []*prometheus.Desc{m.used, m.stored, m.freeing, m.unstored, m.behind, m.fill, m.rate, m.failing, m.damage, m.uncopied, m.uncopiedTime, m.memory, m.cached, m.cacheFailing} {
+	for _, d := range []*prometheus.Desc{m.used, m.stored, m.freeing, m.unstored, m.behind, m.fill, m.rate, m.failing, m.damage, m.uncopied, m.uncopiedTime, m.memory, m.cached, m.cacheFailing, m.staged} {
 		c <- d
 	}
 }
@@ -199,6 +200,7 @@ func (m *volumeMetrics) Collect(c chan<- prometheus.Metric) {
 	for _, g := range all {
 		c <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, g.value)
 	}
+	c <- prometheus.MustNewConstMetric(m.staged, prometheus.CounterValue, float64(s.Staged))
 	c <- prometheus.MustNewConstMetric(m.cached, prometheus.CounterValue, float64(s.ReadCache.Hit), "hit")
 	c <- prometheus.MustNewConstMetric(m.cached, prometheus.CounterValue, float64(s.ReadCache.Missed), "miss")
 	for use, bytes := range map[string]uint64{"log": s.Memory.Log, "index": s.Memory.Index, "caches": s.Memory.Caches, "buffers": s.Memory.Buffers} {

@@ -34,6 +34,7 @@ type serveFlags struct {
 	readCache              string
 	readCacheSize          ui.Size
 	mapOnly, pageCache     bool
+	noStaging              bool
 	noDeferral             bool
 	transport              ui.TransportFlags
 }
@@ -83,6 +84,7 @@ it here, if the other host has no gateway and the volume is not pinned there.`,
 	f.Var(&fl.readCacheSize, "read-cache-size", "size of the read cache for all its gateways together, 64MiB to 1TiB; 0 for no cache")
 	f.BoolVar(&fl.mapOnly, "map-only-snapshots", false, "make new snapshots keep only their map, which takes less space; this restricts downgrades, so upgrade all hosts first")
 	ui.PageCacheFlag(f, &fl.pageCache)
+	ui.NoStagingFlag(f, &fl.noStaging)
 	ui.NoDeferralFlag(f, &fl.noDeferral)
 	fl.transport.Register(f, verbs.Auto)
 	f.StringVar(&fl.level, "log-level", "info", "lowest `LEVEL` to log: debug, info, warn or error")
@@ -142,7 +144,7 @@ func (fl *serveFlags) serve(ctx context.Context, a *ui.App, name string) error {
 	defer func() { stopMetrics() }()
 	return m.Serve(ctx, name, manage.GatewayOptions{
 		Socket: fl.socket, SocketUser: fl.socketUser, MigrationListen: fl.migration.String(), Takeover: fl.takeover, Attached: fl.flusher,
-		ReadCache: fl.readCache, ReadCacheSize: int64(fl.readCacheSize), MapOnlySnapshots: fl.mapOnly, PageCache: fl.pageCache, Monitor: current.monitor,
+		ReadCache: fl.readCache, ReadCacheSize: int64(fl.readCacheSize), MapOnlySnapshots: fl.mapOnly, PageCache: fl.pageCache, NoStaging: fl.noStaging, Monitor: current.monitor,
 	}, func(s manage.Served) error {
 		switch stop, err := a.ServeMetrics(fl.metrics, &current); {
 		case err == nil:

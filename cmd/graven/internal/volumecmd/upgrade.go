@@ -14,9 +14,10 @@ func newUpgrade(a *ui.App) *cobra.Command {
 		Use:   "upgrade NAME",
 		Short: "Upgrade a volume to the newest format",
 		Long: `Give a volume the newest stored format. No data is moved, and the upgrade takes
-a moment. From then on, garbage collection also merges partly used objects, and
-a disk of more than 1 TiB has short checkpoints. The upgrade can't be undone;
-docs/reference/releases.md says which release serves which format.
+a moment. From then on, large writes go straight to the store disks, garbage
+collection also merges partly used objects, and a disk of more than 1 TiB has
+short checkpoints. The upgrade can't be undone; docs/reference/releases.md says
+which release serves which format.
 
 Stop the volume's gateway first, and start it again afterwards. Guests wait
 meanwhile.`,

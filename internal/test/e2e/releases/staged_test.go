@@ -1,0 +1,69 @@
+package releases
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/gravenio/graven/internal/test/e2e"
+)
+
+// beforeStages is the last release without volumes of format 3.
+const beforeStages = "0.9.0"
+
+// A volume gets format 3 only when no agent is older. From then on, no older program disturbs it.
+func TestFormat3BesideReleased(t *testing.T) {
+	e2e.Long(t)
+	old := e2e.ReleasedProgram(t, beforeStages)
+	today, err := exec.LookPath("graven")
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, e2e.LongLease, 0)}}
+	for i := range 3 {
+		h.StartAgent(i < 2)
+	}
+	h.Up()
+	runs := func(program string) {
+		d3 := h.Agent("d3")
+		h.OK(d3.Stop())
+		d3.Use(program)
+		h.OK(d3.Start())
+		h.Up()
+	}
+	runs(old)
+	h.Until("the disks are known", func() bool { return len(h.Disks()) == 2 })
+	upgrade := func() int {
+		return e2e.Shown[struct {
+			Format int `json:"format_version"`
+		}](h.Site, "volume", "upgrade", "v1").Format
+	}
+	socket := filepath.Join(t.TempDir(), "v1")
+	h.Graven("volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--store", "cluster://")
+	g := h.ServeAs(today, "v1", socket)
+	g.Must("write -P 1 0 30M")
+	g.Stop()
+	if got := upgrade(); got != 2 {
+		t.Fatalf("beside an older agent, the upgrade gives format %d", got)
+	}
+	g = h.ServeAs(old, "v1", socket)
+	g.Must("read -P 1 0 30M", "write -P 2 20M 20M")
+	g.Stop()
+
+	runs(today)
+	h.Until("the upgrade gives format 3", func() bool { return upgrade() == 3 })
+	g = h.ServeAs(today, "v1", socket)
+	g.Must("write -P 3 30M 30M")
+	h.Graven("volume", "snapshot", "create", "v1@a")
+	h.Graven("volume", "create", "c1", "--from", "v1@a", "--capacity", "64MiB")
+	for _, volume := range []string{"v1", "c1"} {
+		p := e2e.StartProgram(t, nil, old, "volume", "serve", volume, "--takeover", "--socket", socket+"-old", "--api", h.API)
+		if status := p.Exit(t); status == 0 || !strings.Contains(p.Stderr(), "has format 3") {
+			t.Errorf("an older gateway of %s: exit status %d\n%s", volume, status, p.Stderr())
+		}
+	}
+	h.RefusesKey(h.Servers()[1], old, min(h.Show().Volume("v1").VolumeID, h.Show().Volume("c1").VolumeID))
+	g.Must("write -P 4 60M 1M", "read -P 1 0 20M", "read -P 2 20M 10M", "read -P 3 30M 30M")
+	g.Stop()
+}
