@@ -119,7 +119,7 @@ func (hw *headWriter) commit(h format.Head, before format.Number) error {
 		return err
 	}
 	hw.onTrimmed(freed)
-	hw.state.stages.cover(h.Upto)
+	freed += hw.state.stages.cover(h.Upto) // else the throttle would take a stream of staged writes for a stalled store
 	if segments > 0 {
 		hw.state.mu.Lock()
 		more := hw.state.layout.Waiting() > 0

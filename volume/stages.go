@@ -37,6 +37,7 @@ type stages struct {
 
 	ordinary atomic.Int64  // blocks that were written to the log
 	written  atomic.Uint64 // see Stats.Staged
+	sending  chan struct{} // has an element for each piece on its way
 	wakeup   chan struct{} // capacity 1: stages wait for their deletion
 
 	mu      sync.RWMutex // guards the fields below, and those of each stage
@@ -69,6 +70,7 @@ func (st *stages) init(life lifetime, o *Options, l limits, allowed bool, upload
 	st.life, st.upload, st.absentAfter, st.allowed = life, upload, o.AbsentAfter, allowed
 	st.stream.warning.Interval = time.Hour
 	st.sizes, st.wakeup, st.deleted = stageSizesFor(o.SegmentBlocks), make(chan struct{}, 1), make(chan struct{})
+	st.sending = make(chan struct{}, maxSending)
 	st.all, st.data = map[format.Name]*stage{}, map[uint64][]byte{}
 	if allowed && !o.NoStaging && l.puts == puts { // else memory is short
 		st.store, _ = o.Store.(staging.Store)
@@ -166,14 +168,16 @@ func (st *stages) leave(s *stage, ok bool) {
 	st.dropIfCovered(s)
 }
 
-// cover is called when a head is committed that has the records below an LSN.
-func (st *stages) cover(upto uint64) {
+// cover is called when a head is committed that has the records below an LSN. It returns the bytes of their staged writes.
+func (st *stages) cover(upto uint64) (bytes uint64) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
+	bytes = st.bytesFrom(st.covered) - st.bytesFrom(max(st.covered, upto))
 	st.covered = max(st.covered, upto)
 	for _, s := range st.all {
 		st.dropIfCovered(s)
 	}
+	return bytes
 }
 
 // dropIfCovered forgets a stage that nothing needs any more. The caller holds st.mu.
@@ -249,11 +253,16 @@ func (st *stages) needed() (named []format.Name, keeps func(format.Name) bool) {
 }
 
 // unstored returns the bytes of the staged writes that no head covers.
-func (st *stages) unstored() (n uint64) {
+func (st *stages) unstored() uint64 {
 	st.mu.RLock()
 	defer st.mu.RUnlock()
+	return st.bytesFrom(st.covered)
+}
+
+// bytesFrom returns the bytes of the staged writes from an LSN on. The caller holds st.mu.
+func (st *stages) bytesFrom(from uint64) (n uint64) {
 	for lsn, data := range st.data {
-		if lsn >= st.covered {
+		if lsn >= from {
 			n += uint64(len(data))
 		}
 	}

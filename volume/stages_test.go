@@ -211,3 +211,26 @@ func TestOpenGivesNoUnreadStageUp(t *testing.T) {
 		d.want(v, 0, fill(2, largeWrite))
 	})
 }
+
+// The throttle follows this rate when writes take the log again.
+func TestStagedWritesCountInTheRate(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d, _, v := streaming(t, func(*Options) {})
+		defer kill(v)
+		rates := [2]float64{}
+		for i := range rates {
+			if err := v.packer.flush(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			rates[i] = v.Stats().Rate
+			for range 200 {
+				d.write(v, 2, 0, largeWrite)
+				<-time.After(cutEvery)
+			}
+		}
+		if s := v.Stats(); rates[1] < rates[0]/2 || s.Staged < 390*largeWrite {
+			t.Errorf("the rate falls from %.0f to %.0f, with %d staged bytes", rates[0], rates[1], s.Staged)
+		}
+	})
+}

@@ -19,6 +19,8 @@ const (
 	stageTimeout = time.Second
 	// stagePause is how long writes take the log after a piece has failed.
 	stagePause = 10 * time.Second
+	// maxSending bounds the pieces on their way, each of which takes a connection to every copy.
+	maxSending = 16
 )
 
 // stageSizes are in blocks. The comments have their values for segments of 8 MiB.
@@ -108,6 +110,16 @@ func (v *Volume) stageWrite(r *request, p []byte, off uint64) (t Ticket, err err
 	if !st.wants(len(p)) {
 		return nil, nil
 	}
+	begun := time.Now()
+	select {
+	case st.sending <- struct{}{}:
+		defer func() { <-st.sending }()
+	case <-r.Done():
+		return nil, context.Cause(r)
+	}
+	if !st.wants(len(p)) { // a piece has failed meanwhile
+		return nil, nil
+	}
 	if r.piece = st.allot(len(p) / block); r.piece == nil {
 		return nil, nil
 	}
@@ -115,7 +127,6 @@ func (v *Volume) stageWrite(r *request, p []byte, off uint64) (t Ticket, err err
 		st.leave(r.piece.stage, t != nil)
 		close(r.piece.done)
 	}()
-	begun := time.Now()
 	ok := st.send(r, r.piece, p)
 	if r.measure(stored, begun); !ok {
 		return nil, nil
