@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -32,40 +33,77 @@ func (st *stages) load(ctx context.Context, changes []layout.Change, from uint64
 	return nil
 }
 
-// loadOne reads the data of one record. If no copy has them until giveUp, their blocks are damaged.
+// loadOne reads the data of one record. The blocks that no copy has until giveUp are damaged.
 func (st *stages) loadOne(ctx context.Context, c *layout.Change, giveUp time.Time) error {
-	name, data, store := st.nameOf(c.Staged.Stage), make([]byte, c.Blocks*block), st.upload.store
-	read := func(from objects.Store) error {
-		err := store.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
-			err := from.Get(ctx, name.String(), int64(c.Staged.Block)*block, data)
-			return isLost(err), err
-		})
-		if err == nil && format.SumOfBlocks(format.BlockCRCs(nil, data)) != c.Staged.Sum {
-			return fmt.Errorf("%w: %d blocks from block %d on", format.ErrCorrupt, c.Blocks, c.Staged.Block)
-		}
-		return err
-	}
-	isBad := func(err error) bool {
-		return isLost(err) && !errors.Is(err, objects.ErrRefused) || errors.Is(err, format.ErrCorrupt)
-	}
-	err := store.retry(ctx, "read from the store", func(context.Context) (bool, error) {
-		err := read(store.backend)
+	l := &stageLoader{store: st.upload.store, name: st.nameOf(c.Staged.Stage), record: c.Staged}
+	l.bytes, l.lost = make([]byte, c.Blocks*block), slices.Repeat([]bool{true}, int(c.Blocks))
+	err := l.store.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
+		err := l.readFrom(ctx, l.store.backend)
 		if errors.Is(err, format.ErrCorrupt) {
-			err = store.tryEachCopy(name.String(), err, read)
+			err = l.store.tryEachCopy(l.name.String(), err, func(one objects.Store) error { return l.readFrom(ctx, one) })
 		}
-		return !isBad(err) || time.Now().After(giveUp), err
+		return !lacksStage(err) || time.Now().After(giveUp), err
 	})
-	if isBad(err) && ctx.Err() == nil {
-		store.noteDamage(name.String(), err)
-		data, err = nil, nil
+	if lacksStage(err) && ctx.Err() == nil {
+		l.store.noteDamage(l.name.String(), err)
+		err = nil
 	}
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	s := st.all[name]
+	s := st.all[l.name]
 	if s == nil {
-		s = &stage{name: name, release: func() {}}
-		st.all[name] = s
+		s = &stage{name: l.name, release: func() {}}
+		st.all[l.name] = s
 	}
-	st.data[c.At.LSN], s.records, s.end = data, append(s.records, c.At.LSN), max(s.end, c.End)
+	st.data[c.At.LSN], s.records, s.end = l.stagedData, append(s.records, c.At.LSN), max(s.end, c.End)
 	return err
+}
+
+// lacksStage reports whether a store has answered that it lacks some data. Denied access says nothing about them.
+func lacksStage(err error) bool {
+	return isLost(err) && !errors.Is(err, objects.ErrRefused) || errors.Is(err, format.ErrCorrupt)
+}
+
+// stageLoader puts the data of one record together from the copies.
+type stageLoader struct {
+	stagedData
+	store  *storeClient
+	name   format.Name
+	record *format.Staged
+}
+
+// readFrom takes the blocks that are still lost from a store. It returns nil when none is left.
+func (l *stageLoader) readFrom(ctx context.Context, from objects.Store) error {
+	err := l.read(ctx, from, 0, len(l.lost))
+	if errors.Is(err, objects.ErrUnreadable) || errors.Is(err, objects.ErrShort) { // other blocks may be readable
+		for i := range l.lost {
+			if err = l.read(ctx, from, i, 1); err != nil && !lacksStage(err) {
+				return err
+			}
+		}
+		err = nil
+	}
+	if i := slices.Index(l.lost, true); err == nil && i >= 0 {
+		return fmt.Errorf("%w: block %d", format.ErrCorrupt, int(l.record.Block)+i)
+	}
+	return err
+}
+
+// read reads some blocks, and keeps those whose checksums match. It waits for a silent store.
+func (l *stageLoader) read(ctx context.Context, from objects.Store, first, blocks int) error {
+	p := make([]byte, blocks*block)
+	err := l.store.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
+		err := from.Get(ctx, l.name.String(), (int64(l.record.Block)+int64(first))*block, p)
+		return isLost(err), err
+	})
+	if err != nil {
+		return err
+	}
+	for i, crc := range format.BlockCRCs(nil, p) {
+		if at := first + i; crc == l.record.CRCs[at] {
+			copy(l.bytes[at*block:], p[i*block:][:block])
+			l.lost[at] = false
+		}
+	}
+	return nil
 }

@@ -42,13 +42,19 @@ type stages struct {
 
 	mu      sync.RWMutex // guards the fields below, and those of each stage
 	all     map[format.Name]*stage
-	open    *stage            // takes the next piece; nil if none does
-	number  uint64            // of this gateway's newest stage
-	last    <-chan struct{}   // see piece.done; of the newest piece
-	data    map[uint64][]byte // by the LSN of their record; nil if they are lost
-	covered uint64            // the LSN up to which the newest head has the records
-	dropped []format.Name     // that are not deleted yet
-	deleted chan struct{}     // closed and replaced after each round of deletions
+	open    *stage                // takes the next piece; nil if none does
+	number  uint64                // of this gateway's newest stage
+	last    <-chan struct{}       // see piece.done; of the newest piece
+	data    map[uint64]stagedData // by the LSN of their record
+	covered uint64                // the LSN up to which the newest head has the records
+	dropped []format.Name         // that are not deleted yet
+	deleted chan struct{}         // closed and replaced after each round of deletions
+}
+
+// stagedData is the data of one record.
+type stagedData struct {
+	bytes []byte
+	lost  []bool // for each block; nil unless an open has loaded them
 }
 
 // stage is a stage with its data.
@@ -71,7 +77,7 @@ func (st *stages) init(life lifetime, o *Options, l limits, allowed bool, upload
 	st.stream.warning.Interval = time.Hour
 	st.sizes, st.wakeup, st.deleted = stageSizesFor(o.SegmentBlocks), make(chan struct{}, 1), make(chan struct{})
 	st.sending = make(chan struct{}, maxSending)
-	st.all, st.data = map[format.Name]*stage{}, map[uint64][]byte{}
+	st.all, st.data = map[format.Name]*stage{}, map[uint64]stagedData{}
 	if allowed && !o.NoStaging && l.puts == puts { // else memory is short
 		st.store, _ = o.Store.(staging.Store)
 	}
@@ -89,7 +95,7 @@ func (st *stages) start(class reserve.Class) {
 func (st *stages) recorded(p *piece, lsn, end uint64) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.data[lsn], p.stage.records, p.stage.end = p.data, append(p.stage.records, lsn), end
+	st.data[lsn], p.stage.records, p.stage.end = stagedData{bytes: p.data}, append(p.stage.records, lsn), end
 }
 
 // ReadAt is [Log.ReadAt] for the data of a staged write.
@@ -100,10 +106,10 @@ func (st *stages) ReadAt(p []byte, lsn uint64, off int) error {
 	switch {
 	case !ok:
 		return ErrOverwritten
-	case data == nil:
+	case data.lost != nil && slices.Contains(data.lost[off/block:][:len(p)/block], true):
 		return fmt.Errorf("%w: %w", ErrDamaged, errStageLost)
 	}
-	copy(p, data[off:])
+	copy(p, data.bytes[off:])
 	return nil
 }
 
@@ -263,7 +269,7 @@ func (st *stages) unstored() uint64 {
 func (st *stages) bytesFrom(from uint64) (n uint64) {
 	for lsn, data := range st.data {
 		if lsn >= from {
-			n += uint64(len(data))
+			n += uint64(len(data.bytes))
 		}
 	}
 	return n

@@ -234,3 +234,59 @@ func TestStagedWritesCountInTheRate(t *testing.T) {
 		}
 	})
 }
+
+// twoStages is two copies, each with one damaged block in its stages.
+type twoStages struct {
+	*stagingFolder
+	bad [2]int64
+}
+
+// badBlock is a copy whose disk can't read one block of its stages.
+type badBlock struct {
+	objects.Store
+	at int64
+}
+
+func (b badBlock) Get(ctx context.Context, name string, off int64, p []byte) error {
+	if n, _ := format.ParseName(name); n.Kind == format.KindStage && off <= b.at && b.at < off+int64(len(p)) {
+		return objects.ErrUnreadable
+	}
+	return b.Store.Get(ctx, name, off, p)
+}
+
+func (s twoStages) Each(string) []objects.Store {
+	return []objects.Store{badBlock{s.stagingFolder, s.bad[0] * block}, badBlock{s.stagingFolder, s.bad[1] * block}}
+}
+
+func (s twoStages) Get(ctx context.Context, name string, off int64, p []byte) error {
+	return s.Each(name)[0].Get(ctx, name, off, p)
+}
+
+func (twoStages) Begin(context.Context, []format.ID, bool, func(), func()) error { return nil }
+func (twoStages) ToName() []format.ID                                            { return []format.ID{{2}} }
+func (twoStages) Named([]format.ID)                                              {}
+func (twoStages) Suspect(string)                                                 {}
+func (twoStages) MustName() bool                                                 { return false }
+
+// Only a block that is bad in both copies is lost.
+func TestOpenTakesEachStagedBlockFromAnyCopy(t *testing.T) {
+	t.Parallel()
+	for _, second := range []int64{3, 5} {
+		synctest.Test(t, func(t *testing.T) {
+			d, s, v := streaming(t, func(*Options) {})
+			d.write(v, 2, 0, largeWrite)
+			synctest.Wait()
+			kill(v)
+			d.edit = func(o *Options) { o.Store = twoStages{stagingFolder: s, bad: [2]int64{3, second}} }
+			v = d.open()
+			defer kill(v)
+			for at := range uint64(largeWrite / block) {
+				if at != 2 || second != 3 { // a stage begins with one block for the front
+					d.want(v, at*block, fill(2, block))
+				} else if err := v.Read(t.Context(), make([]byte, block), at*block); !errors.Is(err, ErrDamaged) {
+					t.Errorf("the block that is bad twice: %v", err)
+				}
+			}
+		})
+	}
+}

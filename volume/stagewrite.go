@@ -198,10 +198,10 @@ func (st *stages) next() *stage {
 // send stores a piece, and reports whether a record may name it.
 func (st *stages) send(r *request, p *piece, data []byte) bool {
 	copy(p.data, data)
-	p.Sum = format.SumOfBlocks(format.BlockCRCs(p.stage.crcs[int(p.Block)-st.sizes.front:][:0], p.data))
+	p.CRCs = format.BlockCRCs(p.stage.crcs[int(p.Block)-st.sizes.front:][:0], p.data)
 	ctx, cancel := context.WithTimeout(r.Context, stageTimeout)
 	defer cancel()
-	err := p.stage.write(ctx, staging.Piece{Block: int(p.Block), Data: p.data, Sum: p.Sum})
+	err := p.stage.write(ctx, staging.Piece{Block: int(p.Block), Data: p.data, Sum: format.SumOfBlocks(p.CRCs)})
 	if err != nil && r.Err() == nil {
 		st.stream.pause(stagePause)
 		st.stream.warning.Do(func() { st.life.logger.Info("large writes go through the log for a while", "err", err) })

@@ -55,7 +55,7 @@ func DecodeChange(meta [16]byte, payload uint32) (Change, error) {
 	aligned := c.Offset%BlockSize == 0 && c.Length%BlockSize == 0 && c.Length > 0 && c.Offset <= MaxSize && c.End() <= MaxSize
 	switch {
 	case c.Op == OpWrite && aligned && payload == c.Length:
-	case c.Op == OpStaged && aligned && payload == stagedSize:
+	case c.Op == OpStaged && aligned && uint64(payload) == stagedSize(uint64(c.Length)/BlockSize):
 	case c.Op == OpZero && aligned && payload == 0:
 	case (c.Op == OpHead || c.Op == OpSnapshot) && c.Length == 0 && c.Offset == 0:
 	default:

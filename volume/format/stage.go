@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	stagedSize = 32
+	stagedFixed = 28
 
 	linkVersion = 2 // of the recipe that is a Link
 	linkFixed   = 32
@@ -26,29 +26,37 @@ const (
 //
 //	0   the stage's number, epoch and nonce, u64 each
 //	24  u32  where the data begin in the stage, in blocks
-//	28  u32  checksum of the data, see [SumOfBlocks]
+//	28  u32  CRC32C of each block
 type Staged struct {
 	Stage Number
 	Block uint32
-	Sum   uint32
+	CRCs  []uint32
 }
 
 // Encode returns the payload of the log record.
 func (s *Staged) Encode() []byte {
-	b := make([]byte, stagedSize)
+	b := make([]byte, stagedFixed, stagedSize(uint64(len(s.CRCs))))
 	putNumber(b, s.Stage)
 	binary.LittleEndian.PutUint32(b[24:], s.Block)
-	binary.LittleEndian.PutUint32(b[28:], s.Sum)
+	return appendCRCs(b, s.CRCs)
+}
+
+func stagedSize(blocks uint64) uint64 { return stagedFixed + blocks*sumSize }
+
+func appendCRCs(b []byte, crcs []uint32) []byte {
+	for _, crc := range crcs {
+		b = binary.LittleEndian.AppendUint32(b, crc)
+	}
 	return b
 }
 
 // DecodeStaged reads the payload of a staged write of so many blocks.
 func DecodeStaged(b []byte, blocks uint64) (*Staged, error) {
-	if len(b) != stagedSize {
-		return nil, fmt.Errorf("%w: a staged write of %d bytes", ErrCorrupt, len(b))
+	if blocks > MaxBlocks || uint64(len(b)) != stagedSize(blocks) {
+		return nil, fmt.Errorf("%w: a staged write of %d blocks in %d bytes", ErrCorrupt, blocks, len(b))
 	}
-	s := &Staged{Stage: number(b), Block: binary.LittleEndian.Uint32(b[24:]), Sum: binary.LittleEndian.Uint32(b[28:])}
-	if blocks > MaxBlocks || uint64(s.Block)+blocks > MaxStageBlocks {
+	s := &Staged{Stage: number(b), Block: binary.LittleEndian.Uint32(b[24:]), CRCs: DecodeFront(b[stagedFixed:], KindStage, int(blocks)).Sums}
+	if uint64(s.Block)+blocks > MaxStageBlocks {
 		return nil, fmt.Errorf("%w: a staged write of %d blocks from block %d on", ErrCorrupt, blocks, s.Block)
 	}
 	return s, nil
@@ -62,13 +70,9 @@ func BlockCRCs(to []uint32, data []byte) []uint32 {
 	return to
 }
 
-// SumOfBlocks returns the checksum of staged data: the CRC32C of their [BlockCRCs], as u32 each.
+// SumOfBlocks returns the checksum with which staged data are sent: the CRC32C of their [BlockCRCs], as u32 each.
 func SumOfBlocks(crcs []uint32) uint32 {
-	b := make([]byte, 0, len(crcs)*sumSize)
-	for _, crc := range crcs {
-		b = binary.LittleEndian.AppendUint32(b, crc)
-	}
-	return crc32c.Checksum(b)
+	return crc32c.Checksum(appendCRCs(make([]byte, 0, len(crcs)*sumSize), crcs))
 }
 
 // refEffects has what the reference 0 changes in the checksum of a block, and what each of its bits changes besides; read-only.

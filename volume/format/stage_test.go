@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -47,15 +48,16 @@ func TestOnlyVersion3IsUnordered(t *testing.T) {
 
 func TestStagedBytes(t *testing.T) {
 	t.Parallel()
-	s := Staged{Stage: Number{1, Term{2, 3}}, Block: 4, Sum: 0x05060708}
+	s := Staged{Stage: Number{1, Term{2, 3}}, Block: 4, CRCs: []uint32{0x05060708}}
 	b := s.Encode()
 	if got := hex.EncodeToString(b); got != "0100000000000000020000000000000003000000000000000400000008070605" {
 		t.Errorf("the payload is %s", got)
 	}
-	if got, err := DecodeStaged(b, MaxBlocks-2); err != nil || *got != s {
+	if got, err := DecodeStaged(b, 1); err != nil || !reflect.DeepEqual(*got, s) {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if _, err := DecodeStaged(b, MaxBlocks-1); !errors.Is(err, ErrCorrupt) {
+	s.Block = MaxStageBlocks
+	if _, err := DecodeStaged(s.Encode(), 1); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("beyond the end of a stage: %v", err)
 	}
 	head := (&Head{Version: Version2, Size: BlockSize, Stores: []ID{{1}}, Staged: true}).Encode()
@@ -87,7 +89,7 @@ func TestLinkChecksEachBlock(t *testing.T) {
 func FuzzDecodeLink(f *testing.F) {
 	object, _ := unordered(f, true)
 	f.Add(EncodeLink(object, 4, Number{1, unorderedName.Term}, 4))
-	f.Add((&Staged{Block: 2}).Encode())
+	f.Add((&Staged{Block: 2, CRCs: []uint32{1}}).Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if l, err := DecodeLink(b, unorderedName); err == nil {
 			if size := len(l.Front) + l.Staged*BlockSize + len(l.Rest); int64(size) != l.Size() {

@@ -14,8 +14,8 @@
 //     is linked only to a segment that has all of its records.
 //  5. The gateway keeps the data in memory until a head covers their records. Reads never use a stage,
 //     and a copy that can't link it gets the segment's bytes.
-//  6. An open loads the data from any copy whose checksum matches, and waits for silent copies. If no copy
-//     has them, the blocks are damaged, never old.
+//  6. An open loads each block from any copy in which its checksum matches, and waits for silent copies. A block
+//     that no copy has is damaged, never old.
 //  7. The volume needs a stage like any object, until a committed head covers its last record. By rule 3 the
 //     stage does not change any more when another copy or store gets it, so rebuilds and moves just copy it.
 //
