@@ -52,7 +52,7 @@ func liveHeap() uint64 {
 	return m.HeapAlloc
 }
 
-// The heap of a full disk under 5,000 random writes a second, until the disk is overwritten twice.
+// The heap of a full disk under 5,000 random writes a second, until the disk is overwritten twice, and then under reads.
 func TestSteadyHeap(t *testing.T) {
 	if *steadyGiB == 0 {
 		t.Skip("needs -steady-gib")
@@ -93,5 +93,12 @@ func TestSteadyHeap(t *testing.T) {
 				t.Error("that is more than a gateway plans with")
 			}
 		}
+		time.Sleep(5 * time.Minute)
+		runtime.GC() // the second collection empties the pools
+		rested := liveHeap()
+		for range size / block / 16 {
+			d.want(v, rng.Uint64N(size/block)*block, zeroes[:block])
+		}
+		t.Logf("reads all over the disk add %d MiB", (max(liveHeap(), rested)-rested)>>20)
 	})
 }
