@@ -46,7 +46,7 @@ func jobKindOf(kind string) (jobKind, bool) {
 		return jobKind{exclusive: true, admit: admitShrink}, true
 	case "import":
 		return jobKind{exclusive: true, once: true}, true
-	case kindUpgrade, "recover":
+	case "upgrade", "recover":
 		return jobKind{exclusive: true}, true
 	case kindDelete:
 		return jobKind{exclusive: true, admit: admitDelete}, true
@@ -54,10 +54,7 @@ func jobKindOf(kind string) (jobKind, bool) {
 	return jobKind{}, false
 }
 
-const (
-	kindDelete  = "delete"
-	kindUpgrade = "upgrade"
-)
+const kindDelete = "delete"
 
 func admitNewSnapshot(r *CreateJobRequest, v *snapshotVolume, to *JobVolume) error {
 	if isUUID(r.Snapshot) {

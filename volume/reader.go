@@ -166,6 +166,12 @@ func (rd *reader) readObject(r *request, p []byte, o layout.Object, ref format.R
 			return errMoved
 		}
 	}
+	if half := len(p) / block / 2; errors.Is(err, format.ErrCorrupt) && rd.store.copies != nil && half > 0 { // the copies may be damaged in different blocks
+		if err := rd.readObject(r, p[:half*block], o, ref); err != nil {
+			return err
+		}
+		return rd.readObject(r, p[half*block:], o, ref.Plus(uint64(half)))
+	}
 	if errors.Is(err, format.ErrCorrupt) {
 		err = rd.damaged(o, err)
 	}

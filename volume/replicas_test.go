@@ -132,6 +132,46 @@ func TestReadFromAnotherCopy(t *testing.T) {
 	}
 }
 
+// rotten is a store in whose segments one byte is wrong.
+type rotten struct {
+	objects.Store
+	at int64
+}
+
+func (s rotten) Get(ctx context.Context, name string, off int64, p []byte) error {
+	err := s.Store.Get(ctx, name, off, p)
+	if off <= s.at && s.at < off+int64(len(p)) {
+		p[s.at-off] ^= 1
+	}
+	return err
+}
+
+// rottenTwice has two copies that are damaged in different blocks.
+type rottenTwice struct{ *copiesStore }
+
+func (s rottenTwice) Each(string) []objects.Store {
+	return []objects.Store{rotten{s.Store, 2 * block}, rotten{s.Store, 7 * block}}
+}
+
+func (s rottenTwice) Get(ctx context.Context, name string, off int64, p []byte) error {
+	return s.Each(name)[0].Get(ctx, name, off, p)
+}
+
+func TestReadTakesEachBlockFromAnyCopy(t *testing.T) {
+	t.Parallel()
+	d := newDisk(t)
+	d.edit = func(o *Options) { o.Store = rottenTwice{&copiesStore{Store: d.store}} }
+	v := d.open()
+	defer kill(v)
+	d.write(v, 1, 0, 9*block)
+	if err := v.packer.flush(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if d.want(v, 0, fill(1, 9*block)); len(v.Stats().Damaged) > 0 {
+		t.Errorf("%v can't be read", v.Stats().Damaged)
+	}
+}
+
 // mixed is a copiesStore that reads from its damaged copy first.
 type mixed struct {
 	*copiesStore
