@@ -6596,6 +6596,9 @@ components:
         rewrites:
           type: boolean
           description: Set with `volume` by a writer that is no gateway, and changes what the disk holds. It sets `rewritten` for the volume's hosts.
+        upgrades:
+          type: boolean
+          description: Set with `volume` by a writer that upgrades the volume. The open raises `initial_format` to 3 if the cluster allows that.
         takes_jobs:
           type: array
           x-go-type-skip-optional-pointer: false

@@ -3200,6 +3200,9 @@ type OpenLogRequest struct {
 	// begun a tenure since.
 	TenureEpoch int64 `json:"tenure_epoch,omitempty,omitzero"`
 
+	// Upgrades Set with `volume` by a writer that upgrades the volume. The open raises `initial_format` to 3 if the cluster allows that.
+	Upgrades bool `json:"upgrades,omitempty,omitzero"`
+
 	// Volume Set by the gateway of a volume; others can't open the volume's log, except to recover it.
 	Volume bool `json:"volume,omitempty,omitzero"`
 

@@ -254,7 +254,7 @@ func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner
 	}
 	_, ok, err := s.commit(ctx,
 		slices.Concat(o.unchanged(l), owner.unchanged(), hostsIf, o.clonesIf, o.lockIf, o.copiesIf, rememberIf),
-		slices.Concat([]clientv3.Op{journalOp, put(l.log.Key, rec), put(l.writer.Key, writer, clientv3.WithLease(o.lease))}, hostsOps, s.raiseFormat(o, l, owner, claimIn(ctx)), rememberOp))
+		slices.Concat([]clientv3.Op{journalOp, put(l.log.Key, rec), put(l.writer.Key, writer, clientv3.WithLease(o.lease))}, hostsOps, s.raiseFormat(o, l, owner), rememberOp))
 	if errors.Is(err, etcd.ErrLeaseLost) {
 		s.etcd.RevokeLease(ctx, o.lease) // it may be the lost one
 		o.lease = 0

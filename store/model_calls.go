@@ -159,7 +159,9 @@ type OpenLogRequest struct {
 	// Rewrites is set by a command that changes the contents of the volume's disk; see
 	// VolumeHosts.Rewritten.
 	Rewrites bool `json:"rewrites,omitempty"`
-	// ClientLevel says which volumes the caller can maintain. Level 1 knows three copies.
+	// Upgrades is set by a command that gives the volume the newest format that the cluster allows.
+	Upgrades bool `json:"upgrades,omitempty"`
+	// ClientLevel says which volumes the caller can maintain. Level 1 knows three copies, and level 2 format 3.
 	ClientLevel int `json:"client_level,omitempty"`
 	// TakesJobs has the kinds of jobs that a gateway claims, separated by commas.
 	TakesJobs string `json:"takes_jobs,omitempty"`

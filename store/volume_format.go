@@ -19,12 +19,12 @@ const stagedLevel = 5
 
 // raiseFormat returns the change that gives a volume format 3, if this open is the volume's first or that of an
 // upgrade. A volume that an older gateway opens first keeps format 2.
-func (s *Store) raiseFormat(o *opening, l *logEntries, v *volumeEntries, c *JobScope) []clientv3.Op {
+func (s *Store) raiseFormat(o *opening, l *logEntries, v *volumeEntries) []clientv3.Op {
 	if v == nil || !o.req.Volume || v.rec.IsStaged() || !v.rec.UsesStoreDisks() || o.req.ClientLevel < schema.StagedLevel {
 		return nil
 	}
 	isNew := l.rec.Epoch == 0 && !v.rec.Adopted && v.rec.InitialFormat == NewVolumeFormat
-	if !isNew && (c == nil || c.rec.Kind != kindUpgrade) || !s.view.allReadStaged() {
+	if !isNew && !o.req.Upgrades || !s.view.allReadStaged() {
 		return nil
 	}
 	rec := v.rec

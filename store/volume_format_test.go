@@ -38,6 +38,10 @@ func TestFirstOpenChoosesTheFormat(t *testing.T) {
 		if rec, _ := recordIn[schema.VolumeRecord](t, s, schema.PrefixVolumes+old.VolumeID); rec.IsStaged() || rec.V != schema.Version {
 			t.Errorf("the volume of an older gateway has the record %+v", rec)
 		}
+		open(t, s, old.Log.LogID, asGateway, asStaging, func(r *OpenLogRequest) { r.Takeover, r.Upgrades = true, true })
+		if rec, _ := recordIn[schema.VolumeRecord](t, s, schema.PrefixVolumes+old.VolumeID); rec.IsStaged() == downgrade {
+			t.Errorf("with --allow-downgrade=%v, an upgrade leaves the record %+v", downgrade, rec)
+		}
 		if _, rec := firstOpen(t, s, asStaging); rec.IsStaged() == downgrade || (rec.V == schema.Version) != downgrade {
 			t.Errorf("with --allow-downgrade=%v, a new volume has the record %+v", downgrade, rec)
 		}

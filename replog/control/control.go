@@ -87,6 +87,7 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 		Writes:          r.Writes,
 		Socket:          r.Socket,
 		Rewrites:        r.Rewrites,
+		Upgrades:        r.Upgrades,
 		Recovering:      r.Recovering || r.Reading,
 		ClientKey:       c.key,
 		Writer:          openapi.WriterInfo{Host: cmp.Or(r.Host, host), PID: int32(os.Getpid()), Name: c.name},
@@ -94,7 +95,7 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 	if r.Volume {
 		body.ClientLevel = release.ClientLevel
 	}
-	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone", "keeps_clones", "host_entry", "writes", "socket", "rewrites", "client_level"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, body)
+	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone", "keeps_clones", "host_entry", "writes", "socket", "rewrites", "upgrades", "client_level"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, body)
 	if err != nil {
 		return replog.Grant{}, err
 	}

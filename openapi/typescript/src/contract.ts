@@ -4803,6 +4803,8 @@ export interface components {
             client_level?: components["schemas"]["ClientLevel"];
             /** @description Set with `volume` by a writer that is no gateway, and changes what the disk holds. It sets `rewritten` for the volume's hosts. */
             rewrites?: boolean;
+            /** @description Set with `volume` by a writer that upgrades the volume. The open raises `initial_format` to 3 if the cluster allows that. */
+            upgrades?: boolean;
             /** @description Set with `volume` by a gateway, to the kinds of jobs that the gateway claims. */
             takes_jobs?: string[];
             /** @description Set by an agent that recovers the log without a client; a client's open takes precedence. */

@@ -1,12 +1,14 @@
 package releases
 
 import (
+	"net"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/volume/nbd"
 )
 
 // beforeStages is the last release without volumes of format 3.
@@ -49,6 +51,11 @@ func TestFormat3BesideReleased(t *testing.T) {
 	}
 	g = h.ServeAs(old, "v1", socket)
 	g.Must("read -P 1 0 30M", "write -P 2 20M 20M")
+	waiting, err := net.Dial("unix", socket) // while a guest waits, the upgrade is no job
+	h.OK(err)
+	guest, err := nbd.Connect(t.Context(), waiting, "v1", "")
+	h.OK(err)
+	defer guest.Close()
 	g.Stop()
 
 	runs(today)
