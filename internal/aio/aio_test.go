@@ -81,16 +81,18 @@ func stall(t *testing.T, q *queue, f *os.File) (resume func()) {
 	return func() { close(resumed) }
 }
 
-func TestWriteSyncRead(t *testing.T) {
+func TestSyncAndRead(t *testing.T) {
 	t.Parallel()
 	f, q := numbered(t)
 	written, read := Aligned(2*Unit), Aligned(2*Unit)
 	copy(written[Unit-2:], "across")
+	if _, err := f.WriteAt(written, Unit); err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
 		op   Op
 		want result
 	}{
-		{Op{Kind: Write, Buf: written, Off: Unit}, result{n: 2 * Unit}},
 		{Op{Kind: Sync}, result{}},
 		{Op{Kind: Read, Buf: read, Off: Unit, Prompt: true}, result{n: 2 * Unit}},
 		{Op{Kind: Read, Buf: Aligned(2 * Unit), Off: (blocks - 1) * Unit}, result{n: Unit}},

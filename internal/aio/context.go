@@ -32,7 +32,6 @@ type iocb struct {
 // Values of an iocb.
 const (
 	cmdPread  = 0
-	cmdPwrite = 1
 	cmdFdsync = 3
 	flagResfd = 1
 )
@@ -115,14 +114,10 @@ func (c *kernelContext) connect() error {
 // encode returns the iocb of an operation. The event will have data.
 func (c *kernelContext) encode(op *Op, fd uint32, data uint64) iocb {
 	cb := iocb{data: data, fd: fd, opcode: cmdFdsync, flags: flagResfd, resfd: c.resfd}
-	switch op.Kind {
-	case Sync:
+	if op.Kind == Sync {
 		return cb
-	case Read:
-		cb.opcode, cb.rwFlags = cmdPread, unix.RWF_NOWAIT
-	case Write:
-		cb.opcode = cmdPwrite
 	}
+	cb.opcode, cb.rwFlags = cmdPread, unix.RWF_NOWAIT
 	cb.buf, cb.n, cb.off = uint64(uintptr(unsafe.Pointer(unsafe.SliceData(op.Buf)))), uint64(len(op.Buf)), uint64(op.Off)
 	return cb
 }

@@ -1,4 +1,4 @@
-// Package aio reads, writes and syncs files by Linux AIO, so that no thread waits for a disk.
+// Package aio reads and syncs files by Linux AIO, so that no thread waits for a disk.
 //
 // A process has one context, which the first [Submit] creates. The kernel signals an eventfd in Go's
 // poller, and one goroutine takes the completions from the context's mapped ring. That goroutine
@@ -19,7 +19,7 @@
 //
 // # What it assumes
 //
-// Reads and writes use files with O_DIRECT, and buffers, offsets and lengths that are multiples of
+// Reads use files with O_DIRECT, and buffers, offsets and lengths that are multiples of
 // [Unit]. Otherwise the kernel does the work during Submit, or fails it.
 //
 // A process with a context exits some tens of milliseconds later, and only after its operations

@@ -16,8 +16,6 @@ const (
 	// Read is pread with RWF_NOWAIT. It completes with EAGAIN if it would have to wait for a lock,
 	// for dirty pages or for room in the disk's queue.
 	Read Kind = iota
-	// Write is pwrite. Submit waits while the file system allocates blocks or extends the file.
-	Write
 	// Sync is fdatasync. It covers the writes that have completed before Submit was called.
 	Sync
 )
