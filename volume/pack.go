@@ -254,7 +254,10 @@ func (pk *packer) build(s *layout.Segment, buf []byte, staged []uint32) (*format
 		}
 	}
 	var err error
+	var turn turns
+	defer turn.close()
 	s.Pieces(func(place, blocks uint64, at layout.LogRef) bool {
+		turn.yield()
 		switch {
 		case at.Zero:
 			b.AddZeroes(place, uint32(blocks))

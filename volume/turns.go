@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// turnTime is how long a checkpoint computes before requests get their turn.
+// turnTime is how long a checkpoint or the packer computes before requests get their turn.
 const turnTime = 250 * time.Microsecond
 
 // turns lets a goroutine that computes for long share a processor with requests. Go looks for the
