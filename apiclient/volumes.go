@@ -91,7 +91,7 @@ func (v *Volumes) Check(ctx context.Context, volume string) (*openapi.Job, error
 	return v.Run(ctx, openapi.JobRequest{Kind: openapi.JobCheck, Volume: volume})
 }
 
-// Upgrade gives an idle volume the newest format.
+// Upgrade gives an idle volume at least format 2. For format 3, call Run with FormatVersion.
 func (v *Volumes) Upgrade(ctx context.Context, volume string) (*openapi.Job, error) {
 	return v.Run(ctx, openapi.JobRequest{Kind: openapi.JobUpgrade, Volume: volume})
 }

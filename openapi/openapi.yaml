@@ -4076,7 +4076,8 @@ components:
         | `shrink` | `size_bytes` | |
         | `flatten` | | `bytes_per_second` |
         | `move` | `store` | `bytes_per_second` |
-        | `check`, `upgrade` | | |
+        | `check` | | |
+        | `upgrade` | | `format_version` |
         | `recover` | | `new_log`, `confirms` |
         | `delete` | | `with_snapshots`, `keep_objects` |
 
@@ -4132,6 +4133,12 @@ components:
           format: int64
           description: Limits the rate of copying.
           minimum: 1048576
+        format_version:
+          type: integer
+          format: int32
+          description: The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks, and releases before 0.10.0 can't open it.
+          minimum: 2
+          maximum: 3
         with_snapshots:
           type: boolean
           description: Delete the volume although it has snapshots.
@@ -5395,7 +5402,7 @@ components:
           format: int32
           description: |
             The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now. Absent
-            from servers of older releases, for 1. It becomes 3 when a first open or an upgrade gives the volume that format.
+            from servers of older releases, for 1. It becomes 3 when the first gateway or an upgrade gives the volume that format.
           minimum: 0
         report:
           type: object
@@ -6598,7 +6605,7 @@ components:
           description: Set with `volume` by a writer that is no gateway, and changes what the disk holds. It sets `rewritten` for the volume's hosts.
         upgrades:
           type: boolean
-          description: Set with `volume` by a writer that upgrades the volume. The open raises `initial_format` to 3 if the cluster allows that.
+          description: Set with `volume` by a writer that upgrades the volume to format 3. The open raises `initial_format` to 3 if the cluster allows that.
         takes_jobs:
           type: array
           x-go-type-skip-optional-pointer: false

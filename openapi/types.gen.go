@@ -2620,7 +2620,8 @@ type JobReport struct {
 // | `shrink` | `size_bytes` | |
 // | `flatten` | | `bytes_per_second` |
 // | `move` | `store` | `bytes_per_second` |
-// | `check`, `upgrade` | | |
+// | `check` | | |
+// | `upgrade` | | `format_version` |
 // | `recover` | | `new_log`, `confirms` |
 // | `delete` | | `with_snapshots`, `keep_objects` |
 //
@@ -2652,6 +2653,9 @@ type JobRequest struct {
 
 	// DeadlineSeconds The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent. Owners round the remaining time down to whole seconds.
 	DeadlineSeconds int32 `json:"deadline_seconds,omitempty,omitzero"`
+
+	// FormatVersion The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks, and releases before 0.10.0 can't open it.
+	FormatVersion int32 `json:"format_version,omitempty,omitzero"`
 
 	// From A snapshot of a volume, each by its ID or name.
 	From *SnapshotOf `json:"from,omitempty"`
@@ -3200,7 +3204,7 @@ type OpenLogRequest struct {
 	// begun a tenure since.
 	TenureEpoch int64 `json:"tenure_epoch,omitempty,omitzero"`
 
-	// Upgrades Set with `volume` by a writer that upgrades the volume. The open raises `initial_format` to 3 if the cluster allows that.
+	// Upgrades Set with `volume` by a writer that upgrades the volume to format 3. The open raises `initial_format` to 3 if the cluster allows that.
 	Upgrades bool `json:"upgrades,omitempty,omitzero"`
 
 	// Volume Set by the gateway of a volume; others can't open the volume's log, except to recover it.
@@ -4937,7 +4941,7 @@ type Volume struct {
 	IndependentCopies *int32 `json:"independent_copies,omitempty"`
 
 	// InitialFormat The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now. Absent
-	// from servers of older releases, for 1. It becomes 3 when a first open or an upgrade gives the volume that format.
+	// from servers of older releases, for 1. It becomes 3 when the first gateway or an upgrade gives the volume that format.
 	InitialFormat int32 `json:"initial_format,omitempty,omitzero"`
 
 	// Log The volume's log. Its writer is the gateway that serves the volume, its owner is the volume's.

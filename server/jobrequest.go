@@ -31,7 +31,7 @@ func membersOf(kind openapi.JobKind) (needs, takes []string, known bool) {
 		openapi.JobMove:           {"store", "bytes_per_second"},
 		openapi.JobImport:         {"upload", "size_bytes store " + ofNewVolumes},
 		openapi.JobCheck:          {},
-		openapi.JobUpgrade:        {},
+		openapi.JobUpgrade:        {"", "format_version"},
 		openapi.JobRecover:        {"", "new_log confirms"},
 		openapi.JobDelete:         {"", "with_snapshots keep_objects"},
 	}[kind]

@@ -211,6 +211,7 @@ func (c *creation) record(ctx context.Context) schema.LogRecord {
 		SetVersion: 1, CreatedAt: time.Now().UTC(), Placement: c.req.Placement, Generation: c.generation,
 	}
 	rec.Owner, rec.Groups = ownerOfNew(ctx)
+	rec.Unserved = c.volume != nil && c.volume.adopt == nil
 	if c.volume != nil && c.volume.adopt != nil {
 		c.volume.adopt.complete(&rec)
 	}

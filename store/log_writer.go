@@ -290,7 +290,7 @@ func (o *opening) next(l *logEntries) (schema.LogRecord, schema.WriterRecord, er
 		WriterID: uuid.NewString(), Name: o.req.Name, Host: o.req.Host, PID: o.req.PID,
 		Epoch: rec.Epoch, Recovering: o.req.Recovering, Since: time.Now().UTC(),
 	}
-	rec.ClientKey, rec.LostGateway, rec.Rewritten = o.req.ClientKey, nil, false
+	rec.ClientKey, rec.LostGateway, rec.Rewritten, rec.Unserved = o.req.ClientKey, nil, false, rec.Unserved && o.host == nil
 	if rec.TakesJobs = o.req.TakesJobs; o.host == nil {
 		rec.LostGateway, rec.Rewritten = unclosedGateway(&l.rec), o.rewrites() || l.rec.RewrittenIn(o.ident.generation)
 	}

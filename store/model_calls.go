@@ -159,7 +159,7 @@ type OpenLogRequest struct {
 	// Rewrites is set by a command that changes the contents of the volume's disk; see
 	// VolumeHosts.Rewritten.
 	Rewrites bool `json:"rewrites,omitempty"`
-	// Upgrades is set by a command that gives the volume the newest format that the cluster allows.
+	// Upgrades is set by a command that gives the volume format 3, if the cluster allows that.
 	Upgrades bool `json:"upgrades,omitempty"`
 	// ClientLevel says which volumes the caller can maintain. Level 1 knows three copies, and level 2 format 3.
 	ClientLevel int `json:"client_level,omitempty"`

@@ -27,7 +27,7 @@ const (
 	MinVolumeLog = 64 << 20
 
 	// NewVolumeFormat is the format in which the first gateway makes the disk of a new volume; see
-	// package volume/format. The first open of a volume on store disks raises it to 3 if the cluster allows that.
+	// package volume/format. The first gateway of a volume on store disks raises it to 3 if the cluster allows that.
 	NewVolumeFormat = 2
 
 	maxStoreURL     = 2 << 10

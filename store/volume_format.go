@@ -17,14 +17,13 @@ import (
 // stagedLevel is the first level whose servers read schema.StagedVersion.
 const stagedLevel = 5
 
-// raiseFormat returns the change that gives a volume format 3, if this open is the volume's first or that of an
-// upgrade. A volume that an older gateway opens first keeps format 2.
+// raiseFormat returns the change that gives a volume format 3, if this open is that of the volume's first gateway, or of an
+// upgrade. A volume that an older gateway serves first keeps format 2, also after newer commands have opened it.
 func (s *Store) raiseFormat(o *opening, l *logEntries, v *volumeEntries) []clientv3.Op {
 	if v == nil || !o.req.Volume || v.rec.IsStaged() || !v.rec.UsesStoreDisks() || o.req.ClientLevel < schema.StagedLevel {
 		return nil
 	}
-	isNew := l.rec.Epoch == 0 && !v.rec.Adopted && v.rec.InitialFormat == NewVolumeFormat
-	if !isNew && !o.req.Upgrades || !s.view.allReadStaged() {
+	if isFirst := l.rec.Unserved && o.host != nil; !isFirst && !o.req.Upgrades || !s.view.allReadStaged() {
 		return nil
 	}
 	rec := v.rec

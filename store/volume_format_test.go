@@ -9,17 +9,18 @@ import (
 
 func asStaging(r *OpenLogRequest) { r.ClientLevel = schema.StagedLevel }
 
-// firstOpen creates a volume on the store disks, opens and closes it, and returns its record.
+// firstOpen creates a volume on the store disks, has a command and then a gateway open it, and returns its record.
 func firstOpen(t *testing.T, s *Store, edits ...func(*OpenLogRequest)) (*Volume, schema.VolumeRecord) {
 	t.Helper()
 	v, err := s.CreateVolume(t.Context(), onDisks(t, s))
 	check(t, err)
-	check(t, s.CloseLog(t.Context(), ref(open(t, s, v.Log.LogID, append(edits, asGateway)...))))
+	check(t, s.CloseLog(t.Context(), ref(open(t, s, v.Log.LogID, asGateway, asStaging, func(r *OpenLogRequest) { r.Name = commandName }))))
+	check(t, s.CloseLog(t.Context(), ref(open(t, s, v.Log.LogID, append(edits, asGateway, func(r *OpenLogRequest) { r.Name, r.Host = gatewayName, "h1" })...))))
 	rec, _ := recordIn[schema.VolumeRecord](t, s, schema.PrefixVolumes+v.VolumeID)
 	return v, *rec
 }
 
-func TestFirstOpenChoosesTheFormat(t *testing.T) {
+func TestFirstGatewayChoosesTheFormat(t *testing.T) {
 	t.Parallel()
 	for _, downgrade := range []bool{false, true} {
 		f := newFillingDisks(t, Options{AllowDowngrade: downgrade}, 100, 100)

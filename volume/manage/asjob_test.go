@@ -118,7 +118,7 @@ func wholeLife(t *testing.T, before func(http.ResponseWriter, *http.Request) boo
 	if deleted := get(d.DeleteSnapshots(ctx, d.name, "a"))(t); !slices.Equal(deleted, []string{"a"}) {
 		t.Errorf("deleted snapshots: %q", deleted)
 	}
-	if r := get(d.Upgrade(ctx, d.name))(t); r.Volume != d.name || r.FormatVersion != 2 {
+	if r := get(d.UpgradeTo(ctx, d.name, 3))(t); r.Volume != d.name || r.FormatVersion != 3 {
 		t.Errorf("upgrade: %+v", r)
 	}
 	if r := d.wantIntact(); r.Objects == 0 {

@@ -2508,7 +2508,8 @@ export interface components {
          *     | `shrink` | `size_bytes` | |
          *     | `flatten` | | `bytes_per_second` |
          *     | `move` | `store` | `bytes_per_second` |
-         *     | `check`, `upgrade` | | |
+         *     | `check` | | |
+         *     | `upgrade` | | `format_version` |
          *     | `recover` | | `new_log`, `confirms` |
          *     | `delete` | | `with_snapshots`, `keep_objects` |
          *
@@ -2572,6 +2573,11 @@ export interface components {
              * @description Limits the rate of copying.
              */
             bytes_per_second?: number;
+            /**
+             * Format: int32
+             * @description The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks, and releases before 0.10.0 can't open it.
+             */
+            format_version?: number;
             /** @description Delete the volume although it has snapshots. */
             with_snapshots?: boolean;
             /** @description Leave the volume's objects in its folder or bucket. */
@@ -2646,6 +2652,11 @@ export interface components {
              * @description Limits the rate of copying.
              */
             bytes_per_second?: number;
+            /**
+             * Format: int32
+             * @description The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks, and releases before 0.10.0 can't open it.
+             */
+            format_version?: number;
             /** @description Delete the volume although it has snapshots. */
             with_snapshots?: boolean;
             /** @description Leave the volume's objects in its folder or bucket. */
@@ -3716,7 +3727,7 @@ export interface components {
             /**
              * Format: int32
              * @description The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now. Absent
-             *     from servers of older releases, for 1. It becomes 3 when a first open or an upgrade gives the volume that format.
+             *     from servers of older releases, for 1. It becomes 3 when the first gateway or an upgrade gives the volume that format.
              */
             initial_format?: number;
             /** @description The last gateway's last report; null if there is none yet. */
@@ -4803,7 +4814,7 @@ export interface components {
             client_level?: components["schemas"]["ClientLevel"];
             /** @description Set with `volume` by a writer that is no gateway, and changes what the disk holds. It sets `rewritten` for the volume's hosts. */
             rewrites?: boolean;
-            /** @description Set with `volume` by a writer that upgrades the volume. The open raises `initial_format` to 3 if the cluster allows that. */
+            /** @description Set with `volume` by a writer that upgrades the volume to format 3. The open raises `initial_format` to 3 if the cluster allows that. */
             upgrades?: boolean;
             /** @description Set with `volume` by a gateway, to the kinds of jobs that the gateway claims. */
             takes_jobs?: string[];

@@ -36,6 +36,8 @@ type LogRecord struct {
 	// has opened the log since. The flag is in this record so that older servers, which drop
 	// unknown members, clear it with each open.
 	Rewritten bool `json:"rewritten,omitempty"`
+	// Unserved says that no gateway has opened the log of a new volume yet. Older servers drop it, too.
+	Unserved bool `json:"unserved,omitempty"`
 	// Tenure names the last writer that may have changed the volume's disk. Older servers drop it, too.
 	Tenure hostlist.Tenure `json:"tenure,omitzero"`
 	// ReportedEpoch is the last epoch whose writer has reported which replicas are behind.

@@ -41,6 +41,7 @@ type Options struct {
 
 	Upgrade bool // gives the volume the newest format
 	Shorten bool // gives a large volume short checkpoints
+	Staged  bool // with Shorten: gives the volume format 3, if the cluster allows that
 
 	// Recovery, unless nil, recovers a volume that can't be opened otherwise.
 	Recovery *Recovery

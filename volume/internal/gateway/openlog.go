@@ -76,7 +76,7 @@ func (g *Gateway) openRequest() (writer string, r replog.OpenRequest) {
 			writer = g.yield(&r)
 			return writer, r
 		}
-		r.KeepsClones, r.Rewrites, r.Upgrades = true, g.o.Mode == Rewrite, g.o.Shorten
+		r.KeepsClones, r.Rewrites, r.Upgrades = true, g.o.Mode == Rewrite, g.o.Staged
 		return apicall.CommandWriter, r
 	}
 }

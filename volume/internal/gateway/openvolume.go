@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
@@ -46,13 +47,7 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 	if own := g.own(); own != nil {
 		g.origins.start(g, own, g.who)
 	}
-	if g.Record.Log.Epoch == 0 || g.o.Shorten { // the open of the log may have raised the format
-		now, err := g.Find(ctx, g.Record.VolumeID)
-		if err != nil {
-			return err
-		}
-		g.Record.InitialFormat = now.InitialFormat
-	}
+	g.rereadFormat(ctx)
 	o := volume.Options{
 		Version: uint32(max(1, g.Record.InitialFormat)), ID: id, Size: uint64(g.Record.SizeBytes), Log: volume.LogOf(g.writer), Ring: grant.Capacity,
 		Term:  format.Term{Epoch: grant.Term.Epoch, Nonce: grant.Term.Nonce},
@@ -92,6 +87,18 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 		return &v, err
 	}, vol.Reported)
 	return nil
+}
+
+// rereadFormat finds out whether the open of the log has raised the volume's format. Without an answer, the next open does.
+func (g *Gateway) rereadFormat(ctx context.Context) {
+	if g.Record.InitialFormat >= format.Version3 || len(g.Record.Copies) == 0 || g.o.Mode != serve && !g.o.Staged {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if now, err := g.Find(ctx, g.Record.VolumeID); err == nil {
+		g.Record.InitialFormat = now.InitialFormat
+	}
 }
 
 // observe is called after each request. Only small requests of guests say whether a rebuild delays them.

@@ -1,6 +1,8 @@
 package volumecmd
 
 import (
+	"fmt"
+
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
@@ -12,30 +14,39 @@ func newUpgrade(a *ui.App) *cobra.Command {
 	var transport ui.TransportFlags
 	cmd := &cobra.Command{
 		Use:   "upgrade NAME",
-		Short: "Upgrade a volume to the newest format",
-		Long: `Give a volume the newest stored format. No data is moved, and the upgrade takes
-a moment. From then on, large writes go straight to the store disks, garbage
-collection also merges partly used objects, and a disk of more than 1 TiB has
-short checkpoints. The upgrade can't be undone; docs/reference/releases.md says
-which release serves which format.
+		Short: "Upgrade a volume to a newer format",
+		Long: `Give a volume a newer stored format. No data is moved, and the upgrade takes a
+moment. In format 2, garbage collection also merges partly used objects, and a
+disk of more than 1 TiB has short checkpoints. In format 3, large writes also go
+straight to the store disks. The upgrade can't be undone;
+docs/reference/releases.md says which release serves which format.
 
 Stop the volume's gateway first, and start it again afterwards. Guests wait
 meanwhile.`,
-		Example: `  graven volume upgrade v1`,
-		Args:    ui.Exactly("NAME"),
+		Example: `  graven volume upgrade v1
+  graven volume upgrade v1 --format 3`,
+		Args: ui.Exactly("NAME"),
 	}
 	transport.Register(cmd.Flags(), verbs.Auto)
+	version := cmd.Flags().Int32("format", 2, "`FORMAT` that the volume gets at least: 2, or 3 for a volume on store disks")
 	var job jobFlags
 	job.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := ui.OneOf("format", fmt.Sprint(*version), "2", "3"); err != nil {
+			return err
+		}
 		if job.noWait {
-			return job.leave(cmd.Context(), a, openapi.JobRequest{Kind: openapi.JobUpgrade, Volume: args[0]})
+			request := openapi.JobRequest{Kind: openapi.JobUpgrade, Volume: args[0]}
+			if *version != 2 { // older servers refuse the member
+				request.FormatVersion = *version
+			}
+			return job.leave(cmd.Context(), a, request)
 		}
 		m, err := a.Volumes(transport)
 		if err != nil {
 			return err
 		}
-		r, err := m.WithJobs().Upgrade(cmd.Context(), args[0])
+		r, err := m.WithJobs().UpgradeTo(cmd.Context(), args[0], int(*version))
 		if err != nil {
 			return err
 		}

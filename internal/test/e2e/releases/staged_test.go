@@ -36,18 +36,17 @@ func TestFormat3BesideReleased(t *testing.T) {
 	}
 	runs(old)
 	h.Until("the disks are known", func() bool { return len(h.Disks()) == 2 })
-	upgrade := func() int {
-		return e2e.Shown[struct {
-			Format int `json:"format_version"`
-		}](h.Site, "volume", "upgrade", "v1").Format
+	upgrade := func() (errs string, status int) {
+		_, errs, status = e2e.Run(t, nil, "volume", "upgrade", "v1", "--format", "3", "--api", h.API)
+		return errs, status
 	}
 	socket := filepath.Join(t.TempDir(), "v1")
 	h.Graven("volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--store", "cluster://")
 	g := h.ServeAs(today, "v1", socket)
 	g.Must("write -P 1 0 30M")
 	g.Stop()
-	if got := upgrade(); got != 2 {
-		t.Fatalf("beside an older agent, the upgrade gives format %d", got)
+	if errs, status := upgrade(); status != 1 || !strings.Contains(errs, "keeps format 2") {
+		t.Fatalf("an upgrade beside an older agent: exit status %d\n%s", status, errs)
 	}
 	g = h.ServeAs(old, "v1", socket)
 	g.Must("read -P 1 0 30M", "write -P 2 20M 20M")
@@ -59,7 +58,7 @@ func TestFormat3BesideReleased(t *testing.T) {
 	g.Stop()
 
 	runs(today)
-	h.Until("the upgrade gives format 3", func() bool { return upgrade() == 3 })
+	h.Until("the upgrade gives format 3", func() bool { _, status := upgrade(); return status == 0 })
 	g = h.ServeAs(today, "v1", socket)
 	g.Must("write -P 3 30M 30M")
 	h.Graven("volume", "snapshot", "create", "v1@a")
