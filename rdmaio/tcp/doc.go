@@ -8,8 +8,7 @@
 // the socket takes without waiting. The session's sender goroutine sends the rest. The daemon's
 // side passes a Write to its target in the buffer that it was received in. A Flush that takes
 // time runs while later writes are received, and all flushes that are requested meanwhile
-// become one. While a client sends one short write at a time, the receiving goroutine flushes
-// itself.
+// become one.
 //
 // A peer that does not speak this protocol, or sends something that is not allowed, gets an
 // Error frame if it can still understand one. Then the connection is closed and one line is

@@ -52,13 +52,6 @@ func (f *flusher) settle() error {
 	return f.err
 }
 
-// isIdle reports whether all requested flushes have succeeded.
-func (f *flusher) isIdle() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return !f.asked && !f.running && f.err == nil
-}
-
 // stop ends the flusher after the flush that is running, if there is one.
 func (f *flusher) stop() {
 	f.mu.Lock()

@@ -33,9 +33,6 @@ type session struct {
 	due   bool   // a flush was requested and not started yet
 	dueID uint32 // the newest such request
 
-	unflushed int // bytes written since the last flush was started
-	lone      int // short flushes in a row that have found the flusher idle; at most loneEnough
-
 	ended atomic.Pointer[error] // the error with which the target has ended the session
 }
 
@@ -177,7 +174,6 @@ func (s *session) write(h header, body []byte) error {
 	if err := s.target.Write(h.arg, body); err != nil {
 		return err
 	}
-	s.unflushed += len(body)
 	if flush {
 		s.due, s.dueID = true, h.id
 	}
@@ -187,7 +183,7 @@ func (s *session) write(h header, body []byte) error {
 // pause is called before the session waits for more frames. It starts the flush that is due and
 // sends the collected replies.
 func (s *session) pause() error {
-	if s.due && !s.cheap && !s.isLone() {
+	if s.due && !s.cheap {
 		s.due = false
 		s.flusher.ask(s.dueID)
 	}
@@ -195,23 +191,6 @@ func (s *session) pause() error {
 		return err
 	}
 	return s.out.flush()
-}
-
-const (
-	shortFlush = 16 << 10 // bytes; writing so few takes no longer than waking the flusher
-	loneEnough = 16
-)
-
-// isLone counts the flush that is due, and reports whether the client has lately sent one short
-// write at a time. The session then flushes itself, because nothing would be received meanwhile.
-func (s *session) isLone() bool {
-	if s.unflushed < shortFlush && s.flusher.isIdle() {
-		s.lone = min(s.lone+1, loneEnough)
-	} else {
-		s.lone = 0
-	}
-	s.unflushed = 0
-	return s.lone == loneEnough
 }
 
 func (s *session) flushNow() error {

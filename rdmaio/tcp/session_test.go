@@ -1,11 +1,7 @@
 package tcp
 
 import (
-	"bytes"
-	"context"
 	"errors"
-	"runtime/debug"
-	"sync/atomic"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -55,59 +51,6 @@ func TestFlushesCoalesce(t *testing.T) {
 	if n := len(flushes); n > 3 {
 		t.Errorf("%d flushes ran for 60 writes that were there before the first had ended", n)
 	}
-}
-
-// A session flushes itself for a client that sends one short write at a time, and leaves the flush to
-// its flusher again when the writes get longer.
-func TestLoneFlushes(t *testing.T) {
-	t.Parallel()
-	host := &flushWatcher{Replica: rdmaiotest.NewReplica(t, ringSize)}
-	host.Slow = true
-	p := dial(t, serve(t, host, quiet()), someHello(), quiet())
-	l := rdmaiotest.NewMirror(t, ringSize)
-	post := func(size int) {
-		t.Helper()
-		if err := p.Post(l.Add(size)); err != nil {
-			t.Fatal(err)
-		}
-		p.Durable(l.Tail())
-	}
-	posts := 0
-	for ; !host.bySession.Load(); posts++ { // a post may overtake the end of the flusher's turn
-		if l.Tail() > ringSize/2 {
-			t.Fatalf("the flusher has done the flushes of %d lone posts", posts)
-		}
-		post(10)
-	}
-	if posts < loneEnough {
-		t.Errorf("the session has flushed itself after %d posts, want at least %d", posts, loneEnough)
-	}
-	for _, size := range []int{shortFlush, 10} {
-		if post(size); host.bySession.Load() {
-			t.Errorf("the session has flushed a post of %d bytes itself, from a long post on", size)
-		}
-	}
-}
-
-// flushWatcher is a replica that knows which goroutine has called its last Flush.
-type flushWatcher struct {
-	*rdmaiotest.Replica
-	bySession atomic.Bool
-}
-
-type watchedTarget struct {
-	rdmaio.Target
-	by *flushWatcher
-}
-
-func (w *flushWatcher) Hello(ctx context.Context, h rdmaio.Hello) (rdmaio.Target, rdmaio.Welcome, error) {
-	target, welcome, err := w.Replica.Hello(ctx, h)
-	return watchedTarget{target, w}, welcome, err
-}
-
-func (w watchedTarget) Flush() (uint64, error) {
-	w.by.bySession.Store(bytes.Contains(debug.Stack(), []byte("(*session).serve")))
-	return w.Target.Flush()
 }
 
 // If the daemon sends a reason and closes the connection, the client returns it, although the
