@@ -81,7 +81,7 @@ type Options struct {
 	// Upgrade gives a volume of format 1 the format 2.
 	Upgrade bool
 	// Shorten converts a disk of more than 1 TiB to short checkpoints, which new disks of that size
-	// have already; see [Volume.Shorten]. It needs the newest format.
+	// have already; see [Volume.Shorten]. It needs format 2 or later.
 	Shorten bool
 	// MapOnlySnapshots makes each new snapshot keep only its map, and not a full checkpoint. A volume
 	// that has such a snapshot does so in any case, and releases before 0.9.0 can't open it.

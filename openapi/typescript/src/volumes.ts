@@ -75,8 +75,8 @@ export class Volumes {
     return this.#run({ kind: "check", volume }, options);
   }
 
-  /** Gives an idle volume the newest format. */
-  upgrade(volume: string, options?: Options): Promise<Job> {
+  /** Gives an idle volume format 2, or `format_version`. */
+  upgrade(volume: string, options?: Options<"format_version">): Promise<Job> {
     return this.#run({ kind: "upgrade", volume }, options);
   }
 

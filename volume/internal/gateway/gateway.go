@@ -39,7 +39,7 @@ type Options struct {
 	Mode   Mode
 	Writer string // the writer's name in the mode Background
 
-	Upgrade bool // gives the volume the newest format
+	Upgrade bool // gives a volume of format 1 the format 2
 	Shorten bool // gives a large volume short checkpoints
 	Staged  bool // with Shorten: gives the volume format 3, if the cluster allows that
 

@@ -47,7 +47,9 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 	if own := g.own(); own != nil {
 		g.origins.start(g, own, g.who)
 	}
-	g.rereadFormat(ctx)
+	if err := g.rereadFormat(ctx); err != nil && g.o.Staged { // a gateway that serves learns the format at its next open
+		return fmt.Errorf("read the format of volume %s: %w", g.Record.Name, err)
+	}
 	o := volume.Options{
 		Version: uint32(max(1, g.Record.InitialFormat)), ID: id, Size: uint64(g.Record.SizeBytes), Log: volume.LogOf(g.writer), Ring: grant.Capacity,
 		Term:  format.Term{Epoch: grant.Term.Epoch, Nonce: grant.Term.Nonce},
@@ -89,16 +91,18 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 	return nil
 }
 
-// rereadFormat finds out whether the open of the log has raised the volume's format. Without an answer, the next open does.
-func (g *Gateway) rereadFormat(ctx context.Context) {
+// rereadFormat finds out whether the open of the log has raised the volume's format.
+func (g *Gateway) rereadFormat(ctx context.Context) error {
 	if g.Record.InitialFormat >= format.Version3 || len(g.Record.Copies) == 0 || g.o.Mode != serve && !g.o.Staged {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	if now, err := g.Find(ctx, g.Record.VolumeID); err == nil {
+	now, err := g.Find(ctx, g.Record.VolumeID)
+	if err == nil {
 		g.Record.InitialFormat = now.InitialFormat
 	}
+	return err
 }
 
 // observe is called after each request. Only small requests of guests say whether a rebuild delays them.
