@@ -237,6 +237,7 @@ func Table() []Package {
 		{Path: "internal/burst"},
 		{Path: "internal/roster"},
 		{Path: "internal/bulktls", Imports: []string{"internal/rawsock"}},
+		{Path: "internal/hostreport", Pure: true},
 		{Path: "internal/rawsock"},
 		{Path: "internal/aio"},
 		{Path: "internal/demand"},

@@ -1,0 +1,22 @@
+package hostreport
+
+// Key is the record's key in etcd.
+const Key = "/graven-cluster/report"
+
+// Report has an entry for each host with a problem.
+type Report struct {
+	Problems []Problem `json:"problems,omitempty"`
+}
+
+// Problem is what a host's manager fails to do.
+type Problem struct {
+	Host   string `json:"host"`
+	Daemon string `json:"daemon_id"`
+	Down   bool   `json:"down,omitempty"` // the manager does not answer
+	Text   string `json:"text,omitempty"` // such as "can't save etcd: …"; empty if Down
+	// Reports counts the reports in a row in which the host has had a problem.
+	Reports int `json:"reports"`
+}
+
+// Lasts reports whether the problem has outlasted a restart or an election, and needs an operator.
+func (p Problem) Lasts() bool { return p.Reports > 3 }
