@@ -352,6 +352,45 @@ paths:
       parameters:
         - $ref: '#/components/parameters/IfMatch'
       responses: *drained
+  /v1/daemons/{daemon_id}/maintenance:
+    parameters:
+      - $ref: '#/components/parameters/DaemonRef'
+    put:
+      operationId: beginMaintenance
+      tags: [daemons]
+      summary: Put a daemon into maintenance for a limited time
+      x-roles: [admin]
+      description: |
+        The gateways of published volumes move to other agents. The daemon keeps its replicas and copies, and gets new ones only if
+        no other daemon can take them. While it is down, they are not rebuilt, unless their log or volume loses another replica or copy.
+        The maintenance ends by itself. A repeated request sets a new end.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/MaintenanceRequest'}
+      responses: &maintained
+        '200':
+          description: The changed daemon.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Daemon'}
+              examples: {Daemon: {$ref: '#/components/examples/Daemon'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: The daemon was changed at the same time, or a maintenance can't begin because an API server is older than 0.10.0.
+          x-problem-types: [conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+    delete:
+      operationId: endMaintenance
+      tags: [daemons]
+      summary: End the maintenance of a daemon
+      x-roles: [admin]
+      description: If the daemon has been down for the grace time, rebuilds start at once. Gateways don't move back. Without a maintenance, nothing changes.
+      responses: *maintained
   /v1/daemons/{daemon_id}/store:
     parameters:
       - $ref: '#/components/parameters/DaemonRef'
@@ -4595,6 +4634,11 @@ components:
           nullable: true
           x-go-type-skip-optional-pointer: false
           description: Since when the daemon is down; null while it has a valid lease.
+        maintenance_until:
+          type: string
+          format: date-time
+          x-go-type-skip-optional-pointer: false
+          description: When the daemon's maintenance ends; absent unless it is in maintenance.
         store: {$ref: '#/components/schemas/DaemonStore'}
         disks:
           type: array
@@ -4610,6 +4654,18 @@ components:
       type: string
       description: An ID, or a store disk as `DAEMON:NUMBER`.
       pattern: '^[a-z0-9][a-z0-9._-]{0,62}(:[0-9]{1,2})?$'
+    MaintenanceRequest:
+      type: object
+      required: [seconds]
+      additionalProperties: false
+      properties:
+        seconds:
+          type: integer
+          format: int64
+          description: How long the maintenance lasts from now; at most 7 days.
+          minimum: 1
+          maximum: 604800
+      example: {seconds: 3600}
     DrainDiskRequest:
       type: object
       required: [draining]
@@ -5520,6 +5576,7 @@ components:
         since: {type: string, format: date-time, description: When the volume was published.}
         daemon_id: {$ref: '#/components/schemas/ID'}
         problem: {type: string, description: Why the volume has no gateway.}
+        stays: {type: boolean, description: 'The gateway stays on a daemon that is in maintenance, because no other agent can run it.'}
         proxies:
           type: array
           description: Up to 8 agents to which clients can connect. The agent that runs the gateway comes first.
@@ -5904,6 +5961,9 @@ components:
           format: double
           description: For how long the daemon has been down, or its disk has failed; absent while both work.
           minimum: 0
+        postponed:
+          type: boolean
+          description: The copy is not rebuilt elsewhere, however long it is away, because its daemon is in maintenance and the other copies work.
         bytes:
           type: integer
           format: int64
@@ -6685,6 +6745,9 @@ components:
         replaces:
           type: string
           description: The `replica_id` of the replica that this learner replaces; absent for other replicas.
+        postponed:
+          type: boolean
+          description: The writer must not ask for this replica's replacement, because its daemon is in maintenance and the other replicas work.
     WriterRequest:
       type: object
       required: [writer_id, epoch, nonce]
@@ -6865,13 +6928,14 @@ components:
         | `daemon-restarted` | a daemon ended without being stopped, and was back before its lease expired |
         | `daemon-refused` | a daemon was refused: its pool is rolled back, wiped, cloned or another daemon's, or a newer process has registered |
         | `daemon-draining`, `daemon-undrained` | an operator started or stopped draining a daemon |
+        | `maintenance-begun`, `maintenance-ended` | an operator put a daemon into maintenance, or set a new end; an operator ended the maintenance, or its time has passed |
         | `daemon-deleted`, `daemon-lost` | a daemon was deleted, or deleted as lost together with its replicas |
         | `operators-paused`, `operators-resumed`, `operator-limits`, `operator-cancelled` | an operator paused or resumed the scheduling of tasks, changed its limits, or cancelled a task |
         | `grant-key-rotated` | a key for signing grants was published, started to sign, or was retired |
         | `set-adopted` | after etcd was rolled back, a log's newer replica set was restored from the seals that daemons reported |
         | `etcd-restored` | etcd was rolled back or replaced, as a server or a daemon's revision watermark showed; new epochs start far above the old ones |
-      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, volume-renamed, volume-hosts-changed, volume-taken-over, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored, daemon-down, daemon-up, daemon-restarted, quorum-lost, quorum-back, gateway-lost, gateway-back, store-failing, store-back, volume-publication-changed, volume-client-changed]
-      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumeTakenOver, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored, JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack, JournalVolumePublication, JournalVolumeClient]
+      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, volume-renamed, volume-hosts-changed, volume-taken-over, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored, daemon-down, daemon-up, daemon-restarted, quorum-lost, quorum-back, gateway-lost, gateway-back, store-failing, store-back, volume-publication-changed, volume-client-changed, maintenance-begun, maintenance-ended]
+      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumeTakenOver, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored, JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack, JournalVolumePublication, JournalVolumeClient, JournalMaintenanceBegun, JournalMaintenanceEnded]
       example: log-taken-over
     JournalEntry:
       type: object
@@ -7184,6 +7248,18 @@ components:
             reason:
               type: string
               description: Why it is not safe.
+        in_maintenance:
+          type: array
+          description: The daemons that are in maintenance, by ID; at most 256. Absent if there are none.
+          maxItems: 256
+          items:
+            type: object
+            x-go-type-name: MaintainedDaemon
+            required: [daemon_id, host, until]
+            properties:
+              daemon_id: {$ref: '#/components/schemas/ID'}
+              host: {type: string}
+              until: {type: string, format: date-time}
         summary:
           type: string
           description: The cluster's state in one sentence; the text of the first incident, unless that is only information.
@@ -7315,8 +7391,8 @@ components:
           minimum: 0
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.

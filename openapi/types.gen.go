@@ -21,6 +21,7 @@ const (
 	AlarmEtcdNearlyFull     AlarmKind = "etcd-nearly-full"
 	AlarmEtcdNoSpace        AlarmKind = "etcd-no-space"
 	AlarmGatewayLost        AlarmKind = "gateway-lost"
+	AlarmHostManager        AlarmKind = "host-manager"
 	AlarmLogDegraded        AlarmKind = "log-degraded"
 	AlarmLogUnavailable     AlarmKind = "log-unavailable"
 	AlarmNoSpareRoom        AlarmKind = "no-spare-room"
@@ -71,6 +72,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmEtcdNoSpace:
 		return true
 	case AlarmGatewayLost:
+		return true
+	case AlarmHostManager:
 		return true
 	case AlarmLogDegraded:
 		return true
@@ -519,6 +522,8 @@ const (
 	JournalLogRecovered          JournalKind = "log-recovered"
 	JournalLogRecovering         JournalKind = "log-recovering"
 	JournalLogTakenOver          JournalKind = "log-taken-over"
+	JournalMaintenanceBegun      JournalKind = "maintenance-begun"
+	JournalMaintenanceEnded      JournalKind = "maintenance-ended"
 	JournalOperatorCancelled     JournalKind = "operator-cancelled"
 	JournalOperatorLimits        JournalKind = "operator-limits"
 	JournalOperatorsPaused       JournalKind = "operators-paused"
@@ -592,6 +597,10 @@ func (e JournalKind) Valid() bool {
 	case JournalLogRecovering:
 		return true
 	case JournalLogTakenOver:
+		return true
+	case JournalMaintenanceBegun:
+		return true
+	case JournalMaintenanceEnded:
 		return true
 	case JournalOperatorCancelled:
 		return true
@@ -1857,7 +1866,10 @@ type Daemon struct {
 
 	// LeaseTTLSeconds The daemon's lease, in seconds.
 	LeaseTTLSeconds int64 `json:"lease_ttl_seconds"`
-	Media           Media `json:"media"`
+
+	// MaintenanceUntil When the daemon's maintenance ends; absent unless it is in maintenance.
+	MaintenanceUntil *time.Time `json:"maintenance_until,omitempty"`
+	Media            Media      `json:"media"`
 
 	// Missing Replicas that should be in the pool, but that the daemon did not find.
 	Missing []UUID `json:"missing"`
@@ -2018,6 +2030,9 @@ type Endpoint struct {
 	DaemonID    ID          `json:"daemon_id"`
 	DaemonState DaemonState `json:"daemon_state"`
 	Media       Media       `json:"media"`
+
+	// Postponed The writer must not ask for this replica's replacement, because its daemon is in maintenance and the other replicas work.
+	Postponed bool `json:"postponed,omitempty,omitzero"`
 
 	// Replaces The `replica_id` of the replica that this learner replaces; absent for other replicas.
 	Replaces string `json:"replaces,omitempty,omitzero"`
@@ -2890,6 +2905,7 @@ type JournalEntry struct {
 // | `daemon-restarted` | a daemon ended without being stopped, and was back before its lease expired |
 // | `daemon-refused` | a daemon was refused: its pool is rolled back, wiped, cloned or another daemon's, or a newer process has registered |
 // | `daemon-draining`, `daemon-undrained` | an operator started or stopped draining a daemon |
+// | `maintenance-begun`, `maintenance-ended` | an operator put a daemon into maintenance, or set a new end; an operator ended the maintenance, or its time has passed |
 // | `daemon-deleted`, `daemon-lost` | a daemon was deleted, or deleted as lost together with its replicas |
 // | `operators-paused`, `operators-resumed`, `operator-limits`, `operator-cancelled` | an operator paused or resumed the scheduling of tasks, changed its limits, or cancelled a task |
 // | `grant-key-rotated` | a key for signing grants was published, started to sign, or was retired |
@@ -3049,6 +3065,12 @@ type LostGateway struct {
 
 	// Stopped It was stopped while clients were connected.
 	Stopped bool `json:"stopped,omitempty,omitzero"`
+}
+
+// MaintenanceRequest Example: {"seconds":3600}
+type MaintenanceRequest struct {
+	// Seconds How long the maintenance lasts from now; at most 7 days.
+	Seconds int64 `json:"seconds"`
 }
 
 // Media The storage medium of a pool. Data survives a power cut on `pmem` once the CPU has flushed it, on `file` once
@@ -3672,6 +3694,9 @@ type Publication struct {
 	// Since When the volume was published.
 	Since time.Time        `json:"since"`
 	State PublicationState `json:"state"`
+
+	// Stays The gateway stays on a daemon that is in maintenance, because no other agent can run it.
+	Stays bool `json:"stays,omitempty,omitzero"`
 }
 
 // PublicationOrders defines model for PublicationOrders.
@@ -4563,6 +4588,9 @@ type Status struct {
 	// Hosts A daemon's host is its label `host`, or else its ID. This and the next five fields are absent from servers of older releases.
 	Hosts *HostCounts `json:"hosts,omitempty"`
 
+	// InMaintenance The daemons that are in maintenance, by ID; at most 256. Absent if there are none.
+	InMaintenance []MaintainedDaemon `json:"in_maintenance,omitempty,omitzero"`
+
 	// IncidentCount Number of all incidents, including those that `incidents` leaves out.
 	IncidentCount int `json:"incident_count,omitempty,omitzero"`
 
@@ -4646,6 +4674,16 @@ type HostCounts struct {
 	// Down Hosts whose daemons are all down.
 	Down  int `json:"down"`
 	Total int `json:"total"`
+}
+
+// MaintainedDaemon defines model for Status.in_maintenance.
+type MaintainedDaemon struct {
+	// DaemonID An ID or name.
+	//
+	// Example: d1
+	DaemonID ID        `json:"daemon_id"`
+	Host     string    `json:"host"`
+	Until    time.Time `json:"until"`
 }
 
 // LogCounts defines model for Status.logs.
@@ -5107,6 +5145,9 @@ type VolumeCopy struct {
 
 	// Missing How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
 	Missing int32 `json:"missing,omitempty,omitzero"`
+
+	// Postponed The copy is not rebuilt elsewhere, however long it is away, because its daemon is in maintenance and the other copies work.
+	Postponed bool `json:"postponed,omitempty,omitzero"`
 
 	// Retired Its volume was deleted, and has no gateway any more. The gateways of its clones may replace it.
 	Retired bool            `json:"retired,omitempty,omitzero"`
@@ -5968,6 +6009,9 @@ type DrainDiskJSONRequestBody = DrainDiskRequest
 
 // HeartbeatDaemonJSONRequestBody defines body for HeartbeatDaemon for application/json ContentType.
 type HeartbeatDaemonJSONRequestBody = HeartbeatRequest
+
+// BeginMaintenanceJSONRequestBody defines body for BeginMaintenance for application/json ContentType.
+type BeginMaintenanceJSONRequestBody = MaintenanceRequest
 
 // AnnounceProxyJSONRequestBody defines body for AnnounceProxy for application/json ContentType.
 type AnnounceProxyJSONRequestBody = ProxyAnnouncement

@@ -129,6 +129,10 @@ type Replica struct {
 	State    core.State
 	Replaces format.ID // of a learner: the replica that it is to replace
 	Address  string    // host:port of the daemon's data listener
+	// Postponed says that its daemon is in maintenance, so the writer does not ask for its replacement.
+	Postponed bool
+	// Down says that its daemon has no lease.
+	Down bool
 }
 
 // Renewed is the control plane's answer to a renewal.

@@ -2,6 +2,7 @@ package replog
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/pmemlog/format"
@@ -12,8 +13,9 @@ import (
 // the goroutine that renews the lease uses it. It forgets a replica that works again or has
 // left, so it is never larger than the set.
 type health struct {
-	since map[format.ID]time.Time
-	asked time.Time // when a replacement was last requested
+	since     map[format.ID]time.Time
+	postponed []format.ID // by a maintenance, as of the last renewal
+	asked     time.Time   // when a replacement was last requested
 }
 
 // askAgain is the shortest time between two requests for a replacement.
@@ -26,13 +28,14 @@ const askAgain = 5 * time.Second
 // A learner that is unreachable for as long is dropped, so that the control plane can choose
 // another one. reportHealth takes no longer than limit, since the same goroutine has to renew
 // the lease.
-func (w *Writer) reportHealth(ctx context.Context, limit time.Duration) {
+func (w *Writer) reportHealth(ctx context.Context, replicas []Replica, limit time.Duration) {
 	w.mu.Lock()
 	status, forced := w.core.Status(), w.core.Forced()
 	_, busy := w.core.Replacing()
 	ready := w.core.Phase() == core.Open || forced && w.core.Phase() == core.Aligning
 	g := w.grant
 	w.mu.Unlock()
+	w.health.postpone(replicas)
 	worst, learner := w.health.update(status, w.opts.ReplaceLag*float64(g.Capacity))
 	if !ready {
 		return
@@ -93,8 +96,23 @@ func (w *Writer) abandon(ctx context.Context, g Grant, s *core.ReplicaStatus) {
 	w.event(func(c *core.Core) { c.Abandoned(s.ID) })
 }
 
+// postpone takes from a renewal's answer which replicas must not be replaced. Their time runs
+// only while their daemon is down, so a replica that has returned gets its time to catch up.
+func (h *health) postpone(replicas []Replica) {
+	before := h.postponed
+	h.postponed = nil
+	for _, r := range replicas {
+		if r.Postponed {
+			h.postponed = append(h.postponed, r.ID)
+		}
+		if !r.Down && slices.Contains(before, r.ID) {
+			delete(h.since, r.ID)
+		}
+	}
+}
+
 // update notes since when replicas have been failing. It returns the replica of the set that
-// has been failing longest, or nil, and the learner if it is unreachable.
+// has been failing longest and is not postponed, or nil, and the learner if it is unreachable.
 func (h *health) update(status []core.ReplicaStatus, lag float64) (worst, learner *core.ReplicaStatus) {
 	now := time.Now()
 	since := make(map[format.ID]time.Time, len(status))
@@ -111,6 +129,7 @@ func (h *health) update(status []core.ReplicaStatus, lag float64) (worst, learne
 		switch {
 		case s.State == core.Learner:
 			learner = s
+		case slices.Contains(h.postponed, s.ID):
 		case worst == nil || begun.Before(since[worst.ID]):
 			worst = s
 		}

@@ -42,7 +42,7 @@ func (w *Writer) renew(ctx context.Context) {
 		default:
 			reported()
 			w.follow(&now)
-			w.reportHealth(ctx, min(every, w.opts.DialTimeout))
+			w.reportHealth(ctx, now.Replicas, min(every, w.opts.DialTimeout))
 		}
 	}
 }

@@ -166,6 +166,10 @@ var alarmKinds = []alarmRules{
 		do("etcdctl endpoint status -w table", "with your own etcd: then compact and defragment"),
 	}},
 	{
+		kind: openapi.AlarmHostManager, severity: warning, many: "the managers on {n} hosts have problems",
+		steps: steps{do("graven cluster ls", "shows what each manager fails to do"), do("journalctl -u graven-manager", "on its host: shows why")},
+	},
+	{
 		kind: openapi.AlarmCertificate, severity: warning, many: "{n} certificates expire soon or have expired",
 		steps: steps{do("graven ca issue --help", "shows how to renew a certificate; copy the new files over the old ones")},
 	},

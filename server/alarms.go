@@ -165,7 +165,7 @@ func daemonAlarms(d *store.Daemon) []alarm {
 		out = append(out, daemonAlarm(kind, d, fmt.Sprintf(format, args...)))
 	}
 	if d.State == store.DaemonDown {
-		add(openapi.AlarmDaemonDown, "daemon %s is down%s", d.DaemonID, since(d.DownSince))
+		add(openapi.AlarmDaemonDown, "daemon %s is down%s%s", d.DaemonID, since(d.DownSince), maintenanceText(d))
 	}
 	switch h := health(d.Health); {
 	case d.State == store.DaemonDown, h.State == openapi.HealthOK:

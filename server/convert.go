@@ -82,7 +82,7 @@ func daemon(d *store.Daemon) openapi.Daemon {
 		Health: health(d.Health), LeaseTTLSeconds: d.LeaseTTLSeconds, ReplicaCount: d.Placed,
 		Quarantined: convert[string](d.Quarantined), Missing: convert[string](d.Missing),
 		Identity: d.Identity, RegisteredAt: d.RegisteredAt.UTC(), LastSeen: d.LastSeen.UTC(), DownSince: instant(d.DownSince),
-		Store: daemonStore(d.Disk), Disks: daemonStores(d.Disks),
+		Store: daemonStore(d.Disk), Disks: daemonStores(d.Disks), MaintenanceUntil: instant(d.MaintenanceUntil),
 	}
 }
 

@@ -94,7 +94,7 @@ func volumeCopies(cs []store.VolumeCopy) []openapi.VolumeCopy {
 			CopyID: c.CopyID, VolumeID: c.VolumeID, DaemonID: c.DaemonID, DiskID: c.DiskID, Complete: c.Complete,
 			State: openapi.VolumeCopyState(c.State), AwaySeconds: c.Away.Seconds(), Bytes: c.Bytes, Damaged: int32(c.Damaged),
 			Missing: int32(c.Missing), Address: c.Address, Dir: c.Dir, Retired: c.Retired, DiskNumber: c.DiskNumber, Misplaced: c.Misplaced,
-			Counts: new(c.Counts),
+			Counts: new(c.Counts), Postponed: c.Postponed,
 		}
 	}
 	return out

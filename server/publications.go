@@ -138,7 +138,7 @@ func publication(p *store.Publication) *openapi.Publication {
 	if p == nil {
 		return nil
 	}
-	out := &openapi.Publication{State: openapi.PublicationStarting, Since: p.Since, DaemonID: p.DaemonID, Problem: p.Problem, Proxies: []openapi.Proxy{}}
+	out := &openapi.Publication{State: openapi.PublicationStarting, Since: p.Since, DaemonID: p.DaemonID, Problem: p.Problem, Stays: p.Stays, Proxies: []openapi.Proxy{}}
 	if p.Stopping {
 		out.State = openapi.PublicationStopping
 	} else if p.Serving {

@@ -6,13 +6,14 @@ import (
 	"github.com/go-chi/chi/v5"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/openapi/daemonops"
 	"github.com/gravenio/graven/openapi/volumeops"
 	"github.com/gravenio/graven/web"
 )
 
 // newRouter returns the router with a route for every operation in the contract.
 func (s *Server) newRouter() *chi.Mux {
-	api, volumeAPI := s.operations(), s.volumeOps()
+	api, volumeAPI, daemonAPI := s.operations(), s.volumeOps(), s.daemonOps()
 	r := chi.NewRouter()
 	r.Use(s.identify, linger, s.observe, s.recoverPanic, s.shareWithOrigins, s.guardOrigin, s.route, answerEarly, s.applyPreference, s.admit, s.nameServers, s.requireView, s.validate)
 	notFound := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.fail(w, r, errNoPath) })
@@ -26,6 +27,8 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/daemons/{daemon_id}/heartbeat", api.HeartbeatDaemon)
 	r.Post("/v1/daemons/{daemon_id}/drain", api.DrainDaemon)
 	r.Post("/v1/daemons/{daemon_id}/undrain", api.UndrainDaemon)
+	r.Put("/v1/daemons/{daemon_id}/maintenance", daemonAPI.BeginMaintenance)
+	r.Delete("/v1/daemons/{daemon_id}/maintenance", daemonAPI.EndMaintenance)
 	r.Put("/v1/daemons/{daemon_id}/store", api.ReportStore)
 	r.Delete("/v1/daemons/{daemon_id}/store/copies/{copy_id}", api.RemoveStoredCopy)
 
@@ -137,6 +140,20 @@ func (s *Server) volumeOps() *volumeops.ServerInterfaceWrapper {
 	}
 	return &volumeops.ServerInterfaceWrapper{
 		Handler: volumeops.NewStrictHandlerWithOptions(volumeOps{s}, []volumeops.StrictMiddlewareFunc{audit}, volumeops.StrictHTTPServerOptions{
+			RequestErrorHandlerFunc:  s.failDecode,
+			ResponseErrorHandlerFunc: s.fail,
+		}),
+		ErrorHandlerFunc: s.failDecode,
+	}
+}
+
+// daemonOps is operations for those of package daemonops.
+func (s *Server) daemonOps() *daemonops.ServerInterfaceWrapper {
+	audit := func(next daemonops.StrictHandlerFunc, id string) daemonops.StrictHandlerFunc {
+		return daemonops.StrictHandlerFunc(keepAuditAttrs(openapi.StrictHandlerFunc(next), id))
+	}
+	return &daemonops.ServerInterfaceWrapper{
+		Handler: daemonops.NewStrictHandlerWithOptions(daemonOps{s}, []daemonops.StrictMiddlewareFunc{audit}, daemonops.StrictHTTPServerOptions{
 			RequestErrorHandlerFunc:  s.failDecode,
 			ResponseErrorHandlerFunc: s.fail,
 		}),

@@ -83,7 +83,7 @@ func (s *Server) endpoints(es []store.Endpoint) []openapi.Endpoint {
 		media, draining := view.DaemonTraits(e.DaemonID)
 		out[i] = openapi.Endpoint{
 			ReplicaID: e.ReplicaID, DaemonID: e.DaemonID, State: openapi.ReplicaState(e.State),
-			Replaces: e.Replaces, DaemonState: endpointState(e.Live, draining), Media: openapi.Media(media),
+			Replaces: e.Replaces, DaemonState: endpointState(e.Live, draining), Media: openapi.Media(media), Postponed: e.Postponed,
 			TCPAddr: e.TCPAddr, TCPPort: int32(e.TCPPort), RNICAddr: e.RNICAddr, RNICPort: int32(e.RNICPort),
 		}
 	}

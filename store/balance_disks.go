@@ -28,7 +28,7 @@ func (t *tables) diskBins() (bins []balance.Bin) {
 	}
 	for id, row := range t.disks {
 		d, disk := t.daemons[daemonOfDisk(id)], &row.rec.Disk
-		if !t.offers(id) || d.rec == nil || d.rec.Draining || row.rec.Draining || disk.Error != "" || disk.ZeroWeight || capacityOf(disk) == 0 {
+		if !t.offers(id) || d.rec == nil || d.rec.Draining || row.rec.Draining || t.diskInMaintenance(id) || disk.Error != "" || disk.ZeroWeight || capacityOf(disk) == 0 {
 			continue
 		}
 		used := row.stored + row.incoming + change[id]

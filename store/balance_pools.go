@@ -31,7 +31,7 @@ func (t *tables) logTasks() (busy map[string]bool, n int) {
 func (t *tables) poolBins(busy map[string]bool) map[poolClass][]balance.Bin {
 	bins := map[poolClass][]balance.Bin{}
 	for id, d := range t.daemons {
-		if !d.known() || !d.takesWrites() || unreserved(d.rec, 0) <= 0 {
+		if !d.known() || !d.takesWrites() || t.inMaintenance(id) || unreserved(d.rec, 0) <= 0 {
 			continue
 		}
 		class := poolClass{media: d.rec.Media, verbs: slices.Contains(d.rec.Transports, "verbs"), thin: d.rec.CapacityBytes > 1<<40}

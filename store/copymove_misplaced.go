@@ -33,7 +33,7 @@ func (p *misplacements) plan(t *tables, l *planner.Limits, now planner.Duration)
 		if len(targets) >= l.Cluster {
 			break
 		}
-		if now-p.since[id] < l.Grace || set == nil || t.whyImmovable(volumeOfSet(id), set) != "" {
+		if now-p.since[id] < l.Grace || set == nil || t.whyImmovable(volumeOfSet(id), set) != "" || slices.ContainsFunc(t.holdersOf(set), t.diskInMaintenance) {
 			continue
 		}
 		m, err := t.correction(set, targets)

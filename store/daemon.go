@@ -277,7 +277,7 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (
 			clientv3.Compare(clientv3.CreateRevision(condemned).WithPrefix(), "=", 0),
 		),
 		append(noDisk,
-			clientv3.OpDelete(daemon.Key), clientv3.OpDelete(space.Key),
+			clientv3.OpDelete(daemon.Key), clientv3.OpDelete(space.Key), clientv3.OpDelete(schema.PrefixMaintenance+id),
 			clientv3.OpDelete(schema.PrefixPools+rec.PoolID), journalOp,
 			put(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC()}, clientv3.WithLease(lease)),
 		))

@@ -103,7 +103,7 @@ func (s *Store) tryGiveUp(ctx context.Context, id string, g *GiveUp) (bool, erro
 	_, ok, err := s.commit(ctx,
 		append(unused, es[0].Unchanged(), es[1].Unchanged()),
 		append(noDisk,
-			clientv3.OpDelete(es[0].Key), clientv3.OpDelete(es[2].Key),
+			clientv3.OpDelete(es[0].Key), clientv3.OpDelete(es[2].Key), clientv3.OpDelete(schema.PrefixMaintenance+id),
 			clientv3.OpDelete(schema.PrefixCondemned+id+"/", clientv3.WithPrefix()),
 			put(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC(), PoolID: rec.PoolID, Lost: true}),
 			entry,

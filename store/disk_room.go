@@ -53,6 +53,7 @@ func (t *tables) placeDisk(on string) {
 	disk := placement.Daemon{
 		ID: on, Owner: daemonOfDisk(on), Labels: d.rec.Labels, Media: mediaDurable, CapacityBytes: max(1, capacityOf(&row.rec.Disk)),
 		Up: t.offers(on) && d.reachable(), Unreachable: d.live != nil && !d.reachable(), Draining: d.rec.Draining || row.rec.Draining, ReadOnly: row.rec.Error != "",
+		Avoided: t.diskInMaintenance(on),
 	}
 	if row.rec.Volatile {
 		disk.Media = placement.MediaVolatile

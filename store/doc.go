@@ -13,7 +13,8 @@
 // delay: reads are repeated, and so are writes that can't take effect twice.
 //
 // No decision depends on a wall clock; times in values are for display. etcd's leases
-// determine when something expires.
+// determine when something expires. One exception errs on the safe side: the leader's clock may end
+// a maintenance before its lease does (daemon_maintenance.go).
 //
 // When a lease expires, etcd deletes only the keys attached to it: the live record of a daemon
 // or of a writer. No replica is deleted.
@@ -49,7 +50,7 @@
 //	idempotency.go           stored responses to repeated requests
 //	model*.go, errors.go     what callers pass and receive
 //	check.go                 validation of IDs and names
-//	daemon*.go               registration, heartbeats, draining and deletion of daemons
+//	daemon*.go               registration, heartbeats, draining, maintenance and deletion of daemons
 //	disk*.go                 the daemons' store disks: reports, audits, capacity, reachability
 //	log_*.go                 creating, opening and deleting logs; writers, owners, replacements
 //	volume.go, volume_*.go   creating, adopting, moving, resizing, renaming and deleting volumes
@@ -70,6 +71,7 @@
 //	servers*.go              API servers of different releases that share one etcd
 //	view*.go                 the copy of etcd in memory, and the watch that updates it
 //	event*.go                event streams
+//	hostreport.go            what the hosts' managers report
 //	activity.go              append rates, for the history
 //
 // To see how a transaction is written, read RenameVolume in volume_rename.go: it reads, decides,
@@ -98,6 +100,8 @@
 //	mark down           daemon unchanged, live absent; the leader's term
 //	tell outages        no record newer than the view; for their ends: their records unchanged; the leader's term
 //	SetDraining         daemon unchanged
+//	SetMaintenance      the daemon not deleted
+//	end a maintenance   the maintenance unchanged; the leader's term
 //	DeleteDaemon        daemon and space unchanged, live absent, nothing condemned on it; no list of a volume's
 //	                    copies newer than the view
 //	GiveUpDaemon        daemon unchanged, live absent; no list of copies newer than the view
@@ -317,7 +321,7 @@
 //
 // The transaction that makes a change also writes its journal entry, with the principal and the
 // origin from the context. These have an entry: creating, opening and deleting a log, the steps
-// of a replacement, first registrations, drains, deletions of daemons, changes of the grant
+// of a replacement, first registrations, drains, maintenances, deletions of daemons, changes of the grant
 // keys, and a new cluster generation. Refused registrations and heartbeats change nothing, so
 // their entries are written separately: the first of each host and kind at once; later ones are
 // counted and written once per RefusalWindow. All servers trim the journal. Each class of kinds

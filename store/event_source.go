@@ -175,7 +175,7 @@ func written(ch *clientv3.Event) *JournalEntry {
 
 func subjectOf(key string) subject {
 	switch table, id := schema.SplitKey(key); table {
-	case schema.TableDaemons, schema.TableLive, schema.TableSpace, schema.TableDisks, schema.TableDiskChanges:
+	case schema.TableDaemons, schema.TableLive, schema.TableSpace, schema.TableMaintenance, schema.TableDisks, schema.TableDiskChanges:
 		return subject{kind: EventDaemon, id: daemonOfDisk(id)}
 	case schema.TableLogs, schema.TableWriters:
 		return subject{kind: EventLog, id: id}

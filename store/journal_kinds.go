@@ -45,6 +45,8 @@ const (
 	JournalDaemonRefused         JournalKind = "daemon-refused"
 	JournalDaemonDraining        JournalKind = "daemon-draining"
 	JournalDaemonUndrained       JournalKind = "daemon-undrained"
+	JournalMaintenanceBegun      JournalKind = "maintenance-begun"
+	JournalMaintenanceEnded      JournalKind = "maintenance-ended"
 	JournalDaemonDeleted         JournalKind = "daemon-deleted"
 	JournalDaemonLost            JournalKind = "daemon-lost"
 	JournalOperatorsPaused       JournalKind = "operators-paused"

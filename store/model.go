@@ -68,6 +68,8 @@ type Daemon struct {
 	State       DaemonState `json:"state"`
 	// Draining is also set while State is down.
 	Draining bool `json:"draining"`
+	// MaintenanceUntil is when the daemon's maintenance ends; zero unless it is in maintenance.
+	MaintenanceUntil time.Time `json:"maintenance_until,omitzero"`
 	Addresses
 	CapacityBytes int64 `json:"capacity_bytes"`
 	// FreeBytes is the space for new replicas: the capacity less reserved and quarantined bytes,
@@ -222,5 +224,7 @@ type Endpoint struct {
 	// Live means that the daemon has a lease. Then the addresses are current, otherwise they are
 	// the last known ones.
 	Live bool `json:"live"`
+	// Postponed says that the writer must not ask for the replica's replacement, because of a maintenance.
+	Postponed bool `json:"postponed,omitempty"`
 	Addresses
 }

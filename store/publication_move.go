@@ -66,11 +66,14 @@ func (t *tables) whyGatewayMoves(id string) (why string, _ moveCause) {
 		return agent + " gives its gateways up", moveOrdered
 	case d.rec.Draining:
 		return agent + " is draining", moveOrdered
+	case t.inMaintenance(p.DaemonID) && t.canLeaveMaintenance(id, p):
+		return agent + " is in maintenance", moveOrdered
 	}
 	return "", moveOrdered
 }
 
 // gatewayHost returns the best agent for a volume's gateway, or "". It prefers agents with a copy and a replica, then those with few gateways.
+// An agent in maintenance comes last.
 func (t *tables) gatewayHost(id string, except []string) (best string) {
 	v := t.volumes[id].rec
 	var stores []string
@@ -85,6 +88,9 @@ func (t *tables) gatewayHost(id string, except []string) (best string) {
 	}
 	for _, r := range t.logs[v.LogID].rec.Replicas {
 		near[r.DaemonID]++
+	}
+	for daemonID := range t.maintenance {
+		near[daemonID] = -1
 	}
 	t.proxies.Scan(func(daemonID string, p proxyRow) bool {
 		d := t.daemons[daemonID]
@@ -168,6 +174,9 @@ func (t *tables) nextGatewayHost(id string, p *schema.Publication) string {
 	to := t.gatewayHost(id, append([]string{p.DaemonID}, p.Failed...))
 	if to == "" && p.Trouble != "" && t.offersGateways(p.DaemonID) { // a second gateway on the same host would be cut off, too
 		return ""
+	}
+	if t.inMaintenance(to) && p.Trouble == "" { // rather restart the gateway where it is
+		to = ""
 	}
 	if to = cmp.Or(to, t.gatewayHost(id, p.Failed)); to == "" && !t.offersGateways(p.DaemonID) {
 		return t.gatewayHost(id, nil)

@@ -130,6 +130,7 @@ func (l *leader) planIfDue(ctx context.Context) {
 	if l.s.markOnly {
 		return
 	}
+	l.endMaintenances(ctx)
 	l.recordOutages(ctx)
 	l.adoptStranded(ctx)
 	begun := time.Now()

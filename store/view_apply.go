@@ -134,12 +134,15 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 	return nil
 }
 
-// setInformational updates the records that are only for display, or last for seconds. It skips a value that can't be
+// setInformational updates the records that are only for display, or that expire. It skips a value that can't be
 // decoded, so that the view keeps working.
 func (t *tables) setInformational(table, id string, e etcd.Entry, now time.Time) {
 	switch table {
 	case schema.TableStopped:
 		_ = load(e, func(rec *schema.StoppedRecord) { t.stopped[id] = rec.Incarnation })
+	case schema.TableMaintenance:
+		_ = load(e, func(rec *schema.MaintenanceRecord) { t.maintenance[id] = maintenanceRow{rec.Until, e.ModRevision} })
+		t.maintenanceChanged(id)
 	case schema.TableOutages:
 		_ = load(e, func(rec *schema.OutageRecord) { t.outages.set(e.Key, rec, e.ModRevision) })
 	case schema.TableTransfers:
@@ -249,6 +252,9 @@ func (t *tables) remove(key string, now time.Time) {
 	case schema.TableStopped:
 		delete(t.stopped, id)
 		t.daemonChanged(id)
+	case schema.TableMaintenance:
+		delete(t.maintenance, id)
+		t.maintenanceChanged(id)
 	case schema.TableOutages:
 		t.outages.remove(key)
 	case schema.TableTransfers:
@@ -309,15 +315,15 @@ func (t *tables) refresh(id string) {
 		}
 		return
 	}
-	t.index.Put(d.placeable(id))
+	t.index.Put(t.placeable(id, d))
 }
 
 // placeable returns the daemon in placement's form.
-func (d *daemonRow) placeable(id string) placement.Daemon {
+func (t *tables) placeable(id string, d *daemonRow) placement.Daemon {
 	return placement.Daemon{
 		ID: id, Labels: d.rec.Labels, Media: d.rec.Media, Transports: d.rec.Transports,
 		FreeBytes: d.free(), CapacityBytes: d.rec.CapacityBytes,
-		Up: d.reachable(), Unreachable: d.live != nil && !d.reachable(), Draining: d.rec.Draining,
+		Up: d.reachable(), Unreachable: d.live != nil && !d.reachable(), Draining: d.rec.Draining, Avoided: t.inMaintenance(id),
 		ReadOnly: d.live != nil && isReadOnly(d.live.rec.Health),
 		Degraded: d.live != nil && isDegraded(d.live.rec.Health),
 	}

@@ -77,7 +77,7 @@ func (t *tables) planDaemon(id string) (out planner.Daemon, is bool) {
 	if d == nil || !d.known() {
 		return out, false
 	}
-	return planner.Daemon{Daemon: d.placeable(id), Holds: len(d.replicas) > 0, Session: d.session}, true
+	return planner.Daemon{Daemon: t.placeable(id, d), Holds: len(d.replicas) > 0, Session: d.session}, true
 }
 
 func (t *tables) planLog(id string) (out planner.Log, is bool) {
@@ -98,7 +98,7 @@ func (t *tables) planLog(id string) (out planner.Log, is bool) {
 		shown := t.replica(r)
 		p := planner.Replica{
 			ID: r.ReplicaID, DaemonID: r.DaemonID, Learner: r.State == ReplicaLearner, Operator: r.Operator, Missing: shown.Missing,
-			Behind: lacks[i] == LackAll || lacks[i] == LackNewest,
+			Behind: lacks[i] == LackAll || lacks[i] == LackNewest, Postponed: t.isReplicaPostponed(rec.Replicas, i),
 		}
 		if s := shown.Reported; s != nil {
 			p.Reported, p.Suspect, p.Epoch, p.DurableLSN = true, s.Suspect, s.Epoch, s.DurableLSN

@@ -38,6 +38,8 @@ type Publication struct {
 	DaemonID          string
 	// Problem says why the volume has no gateway; "" while a gateway is starting as usual.
 	Problem string
+	// Stays says that the gateway is on a daemon in maintenance, and that no other agent can run it.
+	Stays   bool
 	Proxies []Proxy
 }
 
@@ -150,6 +152,7 @@ func (t *tables) publicationOf(id string) *Publication {
 	}
 	p := t.volumes[id].hosts.Publication
 	out := &Publication{Since: p.Since, Stopping: p.Stopping, DaemonID: t.routes[id].DaemonID}
+	out.Stays = t.inMaintenance(out.DaemonID) && !t.canLeaveMaintenance(id, p)
 	own, present := t.proxies.Get(out.DaemonID)
 	if present {
 		out.Proxies = append(out.Proxies, own.Proxy)

@@ -30,7 +30,8 @@ type tables struct {
 	// unreachable holds the daemons that can't dial their own address.
 	unreachable map[string]struct{}
 	journal     journalTable
-	stopped     map[string]uint64 // by daemon ID: the last incarnation that was stopped
+	stopped     map[string]uint64         // by daemon ID: the last incarnation that was stopped
+	maintenance map[string]maintenanceRow // by daemon ID
 	outages     outageTable
 	history     *history.Table // nil until the view has these tables
 
@@ -129,6 +130,7 @@ func newTables() *tables {
 		journal:     journalTable{rows: make(map[string]*journalRow)},
 		made:        time.Now(),
 		stopped:     make(map[string]uint64),
+		maintenance: make(map[string]maintenanceRow),
 		outages:     newOutageTable(),
 
 		volumes:         make(map[string]*volumeRow),
@@ -209,6 +211,7 @@ func (t *tables) daemon(id string, d *daemonRow) Daemon {
 		ModRevision: max(d.recMod, d.spaceMod),
 	}
 	out.Disk, out.Disks = t.daemonDisks(id)
+	out.MaintenanceUntil = t.maintenance[id].until
 	for _, c := range d.condemned {
 		out.CondemnedBytes += c.Bytes
 	}
@@ -286,7 +289,7 @@ func (t *tables) replica(r schema.ReplicaRecord) Replica {
 func (t *tables) endpoints(replicas []schema.ReplicaRecord) []Endpoint {
 	out := make([]Endpoint, len(replicas))
 	for i, r := range replicas {
-		out[i] = Endpoint{ReplicaID: r.ReplicaID, DaemonID: r.DaemonID, State: r.State, Replaces: r.Replaces}
+		out[i] = Endpoint{ReplicaID: r.ReplicaID, DaemonID: r.DaemonID, State: r.State, Replaces: r.Replaces, Postponed: t.isReplicaPostponed(replicas, i)}
 		if d := t.daemons[r.DaemonID]; d != nil {
 			out[i].Live, out[i].Addresses = d.live != nil, d.addresses()
 		}

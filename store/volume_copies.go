@@ -48,6 +48,8 @@ type VolumeCopy struct {
 	Misplaced string
 	// Away is for how long this server has seen the daemon down, or its disk failing.
 	Away time.Duration
+	// Postponed says that the copy is not rebuilt elsewhere, however long it is away, because of a maintenance.
+	Postponed bool
 	// Bytes, Damaged and Missing are as in the daemon's last report.
 	Bytes            int64
 	Damaged, Missing int
@@ -111,7 +113,7 @@ func (t *tables) publicCopies(volumeID string, set *schema.CopySetRecord) []Volu
 		state, on := t.stateIn(set, &a, i)
 		out[i] = VolumeCopy{CopyID: c.CopyID, VolumeID: volumeID, DaemonID: daemonOfDisk(on), DiskID: c.DiskID, Complete: c.Complete, State: state}
 		out[i].Retired, out[i].Counts = t.retired[volumeID] != nil, a.Independent.Has(i)
-		out[i].Misplaced = whyMisplaced(&rules, facts, &a, i)
+		out[i].Misplaced, out[i].Postponed = whyMisplaced(&rules, facts, &a, i), t.isCopyPostponed(set, i)
 		if state == CopyLost {
 			continue
 		}

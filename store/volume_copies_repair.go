@@ -95,9 +95,10 @@ func (t *tables) needsGateway(set *schema.CopySetRecord, neverOpened bool) bool 
 			return true
 		case state == CopyOK && (c.Complete || neverOpened):
 			good[daemonOfDisk(on)] = true
-		case state == CopyOK:
+		case state == CopyOK && !t.awaitsPostponedCopy(set):
 			return true
-		case state == CopyDraining, state == CopyLost, t.isOverdue(on):
+		case state == CopyOK:
+		case state == CopyDraining, state == CopyLost, t.isOverdue(on) && !t.isCopyPostponed(set, i):
 			wanted = true
 		}
 	}

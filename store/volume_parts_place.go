@@ -22,6 +22,8 @@ const (
 	widthPenalty = 0.02
 	// crowdingPenalty spreads a disk's parts over its partners, which are the sources of its rebuild.
 	crowdingPenalty = 0.1
+	// maintenancePenalty exceeds every other cost, so a daemon in maintenance gets a part only if no other can.
+	maintenancePenalty = 1e6
 	// sampledDisks is how many disks a placement compares in a larger cluster.
 	sampledDisks = 1024
 )
@@ -146,6 +148,9 @@ func (t *tables) chooseDisks(index *placement.Index, r placement.Request, wanted
 		consider := func(id string, row *diskRow) {
 			copies := len(t.onDisk[row.rec.DiskID]) // also empty copies must make a disk less attractive
 			cost := float64(max(row.rec.UsedBytes+row.incoming, int64(copies)*leastPartRoom))/row.share() + bias[id]
+			if row.placeable.Avoided {
+				cost += maintenancePenalty
+			}
 			if cost <= least {
 				cost += widthPenalty * float64(t.scatter.Excess(wanted, partners, row.rec.DiskID))
 				cost += crowdingPenalty * t.scatter.Crowding(wanted, partners, row.rec.DiskID)

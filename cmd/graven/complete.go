@@ -139,7 +139,7 @@ func flagValues(c *cobra.Command, flag string) []string {
 				openapi.JournalDaemonRefused, openapi.JournalDaemonRegistered, openapi.JournalDaemonUndrained,
 				openapi.JournalDataLossAccepted, openapi.JournalEtcdRestored, openapi.JournalGrantKeyRotated,
 				openapi.JournalLogCreated, openapi.JournalLogDeleted, openapi.JournalLogOpened, openapi.JournalLogOwnerChanged, openapi.JournalLogRecovered,
-				openapi.JournalLogRecovering, openapi.JournalLogTakenOver, openapi.JournalOperatorCancelled,
+				openapi.JournalLogRecovering, openapi.JournalLogTakenOver, openapi.JournalMaintenanceBegun, openapi.JournalMaintenanceEnded, openapi.JournalOperatorCancelled,
 				openapi.JournalOperatorLimits, openapi.JournalOperatorsPaused, openapi.JournalOperatorsResumed,
 				openapi.JournalReplacementAbandoned, openapi.JournalReplacementDone, openapi.JournalReplacementStarted,
 				openapi.JournalSetAdopted, openapi.JournalVolumeCopies, openapi.JournalVolumeCreated, openapi.JournalVolumeDeleted,

@@ -382,7 +382,7 @@ func replicasOf(endpoints []openapi.Endpoint) ([]replog.Replica, error) {
 		if err != nil {
 			return nil, err
 		}
-		r := replog.Replica{ID: id, Daemon: e.DaemonID, State: stateOf(e.State)}
+		r := replog.Replica{ID: id, Daemon: e.DaemonID, State: stateOf(e.State), Postponed: e.Postponed, Down: e.DaemonState == openapi.DaemonDown}
 		if r.State == core.Learner {
 			if r.Replaces, err = parseID("replaces", e.Replaces); err != nil {
 				return nil, err

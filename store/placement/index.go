@@ -14,6 +14,7 @@ type Index struct {
 	unused  []int
 	media   []mediaIndex // sorted by media
 	lasting int          // daemons whose medium is not MediaVolatile
+	avoided []string     // the IDs of the daemons that are avoided
 }
 
 type mediaIndex struct {
@@ -53,9 +54,16 @@ func (x *Index) Put(d Daemon) {
 		x.daemons = append(x.daemons, Daemon{})
 	}
 	x.slot[d.ID] = s
+	x.markAvoided(d.ID, d.Avoided)
 	x.daemons[s] = d
 	x.countLasting(s, 1)
 	x.weights(d.Media).set(s, weight(d))
+}
+
+func (x *Index) markAvoided(id string, avoided bool) {
+	if x.avoided = slices.DeleteFunc(x.avoided, func(other string) bool { return other == id }); avoided {
+		x.avoided = append(x.avoided, id)
+	}
 }
 
 func (x *Index) countLasting(slot, by int) {
@@ -83,6 +91,7 @@ func (x *Index) Delete(id string) {
 	}
 	x.countLasting(s, -1)
 	x.weights(x.daemons[s].Media).set(s, 0)
+	x.markAvoided(id, false)
 	x.daemons[s] = Daemon{}
 	delete(x.slot, id)
 	x.unused = append(x.unused, s)

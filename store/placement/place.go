@@ -25,6 +25,17 @@ func (x *Index) Place(r Request, seed uint64) ([]string, error) {
 	if err := r.validate(); err != nil {
 		return nil, err
 	}
+	if len(x.avoided) > 0 {
+		narrower := r
+		narrower.Exclude = slices.Concat(r.Exclude, x.avoided)
+		if ids, err := x.place(narrower, seed); err == nil {
+			return ids, nil
+		}
+	}
+	return x.place(r, seed)
+}
+
+func (x *Index) place(r Request, seed uint64) ([]string, error) {
 	p := picker{
 		index: x,
 		req:   &r,

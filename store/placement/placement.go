@@ -45,6 +45,8 @@ type Daemon struct {
 	// Degraded says that the pool is slow or short of space. The daemon keeps its replicas,
 	// but gets no new ones.
 	Degraded bool
+	// Avoided says that the daemon is chosen only if there is no placement without such daemons.
+	Avoided bool
 	// FillBias is added to the used share of the capacity when daemons are compared.
 	FillBias float64
 	// Owner names the daemon if the entry is one of its disks. Entries with one owner share every failure domain.

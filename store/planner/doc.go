@@ -26,6 +26,8 @@
 //   - The time of a condition runs from when the planner first sees it, and restarts when the
 //     condition ends. So a short outage starts no task. A new leader begins with a new Planner, which
 //     restarts all times.
+//   - A maintenance postpones the replacement of a replica that is down, behind or misplaced. The times
+//     of these conditions run meanwhile.
 //   - If nothing else changes and every task is carried out, it eventually wants no more tasks.
 //   - It retries a failed task with increasing pauses, and a cancelled one after an hour. If the
 //     reason has ended and occurs again, it doesn't wait for that pause.

@@ -94,6 +94,9 @@ func (r *round) reason(l *Log, rep *Replica) Reason {
 	readOnly := d.Up && d.ReadOnly && r.after("read-only/"+d.ID)
 	shares := r.shares(l, rep) && r.after("domain/"+rep.ID)
 	unlabeled := placement.MissingLabel(&d.Daemon, l.FailureDomain, l.Labels) != "" && r.after("label/"+rep.ID)
+	if rep.Postponed {
+		down, behind, shares, unlabeled = false, false, false, false
+	}
 	switch {
 	case down:
 		return Down

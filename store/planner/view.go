@@ -99,6 +99,9 @@ type Replica struct {
 	// Behind says that the replica exists but lacks acknowledged records: it was never filled, or
 	// was unreachable for a while.
 	Behind bool
+	// Postponed says that the replica's daemon is in maintenance. The replica is not replaced for being
+	// down, behind or misplaced.
+	Postponed bool
 	// Reported says that the daemon has reported Epoch and DurableLSN.
 	Reported   bool
 	Epoch      uint64

@@ -120,7 +120,7 @@ func copiesOf(all []openapi.VolumeCopy) (out []mirror.Copy, err error) {
 		}
 		out = append(out, mirror.Copy{
 			ID: id, Volume: volume, Disk: disk, Daemon: c.DaemonID, Complete: c.Complete, Condition: mirror.Condition(c.State),
-			Away: time.Duration(c.AwaySeconds * float64(time.Second)), Address: c.Address, Dir: c.Dir, Retired: c.Retired,
+			Away: time.Duration(c.AwaySeconds * float64(time.Second)), Address: c.Address, Dir: c.Dir, Retired: c.Retired, Postponed: c.Postponed,
 		})
 	}
 	return out, nil

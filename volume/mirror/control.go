@@ -84,6 +84,7 @@ type Copy struct {
 	Complete         bool
 	Condition        Condition
 	Away             time.Duration // for how long the daemon has been down, or its disk has failed
+	Postponed        bool          // its daemon is in maintenance, so it may return however long it is away
 	Address          string
 	Dir              string // the disk's folder on the daemon's host
 	Retired          bool   // its volume was deleted

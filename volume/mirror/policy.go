@@ -52,8 +52,16 @@ func (p *policy) wantsCopy() bool {
 // canStay reports whether a copy can stay.
 func (p *policy) canStay(m *member) bool {
 	c := m.registered()
-	mayReturn := (c.Condition == Failed || c.Condition == Down) && c.Away < p.opts.Grace
-	return (c.Condition == OK || mayReturn) && !m.isFull() && m.silence() < p.opts.Grace
+	mayReturn := (c.Condition == Failed || c.Condition == Down) && c.Away < p.grace(&c)
+	return (c.Condition == OK || mayReturn) && !m.isFull() && m.silence() < p.grace(&c)
+}
+
+// grace returns for how long a copy may be away.
+func (p *policy) grace(c *Copy) time.Duration {
+	if c.Postponed {
+		return math.MaxInt64
+	}
+	return p.opts.Grace
 }
 
 // removable returns a copy that may be removed: its disk is lost, or its rebuild has stopped, or it keeps a full
@@ -181,7 +189,7 @@ func (p *policy) mayComplete(but format.ID) bool {
 			continue
 		}
 		away := c.Condition == Down || m.silence() > 0
-		if away && max(c.Away, m.silence()) < p.opts.Grace || !away && c.Condition == OK && p.set.IsCompared(id) && p.set.Lacks(id) == 0 {
+		if away && max(c.Away, m.silence()) < p.grace(&c) || !away && c.Condition == OK && p.set.IsCompared(id) && p.set.Lacks(id) == 0 {
 			soon++
 		}
 	}

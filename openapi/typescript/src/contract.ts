@@ -134,6 +134,38 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/daemons/{daemon_id}/maintenance": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The daemon.
+                 * @example d1
+                 */
+                daemon_id: components["parameters"]["DaemonRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Put a daemon into maintenance for a limited time
+         * @description The gateways of published volumes move to other agents. The daemon keeps its replicas and copies, and gets new ones only if
+         *     no other daemon can take them. While it is down, they are not rebuilt, unless their log or volume loses another replica or copy.
+         *     The maintenance ends by itself. A repeated request sets a new end.
+         */
+        put: operations["beginMaintenance"];
+        post?: never;
+        /**
+         * End the maintenance of a daemon
+         * @description If the daemon has been down for the grace time, rebuilds start at once. Gateways don't move back. Without a maintenance, nothing changes.
+         */
+        delete: operations["endMaintenance"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/daemons/{daemon_id}/store": {
         parameters: {
             query?: never;
@@ -3085,6 +3117,11 @@ export interface components {
              * @description Since when the daemon is down; null while it has a valid lease.
              */
             down_since: string | null;
+            /**
+             * Format: date-time
+             * @description When the daemon's maintenance ends; absent unless it is in maintenance.
+             */
+            maintenance_until?: string;
             store?: components["schemas"]["DaemonStore"];
             /** @description Its store disks, if it has several. `store` then has their sums, and the other members of the first disk that works. */
             disks?: components["schemas"]["DaemonStore"][];
@@ -3096,6 +3133,18 @@ export interface components {
         DiskNumber: number;
         /** @description An ID, or a store disk as `DAEMON:NUMBER`. */
         DiskRef: string;
+        /**
+         * @example {
+         *       "seconds": 3600
+         *     }
+         */
+        MaintenanceRequest: {
+            /**
+             * Format: int64
+             * @description How long the maintenance lasts from now; at most 7 days.
+             */
+            seconds: number;
+        };
         /**
          * @example {
          *       "draining": true
@@ -3824,6 +3873,8 @@ export interface components {
             daemon_id?: components["schemas"]["ID"];
             /** @description Why the volume has no gateway. */
             problem?: string;
+            /** @description The gateway stays on a daemon that is in maintenance, because no other agent can run it. */
+            stays?: boolean;
             /** @description Up to 8 agents to which clients can connect. The agent that runs the gateway comes first. */
             proxies: components["schemas"]["Proxy"][];
         };
@@ -4174,6 +4225,8 @@ export interface components {
              * @description For how long the daemon has been down, or its disk has failed; absent while both work.
              */
             away_seconds?: number;
+            /** @description The copy is not rebuilt elsewhere, however long it is away, because its daemon is in maintenance and the other copies work. */
+            postponed?: boolean;
             /**
              * Format: int64
              * @description What the copy takes, as the daemon has last reported.
@@ -4882,6 +4935,8 @@ export interface components {
             media: components["schemas"]["Media"] | string;
             /** @description The `replica_id` of the replica that this learner replaces; absent for other replicas. */
             replaces?: string;
+            /** @description The writer must not ask for this replica's replacement, because its daemon is in maintenance and the other replicas work. */
+            postponed?: boolean;
         };
         WriterRequest: {
             writer_id: components["schemas"]["WriterID"];
@@ -5038,6 +5093,7 @@ export interface components {
          *     | `daemon-restarted` | a daemon ended without being stopped, and was back before its lease expired |
          *     | `daemon-refused` | a daemon was refused: its pool is rolled back, wiped, cloned or another daemon's, or a newer process has registered |
          *     | `daemon-draining`, `daemon-undrained` | an operator started or stopped draining a daemon |
+         *     | `maintenance-begun`, `maintenance-ended` | an operator put a daemon into maintenance, or set a new end; an operator ended the maintenance, or its time has passed |
          *     | `daemon-deleted`, `daemon-lost` | a daemon was deleted, or deleted as lost together with its replicas |
          *     | `operators-paused`, `operators-resumed`, `operator-limits`, `operator-cancelled` | an operator paused or resumed the scheduling of tasks, changed its limits, or cancelled a task |
          *     | `grant-key-rotated` | a key for signing grants was published, started to sign, or was retired |
@@ -5046,7 +5102,7 @@ export interface components {
          * @example log-taken-over
          * @enum {string}
          */
-        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "volume-renamed" | "volume-hosts-changed" | "volume-taken-over" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored" | "daemon-down" | "daemon-up" | "daemon-restarted" | "quorum-lost" | "quorum-back" | "gateway-lost" | "gateway-back" | "store-failing" | "store-back" | "volume-publication-changed" | "volume-client-changed";
+        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "volume-renamed" | "volume-hosts-changed" | "volume-taken-over" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored" | "daemon-down" | "daemon-up" | "daemon-restarted" | "quorum-lost" | "quorum-back" | "gateway-lost" | "gateway-back" | "store-failing" | "store-back" | "volume-publication-changed" | "volume-client-changed" | "maintenance-begun" | "maintenance-ended";
         /**
          * @description An event that operators may need to look up later. The control plane makes no decisions by the journal. Repeated
          *     refusals of the same client share one entry, which counts them.
@@ -5247,6 +5303,13 @@ export interface components {
                 /** @description Why it is not safe. */
                 reason?: string;
             };
+            /** @description The daemons that are in maintenance, by ID; at most 256. Absent if there are none. */
+            in_maintenance?: {
+                daemon_id: components["schemas"]["ID"];
+                host: string;
+                /** Format: date-time */
+                until: string;
+            }[];
             /** @description The cluster's state in one sentence; the text of the first incident, unless that is only information. */
             summary?: string;
             /** @description The alarms grouped by their cause, the most serious first; at most 32. */
@@ -5344,7 +5407,7 @@ export interface components {
             store_lag_seconds?: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */
@@ -5958,6 +6021,88 @@ export interface operations {
                 };
             };
             412: components["responses"]["PreconditionFailed"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    beginMaintenance: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The daemon.
+                 * @example d1
+                 */
+                daemon_id: components["parameters"]["DaemonRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["MaintenanceRequest"];
+            };
+        };
+        responses: {
+            /** @description The changed daemon. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Daemon"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description The daemon was changed at the same time, or a maintenance can't begin because an API server is older than 0.10.0. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    endMaintenance: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The daemon.
+                 * @example d1
+                 */
+                daemon_id: components["parameters"]["DaemonRef"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The changed daemon. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Daemon"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description The daemon was changed at the same time, or a maintenance can't begin because an API server is older than 0.10.0. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };

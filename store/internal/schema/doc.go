@@ -43,6 +43,7 @@
 //	addresses/rdma/<host:port>     OwnerRecord            the daemon's lease
 //	gone/<daemon>                  GoneRecord             at least IdempotencyTTL; permanent if lost
 //	stopped/<daemon>               StoppedRecord          a journal entry's
+//	maintenance/<daemon>           MaintenanceRecord      until the maintenance ends; it has its own lease
 //	stores/<daemon>[:<number>]     DiskRecord             the daemon's
 //	storechanges/<as in stores>    DiskChangesRecord      until the full report is rewritten
 //

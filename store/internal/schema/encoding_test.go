@@ -58,6 +58,7 @@ func TestStoredBytes(t *testing.T) {
 		sample[OutageRecord](t, PrefixOutages),
 		sample[ActivityRecord](t, PrefixActivity),
 		sample[CertificatesRecord](t, PrefixCertificates),
+		sample[MaintenanceRecord](t, PrefixMaintenance+"daemon"),
 		sample[JobRecord](t, PrefixJobs),
 		sample[JobOwnerRecord](t, PrefixJobOwners),
 		sample[Header](t, PrefixJobDeadlines),

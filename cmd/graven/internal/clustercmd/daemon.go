@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"strconv"
@@ -22,7 +23,7 @@ import (
 // NewDaemon returns the command `graven daemon`.
 func NewDaemon(a *ui.App) *cobra.Command {
 	return ui.Group("daemon", "Show, drain and remove replica daemons", "",
-		newDaemonLs(a), newDaemonShow(a), newDaemonDrain(a), newDaemonUndrain(a), newDaemonRm(a))
+		newDaemonLs(a), newDaemonShow(a), newDaemonDrain(a), newDaemonUndrain(a), newDaemonMaintenance(a), newDaemonRm(a))
 }
 
 func newDaemonLs(a *ui.App) *cobra.Command {
@@ -88,7 +89,7 @@ func DaemonRows(t *ui.Table, daemons []openapi.Daemon) {
 		if d.Store != nil {
 			copies = strconv.Itoa(int(d.Store.CopyCount))
 		}
-		t.Row(d.DaemonID, daemonState(&d), d.Media, words.Size(d.CapacityBytes), words.Size(d.FreeBytes), d.ReplicaCount, storeDiskText(d.Store), copies,
+		t.Row(d.DaemonID, daemonState(&d)+maintenanceMark(t, &d), d.Media, words.Size(d.CapacityBytes), words.Size(d.FreeBytes), d.ReplicaCount, storeDiskText(d.Store), copies,
 			DaemonAddress(&d), ui.LabelText(d.Labels), release.Number(d.Version))
 	}
 }
@@ -99,6 +100,14 @@ func daemonState(d *openapi.Daemon) string {
 		return string(d.State) + "(" + string(h) + ")"
 	}
 	return string(d.State)
+}
+
+// maintenanceMark follows the state of a daemon in maintenance. It has no spaces, for scripts that split the columns.
+func maintenanceMark(t *ui.Table, d *openapi.Daemon) string {
+	if d.MaintenanceUntil == nil {
+		return ""
+	}
+	return "(maintenance-until-" + d.MaintenanceUntil.In(cmp.Or(t.Zone, time.UTC)).Format("2006-01-02T15:04Z07:00") + ")"
 }
 
 // DaemonAddress returns the address at which writers connect to the daemon.
@@ -139,6 +148,9 @@ func DaemonDetails(t *ui.Table, d *openapi.Daemon) {
 	t.Row("state", d.State)
 	if d.DownSince != nil {
 		t.Row("down since", t.Stamp(*d.DownSince))
+	}
+	if d.MaintenanceUntil != nil {
+		t.Row("maintenance", "until "+t.Stamp(*d.MaintenanceUntil))
 	}
 	t.Row("last seen", t.Stamp(d.LastSeen))
 	t.Row("health", strings.TrimSpace(string(d.Health.State)+" "+d.Health.Reason))

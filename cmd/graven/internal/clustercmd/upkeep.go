@@ -17,6 +17,13 @@ func upkeepRows(t *ui.Table, s *openapi.Status) {
 			t.Row("version", ui.Printable(versionText(v)))
 		}
 	}
+	for _, d := range s.InMaintenance {
+		name := d.DaemonID
+		if d.Host != d.DaemonID {
+			name += " on " + d.Host
+		}
+		t.Row("in maintenance", ui.Printable(name)+", until "+t.Stamp(d.Until))
+	}
 	if s.Etcd == nil { // all runs in one process, or the server is older
 		return
 	}

@@ -1,0 +1,132 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// A daemon is in maintenance while its key exists. The key has a lease, which ends the maintenance whatever
+// the clocks say, and whichever release the servers run. But each election in etcd restarts all leases, so the
+// leader deletes the key when its own clock has passed the end. A wrong clock can only end a maintenance early.
+
+const (
+	// MaxMaintenance is the longest time for which a daemon can be put into maintenance.
+	MaxMaintenance = 7 * 24 * time.Hour
+	// maintenanceSlack lets the leader, which writes a journal entry, end a maintenance before the lease does.
+	maintenanceSlack = 30 * time.Second
+	// maintenanceLevel is the first level whose servers know maintenance.
+	maintenanceLevel = 5
+)
+
+// SetMaintenance puts a daemon into maintenance for a time from now, or ends its maintenance if the time
+// is 0. It returns the changed daemon.
+//
+// Errors: ErrInvalid; ErrNotFound; ErrOlderServers; ErrConflict; ErrUnavailable.
+func (s *Store) SetMaintenance(ctx context.Context, daemonID string, lasts time.Duration) (*Daemon, error) {
+	if err := checkID("daemon_id", daemonID); err != nil {
+		return nil, err
+	}
+	if lasts < 0 || lasts > MaxMaintenance {
+		return nil, invalid("seconds", "must be at most 7 days, and not negative")
+	}
+	if err := s.view.requireMaintenanceLevel(); err != nil && lasts > 0 {
+		return nil, err
+	}
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	var until time.Time
+	if lasts > 0 {
+		until = time.Now().Add(lasts).UTC()
+	}
+	var is daemonEntries
+	err := etcd.Retry(ctx, fmt.Errorf("maintenance of %s: %w", daemonID, ErrConflict), func() (bool, error) {
+		es, _, err := s.read(ctx, schema.PrefixDaemons+daemonID, schema.PrefixLive+daemonID, schema.PrefixSpace+daemonID, schema.PrefixMaintenance+daemonID)
+		if err != nil {
+			return false, err
+		}
+		rec, err := existing(daemonID, es, 0)
+		if err != nil {
+			return false, err
+		}
+		is = daemonEntries{id: daemonID, rec: rec, mod: es[0].ModRevision, live: es[1], space: es[2]}
+		return s.writeMaintenance(ctx, daemonID, es[0], es[3], until)
+	})
+	if err != nil {
+		return nil, err
+	}
+	d, err := s.view.publicDaemon(&is)
+	if err == nil {
+		d.MaintenanceUntil = until
+	}
+	return d, err
+}
+
+// writeMaintenance replaces the daemon's maintenance; until is zero for none.
+func (s *Store) writeMaintenance(ctx context.Context, daemonID string, daemon, before etcd.Entry, until time.Time) (done bool, err error) {
+	if until.IsZero() && !before.Exists() {
+		return true, nil
+	}
+	op, kind, text := clientv3.OpDelete(before.Key), JournalMaintenanceEnded, "an operator has ended the maintenance"
+	if !until.IsZero() {
+		lease, _, err := s.etcd.GrantLease(ctx, time.Until(until)+maintenanceSlack)
+		if err != nil {
+			return false, err
+		}
+		op = put(before.Key, schema.MaintenanceRecord{Header: schema.NewHeader(), Until: until}, clientv3.WithLease(lease))
+		kind, text = JournalMaintenanceBegun, "published gateways move to other agents, and rebuilds wait until "+until.Format(time.RFC3339)
+	}
+	entry, err := s.daemonJournalOp(ctx, kind, daemonID, "%s", text)
+	if err != nil {
+		return false, err
+	}
+	if _, done, err = s.commit(ctx, []clientv3.Cmp{daemon.NotRecreated()}, []clientv3.Op{op, entry}); done {
+		s.etcd.RevokeLease(ctx, before.Lease)
+	}
+	return done, err
+}
+
+// requireMaintenanceLevel refuses a maintenance that some API server would ignore.
+func (v *View) requireMaintenanceLevel() error {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if older := v.t.serversBelow(maintenanceLevel); len(older) > 0 {
+		return fmt.Errorf("%w, or with --allow-downgrade: %s; upgrade them first, to 0.10.0 or later", ErrOlderServers, strings.Join(older, ", "))
+	}
+	return nil
+}
+
+// endMaintenances ends those whose time has passed.
+func (l *leader) endMaintenances(ctx context.Context) {
+	v := l.s.view
+	v.mu.RLock()
+	all := maps.Clone(v.t.maintenance)
+	v.mu.RUnlock()
+	for id, m := range all {
+		if time.Now().Before(m.until) {
+			continue
+		}
+		if err := l.endMaintenance(ctx, id, m.mod); err != nil && ctx.Err() == nil {
+			l.s.log.Debug("the end of a maintenance was not recorded; retrying", "daemon", id, "error", err)
+		}
+	}
+}
+
+func (l *leader) endMaintenance(ctx context.Context, daemonID string, mod int64) error {
+	ctx, cancel := l.s.call(ctx)
+	defer cancel()
+	entry, err := l.s.daemonJournalOp(ctx, JournalMaintenanceEnded, daemonID, "the time of the maintenance has passed")
+	if err != nil {
+		return err
+	}
+	key := schema.PrefixMaintenance + daemonID
+	_, err = l.commit(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", mod)}, []clientv3.Op{clientv3.OpDelete(key), entry})
+	return err
+}

@@ -1,0 +1,15 @@
+package schema
+
+import "time"
+
+// The table of MaintenanceRecord, and the prefix to which a daemon's ID is appended.
+const (
+	TableMaintenance  = "maintenance"
+	PrefixMaintenance = Prefix + TableMaintenance + "/"
+)
+
+// MaintenanceRecord says that a daemon is in maintenance. Servers older than 0.10.0 ignore it.
+type MaintenanceRecord struct {
+	Header
+	Until time.Time `json:"until"`
+}
