@@ -143,6 +143,7 @@ type Server struct {
 	space        costly[store.Space]
 	hostLoss     costly[store.HostLoss]
 	certificates *certificates
+	managers     managers
 	metrics      *metrics
 	audits       *auditLog
 	handler      http.Handler
@@ -202,6 +203,7 @@ func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	var counted sync.WaitGroup
 	counted.Go(func() { s.snapshots.run(counting, s.store.View()) })
 	counted.Go(func() { s.certificates.run(counting) })
+	counted.Go(func() { s.managers.run(counting, s.store) })
 	defer counted.Wait()
 	defer stop()
 	select {

@@ -250,6 +250,13 @@ groups:
           summary: The other hosts may have no room for the copies of a lost host
           description: "`graven df` shows how much is lacking. Add disks, or delete volumes and snapshots."
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#no-spare-room
+      - alert: GravenHostManager
+        expr: max by (job, kind, severity) (graven_alarms{kind="host-manager"}) > 0
+        for: 5m
+        annotations:
+          summary: A host's manager fails at a duty, such as saving etcd, or does not answer
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#host-manager
       - alert: GravenRebuildStalled
         expr: min by (job) (min_over_time(graven_space_backlog_bytes{kind="rebuild"}[1h])) > 0 and min by (job) (delta(graven_space_backlog_bytes{kind="rebuild"}[1h])) >= 0
         for: 15m

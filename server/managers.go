@@ -1,0 +1,131 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"github.com/gravenio/graven/internal/hostreport"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/store"
+)
+
+const (
+	readManagersEvery = 5 * time.Second
+	// managersSilence is how long the report may stay unchanged. The managers write it about every 10 seconds.
+	managersSilence = 2 * time.Minute
+	// The limits of what is taken from a report; texts are measured in characters.
+	maxManagerProblems = 256
+	maxManagerText     = 500
+	maxManagerHost     = 64
+)
+
+// managers knows what the managers of `graven cluster` fail to do.
+type managers struct {
+	mu       sync.Mutex
+	revision int64     // of the report; 0 if there is none
+	since    time.Time // since when etcd has worked, and has had this revision
+	silent   bool
+	problems []hostreport.Problem // those that last
+	invalid  error                // why the report can't be decoded
+}
+
+// run reads the report again and again, until ctx ends.
+func (m *managers) run(ctx context.Context, st *store.Store) {
+	for {
+		value, revision, err := st.ManagersReport(ctx)
+		if err == nil {
+			m.take(value, revision, time.Now())
+		}
+		if h := st.Health(); err != nil || h.NoSpace || h.Corrupt { // another alarm says that etcd fails
+			m.excuse(time.Now())
+		}
+		select {
+		case <-time.After(readManagersEvery):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// take notes the report that etcd has now.
+func (m *managers) take(value []byte, revision int64, now time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if revision == m.revision {
+		m.silent = revision != 0 && now.Sub(m.since) >= managersSilence
+		return
+	}
+	m.revision, m.since, m.silent, m.problems, m.invalid = revision, now, false, nil, nil
+	if revision == 0 {
+		return
+	}
+	var report hostreport.Report
+	if m.invalid = json.Unmarshal(value, &report); m.invalid != nil {
+		return
+	}
+	for _, p := range report.Problems {
+		if p.Lasts() && len(m.problems) < maxManagerProblems {
+			p.Host, p.Text = oneLine(p.Host, maxManagerHost), oneLine(p.Text, maxManagerText)
+			m.problems = append(m.problems, p)
+		}
+	}
+}
+
+// excuse restarts the time of the managers' silence, because they can't write now.
+func (m *managers) excuse(now time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.since, m.silent = now, false
+}
+
+// alarms returns an alarm for each host with a problem. daemons are all daemons.
+func (m *managers) alarms(daemons []*store.Daemon) (out []alarm) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case m.silent: // its problems are out of date
+		return []alarm{newAlarm(openapi.AlarmHostManager, "no manager has reported for 2 minutes: etcd may not be saved, and certificates may not be renewed")}
+	case m.invalid != nil:
+		return []alarm{newAlarm(openapi.AlarmHostManager, "the managers' report in etcd is invalid: "+oneLine(m.invalid.Error(), maxManagerText))}
+	}
+	var names []string
+	for _, p := range m.problems {
+		if a, raised := managerAlarm(p, daemons); raised {
+			out, names = append(out, a), append(names, p.Host)
+		}
+	}
+	if len(out) > 1 { // their incident names them
+		for i := range out {
+			out[i].place = some(names)
+		}
+	}
+	return out
+}
+
+func managerAlarm(p hostreport.Problem, daemons []*store.Daemon) (_ alarm, raised bool) {
+	if p.Down {
+		p.Text = "does not answer"
+	}
+	a := newAlarm(openapi.AlarmHostManager, fmt.Sprintf("the manager on %s %s", p.Host, p.Text))
+	for _, d := range daemons {
+		if d.DaemonID == p.Daemon {
+			a.DaemonID = d.DaemonID
+			return a, !p.Down || d.State != store.DaemonDown
+		}
+	}
+	return a, true
+}
+
+// oneLine returns a text without control characters, and with at most this many characters and an ellipsis.
+func oneLine(text string, most int) string {
+	runes := []rune(strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " "))
+	if len(runes) > most {
+		return string(runes[:most]) + "…"
+	}
+	return string(runes)
+}
