@@ -44,6 +44,7 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/hosts/hosttest", Imports: []string{"cmd/graven/internal/hosts/machine", "internal/subprocess", "internal/wait"}, Harness: true},
 		{Path: "cmd/graven/internal/hosts/manager", Imports: []string{
 			"cmd/graven/internal/hosts/jointoken", "cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/seats", "identity", "internal/fault", "internal/wait", "internal/words",
+			"internal/hostreport",
 		}},
 		{Path: "cmd/graven/internal/hosts/machine", Imports: []string{"internal/atomicfile", "cmd/graven/internal/ui", "internal/fault", "internal/settings", "internal/wait", "internal/words", "volume/copies"}},
 		{Path: "cmd/graven/internal/hosts/seats", Pure: true},

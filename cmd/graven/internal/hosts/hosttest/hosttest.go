@@ -63,6 +63,7 @@ type Services struct {
 
 type unit struct {
 	enabled bool
+	starts  int
 	cancel  context.CancelFunc
 	ended   chan struct{} // nil if it has never run
 }
@@ -85,6 +86,7 @@ func (s *Services) Start(_ context.Context, u machine.Unit) error {
 		s.units[u] = &unit{}
 	}
 	s.units[u].enabled = true
+	s.units[u].starts++
 	s.launch(u)
 	return nil
 }
@@ -141,6 +143,16 @@ func (s *Services) IsEnabled(name machine.Unit) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.units[name] != nil && s.units[name].enabled
+}
+
+// Starts returns how often Start was called for a service.
+func (s *Services) Starts(name machine.Unit) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.units[name] == nil {
+		return 0
+	}
+	return s.units[name].starts
 }
 
 // PowerOff ends all services until PowerOn.

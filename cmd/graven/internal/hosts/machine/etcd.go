@@ -62,6 +62,25 @@ func (m *Machine) WriteEtcd(s EtcdSettings) error {
 // HasEtcdData reports whether etcd has started with the present folder.
 func (m *Machine) HasEtcdData() bool { return m.Has(EtcdData + "/member/wal") }
 
+// startsFile, in etcd's data folder, has a byte for each start in a row that has ended in a crash.
+const (
+	startsFile = "/failed-starts"
+	maxStarts  = 5
+)
+
+// CountEtcdStart counts a start with the data in a folder as failed, until forget is called.
+func CountEtcdStart(dir string) (forget func()) {
+	before, _ := os.ReadFile(dir + startsFile)                                           // none have failed
+	_ = os.WriteFile(dir+startsFile, make([]byte, min(len(before), maxStarts)+1), 0o600) // a new member has no folder
+	return func() { _ = os.Remove(dir + startsFile) }
+}
+
+// HasUsableEtcdData reports whether etcd has data with which it does not crash at each start.
+func (m *Machine) HasUsableEtcdData() bool {
+	starts, _ := m.Read(EtcdData + startsFile) // none have failed
+	return m.HasEtcdData() && len(starts) <= maxStarts
+}
+
 // SetEtcdDataAside moves the data of a stopped etcd to EtcdFormer, in place of the data that was there.
 func (m *Machine) SetEtcdDataAside() error {
 	if !m.HasEtcdData() {

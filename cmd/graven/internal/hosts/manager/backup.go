@@ -132,18 +132,21 @@ func copySnapshot(to io.Writer, from io.Reader) error {
 
 // openSnapshot takes a snapshot of a member that has the majority's present data.
 func (s *service) openSnapshot(ctx context.Context, p peer) (io.ReadCloser, error) {
-	etcd, _, err := s.registry()
+	etcd, st, err := s.registry()
 	if err != nil {
 		return nil, err
 	}
 	reading, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
-	all, err := etcd.read(reading)
+	all, err := etcd.view(reading)
 	if err != nil {
 		return nil, err
 	}
 	if !all.knows(p) {
 		return nil, refuse("", "%s is not a host of this cluster", p.name)
+	}
+	if err := s.checkOwnData(ctx, st, all.members); err != nil {
+		return nil, err
 	}
 	return etcd.Snapshot(ctx)
 }

@@ -2,8 +2,10 @@ package manager
 
 import (
 	"bytes"
+	"crypto/rand"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -12,8 +14,8 @@ import (
 	"testing/iotest"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/internal/hostreport"
 	"github.com/gravenio/graven/internal/test/await"
 )
 
@@ -60,25 +62,81 @@ func FuzzCopySnapshot(f *testing.F) {
 	})
 }
 
+func (h *testHost) fillEtcd(key func() string) {
+	h.t.Helper()
+	etcd := h.etcdClient()
+	await.Until(h.t, "etcd is full", func() bool {
+		_, err := etcd.Put(h.t.Context(), key(), strings.Repeat("x", 1<<20))
+		return err != nil && strings.Contains(err.Error(), "space exceeded")
+	})
+}
+
 func TestFullEtcdIsDefragmentedAndTakesWritesAgain(t *testing.T) {
+	skipShort(t)
+	t.Parallel()
+	for name, up := range map[string]int{"all are up": 3, "one is lost": 2} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.etcd = "quota-backend-bytes: 25000000\n"
+			h := s.cluster(3, Policy{})
+			for _, lost := range h[up:] {
+				lost.PowerOff()
+			}
+			h[0].fillEtcd(func() string { return "k" })
+			for _, one := range h[:up] {
+				await.Until(t, one.name+" is defragmented", func() bool {
+					status, err := one.statusOf(t.Context(), member{Address: one.address})
+					return err == nil && status.DbSize < leastFreed
+				})
+			}
+			h[0].put("k", "v")
+			for _, lost := range h[up:] {
+				h[0].dismiss(lost, true)
+			}
+			h[0].awaitVoters(h[:up]...)
+		})
+	}
+}
+
+// It follows the troubleshooting guide.
+func TestEtcdThatStaysFullGetsAHigherQuota(t *testing.T) {
 	skipShort(t)
 	s := newSite(t)
 	s.etcd = "quota-backend-bytes: 25000000\n"
-	h := s.cluster(3, Policy{})
-	etcd := h[0].etcdClient()
-	await.Until(t, "etcd is full", func() bool {
-		_, err := etcd.Put(t.Context(), "k", strings.Repeat("x", 1<<20))
-		return err != nil && strings.Contains(err.Error(), "space exceeded")
+	h := s.cluster(1, Policy{})[0]
+	await.Until(t, "the list names the remedy", func() bool {
+		h.fillEtcd(rand.Text)
+		c, err := h.List(t.Context())
+		return err == nil && strings.Contains(c.Hosts[0].Problem, "raise its quota")
 	})
-	got, err := etcd.Get(t.Context(), "k", clientv3.WithKeysOnly())
-	must(t, err)
-	_, err = etcd.Compact(t.Context(), got.Header.Revision, clientv3.WithCompactPhysical()) // as etcd does each hour
-	must(t, err)
-	for _, one := range h {
-		await.Until(t, one.name+" is defragmented", func() bool {
-			status, err := one.statusOf(t.Context(), member{Address: one.address})
-			return err == nil && status.DbSize < leastFreed
+	h.PowerOff()
+	raised := strings.Replace(h.read(machine.EtcdFile), "25000000", "99000000", 1)
+	must(t, h.Machine.Write(machine.EtcdFile, machine.EtcdUser, []byte(raised)))
+	h.PowerOn()
+	h.put("k", "v")
+}
+
+func TestFailingBackupsAreReported(t *testing.T) {
+	s := newSite(t)
+	h1, h2 := s.cluster(1, Policy{})[0], s.machine("h2")
+	must(t, h2.Machine.MakeDir(machine.ManagerDir, machine.OnlyRoot))
+	must(t, h2.Machine.Write(machine.BackupDir, machine.OnlyRoot, []byte("not a folder")))
+	must(t, h2.join(h1.token("h2")))
+	etcd := h1.etcdClient()
+	awaitReport := func(is func([]hostreport.Problem) bool) {
+		t.Helper()
+		var r hostreport.Report
+		await.Until(t, func() string { return fmt.Sprint("the report stays ", r) }, func() bool {
+			var err error
+			r, _, err = etcd.lastReport(t.Context())
+			return err == nil && is(r.Problems)
 		})
 	}
-	h[0].put("k", "v")
+	awaitReport(func(p []hostreport.Problem) bool {
+		return len(p) == 1 && p[0].Host == "h2" && p[0].Lasts() && strings.HasPrefix(p[0].Text, "can't save etcd")
+	})
+	must(t, h2.Machine.Remove(machine.BackupDir))
+	awaitReport(func(p []hostreport.Problem) bool { return len(p) == 0 })
+	h2.PowerOff()
+	awaitReport(func(p []hostreport.Problem) bool { return len(p) == 1 && p[0].Down })
 }

@@ -2,21 +2,23 @@ package manager
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 const (
-	defragmentPause = time.Minute
+	defragmentPause = 10 * time.Second
 	// leastFreed is the fewest bytes for which a member is defragmented.
 	leastFreed = 16 << 20
 	// fullRetry is how often a member of a full etcd is defragmented. Without writes, a member does not count what compaction has freed.
-	fullRetry = 5 * time.Minute
+	fullRetry = time.Minute
 )
 
 // defragmenter keeps the files of etcd's members small.
@@ -36,7 +38,8 @@ func isFragmented(m *clientv3.StatusResponse) bool {
 }
 
 // step defragments one member, because that does not answer meanwhile. Only the leader's
-// manager does so, while all voters are up. A leader first hands its lead over.
+// manager does so, while all voters are up, and it first hands its own lead over. A full etcd
+// takes no writes anyway, so it waits for neither.
 func (s *defragmenter) step(ctx context.Context) error {
 	etcd, st := s.leading(ctx)
 	if etcd == nil {
@@ -48,18 +51,24 @@ func (s *defragmenter) step(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	stopped, err := compactIfFull(ctx, etcd)
+	if err != nil {
+		return err
+	}
 	var chosen *member
+	var up []member
 	hasRoom := true
 	for _, m := range v.members {
 		status, err := s.statusOf(ctx, m)
-		if err != nil && m.Learner {
-			continue // it may be stuck, and does not count for the majority
+		if err != nil && (m.Learner || stopped) {
+			continue // a learner does not count for the majority, and a lost host can't be removed without a write
 		}
 		if err != nil {
 			return nil //nolint:nilerr // an alarm tells of a member that is down
 		}
+		up = append(up, m)
 		isFull := status.DbSize >= status.DbSizeQuota/10*9
-		isStuck := isFull && strings.Contains(strings.Join(status.Errors, ""), "NOSPACE") && time.Since(s.tried[m.Address]) > s.paced(fullRetry)
+		isStuck := isFull && stopped && time.Since(s.tried[m.Address]) > s.paced(fullRetry)
 		if hasRoom = hasRoom && !isFull; (isStuck || isFragmented(status)) && (chosen == nil || chosen.ID == st.Seat.ID) {
 			chosen = &m
 		}
@@ -70,10 +79,12 @@ func (s *defragmenter) step(ctx context.Context) error {
 	switch {
 	case chosen == nil && hasRoom:
 		return s.disarm(ctx, etcd)
+	case chosen == nil && stopped:
+		return errors.New("etcd is still full: raise its quota, as in docs/operate/troubleshooting.md#etcd-is-full")
 	case chosen == nil:
 		return nil
-	case chosen.ID == st.Seat.ID && len(votersOf(v.members)) > 1:
-		return handLeadOver(ctx, etcd, st, v.members)
+	case chosen.ID == st.Seat.ID && len(votersOf(up)) > 1 && !stopped:
+		return handLeadOver(ctx, etcd, st, up)
 	}
 	other, err := s.dialEtcd(chosen.Address)
 	if err != nil {
@@ -85,6 +96,19 @@ func (s *defragmenter) step(ctx context.Context) error {
 	}
 	s.Logger.Info("defragmented a member of etcd", "host", chosen.Name)
 	return nil
+}
+
+// compactIfFull reports whether etcd refuses writes for lack of space, and then discards its history.
+func compactIfFull(ctx context.Context, etcd *registry) (bool, error) {
+	status, err := etcd.Status(ctx, etcd.endpoint)
+	if err != nil || !strings.Contains(strings.Join(status.Errors, ""), "NOSPACE") {
+		return false, err
+	}
+	_, err = etcd.Compact(ctx, status.Header.Revision, clientv3.WithCompactPhysical())
+	if err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
+		return true, fmt.Errorf("compact: %w", err)
+	}
+	return true, nil
 }
 
 // disarm lets etcd take writes again after it was full.

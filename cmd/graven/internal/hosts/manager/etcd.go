@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"go.etcd.io/etcd/server/v3/embed"
+
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 )
 
 // readyAnyway is when a member without a majority counts as started, so that it holds up neither a boot nor an upgrade.
@@ -18,7 +21,17 @@ func RunEtcd(ctx context.Context, file string, ready func()) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
+	// etcd's other checks blame a healthy member if the leader, or any peer of a starting member, is corrupt.
+	if gates, ok := config.ServerFeatureGate.(interface{ Set(string) error }); ok {
+		if err := gates.Set("CompactHashCheck=true"); err != nil {
+			return err
+		}
+	}
+	forgetStarts := machine.CountEtcdStart(config.Dir)
 	etcd, err := embed.StartEtcd(config)
+	if _, isNetwork := errors.AsType[*net.OpError](err); isNetwork {
+		forgetStarts()
+	}
 	if err != nil {
 		return fmt.Errorf("start etcd: %w", err)
 	}
@@ -33,8 +46,10 @@ func RunEtcd(ctx context.Context, file string, ready func()) error {
 		case <-etcd.Server.StopNotify():
 			return errors.New("etcd has stopped: the member was removed from its cluster")
 		case <-ctx.Done():
+			forgetStarts()
 			return nil
 		}
+		forgetStarts()
 		ready()
 		started, late = nil, nil
 	}

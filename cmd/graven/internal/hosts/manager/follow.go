@@ -81,7 +81,7 @@ func (h *Host) askForPlan(ctx context.Context, c *client, st *state, found surve
 	}
 	r := planRequest{Self: st.Self, Generation: st.Generation, Keys: keys, Seat: st.Seat.ID, WantAuthority: !h.hasAuthority()}
 	members := found.members(st)
-	if st.Seat.Started && !h.Machine.HasEtcdData() {
+	if st.Seat.Started && !h.Machine.HasUsableEtcdData() {
 		r.Seat, members = 0, slices.DeleteFunc(members, func(a netip.Addr) bool { return a == st.Self.Address })
 	}
 	return callAny[plan](ctx, c, members, pathPlan, r)

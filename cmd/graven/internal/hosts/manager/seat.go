@@ -61,10 +61,14 @@ func (h *Host) startLearner(ctx context.Context, st *state, own member, members 
 	for _, m := range members {
 		settings.Members[m.Name] = m.Address
 	}
-	if err := errors.Join(h.Machine.WriteEtcd(settings), h.save(st)); err != nil {
+	if err := errors.Join(h.Machine.WriteEtcd(settings), h.save(st)); err != nil || st.Seat.Enabled {
 		return err
 	}
-	return h.Machine.Services.Start(ctx, machine.EtcdUnit)
+	if err := h.Machine.Services.Start(ctx, machine.EtcdUnit); err != nil {
+		return err
+	}
+	st.Seat.Enabled = true
+	return h.save(st)
 }
 
 // requireData keeps the host's etcd from starting without its data: it would vote although it has

@@ -62,7 +62,7 @@ func (h *Host) Run(ctx context.Context, ready func()) error {
 	go func() {
 		served <- server.Serve(tls.NewListener(netutil.LimitListener(ln, maxConnections), h.serverConfig()))
 	}()
-	stop := wait.Background(ctx, s.keepSeats, s.keepBackups, s.keepSmall, s.watchCorruption)
+	stop := wait.Background(ctx, s.keepSeats, s.keepBackups, s.keepSmall, s.watchCorruption, s.keepReporting)
 	s.followPlans(ctx, sync.OnceFunc(ready))
 	stop()
 	_ = server.Close() // Serve reports what has failed

@@ -88,8 +88,9 @@ type self struct {
 // seat is the member of etcd that the host runs; zero if it runs none.
 type seat struct {
 	ID      uint64 `json:"id,string"`
-	Started bool   `json:"started"` // the member has had data
-	Serving bool   `json:"serving"` // the member votes, and the API server was started
+	Enabled bool   `json:"enabled,omitempty"` // systemd starts the learner, also after a failure
+	Started bool   `json:"started"`           // the member has had data
+	Serving bool   `json:"serving"`           // the member votes, and the API server was started
 }
 
 // ErrNoCluster means that the host is not part of a cluster.

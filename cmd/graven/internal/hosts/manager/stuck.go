@@ -60,7 +60,7 @@ func stuckProblem(h seats.Host) string {
 	case !h.Stuck || h.Seat == seats.Voter:
 		return ""
 	case h.Seat == seats.Learner:
-		return "its etcd does not start, and no other host can take its seat" + remedy
+		return "can't run a member: its etcd does not start, and no other host can take its seat" + remedy
 	}
-	return "its etcd did not start, so it gets no seat for an hour" + remedy
+	return "can't run a member: its etcd did not start, so it gets no seat for an hour" + remedy
 }

@@ -54,6 +54,9 @@ func TestAnotherHostTakesTheSeatOfAStuckLearner(t *testing.T) {
 func TestRepairedLearnerGetsItsVote(t *testing.T) {
 	skipShort(t)
 	h := withStuckLearner(newSite(t))
+	if starts := h[2].Starts(machine.EtcdUnit); starts != 1 {
+		t.Errorf("the manager has enabled the learner's service %d times", starts)
+	}
 	h[2].brokenEtcd.Store(false)
 	h[0].awaitVoters(h...)
 	h[0].awaitListed("h3", "has no problem", func(l Listed) bool { return l.Problem == "" })
