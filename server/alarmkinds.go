@@ -48,11 +48,11 @@ var alarmKinds = []alarmRules{
 		},
 	},
 	{kind: openapi.AlarmEtcdNoSpace, severity: critical, steps: steps{
-		do("graven cluster ls", "with the built-in etcd: shows what keeps the managers from making room after the hourly compaction"),
+		do("graven cluster ls", "with the built-in etcd: shows what keeps the managers from making room"),
 		do("etcdctl endpoint status -w table", "with your own etcd: then compact, defragment and disarm the alarm"),
 	}},
 	{kind: openapi.AlarmEtcdCorrupt, severity: critical, steps: steps{
-		do("graven cluster ls", "with the built-in etcd: names the member that differs, within a minute: rebuild it"),
+		do("graven cluster ls", "with the built-in etcd: shows what keeps the managers from rebuilding the member that differs"),
 		do("etcdctl endpoint hashkv --cluster", "with your own etcd: shows the member that differs: remove it, and add it again"),
 	}},
 	{
@@ -162,7 +162,7 @@ var alarmKinds = []alarmRules{
 		steps: steps{do("journalctl -u graven-etcd -u etcd", "on the member's host: shows why")},
 	},
 	{kind: openapi.AlarmEtcdNearlyFull, severity: warning, steps: steps{
-		do("graven cluster ls", "with the built-in etcd: shows what keeps the managers from making room after the hourly compaction"),
+		do("graven cluster ls", "with the built-in etcd: shows what keeps the managers from making room"),
 		do("etcdctl endpoint status -w table", "with your own etcd: then compact and defragment"),
 	}},
 	{

@@ -91,7 +91,8 @@ func (s *Store) tryGiveUp(ctx context.Context, id string, g *GiveUp) (bool, erro
 	logs, last := s.view.logsAffectedBy(id)
 	if len(last) > 0 {
 		return false, &DaemonError{DaemonID: id, Err: ErrLastCopies, Detail: fmt.Sprintf(
-			"without it, too few complete replicas remain of %s; start other daemons again, or recover the logs (`graven log recover`) or delete them first", listNames(last))}
+			"without it, too few complete replicas remain of %s; start other daemons again, or first delete these, or recover them "+
+				"(`graven volume recover NAME`, `graven log recover NAME`)", listNames(last))}
 	}
 	entry, err := s.journalOp(ctx, signed(ctx, JournalEntry{
 		Kind: JournalDaemonLost, DaemonID: id,
@@ -111,8 +112,8 @@ func (s *Store) tryGiveUp(ctx context.Context, id string, g *GiveUp) (bool, erro
 	return ok, err
 }
 
-// logsAffectedBy returns the names of the logs that have a replica on the daemon, and of those that
-// have too few complete replicas without it.
+// logsAffectedBy returns the names of the logs that have a replica on the daemon, and of the logs or
+// volumes that have too few complete replicas without it.
 func (v *View) logsAffectedBy(id string) (logs, last []string) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -124,7 +125,11 @@ func (v *View) logsAffectedBy(id string) (logs, last []string) {
 		l := v.t.logs[logID]
 		logs = append(logs, l.rec.Name)
 		if v.t.opened(l.rec) && v.t.copies(l, id) < l.rec.OpenQuorum() {
-			last = append(last, l.rec.Name)
+			title := l.rec.Name
+			if id := volumeOfLogName(title); v.t.volumes[id] != nil {
+				title = v.t.titleOfVolume(id)
+			}
+			last = append(last, title)
 		}
 	}
 	slices.Sort(logs)

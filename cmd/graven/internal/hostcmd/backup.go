@@ -33,6 +33,7 @@ that sign grants, but no data of volumes.`,
 
 func (a app) newRestore() *cobra.Command {
 	var r manager.Restore
+	var host hostFlags
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "restore [FILE]",
@@ -42,23 +43,34 @@ one host that was a member. Without FILE it takes the newest state it finds:
 the data of this host's member, or a backup on any host that is up. The other
 hosts become members again by themselves, and guests keep running.
 
+If all members are lost, run the command on a new host, with a backup and your
+copy of the authority's folder. It then takes the flags of ` + "`graven cluster join`" + `.
+
 The cluster forgets all changes after that state. Switch off the hosts that this
 host can't reach. Repeat the command if it was interrupted.`,
 		Example: `  graven cluster restore
-  graven cluster restore --from-backup --yes`,
+  graven cluster restore --from-backup --yes
+  graven cluster restore etcd.db --authority ./authority --keep-data`,
 		Args: ui.Exactly("[FILE]"),
 	}
 	cmd.Flags().BoolVar(&r.FromBackup, "from-backup", false, "take the newest backup, even if this host's member has newer data or etcd works")
+	cmd.Flags().StringVar(&r.Authority, "authority", "", "`FOLDER` with a copy of "+machine.AuthorityDir+", for a host that was not a member")
+	host.register(cmd.Flags())
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "don't ask for a confirmation")
 	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, args []string) error {
 		if len(args) > 0 {
 			r.File = args[0]
+		}
+		var err error
+		if r.Setup, err = host.setup(cmd.Context(), a.App); err != nil {
+			return err
 		}
 		r.Warn = func(err error) { ui.Note(a.Err, "warning: %s", err) }
 		r.Confirm = func(s manager.Source) error { return a.confirmRestore(cmd.Context(), s, yes) }
 		if err := a.setUp(cmd.Context(), h, func() error { return h.Restore(cmd.Context(), r) }); err != nil {
 			return err
 		}
+		ui.Note(a.Err, "note: `graven cluster add HOST --replace` lets a reinstalled host join, and `graven cluster remove HOST --lost` gives one up")
 		ui.Note(a.Err, "note: `graven status` lists what etcd has forgotten; see \"After a restore\" in docs/operate/etcd.md")
 		return nil
 	})

@@ -24,7 +24,8 @@ import (
 const daemonTimeout = 2 * time.Minute
 
 func (a app) newInit() *cobra.Command {
-	var host setupFlags
+	var host hostFlags
+	var etcdPort int
 	var cluster policyFlags
 	cmd := &cobra.Command{
 		Use:   "init",
@@ -39,6 +40,7 @@ Repeat the command if it was interrupted.`,
 	}
 	host.register(cmd.Flags())
 	cluster.register(cmd.Flags())
+	cmd.Flags().IntVar(&etcdPort, "etcd-port", 0, "`PORT` of etcd on all hosts; its peers use the next one (default 2379, or 7078 if that is taken)")
 	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, _ []string) error {
 		s, err := host.setup(cmd.Context(), a.App)
 		if err != nil {
@@ -48,20 +50,34 @@ Repeat the command if it was interrupted.`,
 		if err != nil {
 			return err
 		}
-		return a.setUp(cmd.Context(), h, func() error { return h.Init(cmd.Context(), s, p) })
+		s.EtcdPort = etcdPort
+		usual := h.Machine.Ports
+		if err := a.setUp(cmd.Context(), h, func() error { return h.Init(cmd.Context(), s, p) }); err != nil {
+			return err
+		}
+		if ports := h.Machine.Ports; ports != usual {
+			ui.Note(a.Err, "note: this cluster's etcd has the TCP ports %d and %d; open them between the hosts", ports.Etcd, ports.EtcdPeer)
+		}
+		server, _, _ := strings.Cut(a.Endpoints, ",")
+		ui.Note(a.Err, "note: the dashboard is at %s/; `graven token new NAME --role admin` prints a token to sign in", server)
+		return nil
 	})
 	return cmd
 }
 
 func (a app) newAdd() *cobra.Command {
-	return &cobra.Command{
+	var replace bool
+	cmd := &cobra.Command{
 		Use:   "add HOST",
 		Short: "Print a token with which a host can join",
 		Long: `Print a token with which the host of that name can join, once and within an
 hour. The token is a secret: its holder becomes an admin of the cluster.
 
 A new token replaces an earlier one for the same name.
-` + "`graven cluster remove`" + ` withdraws a token.`,
+` + "`graven cluster remove`" + ` withdraws a token.
+
+With --replace, the new host takes the place of the cluster's host of that name,
+which must be down: for a host that was reinstalled, or has a new address.`,
 		Example: `  graven cluster add h2
   ssh h2 graven cluster join $(graven cluster add h2)`,
 		Args: ui.Exactly("HOST"),
@@ -70,7 +86,11 @@ A new token replaces an earlier one for the same name.
 			if err != nil {
 				return err
 			}
-			i, err := h.Invite(cmd.Context(), name)
+			invite := h.Invite
+			if replace {
+				invite = h.InviteAgain
+			}
+			i, err := invite(cmd.Context(), name)
 			if err != nil {
 				return err
 			}
@@ -81,10 +101,12 @@ A new token replaces an earlier one for the same name.
 			return a.ShowValue(i, func(t *ui.Table) { t.Row(i.Token) })
 		}),
 	}
+	cmd.Flags().BoolVar(&replace, "replace", false, "the new host takes the place of the host of that name")
+	return cmd
 }
 
 func (a app) newJoin() *cobra.Command {
-	var host setupFlags
+	var host hostFlags
 	cmd := &cobra.Command{
 		Use:   "join TOKEN",
 		Short: "Make this host a part of a cluster",
@@ -95,7 +117,8 @@ The command first checks the token, the disks, the clock, and the ports in both
 directions. A host that is refused stays unchanged. Repeat the command if it was
 interrupted.`,
 		Example: `  graven cluster join TOKEN
-  graven cluster join TOKEN --store-dir /srv/disk1 --label rack=r2`,
+  graven cluster join TOKEN --store-dir /srv/disk1 --label rack=r2
+  graven cluster join TOKEN --keep-data  # a host that returns`,
 		Args: ui.Exactly("TOKEN"),
 	}
 	host.register(cmd.Flags())
@@ -121,12 +144,15 @@ interrupted.`,
 	return cmd
 }
 
-// setUp runs init or join, waits until the host serves, and lists the cluster.
+// setUp runs init, join or restore, waits until the host serves, and lists the cluster.
 func (a app) setUp(ctx context.Context, h *manager.Host, do func() error) error {
 	if err := do(); err != nil {
 		return err
 	}
 	if err := a.awaitServing(ctx, h); err != nil {
+		return err
+	}
+	if err := a.endSuccession(ctx, h); err != nil {
 		return err
 	}
 	c, err := h.List(ctx)

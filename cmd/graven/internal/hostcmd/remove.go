@@ -1,10 +1,12 @@
 package hostcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
@@ -73,19 +76,24 @@ Repeat the command if it was interrupted, or keep the host with --cancel.`,
 
 // keep cancels a host's removal, and lists the cluster.
 func (a app) keep(ctx context.Context, h *manager.Host, name string) error {
-	if err := h.Keep(ctx, name); err != nil {
-		return err
-	}
 	c, err := h.List(ctx)
 	if err != nil {
+		return err
+	}
+	kept, _ := c.Find(name)
+	if err := h.Keep(ctx, cmp.Or(kept.Name, name)); err != nil {
+		return err
+	}
+	if c, err = h.List(ctx); err != nil {
 		return err
 	}
 	api, err := a.api(h)
 	if err != nil {
 		return err
 	}
-	kept, _ := c.Find(name)
-	if _, err := apicall.Checked(api.UndrainDaemonWithResponse(ctx, kept.Daemon, nil)); err != nil {
+	if _, err := apicall.Checked(api.UndrainDaemonWithResponse(ctx, kept.Daemon, nil)); openapi.IsProblem(err, openapi.ProblemNotFound) {
+		ui.Note(a.Err, "note: %s has stopped its agent; run `systemctl enable --now graven-agent` there", kept.Name)
+	} else if err != nil {
 		return err
 	}
 	return a.show(c)
@@ -107,31 +115,55 @@ func (r *removal) run(ctx context.Context, name string) error {
 	switch r.target, found = c.Find(name); {
 	case !found:
 		return fault.WithHint(fmt.Errorf("the cluster has no host %s", name), "`graven cluster ls` lists the hosts")
-	case name == own:
-		return fault.WithHint(fmt.Errorf("%s can't remove itself", name), "run the command on another host")
+	case r.target.Name == own:
+		return fault.WithHint(fmt.Errorf("%s can't remove itself", name), "run `graven cluster leave`")
 	case r.target.State == manager.StateInvited:
 		return r.dismiss(ctx)
 	case r.lost && r.target.State == manager.StateUp:
 		return fault.WithHint(fmt.Errorf("%s is not lost: it answers", name), "remove it without --lost, or first switch it off")
 	case r.lost:
-		if err := r.removeDaemon(ctx); err != nil {
-			return err
-		}
-		return r.dismiss(ctx)
+		return r.giveUp(ctx)
 	case r.target.State == manager.StateDown:
 		return fault.WithHint(fmt.Errorf("%s does not answer", name), "start the host and its service graven-manager; if the host is permanently lost, use --lost")
 	}
 	return r.retire(ctx)
 }
 
+// giveUp removes a lost host.
+func (r *removal) giveUp(ctx context.Context) error {
+	err := r.removeDaemon(ctx)
+	line := ui.WaitLine{App: r.App}
+	for begun := time.Now(); openapi.IsProblem(err, openapi.ProblemEtcdNoSpace) && time.Since(begun) < daemonTimeout; {
+		line.Progress("waiting until the managers have made room in etcd")
+		if err = wait.Sleep(ctx, time.Second); err == nil {
+			err = r.removeDaemon(ctx)
+		}
+	}
+	if err = line.Ended(err); openapi.IsProblem(err, openapi.ProblemLastCopies) {
+		return fault.WithHint(err, "if %[1]s was reinstalled, don't remove it: run `graven cluster add %[1]s --replace`, "+
+			"and join with --keep-data; otherwise add new hosts before you recover volumes", r.target.Name)
+	}
+	if err != nil {
+		return err
+	}
+	return r.dismiss(ctx)
+}
+
+// drain empties a host that runs no guests.
+func (r *removal) drain(ctx context.Context) error {
+	if err := r.checkNoGateway(ctx); err != nil {
+		return err
+	}
+	if err := clustercmd.Drain(ctx, r.App, r.client, r.target.Daemon); !openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return err
+	}
+	return nil
+}
+
 // retire removes a host that works.
 func (r *removal) retire(ctx context.Context) error {
-	id := r.target.Daemon
 	if r.target.State != manager.StateRemoved {
-		if err := r.checkNoGateway(ctx); err != nil {
-			return err
-		}
-		if err := clustercmd.Drain(ctx, r.App, r.client, id); err != nil && !openapi.IsProblem(err, openapi.ProblemNotFound) {
+		if err := r.drain(ctx); err != nil {
 			return err
 		}
 		if err := r.dismiss(ctx); err != nil {
@@ -168,7 +200,7 @@ func (r *removal) dismiss(ctx context.Context) error {
 		line.Progress("waiting until the other members of etcd are up, and can do without " + r.target.Name + "; see `graven cluster ls`")
 	}))
 	if err != nil {
-		return fault.DefaultHint(err, "repeat the command to go on, or add --cancel to keep the host")
+		return fault.DefaultHint(err, "repeat the command to go on, or keep the host with `graven cluster remove "+r.target.Name+" --cancel`")
 	}
 	return nil
 }

@@ -124,6 +124,17 @@ func (s *Services) Stop(_ context.Context, name machine.Unit) error {
 	return nil
 }
 
+// Restart implements machine.Services.
+func (s *Services) Restart(ctx context.Context, name machine.Unit) error {
+	if err := s.before(); err != nil {
+		return err
+	}
+	if ended := s.halt(name, false); ended != nil {
+		<-ended
+	}
+	return s.Start(ctx, name)
+}
+
 func (s *Services) halt(name machine.Unit, disable bool) chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,7 +15,6 @@ import (
 
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/words"
-	"github.com/gravenio/graven/volume/copies"
 )
 
 // Agent is what an operator chooses for a host's agent. The zero value keeps all data in AgentDir.
@@ -27,17 +26,14 @@ type Agent struct {
 	Media     string            `json:"media,omitempty"`
 	PoolBytes int64             `json:"pool_bytes,omitempty"`
 	Thin      bool              `json:"thin,omitempty"`
+	// KeepData lets the agent have the pool and the store disks of a former agent.
+	KeepData bool `json:"keep_data,omitempty"`
 }
 
 // InstallAgent prepares the disks, and writes the settings of an agent that has never run.
 func (m *Machine) InstallAgent(id string, address netip.Addr, a Agent) error {
-	for _, dir := range a.StoreDirs {
-		if _, err := copies.Format(dir); err != nil {
-			return err
-		}
-		if err := give(dir, m.Service); err != nil {
-			return err
-		}
+	if err := m.prepareDisks(a); err != nil {
+		return err
 	}
 	if err := m.allowDisks(a); err != nil {
 		return err
@@ -73,7 +69,7 @@ func (m *Machine) diskSettings(a Agent) []setting {
 	for _, dir := range a.StoreDirs {
 		dirs = append(dirs, `"`+dir+`"`) // checkPath has refused quotes
 	}
-	store := m.Path(AgentDir + "/store")
+	store := m.Path(usualStore)
 	if len(dirs) > 0 || a.NoStore {
 		store = "[" + strings.Join(dirs, ", ") + "]"
 	}

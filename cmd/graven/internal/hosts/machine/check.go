@@ -24,11 +24,11 @@ func (m *Machine) CheckUnused(a Agent) error {
 	if m.HasEtcdData() {
 		return fault.WithHint(fmt.Errorf("%s has the data of etcd", m.Path(EtcdData)), "move the folder away if its cluster no longer exists")
 	}
-	if found := dataIn(m.Path(AgentDir), append([]string{a.Pool}, a.StoreDirs...)); found != "" {
-		return fault.WithHint(fmt.Errorf("%s has data: %s", m.Path(AgentDir), found), "it may be the last copy of a volume or a log: move it away, or delete it if you are sure")
+	if found := dataIn(m.Path(AgentDir), append([]string{a.Pool}, a.StoreDirs...)); found != "" && !a.KeepData {
+		return fault.WithHint(fmt.Errorf("%s has data: %s", m.Path(AgentDir), found), "it may be the last copy of a volume or a log: add --keep-data to use it, or move it away")
 	}
 	for i, dir := range a.StoreDirs {
-		if err := m.checkStoreDir(dir, a.StoreDirs[:i]); err != nil {
+		if err := m.checkStoreDir(dir, a.StoreDirs[:i], a.KeepData); err != nil {
 			return err
 		}
 	}
@@ -54,7 +54,7 @@ func dataIn(dir string, except []string) string {
 
 func isWithin(path, dir string) bool { return strings.HasPrefix(path+"/", dir+"/") }
 
-func (m *Machine) checkStoreDir(dir string, earlier []string) error {
+func (m *Machine) checkStoreDir(dir string, earlier []string, keep bool) error {
 	info, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -71,8 +71,11 @@ func (m *Machine) checkStoreDir(dir string, earlier []string) error {
 			return fault.Invalidf("--store-dir names %s twice", dir)
 		}
 	}
-	if found := dataIn(dir, nil); found != "" {
-		return fault.WithHint(fmt.Errorf("--store-dir %s has data: %s", dir, found), "name an empty folder; add the disk of a lost host afterwards, as in docs/operate/disks.md")
+	if isStoreDisk(dir) && !keep {
+		return fault.WithHint(fmt.Errorf("--store-dir %s has data: it is a store disk", dir), "add --keep-data to use it with its copies, or name an empty folder")
+	}
+	if found := dataIn(dir, nil); found != "" && !isStoreDisk(dir) {
+		return fault.WithHint(fmt.Errorf("--store-dir %s has data: %s", dir, found), "name an empty folder")
 	}
 	return m.checkPath("--store-dir", dir)
 }

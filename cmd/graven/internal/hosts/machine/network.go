@@ -3,6 +3,7 @@ package machine
 import (
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/netip"
 	"slices"
@@ -59,6 +60,24 @@ func (p Ports) Needed() map[uint16]string {
 	}
 }
 
+// SpareEtcd returns the first of two ports for etcd on hosts that run another etcd.
+func (p Ports) SpareEtcd() uint16 { return p.API + 8 }
+
+// CheckEtcd returns an error unless etcd can have a port, and the next one for its peers.
+func (p Ports) CheckEtcd(port int) error {
+	const firstTransfer, lastTransfer, publishedPorts = 7100, 7199, 1024
+	for _, taken := range [][2]int{
+		{math.MinInt, 1023}, {int(p.API), int(p.Manager)}, {firstTransfer, lastTransfer},
+		{int(p.NBD), int(p.NBD) + publishedPorts}, {math.MaxUint16 + 1, math.MaxInt},
+	} {
+		if (port >= taken[0] || port+1 == taken[0]) && port <= taken[1] {
+			return fault.Invalidf("--etcd-port is %d: it and the next port must be from 1024 to 65535, and none of Graven's other ports; "+
+				"%d is free for that", port, p.SpareEtcd())
+		}
+	}
+	return nil
+}
+
 // Occupy listens on all ports of the host's services until release is called. It fails if another
 // program has one of the ports, or if the address is not the machine's.
 func (m *Machine) Occupy(address netip.Addr) (release func(), err error) {
@@ -73,19 +92,36 @@ func (m *Machine) Occupy(address netip.Addr) (release func(), err error) {
 		ln, err := net.Listen("tcp", at(address, port))
 		if err != nil {
 			release()
-			return nil, listenError(address, port, err)
+			return nil, m.listenError(address, port, err)
 		}
 		listeners = append(listeners, ln)
 	}
 	return release, nil
 }
 
-func listenError(address netip.Addr, port uint16, err error) error {
+// CheckAddress returns an error if the machine does not have an address.
+func (m *Machine) CheckAddress(address netip.Addr) error {
+	ln, err := net.Listen("tcp", at(address, 0))
+	if err != nil {
+		return m.listenError(address, 0, err)
+	}
+	return ln.Close()
+}
+
+// EtcdPortError says that another program has one of etcd's ports.
+type EtcdPortError struct{ error }
+
+func (m *Machine) listenError(address netip.Addr, port uint16, err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fault.WithHint(fault.Invalidf("--address is %s, which this host does not have", address), "`ip -brief address` lists the host's addresses")
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fault.WithHint(fmt.Errorf("port %d is in use: another program listens on %s", port, at(address, port)), "stop it; `ss -ltnp 'sport = :%d'` shows it", port)
+		err = fmt.Errorf("port %d is in use: another program listens on %s", port, at(address, port))
+		if port == m.Ports.Etcd || port == m.Ports.EtcdPeer {
+			return fault.WithHint(EtcdPortError{err}, "all hosts of a cluster need etcd's two ports: choose another --address, "+
+				"or create the cluster with `graven cluster init --etcd-port %d`", m.Ports.SpareEtcd())
+		}
+		return fault.WithHint(err, "stop it; `ss -ltnp 'sport = :%d'` shows it", port)
 	}
 	return err
 }

@@ -51,6 +51,21 @@ func (h *Host) Invite(ctx context.Context, name string) (Invitation, error) {
 	return ask[Invitation](ctx, h, pathInvite, nameRequest{Name: name})
 }
 
+// InviteAgain is Invite for a name that a host may have that is down. The new host takes its place.
+func (h *Host) InviteAgain(ctx context.Context, name string) (Invitation, error) {
+	return ask[Invitation](ctx, h, pathInvite, nameRequest{Name: name, Replace: true})
+}
+
+// checkDown refuses to replace a host that answers.
+func (s *service) checkDown(ctx context.Context, one record) error {
+	at := one.Self.Address
+	if one.isHost() && s.client.survey(ctx, []netip.Addr{at})[at].Name == one.Self.Name {
+		return refuse("first switch it off, or run `graven cluster leave --force` there",
+			"%s can't be replaced: it is up, at %s", one.Self.Name, at)
+	}
+	return nil
+}
+
 func (s *service) invite(ctx context.Context, etcd *registry, r nameRequest) (Invitation, error) {
 	if !hostName.MatchString(r.Name) {
 		return Invitation{}, refuse("", "%.80q is not the name of a host", r.Name)
@@ -67,7 +82,13 @@ func (s *service) invite(ctx context.Context, etcd *registry, r nameRequest) (In
 	_, _ = rand.Read(t.Secret[:]) // it never fails
 	hash := sha256.Sum256(t.Secret[:])
 	issued := token{Hash: hash[:], Expires: now.Add(tokenLife).UTC().Truncate(time.Second), Generation: st.Generation}
-	all, err := etcd.update(ctx, func(all *records) (change, error) { return all.invite(r.Name, issued, now) })
+	all, err := etcd.update(ctx, func(all *records) (change, error) {
+		c, err := all.invite(r, issued, now)
+		if err == nil {
+			err = s.checkDown(ctx, all.byName[r.Name])
+		}
+		return c, err
+	})
 	if err != nil {
 		return Invitation{}, err
 	}
@@ -80,11 +101,12 @@ func (s *service) invite(ctx context.Context, etcd *registry, r nameRequest) (In
 }
 
 // invite records a token, and forgets some names whose tokens were never used.
-func (r *records) invite(name string, t token, now time.Time) (c change, _ error) {
+func (r *records) invite(asked nameRequest, t token, now time.Time) (c change, _ error) {
 	const mostDeleted = 100 // etcd allows 128 operations in a transaction
+	name := asked.Name
 	one, count := r.byName[name], 0
-	if one.isHost() {
-		return c, refuse(fmt.Sprintf("give the new host another name, or first run `graven cluster remove %s`", name), "the cluster already has a host %s, at %s", name, one.Self.Address)
+	if one.isHost() && !asked.Replace {
+		return c, refuse(fmt.Sprintf("if that host was reinstalled or has a new address, run `graven cluster add %s --replace`; else choose another name", name), "the cluster already has a host %s, at %s", name, one.Self.Address)
 	}
 	for _, other := range r.byName {
 		switch {
@@ -104,9 +126,14 @@ func (r *records) invite(name string, t token, now time.Time) (c change, _ error
 }
 
 // admit returns the record of a host that joins. A host that repeats its request keeps its record.
-func (r *records) admit(j joinRequest, members []member, now time.Time, generation int64) (record, error) {
+func (r *records) admit(j joinRequest, members []member, d daemons, now time.Time, generation int64) (record, error) {
 	one, hash := r.byName[j.Self.Name], sha256.Sum256(j.Secret)
-	again := fmt.Sprintf("get a new token with `graven cluster add %s` on a host of the cluster", j.Self.Name)
+	add := j.Self.Name
+	if one.isHost() {
+		add += " --replace"
+	}
+	again := fmt.Sprintf("get a new token with `graven cluster add %s` on a host of the cluster", add)
+	owner, owned := r.ownerOf(j.Pool, d)
 	other, taken := r.at(j.Self.Address)
 	_, seated := memberAt(members, j.Self.Address)
 	switch {
@@ -120,6 +147,10 @@ func (r *records) admit(j joinRequest, members []member, now time.Time, generati
 		return one, refuse(again, "the token expired on %s", words.Time(one.Token.Expires))
 	case one.Token.Generation != generation:
 		return one, refuse(again, "the token is from before the restore of etcd")
+	case owned && owner.Self.Name != j.Self.Name:
+		return one, refuse(fmt.Sprintf("join with the token of `graven cluster add %s --replace`", owner.Self.Name),
+			"this host has the pool of the host %s", owner.Self.Name)
+	case one.isHost() && one.Self.Address == j.Self.Address:
 	case taken && other.isHost():
 		return one, refuse(fmt.Sprintf("choose another --address, or first run `graven cluster remove %s`", other.Self.Name), "%s is the address of the host %s", j.Self.Address, other.Self.Name)
 	case seated:
@@ -127,24 +158,24 @@ func (r *records) admit(j joinRequest, members []member, now time.Time, generati
 	}
 	one.Self, one.Key, one.Status, one.Token.Used = j.Self, j.Key, present, true
 	one.Joins, one.Stuck = one.Joins+1, time.Time{}
-	one.Self.Joined, one.Self.Daemon = now.UTC(), r.daemonID(j.Self.Name, one.Joins)
+	one.Self.Joined = now.UTC()
+	one.Self.Daemon, one.Succession = r.daemonFor(j.Self.Name, j.Pool, d)
 	return one, nil
 }
 
-// daemonID returns an ID that no host has had: the name, and for a later host of that name also a number.
-func (r *records) daemonID(name string, joins int) string {
-	for ; ; joins++ {
-		id, taken := name, false
-		if joins > 1 {
-			id = fmt.Sprintf("%s-%d", name, joins)
-		}
-		for _, other := range r.byName {
-			taken = taken || other.Self.Daemon == id
-		}
-		if !taken {
-			return id
+// unseat removes the member of a host that a new host at an address replaces.
+func (s *service) unseat(ctx context.Context, etcd *registry, former record, members []member, address netip.Addr) error {
+	if former.Self.Address != address {
+		if err := s.checkDown(ctx, former); err != nil {
+			return err
 		}
 	}
+	if m, seated := memberAt(members, former.Self.Address); seated {
+		if _, err := etcd.MemberRemove(ctx, m.ID); err != nil {
+			return fmt.Errorf("remove the former member on %s: %w", m.Name, err)
+		}
+	}
+	return nil
 }
 
 // checkSource refuses a host that sends from another address than it names, so that a member connects only to its caller.
@@ -165,13 +196,20 @@ func (s *service) check(r *http.Request, j joinRequest) (checked, error) {
 	if err != nil {
 		return checked{}, err
 	}
-	if _, err := v.admit(j, v.members, s.now(), st.Generation); err != nil {
+	d, err := etcd.daemons(r.Context())
+	if err != nil {
+		return checked{}, err
+	}
+	one, err := v.admit(j, v.members, d, s.now(), st.Generation)
+	if err != nil {
 		return checked{}, err
 	}
 	if err := checkSource(r, j.Self.Address); err != nil {
 		return checked{}, err
 	}
-	return s.tryPorts(r.Context(), st.Self.Address, j.Self.Address, votersOf(v.members)), nil
+	answer := s.tryPorts(r.Context(), st.Self.Address, j.Self.Address, votersOf(v.members))
+	answer.Succession = &one.Succession
+	return answer, nil
 }
 
 func (s *service) admit(r *http.Request, j joinRequest) (joined, error) {
@@ -188,12 +226,19 @@ func (s *service) admit(r *http.Request, j joinRequest) (joined, error) {
 		if err != nil {
 			return c, err
 		}
-		one, err := all.admit(j, members, s.now(), st.Generation)
+		d, err := etcd.daemons(r.Context())
+		if err != nil {
+			return c, err
+		}
+		one, err := all.admit(j, members, d, s.now(), st.Generation)
+		if former := all.byName[j.Self.Name]; err == nil && former.isHost() && !former.Token.Used {
+			err = s.unseat(r.Context(), etcd, former, members, j.Self.Address)
+		}
 		if err != nil {
 			return c, err
 		}
 		issued, err := s.certify([]certificate{adminCertificate}, map[string][]byte{adminCertificate.kind: j.Key}, one.Self, all.policy)
-		if answer = (joined{Self: one.Self, Certificate: issued[adminCertificate.kind], Policy: all.policy, Generation: st.Generation}); err == nil && answer.Certificate == nil {
+		if answer = (joined{Self: one.Self, Succession: one.Succession, Certificate: issued[adminCertificate.kind], Policy: all.policy, Generation: st.Generation}); err == nil && answer.Certificate == nil {
 			err = refuse("", "the request has no key")
 		}
 		return change{put: []record{one}}, err

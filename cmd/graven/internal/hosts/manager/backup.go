@@ -52,7 +52,7 @@ func (s *service) keepBackups(ctx context.Context) {
 		if err != nil || !st.KeepsBackups {
 			return nil //nolint:nilerr // the rounds report that
 		}
-		if saved := s.backups(); len(saved) > 0 && s.now().Sub(saved[0].Time) < st.Policy.BackupEvery() {
+		if saved := s.backups(); len(saved) > 0 && s.isCurrent(saved[0], st) {
 			return nil
 		}
 		if failure == nil || time.Since(failed) > s.paced(min(time.Minute, st.Policy.BackupEvery())) { // a full disk fails only after the transfer
@@ -61,6 +61,16 @@ func (s *service) keepBackups(ctx context.Context) {
 		}
 		return failure
 	})
+}
+
+// isCurrent reports whether a backup is recent, and not from before the host's join or the last restore.
+func (h *Host) isCurrent(b Backup, st *state) bool {
+	for _, event := range []time.Time{st.Self.Joined, time.Unix(0, st.Generation)} {
+		if b.Time.Before(event.Truncate(time.Second)) && event.Before(h.now()) { // another host's clock may be ahead
+			return false
+		}
+	}
+	return h.now().Sub(b.Time) < st.Policy.BackupEvery()
 }
 
 // SaveBackup saves a snapshot of etcd on this host, and removes the oldest backups.

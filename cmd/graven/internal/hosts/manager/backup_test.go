@@ -33,8 +33,8 @@ func TestEtcdIsSavedDailyOnSeveralHosts(t *testing.T) {
 	key, err := h[1].clusterKey()
 	must(t, err)
 	newest := h[1].backups()[0].File
-	if revision, err := inspect(newest, key); err != nil || revision == 0 {
-		t.Errorf("the backup has revision %d: %v", revision, err)
+	if saved, err := inspect(newest, key); err != nil || len(saved.hosts()) != 2 {
+		t.Errorf("the backup has %+v: %v", saved.records, err)
 	}
 	if info, err := os.Stat(newest); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the backup is not for root only: %v", err)

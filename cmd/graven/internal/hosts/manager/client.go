@@ -16,6 +16,7 @@ import (
 	"net/url"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
@@ -29,12 +30,15 @@ const (
 
 // client sends requests to managers, from the host's own address and never through a proxy.
 type client struct {
-	http *http.Client
-	port uint16
+	http  *http.Client
+	port  uint16
+	state func() (*state, error)
+	// restored is a host that has told of a later generation. It may be none of the peers.
+	restored atomic.Pointer[netip.Addr]
 }
 
 func (h *Host) newClient(t trust, from netip.Addr, anyTime bool) *client {
-	return &client{port: h.Machine.Ports.Manager, http: &http.Client{Transport: &http.Transport{
+	return &client{port: h.Machine.Ports.Manager, state: h.load, http: &http.Client{Transport: &http.Transport{
 		IdleConnTimeout: time.Minute,
 		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			to, err := netip.ParseAddrPort(address)
@@ -104,12 +108,16 @@ type survey map[netip.Addr]hello
 func (c *client) survey(ctx context.Context, hosts []netip.Addr) survey {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
+	var own greeting
+	if st, err := c.state(); err == nil {
+		own.Generation = st.Generation
+	}
 	answers := survey{}
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for _, to := range hosts {
 		asking.Go(func() {
-			if answer, err := call[hello](ctx, c, to, pathHello, nil); err == nil {
+			if answer, err := call[hello](ctx, c, to, pathHello, own); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				answers[to] = answer
@@ -122,7 +130,11 @@ func (c *client) survey(ctx context.Context, hosts []netip.Addr) survey {
 
 // findMembers surveys a host's peers. If none is a member any more, it also asks the peers' peers.
 func (c *client) findMembers(ctx context.Context, st *state) survey {
-	s := c.survey(ctx, st.Peers)
+	hosts := st.Peers
+	if restored := c.restored.Swap(nil); restored != nil {
+		hosts = append(slices.Clone(hosts), *restored)
+	}
+	s := c.survey(ctx, hosts)
 	if len(s.members(st)) > 0 {
 		return s
 	}
@@ -178,6 +190,9 @@ func callAny[T any](ctx context.Context, c *client, members []netip.Addr, path s
 // ask sends a command's request to the cluster.
 func ask[T any](ctx context.Context, h *Host, path string, request any) (answer T, err error) {
 	st, err := h.loadJoined()
+	if err == nil {
+		err = h.checkAddress(st)
+	}
 	if err != nil {
 		return answer, err
 	}

@@ -61,7 +61,7 @@ func (r *records) dismiss(name string, next status) (change, error) {
 		return change{deleted: []string{name}}, nil
 	}
 	if one.isHost() && !slices.ContainsFunc(r.hosts(), func(other record) bool { return other.Self.Name != name && other.Status == present }) {
-		return change{}, refuse("to give up the whole cluster, uninstall Graven: see docs/operate/hosts.md", "%s is the cluster's last host", name)
+		return change{}, ErrLastHost(name)
 	}
 	if one.isHost() {
 		one.Status = next
@@ -70,6 +70,11 @@ func (r *records) dismiss(name string, next status) (change, error) {
 		one.Token = token{}
 	}
 	return change{put: []record{one}}, nil
+}
+
+// ErrLastHost returns the error for the removal of a cluster's last host.
+func ErrLastHost(name string) error {
+	return refuse("to give up the whole cluster, run `graven cluster leave --force`", "%s is the cluster's last host", name)
 }
 
 // Keep cancels the removal of a host that is handing its seat over. It leaves other hosts as they are.

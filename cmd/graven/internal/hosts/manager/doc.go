@@ -25,5 +25,11 @@
 // A restore begins a new generation with one member. A manager that hears of a later generation stops
 // its etcd and API server, and sets its data aside, so that former members can't form a second
 // majority. At boot it asks its peers before etcd starts. A host that the restored records lack is
-// recorded again if its certificate is valid and it had joined before the restore.
+// recorded again if its certificate is valid and it had joined before the restore. A restore on a new
+// host takes its peers from the backup. Each hello carries the sender's generation, so they find that host.
+//
+// # Hosts that return
+//
+// A host that is down can be replaced under its name, with a new key and any address. Its daemon is
+// known by its pool: with a pool that the cluster takes, the new host keeps the daemon's ID.
 package manager

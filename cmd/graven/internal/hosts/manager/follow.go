@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -110,13 +111,49 @@ func (h *Host) apply(ctx context.Context, st *state, p plan) error {
 	if err := h.takeSeat(ctx, st, p); err != nil {
 		return err
 	}
+	if err := h.noteVoters(ctx, st, votersOf(p.Members)); err != nil {
+		return err
+	}
 	return h.startAgent(ctx, st)
+}
+
+// noteVoters has an agent restarted that knows none of the API servers, and so can't learn of the others.
+func (h *Host) noteVoters(ctx context.Context, st *state, voters []netip.Addr) error {
+	isKnown := func(a netip.Addr) bool { return slices.Contains(st.Voters, a) }
+	if st.Phase == running && len(st.Voters) > 0 && !slices.ContainsFunc(voters, isKnown) {
+		h.Logger.Warn("all API servers have changed; restarting the agent")
+		if err := h.Machine.Services.Stop(ctx, machine.AgentUnit); err != nil {
+			return err
+		}
+		st.Phase = installed
+	}
+	st.Voters = voters
+	return h.save(st)
+}
+
+func (h *Host) installAgent(ctx context.Context, st *state) error {
+	m := h.Machine
+	a, err := m.WithKept(st.Agent)
+	if err != nil {
+		return err
+	}
+	if refused := st.Succession.Refused; refused.Daemon != "" {
+		if err := m.SetPoolAside(refused); err != nil {
+			return err
+		}
+	}
+	kept, err := m.UsedPool(ctx, a)
+	if err != nil {
+		return err
+	}
+	a.PoolBytes = cmp.Or(a.PoolBytes, kept.Bytes)
+	return errors.Join(m.InstallAgent(st.Self.Daemon, st.Self.Address, a), m.WriteClients(), m.Remove(lastFile))
 }
 
 // startAgent starts the agent of a new host. Later rounds leave an agent alone that an operator has stopped.
 func (h *Host) startAgent(ctx context.Context, st *state) error {
 	if st.Phase == admitted {
-		if err := errors.Join(h.Machine.InstallAgent(st.Self.Daemon, st.Self.Address, st.Agent), h.Machine.WriteClients()); err != nil {
+		if err := h.installAgent(ctx, st); err != nil {
 			return err
 		}
 		st.Phase = installed
@@ -134,7 +171,7 @@ func (h *Host) startAgent(ctx context.Context, st *state) error {
 	return h.save(st)
 }
 
-// leave stops the services of a host that the cluster has removed, and deletes its credentials. It
+// leave stops the services of a host, and deletes its credentials. It
 // keeps the pool and the store disks. It returns ErrNoCluster when it has done so.
 func (h *Host) leave(ctx context.Context, st *state) error {
 	st.Phase = leaving
@@ -142,7 +179,7 @@ func (h *Host) leave(ctx context.Context, st *state) error {
 	if err := h.save(st); err != nil {
 		return err
 	}
-	if err := errors.Join(m.Services.Stop(ctx, machine.AgentUnit), h.vacate(ctx, st), h.removeAuthorities()); err != nil {
+	if err := errors.Join(m.Services.Stop(ctx, machine.AgentUnit), h.giveUpMember(ctx, st)); err != nil {
 		return err
 	}
 	secrets := []string{machine.AdminFile, machine.EtcdDir, machine.EtcdCAFile, machine.CAFile}
@@ -152,7 +189,7 @@ func (h *Host) leave(ctx context.Context, st *state) error {
 	if err := m.Remove(secrets...); err != nil {
 		return err
 	}
-	h.Logger.Warn("the cluster has removed this host; its pool and store disks are unchanged")
+	h.Logger.Warn("this host has left the cluster; its pool and store disks are unchanged")
 	if err := m.Remove(machine.StateFile); err != nil {
 		return err
 	}

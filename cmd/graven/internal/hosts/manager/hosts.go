@@ -28,6 +28,7 @@ const (
 // Listed is a host, a name with a valid token, or a removed host.
 type Listed struct {
 	Name               string     `json:"name"`
+	Hostname           string     `json:"hostname,omitempty"` // what the host calls itself today
 	State              string     `json:"state"`
 	Leaving            bool       `json:"leaving,omitempty"`
 	Address            netip.Addr `json:"address,omitzero"`
@@ -39,13 +40,27 @@ type Listed struct {
 	Problem            string     `json:"problem,omitempty"`
 }
 
-// Find returns the host with a name.
+// Find returns the host with a name, or else the only host that has it as its daemon's ID or calls itself so today.
 func (c Cluster) Find(name string) (Listed, bool) {
-	i := slices.IndexFunc(c.Hosts, func(h Listed) bool { return h.Name == name })
-	if i < 0 {
+	var others []Listed
+	for _, h := range c.Hosts {
+		if h.Name == name {
+			return h, true
+		}
+		if h.State != StateRemoved && (h.Daemon == name || isCalled(h.Hostname, name)) {
+			others = append(others, h)
+		}
+	}
+	if len(others) != 1 {
 		return Listed{}, false
 	}
-	return c.Hosts[i], true
+	return others[0], true
+}
+
+// isCalled reports whether a name is a machine's host name, with or without its domain.
+func isCalled(hostname, name string) bool {
+	short, _, _ := strings.Cut(hostname, ".")
+	return strings.EqualFold(name, hostname) || strings.EqualFold(name, short)
 }
 
 // List returns the cluster's hosts, by name.
@@ -70,11 +85,12 @@ func (s *service) list(ctx context.Context, etcd *registry, _ struct{}) (Cluster
 	for i := range c.Hosts {
 		if h, answer := &c.Hosts[i], found[addresses[i]]; answer.Name == h.Name {
 			h.State, h.Version, h.CertificateExpires, h.LastBackup = StateUp, answer.Version, answer.Expires, answer.LastBackup
+			h.Hostname = answer.Hostname
 			h.Problem = cmp.Or(answer.Problem, h.Problem) // the manager's problem may be why etcd does not start
 		}
 	}
 	for name, one := range v.byName {
-		if !one.Token.Used && s.now().Before(one.Token.Expires) {
+		if !one.isHost() && !one.Token.Used && s.now().Before(one.Token.Expires) {
 			c.Hosts = append(c.Hosts, Listed{Name: name, State: StateInvited})
 		} else if one.Status == removed {
 			c.Hosts = append(c.Hosts, Listed{Name: name, State: StateRemoved, Daemon: one.Self.Daemon})

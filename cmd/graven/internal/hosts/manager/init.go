@@ -1,9 +1,11 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -23,12 +25,14 @@ func (h *Host) Init(ctx context.Context, s Setup, p Policy) error {
 		st, err := h.load()
 		switch {
 		case errors.Is(err, ErrNoCluster):
-			st, err = h.beginInit(s, p)
+			st, err = h.beginInit(ctx, s, p)
 		case err != nil:
 		case !st.Founder:
 			err = fault.WithHint(fmt.Errorf("this host has joined a cluster as %s", st.Self.Name), "`graven cluster ls` lists that cluster's hosts")
 		case st.Policy.with(p) != st.Policy:
 			err = fault.WithHint(fault.Invalidf("this host's cluster was set up with other flags"), "repeat the command without them, and then use `graven cluster set`")
+		case s.EtcdPort != 0 && s.EtcdPort != int(h.Machine.Ports.Etcd):
+			err = fault.Invalidf("--etcd-port is %d, but this host's cluster has %d, and keeps it", s.EtcdPort, h.Machine.Ports.Etcd)
 		default:
 			err = checkRepeated(st, s)
 		}
@@ -43,21 +47,54 @@ func (h *Host) Init(ctx context.Context, s Setup, p Policy) error {
 	return h.complete(ctx)
 }
 
-func (h *Host) beginInit(s Setup, p Policy) (*state, error) {
+func (h *Host) shortName() (string, error) {
 	short, _, _ := strings.Cut(h.Machine.Hostname, ".")
-	name, err := CleanName(short)
+	return CleanName(short)
+}
+
+// errFormerAuthority is the error for a host without a cluster that has an authority's key.
+func (h *Host) errFormerAuthority() error {
+	return fault.WithHint(fmt.Errorf("%s has the authority of another cluster", h.Machine.Path(machine.AuthorityDir)),
+		"`graven cluster restore` brings that cluster back; to give it up, move the folder away")
+}
+
+// chooseEtcdPort checks the ports of the first host.
+func (h *Host) chooseEtcdPort(st *state, given int) error {
+	if ports := h.Machine.Ports; given != 0 && given != int(ports.Etcd) {
+		if err := ports.CheckEtcd(given); err != nil {
+			return err
+		}
+		st.Self.EtcdPort = uint16(given)
+	}
+	release, err := h.occupy(st)
+	if _, isTaken := errors.AsType[machine.EtcdPortError](err); isTaken && given == 0 {
+		st.Self.EtcdPort = h.Machine.Ports.SpareEtcd()
+		release, err = h.occupy(st)
+	}
+	if _, isTaken := errors.AsType[machine.EtcdPortError](err); isTaken {
+		return fault.WithHint(err, "name the first of two free ports with --etcd-port")
+	}
+	if err == nil {
+		release()
+	}
+	return err
+}
+
+func (h *Host) beginInit(ctx context.Context, s Setup, p Policy) (*state, error) {
+	name, err := h.shortName()
 	if err != nil {
 		return nil, err
 	}
-	st, err := h.newState(founding, name, s)
+	st, err := h.newState(ctx, founding, name, s)
 	if err != nil {
 		return nil, err
 	}
-	release, err := h.Machine.Occupy(st.Self.Address)
-	if err != nil {
+	if h.hasAuthority() {
+		return nil, h.errFormerAuthority()
+	}
+	if err := cmp.Or(h.inherit(st, succession{Refused: st.pool}), h.chooseEtcdPort(st, s.EtcdPort)); err != nil {
 		return nil, err
 	}
-	release()
 	st.Founder, st.Policy, st.Peers = true, DefaultPolicy().with(p), []netip.Addr{st.Self.Address}
 	st.Self.Daemon, st.Self.Joined = name, h.now().UTC()
 	return st, h.save(st)
@@ -142,5 +179,9 @@ func (h *Host) clusterKey() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("/graven-authority/%x", sha256.Sum256(ca.RawSubjectPublicKeyInfo)), nil
+	return keyOfCluster(ca), nil
+}
+
+func keyOfCluster(ca *x509.Certificate) string {
+	return fmt.Sprintf("/graven-authority/%x", sha256.Sum256(ca.RawSubjectPublicKeyInfo))
 }

@@ -49,7 +49,7 @@ func (h *Host) Join(ctx context.Context, t jointoken.Token, s Setup) error {
 func (h *Host) checkSameCluster(st *state, t jointoken.Token) error {
 	ca, err := h.readCertificate(machine.CAFile)
 	if err != nil || sha256.Sum256(ca.Raw) != t.Authority {
-		return fault.WithHint(fmt.Errorf("this host is %s of another cluster than the token's", st.Self.Name), "first remove it from that cluster with `graven cluster remove %s`", st.Self.Name)
+		return fault.WithHint(fmt.Errorf("this host is %s of another cluster than the token's", st.Self.Name), "first run `graven cluster leave`, with --force if that cluster no longer works")
 	}
 	if st.Self.Name != t.Name {
 		return fault.WithHint(fmt.Errorf("this host is already %s of the cluster, and the token is for %s", st.Self.Name, t.Name), "run the command on %s", t.Name)
@@ -57,35 +57,47 @@ func (h *Host) checkSameCluster(st *state, t jointoken.Token) error {
 	return nil
 }
 
+// checkToken refuses a token for another host or cluster. A host with a pool is also known by its daemon's ID.
+func (h *Host) checkToken(st *state, t jointoken.Token) error {
+	if own := strings.ToLower(h.Machine.Hostname); !isCalled(own, t.Name) && !strings.HasPrefix(st.pool.Daemon+"-", t.Name+"-") {
+		short, _, _ := strings.Cut(own, ".")
+		return fault.WithHint(fmt.Errorf("this host is named %s, and the token is for %s", own, t.Name),
+			"get a token with `graven cluster add %s`, or rename the host with `hostnamectl set-hostname %s`", short, t.Name)
+	}
+	if ca, err := h.readCertificate(gravenAuthority + "/ca.crt"); h.hasAuthority() && (err != nil || sha256.Sum256(ca.Raw) != t.Authority) {
+		return h.errFormerAuthority()
+	}
+	return nil
+}
+
 // enter checks the host, and has a member admit it.
 func (h *Host) enter(ctx context.Context, t jointoken.Token, s Setup) error {
-	own := strings.ToLower(h.Machine.Hostname)
-	if short, _, _ := strings.Cut(own, "."); t.Name != own && t.Name != short {
-		return fault.WithHint(fmt.Errorf("this host is named %s, and the token is for %s", own, t.Name), "get a token with `graven cluster add %s`, or rename the host with `hostnamectl set-hostname %s`", short, t.Name)
-	}
-	st, err := h.newState(joining, t.Name, s)
+	st, err := h.newState(ctx, joining, t.Name, s)
 	if err != nil {
 		return err
 	}
-	release, err := h.Machine.Occupy(st.Self.Address) // so that a member can try the ports
+	if err := h.checkToken(st, t); err != nil {
+		return err
+	}
+	member, err := h.findMember(ctx, t, st)
+	if err != nil {
+		return err
+	}
+	release, err := h.occupy(st) // so that a member can try the ports
 	if err != nil {
 		return err
 	}
 	defer release()
-	member, err := h.findMember(ctx, t, st.Self.Address)
-	if err != nil {
-		return err
-	}
 	c := h.newClient(pinnedTrust(t.Authority), st.Self.Address, false)
 	defer c.close()
 	repeated := h.Machine.Has(machine.StateFile)
-	request := joinRequest{Self: st.Self, Secret: t.Secret[:]}
+	request := joinRequest{Self: st.Self, Secret: t.Secret[:], Pool: st.pool}
 	if repeated {
 		if request.Key, err = h.publicKey(adminCertificate); err != nil {
 			return err
 		}
 	}
-	if st.Peers, err = h.checkWith(ctx, c, member, request); err != nil {
+	if err := h.checkWith(ctx, c, member, request, st); err != nil {
 		return h.withdrawIfRefused(err, repeated)
 	}
 	if err := errors.Join(h.Machine.MakeDir(machine.SettingsDir, machine.Everybody), h.save(st)); err != nil {
@@ -101,6 +113,10 @@ func (h *Host) enter(ctx context.Context, t jointoken.Token, s Setup) error {
 	if err := errors.Join(h.Machine.Write(machine.CAFile, machine.Everybody, answer.Authority), h.Machine.Write(machine.AdminPair+".crt", machine.OnlyRoot, answer.Certificate)); err != nil {
 		return err
 	}
+	if err := h.removeAuthorities(); err != nil { // of a member that has left by force; they come again with a seat
+		return err
+	}
+	st.Succession = answer.Succession
 	st.Phase, st.Self, st.Policy, st.Generation = admitted, answer.Self, answer.Policy, answer.Generation
 	return h.save(st)
 }
@@ -114,14 +130,16 @@ func (h *Host) withdrawIfRefused(err error, repeated bool) error {
 	return err
 }
 
-// findMember returns a member that the token names, whose clock agrees with this host's.
-func (h *Host) findMember(ctx context.Context, t jointoken.Token, from netip.Addr) (netip.Addr, error) {
+// findMember returns a member that the token names, whose clock agrees with this host's, and notes its ports.
+func (h *Host) findMember(ctx context.Context, t jointoken.Token, st *state) (netip.Addr, error) {
+	from := st.Self.Address
 	c := h.newClient(pinnedTrust(t.Authority), from, true)
 	defer c.close()
 	var first error
 	for _, m := range t.Members {
 		theirs, err := call[clock](ctx, c, m.Addr(), pathClock, nil)
 		if err == nil {
+			st.Self.EtcdPort = theirs.EtcdPort
 			return m.Addr(), checkClock(h.now(), theirs.Time, m.Addr())
 		}
 		if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" {
@@ -142,22 +160,27 @@ func checkClock(own, theirs time.Time, member netip.Addr) error {
 		"synchronize the clocks, for example with `timedatectl set-ntp true`, and repeat the command")
 }
 
-// checkWith checks the token, and the ports in both directions. It returns the members.
-func (h *Host) checkWith(ctx context.Context, c *client, member netip.Addr, request joinRequest) ([]netip.Addr, error) {
+// checkWith checks the token, the pool, and the ports in both directions. It notes the members as the host's peers.
+func (h *Host) checkWith(ctx context.Context, c *client, member netip.Addr, request joinRequest, st *state) error {
 	own := request.Self.Address
 	answer, err := call[checked](ctx, c, member, pathCheck, request)
 	if err != nil {
-		return nil, fault.DefaultHint(err, noMemberHint)
+		return fault.DefaultHint(err, noMemberHint)
 	}
 	if err := h.portsError(member, own, answer.Closed); err != nil {
-		return nil, err
+		return err
 	}
-	var members []netip.Addr
 	for _, m := range answer.Members {
 		if err := h.portsError(own, m.Address, closedPorts(ctx, own, m.Address, m.Open)); err != nil {
-			return nil, err
+			return err
 		}
-		members = append(members, m.Address)
+		st.Peers = append(st.Peers, m.Address)
 	}
-	return members, nil
+	if answer.Succession != nil {
+		return h.inherit(st, *answer.Succession)
+	}
+	if request.Pool.Daemon != "" {
+		return fault.WithHint(fmt.Errorf("the manager at %s can't admit a host with a pool", member), "first upgrade all hosts to 0.10.0")
+	}
+	return nil
 }

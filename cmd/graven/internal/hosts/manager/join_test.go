@@ -173,9 +173,9 @@ func TestClosedPortIsNamedWithBothEnds(t *testing.T) {
 	}
 	c := h2.newClient(pinnedTrust(token.Authority), h2.address, false)
 	defer c.close()
-	_, err := h2.checkWith(t.Context(), c, h1.address, joinRequest{Self: self{Name: "h2", Address: h2.address}, Secret: token.Secret[:]})
+	err := h2.checkWith(t.Context(), c, h1.address, joinRequest{Self: self{Name: "h2", Address: h2.address}, Secret: token.Secret[:]}, &state{})
 	wantError(t, err, fmt.Sprintf("%s can't connect to TCP port 17077 (etcd's peers) of %s", h1.address, h2.address))
-	_, err = h2.checkWith(t.Context(), c, h1.address, joinRequest{Self: self{Name: "h2", Address: s.network.Address(9)}, Secret: token.Secret[:]})
+	err = h2.checkWith(t.Context(), c, h1.address, joinRequest{Self: self{Name: "h2", Address: s.network.Address(9)}, Secret: token.Secret[:]}, &state{})
 	wantError(t, err, "arrives from "+h2.address.String())
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/fault"
 )
 
@@ -29,12 +30,19 @@ const (
 const maxMessage = 1 << 20
 
 type clock struct {
-	Time time.Time `json:"time"`
+	Time     time.Time `json:"time"`
+	EtcdPort uint16    `json:"etcd_port,omitempty"`
+}
+
+// greeting is what the sender of a hello says about itself.
+type greeting struct {
+	Generation int64 `json:"generation"`
 }
 
 // hello is what a manager says about its host, without asking etcd.
 type hello struct {
 	Name         string       `json:"name"`
+	Hostname     string       `json:"hostname,omitempty"` // what the host calls itself today
 	Version      string       `json:"version"`
 	Generation   int64        `json:"generation"`
 	Peers        []netip.Addr `json:"peers"`
@@ -46,15 +54,17 @@ type hello struct {
 }
 
 type joinRequest struct {
-	Self   self   `json:"self"`
-	Secret []byte `json:"secret"`
-	Key    []byte `json:"key"` // public, in DER
+	Self   self         `json:"self"`
+	Secret []byte       `json:"secret"`
+	Key    []byte       `json:"key"` // public, in DER
+	Pool   machine.Pool `json:"pool,omitzero"`
 }
 
 // checked says which hosts a new host must reach, and which of its ports the member could not reach.
 type checked struct {
-	Members []listening `json:"members"`
-	Closed  []uint16    `json:"closed"`
+	Members    []listening `json:"members"`
+	Closed     []uint16    `json:"closed"`
+	Succession *succession `json:"succession"` // nil from 0.9.0
 }
 
 // listening has the ports of a host that a member reaches. A host that is down has none.
@@ -64,11 +74,12 @@ type listening struct {
 }
 
 type joined struct {
-	Self        self   `json:"self"`
-	Authority   []byte `json:"authority"` // its certificate
-	Certificate []byte `json:"certificate"`
-	Policy      Policy `json:"policy"`
-	Generation  int64  `json:"generation"`
+	Succession  succession `json:"succession"`
+	Self        self       `json:"self"`
+	Authority   []byte     `json:"authority"` // its certificate
+	Certificate []byte     `json:"certificate"`
+	Policy      Policy     `json:"policy"`
+	Generation  int64      `json:"generation"`
 }
 
 type planRequest struct {
@@ -120,8 +131,9 @@ func votersOf(members []member) (all []netip.Addr) {
 }
 
 type nameRequest struct {
-	Name string `json:"name"`
-	Lost bool   `json:"lost,omitempty"`
+	Name    string `json:"name"`
+	Lost    bool   `json:"lost,omitempty"`
+	Replace bool   `json:"replace,omitempty"`
 }
 
 // refusal is a manager's answer that no other manager would change.

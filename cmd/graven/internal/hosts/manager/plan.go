@@ -69,7 +69,7 @@ func (r *records) readmit(p peer, claimed self, generation int64) (change, error
 	other, taken := r.at(claimed.Address)
 	if p.expired || claimed.Name != p.name || p.leaf.VerifyHostname(claimed.Address.String()) != nil ||
 		!claimed.Joined.Before(time.Unix(0, generation)) || !one.Self.Joined.Before(claimed.Joined) {
-		return change{}, refuse("to add this host anew, stop its services, empty /etc/graven and /var/lib/graven*, and join with a new token", "the cluster has no host %s with this key", p.name)
+		return change{}, refuse(returnHint(p.name), "the cluster has no host %s with this key", p.name)
 	}
 	var c change
 	if taken && other.isHost() && other.Self.Name != p.name { // it was removed before this host took its address

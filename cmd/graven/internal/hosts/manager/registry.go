@@ -49,6 +49,8 @@ type record struct {
 	Token  token  `json:"token,omitzero"`  // the newest
 	// Stuck is when the host's learner was last found stuck; zero once the host may have a seat again.
 	Stuck time.Time `json:"stuck_at,omitzero"`
+	// Succession is kept for a join that is repeated.
+	Succession succession `json:"succession,omitzero"`
 }
 
 type token struct {

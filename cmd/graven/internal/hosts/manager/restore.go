@@ -1,8 +1,11 @@
 package manager
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
@@ -30,6 +33,10 @@ type Restore struct {
 	// this host's member if that is newer and FromBackup is not set.
 	File       string
 	FromBackup bool
+	// Authority is a copy of the authorities' folder, for a host that lacks it.
+	Authority string
+	// Setup is for a host that is not part of a cluster.
+	Setup Setup
 	// Confirm is called before anything changes.
 	Confirm func(Source) error
 	// Warn is told of backups that can't be used.
@@ -41,18 +48,27 @@ type Restore struct {
 func (h *Host) Restore(ctx context.Context, r Restore) error {
 	err := h.locked(ctx, func() error {
 		st, err := h.load()
-		if err == nil && st.Phase != restoring {
+		begins := errors.Is(err, ErrNoCluster) && (r.File != "" || r.Authority != "" || h.hasAuthority())
+		switch {
+		case begins:
+			st, err = h.beginAsNewHost(ctx, r)
+		case errors.Is(err, ErrNoCluster):
+			err = fault.WithHint(err, "to restore a cluster here, run `graven cluster restore FILE --authority FOLDER`")
+		case err == nil && st.Phase != restoring:
 			st, err = h.loadJoined()
 		}
 		if err != nil {
 			return err
 		}
-		if err := h.useAuthority(st); err != nil {
+		if err := cmp.Or(checkRepeated(st, r.Setup), h.checkAddress(st)); err != nil {
+			return err
+		}
+		if err := h.useAuthority(st, r.Authority); err != nil {
 			return err
 		}
 		c := h.newClient(h.ownTrust(), st.Self.Address, false)
 		defer c.close()
-		if st.Phase != restoring || r.File != "" {
+		if st.Phase != restoring || r.File != "" && !begins {
 			if err := h.beginRestore(ctx, c, st, r); err != nil {
 				return err
 			}
@@ -65,20 +81,33 @@ func (h *Host) Restore(ctx context.Context, r Restore) error {
 	return h.complete(ctx)
 }
 
-// useAuthority also prepares a host to which an operator has copied the authorities' folder.
-func (h *Host) useAuthority(st *state) error {
-	both, err := h.readAuthorities()
+// useAuthority also prepares a host for which an operator has a copy of the authorities' folder.
+func (h *Host) useAuthority(st *state, dir string) error {
+	both, err := h.givenAuthorities(dir)
 	if err != nil {
-		return fault.WithHint(errors.New("this host does not have the authority's key, because it was not a member of etcd"),
-			"run the command on a member's host, or first copy %s from a member's host or from your copy", machine.AuthorityDir)
+		return err
 	}
-	if own, err := h.Machine.Read(machine.CAFile); err != nil || string(own) != string(both.Graven.Cert) {
-		return fmt.Errorf("%s is of another cluster than %s", machine.AuthorityDir, machine.CAFile)
+	if !h.isOwnAuthority(both) {
+		return fault.WithHint(fmt.Errorf("%s is the authority of another cluster", cmp.Or(dir, machine.AuthorityDir)),
+			"name a copy of this cluster's authority; to restore that other cluster here, first run `graven cluster leave --force`")
 	}
 	if err := h.installAuthorities(both); err != nil {
 		return err
 	}
 	return h.renewOwn(st)
+}
+
+// isOwnAuthority compares an authority with that of the host, or on a new host with that of the chosen backup.
+func (h *Host) isOwnAuthority(both authorities) bool {
+	pair, err := tls.X509KeyPair(both.Graven.Cert, both.Graven.Key)
+	if err != nil {
+		return false
+	}
+	if own, err := h.readCertificate(machine.CAFile); err == nil {
+		return own.Equal(pair.Leaf)
+	}
+	_, err = inspect(h.Machine.Path(restoreFile), keyOfCluster(pair.Leaf))
+	return err == nil
 }
 
 // hasMajority reports whether a member on any known host has a leader. It does not rely on the managers.
@@ -144,16 +173,26 @@ func (h *Host) restore(ctx context.Context, c *client, st *state) error {
 	if err := h.startAlone(ctx, st, "", func(all *records) (change, error) { return all.afterRestore(st, key), nil }); err != nil {
 		return err
 	}
-	st.Phase = running
+	st.endRestore()
 	if err := h.save(st); err != nil {
 		return err
 	}
 	return m.Remove(restoreFile)
 }
 
+func (st *state) endRestore() {
+	if st.Phase = running; st.IsNew {
+		st.Phase, st.IsNew = admitted, false
+	}
+}
+
 // afterRestore records the restoring host, which may have joined after the backup.
 func (r *records) afterRestore(st *state, key []byte) change {
-	c := change{policy: st.Policy, put: []record{{Self: st.Self, Status: present, Key: key, Joins: max(1, r.byName[st.Self.Name].Joins)}}}
+	own := r.byName[st.Self.Name]
+	if !bytes.Equal(own.Key, key) {
+		own.Joins++
+	}
+	c := change{policy: st.Policy, put: []record{{Self: st.Self, Status: present, Key: key, Joins: own.Joins}}}
 	if other, ok := r.at(st.Self.Address); ok && other.isHost() && other.Self.Name != st.Self.Name {
 		other.Status = removed
 		c.put = append(c.put, other)
@@ -168,7 +207,7 @@ func (h *Host) awaitStandDown(ctx context.Context, c *client, st *state) error {
 		for address, answer := range c.survey(ctx, st.Peers) {
 			switch {
 			case answer.Generation > st.Generation:
-				st.Phase = running
+				st.endRestore()
 				return errors.Join(fmt.Errorf("%s has begun a later restore, which counts", answer.Name), h.save(st))
 			case answer.Generation < st.Generation && answer.Serving && address != st.Self.Address:
 				late = answer.Name

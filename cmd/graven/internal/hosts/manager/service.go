@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -48,7 +49,7 @@ func (h *Host) Run(ctx context.Context, ready func()) error {
 	}
 	ln, err := net.Listen("tcp", netip.AddrPortFrom(st.Self.Address, h.Machine.Ports.Manager).String())
 	if err != nil {
-		return err
+		return cmp.Or(h.checkAddress(st), err)
 	}
 	s := &service{Host: h, client: h.newClient(h.ownTrust(), st.Self.Address, false), problems: map[string]string{}}
 	defer s.close()
@@ -130,7 +131,7 @@ func (s *service) repeat(ctx context.Context, work string, pause time.Duration, 
 
 func (s *service) routes() http.Handler {
 	mux := http.NewServeMux()
-	handle(mux, pathClock, func(*http.Request, struct{}) (clock, error) { return clock{s.now()}, nil })
+	handle(mux, pathClock, s.clock)
 	handle(mux, pathCheck, s.check)
 	handle(mux, pathJoin, s.admit)
 	handle(mux, pathHello, s.hello)
@@ -207,7 +208,15 @@ func asAdmin[Request, Answer any](s *service, f func(context.Context, *registry,
 	}
 }
 
-func (s *service) hello(r *http.Request, _ struct{}) (hello, error) {
+func (s *service) clock(*http.Request, struct{}) (clock, error) {
+	st, err := s.load()
+	if err != nil {
+		return clock{}, err
+	}
+	return clock{s.now(), st.Self.EtcdPort}, nil
+}
+
+func (s *service) hello(r *http.Request, g greeting) (hello, error) {
 	if _, err := s.caller(r); err != nil {
 		return hello{}, err
 	}
@@ -215,7 +224,10 @@ func (s *service) hello(r *http.Request, _ struct{}) (hello, error) {
 	if err != nil {
 		return hello{}, err
 	}
-	answer := hello{Name: st.Self.Name, Version: s.Version, Generation: st.Generation, Peers: st.Peers, Serving: st.Seat.Serving, HasAuthority: s.hasAuthority()}
+	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && g.Generation > st.Generation {
+		s.client.restored.Store(new(from.Addr().Unmap()))
+	}
+	answer := hello{Name: st.Self.Name, Hostname: s.Machine.Hostname, Version: s.Version, Generation: st.Generation, Peers: st.Peers, Serving: st.Seat.Serving, HasAuthority: s.hasAuthority()}
 	if own, err := s.readCertificate(machine.AdminPair + ".crt"); err == nil {
 		answer.Expires = own.NotAfter
 	}

@@ -27,26 +27,62 @@ type Setup struct {
 	Address       netip.Addr
 	ChooseAddress func() (netip.Addr, error)
 	Agent         machine.Agent
+	// EtcdPort is for Init. If it is 0, etcd gets its usual ports, or spare ones if those are taken.
+	EtcdPort int
 }
 
 // newState checks a host that has no state yet. It changes nothing.
-func (h *Host) newState(p phase, name string, s Setup) (*state, error) {
-	if err := h.Machine.CheckUnused(s.Agent); err != nil {
+func (h *Host) newState(ctx context.Context, p phase, name string, s Setup) (*state, error) {
+	a, err := h.Machine.WithKept(s.Agent)
+	if err != nil {
 		return nil, err
 	}
+	if err := h.Machine.CheckUnused(a); err != nil {
+		return nil, err
+	}
+	st := &state{Phase: p, Agent: s.Agent, Self: self{Name: name, Address: s.Address, Zone: a.Labels["zone"], Rack: a.Labels["rack"]}}
+	if st.pool, err = h.Machine.UsedPool(ctx, a); err != nil {
+		return nil, err
+	}
+	if st.pool.Daemon != "" && !a.KeepData {
+		return nil, fault.WithHint(fmt.Errorf("--pool %s has data: it is the pool of daemon %s", a.Pool, st.pool.Daemon),
+			"add --keep-data to use it, or name a new pool")
+	}
 	if !s.Address.IsValid() {
-		var err error
-		if s.Address, err = s.ChooseAddress(); err != nil {
+		if st.Self.Address, err = s.ChooseAddress(); err != nil {
 			return nil, err
 		}
 	}
-	return &state{Phase: p, Agent: s.Agent, Self: self{Name: name, Address: s.Address, Zone: s.Agent.Labels["zone"], Rack: s.Agent.Labels["rack"]}}, nil
+	return st, h.Machine.CheckAddress(st.Self.Address)
+}
+
+// occupy listens on the ports of a new host until release is called.
+func (h *Host) occupy(st *state) (release func(), _ error) {
+	h.usePorts(st)
+	return h.Machine.Occupy(st.Self.Address)
+}
+
+// checkAddress returns an error if the host has lost the address by which the cluster knows it.
+func (h *Host) checkAddress(st *state) error {
+	if err := h.Machine.CheckAddress(st.Self.Address); !fault.Declares(err, fault.ErrInvalid) {
+		return nil
+	}
+	return fault.WithHint(fmt.Errorf("this host no longer has the address %s, by which the cluster knows it", st.Self.Address),
+		"give it that address again; or %s", moveHint(st))
+}
+
+// moveHint says how a host gets a new address.
+func moveHint(st *state) string {
+	if st.Seat.Serving && len(st.Voters) == 1 {
+		return "run `graven cluster leave --force`, and then `graven cluster restore --keep-data`"
+	}
+	return returnHint(st.Self.Name)
 }
 
 // checkRepeated refuses a repeated command whose flags differ from those of the first command.
 func checkRepeated(st *state, s Setup) error {
 	if s.Address.IsValid() && s.Address != st.Self.Address {
-		return fault.WithHint(fault.Invalidf("--address is %s, but this host was set up with %s", s.Address, st.Self.Address), "to change a host's address, remove the host and add it again")
+		return fault.WithHint(fault.Invalidf("--address is %s, but this host was set up with %s", s.Address, st.Self.Address), "to change the address, %s", moveHint(st))
 	}
 	if !reflect.ValueOf(s.Agent).IsZero() && !reflect.DeepEqual(s.Agent, st.Agent) {
 		return fault.WithHint(fault.Invalidf("this host was set up with other disks or labels"), "repeat the command without these flags, and then change %s", machine.AgentFile)
@@ -70,6 +106,9 @@ func (h *Host) complete(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := h.checkAddress(st); err != nil {
+		return err
+	}
 	if err := h.Machine.Services.Start(ctx, machine.ManagerUnit); err != nil {
 		return err
 	}
@@ -79,7 +118,7 @@ func (h *Host) complete(ctx context.Context) error {
 		p, err := h.round(ctx, c, func() {})
 		switch {
 		case errors.Is(err, ErrNoCluster):
-			return fault.WithHint(errors.New("the cluster has removed this host"), "to add it anew, move its data away, and repeat the command with a new token")
+			return fault.WithHint(errors.New("the cluster has removed this host"), "to add it anew, join with a new token and --keep-data")
 		case isRefusal(err), err == nil && (p.Settled || time.Since(begun) > h.paced(settleTimeout)):
 			return err
 		case time.Since(begun) > startTimeout:

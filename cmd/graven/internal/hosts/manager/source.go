@@ -1,14 +1,18 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"slices"
+	"strings"
+	"time"
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -36,41 +40,60 @@ type candidate struct {
 func (h *Host) choose(ctx context.Context, c *client, st *state, found survey, r Restore) (Source, error) {
 	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
 	defer cancel()
-	var best *Source
-	var revision int64
-	for _, one := range h.candidates(c, st, found, r) {
-		var err error
-		if revision, err = h.fetch(ctx, one, chosenFile); err == nil {
-			best = &one.Source
-			break
-		}
-		if r.File != "" {
-			return Source{}, fault.WithHint(fmt.Errorf("can't restore %s: %w", r.File, err), "the backups are in %s on the members' hosts", machine.BackupDir)
-		}
-		r.Warn(fmt.Errorf("can't use the backup of %s on %s: %w", words.Time(one.Time), one.Host, err))
+	best, saved, err := h.firstUsable(ctx, h.candidates(c, st, found, r), r)
+	if err != nil {
+		return Source{}, err
 	}
 	if r.File == "" && !r.FromBackup && st.Seat.Serving && h.Machine.HasEtcdData() {
 		const copied = chosenFile + ".member"
 		defer func() { _ = h.Machine.Remove(copied) }() // the next restore replaces it anyway
 		own := h.ownMember(st)
-		switch newest, err := h.fetch(ctx, own, copied); {
+		switch member, err := h.fetch(ctx, own, copied); {
 		case err != nil:
 			r.Warn(fmt.Errorf("can't use the data of this host's member: %w", err))
-		case best == nil || newest >= revision || best.Time.UnixNano() < st.Generation: // each generation counts its own revisions
+		case best == nil || member.newest >= saved.newest || best.Time.UnixNano() < st.Generation: // each generation counts its own revisions
 			return own.Source, os.Rename(h.Machine.Path(copied), h.Machine.Path(chosenFile))
 		}
 	}
 	if best == nil {
-		return Source{}, fault.WithHint(errors.New("no host that is up has a usable backup of etcd"), "name a backup's file; without any, adopt the volumes into a new cluster: see docs/operate/adopt.md")
+		return Source{}, errNoBackup()
 	}
 	return *best, nil
 }
 
-// fetch copies a source to a file of the machine, verifies it, and returns its revision.
-func (h *Host) fetch(ctx context.Context, one candidate, to string) (int64, error) {
+func errNoBackup() error {
+	return fault.WithHint(errors.New("no host that is up has a usable backup of etcd"),
+		"name a backup's file; without any, adopt the volumes into a new cluster: see docs/operate/adopt.md")
+}
+
+// firstUsable copies the first usable candidate to chosenFile. The source is nil if there is none.
+func (h *Host) firstUsable(ctx context.Context, all []candidate, r Restore) (*Source, contents, error) {
+	for _, one := range all {
+		saved, err := h.fetch(ctx, one, chosenFile)
+		if err == nil {
+			return &one.Source, saved, nil
+		}
+		if r.File != "" {
+			return nil, saved, fault.WithHint(fmt.Errorf("can't restore %s: %w", r.File, err),
+				"the backups are in %s on the members' hosts", machine.BackupDir)
+		}
+		r.Warn(fmt.Errorf("can't use the backup of %s on %s: %w", words.Time(one.Time), cmp.Or(one.Host, "this host"), err))
+	}
+	return nil, contents{}, nil
+}
+
+// contents is what a restore needs to know about a snapshot.
+type contents struct {
+	*records
+	daemons daemons
+	newest  int64 // revision
+}
+
+// fetch copies a source to a file of the machine, and verifies it.
+func (h *Host) fetch(ctx context.Context, one candidate, to string) (contents, error) {
 	from, err := one.open(ctx)
 	if err != nil {
-		return 0, err
+		return contents{}, err
 	}
 	defer from.Close()
 	err = h.Machine.WriteFrom(to, machine.OnlyRoot, func(w io.Writer) error {
@@ -85,20 +108,20 @@ func (h *Host) fetch(ctx context.Context, one candidate, to string) (int64, erro
 		return err
 	})
 	if errors.Is(err, errDamagedSnapshot) {
-		return 0, errDamagedSnapshot // without the name of the copy
+		return contents{}, errDamagedSnapshot // without the name of the copy
 	}
 	if err != nil {
-		return 0, err
+		return contents{}, err
 	}
 	marker, err := h.clusterKey()
 	if err != nil {
-		return 0, err
+		return contents{}, err
 	}
 	return inspect(h.Machine.Path(to), marker)
 }
 
-// inspect returns the revision of a snapshot that is whole and has a key.
-func inspect(path, key string) (revision int64, err error) {
+// inspect returns the contents of a snapshot that is whole and has a key.
+func inspect(path, key string) (found contents, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if recover() != nil { // that is how bbolt reports some damage
@@ -107,25 +130,39 @@ func inspect(path, key string) (revision int64, err error) {
 	}()
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true})
 	if err != nil {
-		return 0, errDamagedSnapshot
+		return contents{}, errDamagedSnapshot
 	}
 	defer db.Close()
-	isOurs := false
+	values := map[string][]byte{}
 	err = db.View(func(tx *bbolt.Tx) error {
 		return tx.Bucket([]byte("key")).ForEach(func(_, value []byte) error {
 			var kv mvccpb.KeyValue
 			err := proto.Unmarshal(value, &kv)
-			revision, isOurs = max(revision, kv.ModRevision), isOurs || string(kv.Key) == key
+			found.newest = max(found.newest, kv.ModRevision)
+			switch name := string(kv.Key); {
+			case kv.ModRevision == 0: // a deletion
+				delete(values, name)
+			case name == key || isDaemonKey(name) || name == policyKey || strings.HasPrefix(name, hostKeys):
+				values[name] = kv.Value
+			}
 			return err
 		})
 	})
-	switch {
+	switch _, isOurs := values[key]; {
 	case err != nil:
-		return 0, errDamagedSnapshot
+		return contents{}, errDamagedSnapshot
 	case !isOurs:
-		return 0, errors.New("it is a snapshot of another cluster")
+		return contents{}, errors.New("it is a snapshot of another cluster than the authority's")
 	}
-	return revision, nil
+	found.records, found.daemons = &records{byName: map[string]record{}}, daemons{}
+	for name, value := range values {
+		if isDaemonKey(name) {
+			err = cmp.Or(err, found.daemons.add(name, value))
+		} else if name != key {
+			err = cmp.Or(err, found.add(name, value, 0))
+		}
+	}
+	return found, err
 }
 
 // ownMember is the database of the host's member. That does not change while etcd has no majority.
@@ -144,6 +181,9 @@ func (h *Host) candidates(c *client, st *state, found survey, r Restore) (all []
 		b := Backup{File: r.File}
 		if info, err := os.Stat(r.File); err == nil {
 			b.Time = info.ModTime().UTC()
+		}
+		if at, err := time.Parse(backupName, filepath.Base(r.File)); err == nil { // a copy has a later time
+			b.Time = at
 		}
 		return []candidate{file(b)}
 	}

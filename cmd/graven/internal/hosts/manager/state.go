@@ -50,11 +50,14 @@ const (
 	installed phase = "installed" // the agent has its disks and settings
 	running   phase = "running"
 	restoring phase = "restoring" // restore has begun
-	leaving   phase = "leaving"   // the cluster has removed the host
+	leaving   phase = "leaving"   // the cluster has removed the host, or leave has begun
 )
 
 // stateVersion is the format of the state file and of the records in etcd.
 const stateVersion = 1
+
+// portsVersion is the format of a state file with EtcdPort, which 0.9.0 would ignore.
+const portsVersion = 2
 
 // state is the content of the state file.
 type state struct {
@@ -73,6 +76,15 @@ type state struct {
 	Seat  seat         `json:"seat"`
 	// KeepsBackups says that the host saves etcd.
 	KeepsBackups bool `json:"keeps_backups"`
+	// Voters are the hosts whose API servers the settings files name.
+	Voters     []netip.Addr `json:"voters,omitempty"`
+	Succession succession   `json:"succession,omitzero"`
+	// IsNew says that a restoring host has no agent yet.
+	IsNew bool `json:"is_new,omitempty"`
+	// Forced says that a leaving host was not removed by its cluster.
+	Forced bool `json:"forced,omitempty"`
+
+	pool machine.Pool // what a new host has
 }
 
 // self describes a host.
@@ -83,6 +95,8 @@ type self struct {
 	Rack    string     `json:"rack,omitempty"`
 	Daemon  string     `json:"daemon_id"`
 	Joined  time.Time  `json:"joined"`
+	// EtcdPort is the cluster's port for etcd's clients, which that for its peers follows; 0 for the usual ports.
+	EtcdPort uint16 `json:"etcd_port,omitempty"`
 }
 
 // seat is the member of etcd that the host runs; zero if it runs none.
@@ -108,10 +122,18 @@ func (h *Host) load() (*state, error) {
 	if err := json.Unmarshal(b, &st); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", h.Machine.Path(machine.StateFile), err)
 	}
-	if st.V != stateVersion {
-		return nil, fault.WithHint(fmt.Errorf("%s has format %d, and this program knows %d", h.Machine.Path(machine.StateFile), st.V, stateVersion), "install the newer release again")
+	if st.V != stateVersion && st.V != portsVersion {
+		return nil, fault.WithHint(fmt.Errorf("%s has format %d, and this program knows %d", h.Machine.Path(machine.StateFile), st.V, portsVersion), "install the newer release again")
 	}
+	h.usePorts(&st)
 	return &st, nil
+}
+
+// usePorts gives the machine the cluster's ports. Only a process's first call changes them.
+func (h *Host) usePorts(st *state) {
+	if p, port := &h.Machine.Ports, st.Self.EtcdPort; port != 0 && port != p.Etcd {
+		p.Etcd, p.EtcdPeer = port, port+1
+	}
 }
 
 // loadJoined is load for a host whose command has come so far that the manager can go on alone.
@@ -121,13 +143,15 @@ func (h *Host) loadJoined() (*state, error) {
 		return nil, err
 	}
 	if command, ok := map[phase]string{founding: "init", joining: "join", restoring: "restore"}[st.Phase]; ok {
-		return nil, fault.WithHint(fmt.Errorf("`graven cluster %s` has not ended on this host", command), "repeat that command")
+		return nil, fault.WithHint(fmt.Errorf("`graven cluster %s` has not ended on this host", command), "repeat that command, or give up with `graven cluster leave --force`")
 	}
 	return st, nil
 }
 
 func (h *Host) save(st *state) error {
-	st.V = stateVersion
+	if st.V = stateVersion; st.Self.EtcdPort != 0 {
+		st.V = portsVersion
+	}
 	b, err := json.MarshalIndent(st, "", "  ")
 	if err != nil {
 		return err
