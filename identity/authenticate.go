@@ -60,13 +60,18 @@ type Authenticator struct {
 	TLS    *TLS    // verifies client certificates; nil: the server accepts none
 	Tokens *Tokens // nil: the server accepts none
 	JWTs   *JWTs   // nil: the server accepts none
+	// ClusterTokens are accepted besides Tokens; see LoadClusterTokens.
+	ClusterTokens *Tokens
 }
 
 // FileProblems reads the files again, and returns an error for each that is unreadable or invalid.
 func (a *Authenticator) FileProblems() []error {
 	var all []error
 	if a.TLS != nil {
-		all = append(all, a.TLS.problem())
+		all = append(all, a.TLS.problem(), a.TLS.revoked.problem())
+	}
+	if a.ClusterTokens != nil {
+		all = append(all, a.ClusterTokens.file.problem())
 	}
 	if a.Tokens != nil {
 		all = append(all, a.Tokens.file.problem())
@@ -82,7 +87,7 @@ func (a *Authenticator) FileProblems() []error {
 // certificate is ignored; Key is always that of the connection.
 //
 // Identify verifies the certificate for each request instead of once in the handshake, for
-// two reasons: a certificate that expires or whose authority is removed stops working at
+// two reasons: a certificate that expires, is revoked, or loses its authority stops working at
 // once, even on an open connection; and a client with a token may use a certificate that no
 // authority has signed.
 //
@@ -126,6 +131,8 @@ func (a *Authenticator) byToken(authorization string) (Principal, error) {
 	switch {
 	case !strings.EqualFold(scheme, "Bearer") || token == "":
 		return Principal{}, tokenInvalid("the header must be Authorization: Bearer TOKEN")
+	case strings.HasPrefix(token, TokenPrefix) && a.ClusterTokens != nil && (a.Tokens == nil || a.ClusterTokens.has(token)):
+		return a.ClusterTokens.find(token)
 	case strings.HasPrefix(token, TokenPrefix) && a.Tokens != nil:
 		return a.Tokens.find(token)
 	case strings.HasPrefix(token, TokenPrefix):
@@ -147,6 +154,9 @@ func (t *TLS) Verify(chain []*x509.Certificate) (Principal, error) {
 	}
 	if err := verifyChain(chain, pool, t.now(), x509.ExtKeyUsageClientAuth); err != nil {
 		return Principal{}, fmt.Errorf("identity: client certificate refused: %w", err)
+	}
+	if err := t.checkCertificate(chain[0]); err != nil {
+		return Principal{}, err
 	}
 	return OfCertificate(chain[0])
 }

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"math/big"
 	"net"
+	"net/url"
 	"time"
 )
 
@@ -80,6 +81,9 @@ type Request struct {
 	// Validity is DefaultCertificateValidity if zero. The certificate never outlives the
 	// authority.
 	Validity time.Duration
+	// HostKey, unless empty, is the Thumbprint of the key of the host that gets the certificate. A
+	// revocation of that key also revokes this certificate.
+	HostKey string
 }
 
 func (r Request) check() error {
@@ -137,6 +141,9 @@ func (a *Authority) Certify(r Request, key crypto.PublicKey) ([]byte, error) {
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		URIs:        r.Principal.URIs(),
+	}
+	if r.HostKey != "" {
+		template.URIs = append(template.URIs, &url.URL{Scheme: "urn", Opaque: hostURN + r.HostKey})
 	}
 	for _, h := range r.Hosts {
 		if ip := net.ParseIP(h); ip != nil {

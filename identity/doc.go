@@ -13,6 +13,12 @@
 // authenticated again. Authority issues certificates for clusters without a public
 // key infrastructure.
 //
+// # Revocation
+//
+// The file beside Files.CA whose name also has the ending .revoked lists revoked certificates. It
+// need not exist. TLS.Verify and the configurations for clients refuse these certificates, and
+// TLS.OnRevoked lets a server end their open connections.
+//
 // # Concurrency
 //
 // A Principal must not be changed once it is in a context. A TLS and the

@@ -141,10 +141,34 @@ func (f Files) parse(c contents, now time.Time) (*material, error) {
 	return m, nil
 }
 
-// parsePool parses the certificates of authorities. It refuses a file with anything else in
-// it, so that it detects a truncated file.
+// ReadCertificates reads a file that has at least one certificate, and nothing else. It verifies none of them.
+func ReadCertificates(path string) ([]*x509.Certificate, error) {
+	b, err := readBounded(path)
+	if err != nil {
+		return nil, err
+	}
+	all, err := parseCertificates(readPEM(b, certBlock))
+	if err != nil {
+		return nil, fmt.Errorf("identity: %s: %w", path, err)
+	}
+	return all, nil
+}
+
+// parsePool parses the certificates of authorities.
 func parsePool(text []byte) (*x509.CertPool, error) {
-	pool, n := x509.NewCertPool(), 0
+	all, err := parseCertificates(text)
+	if err != nil {
+		return nil, err
+	}
+	pool := x509.NewCertPool()
+	for _, cert := range all {
+		pool.AddCert(cert)
+	}
+	return pool, nil
+}
+
+// parseCertificates refuses a file with anything else in it, so that it detects a truncated file.
+func parseCertificates(text []byte) (all []*x509.Certificate, _ error) {
 	for {
 		var block *pem.Block
 		if block, text = pem.Decode(text); block == nil {
@@ -155,18 +179,17 @@ func parsePool(text []byte) (*x509.CertPool, error) {
 		}
 		cert, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
-			return nil, fmt.Errorf("certificate %d: %w", n+1, err)
+			return nil, fmt.Errorf("certificate %d: %w", len(all)+1, err)
 		}
-		pool.AddCert(cert)
-		n++
+		all = append(all, cert)
 	}
-	if n == 0 {
+	if len(all) == 0 {
 		return nil, errors.New("contains no certificate in PEM")
 	}
 	if bytes.Contains(text, []byte("-----BEGIN")) {
-		return nil, fmt.Errorf("the data after certificate %d is damaged", n)
+		return nil, fmt.Errorf("the data after certificate %d is damaged", len(all))
 	}
-	return pool, nil
+	return all, nil
 }
 
 var errEarly = errors.New("the certificate is not valid")

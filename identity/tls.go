@@ -13,6 +13,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/gravenio/graven/internal/revocation"
 )
 
 // TLS provides the TLS configurations of a server or a client. All use TLS 1.3. It reads
@@ -25,6 +27,7 @@ type TLS struct {
 	log       *slog.Logger
 	now       func() time.Time
 	anonymous *tls.Certificate // self-signed certificate of a client without one in files; nil: none
+	revoked   *revoked
 
 	mu      sync.Mutex
 	seen    [sha256.Size]byte // hash of the contents that were read last, valid or not
@@ -34,6 +37,7 @@ type TLS struct {
 	invalid error             // why the contents that were read last are invalid
 	early   bool              // the certificate in those contents was not valid yet
 	client  *tls.Config       // for is; nil until CurrentClient is called
+	listed  *revocation.List  // when client was made
 	is      *material         // the last valid contents
 	// servers are the server configurations for is, by type of client authentication. They
 	// are reused, because crypto/tls caches data in them.
@@ -90,7 +94,11 @@ func load(f Files, log *slog.Logger, now func() time.Time) (*TLS, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &TLS{files: f, log: log, now: now, seen: c.sum(), is: m}, nil
+	list, err := loadRevoked(f.CA, log)
+	if err != nil {
+		return nil, err
+	}
+	return &TLS{files: f, log: log, now: now, revoked: list, seen: c.sum(), is: m}, nil
 }
 
 // current returns the files' parsed contents, or the last valid ones.
@@ -198,6 +206,9 @@ func (t *TLS) server(clients tls.ClientAuthType) *tls.Config {
 		// A resumed session would skip the check against the present authorities.
 		SessionTicketsDisabled: true,
 	}
+	if clients >= tls.VerifyClientCertIfGiven { // other servers call Verify, and can tell the client the reason
+		c.VerifyConnection = t.checkPeer
+	}
 	if t.servers == nil {
 		t.servers = map[tls.ClientAuthType]*tls.Config{}
 	}
@@ -211,12 +222,13 @@ func (t *TLS) server(clients tls.ClientAuthType) *tls.Config {
 func (t *TLS) Client(host string) *tls.Config { return t.clientWith(t.current(), host) }
 
 // CurrentClient is Client without a host, for apiclient.Options.CurrentTLS. It returns the same
-// configuration until the files change.
+// configuration until the files or the list of revoked certificates change.
 func (t *TLS) CurrentClient() *tls.Config {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.refresh(); t.client == nil {
-		t.client = t.clientWith(t.is, "")
+	t.refresh()
+	if list := t.revoked.list(0); t.client == nil || list != t.listed {
+		t.client, t.listed = t.clientWith(t.is, ""), list
 	}
 	return t.client
 }
@@ -226,6 +238,7 @@ func (t *TLS) clientWith(m *material, host string) *tls.Config {
 		MinVersion:           tls.VersionTLS13,
 		ServerName:           host,
 		RootCAs:              m.pool,
+		VerifyConnection:     t.checkPeer,
 		GetClientCertificate: t.clientCertificate,
 	}
 }
@@ -239,7 +252,7 @@ func (t *TLS) ClientOf(role Role, name string) *tls.Config {
 		GetClientCertificate: t.clientCertificate,
 		InsecureSkipVerify:   true, //nolint:gosec // VerifyConnection does it, without the host.
 		VerifyConnection: func(s tls.ConnectionState) error {
-			return verifyParty(s.PeerCertificates, pool, role, name, t.now())
+			return cmp.Or(verifyParty(s.PeerCertificates, pool, role, name, t.now()), t.checkPeer(s))
 		},
 	}
 }

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -9,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -194,17 +196,37 @@ func LoadTokens(path string, log *slog.Logger) (*Tokens, error) {
 	return &Tokens{file: file, now: time.Now}, nil
 }
 
-// find returns the token's principal. Its run time does not depend on the token.
-func (t *Tokens) find(token string) (Principal, error) {
+// ClusterTokensName is the token file that `graven cluster` keeps beside the file of the authorities.
+const ClusterTokensName = "cluster-tokens"
+
+// LoadClusterTokens is LoadTokens for the file ClusterTokensName, which need not exist yet.
+func LoadClusterTokens(f Files, log *slog.Logger) (*Tokens, error) {
+	file := &watched[[]Entry]{
+		path: filepath.Join(filepath.Dir(f.CA), ClusterTokensName), log: cmp.Or(log, slog.Default()), parse: ParseTokens, optional: true, meanwhile: tokensRefused,
+	}
+	if err := file.load(); err != nil {
+		return nil, err
+	}
+	return &Tokens{file: file, now: time.Now}, nil
+}
+
+// entryOf returns the token's entry, or nil. Its run time does not depend on the token.
+func entryOf(entries []Entry, token string) (found *Entry) {
 	hash := sha256.Sum256([]byte(token))
-	var found *Entry
-	file := t.file.current()
-	entries := file.value
 	for i := range entries {
 		if subtle.ConstantTimeCompare(hash[:], entries[i].Hash[:]) == 1 {
 			found = &entries[i]
 		}
 	}
+	return found
+}
+
+func (t *Tokens) has(token string) bool { return entryOf(t.file.current().value, token) != nil }
+
+// find returns the token's principal.
+func (t *Tokens) find(token string) (Principal, error) {
+	file := t.file.current()
+	found := entryOf(file.value, token)
 	if found == nil && file.stale {
 		return Principal{}, tokenInvalid("this server does not know it, and can't use its present token file")
 	}

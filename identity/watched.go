@@ -3,7 +3,9 @@ package identity
 import (
 	"cmp"
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"sync"
@@ -14,9 +16,11 @@ import (
 // or parsed, it keeps the last valid ones, says that they are stale, and logs an error once. It is
 // safe for concurrent use.
 type watched[T any] struct {
-	path  string
-	log   *slog.Logger
-	parse func([]byte) (T, error)
+	path      string
+	log       *slog.Logger
+	parse     func([]byte) (T, error)
+	optional  bool   // a missing file counts as empty
+	meanwhile string // what holds while the file can't be used, for the log
 
 	mu      sync.Mutex
 	at      stamp
@@ -47,20 +51,30 @@ type stamp struct {
 const mtimeResolution = 3 * time.Second
 
 func watch[T any](path string, log *slog.Logger, parse func([]byte) (T, error)) (*watched[T], error) {
-	w := &watched[T]{path: path, log: log, parse: parse}
+	w := &watched[T]{path: path, log: log, parse: parse, meanwhile: tokensRefused}
+	return w, w.load()
+}
+
+const tokensRefused = "tokens that it may have revoked are refused"
+
+// load reads the file for the first time.
+func (w *watched[T]) load() error {
 	at, b, err := w.read()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if w.value, err = parse(b); err != nil {
-		return nil, fmt.Errorf("identity: %s: %w", path, err)
+	if w.value, err = w.parse(b); err != nil {
+		return fmt.Errorf("identity: %s: %w", w.path, err)
 	}
 	w.at, w.seen = at, sha256.Sum256(b)
-	return w, nil
+	return nil
 }
 
 func (w *watched[T]) read() (stamp, []byte, error) {
 	info, err := os.Stat(w.path)
+	if w.optional && errors.Is(err, fs.ErrNotExist) {
+		return stamp{}, nil, nil
+	}
 	if err != nil {
 		return stamp{}, nil, fmt.Errorf("identity: %w", err)
 	}
@@ -73,7 +87,7 @@ func (w *watched[T]) read() (stamp, []byte, error) {
 func (w *watched[T]) changed() bool {
 	info, err := os.Stat(w.path)
 	old := w.at.info
-	return err != nil || w.at.fresh || !os.SameFile(info, old) || info.Size() != old.Size() ||
+	return err != nil || old == nil || w.at.fresh || !os.SameFile(info, old) || info.Size() != old.Size() ||
 		!info.ModTime().Equal(old.ModTime())
 }
 
@@ -101,7 +115,7 @@ func (w *watched[T]) problem() error {
 func (w *watched[T]) refresh() {
 	at, b, err := w.read()
 	if err != nil && (w.readErr == nil || w.readErr.Error() != err.Error()) {
-		w.log.Error("file can't be read; tokens that it may have revoked are refused", "file", w.path, "error", err)
+		w.log.Error("file can't be read; "+w.meanwhile, "file", w.path, "error", err)
 	}
 	if w.readErr = err; err != nil {
 		return
@@ -114,7 +128,7 @@ func (w *watched[T]) refresh() {
 	value, err := w.parse(b)
 	if err != nil {
 		w.invalid, w.text = fmt.Errorf("identity: %s: %w", w.path, err), b
-		w.log.Error("file has changed and is invalid; tokens that it may have revoked are refused", "file", w.path, "error", err)
+		w.log.Error("file has changed and is invalid; "+w.meanwhile, "file", w.path, "error", err)
 		return
 	}
 	w.value, w.invalid, w.text = value, nil, nil
