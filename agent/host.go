@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/rdmaio"
 )
@@ -49,6 +50,10 @@ func (s host) hello(ctx context.Context, h *rdmaio.Hello) (*target, rdmaio.Welco
 	if a.stopped.Load() {
 		return nil, rdmaio.Welcome{}, refuse(rdmaio.ErrLost, "daemon %s is leaving", a.id)
 	}
+	holder := grant.HolderOf(h.Grant)
+	if err := a.checkHolder(holder); err != nil {
+		return nil, rdmaio.Welcome{}, grantError(err)
+	}
 	replica, key, created, err := s.replica(ctx, h)
 	if err != nil {
 		return nil, rdmaio.Welcome{}, err
@@ -65,6 +70,7 @@ func (s host) hello(ctx context.Context, h *rdmaio.Hello) (*target, rdmaio.Welco
 		a: a, hosted: replica, term: h.Term, grant: sha256.Sum256([]byte(h.Grant)), key: key,
 		cheap: self.Kind != pmemlog.KindFile,
 	}
+	t.endIfRevoked(holder)
 	replica.admit(t, h.ReadOnly)
 	a.metrics.sessions.Add(1)
 	return t, rdmaio.Welcome{

@@ -37,7 +37,7 @@ func (a *Agent) observability() http.Handler {
 		mux.Handle(method+" /metrics", metrics)
 		mux.HandleFunc(method+" /healthz", a.answerHealth)
 	}
-	return mux
+	return a.refuseRevoked(mux)
 }
 
 func (a *Agent) answerHealth(w http.ResponseWriter, _ *http.Request) {

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -176,6 +177,10 @@ type Options struct {
 	// names, and readers need a grant, too. With nil, sessions are neither encrypted nor
 	// authenticated.
 	TLS *tls.Config
+
+	// Revocations says which certificates are revoked. The agent refuses the grants that were
+	// issued to them, and ends their sessions. With nil, none are.
+	Revocations *identity.TLS
 
 	// CertificateExpires returns when the certificate of TLS expires, for the metrics; nil
 	// without one.

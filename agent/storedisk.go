@@ -241,7 +241,7 @@ func (d *storeDisk) open(ctx context.Context) (*copies.Disk, error) {
 	d.disk, d.stop = disk, func() { cancel(); <-done }
 	d.mu.Unlock()
 	disk.OnDescriptionRead(func() { signal(d.news) }) // the answer to a report has the changed descriptions
-	h := copies.Guarded(disk, d.a.storeTrust)
+	h := copies.GuardedWith(disk, d.a.storeTrust, d.a.checkHolder)
 	d.serving.Store(&h)
 	signal(d.removes) // those that were cut off
 	return disk, nil

@@ -23,6 +23,7 @@ type target struct {
 	key     string // the client's, from the grant
 	cheap   bool
 	end     end
+	unwatch func() // undoes endIfRevoked; may be nil
 	closed  sync.Once
 	fenced  atomic.Bool
 }
@@ -204,6 +205,9 @@ func (t *target) Close() {
 	t.closed.Do(func() {
 		t.hosted.leave(t) // first, so that the grace time has begun when the ring becomes spare
 		t.session.Close()
+		if t.unwatch != nil {
+			t.unwatch()
+		}
 		if t.hosted.writer.CompareAndSwap(t, nil) {
 			t.a.writersChanged()
 		}

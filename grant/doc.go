@@ -30,10 +30,10 @@
 // # On the wire
 //
 // A compact JWT (RFC 7519) with the header {"alg":"EdDSA","kid":…,"typ":"JWT"}
-// and the claims cluster, log_id, epoch, nonce, replicas, rights, period and
+// and the claims cluster, log_id, epoch, nonce, replicas, rights, period, holder and
 // client_key as Claims has them; a grant to read has no epoch and nonce. A key ID is
 // the first 16 hexadecimal digits of the SHA-256 of the public key; a client key is
 // all 64 of the SHA-256 of a SubjectPublicKeyInfo. The token is at most
 // MaxTokenBytes long. A store grant has the claims cluster, volume_id, log_id, write, read, snapshots, owners,
-// period and client_key as StoreClaims has them.
+// period, holder and client_key as StoreClaims has them.
 package grant

@@ -64,6 +64,9 @@ type Claims struct {
 	// ClientKey is the key that the client's connection must use, in the form that the
 	// function ClientKey returns; "" for any client, which daemons accept only without TLS.
 	ClientKey string `json:"client_key,omitempty"`
+	// Holder describes the certificate with which the client has asked, so that daemons can refuse
+	// the grant when that is revoked; "" for none. An older daemon ignores it.
+	Holder string `json:"holder,omitempty"`
 }
 
 // Replica returns the replica with this ID, if the grant covers it.
@@ -200,6 +203,16 @@ func Verify(token string, keys Keys) (Claims, error) {
 		return Claims{}, err
 	}
 	return c.Claims, nil
+}
+
+// HolderOf returns the Holder of a grant for a log. It verifies nothing, so the result can only be a
+// reason to refuse the grant.
+func HolderOf(token string) string {
+	var c tokenClaims
+	if len(token) <= MaxTokenBytes {
+		_, _, _ = parser.ParseUnverified(token, &c) // Verify refuses a malformed token
+	}
+	return c.Holder
 }
 
 // verify checks the signature of a token, and decodes its claims into c, which it does not check.

@@ -26,9 +26,10 @@ type StoreClaims struct {
 	Snapshots []string `json:"snapshots,omitempty"`
 	// Owners are those of the volume; zero in a grant of an older server.
 	Owners Owners `json:"owners,omitzero"`
-	// Period and ClientKey are as in Claims.
+	// Period, ClientKey and Holder are as in Claims.
 	Period    uint64 `json:"period"`
 	ClientKey string `json:"client_key,omitempty"`
+	Holder    string `json:"holder,omitempty"`
 }
 
 // Check returns an error that wraps ErrMalformed if a claim is missing or out of range.

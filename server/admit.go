@@ -119,6 +119,8 @@ func (s *Server) admit(next http.Handler) http.Handler {
 			s.fail(w, r, err)
 			return
 		}
+		ctx, stop := s.watchRevocation(ctx, r)
+		defer stop()
 		next.ServeHTTP(w, r.WithContext(ctx))
 	})
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/revocation"
 )
 
 // A connection keeps the client's certificate from its handshake, however often the client's files
@@ -20,6 +22,7 @@ const expiringConnectionTime = time.Minute
 
 // connection is what the requests of one connection share.
 type connection struct {
+	conn  net.Conn
 	since time.Time
 	once  sync.Once
 	owner string              // of the certificate
@@ -28,8 +31,8 @@ type connection struct {
 
 type connectionKey struct{}
 
-func withConnection(ctx context.Context, _ net.Conn) context.Context {
-	return context.WithValue(ctx, connectionKey{}, &connection{since: time.Now()})
+func withConnection(ctx context.Context, conn net.Conn) context.Context {
+	return context.WithValue(ctx, connectionKey{}, &connection{conn: conn, since: time.Now()})
 }
 
 // followCertificate notes the certificate of a request, and ends the connection if the client should
@@ -56,5 +59,29 @@ func (s *Server) followCertificate(w http.ResponseWriter, r *http.Request, refus
 	}
 	if end {
 		w.Header().Set("Connection", "close") // in HTTP/2, this sends GOAWAY
+	}
+}
+
+// watchRevocation ends a long request, such as a download, when its certificate is revoked. The
+// context names that certificate, for the grants that the request gets.
+func (s *Server) watchRevocation(ctx context.Context, r *http.Request) (_ context.Context, stop func()) {
+	if infoOf(r).principal.Via != identity.ViaCertificate {
+		return ctx, func() {}
+	}
+	holder := identity.HolderOf(r.TLS.PeerCertificates[0])
+	ctx, cancel := context.WithCancel(revocation.WithHolder(ctx, holder))
+	unwatch := s.certificates.own.OnRevoked(holder, func(error) {
+		if c, ok := ctx.Value(connectionKey{}).(*connection); ok {
+			c.cut()
+		}
+		cancel()
+	})
+	return ctx, func() { unwatch(); cancel() }
+}
+
+// cut closes the connection below TLS, which would wait for the client.
+func (c *connection) cut() {
+	if secured, ok := c.conn.(*tls.Conn); ok {
+		_ = secured.NetConn().Close() // it may be closed already
 	}
 }

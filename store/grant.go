@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/revocation"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -85,21 +86,21 @@ func (g *granting) rules(length time.Duration, has uint64) GrantRules {
 }
 
 // write returns a grant to write the log in its newest epoch. key is the client's, or "".
-func (g *granting) write(cluster, logID string, rec *schema.LogRecord, key string) (string, error) {
-	c := claimsOf(cluster, logID, rec, key)
+func (g *granting) write(ctx context.Context, cluster, logID string, rec *schema.LogRecord, key string) (string, error) {
+	c := claimsOf(ctx, cluster, logID, rec, key)
 	c.Rights, c.Epoch, c.Nonce = grant.RightWrite, rec.Epoch, rec.Nonce
 	return g.sign(c)
 }
 
 // read returns a grant to read the log's replicas.
-func (g *granting) read(cluster, logID string, rec *schema.LogRecord, key string) (string, error) {
-	c := claimsOf(cluster, logID, rec, key)
+func (g *granting) read(ctx context.Context, cluster, logID string, rec *schema.LogRecord, key string) (string, error) {
+	c := claimsOf(ctx, cluster, logID, rec, key)
 	c.Rights = grant.RightRead
 	return g.sign(c)
 }
 
-func claimsOf(cluster, logID string, rec *schema.LogRecord, key string) grant.Claims {
-	c := grant.Claims{Cluster: cluster, LogID: logID, ClientKey: key}
+func claimsOf(ctx context.Context, cluster, logID string, rec *schema.LogRecord, key string) grant.Claims {
+	c := grant.Claims{Cluster: cluster, LogID: logID, ClientKey: key, Holder: revocation.HolderIn(ctx)}
 	for _, r := range rec.Replicas {
 		c.Replicas = append(c.Replicas, grant.Replica{ReplicaID: r.ReplicaID, DaemonID: r.DaemonID, State: string(r.State)})
 	}
@@ -165,7 +166,7 @@ func (s *Store) GrantRead(ctx context.Context, log, key string) (*ReadGrant, err
 	if err != nil {
 		return nil, err
 	}
-	token, err := g.read(ident.clusterID, l.id, &l.rec, key)
+	token, err := g.read(ctx, ident.clusterID, l.id, &l.rec, key)
 	if err != nil {
 		return nil, err
 	}

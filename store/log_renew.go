@@ -33,7 +33,7 @@ func (s *Store) Renew(ctx context.Context, w WriterRef) (*RenewAnswer, error) {
 		s.log.Debug("a writer's report on its replicas was not recorded", "log", w.Log, "error", err)
 	}
 	s.noteActivity(&w)
-	return s.renewed(w, ttl, read)
+	return s.renewed(ctx, w, ttl, read)
 }
 
 // recordCopies records which replicas hold all that the writer has committed, if that has changed.
@@ -72,7 +72,7 @@ func (v *View) reportsChange(w *WriterRef) bool {
 // renewed returns the answer to a writer whose lease was renewed. read is the log as read from
 // etcd, or nil if the view had the lease. If the view is older than read, the replica set is taken
 // from read.
-func (s *Store) renewed(w WriterRef, ttl time.Duration, read *logEntries) (*RenewAnswer, error) {
+func (s *Store) renewed(ctx context.Context, w WriterRef, ttl time.Duration, read *logEntries) (*RenewAnswer, error) {
 	a, logID, rec := s.view.renewal(w)
 	a.LeaseTTL, a.RenewEvery = ttl, ttl/3
 	if read != nil && a.Revision < read.log.ModRevision {
@@ -92,7 +92,7 @@ func (s *Store) renewed(w WriterRef, ttl time.Duration, read *logEntries) (*Rene
 	if err != nil {
 		return nil, err
 	}
-	a.Grant, err = g.write(ident.clusterID, logID, rec, cmp.Or(w.ClientKey, rec.ClientKey))
+	a.Grant, err = g.write(ctx, ident.clusterID, logID, rec, cmp.Or(w.ClientKey, rec.ClientKey))
 	return a, err
 }
 

@@ -234,7 +234,7 @@ func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner
 	if err != nil {
 		return nil, err
 	}
-	answer, err := s.openAnswer(o, g, l.id, &rec)
+	answer, err := s.openAnswer(ctx, o, g, l.id, &rec)
 	if err != nil {
 		return nil, err
 	}
@@ -299,8 +299,8 @@ func (o *opening) next(l *logEntries) (schema.LogRecord, schema.WriterRecord, er
 	return rec, schema.WriterRecord{Header: schema.NewHeader(), Writer: w, TTLSeconds: rec.TTLSeconds, KeepsClones: o.keepsClones}, nil
 }
 
-func (s *Store) openAnswer(o *opening, g *granting, logID string, rec *schema.LogRecord) (*OpenAnswer, error) {
-	token, err := g.write(o.ident.clusterID, logID, rec, rec.ClientKey)
+func (s *Store) openAnswer(ctx context.Context, o *opening, g *granting, logID string, rec *schema.LogRecord) (*OpenAnswer, error) {
+	token, err := g.write(ctx, o.ident.clusterID, logID, rec, rec.ClientKey)
 	if err != nil {
 		return nil, err
 	}

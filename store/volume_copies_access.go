@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/revocation"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -44,7 +45,7 @@ func (s *Store) ChangeCopies(ctx context.Context, idOrName string, r ChangeCopie
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	use := copyUse{key: r.Writer.ClientKey}
+	use := copyUse{key: r.Writer.ClientKey, holder: revocation.HolderIn(ctx)}
 	var c *copyChange
 	err := etcd.Retry(ctx, fmt.Errorf("copies of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		v, err := s.readVolume(ctx, idOrName)
@@ -81,6 +82,7 @@ type copyUse struct {
 	owners   grant.Owners
 	write    bool
 	key      string // the client's, or ""
+	holder   string // of the client's certificate, or ""
 }
 
 // ownersAt returns the owners that a record names, as a grant has them.
@@ -146,7 +148,7 @@ func (s *Store) copySet(c *copyChange, use *copyUse) (*CopySet, error) {
 	out.Copies, out.Origins, snapshots = s.view.t.copiesWithOrigins(use.volumeID, c.record, use.origin)
 	out.Parts = s.view.t.furtherParts(use.volumeID, c.record, slices.Sorted(maps.Keys(snapshots)))
 	s.view.mu.RUnlock()
-	claims := grant.StoreClaims{Cluster: use.ident.clusterID, VolumeID: use.volumeID, Read: idsOfCopies(out.Origins), Owners: use.owners, ClientKey: use.key}
+	claims := grant.StoreClaims{Cluster: use.ident.clusterID, VolumeID: use.volumeID, Read: idsOfCopies(out.Origins), Owners: use.owners, ClientKey: use.key, Holder: use.holder}
 	if own := idsOfCopies(out.Copies); use.write {
 		claims.Write, claims.LogID = own, use.logID
 	} else {
@@ -172,7 +174,7 @@ func (s *Store) copySet(c *copyChange, use *copyUse) (*CopySet, error) {
 
 // claimsFor returns the client's rights to a further part. snapshot limits them if the part belongs to an origin.
 func (u *copyUse) claimsFor(p *VolumePart, snapshot string) grant.StoreClaims {
-	claims := grant.StoreClaims{Cluster: u.ident.clusterID, VolumeID: u.volumeID, Owners: u.owners, ClientKey: u.key}
+	claims := grant.StoreClaims{Cluster: u.ident.clusterID, VolumeID: u.volumeID, Owners: u.owners, ClientKey: u.key, Holder: u.holder}
 	switch ids := idsOfCopies(p.Copies); {
 	case p.VolumeID != u.volumeID:
 		claims.Read, claims.Snapshots = ids, slices.Repeat([]string{snapshot}, len(ids))

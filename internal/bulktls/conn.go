@@ -19,6 +19,8 @@ type Conn struct {
 	*tls.Conn
 	wire    *wire
 	writing sync.Mutex
+	// OnClose, unless nil, is called by each Close. Set it before the connection is shared.
+	OnClose func()
 }
 
 // New returns one side of a connection: side is tls.Client or tls.Server.
@@ -61,7 +63,12 @@ func (c *Conn) WriteAll(buffers ...[]byte) error {
 }
 
 // Close never waits for the peer.
-func (c *Conn) Close() error { return c.wire.Close() }
+func (c *Conn) Close() error {
+	if c.OnClose != nil {
+		c.OnClose()
+	}
+	return c.wire.Close()
+}
 
 // wire is the connection below TLS.
 type wire struct {

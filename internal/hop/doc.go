@@ -3,7 +3,7 @@
 // # What it promises
 //
 // A gateway accepts only peers that know its secret, which the control plane gives to daemons. With TLS, a proxy sends that secret only
-// to the peer with the gateway's key.
+// to the peer with the gateway's key. A gateway refuses a proxy that presents a revoked certificate, but requires no certificate.
 //
 // # What it assumes
 //

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/bulktls"
 	"github.com/gravenio/graven/internal/roster"
 )
@@ -30,8 +31,8 @@ type Hello struct {
 	Address string `json:"address"`
 }
 
-// Dial connects to a gateway. key is the digest of its TLS key, or "" for no TLS.
-func Dial(ctx context.Context, network, address, key string, hello Hello) (net.Conn, error) {
+// Dial connects to a gateway. key is the digest of its TLS key, or "" for no TLS. own has the proxy's certificate, or is nil.
+func Dial(ctx context.Context, network, address, key string, own *identity.TLS, hello Hello) (net.Conn, error) {
 	text, err := json.Marshal(hello)
 	if err != nil {
 		return nil, err
@@ -43,7 +44,11 @@ func Dial(ctx context.Context, network, address, key string, hello Hello) (net.C
 		return nil, err
 	}
 	if key != "" {
-		secured := bulktls.New(conn, tls.Client, pinned(key))
+		config := pinned(key)
+		if own != nil {
+			config.GetClientCertificate = own.CurrentClient().GetClientCertificate
+		}
+		secured := bulktls.New(conn, tls.Client, config)
 		conn, err = secured, secured.HandshakeContext(ctx)
 	}
 	if err == nil {
@@ -69,15 +74,24 @@ func pinned(key string) *tls.Config {
 	}
 }
 
-// Greet is the gateway's side of Dial. cert is nil for no TLS. The caller closes conn after an error.
-func Greet(conn net.Conn, cert *tls.Certificate, secret string) (net.Conn, Hello, error) {
+// Greet is the gateway's side of Dial. cert is nil for no TLS. Unless revocations is nil, the connection ends
+// when the proxy's certificate is revoked. The caller closes the returned connection, also after an error.
+func Greet(raw net.Conn, cert *tls.Certificate, revocations *identity.TLS, secret string) (net.Conn, Hello, error) {
+	conn := raw
 	_ = conn.SetDeadline(time.Now().Add(setupTime)) // if that fails, so does the read
 	if cert != nil {
 		conn = bulktls.New(conn, tls.Server, &tls.Config{
 			MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{*cert}, SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true,
+			ClientAuth: tls.RequestClientCert, // a proxy of 0.9.0 sends none
 		})
 	}
 	hello, err := readHello(conn, secret)
+	if secured, ok := conn.(*bulktls.Conn); ok && err == nil && revocations != nil {
+		if chain := secured.ConnectionState().PeerCertificates; len(chain) > 0 {
+			holder := identity.HolderOf(chain[0])
+			secured.OnClose, err = revocations.OnRevoked(holder, func(error) { _ = raw.Close() }), revocations.CheckHolder(holder)
+		}
+	}
 	return conn, hello, cmp.Or(err, conn.SetDeadline(time.Time{}))
 }
 

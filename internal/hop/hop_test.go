@@ -26,7 +26,7 @@ func TestBothSidesAreChecked(t *testing.T) {
 	defer wait.Background(t.Context(), func(ctx context.Context) {
 		wait.Accept(ctx, ln, func(raw net.Conn) {
 			defer raw.Close()
-			if conn, hello, err := Greet(raw, &cert, "s"); err == nil {
+			if conn, hello, err := Greet(raw, &cert, nil, "s"); err == nil {
 				_, _ = conn.Write(bytes.Repeat([]byte(hello.Client), 300_000)) // many records, and several batches
 			}
 		})
@@ -34,7 +34,7 @@ func TestBothSidesAreChecked(t *testing.T) {
 	key := grant.ClientKey(cert.Leaf)
 	for given, want := range map[[2]string]int{{key, "s"}: 300_000, {key, "guess"}: 0, {"other", "s"}: 0, {"", "s"}: 0} {
 		var got []byte
-		if conn, err := Dial(t.Context(), "tcp", ln.Addr().String(), given[0], Hello{Secret: given[1], Client: "abc"}); err == nil {
+		if conn, err := Dial(t.Context(), "tcp", ln.Addr().String(), given[0], nil, Hello{Secret: given[1], Client: "abc"}); err == nil {
 			got, _ = io.ReadAll(conn)
 			_ = conn.Close()
 		}

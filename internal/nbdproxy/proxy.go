@@ -52,7 +52,9 @@ type Options struct {
 	// TLS, unless nil, is required of clients. Identify then says who has connected.
 	TLS      *tls.Config
 	Identify func(*tls.ConnectionState) (identity.Principal, error)
-	Logger   *slog.Logger
+	// Revocations, unless nil, says when the connection of a certificate has to end.
+	Revocations *identity.TLS
+	Logger      *slog.Logger
 }
 
 type proxy struct {

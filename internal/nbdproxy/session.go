@@ -45,6 +45,7 @@ type session struct {
 }
 
 func (s *session) serve(ctx context.Context) {
+	defer func() { _ = s.conn.Close() }() // startTLS replaces conn
 	if err := s.negotiate(ctx); err != nil {
 		if s.dropServer(); ctx.Err() == nil && !errors.Is(err, io.EOF) {
 			s.warn(s.client, err)
@@ -186,6 +187,12 @@ func (s *session) startTLS(ctx context.Context, m message) error {
 	s.client.Principal, s.stranger = s.Identify(&state)
 	if s.client.Name = s.client.Principal.Name; len(state.PeerCertificates) > 0 {
 		s.client.Certificate = state.PeerCertificates[0]
+	}
+	if client := s.client; s.Revocations != nil && s.stranger == nil && client.Certificate != nil {
+		secured.OnClose = s.Revocations.OnRevoked(identity.HolderOf(client.Certificate), func(why error) {
+			s.warn(client, why)
+			_ = secured.NetConn().Close() // the session notices
+		})
 	}
 	return nil
 }

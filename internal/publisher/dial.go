@@ -158,7 +158,7 @@ func (t target) dialGateway(ctx context.Context, route *openapi.ProxyRoute) (*nb
 	if route.DaemonID == t.daemonID {
 		network, address, key = "unix", t.socketOf(route.EntryID), ""
 	}
-	conn, err := hop.Dial(ctx, network, address, key, hop.Hello{Secret: route.Gateway.Secret, Client: t.client.Name, Address: t.client.Address})
+	conn, err := hop.Dial(ctx, network, address, key, t.tls, hop.Hello{Secret: route.Gateway.Secret, Client: t.client.Name, Address: t.client.Address})
 	if err != nil {
 		return nil, err
 	}

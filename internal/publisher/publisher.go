@@ -63,7 +63,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		if proxy.TLS, err = o.TLS.Server(tls.RequestClientCert); err != nil {
 			return err
 		}
-		proxy.TLS, proxy.Identify = withTLS12(proxy.TLS), r.identify
+		proxy.TLS, proxy.Identify, proxy.Revocations = withTLS12(proxy.TLS), r.identify, o.TLS
 	}
 	g := &gateways{Options: &o, routes: r, running: map[string]bool{}}
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))

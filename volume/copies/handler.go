@@ -31,8 +31,9 @@ const (
 
 // handler serves a disk over HTTP.
 type handler struct {
-	disk  *Disk
-	trust Trust // nil: all clients may do everything
+	disk        *Disk
+	trust       Trust              // nil: all clients may do everything
+	checkHolder func(string) error // nil: no certificate is revoked
 	// verified has the claims of grants whose signature was verified, by digest.
 	verified *lru.Cache[string, grant.StoreClaims]
 	puts     chan struct{} // has an element for each PUT that runs
@@ -51,19 +52,24 @@ type handler struct {
 
 // Guarded returns the disk's HTTP interface for clients with store grants; see the package's description. The server needs a
 // ReadHeaderTimeout and an IdleTimeout, but no ReadTimeout and no WriteTimeout: large objects may take long on a slow line.
-func Guarded(d *Disk, t Trust) http.Handler { return newHandler(d, t, silence) }
+func Guarded(d *Disk, t Trust) http.Handler { return GuardedWith(d, t, nil) }
+
+// GuardedWith is Guarded, and also refuses each request for whose grant's holder checkHolder returns an error.
+func GuardedWith(d *Disk, t Trust, checkHolder func(holder string) error) http.Handler {
+	return newHandler(d, t, checkHolder, silence)
+}
 
 // Handler is Guarded without grants: each client that can connect may do everything.
-func Handler(d *Disk) http.Handler { return newHandler(d, nil, silence) }
+func Handler(d *Disk) http.Handler { return newHandler(d, nil, nil, silence) }
 
-func newHandler(d *Disk, trust Trust, silence time.Duration) http.Handler {
+func newHandler(d *Disk, trust Trust, checkHolder func(string) error, silence time.Duration) http.Handler {
 	verified, err := lru.New[string, grant.StoreClaims](maxVerified)
 	firsts, other := lru.New[format.ID, *peerPart](maxPeerVolumes)
 	if err = errors.Join(err, other); err != nil {
 		panic(err) // only for a size below 1
 	}
 	h := &handler{
-		disk: d, trust: trust, verified: verified, puts: make(chan struct{}, maxPuts), pieces: make(chan struct{}, maxPieces),
+		disk: d, trust: trust, checkHolder: checkHolder, verified: verified, puts: make(chan struct{}, maxPuts), pieces: make(chan struct{}, maxPieces),
 		guard: scope.New(), firsts: firsts, excerpts: make(chan struct{}, maxExcerpts), silence: silence,
 		filling: make(chan struct{}, maxFills), begun: time.Now(), answers: newAnswerBuffers(),
 	}

@@ -37,7 +37,7 @@ func raw(t *testing.T, c *Client, method, name, header string, body []byte) (net
 func TestSilentClients(t *testing.T) {
 	t.Parallel()
 	d := withCopy(t)
-	impatient, ended := newHandler(d, nil, time.Second), make(chan struct{}, 2)
+	impatient, ended := newHandler(d, nil, nil, time.Second), make(chan struct{}, 2)
 	c := serve(t, d, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() { ended <- struct{}{} }()
 		impatient.ServeHTTP(w, r)

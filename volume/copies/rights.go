@@ -19,7 +19,7 @@ type Trust func() (keys grant.Ring, cluster string, period uint64)
 
 // permit returns an ErrRights if the client may not use the copy. To change something, it needs a grant in any case; to read, only with TLS,
 // as for replicas. A grant must be fresh when the copy sees it first. Then it stays valid, so that an outage of the control plane stops nobody,
-// until the volume has other owners.
+// until the volume has other owners, or the certificate of its holder is revoked.
 func (x *exchange) permit(write bool) error {
 	if x.h.trust == nil || !write && x.r.TLS == nil {
 		return nil
@@ -40,6 +40,11 @@ func (x *exchange) permit(write bool) error {
 			return fmt.Errorf("%w: %w", ErrRights, err)
 		}
 		x.h.verified.Add(digest, claims)
+	}
+	if x.h.checkHolder != nil {
+		if err := x.h.checkHolder(claims.Holder); err != nil {
+			return fmt.Errorf("%w: %w", ErrRights, err)
+		}
 	}
 	x.log, x.snapshot = claims.LogID, claims.Snapshot(x.r.PathValue("copy"))
 	own := claims.VolumeID == x.volume()

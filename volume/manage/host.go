@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/ports"
@@ -21,6 +22,8 @@ type HostOptions struct {
 	Socket, Listen string
 	// TLS encrypts the connections of other proxies.
 	TLS bool
+	// Revocations, unless nil, says which proxies have revoked certificates.
+	Revocations *identity.TLS `json:"-"`
 	// PageCache and NoStaging are those of [GatewayOptions].
 	PageCache, NoStaging bool
 }
@@ -32,7 +35,7 @@ func (m *Manager) Host(ctx context.Context, o HostOptions) (err error) {
 	if err != nil {
 		return err
 	}
-	h, transfers := gateway.Hosting{DaemonID: o.Agent.DaemonID, VolumeID: o.VolumeID, EntryID: o.EntryID, TLS: o.TLS}, ports.Default()
+	h, transfers := gateway.Hosting{DaemonID: o.Agent.DaemonID, VolumeID: o.VolumeID, EntryID: o.EntryID, TLS: o.TLS, Revocations: o.Revocations}, ports.Default()
 	if err := errors.Join(h.Proxies.Set(o.Listen), transfers.Set(cmp.Or(o.Agent.TransferListen, transfers.String()))); err != nil {
 		return fault.Invalidf("the gateway's ports: %s", err)
 	}

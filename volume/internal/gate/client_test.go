@@ -14,7 +14,7 @@ import (
 // guest connects as a client that may reconnect.
 func (w *world) guest(client string) latewrites.Conn {
 	w.t.Helper()
-	conn, err := hop.Dial(w.t.Context(), "tcp", w.newest().address, "", hop.Hello{Secret: "secret", Client: client})
+	conn, err := hop.Dial(w.t.Context(), "tcp", w.newest().address, "", nil, hop.Hello{Secret: "secret", Client: client})
 	w.ok(err)
 	c, err := latewrites.Open(conn, "v1")
 	w.ok(err)

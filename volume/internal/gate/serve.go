@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/hop"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/nbd"
@@ -18,8 +19,9 @@ const maxGreetings = 256
 
 // Entrance is where proxies connect.
 type Entrance struct {
-	Listener net.Listener
-	Cert     *tls.Certificate // nil for no TLS
+	Listener    net.Listener
+	Cert        *tls.Certificate // nil for no TLS
+	Revocations *identity.TLS    // may be nil
 }
 
 // Serve serves the disk to the proxies that know the secret, until ctx ends. It closes the listeners.
@@ -37,8 +39,8 @@ func (g *Gate) Serve(ctx context.Context, o nbd.Options, secret string, entrance
 					return
 				}
 				defer greetings.Release(1)
-				if conn, hello, err := hop.Greet(raw, e.Cert, secret); err != nil || !l.offer(&proxied{conn, g, hello, &o}) {
-					_ = raw.Close()
+				if conn, hello, err := hop.Greet(raw, e.Cert, e.Revocations, secret); err != nil || !l.offer(&proxied{conn, g, hello, &o}) {
+					_ = conn.Close()
 				}
 			})
 		})

@@ -121,7 +121,7 @@ func (g *gateway) propose(ctx context.Context, known int64, action roster.Action
 }
 
 func (g *gateway) dial(ctx context.Context, client string) (*nbd.Link, error) {
-	conn, err := hop.Dial(ctx, "tcp", g.address, "", hop.Hello{Secret: "secret", Client: client})
+	conn, err := hop.Dial(ctx, "tcp", g.address, "", nil, hop.Hello{Secret: "secret", Client: client})
 	if err != nil {
 		return nil, err
 	}

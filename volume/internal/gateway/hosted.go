@@ -6,6 +6,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/ports"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
@@ -20,6 +21,7 @@ type Hosting struct {
 	DaemonID, VolumeID, EntryID string
 	Proxies                     ports.Range // where the proxies of other agents connect
 	TLS                         bool
+	Revocations                 *identity.TLS // may be nil
 }
 
 // Host serves a published volume until ctx ends, the volume is unpublished, or another agent has it.
@@ -92,7 +94,7 @@ func (r *hostReporter) listen(v *servedVolume) (e gate.Entrance, err error) {
 		if err != nil {
 			return e, err
 		}
-		e.Cert, r.gateway.Key = new(key.Certificate()), key.Digest()
+		e.Cert, e.Revocations, r.gateway.Key = new(key.Certificate()), r.Revocations, key.Digest()
 	}
 	if e.Listener, err = r.Proxies.ListenAs("--gateway-listen", v.daemonAddresses()); err == nil {
 		r.gateway.Address = e.Listener.Addr().String()

@@ -264,7 +264,7 @@ func (fl *AgentFlags) secure(a *ui.App, o *agent.Options) error {
 	if o.TLS, err = t.Server(tls.RequireAnyClientCert); err != nil {
 		return ui.TrimIdentityError(err)
 	}
-	o.CertificateExpires = func() time.Time { return t.Expiry().At }
+	o.Revocations, o.CertificateExpires = t, func() time.Time { return t.Expiry().At }
 	o.DialTLS = func(_, host string) (*tls.Config, error) { return t.Client(host), nil }
 	if fl.Metrics == "" {
 		return nil

@@ -90,7 +90,7 @@ func host(ctx context.Context, a *ui.App) error {
 		return err
 	}
 	a.ScaleProcessors(ctx, order.Spin)
-	o.NoDeferral = order.NoDeferral
+	o.NoDeferral, order.Options.Revocations = order.NoDeferral, a.Loaded
 	m, err := manage.New(o)
 	if err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
@@ -137,6 +138,11 @@ func (fl *ServerFlags) Options(a *ui.App, log *slog.Logger) (o server.Options, d
 		}
 		_, o.MembersPort, _ = net.SplitHostPort(fl.Listen) // checkExposed has checked it
 		dial.FollowEvery = followEvery
+	}
+	if fl.follow && a.Files.CA != "" { // a setting of its own would keep an older server from starting
+		if o.Identities.ClusterTokens, err = identity.LoadClusterTokens(a.Files, log); err != nil {
+			return o, dial, fault.WithHint(ui.TrimIdentityError(err), "delete the file; the service graven-manager writes it again")
+		}
 	}
 	o.VolumeStore, err = volumeStore(fl.volumes)
 	return o, dial, err

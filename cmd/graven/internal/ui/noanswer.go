@@ -13,13 +13,16 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/identity"
 )
 
 // NoAnswerHint returns what to do when no API server has answered, by the cause.
 func NoAnswerHint(err error) string {
 	switch {
 	case IsType[x509.HostnameError](err):
-		return "use a host name that is in the server's certificate, or issue one for this name: `graven ca issue server NAME --host HOST --renew`"
+		return "use a host name that is in the server's certificate, or add this name: `graven cluster set --certificate-names HOST`, or in a deployment by hand `graven ca issue server NAME --host HOST --renew`"
+	case errors.Is(err, identity.ErrRevoked):
+		return "name another server in --api or GRAVEN_API; `graven ca revoked` lists what is revoked"
 	case IsType[x509.UnknownAuthorityError](err):
 		return "set --tls-ca to the certificate authority of the server; for `graven dev --tls`, set GRAVEN_CONFIG to cli.yaml in its folder"
 	case IsType[x509.CertificateInvalidError](err):
