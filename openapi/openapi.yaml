@@ -5124,6 +5124,9 @@ components:
           type: boolean
           description: The writer is an agent that recovers the log.
         since: {type: string, format: date-time}
+        identity:
+          type: string
+          description: Name in the certificate or token with which it opened the log; absent without one, and if a server before 0.10.0 has recorded it.
     WriterID:
       type: string
       description: ID that the server gives a writer when it opens the log.

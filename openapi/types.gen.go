@@ -5370,8 +5370,11 @@ type Writer struct {
 	// Example: 3
 	Epoch Epoch  `json:"epoch"`
 	Host  string `json:"host"`
-	Name  string `json:"name,omitempty,omitzero"`
-	PID   int32  `json:"pid"`
+
+	// Identity Name in the certificate or token with which it opened the log; absent without one, and if a server before 0.10.0 has recorded it.
+	Identity string `json:"identity,omitempty,omitzero"`
+	Name     string `json:"name,omitempty,omitzero"`
+	PID      int32  `json:"pid"`
 
 	// Recovering The writer is an agent that recovers the log.
 	Recovering bool      `json:"recovering"`

@@ -120,7 +120,7 @@ func writer(w *store.Writer) *openapi.Writer {
 		return nil
 	}
 	return &openapi.Writer{
-		WriterID: w.WriterID, Name: w.Name, Host: w.Host, PID: int32(w.PID),
+		WriterID: w.WriterID, Name: w.Name, Host: w.Host, PID: int32(w.PID), Identity: w.Identity,
 		Epoch: int64(w.Epoch), Recovering: w.Recovering, Since: w.Since.UTC(),
 	}
 }

@@ -93,7 +93,7 @@ func (s *Store) OpenLog(ctx context.Context, r OpenLogRequest) (*OpenAnswer, err
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	o := opening{req: r, hash: requestHash(ctx, "open", r)}
+	o := opening{req: r, hash: requestHash(ctx, "open", r), who: callerName(ctx)}
 	var answer *OpenAnswer
 	err := etcd.Retry(ctx, fmt.Errorf("open log %s: %w", r.Log, ErrConflict), func() (done bool, err error) {
 		answer, err = s.tryOpen(ctx, &o)
@@ -142,6 +142,7 @@ type opening struct {
 	req        OpenLogRequest
 	ident      *identity
 	hash       string
+	who        string // the caller's name
 	lease      clientv3.LeaseID
 	ttl        time.Duration
 	leaseTaken bool
@@ -287,7 +288,7 @@ func (o *opening) next(l *logEntries) (schema.LogRecord, schema.WriterRecord, er
 	rand.Read(nonce) // never fails
 	rec.Nonce = hex.EncodeToString(nonce)
 	w := Writer{
-		WriterID: uuid.NewString(), Name: o.req.Name, Host: o.req.Host, PID: o.req.PID,
+		WriterID: uuid.NewString(), Name: o.req.Name, Host: o.req.Host, PID: o.req.PID, Identity: o.who,
 		Epoch: rec.Epoch, Recovering: o.req.Recovering, Since: time.Now().UTC(),
 	}
 	rec.ClientKey, rec.LostGateway, rec.Rewritten, rec.Unserved = o.req.ClientKey, nil, false, rec.Unserved && o.host == nil

@@ -3535,6 +3535,8 @@ export interface components {
             recovering: boolean;
             /** Format: date-time */
             since: string;
+            /** @description Name in the certificate or token with which it opened the log; absent without one, and if a server before 0.10.0 has recorded it. */
+            identity?: string;
         };
         /**
          * @description ID that the server gives a writer when it opens the log.

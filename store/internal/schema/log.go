@@ -210,6 +210,7 @@ type Writer struct {
 	Epoch      uint64    `json:"epoch"`
 	Recovering bool      `json:"recovering,omitempty"`
 	Since      time.Time `json:"since"`
+	Identity   string    `json:"identity,omitempty"` // the name in its certificate or token; servers older than 0.10.0 drop it
 }
 
 // WriterRecord is the current writer of a log. It expires with the writer's lease.
