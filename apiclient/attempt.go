@@ -23,8 +23,8 @@ type attempt struct {
 }
 
 // attempt sends the request to server n. left is the number of servers that may still be
-// tried, including this one.
-func (c *Client) attempt(r *http.Request, n, left int) (a attempt) {
+// tried, including this one. A hasty attempt may fail with errSlowToConnect.
+func (c *Client) attempt(r *http.Request, n, left int, hasty bool) (a attempt) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	limit := c.share(r.Context(), left)
 	timer := time.AfterFunc(limit, func() { cancel(&timeoutError{"no answer", limit}) })
@@ -32,9 +32,11 @@ func (c *Client) attempt(r *http.Request, n, left int) (a attempt) {
 		upload.watch(ctx.Done(), func() { timer.Reset(limit) })
 		defer upload.watch(ctx.Done(), nil)
 	}
-	var connected atomic.Bool
-	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
-	out, err := c.requestFor(traced, r, c.servers.url(n))
+	var progress connecting
+	if hasty {
+		progress.giveUp = cancel
+	}
+	out, err := c.requestFor(httptrace.WithClientTrace(ctx, progress.trace()), r, c.servers.url(n))
 	if err == nil {
 		a.response, err = c.http.Do(out) //nolint:bodyclose // readAll or the caller closes it.
 	}
@@ -54,7 +56,7 @@ func (c *Client) attempt(r *http.Request, n, left int) (a attempt) {
 		err = readAll(a.response)
 	}
 	if err != nil {
-		a.response, a.harmless = nil, !connected.Load()
+		a.response, a.harmless = nil, !progress.isConnected()
 		if cause := context.Cause(ctx); cause != nil {
 			err = cause
 		}

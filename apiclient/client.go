@@ -84,13 +84,18 @@ func (c *Client) failOver(r *http.Request) (*http.Response, error) {
 	order := c.servers.order(time.Now())
 	none := &NoAnswerError{}
 	var answer *http.Response // of a failed server; returned if no other server answers
-	for i, n := range order {
-		a := c.attempt(r, n, len(order)-i)
+	for i, last := 0, len(order)-1; i < len(order); i++ {
+		n := order[i]
+		a := c.attempt(r, n, len(order)-i, i < last)
+		if errors.Is(a.err, errSlowToConnect) && a.harmless {
+			order = append(order, n) // it may only be far away
+			continue
+		}
 		for again := r; a.err == nil; { // a server may name only the first member that it does not know
 			if again = withoutUnknown(again, a.response); again == nil {
 				break
 			}
-			a = c.attempt(again, n, len(order)-i)
+			a = c.attempt(again, n, len(order)-i, false)
 		}
 		if a.err != nil && errors.Is(r.Context().Err(), context.Canceled) {
 			return nil, fmt.Errorf("send a request to the API server at %s: %w", c.servers.url(n), context.Cause(r.Context()))

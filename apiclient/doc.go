@@ -5,7 +5,8 @@
 // server that answered last. If that server fails, the client sends the request to
 // another one, provided that repeating the request is safe. It tries a server that
 // failed last until a backoff is over. The backoff grows with each failure and is
-// random, so that clients do not all return at once.
+// random, so that clients do not all return at once. If a host accepts no TCP connection within
+// 200 ms, the client first tries the other servers, and then waits for that host.
 //
 // A server with TLS may name the cluster's other servers in its answers. The client adds these to
 // its list, so it survives the loss of all servers that it was started with.
