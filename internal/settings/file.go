@@ -64,7 +64,7 @@ func Parse(b []byte, path string, known []string) (map[string]Value, error) {
 		return nil, err
 	}
 	for key, value := range values {
-		name := strings.ReplaceAll(strings.ToLower(strings.TrimLeft(key, "-")), "_", "-")
+		name := NameOf(key)
 		node := resolved(&value)
 		if known != nil && !slices.Contains(known, name) {
 			return nil, unknownKey(key, node, Nearest(name, known))
@@ -81,6 +81,11 @@ func Parse(b []byte, path string, known []string) (map[string]Value, error) {
 		}
 	}
 	return settings, nil
+}
+
+// NameOf returns the setting that a key of a file means.
+func NameOf(key string) string {
+	return strings.ReplaceAll(strings.ToLower(strings.TrimLeft(key, "-")), "_", "-")
 }
 
 // labels is the setting whose value may be a map.

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,6 +9,10 @@ import (
 	"net/netip"
 	"regexp"
 	"strings"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/textfile"
 )
 
 // The certificates of a host. Each is a pair of files, with the endings .crt and .key.
@@ -20,38 +25,64 @@ const (
 	MemberPair     = EtcdDir + "/member"
 )
 
-// setting is a line of a settings file.
+// setting is a name with its value, as the file's format writes it. An empty value leaves the setting unset.
 type setting struct{ name, value string }
 
-// setYAML sets lines of a YAML file. A line replaces the setting's lines, or else its comment in the package's file.
+// setYAML sets values in a YAML file. It leaves a file alone that its service can't read.
 func (m *Machine) setYAML(name string, r Readers, lines ...setting) error {
-	return m.edit(name, r, lines, ": ", `(?m)^%s[ \t]*:.*(\n[ \t-].*)*`, `(?m)^# %s:.*`)
+	return m.edit(name, r, lines, func(text string, s setting) (string, error) {
+		if name == EtcdFile { // etcd has nested values, and one spelling of each name
+			return withValue(text, s, func(key string) string { return key })
+		}
+		if _, err := settings.Parse([]byte(text), name, nil); err != nil {
+			return "", err
+		}
+		return withValue(text, s, settings.NameOf)
+	})
 }
 
 // setVariables sets lines of a file with environment variables.
 func (m *Machine) setVariables(name string, r Readers, lines ...setting) error {
-	return m.edit(name, r, lines, "=", `(?m)^[ \t]*%s[ \t]*=(.*\\\n)*.*`)
+	return m.edit(name, r, lines, func(text string, s setting) (string, error) {
+		line := s.name + "=" + s.value
+		if found := regexp.MustCompile(`(?m)^[ \t]*` + s.name + `[ \t]*=(.*\\\n)*.*`); found.MatchString(text) {
+			return found.ReplaceAllLiteralString(text, line), nil
+		}
+		if text = withLineEnd(text); strings.HasSuffix(text, "\\\n") {
+			text += "\n" // or else the last line would go on
+		}
+		return text + line + "\n", nil
+	})
 }
 
-// edit replaces what the first matching pattern matches, or else appends the line.
-func (m *Machine) edit(name string, r Readers, lines []setting, separator string, patterns ...string) error {
+// edit applies set to a file's text for each setting. A changed file is in UTF-8, and keeps its line ends.
+func (m *Machine) edit(name string, r Readers, lines []setting, set func(string, setting) (string, error)) error {
 	old, err := m.Read(name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	text := string(old)
-next:
+	before := string(textfile.Decode(old))
+	text := before
 	for _, s := range lines {
-		line := strings.TrimSpace(s.name + separator + s.value)
-		for _, pattern := range patterns {
-			if found := regexp.MustCompile(fmt.Sprintf(pattern, s.name)); found.MatchString(text) {
-				text = found.ReplaceAllLiteralString(text, line)
-				continue next
-			}
+		if text, err = set(text, s); err != nil {
+			why := strings.Join(strings.Fields(err.Error()), " ") // the parser's errors have several lines
+			return fault.WithHint(fmt.Errorf("set %s in %s: %s", s.name, m.Path(name), why), "correct the file, which is unchanged")
 		}
-		text = strings.TrimPrefix(strings.TrimSuffix(text, "\n")+"\n", "\n") + line + "\n"
+	}
+	if text == before {
+		return nil
+	}
+	if bytes.Contains(old, []byte("\r\n")) {
+		text = strings.ReplaceAll(text, "\n", "\r\n")
 	}
 	return m.Write(name, r, []byte(text))
+}
+
+func withLineEnd(text string) string {
+	if text == "" || strings.HasSuffix(text, "\n") {
+		return text
+	}
+	return text + "\n"
 }
 
 // plain matches the texts that YAML reads without quotes; read-only.
@@ -62,8 +93,12 @@ func scalar(text string) string {
 	if plain.MatchString(text) && !strings.EqualFold(text, "null") {
 		return text
 	}
-	quoted, _ := json.Marshal(text) // a string can be encoded
-	return string(quoted)
+	return quoted(text)
+}
+
+func quoted(text string) string {
+	b, _ := json.Marshal(text) // a string can be encoded
+	return string(b)
 }
 
 func at(address netip.Addr, port uint16) string { return netip.AddrPortFrom(address, port).String() }

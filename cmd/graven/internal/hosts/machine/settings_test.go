@@ -24,8 +24,8 @@ func TestOperatorsLinesStay(t *testing.T) {
 	m := newMachine(t)
 	const urls = "https://127.0.0.1:7070,https://[::1]:7070"
 	files := map[string][2]string{
-		AgentFile:   {"# mine\napi:\n  - https://a\n- https://b\nttl: 5s", "# mine\napi: \"" + urls + "\"\nttl: 5s"},
-		AdminFile:   {"# URL\n# api: http://a\n# mine\n", "# URL\napi: \"" + urls + "\"\n# mine\n"},
+		AgentFile:   {"# mine\napi:\n  - https://a\n  - https://b\nttl: 5s", "# mine\napi: \"" + urls + "\"\nttl: 5s"},
+		AdminFile:   {"# URL\n# api: http://a\n# mine\n", "# URL\n# api: http://a\napi: \"" + urls + "\"\n# mine\n"},
 		GatewayFile: {"GRAVEN_API=a,\\\n b\nGRAVEN_SOCKET_USER=qemu\n", "GRAVEN_API=" + urls + "\nGRAVEN_SOCKET_USER=qemu\n"},
 		ServerFile:  {"ttl: 5s", "ttl: 5s\netcd-endpoints: \"https://127.0.0.1:2379,https://[::1]:2379\"\n"},
 	}
