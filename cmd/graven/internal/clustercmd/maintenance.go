@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
@@ -16,9 +17,33 @@ import (
 // maxMaintenance is the API's limit.
 const maxMaintenance = 7 * 24 * time.Hour
 
+// MaintenanceFlags are the flags that begin and end a maintenance.
+type MaintenanceFlags struct {
+	lasts time.Duration
+	end   bool
+}
+
+// Register adds the flags to a command.
+func (fl *MaintenanceFlags) Register(f *pflag.FlagSet) {
+	ui.DurationVar(f, &fl.lasts, "for", time.Hour, "how long the maintenance lasts from now; at most 7 days")
+	f.BoolVar(&fl.end, "end", false, "end the maintenance now")
+}
+
+// Time returns how long the maintenance shall last; 0 to end it.
+func (fl *MaintenanceFlags) Time(f *pflag.FlagSet) (time.Duration, error) {
+	switch {
+	case fl.end && f.Changed("for"):
+		return 0, fault.Invalidf("--end and --for exclude each other")
+	case fl.end:
+		return 0, nil
+	case fl.lasts < time.Second || fl.lasts > maxMaintenance:
+		return 0, fault.Invalidf("--for is %v: must be from 1s to 7d; --end ends a maintenance", fl.lasts)
+	}
+	return fl.lasts, nil
+}
+
 func newDaemonMaintenance(a *ui.App) *cobra.Command {
-	var lasts time.Duration
-	var end bool
+	var fl MaintenanceFlags
 	cmd := &cobra.Command{
 		Use:   "maintenance DAEMON",
 		Short: "Let a daemon go down for a while without rebuilds",
@@ -32,22 +57,17 @@ The maintenance ends by itself. Repeat the command to set a new end.`,
   graven daemon maintenance d2 --end`,
 		Args: ui.Exactly("DAEMON"),
 	}
-	ui.DurationVar(cmd.Flags(), &lasts, "for", time.Hour, "how long the maintenance lasts from now; at most 7 days")
-	cmd.Flags().BoolVar(&end, "end", false, "end the maintenance now")
+	fl.Register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		switch {
-		case end && cmd.Flags().Changed("for"):
-			return fault.Invalidf("--end and --for exclude each other")
-		case end:
-			lasts = 0
-		case lasts == 0:
-			return fault.Invalidf("--for must not be 0; --end ends a maintenance")
+		lasts, err := fl.Time(cmd.Flags())
+		if err != nil {
+			return err
 		}
 		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		body, err := maintain(cmd.Context(), a, api, args[0], lasts)
+		body, err := Maintain(cmd.Context(), a, api, args[0], lasts)
 		if err != nil {
 			return err
 		}
@@ -57,14 +77,8 @@ The maintenance ends by itself. Repeat the command to set a new end.`,
 }
 
 // Maintain puts a daemon into maintenance for a time, and waits until the gateways of published volumes have
-// left it. It notes the gateways that no other agent can run. The time 0 ends the maintenance.
-func Maintain(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, daemonID string, d time.Duration) error {
-	_, err := maintain(ctx, a, api, daemonID, d)
-	return err
-}
-
-// maintain returns the changed daemon.
-func maintain(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, daemonID string, d time.Duration) ([]byte, error) {
+// left it. It notes the gateways that no other agent can run. The time 0 ends the maintenance. It returns the changed daemon in JSON.
+func Maintain(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, daemonID string, d time.Duration) ([]byte, error) {
 	ops := apiclient.DaemonOps(api)
 	if d == 0 {
 		rsp, err := apicall.Checked(ops.EndMaintenanceWithResponse(ctx, daemonID))
@@ -72,9 +86,6 @@ func maintain(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, 
 			return nil, err
 		}
 		return rsp.Body, nil
-	}
-	if d < time.Second || d > maxMaintenance {
-		return nil, fault.Invalidf("--for must be between 1 second and 7 days, not %v", d)
 	}
 	leaving := departure{api: api, daemonID: daemonID, seen: map[string]bool{}}
 	if _, _, err := leaving.look(ctx); err != nil { // a gateway may move before the next look

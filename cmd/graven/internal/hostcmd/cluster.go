@@ -28,7 +28,8 @@ func New(a *ui.App, find func() (*machine.Machine, error)) *cobra.Command {
 hosts that have systemd and Graven's package. The hosts then run etcd, API
 servers and agents with TLS, renew their certificates, and save etcd daily.
 See docs/operate/deployment.md.`,
-		c.newInit(), c.newAdd(), c.newJoin(), c.newLs(), c.newSet(), c.newRemove(), c.newLeave(), c.newBackup(), c.newRestore())
+		c.newInit(), c.newAdd(), c.newJoin(), c.newLs(), c.newSet(), c.newDisk(), c.newMaintenance(),
+		c.newRemove(), c.newLeave(), c.newBackup(), c.newRestore())
 }
 
 // onHost returns the function of a command that works on this host.

@@ -107,6 +107,8 @@ type Services interface {
 	Start(ctx context.Context, u Unit) error
 	// Stop waits until the service has ended, except for the manager, which may be the caller.
 	Stop(ctx context.Context, u Unit) error
+	// Restart ends the service if it runs, and starts it with its present drop-ins, even if the caller is killed meanwhile.
+	Restart(ctx context.Context, u Unit) error
 }
 
 type systemd struct{}
@@ -122,4 +124,12 @@ func (systemd) Stop(ctx context.Context, u Unit) error {
 		return ui.RunSystemctl(ctx, "disable", string(u), "--now", "--no-block")
 	}
 	return ui.RunSystemctl(ctx, "disable", string(u), "--now")
+}
+
+// Restart implements Services.
+func (systemd) Restart(ctx context.Context, u Unit) error {
+	if err := ui.RunSystemctl(ctx, "enable", string(u)); err != nil {
+		return err
+	}
+	return ui.RunSystemctl(ctx, "restart", string(u))
 }
