@@ -2,6 +2,7 @@ package hostcmd
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -58,29 +59,48 @@ func (a app) show(c manager.Cluster) error {
 	})
 }
 
+// clusterSettings is what `graven cluster set` shows.
+type clusterSettings struct {
+	manager.Policy
+	CertificateNames []string `json:"certificate_names"`
+}
+
 func (a app) newSet() *cobra.Command {
 	var fl policyFlags
+	var names []string
 	cmd := &cobra.Command{
 		Use:   "set",
-		Short: "Show or change the settings for members, renewals and backups",
+		Short: "Show or change the settings for members, certificates and backups",
 		Long: `Change the settings whose flags are given, and show all of them. The hosts
 follow within seconds.`,
 		Example: `  graven cluster set --members 5
-  graven cluster set --backup-every 1h`,
+  graven cluster set --backup-every 1h
+  graven cluster set --certificate-names 10.0.0.9,graven.example`,
 		Args: ui.Exactly(),
 	}
 	fl.register(cmd.Flags())
+	cmd.Flags().StringSliceVar(&names, "certificate-names", nil, "all further `NAMES` and addresses in the certificates of API servers and proxies, such as a floating address; '' for none")
 	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, _ []string) error {
 		p, err := fl.policy(cmd.Flags())
+		if err != nil {
+			return err
+		}
+		if names, err = manager.CleanCertificateNames(names); err == nil && cmd.Flags().Changed("certificate-names") {
+			err = h.SetCertificateNames(cmd.Context(), names)
+		}
 		if err != nil {
 			return err
 		}
 		if p, err = h.SetPolicy(cmd.Context(), p); err != nil {
 			return err
 		}
-		return a.ShowValue(p, func(t *ui.Table) {
+		if names, err = h.CertificateNames(cmd.Context()); err != nil {
+			return err
+		}
+		return a.ShowValue(clusterSettings{p, append([]string{}, names...)}, func(t *ui.Table) {
 			t.Row("members", p.Members)
 			t.Row("certificate validity", p.Validity())
+			t.Row("certificate names", strings.Join(names, ","))
 			t.Row("backup every", p.BackupEvery())
 		})
 	})

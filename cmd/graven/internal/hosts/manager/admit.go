@@ -237,7 +237,7 @@ func (s *service) admit(r *http.Request, j joinRequest) (joined, error) {
 		if err != nil {
 			return c, err
 		}
-		issued, err := s.certify([]certificate{adminCertificate}, map[string][]byte{adminCertificate.kind: j.Key}, one.Self, all.policy)
+		issued, err := s.certify([]certificate{adminCertificate}, map[string][]byte{adminCertificate.kind: j.Key}, one, all.policy)
 		if answer = (joined{Self: one.Self, Succession: one.Succession, Certificate: issued[adminCertificate.kind], Policy: all.policy, Generation: st.Generation}); err == nil && answer.Certificate == nil {
 			err = refuse("", "the request has no key")
 		}

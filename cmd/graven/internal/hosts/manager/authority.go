@@ -6,6 +6,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/fault"
 )
 
 // The folders of the two authorities, as `graven ca` has them. etcd needs its own, because it gives
@@ -23,6 +24,18 @@ type authorities struct {
 
 // hasAuthority looks at the file that installAuthorities writes last.
 func (h *Host) hasAuthority() bool { return h.Machine.Has(gravenAuthority + "/ca.key") }
+
+// AuthorityDir returns the folder of the cluster's authority, or of etcd's. It fails on a host that is no member.
+func (h *Host) AuthorityDir(ofEtcd bool) (string, error) {
+	switch {
+	case !h.hasAuthority():
+		return "", fault.WithHint(errors.New("this host does not have the key of the cluster's authority, because it is not a member of etcd"),
+			"run the command on a host that `graven cluster ls` marks in the column ETCD")
+	case ofEtcd:
+		return h.Machine.Path(etcdAuthority), nil
+	}
+	return h.Machine.Path(gravenAuthority), nil
+}
 
 func (h *Host) readAuthority(dir string) (identity.PEM, error) {
 	cert, noCert := h.Machine.Read(filepath.Join(dir, "ca.crt"))

@@ -28,6 +28,12 @@ type certificate struct {
 // adminPrefix and the host's name are the name in a host's own certificate.
 const adminPrefix = "root@"
 
+// gatewayPrefix and the host's name are the name in the certificate of its gateways.
+const gatewayPrefix = "vm-"
+
+// floatingPairs are the certificates of the API server and of the proxy, which get the further names; read-only.
+var floatingPairs = []string{machine.ServerPair, machine.DaemonPair}
+
 func named(name string, role identity.Role, groups ...string) identity.Principal {
 	return identity.Principal{Name: name, Roles: []identity.Role{role}, Groups: groups}
 }
@@ -41,7 +47,7 @@ var (
 	hostCertificates = []certificate{
 		adminCertificate,
 		{"daemon", machine.DaemonPair, machine.ServiceUser, gravenAuthority, func(s self) identity.Principal { return named(s.Daemon, identity.RoleDaemon) }, true},
-		{"gateway", machine.GatewayPair, machine.ServiceUser, gravenAuthority, func(s self) identity.Principal { return named("vm-"+s.Name, identity.RoleClient, "gateways") }, false},
+		{"gateway", machine.GatewayPair, machine.ServiceUser, gravenAuthority, func(s self) identity.Principal { return named(gatewayPrefix+s.Name, identity.RoleClient, "gateways") }, false},
 	}
 	memberCertificates = []certificate{
 		{"api", machine.ServerPair, machine.ServiceUser, gravenAuthority, withoutRole, true},
@@ -79,15 +85,28 @@ func (h *Host) loadPair(pair string) (*tls.Certificate, error) {
 	return &c, err
 }
 
-// isDue reports whether a certificate is missing, has used half of its validity, or does not fit the policy or the clock.
+// isDue reports whether a certificate is missing, has used half of its validity, or does not fit the policy, the access or the clock.
 func (h *Host) isDue(c certificate, validity time.Duration) bool {
 	pair, err := h.loadPair(c.pair)
-	if err != nil {
+	if err != nil || !h.fitsAccess(c, pair.Leaf) {
 		return true
 	}
 	const backdated = 26 * time.Hour // an authority backdates by a little less
 	now, leaf := h.now(), pair.Leaf
 	return leaf.NotAfter.Sub(now) < validity/2 && !h.endsWithAuthority(c, leaf) || leaf.NotAfter.Sub(leaf.NotBefore) > validity+backdated || now.Before(leaf.NotBefore)
+}
+
+// fitsAccess reports whether a certificate has the further names, and is not revoked together with an earlier host of this name.
+func (h *Host) fitsAccess(c certificate, leaf *x509.Certificate) bool {
+	if c.authority != gravenAuthority {
+		return true
+	}
+	holder := holderOf(leaf)
+	if e, ok := h.ownRevoked().Find(holder); ok && e.SHA256 != holder.Key { // a renewal keeps the key
+		own, err := h.publicKey(adminCertificate)
+		return err != nil || e.SHA256 == hashOf(own)
+	}
+	return !slices.Contains(floatingPairs, c.pair) || h.ownNames().fit(leaf)
 }
 
 // endsWithAuthority reports whether a renewal could not extend a certificate.
@@ -126,7 +145,7 @@ func (h *Host) dueKeys(all []certificate, p Policy) (map[string][]byte, error) {
 }
 
 // certify issues those certificates of a host for which there are keys, by kind.
-func (h *Host) certify(all []certificate, keys map[string][]byte, of self, p Policy) (map[string][]byte, error) {
+func (h *Host) certify(all []certificate, keys map[string][]byte, of record, p Policy) (map[string][]byte, error) {
 	issued := map[string][]byte{}
 	for _, c := range all {
 		if keys[c.kind] == nil {
@@ -140,9 +159,12 @@ func (h *Host) certify(all []certificate, keys map[string][]byte, of self, p Pol
 		if err != nil {
 			return nil, err
 		}
-		r := identity.Request{Principal: c.principal(of), Validity: p.Validity()}
+		r := identity.Request{Principal: c.principal(of.Self), Validity: p.Validity(), HostKey: hashOf(of.Key)}
 		if c.serves {
-			r.Hosts = []string{of.Address.String()}
+			r.Hosts = []string{of.Self.Address.String()}
+		}
+		if slices.Contains(floatingPairs, c.pair) {
+			r.Hosts = append(r.Hosts, h.ownNames().inUse()...)
 		}
 		if issued[c.kind], err = ca.Certify(r, key); err != nil {
 			return nil, err
@@ -167,15 +189,19 @@ func (h *Host) storeCertificates(all []certificate, issued map[string][]byte) er
 // renewOwn renews the certificates of a host that has the authorities. It needs no other host, so a
 // cluster starts even after all of its certificates have expired.
 func (h *Host) renewOwn(st *state) error {
-	if !h.hasAuthority() {
-		return nil
+	if err := h.adoptNames(st.Self.Address); err != nil || !h.hasAuthority() {
+		return err
 	}
 	all := slices.Concat(hostCertificates, memberCertificates)
 	keys, err := h.dueKeys(all, st.Policy)
 	if err != nil {
 		return err
 	}
-	issued, err := h.certify(all, keys, st.Self, st.Policy)
+	own, err := h.publicKey(adminCertificate)
+	if err != nil {
+		return err
+	}
+	issued, err := h.certify(all, keys, record{Self: st.Self, Key: own}, st.Policy)
 	if err != nil {
 		return err
 	}

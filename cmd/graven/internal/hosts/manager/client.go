@@ -38,7 +38,7 @@ type client struct {
 }
 
 func (h *Host) newClient(t trust, from netip.Addr, anyTime bool) *client {
-	return &client{port: h.Machine.Ports.Manager, state: h.load, http: &http.Client{Transport: &http.Transport{
+	return &client{port: h.Machine.Ports.Manager, state: h.load, http: &http.Client{Transport: checking{h, &http.Transport{
 		IdleConnTimeout: time.Minute,
 		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			to, err := netip.ParseAddrPort(address)
@@ -47,7 +47,7 @@ func (h *Host) newClient(t trust, from netip.Addr, anyTime bool) *client {
 			}
 			return (&tls.Dialer{NetDialer: dialerFrom(from), Config: t.config(to.Addr(), anyTime)}).DialContext(ctx, network, address)
 		},
-	}}}
+	}}}}
 }
 
 func dialerFrom(address netip.Addr) *net.Dialer {

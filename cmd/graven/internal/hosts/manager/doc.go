@@ -19,6 +19,7 @@
 // the token's secret only to such a certificate. A member binds the token to the host's key in one
 // transaction. From then on the key identifies the host, also after its certificate has expired.
 // Private keys never leave their host, except those of the authorities, which go to hosts with a seat.
+// All of a host's certificates name its key, and the change that takes a key out of the records revokes it.
 //
 // # Restores
 //

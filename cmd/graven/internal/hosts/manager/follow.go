@@ -72,7 +72,7 @@ func (h *Host) round(ctx context.Context, c *client, mayStart func()) (plan, err
 	if p.Removed {
 		return p, h.leave(ctx, st)
 	}
-	return p, h.apply(ctx, st, p)
+	return p, cmp.Or(h.followAccess(ctx, c, found.members(st)), h.apply(ctx, st, p))
 }
 
 func (h *Host) askForPlan(ctx context.Context, c *client, st *state, found survey) (plan, error) {
@@ -186,7 +186,7 @@ func (h *Host) leave(ctx context.Context, st *state) error {
 	for _, c := range hostCertificates {
 		secrets = append(secrets, c.pair+".key", c.pair+".crt")
 	}
-	if err := m.Remove(secrets...); err != nil {
+	if err := m.Remove(append(secrets, accessFiles...)...); err != nil {
 		return err
 	}
 	h.Logger.Warn("this host has left the cluster; its pool and store disks are unchanged")

@@ -164,13 +164,14 @@ func (h *Host) firstChange(ctx context.Context, st *state, decide func(*records)
 		return 0, err
 	}
 	got, err := etcd.Put(ctx, key, "") // it waits for the connection and for a leader
-	if err == nil {
-		_, err = etcd.update(ctx, decide)
-	}
 	if err != nil {
 		return 0, err
 	}
-	return got.Header.MemberId, nil
+	all, err := etcd.update(ctx, decide)
+	if err != nil {
+		return 0, err
+	}
+	return got.Header.MemberId, h.installAccess(all.access) // before the API server starts
 }
 
 // clusterKey returns a key that only this cluster's etcd has.

@@ -36,7 +36,7 @@ func (s *service) plan(r *http.Request, asked planRequest) (plan, error) {
 		return plan{}, err
 	}
 	one := v.byName[p.name]
-	if one.Status == removed && bytes.Equal(one.Key, p.key()) {
+	if one.Status == removed && bytes.Equal(one.Key, p.key()) || s.isRemoved(p, v.records) {
 		return plan{Removed: true, Generation: st.Generation}, nil
 	}
 	if !v.knows(p) {
@@ -55,7 +55,7 @@ func (s *service) plan(r *http.Request, asked planRequest) (plan, error) {
 	if key := asked.Keys[adminCertificate.kind]; key != nil && !bytes.Equal(key, one.Key) {
 		return plan{}, refuse("", "a host can't change its key")
 	}
-	if answer.Certificates, err = s.certify(hostCertificates, asked.Keys, one.Self, v.policy); err != nil || !seated || !asked.WantAuthority {
+	if answer.Certificates, err = s.certify(hostCertificates, asked.Keys, one, v.policy); err != nil || !seated || !asked.WantAuthority {
 		return answer, err
 	}
 	both, err := s.readAuthorities()

@@ -68,6 +68,9 @@ type records struct {
 	policy   Policy
 	byName   map[string]record
 	revision int64
+
+	access       access
+	accessDigest string
 }
 
 // hosts returns the hosts of the cluster, the oldest first.
@@ -159,6 +162,9 @@ func (r *registry) read(ctx context.Context) (*records, error) {
 			return nil, fmt.Errorf("value of %s: %w", kv.Key, err)
 		}
 	}
+	if err := r.readAccess(ctx, all); err != nil {
+		return nil, err
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.last = all
@@ -186,6 +192,7 @@ type change struct {
 	policy  Policy // the fields that change
 	put     []record
 	deleted []string
+	access  *access // nil if it stays
 }
 
 // update writes what decide returns, unless the records have changed meanwhile; then it asks again.
@@ -199,8 +206,12 @@ func (r *registry) update(ctx context.Context, decide func(*records) (change, er
 		if err != nil {
 			return nil, err
 		}
+		ops, err := all.accessOps(c)
+		if err != nil {
+			return nil, err
+		}
 		policy, _ := json.Marshal(all.policy.with(c.policy)) // plain types
-		ops := []clientv3.Op{clientv3.OpPut(policyKey, string(policy))}
+		ops = append(ops, clientv3.OpPut(policyKey, string(policy)))
 		for _, one := range c.put {
 			one.V = stateVersion
 			value, _ := json.Marshal(one)

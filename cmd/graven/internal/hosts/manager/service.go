@@ -143,6 +143,7 @@ func (s *service) routes() http.Handler {
 	handle(mux, pathKeep, asAdmin(s, s.keep))
 	mux.HandleFunc("POST "+pathSnapshot, s.stream(s.openSnapshot))
 	mux.HandleFunc("POST "+pathBackup, s.stream(s.openBackup))
+	s.accessRoutes(mux)
 	return mux
 }
 
@@ -183,7 +184,7 @@ func (s *service) caller(r *http.Request) (peer, error) {
 	if err != nil {
 		return p, refuse("", "the caller is refused: %s", err)
 	}
-	return p, nil
+	return p, s.checkCaller(r, p)
 }
 
 // asAdmin lets only the present hosts of the cluster call a function of a member.

@@ -6,6 +6,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/words"
 )
 
 // peer is a host that has presented its own certificate.
@@ -43,6 +46,52 @@ func hostOf(chain []*x509.Certificate, ca *x509.Certificate) (peer, error) {
 }
 
 var errOtherCluster = errors.New("it belongs to another cluster")
+
+// checkRevoked returns an error if the host's list revokes a peer's certificate.
+func (h *Host) checkRevoked(leaf *x509.Certificate) error {
+	if e, ok := h.ownRevoked().Find(holderOf(leaf)); ok {
+		return fmt.Errorf("its certificate %w on %s", identity.ErrRevoked, words.Time(e.At))
+	}
+	return nil
+}
+
+// isRemoved reports whether a peer's key is revoked, even if a restored etcd has forgotten that.
+func (h *Host) isRemoved(p peer, all *records) bool {
+	return h.ownRevoked().Has(hashOf(p.key())) || all.access.Revoked.Has(hashOf(p.key()))
+}
+
+// checkCaller refuses a revoked host, except for the two requests by which it learns of its removal.
+func (h *Host) checkCaller(r *http.Request, p peer) error {
+	err := h.checkRevoked(p.leaf)
+	if err == nil || (r.URL.Path == pathHello || r.URL.Path == pathPlan) && h.ownRevoked().Has(hashOf(p.key())) {
+		return nil
+	}
+	return refuse("run the command on another host", "%s is not a host of this cluster: %s", p.name, err)
+}
+
+var errOlderManager = errors.New("its release does not have this function")
+
+// checking is a transport that checks the manager with each answer, because connections last.
+type checking struct {
+	host *Host
+	*http.Transport
+}
+
+// RoundTrip implements http.RoundTripper.
+func (c checking) RoundTrip(r *http.Request) (*http.Response, error) {
+	rsp, err := c.Transport.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	if err = c.host.checkRevoked(rsp.TLS.PeerCertificates[0]); err == nil && rsp.StatusCode == http.StatusNotFound {
+		err = errOlderManager
+	}
+	if err != nil {
+		_, _ = io.CopyN(io.Discard, rsp.Body, 1<<10) // so that the connection can be used again
+		return nil, errors.Join(err, rsp.Body.Close())
+	}
+	return rsp, nil
+}
 
 // trust says which managers a client talks to.
 type trust struct {
