@@ -14,11 +14,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/atomicfile"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/words"
 )
 
 // The names of an authority's files in its folder.
@@ -28,15 +28,29 @@ const (
 )
 
 // NewCA returns the command `graven ca`.
-func NewCA(a *ui.App) *cobra.Command {
-	return ui.Group("ca", "Make certificates, without a certificate authority of your own",
+func NewCA(a *ui.App) *cobra.Command { return NewCAOn(a, machine.This) }
+
+// NewCAOn is NewCA for the machine that find returns.
+func NewCAOn(base *ui.App, find func() (*machine.Machine, error)) *cobra.Command {
+	a := app{base, find}
+	return ui.Group("ca", "Make and revoke certificates",
 		`Make certificates, without a certificate authority of your own. URIs in a
 certificate name its owner's role and groups: graven://ROLE/NAME and
-graven://group/GROUP. See docs/operate/security.md.`,
-		newCAInit(a), newCAIssue(a))
+graven://group/GROUP. On a host of graven cluster, these commands use the
+cluster's authority. See docs/operate/certificates.md.`,
+		newCAInit(a), newCAIssue(a), newCARevoke(a), newCARevoked(a))
 }
 
-func newCAInit(a *ui.App) *cobra.Command {
+func dirFlag(cmd *cobra.Command, dir *string) {
+	cmd.Flags().StringVar(dir, "dir", "./ca", "`FOLDER` of the authority; without the flag, a host of graven cluster uses the cluster's")
+}
+
+// noAuthority does not suggest a new authority, whose certificates no running cluster would accept.
+func noAuthority(err error) error {
+	return fault.WithHint(err, "name the folder of the cluster's authority with --dir; with `graven cluster`, run the command as root on a member, without --dir")
+}
+
+func newCAInit(a app) *cobra.Command {
 	var dir, name string
 	var validity time.Duration
 	cmd := &cobra.Command{
@@ -55,6 +69,10 @@ files are not overwritten.`,
 	cmd.RunE = func(*cobra.Command, []string) error {
 		if validity <= 0 {
 			return fault.Invalidf("--validity must be positive")
+		}
+		if !f.Changed("dir") && a.host() != nil {
+			return fault.WithHint(errors.New("this host's cluster has an authority, and would accept no certificate of another one"),
+				"run `graven ca issue` on a member; an authority for another purpose needs --dir")
 		}
 		if err := MakeAuthority(dir, name, validity); err != nil {
 			return err
@@ -82,7 +100,7 @@ func OpenAuthority(dir string) (*identity.Authority, error) {
 	for name, to := range map[string]*[]byte{CACertName: &files.Cert, caKeyName: &files.Key} {
 		b, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
-			return nil, fault.WithHint(err, "make an authority with `graven ca init --dir %s`", words.Shell(dir))
+			return nil, noAuthority(err)
 		}
 		*to = b
 	}
@@ -158,7 +176,7 @@ type issueFlags struct {
 	renew         bool
 }
 
-func newCAIssue(a *ui.App) *cobra.Command {
+func newCAIssue(a app) *cobra.Command {
 	var fl issueFlags
 	cmd := &cobra.Command{
 		Use:   "issue KIND NAME",
@@ -176,7 +194,7 @@ etcd and daemon need the host names and addresses at which clients connect.
 		Args: ui.Exactly("KIND", "NAME"),
 	}
 	f := cmd.Flags()
-	f.StringVar(&fl.dir, "dir", "./ca", "`FOLDER` of the authority")
+	dirFlag(cmd, &fl.dir)
 	f.StringVar(&fl.out, "out", ".", "`FOLDER` to write the files to")
 	f.StringSliceVar(&fl.hosts, "host", nil, "`HOST` name or address at which clients connect; repeatable")
 	f.StringArrayVar(&fl.groups, "group", nil, "`GROUP` of the owner; members of a group share their logs; repeatable")
@@ -187,7 +205,11 @@ etcd and daemon need the host names and addresses at which clients connect.
 		if err != nil {
 			return err
 		}
-		ca, err := OpenAuthority(fl.dir)
+		dir, err := a.authorityDir(cmd, fl.dir, args[0])
+		if err != nil {
+			return err
+		}
+		ca, err := OpenAuthority(dir)
 		if err != nil {
 			return err
 		}
@@ -247,7 +269,7 @@ func IssueTo(ca *identity.Authority, r identity.Request, cert, key string, renew
 }
 
 // madeFiles shows the names of new files.
-func madeFiles(a *ui.App, paths []string) error {
+func madeFiles(a app, paths []string) error {
 	return a.ShowValue(map[string][]string{"files": paths}, func(t *ui.Table) {
 		for _, p := range paths {
 			t.Row(p)

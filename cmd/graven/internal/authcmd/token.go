@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
@@ -16,27 +17,32 @@ import (
 )
 
 // NewToken returns the command `graven token`.
-func NewToken(a *ui.App) *cobra.Command {
+func NewToken(a *ui.App) *cobra.Command { return NewTokenOn(a, machine.This) }
+
+// NewTokenOn is NewToken for the machine that find returns.
+func NewTokenOn(base *ui.App, find func() (*machine.Machine, error)) *cobra.Command {
+	a := app{base, find}
 	return ui.Group("token", "Create and revoke tokens for the API",
-		`Create and revoke tokens for the API, for clients without a certificate. A
-server reads the file with --tokens, and again when it changes. The file has
-only hashes.`,
+		`Create and revoke tokens for the API, for clients without a certificate. On a
+host of graven cluster, a token counts on all of the cluster's API servers.
+Elsewhere, and with --file, the commands work on a file that a server reads
+with --tokens, and again when it changes. Only hashes are stored.`,
 		newTokenNew(a), newTokenLs(a), newTokenRm(a))
 }
 
 func tokensFlag(cmd *cobra.Command, path *string) {
-	cmd.Flags().StringVar(path, "file", "tokens", "`FILE` with the tokens' hashes")
+	cmd.Flags().StringVar(path, "file", "tokens", "`FILE` with the tokens' hashes; without the flag, a host of graven cluster uses the cluster's tokens")
 }
 
-func newTokenNew(a *ui.App) *cobra.Command {
+func newTokenNew(a app) *cobra.Command {
 	var file string
 	var roles, groups []string
 	var expires time.Duration
 	cmd := &cobra.Command{
 		Use:   "new NAME",
 		Short: "Create a token and print it",
-		Long: `Create a token for NAME, add its hash to the file, and print the token. The
-token itself is not stored; if it is lost, create a new one.`,
+		Long: `Create a token for NAME, store its hash, and print the token. The token itself
+is not stored; if it is lost, create a new one.`,
 		Example: `  graven token new grafana --role viewer
   graven token new vm-host-7 --role client --group team-a --expires 720h >token`,
 		Args: ui.Exactly("NAME"),
@@ -65,28 +71,41 @@ token itself is not stored; if it is lost, create a new one.`,
 		if err != nil {
 			return fault.Invalidf("%s", ui.TrimIdentityError(err))
 		}
-		if err := identity.AddToken(file, entry); err != nil {
-			return ui.TrimIdentityError(err)
+		if err := a.addToken(cmd, file, entry); err != nil {
+			return err
 		}
 		return a.ShowValue(map[string]string{"name": p.Name, "token": token}, func(t *ui.Table) { t.Row(token) })
 	}
 	return cmd
 }
 
-func newTokenLs(a *ui.App) *cobra.Command {
+func (a app) addToken(cmd *cobra.Command, file string, e identity.Entry) error {
+	h, err := a.tokenHost(cmd, file)
+	if err != nil {
+		return err
+	}
+	if h != nil {
+		late, err := h.AddToken(cmd.Context(), e)
+		a.warnLate(late)
+		return err
+	}
+	if err := identity.AddToken(file, e); err != nil {
+		return ui.TrimIdentityError(err)
+	}
+	return nil
+}
+
+func newTokenLs(a app) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
-		Use: "ls", Short: "List the tokens in a file", Example: `  graven token ls --file tokens`, Args: ui.Exactly(),
+		Use: "ls", Short: "List the tokens", Example: `  graven token ls
+  graven token ls --file tokens`, Args: ui.Exactly(),
 	}
 	tokensFlag(cmd, &file)
 	cmd.RunE = func(*cobra.Command, []string) error {
-		text, err := os.ReadFile(file)
+		entries, err := a.tokens(cmd, file)
 		if err != nil {
 			return err
-		}
-		entries, err := identity.ParseTokens(text)
-		if err != nil {
-			return fmt.Errorf("%s: %w", file, ui.TrimIdentityError(err))
 		}
 		items := tokenItems(entries)
 		return a.ShowValue(items, func(t *ui.Table) {
@@ -97,6 +116,25 @@ func newTokenLs(a *ui.App) *cobra.Command {
 		})
 	}
 	return cmd
+}
+
+func (a app) tokens(cmd *cobra.Command, file string) ([]identity.Entry, error) {
+	h, err := a.tokenHost(cmd, file)
+	if err != nil {
+		return nil, err
+	}
+	if h != nil && !cmd.Flags().Changed("file") {
+		return h.Tokens(cmd.Context())
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := identity.ParseTokens(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, ui.TrimIdentityError(err))
+	}
+	return entries, nil
 }
 
 // tokenItem is a token as -o json shows it.
@@ -122,21 +160,38 @@ func tokenItems(entries []identity.Entry) []tokenItem {
 	return items
 }
 
-func newTokenRm(a *ui.App) *cobra.Command {
+func newTokenRm(a app) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
-		Use: "rm NAME", Short: "Revoke all tokens of a name", Example: `  graven token rm vm-host-7 --file tokens`, Args: ui.Exactly("NAME"),
+		Use: "rm NAME", Short: "Revoke all tokens of a name", Example: `  graven token rm vm-host-7`, Args: ui.Exactly("NAME"),
 	}
 	tokensFlag(cmd, &file)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		n, err := identity.RemoveTokens(file, args[0])
+		n, err := a.revokeTokens(cmd, file, args[0])
 		if err != nil {
-			return ui.TrimIdentityError(err)
-		}
-		if n == 0 {
-			return fault.WithHint(fmt.Errorf("%s has no token of %s", file, args[0]), "list the tokens with `graven token ls --file %s`", words.Shell(file))
+			return err
 		}
 		return a.ShowValue(map[string]int{"removed": n}, func(t *ui.Table) { t.Row(fmt.Sprintf("%d revoked", n)) })
 	}
 	return cmd
+}
+
+func (a app) revokeTokens(cmd *cobra.Command, file, name string) (int, error) {
+	h, err := a.tokenHost(cmd, file)
+	if err != nil {
+		return 0, err
+	}
+	if h != nil {
+		n, late, err := h.RevokeTokens(cmd.Context(), name)
+		a.warnLate(late)
+		return n, err
+	}
+	n, err := identity.RemoveTokens(file, name)
+	if err != nil {
+		return 0, ui.TrimIdentityError(err)
+	}
+	if n == 0 {
+		return 0, fault.WithHint(fmt.Errorf("%s has no token of %s", file, name), "list the tokens with `graven token ls --file %s`", words.Shell(file))
+	}
+	return n, nil
 }
