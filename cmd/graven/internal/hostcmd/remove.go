@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -175,20 +174,13 @@ func (r *removal) retire(ctx context.Context) error {
 
 // checkNoGateway refuses a host that serves volumes, because it is about to lose its credentials. A drain moves published volumes.
 func (r *removal) checkNoGateway(ctx context.Context) error {
-	list, err := ui.AllItems[openapi.VolumeList](func(from *string, limit *int32) (openapi.Response, error) {
-		return r.client.ListVolumesWithResponse(ctx, &openapi.ListVolumesParams{Continue: from, Limit: limit})
-	})
+	c, err := r.host.List(ctx)
 	if err != nil {
 		return err
 	}
-	var served []string
-	for _, v := range list.Items {
-		if w := v.Log.Writer; w != nil && v.Publication == nil && strings.HasPrefix(strings.ToLower(w.Host)+".", r.target.Name+".") {
-			served = append(served, v.Name)
-		}
-	}
-	if len(served) == 0 {
-		return nil
+	served, err := volumesUsedOn(ctx, r.client, c, r.target)
+	if err != nil || len(served) == 0 {
+		return err
 	}
 	return fault.WithHint(fmt.Errorf("%s serves %s: %s", r.target.Name, words.Count(uint64(len(served)), "volume"), words.List(served[:min(len(served), 10)])),
 		"migrate or stop their guests, and stop their gateways")

@@ -71,10 +71,10 @@ func (m *Machine) checkStoreDir(dir string, earlier []string, keep bool) error {
 			return fault.Invalidf("--store-dir names %s twice", dir)
 		}
 	}
-	if isStoreDisk(dir) && !keep {
+	if IsStoreDisk(dir) && !keep {
 		return fault.WithHint(fmt.Errorf("--store-dir %s has data: it is a store disk", dir), "add --keep-data to use it with its copies, or name an empty folder")
 	}
-	if found := dataIn(dir, nil); found != "" && !isStoreDisk(dir) {
+	if found := dataIn(dir, nil); found != "" && !IsStoreDisk(dir) {
 		return fault.WithHint(fmt.Errorf("--store-dir %s has data: %s", dir, found), "name an empty folder")
 	}
 	return m.checkPath("--store-dir", dir)

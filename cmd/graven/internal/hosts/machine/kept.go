@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -84,7 +83,7 @@ func (m *Machine) WithKept(a Agent) (Agent, error) {
 	}
 	usual := m.Path(usualStore)
 	if len(former["tls-cert"].Texts) == 0 || len(former["id"].Texts) == 0 { // the package's file
-		if len(a.StoreDirs) > 0 && isStoreDisk(usual) && !slices.Contains(a.StoreDirs, usual) {
+		if len(a.StoreDirs) > 0 && IsStoreDisk(usual) && !slices.Contains(a.StoreDirs, usual) {
 			a.StoreDirs = append([]string{usual}, a.StoreDirs...)
 		}
 		return a, nil
@@ -100,12 +99,12 @@ func (m *Machine) WithKept(a Agent) (Agent, error) {
 	}
 	maps.Copy(labels, a.Labels)
 	a.Labels = labels
-	dirs := former["store-dir"].Texts
+	dirs := agentSettings(former).storeDirs()
 	if len(a.StoreDirs) > 0 || a.NoStore || slices.Equal(dirs, []string{usual}) {
 		return a, nil
 	}
 	for _, dir := range dirs {
-		if !isStoreDisk(dir) {
+		if !IsStoreDisk(dir) {
 			return a, fault.WithHint(fmt.Errorf("%s names the store disk %s, which is missing", m.Path(AgentFile), dir),
 				"mount it, or name all disks with --store-dir")
 		}
@@ -114,20 +113,15 @@ func (m *Machine) WithKept(a Agent) (Agent, error) {
 	return a, nil
 }
 
-func isStoreDisk(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, "graven-disk"))
-	return err == nil
-}
-
 // prepareDisks formats empty folders, and lets the new agent have the disks and files of a former one.
 func (m *Machine) prepareDisks(a Agent) error {
 	dirs := a.StoreDirs
-	if len(dirs) == 0 && !a.NoStore && isStoreDisk(m.Path(usualStore)) {
+	if len(dirs) == 0 && !a.NoStore && IsStoreDisk(m.Path(usualStore)) {
 		dirs = []string{m.Path(usualStore)}
 	}
 	for _, dir := range dirs {
 		prepare := copies.Format
-		if a.KeepData && isStoreDisk(dir) {
+		if a.KeepData && IsStoreDisk(dir) {
 			prepare = copies.Release
 		}
 		if _, err := prepare(dir); err != nil {

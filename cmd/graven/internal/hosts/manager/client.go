@@ -150,6 +150,16 @@ func (c *client) findMembers(ctx context.Context, st *state) survey {
 	return s
 }
 
+// membersSoon returns members for a command. It waits for hosts that are off only if fewer than two members answer at once.
+func (c *client) membersSoon(ctx context.Context, st *state) []netip.Addr {
+	soon, cancel := context.WithTimeout(ctx, helloTimeout/10)
+	defer cancel()
+	if members := c.survey(soon, st.Peers).members(st); len(members) > 1 {
+		return members
+	}
+	return c.findMembers(ctx, st).members(st)
+}
+
 func (s survey) generation() (latest int64) {
 	for _, answer := range s {
 		latest = max(latest, answer.Generation)
@@ -198,5 +208,5 @@ func ask[T any](ctx context.Context, h *Host, path string, request any) (answer 
 	}
 	c := h.newClient(h.ownTrust(), st.Self.Address, false)
 	defer c.close()
-	return callAny[T](ctx, c, c.findMembers(ctx, st).members(st), path, request)
+	return callAny[T](ctx, c, c.membersSoon(ctx, st), path, request)
 }

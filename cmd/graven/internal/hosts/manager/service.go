@@ -140,6 +140,7 @@ func (s *service) routes() http.Handler {
 	handle(mux, pathHosts, asAdmin(s, s.list))
 	handle(mux, pathPolicy, asAdmin(s, s.setPolicy))
 	handle(mux, pathDismiss, asAdmin(s, s.dismiss))
+	handle(mux, pathYield, asAdmin(s, s.yield))
 	handle(mux, pathKeep, asAdmin(s, s.keep))
 	mux.HandleFunc("POST "+pathSnapshot, s.stream(s.openSnapshot))
 	mux.HandleFunc("POST "+pathBackup, s.stream(s.openBackup))
