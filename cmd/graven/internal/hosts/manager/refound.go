@@ -57,7 +57,7 @@ func (h *Host) beginAsNewHost(ctx context.Context, r Restore) (*state, error) {
 	if err := os.Rename(trial.Machine.Path(chosenFile), h.Machine.Path(restoreFile)); err != nil {
 		return nil, err
 	}
-	st.IsNew, st.Generation = true, max(h.now().UnixNano(), found.generation()+1)
+	st.Resume, st.Generation = admitted, max(h.now().UnixNano(), found.generation()+1)
 	return st, h.save(st)
 }
 

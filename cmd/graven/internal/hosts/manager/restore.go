@@ -139,6 +139,9 @@ func (h *Host) beginRestore(ctx context.Context, c *client, st *state, r Restore
 	if err := os.Rename(h.Machine.Path(chosenFile), h.Machine.Path(restoreFile)); err != nil {
 		return err
 	}
+	if st.Phase == admitted || st.Phase == installed {
+		st.Resume = st.Phase
+	}
 	st.Phase, st.Generation = restoring, max(h.now().UnixNano(), st.Generation+1, found.generation()+1)
 	return h.save(st)
 }
@@ -180,11 +183,7 @@ func (h *Host) restore(ctx context.Context, c *client, st *state) error {
 	return m.Remove(restoreFile)
 }
 
-func (st *state) endRestore() {
-	if st.Phase = running; st.IsNew {
-		st.Phase, st.IsNew = admitted, false
-	}
-}
+func (st *state) endRestore() { st.Phase, st.Resume = cmp.Or(st.Resume, running), "" }
 
 // afterRestore records the restoring host, which may have joined after the backup.
 func (r *records) afterRestore(st *state, key []byte) change {

@@ -79,8 +79,8 @@ type state struct {
 	// Voters are the hosts whose API servers the settings files name.
 	Voters     []netip.Addr `json:"voters,omitempty"`
 	Succession succession   `json:"succession,omitzero"`
-	// IsNew says that a restoring host has no agent yet.
-	IsNew bool `json:"is_new,omitempty"`
+	// Resume is the phase that follows a restore; running if empty.
+	Resume phase `json:"resume,omitempty"`
 	// Forced says that a leaving host was not removed by its cluster.
 	Forced bool `json:"forced,omitempty"`
 
