@@ -30,7 +30,8 @@ func (s *Store) deleteDisk(ctx context.Context, daemonID string, giveUp *GiveUp,
 			"the remaining copy of %s has damaged or missing objects, which this disk may have intact; start this daemon again, or let another agent have the disk (`graven store release`); if the disk is permanently lost, add --accept-data-loss", listNames(on.damaged))}
 	case lost && len(on.unknown) > 0:
 		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
-			"its disk may have the only complete copy of %s: since etcd was restored, it is not known which copies are complete. The other agents with copies find out: start them, wait until `graven volume show` lists a complete copy, and repeat this; or delete the volumes first", listNames(on.unknown))}
+			"its disk may have the only complete copy of %s: since etcd was restored, it is not known which copies are complete. The other agents with copies find out: start them, wait until `graven volume show` lists a complete copy, and repeat this; "+
+				"if a volume's log has lost its quorum permanently, first run `graven volume recover NAME`; or delete the volumes", listNames(on.unknown))}
 	case !lost && len(on.all) > 0:
 		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrDaemonBusy, Detail: fmt.Sprintf(
 			"its disk has copies of %s; drain it while it is up, until they are on other disks, or delete it as lost", listNames(on.all))}

@@ -41,6 +41,19 @@ func TestTwoOfThreeHostsAreReinstalled(t *testing.T) {
 	w.heal()
 }
 
+func TestTwoOfThreeHostsAreLostWithTheirDisks(t *testing.T) {
+	w := newWorld(t, 3, "--copies", "3")
+	for _, s := range w.hosts[1:] {
+		w.drop(s)
+		s.PowerOff()
+	}
+	w.restoreLast(w.hosts[0])
+	w.refused(w.hosts[0], "add new hosts", "cluster", "remove", "h2", "--lost")
+	w.add()
+	w.add()
+	w.heal()
+}
+
 func TestAllHostsAreReinstalled(t *testing.T) {
 	t.Parallel()
 	for name, keepPools := range map[string]bool{"with pools": true, "without pools": false} {

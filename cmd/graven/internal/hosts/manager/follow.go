@@ -19,9 +19,12 @@ const (
 	busyPause    = 500 * time.Millisecond
 )
 
-// followPlans runs rounds until ctx ends or the host has left.
-func (s *service) followPlans(ctx context.Context, mayStart func()) {
+// followPlans runs rounds until ctx ends or the host has left, even if it has since joined at another address.
+func (s *service) followPlans(ctx context.Context, address netip.Addr, mayStart func()) {
 	for {
+		if st, err := s.load(); err == nil && st.Self.Address != address {
+			return
+		}
 		p, err := s.round(ctx, s.client, mayStart)
 		if mayStart(); errors.Is(err, ErrNoCluster) {
 			return
@@ -182,7 +185,7 @@ func (h *Host) leave(ctx context.Context, st *state) error {
 	if err := errors.Join(m.Services.Stop(ctx, machine.AgentUnit), h.giveUpMember(ctx, st)); err != nil {
 		return err
 	}
-	secrets := []string{machine.AdminFile, machine.EtcdDir, machine.EtcdCAFile, machine.CAFile}
+	secrets := []string{machine.AdminFile, machine.EtcdDir + "/ca.crt", machine.EtcdCAFile, machine.CAFile}
 	for _, c := range hostCertificates {
 		secrets = append(secrets, c.pair+".key", c.pair+".crt")
 	}

@@ -64,7 +64,7 @@ func (h *Host) Run(ctx context.Context, ready func()) error {
 		served <- server.Serve(tls.NewListener(netutil.LimitListener(ln, maxConnections), h.serverConfig()))
 	}()
 	stop := wait.Background(ctx, s.keepSeats, s.keepBackups, s.keepSmall, s.watchCorruption, s.keepReporting)
-	s.followPlans(ctx, sync.OnceFunc(ready))
+	s.followPlans(ctx, st.Self.Address, sync.OnceFunc(ready))
 	stop()
 	_ = server.Close() // Serve reports what has failed
 	if err := <-served; !errors.Is(err, http.ErrServerClosed) {

@@ -119,7 +119,7 @@ func (h *Host) complete(ctx context.Context) error {
 		switch {
 		case errors.Is(err, ErrNoCluster):
 			return fault.WithHint(errors.New("the cluster has removed this host"), "to add it anew, join with a new token and --keep-data")
-		case isRefusal(err), err == nil && (p.Settled || time.Since(begun) > h.paced(settleTimeout)):
+		case isRefusal(err), err == nil && (p.Settled || time.Since(begun) > h.paced(settleTimeout) || lacksHosts(ctx, c, st, p)):
 			return err
 		case time.Since(begun) > startTimeout:
 			return fault.AddHint(fmt.Errorf("this host's services have not started: %w", err), "the service graven-manager goes on trying; repeat the command to wait for it")
@@ -128,6 +128,13 @@ func (h *Host) complete(ctx context.Context) error {
 			return fault.WithHint(cmp.Or(stopped, err), "repeat the command to go on")
 		}
 	}
+}
+
+// lacksHosts reports whether too few hosts are up for etcd to get more members.
+func lacksHosts(ctx context.Context, c *client, st *state, p plan) bool {
+	others := c.survey(ctx, p.Peers)
+	delete(others, st.Self.Address) // its manager may be starting
+	return len(others) < 2 && len(p.Members) == 1
 }
 
 // Name returns the names of this host and of its daemon.
