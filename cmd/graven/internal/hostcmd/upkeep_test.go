@@ -90,7 +90,10 @@ func (s *upkeepSite) maintain(args ...string) (m maintained) {
 
 func TestMaintenanceOfAHost(t *testing.T) {
 	s := newUpkeepSite(t)
-	serve := []string{"volume", "serve", "v1", "--hostname", "h2", "--socket", s.h1.Path("v1.sock"), "--config", s.h1.Path(machine.GatewayFile)}
+	serve := []string{
+		"volume", "serve", "v1", "--hostname", "h2", "--socket", s.h1.Path("v1.sock"), "--config", s.h1.Path(machine.AdminFile),
+		"--tls-cert", s.h1.Path(machine.GatewayPair + ".crt"), "--tls-key", s.h1.Path(machine.GatewayPair + ".key"), // volume.env would change the process's environment
+	}
 	stop := wait.Background(t.Context(), func(ctx context.Context) {
 		cmdtest.Command(volumecmd.New).Run(ctx, serve, ui.Streams{Out: io.Discard, Err: t.Output()})
 	})
