@@ -14,11 +14,12 @@ import (
 	"github.com/gravenio/graven/internal/subprocess"
 )
 
-// Guest is the Debian of tools/vm/debian, with the host name h1. It has the lab's folder share as /share.
+// Guest is the Debian of tools/vm/debian, with the host name h1 or h2. It has the lab's folder share as /share.
 type Guest struct {
 	Shell
 	lab   *Lab
 	boots int
+	index string // of its disk and its tap device
 
 	qemu    *subprocess.Process
 	conn    net.Conn
@@ -28,9 +29,28 @@ type Guest struct {
 // Boot starts a new guest.
 func (l *Lab) Boot() *Guest {
 	l.T.Helper()
-	g := &Guest{lab: l}
+	return l.boot("0")
+}
+
+// BootSecond starts the guest h2, in one network with the lab and the first guest.
+func (l *Lab) BootSecond() *Guest {
+	l.T.Helper()
+	l.Run("ip tuntap add tap1 mode tap; ip link add guests type bridge")
+	l.T.Cleanup(func() { l.Run("ip link delete tap1; ip link delete guests") })
+	g := l.boot("1") // with the first guest's name and address, so it is connected only afterwards
+	g.Run(`sed -i 's/` + GuestAddress + `/` + secondAddress + `/; s/\bh1$/h2/' /etc/hostname /etc/hosts /etc/network/interfaces
+		echo h2 >/proc/sys/kernel/hostname
+		ip address delete ` + GuestAddress + `/24 dev eth0; ip address add ` + secondAddress + `/24 dev eth0`)
+	l.Run(`ip address delete ` + Address + `/24 dev tap0; ip address add ` + Address + `/24 dev guests
+		ip link set tap0 master guests; ip link set tap1 master guests up; ip link set guests up`)
+	return g
+}
+
+func (l *Lab) boot(index string) *Guest {
+	l.T.Helper()
+	g := &Guest{lab: l, index: index}
 	g.Shell = Shell{T: l.T, execute: g.execute}
-	l.Run(`mkdir -p share; qemu-img create -q -f qcow2 -F raw -b "` + l.Tools + `/debian-12/root.img" root.qcow2`)
+	l.Run(`mkdir -p share; qemu-img create -q -f qcow2 -F raw -b "` + l.Tools + `/debian-12/root.img" root` + index + `.qcow2`)
 	g.Start()
 	g.Want("running", "systemctl is-system-running --wait")
 	return g
@@ -48,8 +68,8 @@ func (g *Guest) Start() {
 	g.qemu = l.Start(g.console(), `qemu-system-x86_64 -accel tcg,thread=multi,tb-size=1024 -cpu Nehalem -smp 2 -m 4G -nodefaults -display none -no-reboot \
 		-kernel "`+l.Tools+`/debian-12/vmlinuz" -initrd "`+l.Tools+`/debian-12/initramfs" \
 		-append 'console=hvc0 panic=-1 mitigations=off nokaslr init_on_alloc=0 net.ifnames=0 loglevel=5 systemd.show_status=0 systemd.journald.forward_to_console=1 tsc=reliable' \
-		-drive file=root.qcow2,if=virtio -device virtio-rng-pci \
-		-netdev tap,id=net,ifname=tap0,script=no,downscript=no -device virtio-net-pci,netdev=net,romfile= \
+		-drive file=root`+g.index+`.qcow2,if=virtio -device virtio-rng-pci \
+		-netdev tap,id=net,ifname=tap`+g.index+`,script=no,downscript=no -device virtio-net-pci,netdev=net,mac=52:54:00:12:34:5`+g.index+`,romfile= \
 		-fsdev local,id=share,path=share,security_model=none,readonly=on -device virtio-9p-pci,fsdev=share,mount_tag=share \
 		-device virtio-serial-pci -chardev stdio,id=console -device virtconsole,chardev=console \
 		-chardev socket,id=shell,path=shell.sock -device virtserialport,chardev=shell,name=shell`)
@@ -62,7 +82,7 @@ func (g *Guest) Start() {
 	g.Check(err)
 }
 
-func (g *Guest) console() string { return fmt.Sprint("console-", g.boots) }
+func (g *Guest) console() string { return fmt.Sprint("console", g.index, "-", g.boots) }
 
 func (g *Guest) execute(script string) (string, error) {
 	g.Check(g.conn.SetDeadline(time.Now().Add(patience()))) // the last answer's deadline may have passed

@@ -21,6 +21,7 @@ const (
 	// GuestAddress is the guest's address, which tools/vm/debian sets.
 	GuestAddress = "10.0.0.2"
 
+	secondAddress    = "10.0.0.3"
 	isolatedVariable = "LAB_ISOLATED"
 )
 
