@@ -30,7 +30,7 @@ type telling struct {
 }
 
 func tellings() []telling {
-	return slices.Concat(tellingsOfLogs(), tellingsOfReplacements(), tellingsOfDaemons(), tellingsOfTheCluster(), tellingsOfVolumes(), tellingsOfSnapshots(), tellingsOfCopies(), tellingsOfHosts(), tellingsOfOutages(), tellingsOfPublications())
+	return slices.Concat(tellingsOfLogs(), tellingsOfReplacements(), tellingsOfDaemons(), tellingsOfTheCluster(), tellingsOfVolumes(), tellingsOfSnapshots(), tellingsOfCopies(), tellingsOfHosts(), tellingsOfOutages(), tellingsOfPublications(), tellingsOfMaintenance())
 }
 
 func tellingsOfLogs() []telling {

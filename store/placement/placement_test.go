@@ -484,3 +484,20 @@ func TestOnlyVolatile(t *testing.T) {
 		t.Errorf("it was removed: %v", err)
 	}
 }
+
+func TestAvoidedDaemonComesLast(t *testing.T) {
+	t.Parallel()
+	emptiest := up("a", 1000, nil)
+	emptiest.Avoided = true
+	x := NewIndex()
+	for _, d := range []Daemon{emptiest, up("b", 200, nil), up("c", 200, nil)} {
+		x.Put(d)
+	}
+	for seed := range uint64(20) {
+		for replicas, want := range map[int]bool{2: false, 3: true} {
+			if ids, err := x.Place(Request{Replicas: replicas, ReplicaBytes: 100}, seed); err != nil || slices.Contains(ids, "a") != want {
+				t.Fatalf("%d replicas: %v, %v", replicas, ids, err)
+			}
+		}
+	}
+}

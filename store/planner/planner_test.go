@@ -70,8 +70,13 @@ func TestReasons(t *testing.T) {
 		harm         func(v *View, l *Log)
 		first, later string
 	}{
-		"nothing": {harm: func(*View, *Log) {}},
-		"down":    {harm: func(v *View, _ *Log) { v.Daemons[0].Up = false }, later: "replace-l.0 down to d3"},
+		"nothing":             {harm: func(*View, *Log) {}},
+		"down":                {harm: func(v *View, _ *Log) { v.Daemons[0].Up = false }, later: "replace-l.0 down to d3"},
+		"down in maintenance": {harm: func(v *View, l *Log) { v.Daemons[0].Up, l.Replicas[0].Postponed = false, true }},
+		"missing in maintenance": {
+			harm:  func(_ *View, l *Log) { l.Replicas[1].Missing, l.Replicas[1].Postponed = true, true },
+			first: "replace-l.1 missing to d3", later: "replace-l.1 missing to d3",
+		},
 		"lost": {
 			harm: func(v *View, _ *Log) { v.Daemons = v.Daemons[1:] }, first: "replace-l.0 lost to d3", later: "replace-l.0 lost to d3",
 		},

@@ -147,6 +147,34 @@ func TestHostIsLost(t *testing.T) {
 	}
 }
 
+// However long a host in maintenance is away, a third host gets only the new objects.
+func TestHostInMaintenance(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	c.state.Copies[1].Postponed = true
+	o := c.options()
+	o.Grace = time.Nanosecond
+	s := c.gateway(o, nil)
+	old, oldBytes := c.put(s, 1)
+	c.until("both are complete", c.isComplete("d1", "d2"))
+	c.hosts[1].stop()
+	c.put(s, 2)
+	asked := func() int {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.asked
+	}
+	before := asked()
+	c.until("the gateway looks at the copies some more times", func() bool { return asked() > before+5 })
+	if c.has(c.hosts[2], old, oldBytes) {
+		t.Fatal("the third host gets an old object")
+	}
+	c.mu.Lock()
+	c.state.Copies[1].Postponed = false
+	c.mu.Unlock()
+	c.until("the copy is rebuilt after the maintenance", c.isComplete("d1", "d3"))
+}
+
 // Without a third host, one copy is enough, unless the volume must have two.
 func TestOnlyOneHost(t *testing.T) {
 	t.Parallel()
