@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -47,6 +48,9 @@ type server struct {
 }
 
 const storeDisk = "/srv/disk"
+
+// recoverVolume is a command line; read-only.
+var recoverVolume = []string{"volume", "recover", "v", "--yes"}
 
 func newWorld(t *testing.T, hosts int, volumeFlags ...string) *world {
 	t.Helper()
@@ -104,7 +108,16 @@ func (w *world) runFor(limit time.Duration, on *server, args ...string) (out, er
 	defer cancel()
 	defer time.AfterFunc(limit, cancel).Stop()
 	var stdout, stderr bytes.Buffer
-	status := command.Run(ctx, line, ui.Streams{In: strings.NewReader(""), Out: &stdout, Err: &stderr})
+	var writing sync.Mutex
+	watched := cmdtest.WriterFunc(func(b []byte) (int, error) {
+		if bytes.Contains(b, []byte("if they are permanently lost, `graven volume recover v --new-log`")) && slices.Equal(args, recoverVolume) {
+			cancel() // the command would wait for the lost replicas
+		}
+		writing.Lock()
+		defer writing.Unlock()
+		return stderr.Write(b)
+	})
+	status := command.Run(ctx, line, ui.Streams{In: strings.NewReader(""), Out: &stdout, Err: watched})
 	if !slices.Contains(args, "json") {
 		w.t.Logf("%s %s# graven %s: exit status %d\n%s", time.Now().Format(time.TimeOnly), on.name, strings.Join(args, " "), status, &stderr)
 	}
@@ -247,7 +260,7 @@ func (w *world) giveUp(args ...string) {
 	if _, errs, ok := w.run(w.hosts[0], args...); ok || !strings.Contains(errs, "graven volume recover") {
 		return
 	}
-	if _, errs, ok := w.run(w.hosts[0], "volume", "recover", "v", "--yes"); !ok && strings.Contains(errs, "--new-log") {
+	if _, errs, ok := w.run(w.hosts[0], recoverVolume...); !ok && strings.Contains(errs, "--new-log") {
 		w.run(w.hosts[0], "volume", "recover", "v", "--yes", "--new-log")
 	}
 }
