@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/wait"
 )
 
@@ -42,6 +43,43 @@ func TestBothSidesAreChecked(t *testing.T) {
 			t.Errorf("%q: %d names have arrived, want %d", given, n, want)
 		}
 	}
+}
+
+func TestConnectionOfARevokedProxyEnds(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	f := identity.Files{CA: dir + "/cert", Cert: dir + "/cert", Key: dir + "/key"}
+	_, files, err := identity.NewAuthority("both", time.Hour)
+	err = errors.Join(err, identity.ReplaceFile(f.Cert, files.Cert), identity.ReplaceFile(f.Key, files.Key))
+	own, unread := identity.Load(f, nil)
+	cert, badKey := tls.X509KeyPair(files.Cert, files.Key)
+	ln, noPort := net.Listen("tcp", "127.0.0.1:0")
+	if err := errors.Join(err, unread, badKey, noPort); err != nil {
+		t.Fatal(err)
+	}
+	defer wait.Background(t.Context(), func(ctx context.Context) {
+		wait.Accept(ctx, ln, func(raw net.Conn) {
+			conn, _, err := Greet(raw, &cert, own, "s")
+			defer conn.Close()
+			if err == nil {
+				_, _ = io.Copy(conn, conn)
+			}
+		})
+	})()
+	conn, err := Dial(t.Context(), "tcp", ln.Addr().String(), own.Key(), own, Hello{Secret: "s", Client: "abc"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	echo := func() error {
+		_, unsent := conn.Write([]byte{1})
+		_, err := conn.Read([]byte{0})
+		return errors.Join(unsent, err)
+	}
+	if err := errors.Join(echo(), identity.ReplaceFile(f.CA+".revoked", []byte("at=2027-01-02T15:04:05Z sha256="+own.Key()))); err != nil {
+		t.Fatal(err)
+	}
+	await.Until(t, "the connection ends", func() bool { return echo() != nil })
 }
 
 func FuzzHello(f *testing.F) {

@@ -25,9 +25,9 @@ type revoking struct {
 	t *testing.T
 }
 
-func newRevoking(t *testing.T) revoking {
+func newRevoking(t *testing.T, flags ...string) revoking {
 	e2e.Long(t)
-	c := revoking{e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "512MiB"), t}
+	c := revoking{e2e.StartDev(t, t.TempDir(), append(flags, "--tls", "--pool-size", "512MiB")...), t}
 	c.issue()
 	c.admin("volume", "create", "v1", "--size", "16GiB", "--capacity", "64MiB", "--store", "cluster://")
 	return c
@@ -98,7 +98,7 @@ func TestRevocationEndsOpenConnections(t *testing.T) {
 		_, err := store.Health(t.Context())
 		return errors.Is(err, copies.ErrRights)
 	})
-	await.Until(t, "the proxy ends the connection", func() bool { return proxy.Reach(t.Context(), "v1") != nil })
+	await.Until(t, "the proxy ends the connection", func() bool { return proxy.Introduce(t.Context(), nil, "h1") != nil })
 	await.Until(t, "the replicas end their sessions", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
@@ -122,7 +122,7 @@ func TestRevocationEndsOpenConnections(t *testing.T) {
 }
 
 func TestGatewayRefusesARevokedProxy(t *testing.T) {
-	c := newRevoking(t)
+	c := newRevoking(t, "--ttl", e2e.LongLease.String())
 	c.admin("volume", "publish", "v1")
 	far := c.Show().Volume("v1").Publication.Proxies[1]
 	proxy := c.connect(far.Address)
@@ -132,7 +132,10 @@ func TestGatewayRefusesARevokedProxy(t *testing.T) {
 			c.revoke(c.Files(id).Cert)
 		}
 	}
-	await.Until(t, "the gateway ends the connection", func() bool { return proxy.Reach(t.Context(), "v1") != nil })
+	await.Until(t, "the gateway refuses the proxy", func() bool {
+		c.ok(proxy.Introduce(t.Context(), nil, "h1")) // so that the proxy connects anew
+		return proxy.Reach(t.Context(), "v1") != nil
+	})
 }
 
 func TestGuestOutlastsTheRevocationOfAReplacedCertificate(t *testing.T) {
