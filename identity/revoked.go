@@ -43,7 +43,9 @@ func HolderOf(c *x509.Certificate) string {
 }
 
 // CheckHolder returns an ErrRevoked if the certificate of a holder is revoked. The holder "" never is.
-func (t *TLS) CheckHolder(holder string) error { return checkListed(t.revoked.list(rereadAfter), holder) }
+func (t *TLS) CheckHolder(holder string) error {
+	return checkListed(t.revoked.list(rereadAfter), holder)
+}
 
 // OnRevoked calls f, in another goroutine, within seconds after the certificate of a holder is
 // revoked. f must not block. The caller must call stop, which does not wait for f.
