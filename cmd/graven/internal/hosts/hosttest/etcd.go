@@ -29,7 +29,7 @@ func Main(m *testing.M, etcd func(ctx context.Context, file string) int) int {
 }
 
 // RunEtcd runs a machine's member of etcd until ctx ends. The member is a process of its own, because
-// etcd panics on a request for its status after its removal. The package's TestMain must call Main.
+// etcd panics on a damaged file. The package's TestMain must call Main.
 func RunEtcd(ctx context.Context, tb testing.TB, m *machine.Machine) error {
 	program, err := os.Executable()
 	if err != nil {

@@ -44,6 +44,9 @@ func (m *Machine) UsedPool(ctx context.Context, a Agent) (Pool, error) {
 	}
 	defer medium.Close()
 	found, err := pmemlog.Inspect(ctx, medium)
+	if ctx.Err() != nil {
+		return Pool{}, context.Cause(ctx)
+	}
 	if err == nil {
 		err = found.Refused
 	}

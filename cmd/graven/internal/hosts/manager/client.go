@@ -194,6 +194,9 @@ func callAny[T any](ctx context.Context, c *client, members []netip.Addr, path s
 			return answer, err
 		}
 	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return answer, context.Cause(ctx)
+	}
 	return answer, fault.WithHint(err, noMemberHint)
 }
 

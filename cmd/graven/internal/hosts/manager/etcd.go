@@ -7,7 +7,9 @@ import (
 	"net"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/embed"
+	"google.golang.org/grpc"
 
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 )
@@ -27,6 +29,7 @@ func RunEtcd(ctx context.Context, file string, ready func()) error {
 			return err
 		}
 	}
+	config.GRPCAdditionalServerOptions = []grpc.ServerOption{grpc.ChainUnaryInterceptor(statusAfterRemoval)}
 	forgetStarts := machine.CountEtcdStart(config.Dir)
 	etcd, err := embed.StartEtcd(config)
 	if _, isNetwork := errors.AsType[*net.OpError](err); isNetwork {
@@ -53,4 +56,16 @@ func RunEtcd(ctx context.Context, file string, ready func()) error {
 		ready()
 		started, late = nil, nil
 	}
+}
+
+// statusAfterRemoval answers with an error where etcd panics: at a request for the status of a removed member.
+func statusAfterRemoval(ctx context.Context, request any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (_ any, err error) {
+	if info.FullMethod == "/etcdserverpb.Maintenance/Status" {
+		defer func() {
+			if recover() != nil {
+				err = rpctypes.ErrGRPCStopped
+			}
+		}()
+	}
+	return next(ctx, request)
 }

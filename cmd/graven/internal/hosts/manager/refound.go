@@ -51,7 +51,7 @@ func (h *Host) beginAsNewHost(ctx context.Context, r Restore) (*state, error) {
 		return nil, err
 	}
 	source.Host = st.Self.Name
-	if err := r.Confirm(*source); err != nil {
+	if err := r.confirm(ctx, *source); err != nil {
 		return nil, err
 	}
 	if err := os.Rename(trial.Machine.Path(chosenFile), h.Machine.Path(restoreFile)); err != nil {

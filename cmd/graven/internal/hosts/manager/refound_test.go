@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"net"
@@ -192,6 +193,22 @@ func TestDaemonIsKnownByItsPool(t *testing.T) {
 		id, s := all.daemonFor("h2", pool, d)
 		if id != want || (s.Replaced == "h2-2") == (id == "h2-2") || (s.Refused == pool) == (id == pool.Daemon) {
 			t.Errorf("%+v gets the ID %s and %+v, want %s", pool, id, s, want)
+		}
+	}
+}
+
+func TestInterruptedRestoreLeavesAWorkingClusterAlone(t *testing.T) {
+	s := newSite(t)
+	h1, fresh := s.cluster(1, Policy{})[0], s.machine("h9")
+	onNewHost := h1.saved()
+	onNewHost.Setup = fresh.setup()
+	must(t, h1.Stop(t.Context(), machine.ManagerUnit)) // so that the lock is free
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for h, r := range map[*testHost]Restore{h1: {}, fresh: onNewHost} {
+		r.Warn, r.Confirm = func(error) {}, func(Source) error { return errors.New("it goes on") }
+		if err := h.Restore(ctx, r); !errors.Is(err, context.Canceled) {
+			t.Errorf("%s: %v", h.name, err)
 		}
 	}
 }

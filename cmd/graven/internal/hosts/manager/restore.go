@@ -43,6 +43,14 @@ type Restore struct {
 	Warn func(error)
 }
 
+// confirm refuses after an interruption, which makes hosts that work look lost.
+func (r Restore) confirm(ctx context.Context, s Source) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return r.Confirm(s)
+}
+
 // Restore replaces the cluster's etcd by one with a single member on this host. The other hosts
 // take their seats again by themselves. An interrupted restore must be repeated.
 func (h *Host) Restore(ctx context.Context, r Restore) error {
@@ -133,7 +141,7 @@ func (h *Host) beginRestore(ctx context.Context, c *client, st *state, r Restore
 	if err != nil {
 		return err
 	}
-	if err := r.Confirm(source); err != nil {
+	if err := r.confirm(ctx, source); err != nil {
 		return err
 	}
 	if err := os.Rename(h.Machine.Path(chosenFile), h.Machine.Path(restoreFile)); err != nil {
