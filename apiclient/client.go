@@ -81,6 +81,7 @@ func (c *Client) Close() {
 
 // failOver sends a request to one server after the other, until one gives the cluster's answer.
 func (c *Client) failOver(r *http.Request) (*http.Response, error) {
+	c.servers.learn(c.o.Named.URLs()) // from other clients
 	order := c.servers.order(time.Now())
 	none := &NoAnswerError{}
 	var answer *http.Response // of a failed server; returned if no other server answers
@@ -102,7 +103,8 @@ func (c *Client) failOver(r *http.Request) (*http.Response, error) {
 		}
 		if a.err == nil && !a.failover {
 			c.servers.answered(n)
-			c.servers.learn(n, a.response.Header.Get("Graven-Servers"))
+			c.o.Named.note(c.servers.url(n), a.response.Header.Get("Graven-Servers"))
+			c.servers.learn(c.o.Named.URLs())
 			return a.response, nil
 		}
 		c.servers.failed(n, time.Now())

@@ -54,6 +54,10 @@ type Options struct {
 	// CurrentTLS, DialTLS and DialTimeout, and Close does not close its connections.
 	Transport http.RoundTripper
 
+	// Named lets the clients of one cluster share the servers that they learn of. A client that is idle
+	// or new then works although the servers that it was given are gone. If nil, the client has its own.
+	Named *Named
+
 	// Logger gets a message at level debug when a server fails; default none.
 	Logger *slog.Logger
 
@@ -65,6 +69,7 @@ func (o Options) withDefaults() Options {
 	o.DialTimeout = cmp.Or(o.DialTimeout, 2*time.Second)
 	o.StreamIdle = cmp.Or(o.StreamIdle, time.Minute)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Named = cmp.Or(o.Named, &Named{})
 	if o.proxy == nil {
 		o.proxy = http.ProxyFromEnvironment
 	}

@@ -17,12 +17,40 @@ const (
 	maxServerBackoff = 30 * time.Second
 )
 
+// Named holds the servers that the newest answer has named in its header Graven-Servers. The zero value has none.
+type Named struct {
+	mu     sync.Mutex
+	header string
+	urls   []*url.URL // read-only
+}
+
+// note takes up to MaxServers servers with TLS, and only from a server with TLS.
+func (n *Named) note(from *url.URL, header string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if header == n.header || header == "" || from.Scheme != "https" {
+		return
+	}
+	n.header, n.urls = header, nil
+	for text := range strings.SplitSeq(header, ",") {
+		if u, err := ParseURL(text); err == nil && u.Scheme == "https" && len(n.urls) < MaxServers {
+			n.urls = append(n.urls, u)
+		}
+	}
+}
+
+// URLs returns the servers. The caller must not change them.
+func (n *Named) URLs() []*url.URL {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.urls
+}
+
 // servers keeps track of which servers work.
 type servers struct {
 	mu      sync.Mutex
 	list    []server // only grows
 	current int      // the server that answered last
-	named   string   // the header from which learn has added servers last
 }
 
 type server struct {
@@ -45,18 +73,12 @@ func (s *servers) add(u *url.URL) {
 	s.list = append(s.list, server{url: u, backoff: b})
 }
 
-// learn adds the servers that an answer names in its header Graven-Servers, up to MaxServers. It
-// takes only servers with TLS, and only from a server with TLS.
-func (s *servers) learn(from int, named string) {
+// learn adds servers, up to MaxServers.
+func (s *servers) learn(named []*url.URL) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if named == s.named || s.list[from].url.Scheme != "https" {
-		return
-	}
-	s.named = named
-	for text := range strings.SplitSeq(named, ",") {
-		u, err := ParseURL(strings.TrimSpace(text))
-		if err == nil && u.Scheme == "https" && len(s.list) < MaxServers && !slices.ContainsFunc(s.list, func(o server) bool { return *o.url == *u }) {
+	for _, u := range named {
+		if len(s.list) < MaxServers && !slices.ContainsFunc(s.list, func(o server) bool { return *o.url == *u }) {
 			s.add(u)
 		}
 	}

@@ -22,7 +22,9 @@ func TestClientOutlivesTheServerThatItWasGiven(t *testing.T) {
 	defer later.Close()
 	first := httptest.NewTLSServer(naming("first", "::, http://127.0.0.1:1, "+later.URL+","+later.URL))
 	defer first.Close()
-	c := client(t, Options{Transport: first.Client().Transport}, first.URL)
+	o := Options{Transport: first.Client().Transport, Named: &Named{}}
+	c := client(t, o, first.URL)
+	idle := c.Apart()
 	if _, body := ask(c, t.Context(), http.MethodGet, ""); body != "first" {
 		t.Fatalf("the first answer is %q", body)
 	}
@@ -30,7 +32,7 @@ func TestClientOutlivesTheServerThatItWasGiven(t *testing.T) {
 		t.Errorf("the client knows %s", got)
 	}
 	first.Close()
-	for _, c := range []*Client{c.Apart(), c} {
+	for _, c := range []*Client{idle, client(t, o, first.URL), c.Apart(), c} {
 		if _, body := ask(c, t.Context(), http.MethodGet, ""); body != "later" {
 			t.Errorf("without the first server, the answer is %q", body)
 		}

@@ -217,7 +217,7 @@ func (fl *AgentFlags) Options(a *ui.App) (agent.Options, error) {
 	if err != nil {
 		return o, err
 	}
-	api.Logger = log
+	api.Logger, api.Named = log, &a.Named
 	o = agent.Options{
 		Endpoints: endpoints, API: api,
 		ID: fl.ID, Dir: fl.Dir, Pool: fl.Path, Media: fl.Media, Durability: pmemlog.Durability(fl.Durability), PoolSize: int64(fl.Pool),

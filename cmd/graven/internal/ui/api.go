@@ -31,6 +31,7 @@ func (a *App) Dialer() (*apiclient.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	o.Named = &a.Named
 	c, err := apiclient.New(list, o)
 	if err != nil {
 		return nil, fault.Invalidf("--api: %s", err)

@@ -43,6 +43,9 @@ type App struct {
 
 	adminFileDenied bool // AdminFile would apply if this user could read it
 
+	// Named has the API servers that any of the clients has learned of.
+	Named apiclient.Named
+
 	mu      sync.Mutex
 	clients []*apiclient.Client // closed by Execute
 }
