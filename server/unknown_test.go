@@ -37,6 +37,7 @@ func bodies(w openapi.OpenedLog, setVersion int64) map[string]string {
 		"reportPublication":  `{"daemon_id":"d1","entry_id":"7c9e6679-7425-40de-944b-e07fc1f90ae7"}`,
 		"announceProxy":      `{"proxy":{"address":"127.0.0.1:10809"},"gateways":1}`,
 		"drainDisk":          `{"draining":true}`,
+		"beginMaintenance":   `{"seconds": 60}`,
 		"moveCopy":           `{"from":"d1"}`,
 		"claimTransfer":      `{}`,
 		"uploadVolume":       `an image`,

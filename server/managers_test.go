@@ -1,0 +1,50 @@
+package server
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gravenio/graven/store"
+)
+
+func TestManagersProblemsAreAlarms(t *testing.T) {
+	t.Parallel()
+	daemons := []*store.Daemon{{DaemonID: "d1", State: store.DaemonUp}, {DaemonID: "d2", State: store.DaemonDown}}
+	for problem, want := range map[string][]string{
+		``: nil,
+		`{"host": "h1", "daemon_id": "d1", "text": "can't save", "reports": 3}`:              nil,
+		`{"host": "h1", "daemon_id": "d1", "text": "can't\n save", "reports": 4, "more": 1}`: {"d1: the manager on h1 can't save"},
+		`{"host": "h1", "daemon_id": "d1", "down": true, "reports": 4}`:                      {"d1: the manager on h1 does not answer"},
+		`{"host": "h2", "daemon_id": "d2", "down": true, "reports": 4}`:                      nil, // daemon-down says that
+		`{"host": "h3", "daemon_id": "d3", "down": true, "reports": 4}`:                      {": the manager on h3 does not answer"},
+		`{`: {": the managers' report in etcd is invalid"},
+	} {
+		var m managers
+		m.take([]byte(`{"problems": [`+problem+`]}`), 1, time.Now())
+		if got := m.alarms(daemons); !slices.EqualFunc(got, want, func(a alarm, text string) bool { return strings.HasPrefix(a.DaemonID+": "+a.Detail, text) }) {
+			t.Errorf("%s: %+v, want %q", problem, got, want)
+		}
+	}
+}
+
+func TestSilentManagersAreAnAlarm(t *testing.T) {
+	t.Parallel()
+	var m managers
+	now := time.Now()
+	want := func(what string, later time.Duration, revision int64, alarms int) {
+		t.Helper()
+		now = now.Add(later)
+		if m.take([]byte("{}"), revision, now); len(m.alarms(nil)) != alarms {
+			t.Errorf("%s: %+v", what, m.alarms(nil))
+		}
+	}
+	want("a cluster without managers", time.Hour, 0, 0)
+	want("the first report", time.Hour, 1, 0)
+	want("a short silence", managersSilence/2, 1, 0)
+	m.excuse(now)
+	want("after an outage of etcd", managersSilence/2, 1, 0)
+	want("a long silence", managersSilence/2, 1, 1)
+	want("the next report", 0, 2, 0)
+}
