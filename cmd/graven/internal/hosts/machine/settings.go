@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/gravenio/graven/internal/fault"
@@ -125,10 +126,17 @@ func (m *Machine) WriteClients() error {
 	return errors.Join(m.setVariables(GatewayFile, ServiceUser, gateway...), m.setYAML(AdminFile, OnlyRoot, m.credentials(AdminPair)...))
 }
 
-// WriteServer writes the settings of the API server.
+// WriteServer writes the settings of the API server. A server that listens on all addresses goes on doing so.
 func (m *Machine) WriteServer(address netip.Addr) error {
+	listen := at(address, m.Ports.API)
+	given, _ := settings.ReadFile(m.Path(ServerFile), nil) // setYAML reports a broken file
+	for _, all := range []string{"", "0.0.0.0", "[::]"} {
+		if all = fmt.Sprintf("%s:%d", all, m.Ports.API); slices.Contains(given["listen"].Texts, all) {
+			listen = all
+		}
+	}
 	return m.setYAML(ServerFile, ServiceUser, append(m.credentials(ServerPair),
-		setting{"listen", scalar(at(address, m.Ports.API))}, setting{"follow-members", "true"}, setting{"audit-log", m.Path(logDir + "/audit.json")},
+		setting{"listen", scalar(listen)}, setting{"follow-members", "true"}, setting{"audit-log", m.Path(logDir + "/audit.json")},
 		setting{"etcd-ca", m.Path(EtcdCAFile)}, setting{"etcd-cert", m.Path(EtcdClientPair + ".crt")}, setting{"etcd-key", m.Path(EtcdClientPair + ".key")},
 	)...)
 }

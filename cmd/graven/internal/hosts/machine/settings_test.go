@@ -77,3 +77,15 @@ func TestAddressesThatOtherHostsReach(t *testing.T) {
 		t.Errorf("without IPv4: %v", got)
 	}
 }
+
+func TestServerKeepsListeningOnAllAddresses(t *testing.T) {
+	t.Parallel()
+	const own = "[::1]:7070"
+	for before, want := range map[string]string{"0.0.0.0:7070": "0.0.0.0:7070", "[::]:7070": "[::]:7070", ":7070": ":7070", ":80": own, "127.0.0.1:7070": own} {
+		m := machineWith(t, ServerFile, "listen: "+quoted(before))
+		err := m.WriteServer(netip.IPv6Loopback())
+		if given, _ := settings.ReadFile(m.Path(ServerFile), nil); err != nil || !slices.Equal(given["listen"].Texts, []string{want}) {
+			t.Errorf("%s becomes %v: %v", before, given["listen"], err)
+		}
+	}
+}
