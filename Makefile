@@ -71,8 +71,8 @@ packages-test: packages ## install, upgrade and remove the deb, in a namespace
 	@$(REQUIRE) NFPM=$(NFPM) deploy/package/test $(BIN)
 
 .PHONY: hosts-test
-hosts-test: packages ## run docs/operate/deployment.md and manual.md with the deb, on hosts in network namespaces
-	@$(REQUIRE) deploy/package/hosts-test $(BIN)
+hosts-test: packages ## run the manual's commands with the deb, on hosts in network namespaces; WALKS chooses among deploy/package/walks
+	@$(REQUIRE) NFPM=$(NFPM) deploy/package/hosts-test $(BIN)
 
 .PHONY: installations
 installations: ## packages-test and hosts-test side by side, since each needs about one core

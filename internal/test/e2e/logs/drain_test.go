@@ -39,7 +39,7 @@ func twoOnBoth(one, other string) (first, second string) {
 // with its host: its replicas are given up, replaced as soon as there is room,
 // and its agent stops when it returns. Everybody proves who he is: the logs are a
 // client's, the daemons work for them by their own certificates, and what is done
-// to daemons is an admin's. (docs/operate/hosts.md does the same without identities.)
+// to daemons is an admin's. (docs/operate/manual-upkeep.md does the same without identities.)
 func TestE2EDrainAndLose(t *testing.T) {
 	e2e.Long(t)
 	c := e2e.StartDev(t, t.TempDir(), "--daemons", "4", "--ttl", "3s", "--pool-size", e2e.SmallPool, "--media", "volatile", "--tls")

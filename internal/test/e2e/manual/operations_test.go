@@ -60,7 +60,7 @@ var drills = map[string]string{
 	"Check the cluster's health": `
 graven log create l1 --replicas 3 --ack 2 --capacity 1MiB
 echo "a record" | graven log append l1 -`,
-	"Drain a host": `
+	"Remove a host": `
 ssh root@h4 systemctl start graven-agent
 graven daemon show d4 # until: state +up`,
 	"A host is down": `
@@ -84,7 +84,7 @@ echo "another record" | graven log append l1 -`,
 func operatingCommands(t *testing.T) (commands []docCommand) {
 	t.Helper()
 	left := maps.Clone(drills)
-	for _, page := range []string{"monitoring.md", "hosts.md", "troubleshooting.md", "journal.md", "repair.md"} {
+	for _, page := range []string{"monitoring.md", "manual-upkeep.md", "troubleshooting.md", "journal.md", "repair.md"} {
 		found := commandsOf(e2e.TextOf(t, e2e.Path("docs/operate/"+page)))
 		if len(found) == 0 {
 			t.Fatalf("%s has no commands", page)
@@ -97,7 +97,7 @@ func operatingCommands(t *testing.T) (commands []docCommand) {
 					commands = append(commands, d)
 				}
 			}
-			if c.page = page; c.heading != "Add a host" {
+			if c.page = page; c.heading != "Prometheus" && (page != "manual-upkeep.md" || c.heading == "Remove a host") {
 				commands = append(commands, c)
 			}
 		}
