@@ -383,7 +383,8 @@
 // again, and replicas outside the newer set are condemned. The caller can't influence this: a
 // seal counts only if it comes from a replica that the record names, on the daemon that it names,
 // or from an ack quorum of the new members. If some members can't be found, the call returns
-// ErrSetBehind, because it is not safe to continue with the old set. The leader adopts the set of an
+// ErrSetBehind, because it is not safe to continue with the old set. Only an open that may rewrite a
+// volume, such as a recovery, takes them for lost, if a quorum of the newer set is left. The leader adopts the set of an
 // unreconciled volume whose log is unavailable by its record, since agents don't open such a log.
 //
 // # Restored records

@@ -123,7 +123,9 @@ func jobEnds(t *testing.T, s *Store, job *Job, want string) {
 	if t.Failed() { // the job may never end
 		t.FailNow()
 	}
-	s.View().AwaitJob(t.Context(), job)
+	ctx, cancel := context.WithTimeout(t.Context(), await.Patience) // a mutant may never end it
+	defer cancel()
+	s.View().AwaitJob(ctx, job)
 	check(t, jobIs(t, s, job, want))
 }
 

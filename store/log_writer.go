@@ -201,7 +201,7 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 	if err := s.protectImport(ctx, o, l, owner); err != nil {
 		return nil, err
 	}
-	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
+	if adopted, err := s.adoptSet(ctx, l, o.mayRewrite()); adopted || err != nil {
 		return nil, unlessConflict(err)
 	}
 	if err := s.checkTenure(o, l, owner); err != nil {

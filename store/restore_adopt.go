@@ -54,6 +54,10 @@ type newerSet struct {
 	members []string
 	// at has the daemon of each member that is not in the record.
 	at map[string]string
+	// missing has the members that no daemon reports. Their daemons in at don't exist, like those that were declared lost.
+	missing []string
+	// hasQuorum says that only these members keep the set from being adopted, and that the log opens without them.
+	hasQuorum bool
 }
 
 // witness counts the daemons that report a set.
@@ -137,12 +141,15 @@ func newest(claims map[string]*witness, rec *schema.LogRecord) (*SealReport, err
 func (t *tables) locate(n *newerSet, logID string, rec *schema.LogRecord, generation uint64) error {
 	n.at = make(map[string]string)
 	taken := make(map[string]string)
+	reported := 0
 	for _, id := range n.members {
-		daemonID := ""
+		daemonID, found := "", t.holders(logID, id, rec.ReplicaBytes, generation)
 		if r := rec.Replica(id); r != nil {
 			daemonID = r.DaemonID
+		} else if len(found) == 0 {
+			daemonID, n.missing = "lost-"+id, append(n.missing, id)
+			n.at[id] = daemonID
 		} else {
-			found := t.holders(logID, id, rec.ReplicaBytes, generation)
 			if len(found) != 1 {
 				return n.lacks(rec, id, found)
 			}
@@ -153,7 +160,13 @@ func (t *tables) locate(n *newerSet, logID string, rec *schema.LogRecord, genera
 			return fmt.Errorf("log %s: %w: replicas %s and %s of set version %d are both on daemon %s",
 				rec.Name, ErrSetBehind, other, id, n.version, daemonID)
 		}
-		taken[daemonID] = id
+		if taken[daemonID] = id; slices.Contains(found, daemonID) {
+			reported++
+		}
+	}
+	if len(n.missing) > 0 {
+		n.hasQuorum = reported >= rec.OpenQuorum()
+		return n.lacks(rec, n.missing[0], nil)
 	}
 	return nil
 }
@@ -163,8 +176,14 @@ func (n *newerSet) lacks(rec *schema.LogRecord, id string, found []string) error
 		return fmt.Errorf("log %s: %w: replica %s of set version %d is reported by several daemons: %v; stop those whose pool is a copy",
 			rec.Name, ErrSetBehind, id, n.version, found)
 	}
+	remedy := "start that replica's daemon"
+	if volumeOfLogName(rec.Name) != "" {
+		if remedy += ", or if it is lost, run `graven volume recover NAME`"; !n.hasQuorum {
+			remedy += " with --new-log"
+		}
+	}
 	return fmt.Errorf("log %s: %w: its replicas name set version %d with replica %s, which no daemon has reported "+
-		"since etcd was restored; start that replica's daemon", rec.Name, ErrSetBehind, n.version, id)
+		"since etcd was restored; %s", rec.Name, ErrSetBehind, n.version, id, remedy)
 }
 
 // holders returns the daemons that report the replica for this log and with this size.
@@ -184,7 +203,10 @@ func (t *tables) holders(logID, replicaID string, bytes int64, generation uint64
 //
 // Errors: ErrSetBehind, if there is a newer set that can't be adopted; ErrConflict, if something
 // changed meanwhile; ErrUnavailable.
-func (s *Store) adopt(ctx context.Context, l *logEntries) (bool, error) {
+func (s *Store) adopt(ctx context.Context, l *logEntries) (bool, error) { return s.adoptSet(ctx, l, false) }
+
+// adoptSet is adopt. With giveUp, the members that no daemon reports count as lost if the log opens without them.
+func (s *Store) adoptSet(ctx context.Context, l *logEntries, giveUp bool) (bool, error) {
 	ident, err := s.identityIn(ctx, l.asOf)
 	if err != nil {
 		return false, err
@@ -192,7 +214,7 @@ func (s *Store) adopt(ctx context.Context, l *logEntries) (bool, error) {
 	s.view.mu.RLock()
 	n, err := s.view.t.newerSet(l.id, &l.rec, ident.generation)
 	s.view.mu.RUnlock()
-	if n == nil || err != nil {
+	if n == nil || err != nil && (!giveUp || !n.hasQuorum) {
 		return false, err
 	}
 	c := &adoption{logEntries: l, newerSet: n, had: l.rec.SetVersion}
@@ -257,6 +279,9 @@ func (c *adoption) take(ctx context.Context, s *Store) error {
 // reserve reserves the bytes of a replica on its daemon. The bytes of a condemned replica are
 // reserved already.
 func (c *adoption) reserve(ctx context.Context, s *Store, replicaID, daemonID string) error {
+	if slices.Contains(c.missing, replicaID) {
+		return nil
+	}
 	es, _, err := s.read(ctx, schema.PrefixDaemons+daemonID, schema.PrefixLive+daemonID, schema.PrefixSpace+daemonID, schema.CondemnedKey(daemonID, replicaID))
 	if err != nil {
 		return err

@@ -425,3 +425,30 @@ func adoptRaces() []race {
 			})},
 	}
 }
+
+// The host of the replica that was added after the backup is lost.
+func TestRecoveryGivesUpMissingMembersOnlyWithAQuorum(t *testing.T) {
+	t.Parallel()
+	s := shared.store
+	b := newBehind(t, s)
+	giveUp := func() error {
+		l, err := s.readLog(t.Context(), b.LogID)
+		if err == nil {
+			_, err = s.adoptSet(t.Context(), l, true)
+		}
+		return err
+	}
+	first, second := b.Replicas[1], b.Replicas[2]
+	b.reports(t, first.DaemonID, []string{first.ReplicaID}, seal(first.ReplicaID, 2, b.set))
+	b.reports(t, second.DaemonID, nil)
+	if err := giveUp(); !errors.Is(err, ErrSetBehind) {
+		t.Errorf("with one of three members: %v", err)
+	}
+	b.reports(t, second.DaemonID, []string{second.ReplicaID})
+	if err := errors.Join(answered(b.adopts(t.Context(), s), ErrSetBehind), giveUp()); err != nil {
+		t.Fatal(err)
+	}
+	if a := open(t, s, b.LogID); a.SetVersion != 2 || len(a.Replicas) != 3 || a.Replicas[2].ReplicaID != b.newer || a.Replicas[2].TCPAddr != "" {
+		t.Errorf("opened: %+v", a)
+	}
+}

@@ -37,6 +37,7 @@ type ChangeCopiesRequest struct {
 	// Parts are the further parts that the gateway knows. They are added if a restored etcd lacks them.
 	Parts []string
 	// Discover adds the parts that daemons have reported, and that have no complete copy. It is for a recovery.
+	// Without other changes, it also adds the reported copies of a first part that has no complete copy.
 	Discover bool
 }
 
@@ -143,6 +144,9 @@ func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEnt
 // changeSet changes the copies of one part. Without an error, false means that the change must be retried.
 func (s *Store) changeSet(ctx context.Context, v *volumeEntries, l *logEntries, c *copyChange, r *ChangeCopiesRequest) (bool, error) {
 	c.added = s.view.findCopies(v.id, c.set, r.Adopt)
+	if r.Discover && r.Part == partid.First && len(r.Adopt)+len(r.Complete) == 0 && c.set.CompleteCopies() == 0 {
+		c.added = s.view.laterCopies(v.id, c.set)
+	}
 	if err := c.apply(r, c.added); err != nil {
 		return false, err
 	}
@@ -208,6 +212,14 @@ func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *logEntries) error {
 	}
 	c.added, c.guard, c.details = append(c.added, added...), guard, append(c.details, "added: "+describeCopies(added))
 	return nil
+}
+
+// laterCopies returns the reported copies of a first part that its restored set lacks, and has room for.
+func (v *View) laterCopies(volumeID string, set *schema.CopySetRecord) []schema.CopyRecord {
+	found := slices.DeleteFunc(v.unlistedOf(volumeID), func(c schema.CopyRecord) bool {
+		return partid.Of(c.CopyID) != partid.First || set.Find(c.CopyID) != nil
+	})
+	return found[:min(len(found), max(0, maxCopies-len(set.Copies)))]
 }
 
 // findCopies returns the requested copies that a daemon has reported for this volume, and that are

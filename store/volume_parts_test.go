@@ -222,3 +222,16 @@ func TestJobGetsNoPartBeyondTheFillLimit(t *testing.T) {
 		t.Error("an import has got a part")
 	}
 }
+
+func TestRecoveryFindsCopiesThatAreNewerThanTheBackup(t *testing.T) {
+	c := newSpreadVolume(t)
+	later := c.change(ChangeCopiesRequest{}).Copies[1]
+	c.reportStored(later)
+	for want, isComplete := range []bool{true, false} {
+		c.rewrite(func(rec *schema.CopySetRecord) { rec.Copies, rec.Copies[0].Complete = rec.Copies[:1], isComplete })
+		set := c.change(ChangeCopiesRequest{Number: c.change(ChangeCopiesRequest{}).Number, Discover: true})
+		if len(set.Copies) != want+1 || !isComplete && (set.Copies[1].CopyID != later.CopyID || set.Copies[1].Complete) {
+			t.Errorf("with a complete copy: %v; the set has %+v", isComplete, set.Copies)
+		}
+	}
+}

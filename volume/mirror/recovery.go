@@ -88,7 +88,10 @@ func (r *recovery) establish(ctx context.Context, isNew bool) error {
 		if err := r.registerListed(ctx); err != nil {
 			return err
 		}
-		return r.findComplete(ctx, isNew && r.opts.GiveUp == nil, nil)
+		if r.opts.GiveUp != nil {
+			return r.withoutLog(ctx)
+		}
+		return r.findComplete(ctx, isNew, nil)
 	}
 	_, unknown := copyset.Restored(record, named)
 	if len(unknown) > 0 {
@@ -116,6 +119,31 @@ func (r *recovery) registerListed(ctx context.Context) error {
 	})
 }
 
+// withoutLog is a recovery for which neither the record nor a log names complete copies. It takes the copies that
+// were made after etcd's backup, and goes on without those whose daemon or disk is unavailable.
+func (r *recovery) withoutLog(ctx context.Context) error {
+	if err := r.registry.change(ctx, func() (Change, bool) { return Change{Discover: true}, true }); err != nil {
+		return err
+	}
+	var lost []Copy
+	readable := false
+	for _, m := range r.registry.all() {
+		switch err, c := r.check(ctx, m), m.registered(); {
+		case err == nil:
+			readable = true
+		case isGone(err) || c.Condition == Lost:
+		case c.Condition == Down || c.Condition == Failed:
+			lost = append(lost, c)
+		default: // only this host may be cut off
+			return join(err, errNoneComplete)
+		}
+	}
+	if !readable || len(lost) == 0 {
+		return r.findComplete(ctx, false, nil)
+	}
+	return r.goOnWithout(ctx, lost)
+}
+
 // giveUp goes on without the copies that can't be read, if these are all complete ones.
 func (r *recovery) giveUp(ctx context.Context) error {
 	var lost []Copy
@@ -133,6 +161,11 @@ func (r *recovery) giveUp(ctx context.Context) error {
 	if len(lost) == len(all) {
 		return &refusedError{ErrNoCopy}
 	}
+	return r.goOnWithout(ctx, lost)
+}
+
+// goOnWithout gives up some copies, if the operator agrees.
+func (r *recovery) goOnWithout(ctx context.Context, lost []Copy) error {
 	if err := r.opts.GiveUp(ctx, lost); err != nil {
 		return &refusedError{err}
 	}

@@ -43,7 +43,7 @@ func Table() []Package {
 			"apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/hosts/jointoken", "cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/manager",
 			"cmd/graven/internal/hosts/seats", "cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/labels", "internal/release",
 			"internal/settings", "internal/textfile", "internal/wait", "internal/words", "openapi",
-		}, Tests: []string{"cmd/graven/internal/authcmd", "cmd/graven/internal/servicecmd", "cmd/graven/internal/volumecmd"}},
+		}, Tests: []string{"cmd/graven/internal/authcmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd", "cmd/graven/internal/volumecmd"}},
 		{Path: "cmd/graven/internal/hosts/hosttest", Imports: []string{"cmd/graven/internal/hosts/machine", "internal/subprocess", "internal/wait"}, Harness: true},
 		{Path: "cmd/graven/internal/hosts/manager", Imports: []string{
 			"cmd/graven/internal/hosts/jointoken", "cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/seats", "identity", "internal/fault", "internal/wait", "internal/words",

@@ -94,6 +94,9 @@ func (r *Recovery) searchReplicas(ctx context.Context, g *Gateway) error {
 		return fault.WithHint(fmt.Errorf("%w: nothing was changed", ErrReplicaLeft), "`graven volume recover %s` without --new-log loses less", g.Record.Name)
 	case errors.Is(err, replog.ErrInUse):
 		return g.inUse(ctx, err)
+	case openapi.IsProblem(err, openapi.ProblemSetBehind): // the control plane would have adopted a newer set with a quorum
+		g.Feedback.Infof("The log got other replicas after etcd's backup, and too few of them are left. Start their daemons if you can.")
+		return nil
 	case errors.Is(err, core.ErrSetBehind): // replicas have answered that know a newer set
 	case errors.Is(cause, errNoneOfUse), errors.Is(cause, errNoAnswer):
 		return g.wantUnavailable(ctx, silent)

@@ -99,8 +99,12 @@ func (r *Recovery) giveUpCopies(g *Gateway) func(context.Context, []mirror.Copy)
 		if len(lost) == 0 || partid.Of(lost[0].ID.String()) != partid.First {
 			without = "this part of the volume is recovered from its other copies, if it has any. Blocks that only the missing copies had can't be read until they are written again."
 		}
-		g.Feedback.Infof("The only complete copies of the volume's data are on %s, and can't be read. Start these daemons if you can: then nothing is lost.\nWithout them, %s",
-			cmp.Or(strings.Join(hosts, ", "), "unknown daemons"), without)
+		which := "The only complete copies of the volume's data"
+		if len(lost) > 0 && !slices.ContainsFunc(lost, func(c mirror.Copy) bool { return c.Complete }) {
+			which = "Copies that may have the volume's newest data"
+		}
+		g.Feedback.Infof("%s are on %s, and can't be read. Start these daemons if you can: then nothing is lost.\nWithout them, %s",
+			which, cmp.Or(strings.Join(hosts, ", "), "unknown daemons"), without)
 		if err := r.confirm(ctx, g); err != nil {
 			return err
 		}

@@ -79,6 +79,22 @@ func TestAllHostsAreReinstalled(t *testing.T) {
 	}
 }
 
+// The restored record names a host that was removed, and the replicas name one that is lost.
+func TestHostIsLostThatTheBackupDoesNotKnow(t *testing.T) {
+	w := newWorld(t, 3)
+	first := w.hosts[0]
+	w.spare(first)
+	w.must(first, "cluster", "leave")
+	w.heal()
+	w.write()
+	later := w.hosts[2]
+	w.drop(later)
+	later.PowerOff()
+	w.must(w.hosts[0], "cluster", "restore", w.backup, "--yes")
+	w.add()
+	w.heal()
+}
+
 // It follows docs/operate/adopt.md.
 func TestNewClusterAdoptsTheVolumes(t *testing.T) {
 	w := newWorld(t, 3)

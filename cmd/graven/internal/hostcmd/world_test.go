@@ -20,8 +20,10 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/hosttest"
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/manager"
+	"github.com/gravenio/graven/cmd/graven/internal/poolcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/cmd/graven/internal/volumecmd"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
@@ -99,6 +101,7 @@ func (s *server) setup() []string {
 func (w *world) runFor(limit time.Duration, on *server, args ...string) (out, errs string, ok bool) {
 	command := map[string]cmdtest.Command{
 		"cluster": on.cluster, "volume": volumecmd.New, "daemon": clustercmd.NewDaemon, "status": clustercmd.NewStatus,
+		"pool": poolcmd.New, "store": poolcmd.NewStore,
 	}[args[0]]
 	line := args
 	if args[0] != "cluster" {
@@ -248,6 +251,9 @@ func (w *world) heal() {
 			if isWell && a.Kind == openapi.AlarmDaemonDown && count(c, func(l manager.Listed) bool { return l.Daemon == a.DaemonID }) == 0 {
 				w.giveUp("daemon", "rm", a.DaemonID, "--lost")
 			}
+			if isWell && status.Daemons.Down == 0 {
+				w.cleanUp(a, status.Alarms)
+			}
 		}
 		return isWell && !slices.ContainsFunc(status.Alarms, ownAlarm) && status.Daemons == openapi.DaemonCounts{Up: len(w.hosts)} &&
 			len(status.Etcd.Members) == 3 && status.Etcd.Tolerates == 1 && len(w.members()) == 3
@@ -257,9 +263,35 @@ func (w *world) heal() {
 
 // giveUp runs a command that gives up a daemon, and the commands that its refusal names.
 func (w *world) giveUp(args ...string) {
-	if _, errs, ok := w.run(w.hosts[0], args...); ok || !strings.Contains(errs, "graven volume recover") {
+	if _, errs, ok := w.run(w.hosts[0], args...); !ok && strings.Contains(errs, "graven volume recover") {
+		w.recover()
+	}
+}
+
+// cleanUp follows the advice of an alarm that a restore has left.
+func (w *world) cleanUp(a openapi.Alarm, all []openapi.Alarm) {
+	if a.Kind == openapi.AlarmVolumeUnreconciled {
+		w.giveUp("volume", "reconcile")
+	}
+	var d openapi.Daemon
+	i := slices.IndexFunc(w.hosts, func(s *server) bool { return w.daemonOf(s) == a.DaemonID })
+	if i < 0 || !ownAlarm(a) || slices.ContainsFunc(all, func(a openapi.Alarm) bool { return a.LogID != "" }) || !w.get(&d, "daemon", "show", a.DaemonID) {
 		return
 	}
+	s := w.hosts[i]
+	for _, disk := range apicall.DisksOf(&d) {
+		for _, c := range disk.Unlisted {
+			w.run(s, "store", "remove", a.DaemonID, c.CopyID, "--yes")
+		}
+	}
+	for _, replica := range d.Quarantined {
+		w.check(s.Stop(w.t.Context(), machine.AgentUnit))
+		w.run(s, "pool", "remove", s.Path(machine.AgentDir), replica, "--yes")
+		w.check(s.Start(w.t.Context(), machine.AgentUnit))
+	}
+}
+
+func (w *world) recover() {
 	if _, errs, ok := w.run(w.hosts[0], recoverVolume...); !ok && strings.Contains(errs, "--new-log") {
 		w.run(w.hosts[0], "volume", "recover", "v", "--yes", "--new-log")
 	}

@@ -2,6 +2,7 @@ package manager
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -91,7 +92,7 @@ func (h *Host) SaveBackup(ctx context.Context) (Backup, error) {
 			return h.keep(st, snapshot)
 		}
 	}
-	return Backup{}, err
+	return Backup{}, cmp.Or(context.Cause(ctx), err)
 }
 
 func (h *Host) keep(st *state, snapshot io.Reader) (Backup, error) {
