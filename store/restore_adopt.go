@@ -203,7 +203,9 @@ func (t *tables) holders(logID, replicaID string, bytes int64, generation uint64
 //
 // Errors: ErrSetBehind, if there is a newer set that can't be adopted; ErrConflict, if something
 // changed meanwhile; ErrUnavailable.
-func (s *Store) adopt(ctx context.Context, l *logEntries) (bool, error) { return s.adoptSet(ctx, l, false) }
+func (s *Store) adopt(ctx context.Context, l *logEntries) (bool, error) {
+	return s.adoptSet(ctx, l, false)
+}
 
 // adoptSet is adopt. With giveUp, the members that no daemon reports count as lost if the log opens without them.
 func (s *Store) adoptSet(ctx context.Context, l *logEntries, giveUp bool) (bool, error) {

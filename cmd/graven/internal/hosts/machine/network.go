@@ -67,8 +67,11 @@ func (p Ports) SpareEtcd() uint16 { return p.API + 8 }
 func (p Ports) CheckEtcd(port int) error {
 	const firstTransfer, lastTransfer, publishedPorts = 7100, 7199, 1024
 	for _, taken := range [][2]int{
-		{math.MinInt, 1023}, {int(p.API), int(p.Manager)}, {firstTransfer, lastTransfer},
-		{int(p.NBD), int(p.NBD) + publishedPorts}, {math.MaxUint16 + 1, math.MaxInt},
+		{math.MinInt, 1023},
+		{int(p.API), int(p.Manager)},
+		{firstTransfer, lastTransfer},
+		{int(p.NBD), int(p.NBD) + publishedPorts},
+		{math.MaxUint16 + 1, math.MaxInt},
 	} {
 		if (port >= taken[0] || port+1 == taken[0]) && port <= taken[1] {
 			return fault.Invalidf("--etcd-port is %d: it and the next port must be from 1024 to 65535, and none of Graven's other ports; "+
