@@ -151,6 +151,12 @@ func maintenanceRaces() []race {
 			p.before = func() error { return s.DeleteDaemon(t.Context(), id, false, 0) }
 			return errors.Join(answered(maintain(p.in(t.Context()), shared.edges, id, time.Hour), ErrNotFound), isMaintained(t, s, id, false))
 		}},
+		{"end a maintenance", "another leader", schema.TableElection, func(t *testing.T, p *plan) error {
+			id, mod := maintainedDaemon(t, s)
+			l := elected(t)
+			p.before = l.deposed(t)
+			return errors.Join(l.endMaintenance(p.in(t.Context()), id, mod), isMaintained(t, s, id, true))
+		}},
 		{"end a maintenance", "extended meanwhile", schema.TableMaintenance, func(t *testing.T, p *plan) error {
 			id, mod := maintainedDaemon(t, s)
 			p.before = func() error { return maintain(t.Context(), s, id, 2*time.Hour) }
