@@ -166,7 +166,9 @@ func (rd *reader) readObject(r *request, p []byte, o layout.Object, ref format.R
 			return errMoved
 		}
 	}
-	if half := len(p) / block / 2; errors.Is(err, format.ErrCorrupt) && rd.store.copies != nil && half > 0 { // the copies may be damaged in different blocks
+	// The copies may be damaged in different blocks. A half beyond the object would count as moved, again and again.
+	half, isWithin := len(p)/block/2, ref.Block()+len(p)/block <= format.MaxBlocks
+	if errors.Is(err, format.ErrCorrupt) && rd.store.copies != nil && half > 0 && isWithin {
 		if err := rd.readObject(r, p[:half*block], o, ref); err != nil {
 			return err
 		}
