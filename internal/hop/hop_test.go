@@ -60,7 +60,7 @@ func TestConnectionOfARevokedProxyEnds(t *testing.T) {
 	defer wait.Background(t.Context(), func(ctx context.Context) {
 		wait.Accept(ctx, ln, func(raw net.Conn) {
 			conn, _, err := Greet(raw, &cert, own, "s")
-			defer conn.Close()
+			defer func() { _ = conn.Close() }()
 			if err == nil {
 				_, _ = io.Copy(conn, conn)
 			}

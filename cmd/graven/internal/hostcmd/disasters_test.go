@@ -3,6 +3,7 @@ package hostcmd
 import (
 	"flag"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -118,6 +119,19 @@ func TestNewClusterAdoptsTheVolumes(t *testing.T) {
 	}
 }
 
+func TestRestoreAfterADiskWasRemoved(t *testing.T) {
+	w := newWorld(t, 3)
+	s := w.hosts[0]
+	second := s.Path(storeDisk + "2")
+	w.check(os.Mkdir(second, 0o755))
+	w.must(s, "cluster", "disk", "add", second)
+	w.save()
+	w.must(s, "cluster", "disk", "remove", second)
+	w.must(s, "cluster", "restore", w.backup, "--yes")
+	w.must(s, "cluster", "disk", "remove", second)
+	w.heal()
+}
+
 type step struct {
 	name string
 	take func(w *world, s *server)
@@ -156,6 +170,8 @@ var steps = []step{
 		s.PowerOff()
 		s.Hostname = fmt.Sprint("renamed-", s.name)
 		s.PowerOn()
+		w.heal()
+		w.refused(s, "already has a host "+s.name, "cluster", "add", s.Hostname)
 	}},
 	{"readdress", func(w *world, s *server) {
 		daemon := w.daemonOf(s)

@@ -114,6 +114,10 @@ func (c *diskChange) restartAgent(ctx context.Context, added ...string) error {
 		return err
 	}
 	former := c.daemon
+	check := maintenance{client: c.client, target: manager.Listed{Daemon: former.DaemonID}}
+	if why, _ := check.obstacle(ctx, 0); why != "" { // no refusal, since a new disk may be the remedy
+		ui.Note(c.Err, "warning: guests may wait while the agent restarts: %s", why)
+	}
 	dirs = append(slices.DeleteFunc(dirs, func(dir string) bool { return checkServes(&former, dir) != nil }), added...)
 	if err = c.local.Services.Restart(ctx, machine.AgentUnit); err == nil {
 		err = awaitDaemon(ctx, c.client, former.DaemonID, func(d *openapi.Daemon) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -85,6 +86,13 @@ which must be down: for a host that was reinstalled, or has a new address.`,
 			name, err := manager.CleanName(args[0])
 			if err != nil {
 				return err
+			}
+			c, err := h.List(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if known, ok := c.Find(name); ok && (replace || known.Daemon != name) {
+				name = known.Name
 			}
 			invite := h.Invite
 			if replace {
@@ -185,7 +193,7 @@ func (a app) awaitServing(ctx context.Context, h *manager.Host) error {
 	if err != nil {
 		return err
 	}
-	disks, err := h.Machine.StoreDisks()
+	dirs, err := h.Machine.StoreDirs()
 	if err != nil {
 		return err
 	}
@@ -196,14 +204,14 @@ func (a app) awaitServing(ctx context.Context, h *manager.Host) error {
 	err = awaitDaemon(ctx, api, id, func(d *openapi.Daemon) error {
 		var failed []string
 		for _, disk := range apicall.DisksOf(d) {
-			if disk.Error != "" {
+			if disk.Error != "" && slices.Contains(dirs, disk.Dir) && checkServes(d, disk.Dir) != nil { // a restored etcd may list former disks
 				failed = append(failed, disk.Error)
 			}
 		}
 		switch {
 		case d.State == openapi.DaemonDown:
 			return errors.New("it is down")
-		case len(apicall.DisksOf(d)) < disks:
+		case len(apicall.DisksOf(d)) < len(dirs):
 			return errors.New("it has not reported its disks")
 		case len(failed) > 0:
 			return errors.New(strings.Join(failed, "; "))

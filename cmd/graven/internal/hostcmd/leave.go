@@ -46,7 +46,7 @@ Repeat the command if it was interrupted.`,
 				"and `graven cluster remove %[1]s --lost` gives it up", name)
 		}
 		if h.Machine.Has(machine.AuthorityDir) {
-			ui.Note(a.Err, "note: %s still has the authority's key; if no member is left, run `graven cluster restore --keep-data`",
+			ui.Note(a.Err, "note: %s still has the authority's key; if most members have left, run `graven cluster restore --keep-data`",
 				machine.AuthorityDir)
 		}
 		return a.ShowValue(map[string]any{"left": true}, func(t *ui.Table) { t.Row("this host is not part of a cluster; its disks are unchanged") })

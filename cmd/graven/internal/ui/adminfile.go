@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -34,8 +36,11 @@ func withAdminFile(from settings.Sources, cmd *cobra.Command, file string) (_ se
 	return from, errors.Is(err, fs.ErrPermission)
 }
 
-// hintAtRoot explains why no server answers a user who may not read the admin's file.
+// hintAtRoot explains why no server answers on a host of a cluster.
 func (a *App) hintAtRoot(err error) error {
+	if strings.Contains(a.Given["api"].Where, AdminFile) && IsType[*apiclient.NoAnswerError](err) && errors.Is(err, syscall.ECONNREFUSED) {
+		return fault.WithHint(err, "start graven-server on the members; `graven cluster ls` lists them")
+	}
 	if !a.adminFileDenied || !IsType[*apiclient.NoAnswerError](err) {
 		return err
 	}

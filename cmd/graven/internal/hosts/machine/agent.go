@@ -13,7 +13,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/words"
 )
 
@@ -122,10 +121,4 @@ func (m *Machine) allowDisks(a Agent) error {
 		return m.Remove(agentDropIn)
 	}
 	return errors.Join(m.MakeDir(filepath.Dir(agentDropIn), Everybody), m.Write(agentDropIn, Everybody, []byte("[Service]\n"+lines)))
-}
-
-// StoreDisks returns how many store disks the agent's settings name.
-func (m *Machine) StoreDisks() (int, error) {
-	given, err := settings.ReadFile(m.Path(AgentFile), nil)
-	return len(given["store-dir"].Texts), err
 }

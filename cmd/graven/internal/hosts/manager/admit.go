@@ -138,7 +138,7 @@ func (r *records) admit(j joinRequest, members []member, d daemons, now time.Tim
 	_, seated := memberAt(members, j.Self.Address)
 	switch {
 	case subtle.ConstantTimeCompare(one.Token.Hash, hash[:]) != 1:
-		return one, refuse(again, "the cluster does not know this token: a newer token has replaced it, or it has expired")
+		return one, refuse(again, "the cluster does not know this token: it was withdrawn, a newer token has replaced it, or it has expired")
 	case one.Token.Used && one.isHost() && bytes.Equal(one.Key, j.Key) && one.Self.Address == j.Self.Address:
 		return one, nil
 	case one.Token.Used:
@@ -152,7 +152,9 @@ func (r *records) admit(j joinRequest, members []member, d daemons, now time.Tim
 			"this host has the pool of the host %s", owner.Self.Name)
 	case one.isHost() && one.Self.Address == j.Self.Address:
 	case taken && other.isHost():
-		return one, refuse(fmt.Sprintf("choose another --address, or first run `graven cluster remove %s`", other.Self.Name), "%s is the address of the host %s", j.Self.Address, other.Self.Name)
+		const hint = "if this is that host, name it %[1]s again, and join with the token of `graven cluster add %[1]s --replace`; " +
+			"else choose another --address, or first run `graven cluster remove %[1]s`"
+		return one, refuse(fmt.Sprintf(hint, other.Self.Name), "%s is the address of the host %s", j.Self.Address, other.Self.Name)
 	case seated:
 		return one, refuse("repeat the command in a few seconds", "etcd still has a member at %s", j.Self.Address)
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/internal/fault"
 )
 
 const (
@@ -103,7 +104,7 @@ func (h *Host) keep(st *state, snapshot io.Reader) (Backup, error) {
 	}
 	m.RemoveUnfinished(machine.BackupDir)
 	if err := m.WriteFrom(name, machine.OnlyRoot, func(w io.Writer) error { return copySnapshot(w, snapshot) }); err != nil {
-		return Backup{}, err
+		return Backup{}, fault.WithHint(err, "check that %s has room, and repeat the command", m.Path(machine.BackupDir))
 	}
 	h.Logger.Info("saved etcd", "file", m.Path(name))
 	saved := h.backups()

@@ -149,7 +149,7 @@ func (h *Host) installAgent(ctx context.Context, st *state) error {
 	if err != nil {
 		return err
 	}
-	a.PoolBytes = cmp.Or(a.PoolBytes, kept.Bytes)
+	a.PoolBytes = cmp.Or(a.PoolBytes, kept.Bytes, st.Succession.Refused.Bytes)
 	return errors.Join(m.InstallAgent(st.Self.Daemon, st.Self.Address, a), m.WriteClients(), m.Remove(lastFile))
 }
 

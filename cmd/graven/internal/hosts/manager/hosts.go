@@ -73,6 +73,10 @@ func (s *service) list(ctx context.Context, etcd *registry, _ struct{}) (Cluster
 	if err != nil {
 		return Cluster{}, err
 	}
+	st, err := s.load()
+	if err != nil {
+		return Cluster{}, err
+	}
 	c := Cluster{Policy: v.policy}
 	var addresses []netip.Addr
 	for _, h := range v.seating(v.members) {
@@ -87,10 +91,12 @@ func (s *service) list(ctx context.Context, etcd *registry, _ struct{}) (Cluster
 			h.State, h.Version, h.CertificateExpires, h.LastBackup = StateUp, answer.Version, answer.Expires, answer.LastBackup
 			h.Hostname = answer.Hostname
 			h.Problem = cmp.Or(answer.Problem, h.Problem) // the manager's problem may be why etcd does not start
+		} else if v.access.Revoked.Has(hashOf(v.byName[h.Name].Key)) {
+			h.Problem = "it was removed or replaced after the restored backup; if it is gone, run `graven cluster remove " + h.Name + " --lost`"
 		}
 	}
 	for name, one := range v.byName {
-		if !one.isHost() && !one.Token.Used && s.now().Before(one.Token.Expires) {
+		if !one.isHost() && !one.Token.Used && s.now().Before(one.Token.Expires) && one.Token.Generation == st.Generation {
 			c.Hosts = append(c.Hosts, Listed{Name: name, State: StateInvited})
 		} else if one.Status == removed {
 			c.Hosts = append(c.Hosts, Listed{Name: name, State: StateRemoved, Daemon: one.Self.Daemon})

@@ -26,13 +26,14 @@ func (h *Host) Join(ctx context.Context, t jointoken.Token, s Setup) error {
 		st, err := h.load()
 		switch {
 		case err == nil && st.Phase != joining:
-			return cmp.Or(h.checkSameCluster(st, t), checkRepeated(st, s))
+			return cmp.Or(h.checkAddress(st), h.checkSameCluster(st, t), checkRepeated(st, s))
 		case err == nil: // the answer to an earlier request is unknown, so the host keeps its key and address
 			s.Address = cmp.Or(s.Address, st.Self.Address)
 			if err := h.Machine.Remove(machine.CAFile); err != nil {
 				return err
 			}
 			if checkRepeated(st, s) == nil {
+				st.Agent.KeepData = st.Agent.KeepData || s.Agent.KeepData
 				s.Agent = st.Agent
 			}
 		case !errors.Is(err, ErrNoCluster):

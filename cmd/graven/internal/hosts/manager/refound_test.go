@@ -212,3 +212,18 @@ func TestInterruptedRestoreLeavesAWorkingClusterAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestListAfterARestoreNamesWhatIsOutdated(t *testing.T) {
+	h := newSite(t).cluster(2, Policy{})
+	h[0].token("h3")
+	r, removed := h[0].saved(), h[1].leaves()
+	h[1].PowerOff()
+	h[0].dismiss(h[1], true)
+	h[0].awaitRefusing(removed)
+	_, _, err := h[0].restore(r)
+	must(t, err)
+	h[0].awaitListed("h2", "has the remedy", func(l Listed) bool { return strings.Contains(l.Problem, "remove h2 --lost") })
+	if c, err := h[0].List(t.Context()); err != nil || len(c.Hosts) != 2 {
+		t.Errorf("a token from before the restore is listed: %+v, %v", c.Hosts, err)
+	}
+}

@@ -84,7 +84,9 @@ func checkRepeated(st *state, s Setup) error {
 	if s.Address.IsValid() && s.Address != st.Self.Address {
 		return fault.WithHint(fault.Invalidf("--address is %s, but this host was set up with %s", s.Address, st.Self.Address), "to change the address, %s", moveHint(st))
 	}
-	if !reflect.ValueOf(s.Agent).IsZero() && !reflect.DeepEqual(s.Agent, st.Agent) {
+	first := st.Agent
+	first.KeepData, s.Agent.KeepData = false, false // a host that is set up keeps its data anyway
+	if !reflect.ValueOf(s.Agent).IsZero() && !reflect.DeepEqual(s.Agent, first) {
 		return fault.WithHint(fault.Invalidf("this host was set up with other disks or labels"), "repeat the command without these flags, and then change %s", machine.AgentFile)
 	}
 	return nil
