@@ -18,13 +18,13 @@ const (
 	// leastFreed is the fewest bytes for which a member is defragmented.
 	leastFreed = 16 << 20
 	// fullRetry is how often a member of a full etcd is defragmented. Without writes, a member does not count what compaction has freed.
-	fullRetry = time.Minute
+	fullRetry = 5 * time.Minute
 )
 
 // defragmenter keeps the files of etcd's members small.
 type defragmenter struct {
 	*service
-	tried map[netip.Addr]time.Time
+	tried map[netip.Addr]time.Time // since etcd is full
 }
 
 func (s *service) keepSmall(ctx context.Context) {
@@ -68,16 +68,18 @@ func (s *defragmenter) step(ctx context.Context) error {
 		}
 		up = append(up, m)
 		isFull := status.DbSize >= status.DbSizeQuota/10*9
-		isStuck := isFull && stopped && time.Since(s.tried[m.Address]) > s.paced(fullRetry)
+		last, wasTried := s.tried[m.Address]
+		isStuck := stopped && (!wasTried || isFull && time.Since(last) > s.paced(fullRetry))
 		if hasRoom = hasRoom && !isFull; (isStuck || isFragmented(status)) && (chosen == nil || chosen.ID == st.Seat.ID) {
 			chosen = &m
 		}
 	}
-	if chosen != nil {
+	if chosen != nil && stopped {
 		s.tried[chosen.Address] = time.Now()
 	}
 	switch {
 	case chosen == nil && hasRoom:
+		clear(s.tried)
 		return s.disarm(ctx, etcd)
 	case chosen == nil && stopped:
 		return errors.New("etcd is still full: raise its quota, as in docs/operate/troubleshooting.md#etcd-is-full")
