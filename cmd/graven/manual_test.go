@@ -19,7 +19,7 @@ func TestManualNamesRealCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	// A command begins a line or a code span, or follows a shell operator, and ends at the next of these.
-	command := regexp.MustCompile("(?m)(?:^ *|`|[|&] |\\$\\(|-- |bin/|ssh \\S+ )graven ([a-z][^`|&;#)\n]*)")
+	command := regexp.MustCompile("(?m)(?:^ *|`|[|&] |-- |bin/|ssh \\S+ )graven ([a-z][^`|&;#)\n]*)")
 	found := 0
 	for _, page := range append(pages, "../../README.md") {
 		if filepath.Base(page) == "commands.md" {
@@ -29,7 +29,7 @@ func TestManualNamesRealCommands(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range command.FindAllStringSubmatch(string(text), -1) {
+		for _, m := range command.FindAllStringSubmatch(strings.ReplaceAll(string(text), "$(", "\n"), -1) {
 			found++
 			if err := checkCommandLine(m[1]); err != nil {
 				t.Errorf("%s: graven %s: %v", page, m[1], err)

@@ -44,7 +44,7 @@ the data of this host's member, or a backup on any host that is up. The other
 hosts become members again by themselves, and guests keep running.
 
 If all members are lost, run the command on a new host, with a backup and your
-copy of the authority's folder. It then takes the flags of ` + "`graven cluster join`" + `.
+copy of the authority's folder. It takes the flags of ` + "`graven cluster join`" + `.
 
 The cluster forgets all changes after that state. Switch off the hosts that this
 host can't reach. Repeat the command if it was interrupted.`,

@@ -24,8 +24,9 @@ func (a app) newDiskRemove() *cobra.Command {
 		Aliases: []string{"rm"},
 		Short:   "Move all copies off a disk of this host, and stop using it",
 		Long: `Move all copies off a store disk of this host, restart the agent without the
-disk, and remove it from the cluster's list. You can then unmount it. The command
-waits until other disks have the copies, and says why if no disk can take them.
+disk, and remove it from the cluster's list. You can then unmount it. The
+command waits until other disks have the copies, and says why if no disk can
+take them.
 
 Repeat the command if it was interrupted, or keep the disk with
 ` + "`graven cluster disk add`.",
