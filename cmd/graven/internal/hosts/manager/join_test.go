@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -155,8 +156,9 @@ func TestRequestsNeedAHostsCertificate(t *testing.T) {
 	}
 	s.add(h[0], "h2")
 	request.Self.Joined = time.Now().Add(time.Hour)
-	if _, err := call[plan](t.Context(), as(h[1], machine.AdminPair), h[0].address, pathPlan, request); !isRefusal(err) {
-		t.Errorf("a removed host takes the place of the next host of its name: %v", err)
+	p, err = call[plan](t.Context(), as(h[1], machine.AdminPair), h[0].address, pathPlan, request)
+	if err != nil || !reflect.DeepEqual(p, plan{Removed: true}) {
+		t.Errorf("a removed host takes the place of the next host of its name: %+v, %v", p, err)
 	}
 }
 
