@@ -86,6 +86,7 @@ info:
     | `urn:graven:problem:volume-damaged` | 409 | objects of the volume are damaged or missing |
     | `urn:graven:problem:store-unreachable` | 409 | no agent or gateway that reaches the volume's store is free, or the server can't connect to any; see `detail` |
     | `urn:graven:problem:transfer-failed` | 409 | the agent or gateway could not read the snapshot; see `detail` |
+    | `urn:graven:problem:quota-exceeded` | 409 | the owner or a group would exceed its quota; `detail` has the quota and its use |
     | `urn:graven:problem:no-placement` | 409 | too few daemons meet the placement rules; `placement` names the rule and has the counts |
     | `urn:graven:problem:incarnation-ahead` | 409 | the incarnation is implausibly far above the recorded one |
     | `urn:graven:problem:pool-cloned` | 409 | a daemon with the same pool and incarnation is live at another address: stop this one |
@@ -124,6 +125,8 @@ tags:
     description: Block volumes, which keep a disk in a log and a store.
   - name: jobs
     description: Changes of volumes, which the volume's gateway or an agent carries out.
+  - name: quotas
+    description: Bounds on the size and the number of an owner's or a group's volumes.
   - name: operators
     description: Tasks that the control plane schedules, and their limits.
   - name: keys
@@ -741,7 +744,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: A client would lose rights while a writer has the log open, or the log was changed at the same time.
-          x-problem-types: [log-in-use, conflict]
+          x-problem-types: [log-in-use, conflict, quota-exceeded]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -971,8 +974,31 @@ paths:
       operationId: listVolumes
       x-roles: [viewer, client, daemon]
       tags: [volumes]
-      summary: List the volumes, ordered by name
+      summary: List the volumes, ordered by name or by another column
       parameters:
+        - name: sort
+          in: query
+          x-go-type-skip-optional-pointer: false
+          description: |
+            `name` and `host` ascend. Numbers descend, and `health` begins with the worst alarms. Equal volumes are
+            ordered by name. With `sort` or `reverse`, a volume whose place changes between two pages can be listed
+            twice or not at all.
+          schema: {$ref: '#/components/schemas/VolumeOrder'}
+        - name: reverse
+          in: query
+          x-go-type-skip-optional-pointer: false
+          description: Reverses the order.
+          schema: {type: boolean}
+        - name: host
+          in: query
+          x-go-type-skip-optional-pointer: false
+          description: Only the volumes with this `host`.
+          schema: {type: string, minLength: 1, maxLength: 256}
+        - name: recent
+          in: query
+          x-go-type-skip-optional-pointer: false
+          description: Each volume also has `recent_iops`.
+          schema: {type: boolean}
         - name: unlisted
           in: query
           x-go-type-skip-optional-pointer: false
@@ -1032,7 +1058,7 @@ paths:
           description: |
             The name is taken, too few daemons meet the placement rules, or a volume can't be cloned (conflict), because it is being
             deleted or an API server is of an older release.
-          x-problem-types: [name-taken, no-placement, conflict]
+          x-problem-types: [name-taken, no-placement, conflict, quota-exceeded]
           content: *problem
         '422': {$ref: '#/components/responses/IdempotencyMismatch'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -1417,6 +1443,80 @@ paths:
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/limits:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    get:
+      operationId: getVolumeLimits
+      x-roles: [viewer, client, daemon]
+      tags: [volumes]
+      summary: Get a volume's limits on IOPS and bandwidth
+      responses:
+        '200':
+          description: The limits; an empty object if the volume has none.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/VolumeLimits'}
+              examples: {VolumeLimits: {$ref: '#/components/examples/VolumeLimits'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        default: {$ref: '#/components/responses/Other'}
+    put:
+      operationId: setVolumeLimits
+      x-roles: [client]
+      tags: [volumes]
+      summary: Replace a volume's limits on IOPS and bandwidth
+      description: |
+        A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
+        removes all. Gateways before 0.10.0 ignore limits. A clone does not inherit them.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/SetVolumeLimitsRequest'}
+      responses:
+        '200':
+          description: The new limits.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/VolumeLimits'}
+              examples: {VolumeLimits: {$ref: '#/components/examples/VolumeLimits'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: An API server is older than 0.10.0, or another change was made at the same time.
+          x-problem-types: [conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/growth:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    put:
+      operationId: reserveGrowth
+      x-internal: true
+      x-roles: [client]
+      tags: [quotas]
+      summary: Reserve a larger size in the quotas of a volume's owner and groups
+      description: |
+        A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
+        volume reports another size, or for some minutes. Jobs and `resizeVolume` need no such request.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ReserveGrowthRequest'}
+      responses:
+        '204':
+          description: The disk may grow to that size.
+        '409':
+          description: A quota has no room, or another change was made at the same time.
+          x-problem-types: [quota-exceeded, conflict]
+          content: *problem
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/copies/move:
     parameters:
       - $ref: '#/components/parameters/VolumeRef'
@@ -1510,7 +1610,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: No gateway serves the volume, its gateway did not answer, or it can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it, or older servers run (conflict).
-          x-problem-types: [not-served, gateway-silent, conflict, log-in-use]
+          x-problem-types: [not-served, gateway-silent, conflict, log-in-use, quota-exceeded]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
@@ -2084,7 +2184,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: The job was refused, or has failed.
-          x-problem-types: [job-conflict, jobs-unavailable, name-taken, log-in-use, other-host, loses-data, conflict, no-placement, job-failed, job-cancelled, outcome-unknown, store-full, store-unreachable, volume-damaged]
+          x-problem-types: [job-conflict, jobs-unavailable, name-taken, log-in-use, other-host, loses-data, conflict, no-placement, job-failed, job-cancelled, outcome-unknown, store-full, store-unreachable, volume-damaged, quota-exceeded]
           content: *problem
         '412':
           description: '`If-Match`, `If-Unmodified-Since` or `If-None-Match` does not hold.'
@@ -2240,7 +2340,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: The job was refused, or has failed.
-          x-problem-types: [job-conflict, jobs-unavailable, name-taken, log-in-use, other-host, loses-data, conflict, no-placement, job-failed, job-cancelled, job-expired, outcome-unknown, store-full, volume-damaged]
+          x-problem-types: [job-conflict, jobs-unavailable, name-taken, log-in-use, other-host, loses-data, conflict, no-placement, job-failed, job-cancelled, job-expired, outcome-unknown, store-full, volume-damaged, quota-exceeded]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '422': {$ref: '#/components/responses/IdempotencyMismatch'}
@@ -2517,6 +2617,91 @@ paths:
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
+  /v1/quotas:
+    get:
+      operationId: listQuotas
+      x-roles: [viewer, client, daemon]
+      tags: [quotas]
+      summary: List the quotas and their use, ordered by kind and name
+      responses:
+        '200':
+          description: All quotas.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/QuotaList'}
+              examples: {QuotaList: {$ref: '#/components/examples/QuotaList'}}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/quotas/{kind}/{name}:
+    parameters:
+      - name: kind
+        in: path
+        required: true
+        description: Whether the name is that of an owner or of a group.
+        schema: {$ref: '#/components/schemas/QuotaKind'}
+      - name: name
+        in: path
+        required: true
+        description: The owner or the group, as certificates and tokens name it.
+        schema: {type: string, minLength: 1, maxLength: 128}
+        example: team-a
+    get:
+      operationId: getQuota
+      x-roles: [viewer, client, daemon]
+      tags: [quotas]
+      summary: Get a quota and its use
+      responses:
+        '200':
+          description: The quota.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Quota'}
+              examples: {Quota: {$ref: '#/components/examples/Quota'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        default: {$ref: '#/components/responses/Other'}
+    put:
+      operationId: setQuota
+      x-roles: [admin]
+      tags: [quotas]
+      summary: Create or replace the quota of an owner or a group
+      description: |
+        A quota refuses to create, grow or give away a volume beyond it, with `quota-exceeded`. It refuses no write,
+        snapshot, rollback or adoption. A quota below the present use is accepted, and is `exceeded`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/SetQuotaRequest'}
+      responses:
+        '200':
+          description: The quota.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Quota'}
+              examples: {Quota: {$ref: '#/components/examples/Quota'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '409':
+          description: An API server is older than 0.10.0, or another change was made at the same time.
+          x-problem-types: [conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+    delete:
+      operationId: deleteQuota
+      x-roles: [admin]
+      tags: [quotas]
+      summary: Remove a quota
+      responses:
+        '204':
+          description: Removed.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: An API server is older than 0.10.0, or another change was made at the same time.
+          x-problem-types: [conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
   /v1/keys:
     get:
       operationId: listKeys
@@ -2617,7 +2802,7 @@ paths:
       operationId: getHistory
       x-roles: [viewer, client, daemon]
       tags: [cluster]
-      summary: Show the appends and the stores' lag of the last hour
+      summary: Show the guests' requests, the appends, the stores' lag and the space of the last hour
       description: |
         The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
         logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
@@ -3362,6 +3547,19 @@ components:
         alarms:
           - {kind: daemon-down, severity: warning, detail: daemon d3 is down, daemon_id: d3}
         alarm_count: 1
+    VolumeLimits:
+      value: {iops: 2000, bytes_per_second: 104857600, burst_seconds: 10}
+    Quota:
+      value: &quota
+        kind: group
+        name: team-a
+        size_bytes: 2199023255552
+        volumes: 20
+        used_size_bytes: 107374182400
+        used_volumes: 3
+        exceeded: false
+    QuotaList:
+      value: {items: [*quota]}
     History:
       value:
         step_seconds: 15
@@ -5502,6 +5700,18 @@ components:
           description: The host that has the volume, and during a live migration the one to which it moves. Absent if there is none.
           items: {$ref: '#/components/schemas/VolumeHost'}
         lost_gateway: {$ref: '#/components/schemas/LostGateway'}
+        host:
+          type: string
+          description: The host of the volume's gateway, also of a lost gateway; absent if there is none.
+        severity:
+          type: string
+          description: The `Severity` of the volume's worst alarm; absent without alarms. Only in a list with `sort`.
+        limits: {$ref: '#/components/schemas/VolumeLimits'}
+        guest: {$ref: '#/components/schemas/GuestRates'}
+        recent_iops:
+          type: array
+          description: Only in a list with `recent`. Reads and writes a second in up to 20 steps, the oldest first.
+          items: {type: number, format: double, minimum: 0}
         created_at: {type: string, format: date-time}
     LostGateway:
       type: object
@@ -5862,6 +6072,7 @@ components:
           description: The process that has the lease of the volume's log; absent if none has.
           allOf:
             - $ref: '#/components/schemas/Writer'
+        limits: {$ref: '#/components/schemas/VolumeLimits'}
         size_bytes: {$ref: '#/components/schemas/VolumeSize'}
     HostAction:
       type: string
@@ -6605,6 +6816,7 @@ components:
           type: array
           description: With the parameter `unlisted`. The deleted volumes whose objects are kept for clones.
           items: {$ref: '#/components/schemas/UUID'}
+        total: {type: integer, description: With `sort`. How many volumes all pages have together.}
         default_copies: {type: integer, format: int32, description: How many copies a new volume gets on the cluster's own disks; 2 if absent.}
         default_store:
           type: string
@@ -6779,6 +6991,7 @@ components:
             With `copies`: this writer has committed no records of its own. Replicas that `copies` does not list remain complete
             if they were complete when the previous writer closed the log.
         activity: {$ref: '#/components/schemas/WriterActivity'}
+        guest: {$ref: '#/components/schemas/GuestActivity'}
         opened_as:
           x-go-type-skip-optional-pointer: false
           description: |
@@ -6807,6 +7020,131 @@ components:
           description: The time in which they were committed.
           minimum: 0
           maximum: 1000000000
+    GuestActivity:
+      type: object
+      description: |
+        The requests that a volume's gateway has answered in the `seconds` since its last request of this kind. The
+        other times are sums over the requests. Absent while the guest stays idle.
+      x-go-type-skip-optional-pointer: false
+      required: [seconds]
+      additionalProperties: false
+      properties:
+        reads: {type: integer, format: int64, minimum: 0, maximum: 1099511627776}
+        writes: {type: integer, format: int64, minimum: 0, maximum: 1099511627776}
+        read_bytes: {type: integer, format: int64, minimum: 0, maximum: 1099511627776}
+        written_bytes: {type: integer, format: int64, minimum: 0, maximum: 1099511627776}
+        read_seconds: {type: number, format: double, minimum: 0, maximum: 1000000000}
+        write_seconds: {type: number, format: double, minimum: 0, maximum: 1000000000}
+        throttled_seconds: {type: number, format: double, minimum: 0, maximum: 1000000000}
+        seconds: {type: number, format: double, minimum: 0, maximum: 1000000000}
+    GuestRates:
+      type: object
+      description: |
+        The requests of guests, as gateways count them. Discards and zeroes count as writes without bytes. A volume
+        has its newest rates. Absent without requests, and for gateways before 0.10.0.
+      x-go-type-skip-optional-pointer: false
+      required: [reads_per_second, writes_per_second, read_bytes_per_second, written_bytes_per_second]
+      properties:
+        reads_per_second: {type: number, format: double, minimum: 0}
+        writes_per_second: {type: number, format: double, minimum: 0}
+        read_bytes_per_second: {type: number, format: double, minimum: 0}
+        written_bytes_per_second: {type: number, format: double, minimum: 0}
+        read_seconds:
+          type: number
+          format: double
+          description: Mean time of a read in the gateway, without the wait for a limit; absent without reads.
+          minimum: 0
+        write_seconds:
+          type: number
+          format: double
+          description: The same for a write.
+          minimum: 0
+        throttled_ratio:
+          type: number
+          format: double
+          description: The share of the time in which a request waited for a limit. Several volumes' shares add up.
+          minimum: 0
+    VolumeOrder:
+      type: string
+      description: A column by which volumes are sorted. `used` and `stored` are those of the volume's `report`.
+      enum: [name, health, host, size, used, stored, iops, reads, writes, bandwidth, latency, throttled]
+      x-enum-varnames: [OrderName, OrderHealth, OrderHost, OrderSize, OrderUsed, OrderStored, OrderIOPS, OrderReads,
+        OrderWrites, OrderBandwidth, OrderLatency, OrderThrottled]
+    VolumeLimits:
+      type: object
+      description: Limits on all of a volume's clients together. An absent member is no limit.
+      properties: &volumeLimits
+        iops:
+          type: integer
+          format: int64
+          x-go-name: IOPS
+          description: Reads, writes, discards and zeroes a second.
+          minimum: 1
+          maximum: 100000000
+        bytes_per_second:
+          type: integer
+          format: int64
+          description: Bytes that are read and written, together.
+          minimum: 65536
+          maximum: 1099511627776
+        burst_seconds:
+          type: number
+          format: double
+          description: A guest may save what it leaves unused for this long, and spend it at full speed; 0.1 if absent.
+          minimum: 0.1
+          maximum: 3600
+    SetVolumeLimitsRequest:
+      type: object
+      additionalProperties: false
+      properties: *volumeLimits
+      example: {iops: 2000, bytes_per_second: 104857600, burst_seconds: 10}
+    ReserveGrowthRequest:
+      type: object
+      required: [size_bytes]
+      additionalProperties: false
+      properties:
+        size_bytes: {$ref: '#/components/schemas/VolumeSize'}
+    QuotaKind:
+      type: string
+      enum: [owner, group]
+      x-enum-varnames: [QuotaOwner, QuotaGroup]
+      example: group
+    SetQuotaRequest:
+      type: object
+      additionalProperties: false
+      description: At least one member is required.
+      properties:
+        size_bytes: &quotaSize
+          type: integer
+          format: int64
+          description: The most that the volumes' sizes may add up to; no bound if absent. Snapshots don't count.
+          minimum: 1
+          maximum: 4611686018427387904
+        volumes: &quotaVolumes
+          type: integer
+          format: int64
+          description: The largest number of volumes; no bound if absent.
+          minimum: 1
+          maximum: 1000000000
+      example: {size_bytes: 2199023255552, volumes: 20}
+    Quota:
+      type: object
+      required: [kind, name, used_size_bytes, used_volumes, exceeded]
+      properties:
+        kind: {x-go-type: QuotaKind, anyOf: [{$ref: '#/components/schemas/QuotaKind'}, {type: string}]}
+        name: {type: string}
+        size_bytes: *quotaSize
+        volumes: *quotaVolumes
+        used_size_bytes: {type: integer, format: int64, description: "The sum of the sizes, with pending growth."}
+        used_volumes: {type: integer, format: int64, description: The number of volumes.}
+        exceeded: {type: boolean, description: The use is above a bound.}
+    QuotaList:
+      type: object
+      required: [items]
+      properties:
+        items:
+          type: array
+          items: {$ref: '#/components/schemas/Quota'}
     RenewedLog:
       type: object
       required: [lease_ttl_seconds, renew_every_seconds, set_version, replicas, operators]
@@ -6910,6 +7248,8 @@ components:
         | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
         | `volume-resized` | a volume's disk has another size; `detail` has both |
         | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
+        | `volume-limits-changed` | a volume has other limits on IOPS and bandwidth |
+        | `quota-changed` | the quota of an owner or a group was set or removed |
         | `volume-renamed` | a volume has another name; `detail` has both |
         | `volume-hosts-changed` | a host was added to a volume's empty host list, has joined the list for a live migration, or has left the list |
         | `volume-publication-changed` | a volume was published or unpublished, or another agent runs its gateway |
@@ -6937,8 +7277,8 @@ components:
         | `grant-key-rotated` | a key for signing grants was published, started to sign, or was retired |
         | `set-adopted` | after etcd was rolled back, a log's newer replica set was restored from the seals that daemons reported |
         | `etcd-restored` | etcd was rolled back or replaced, as a server or a daemon's revision watermark showed; new epochs start far above the old ones |
-      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, volume-renamed, volume-hosts-changed, volume-taken-over, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored, daemon-down, daemon-up, daemon-restarted, quorum-lost, quorum-back, gateway-lost, gateway-back, store-failing, store-back, volume-publication-changed, volume-client-changed, maintenance-begun, maintenance-ended]
-      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumeTakenOver, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored, JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack, JournalVolumePublication, JournalVolumeClient, JournalMaintenanceBegun, JournalMaintenanceEnded]
+      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, volume-renamed, volume-hosts-changed, volume-taken-over, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored, daemon-down, daemon-up, daemon-restarted, quorum-lost, quorum-back, gateway-lost, gateway-back, store-failing, store-back, volume-publication-changed, volume-client-changed, maintenance-begun, maintenance-ended, volume-limits-changed, quota-changed]
+      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumeTakenOver, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored, JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack, JournalVolumePublication, JournalVolumeClient, JournalMaintenanceBegun, JournalMaintenanceEnded, JournalVolumeLimits, JournalQuotaChanged]
       example: log-taken-over
     JournalEntry:
       type: object
@@ -7392,6 +7732,22 @@ components:
           x-go-type-skip-optional-pointer: false
           description: Age of the oldest write that a volume's store did not have yet; absent without a report about a volume.
           minimum: 0
+        guest: {$ref: '#/components/schemas/GuestRates'}
+        volume_used_bytes:
+          type: integer
+          format: int64
+          description: The sum of `used_bytes` in the volumes' reports.
+        space: {$ref: '#/components/schemas/HistorySpace'}
+    HistorySpace:
+      type: object
+      description: Only in the history of the whole cluster.
+      x-go-type-skip-optional-pointer: false
+      required: [size_bytes, used_bytes, stored_bytes, promised_bytes]
+      properties:
+        size_bytes: {type: integer, format: int64, description: The raw size of the store disks that work.}
+        used_bytes: {type: integer, format: int64, description: What all copies take on these disks.}
+        stored_bytes: {type: integer, format: int64, description: "What one copy of each volume takes, in any store."}
+        promised_bytes: {type: integer, format: int64, description: The sum of all volumes' sizes.}
     AlarmKind:
       type: string
       enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager]
@@ -7507,7 +7863,8 @@ components:
         - urn:graven:problem:range-not-satisfiable
         - urn:graven:problem:upload-incomplete
         - urn:graven:problem:not-a-disk
-      x-enum-varnames: [ProblemBlank, ProblemInvalidRequest, ProblemTTLTooShort, ProblemUnauthenticated, ProblemTokenInvalid, ProblemTokenExpired, ProblemForbidden, ProblemForeignDaemon, ProblemForeignLog, ProblemForbiddenOrigin, ProblemNotFound, ProblemLeaseExpired, ProblemMethodNotAllowed, ProblemAddressInUse, ProblemConflict, ProblemDaemonInUse, ProblemSetBehind, ProblemLastCopies, ProblemKeyInUse, ProblemLogInUse, ProblemLogOfVolume, ProblemNameTaken, ProblemNotServed, ProblemOtherHost, ProblemGatewaySilent, ProblemNoPlacement, ProblemIncarnationAhead, ProblemPoolCloned, ProblemPoolMismatch, ProblemPoolRolledBack, ProblemPoolWiped, ProblemReplacementAbandoned, ProblemReplacementInProgress, ProblemStaleIncarnation, ProblemSuperseded, ProblemDaemonGone, ProblemEventsGap, ProblemPreconditionFailed, ProblemTooLarge, ProblemUnsupportedMediaType, ProblemIdempotencyMismatch, ProblemRateLimited, ProblemEtcdNoSpace, ProblemUnavailable, ProblemJobConflict, ProblemJobLost, ProblemJobFailed, ProblemJobCancelled, ProblemJobExpired, ProblemOutcomeUnknown, ProblemJobsUnavailable, ProblemLosesData, ProblemStoreFull, ProblemVolumeDamaged, ProblemTooManyJobs, ProblemStoreUnreachable, ProblemTransferFailed, ProblemRangeNotSatisfiable, ProblemUploadIncomplete, ProblemNotADisk]
+        - urn:graven:problem:quota-exceeded
+      x-enum-varnames: [ProblemBlank, ProblemInvalidRequest, ProblemTTLTooShort, ProblemUnauthenticated, ProblemTokenInvalid, ProblemTokenExpired, ProblemForbidden, ProblemForeignDaemon, ProblemForeignLog, ProblemForbiddenOrigin, ProblemNotFound, ProblemLeaseExpired, ProblemMethodNotAllowed, ProblemAddressInUse, ProblemConflict, ProblemDaemonInUse, ProblemSetBehind, ProblemLastCopies, ProblemKeyInUse, ProblemLogInUse, ProblemLogOfVolume, ProblemNameTaken, ProblemNotServed, ProblemOtherHost, ProblemGatewaySilent, ProblemNoPlacement, ProblemIncarnationAhead, ProblemPoolCloned, ProblemPoolMismatch, ProblemPoolRolledBack, ProblemPoolWiped, ProblemReplacementAbandoned, ProblemReplacementInProgress, ProblemStaleIncarnation, ProblemSuperseded, ProblemDaemonGone, ProblemEventsGap, ProblemPreconditionFailed, ProblemTooLarge, ProblemUnsupportedMediaType, ProblemIdempotencyMismatch, ProblemRateLimited, ProblemEtcdNoSpace, ProblemUnavailable, ProblemJobConflict, ProblemJobLost, ProblemJobFailed, ProblemJobCancelled, ProblemJobExpired, ProblemOutcomeUnknown, ProblemJobsUnavailable, ProblemLosesData, ProblemStoreFull, ProblemVolumeDamaged, ProblemTooManyJobs, ProblemStoreUnreachable, ProblemTransferFailed, ProblemRangeNotSatisfiable, ProblemUploadIncomplete, ProblemNotADisk, ProblemQuotaExceeded]
     Problem:
       type: object
       description: An error (RFC 9457).
