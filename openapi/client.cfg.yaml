@@ -3,6 +3,7 @@ output: client.gen.go
 generate:
   client: true
 output-options:
+  overlay: {path: released.overlay.yaml}
   prefer-skip-optional-pointer: true
   prefer-skip-optional-pointer-with-omitzero: true
   # This list is closed: another method would break programs that implement the generated

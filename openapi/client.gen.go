@@ -225,7 +225,7 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/events (the `GetEvents` operationId).
 	GetEvents(ctx context.Context, params *GetEventsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// GetHistory Show the appends and the stores' lag of the last hour
+	// GetHistory Show the guests' requests, the appends, the stores' lag and the space of the last hour
 	//
 	// The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
 	// logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
@@ -541,20 +541,20 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/status (the `GetStatus` operationId).
 	GetStatus(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// ListVolumes List the volumes, ordered by name
+	// ListVolumes List the volumes, ordered by name or by another column
 	//
 	// Corresponds with GET /v1/volumes (the `ListVolumes` operationId).
 	ListVolumes(ctx context.Context, params *ListVolumesParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// CreateVolumeWithBody Create a volume and its log
+	// CreateVolumeWithBody Create a volume, or clone a snapshot
 	//
-	// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+	// With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
+	// store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 	//
-	// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
-	// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-	// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
-	// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
+	// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
+	// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
 	//
+	// With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
 	//
@@ -563,15 +563,15 @@ type ClientInterface interface {
 	// Corresponds with POST /v1/volumes (the `CreateVolume` operationId).
 	CreateVolumeWithBody(ctx context.Context, params *CreateVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// CreateVolume Create a volume and its log
+	// CreateVolume Create a volume, or clone a snapshot
 	//
-	// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+	// With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
+	// store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 	//
-	// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
-	// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-	// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
-	// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
+	// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
+	// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
 	//
+	// With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
 	//
@@ -580,15 +580,16 @@ type ClientInterface interface {
 	// Corresponds with POST /v1/volumes (the `CreateVolume` operationId).
 	CreateVolume(ctx context.Context, params *CreateVolumeParams, body CreateVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// DeleteVolume Delete a volume, in two steps
+	// DeleteVolume Delete a volume
 	//
-	// Prefer a [job](#operation/createJob) of the kind `delete`, which does both steps.
+	// With `Prefer: wait=N`, `with_snapshots` or `keep_objects`, a [job](#operation/createJob) deletes the volume. It refuses a volume
+	// that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
 	//
-	// The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
-	// volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
-	// with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
-	// Both are refused while a gateway runs on the target of a live migration.
+	// **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
+	// at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
 	//
+	// A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
+	// With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
 	// If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
 	// objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
 	// which the same holds.
@@ -789,13 +790,10 @@ type ClientInterface interface {
 	// Corresponds with POST /v1/volumes/{volume}/report (the `ReportVolume` operationId).
 	ReportVolume(ctx context.Context, volume VolumeRef, body ReportVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// ResizeVolumeWithBody Make a served volume larger, or change the block size of an idle one
+	// ResizeVolumeWithBody Grow or shrink a volume, or change its block size
 	//
-	// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
-	//
-	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-	// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
-	// and use `graven volume resize --shrink`.
+	// A volume can grow while it is served. Clients that connect from then on see the new size. The new space reads as zeroes.
+	// A volume that has the size already stays as it is. A smaller size needs `shrink`, and is an exclusive [job](#operation/createJob).
 	//
 	// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 	//
@@ -804,13 +802,10 @@ type ClientInterface interface {
 	// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
 	ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// ResizeVolume Make a served volume larger, or change the block size of an idle one
+	// ResizeVolume Grow or shrink a volume, or change its block size
 	//
-	// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
-	//
-	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-	// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
-	// and use `graven volume resize --shrink`.
+	// A volume can grow while it is served. Clients that connect from then on see the new size. The new space reads as zeroes.
+	// A volume that has the size already stays as it is. A smaller size needs `shrink`, and is an exclusive [job](#operation/createJob).
 	//
 	// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 	//
@@ -859,10 +854,8 @@ type ClientInterface interface {
 
 	// CreateSnapshotWithBody Take a snapshot of a volume
 	//
-	// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
-	//
-	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
-	// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, or else an agent.
+	// A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -871,10 +864,8 @@ type ClientInterface interface {
 
 	// CreateSnapshot Take a snapshot of a volume
 	//
-	// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
-	//
-	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
-	// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, or else an agent.
+	// A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -883,9 +874,7 @@ type ClientInterface interface {
 
 	// DeleteSnapshot Delete a snapshot of a volume
 	//
-	// Prefer a [job](#operation/createJob) of the kind `delete_snapshot`, which needs no gateway.
-	//
-	// The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
+	// The volume's gateway deletes the snapshot, or else an agent. The store's space is freed later.
 	//
 	// Corresponds with DELETE /v1/volumes/{volume}/snapshots/{snapshot} (the `DeleteSnapshot` operationId).
 	DeleteSnapshot(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -1198,7 +1187,7 @@ func (c *Client) GetEvents(ctx context.Context, params *GetEventsParams, reqEdit
 	return c.Client.Do(req)
 }
 
-// GetHistory Show the appends and the stores' lag of the last hour
+// GetHistory Show the guests' requests, the appends, the stores' lag and the space of the last hour
 //
 // The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
 // logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
@@ -1884,7 +1873,7 @@ func (c *Client) GetStatus(ctx context.Context, reqEditors ...RequestEditorFn) (
 	return c.Client.Do(req)
 }
 
-// ListVolumes List the volumes, ordered by name
+// ListVolumes List the volumes, ordered by name or by another column
 //
 // Corresponds with GET /v1/volumes (the `ListVolumes` operationId).
 func (c *Client) ListVolumes(ctx context.Context, params *ListVolumesParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1899,15 +1888,15 @@ func (c *Client) ListVolumes(ctx context.Context, params *ListVolumesParams, req
 	return c.Client.Do(req)
 }
 
-// CreateVolumeWithBody Create a volume and its log
+// CreateVolumeWithBody Create a volume, or clone a snapshot
 //
-// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+// With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
+// store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 //
-// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
-// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
-// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
+// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
+// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
 //
+// With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 // With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 // knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
 //
@@ -1926,15 +1915,15 @@ func (c *Client) CreateVolumeWithBody(ctx context.Context, params *CreateVolumeP
 	return c.Client.Do(req)
 }
 
-// CreateVolume Create a volume and its log
+// CreateVolume Create a volume, or clone a snapshot
 //
-// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+// With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
+// store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 //
-// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
-// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
-// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
+// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
+// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
 //
+// With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 // With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 // knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
 //
@@ -1953,15 +1942,16 @@ func (c *Client) CreateVolume(ctx context.Context, params *CreateVolumeParams, b
 	return c.Client.Do(req)
 }
 
-// DeleteVolume Delete a volume, in two steps
+// DeleteVolume Delete a volume
 //
-// Prefer a [job](#operation/createJob) of the kind `delete`, which does both steps.
+// With `Prefer: wait=N`, `with_snapshots` or `keep_objects`, a [job](#operation/createJob) deletes the volume. It refuses a volume
+// that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
 //
-// The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
-// volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
-// with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
-// Both are refused while a gateway runs on the target of a live migration.
+// **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
+// at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
 //
+// A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
+// With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
 // If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
 // objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
 // which the same holds.
@@ -2362,13 +2352,10 @@ func (c *Client) ReportVolume(ctx context.Context, volume VolumeRef, body Report
 	return c.Client.Do(req)
 }
 
-// ResizeVolumeWithBody Make a served volume larger, or change the block size of an idle one
+// ResizeVolumeWithBody Grow or shrink a volume, or change its block size
 //
-// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
-//
-// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
-// and use `graven volume resize --shrink`.
+// A volume can grow while it is served. Clients that connect from then on see the new size. The new space reads as zeroes.
+// A volume that has the size already stays as it is. A smaller size needs `shrink`, and is an exclusive [job](#operation/createJob).
 //
 // With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 //
@@ -2387,13 +2374,10 @@ func (c *Client) ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, con
 	return c.Client.Do(req)
 }
 
-// ResizeVolume Make a served volume larger, or change the block size of an idle one
+// ResizeVolume Grow or shrink a volume, or change its block size
 //
-// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
-//
-// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
-// and use `graven volume resize --shrink`.
+// A volume can grow while it is served. Clients that connect from then on see the new size. The new space reads as zeroes.
+// A volume that has the size already stays as it is. A smaller size needs `shrink`, and is an exclusive [job](#operation/createJob).
 //
 // With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 //
@@ -2492,10 +2476,8 @@ func (c *Client) ListSnapshots(ctx context.Context, volume VolumeRef, reqEditors
 
 // CreateSnapshotWithBody Take a snapshot of a volume
 //
-// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
-//
-// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
-// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, or else an agent.
+// A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 //
 // Takes any type of body and a specified content type.
 //
@@ -2514,10 +2496,8 @@ func (c *Client) CreateSnapshotWithBody(ctx context.Context, volume VolumeRef, p
 
 // CreateSnapshot Take a snapshot of a volume
 //
-// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
-//
-// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
-// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, or else an agent.
+// A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -2536,9 +2516,7 @@ func (c *Client) CreateSnapshot(ctx context.Context, volume VolumeRef, params *C
 
 // DeleteSnapshot Delete a snapshot of a volume
 //
-// Prefer a [job](#operation/createJob) of the kind `delete_snapshot`, which needs no gateway.
-//
-// The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
+// The volume's gateway deletes the snapshot, or else an agent. The store's space is freed later.
 //
 // Corresponds with DELETE /v1/volumes/{volume}/snapshots/{snapshot} (the `DeleteSnapshot` operationId).
 func (c *Client) DeleteSnapshot(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -4778,6 +4756,54 @@ func NewListVolumesRequest(server string, params *ListVolumesParams) (*http.Requ
 		// per the OpenAPI spec (e.g. "color=blue,black,brown").
 		var rawQueryFragments []string
 
+		if params.Sort != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "sort", *params.Sort, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.Reverse != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "reverse", *params.Reverse, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.Host != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "host", *params.Host, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.Recent != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "recent", *params.Recent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
 		if params.Unlisted != nil {
 
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "unlisted", *params.Unlisted, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
@@ -4891,15 +4917,26 @@ func NewCreateVolumeRequestWithBody(server string, params *CreateVolumeParams, c
 
 	if params != nil {
 
-		if params.IdempotencyKey != nil {
+		if params.Prefer != nil {
 			var headerParam0 string
 
-			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", *params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Prefer", *params.Prefer, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
 			if err != nil {
 				return nil, err
 			}
 
-			req.Header.Set("Idempotency-Key", headerParam0)
+			req.Header.Set("Prefer", headerParam0)
+		}
+
+		if params.IdempotencyKey != nil {
+			var headerParam1 string
+
+			headerParam1, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", *params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Idempotency-Key", headerParam1)
 		}
 
 	}
@@ -4942,6 +4979,30 @@ func NewDeleteVolumeRequest(server string, volume VolumeRef, params *DeleteVolum
 		// per the OpenAPI spec (e.g. "color=blue,black,brown").
 		var rawQueryFragments []string
 
+		if params.WithSnapshots != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "with_snapshots", *params.WithSnapshots, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.KeepObjects != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "keep_objects", *params.KeepObjects, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
 		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "emptied", params.Emptied, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
 			return nil, err
 		} else {
@@ -4975,15 +5036,37 @@ func NewDeleteVolumeRequest(server string, volume VolumeRef, params *DeleteVolum
 
 	if params != nil {
 
-		if params.IfMatch != nil {
+		if params.Prefer != nil {
 			var headerParam0 string
 
-			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", *params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Prefer", *params.Prefer, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
 			if err != nil {
 				return nil, err
 			}
 
-			req.Header.Set("If-Match", headerParam0)
+			req.Header.Set("Prefer", headerParam0)
+		}
+
+		if params.IdempotencyKey != nil {
+			var headerParam1 string
+
+			headerParam1, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", *params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Idempotency-Key", headerParam1)
+		}
+
+		if params.IfMatch != nil {
+			var headerParam2 string
+
+			headerParam2, err = runtime.StyleParamWithOptions("simple", false, "If-Match", *params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("If-Match", headerParam2)
 		}
 
 	}
@@ -5744,15 +5827,26 @@ func NewCreateSnapshotRequestWithBody(server string, volume VolumeRef, params *C
 
 	if params != nil {
 
-		if params.IdempotencyKey != nil {
+		if params.Prefer != nil {
 			var headerParam0 string
 
-			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", *params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Prefer", *params.Prefer, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
 			if err != nil {
 				return nil, err
 			}
 
-			req.Header.Set("Idempotency-Key", headerParam0)
+			req.Header.Set("Prefer", headerParam0)
+		}
+
+		if params.IdempotencyKey != nil {
+			var headerParam1 string
+
+			headerParam1, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", *params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Idempotency-Key", headerParam1)
 		}
 
 	}
@@ -6060,7 +6154,7 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/events (the `GetEvents` operationId).
 	GetEventsWithResponse(ctx context.Context, params *GetEventsParams, reqEditors ...RequestEditorFn) (*GetEventsResponse, error)
 
-	// GetHistoryWithResponse Show the appends and the stores' lag of the last hour
+	// GetHistoryWithResponse Show the guests' requests, the appends, the stores' lag and the space of the last hour
 	//
 	// The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
 	// logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
@@ -6410,22 +6504,22 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/status (the `GetStatus` operationId).
 	GetStatusWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*GetStatusResponse, error)
 
-	// ListVolumesWithResponse List the volumes, ordered by name
+	// ListVolumesWithResponse List the volumes, ordered by name or by another column
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with GET /v1/volumes (the `ListVolumes` operationId).
 	ListVolumesWithResponse(ctx context.Context, params *ListVolumesParams, reqEditors ...RequestEditorFn) (*ListVolumesResponse, error)
 
-	// CreateVolumeWithBodyWithResponse Create a volume and its log
+	// CreateVolumeWithBodyWithResponse Create a volume, or clone a snapshot
 	//
-	// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+	// With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
+	// store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 	//
-	// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
-	// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-	// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
-	// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
+	// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
+	// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
 	//
+	// With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
 	//
@@ -6434,15 +6528,15 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with POST /v1/volumes (the `CreateVolume` operationId).
 	CreateVolumeWithBodyWithResponse(ctx context.Context, params *CreateVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*CreateVolumeResponse, error)
 
-	// CreateVolumeWithResponse Create a volume and its log
+	// CreateVolumeWithResponse Create a volume, or clone a snapshot
 	//
-	// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+	// With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
+	// store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 	//
-	// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
-	// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-	// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
-	// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
+	// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
+	// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
 	//
+	// With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
 	//
@@ -6451,15 +6545,16 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with POST /v1/volumes (the `CreateVolume` operationId).
 	CreateVolumeWithResponse(ctx context.Context, params *CreateVolumeParams, body CreateVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*CreateVolumeResponse, error)
 
-	// DeleteVolumeWithResponse Delete a volume, in two steps
+	// DeleteVolumeWithResponse Delete a volume
 	//
-	// Prefer a [job](#operation/createJob) of the kind `delete`, which does both steps.
+	// With `Prefer: wait=N`, `with_snapshots` or `keep_objects`, a [job](#operation/createJob) deletes the volume. It refuses a volume
+	// that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
 	//
-	// The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
-	// volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
-	// with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
-	// Both are refused while a gateway runs on the target of a live migration.
+	// **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
+	// at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
 	//
+	// A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
+	// With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
 	// If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
 	// objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
 	// which the same holds.
@@ -6668,13 +6763,10 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with POST /v1/volumes/{volume}/report (the `ReportVolume` operationId).
 	ReportVolumeWithResponse(ctx context.Context, volume VolumeRef, body ReportVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportVolumeResponse, error)
 
-	// ResizeVolumeWithBodyWithResponse Make a served volume larger, or change the block size of an idle one
+	// ResizeVolumeWithBodyWithResponse Grow or shrink a volume, or change its block size
 	//
-	// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
-	//
-	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-	// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
-	// and use `graven volume resize --shrink`.
+	// A volume can grow while it is served. Clients that connect from then on see the new size. The new space reads as zeroes.
+	// A volume that has the size already stays as it is. A smaller size needs `shrink`, and is an exclusive [job](#operation/createJob).
 	//
 	// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 	//
@@ -6683,13 +6775,10 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
 	ResizeVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error)
 
-	// ResizeVolumeWithResponse Make a served volume larger, or change the block size of an idle one
+	// ResizeVolumeWithResponse Grow or shrink a volume, or change its block size
 	//
-	// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
-	//
-	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-	// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
-	// and use `graven volume resize --shrink`.
+	// A volume can grow while it is served. Clients that connect from then on see the new size. The new space reads as zeroes.
+	// A volume that has the size already stays as it is. A smaller size needs `shrink`, and is an exclusive [job](#operation/createJob).
 	//
 	// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 	//
@@ -6742,10 +6831,8 @@ type ClientWithResponsesInterface interface {
 
 	// CreateSnapshotWithBodyWithResponse Take a snapshot of a volume
 	//
-	// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
-	//
-	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
-	// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, or else an agent.
+	// A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -6754,10 +6841,8 @@ type ClientWithResponsesInterface interface {
 
 	// CreateSnapshotWithResponse Take a snapshot of a volume
 	//
-	// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
-	//
-	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
-	// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, or else an agent.
+	// A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -6766,9 +6851,7 @@ type ClientWithResponsesInterface interface {
 
 	// DeleteSnapshotWithResponse Delete a snapshot of a volume
 	//
-	// Prefer a [job](#operation/createJob) of the kind `delete_snapshot`, which needs no gateway.
-	//
-	// The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
+	// The volume's gateway deletes the snapshot, or else an agent. The store's space is freed later.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -9813,6 +9896,11 @@ type CreateVolumeResponse201Headers struct {
 	Location string
 }
 
+// CreateVolumeResponse202Headers the declared response headers of an HTTP 202 response for CreateVolume
+type CreateVolumeResponse202Headers struct {
+	Location string
+}
+
 // CreateVolumeResponse503Headers the declared response headers of an HTTP 503 response for CreateVolume
 type CreateVolumeResponse503Headers struct {
 	RetryAfter int
@@ -9823,18 +9911,28 @@ type CreateVolumeResponse struct {
 	HTTPResponse *http.Response
 	// JSON201 the response for an HTTP 201 `application/json` response
 	JSON201 *Volume
+	// JSON202 the response for an HTTP 202 `application/json` response
+	JSON202 *Unfinished
 	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
 	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
 	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
 	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
+	ApplicationProblemJSON412 *PreconditionFailed
 	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
 	ApplicationProblemJSON422 *IdempotencyMismatch
+	// ApplicationProblemJSON429 the response for an HTTP 429 `application/problem+json` response
+	ApplicationProblemJSON429 *TooManyJobs
 	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
 	ApplicationProblemJSON503 *Unavailable
 	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
 	ApplicationProblemJSONDefault *Other
 	// Headers201 the parsed response headers for an HTTP 201 response
 	Headers201 *CreateVolumeResponse201Headers
+	// Headers202 the parsed response headers for an HTTP 202 response
+	Headers202 *CreateVolumeResponse202Headers
 	// Headers503 the parsed response headers for an HTTP 503 response
 	Headers503 *CreateVolumeResponse503Headers
 }
@@ -9844,9 +9942,19 @@ func (r CreateVolumeResponse) GetJSON201() *Volume {
 	return r.JSON201
 }
 
+// GetJSON202 returns the response for an HTTP 202 `application/json` response
+func (r CreateVolumeResponse) GetJSON202() *Unfinished {
+	return r.JSON202
+}
+
 // GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
 func (r CreateVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
 	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r CreateVolumeResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
 }
 
 // GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
@@ -9854,9 +9962,19 @@ func (r CreateVolumeResponse) GetApplicationProblemJSON409() *Problem {
 	return r.ApplicationProblemJSON409
 }
 
+// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
+func (r CreateVolumeResponse) GetApplicationProblemJSON412() *PreconditionFailed {
+	return r.ApplicationProblemJSON412
+}
+
 // GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
 func (r CreateVolumeResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
 	return r.ApplicationProblemJSON422
+}
+
+// GetApplicationProblemJSON429 returns the response for an HTTP 429 `application/problem+json` response
+func (r CreateVolumeResponse) GetApplicationProblemJSON429() *TooManyJobs {
+	return r.ApplicationProblemJSON429
 }
 
 // GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
@@ -9898,6 +10016,11 @@ func (r CreateVolumeResponse) ContentType() string {
 	return ""
 }
 
+// DeleteVolumeResponse202Headers the declared response headers of an HTTP 202 response for DeleteVolume
+type DeleteVolumeResponse202Headers struct {
+	Location string
+}
+
 // DeleteVolumeResponse503Headers the declared response headers of an HTTP 503 response for DeleteVolume
 type DeleteVolumeResponse503Headers struct {
 	RetryAfter int
@@ -9906,6 +10029,8 @@ type DeleteVolumeResponse503Headers struct {
 type DeleteVolumeResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
+	// JSON202 the response for an HTTP 202 `application/json` response
+	JSON202 *Unfinished
 	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
 	ApplicationProblemJSON400 *BadRequest
 	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
@@ -9914,12 +10039,23 @@ type DeleteVolumeResponse struct {
 	ApplicationProblemJSON409 *Problem
 	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
 	ApplicationProblemJSON412 *PreconditionFailed
+	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
+	ApplicationProblemJSON422 *IdempotencyMismatch
+	// ApplicationProblemJSON429 the response for an HTTP 429 `application/problem+json` response
+	ApplicationProblemJSON429 *TooManyJobs
 	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
 	ApplicationProblemJSON503 *Unavailable
 	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
 	ApplicationProblemJSONDefault *Other
+	// Headers202 the parsed response headers for an HTTP 202 response
+	Headers202 *DeleteVolumeResponse202Headers
 	// Headers503 the parsed response headers for an HTTP 503 response
 	Headers503 *DeleteVolumeResponse503Headers
+}
+
+// GetJSON202 returns the response for an HTTP 202 `application/json` response
+func (r DeleteVolumeResponse) GetJSON202() *Unfinished {
+	return r.JSON202
 }
 
 // GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
@@ -9940,6 +10076,16 @@ func (r DeleteVolumeResponse) GetApplicationProblemJSON409() *Problem {
 // GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
 func (r DeleteVolumeResponse) GetApplicationProblemJSON412() *PreconditionFailed {
 	return r.ApplicationProblemJSON412
+}
+
+// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
+func (r DeleteVolumeResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
+	return r.ApplicationProblemJSON422
+}
+
+// GetApplicationProblemJSON429 returns the response for an HTTP 429 `application/problem+json` response
+func (r DeleteVolumeResponse) GetApplicationProblemJSON429() *TooManyJobs {
+	return r.ApplicationProblemJSON429
 }
 
 // GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
@@ -10853,6 +10999,11 @@ func (r ReportVolumeResponse) ContentType() string {
 	return ""
 }
 
+// ResizeVolumeResponse202Headers the declared response headers of an HTTP 202 response for ResizeVolume
+type ResizeVolumeResponse202Headers struct {
+	Location string
+}
+
 // ResizeVolumeResponse503Headers the declared response headers of an HTTP 503 response for ResizeVolume
 type ResizeVolumeResponse503Headers struct {
 	RetryAfter int
@@ -10861,18 +11012,33 @@ type ResizeVolumeResponse503Headers struct {
 type ResizeVolumeResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
+	// JSON202 the response for an HTTP 202 `application/json` response
+	JSON202 *Unfinished
 	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
 	ApplicationProblemJSON400 *BadRequest
 	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
 	ApplicationProblemJSON404 *NotFound
 	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
 	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
+	ApplicationProblemJSON412 *PreconditionFailed
+	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
+	ApplicationProblemJSON422 *IdempotencyMismatch
+	// ApplicationProblemJSON429 the response for an HTTP 429 `application/problem+json` response
+	ApplicationProblemJSON429 *TooManyJobs
 	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
 	ApplicationProblemJSON503 *Unavailable
 	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
 	ApplicationProblemJSONDefault *Other
+	// Headers202 the parsed response headers for an HTTP 202 response
+	Headers202 *ResizeVolumeResponse202Headers
 	// Headers503 the parsed response headers for an HTTP 503 response
 	Headers503 *ResizeVolumeResponse503Headers
+}
+
+// GetJSON202 returns the response for an HTTP 202 `application/json` response
+func (r ResizeVolumeResponse) GetJSON202() *Unfinished {
+	return r.JSON202
 }
 
 // GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
@@ -10888,6 +11054,21 @@ func (r ResizeVolumeResponse) GetApplicationProblemJSON404() *NotFound {
 // GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
 func (r ResizeVolumeResponse) GetApplicationProblemJSON409() *Problem {
 	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
+func (r ResizeVolumeResponse) GetApplicationProblemJSON412() *PreconditionFailed {
+	return r.ApplicationProblemJSON412
+}
+
+// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
+func (r ResizeVolumeResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
+	return r.ApplicationProblemJSON422
+}
+
+// GetApplicationProblemJSON429 returns the response for an HTTP 429 `application/problem+json` response
+func (r ResizeVolumeResponse) GetApplicationProblemJSON429() *TooManyJobs {
+	return r.ApplicationProblemJSON429
 }
 
 // GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
@@ -11171,6 +11352,11 @@ func (r ListSnapshotsResponse) ContentType() string {
 	return ""
 }
 
+// CreateSnapshotResponse202Headers the declared response headers of an HTTP 202 response for CreateSnapshot
+type CreateSnapshotResponse202Headers struct {
+	Location string
+}
+
 // CreateSnapshotResponse503Headers the declared response headers of an HTTP 503 response for CreateSnapshot
 type CreateSnapshotResponse503Headers struct {
 	RetryAfter int
@@ -11181,18 +11367,26 @@ type CreateSnapshotResponse struct {
 	HTTPResponse *http.Response
 	// JSON201 the response for an HTTP 201 `application/json` response
 	JSON201 *Snapshot
+	// JSON202 the response for an HTTP 202 `application/json` response
+	JSON202 *Unfinished
 	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
 	ApplicationProblemJSON400 *BadRequest
 	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
 	ApplicationProblemJSON404 *NotFound
 	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
 	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
+	ApplicationProblemJSON412 *PreconditionFailed
 	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
 	ApplicationProblemJSON422 *IdempotencyMismatch
+	// ApplicationProblemJSON429 the response for an HTTP 429 `application/problem+json` response
+	ApplicationProblemJSON429 *TooManyJobs
 	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
 	ApplicationProblemJSON503 *Unavailable
 	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
 	ApplicationProblemJSONDefault *Other
+	// Headers202 the parsed response headers for an HTTP 202 response
+	Headers202 *CreateSnapshotResponse202Headers
 	// Headers503 the parsed response headers for an HTTP 503 response
 	Headers503 *CreateSnapshotResponse503Headers
 }
@@ -11200,6 +11394,11 @@ type CreateSnapshotResponse struct {
 // GetJSON201 returns the response for an HTTP 201 `application/json` response
 func (r CreateSnapshotResponse) GetJSON201() *Snapshot {
 	return r.JSON201
+}
+
+// GetJSON202 returns the response for an HTTP 202 `application/json` response
+func (r CreateSnapshotResponse) GetJSON202() *Unfinished {
+	return r.JSON202
 }
 
 // GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
@@ -11217,9 +11416,19 @@ func (r CreateSnapshotResponse) GetApplicationProblemJSON409() *Problem {
 	return r.ApplicationProblemJSON409
 }
 
+// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
+func (r CreateSnapshotResponse) GetApplicationProblemJSON412() *PreconditionFailed {
+	return r.ApplicationProblemJSON412
+}
+
 // GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
 func (r CreateSnapshotResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
 	return r.ApplicationProblemJSON422
+}
+
+// GetApplicationProblemJSON429 returns the response for an HTTP 429 `application/problem+json` response
+func (r CreateSnapshotResponse) GetApplicationProblemJSON429() *TooManyJobs {
+	return r.ApplicationProblemJSON429
 }
 
 // GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
@@ -11261,6 +11470,11 @@ func (r CreateSnapshotResponse) ContentType() string {
 	return ""
 }
 
+// DeleteSnapshotResponse202Headers the declared response headers of an HTTP 202 response for DeleteSnapshot
+type DeleteSnapshotResponse202Headers struct {
+	Location string
+}
+
 // DeleteSnapshotResponse503Headers the declared response headers of an HTTP 503 response for DeleteSnapshot
 type DeleteSnapshotResponse503Headers struct {
 	RetryAfter int
@@ -11269,18 +11483,33 @@ type DeleteSnapshotResponse503Headers struct {
 type DeleteSnapshotResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
+	// JSON202 the response for an HTTP 202 `application/json` response
+	JSON202 *Unfinished
 	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
 	ApplicationProblemJSON400 *BadRequest
 	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
 	ApplicationProblemJSON404 *NotFound
 	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
 	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
+	ApplicationProblemJSON412 *PreconditionFailed
+	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
+	ApplicationProblemJSON422 *IdempotencyMismatch
+	// ApplicationProblemJSON429 the response for an HTTP 429 `application/problem+json` response
+	ApplicationProblemJSON429 *TooManyJobs
 	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
 	ApplicationProblemJSON503 *Unavailable
 	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
 	ApplicationProblemJSONDefault *Other
+	// Headers202 the parsed response headers for an HTTP 202 response
+	Headers202 *DeleteSnapshotResponse202Headers
 	// Headers503 the parsed response headers for an HTTP 503 response
 	Headers503 *DeleteSnapshotResponse503Headers
+}
+
+// GetJSON202 returns the response for an HTTP 202 `application/json` response
+func (r DeleteSnapshotResponse) GetJSON202() *Unfinished {
+	return r.JSON202
 }
 
 // GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
@@ -11296,6 +11525,21 @@ func (r DeleteSnapshotResponse) GetApplicationProblemJSON404() *NotFound {
 // GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
 func (r DeleteSnapshotResponse) GetApplicationProblemJSON409() *Problem {
 	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
+func (r DeleteSnapshotResponse) GetApplicationProblemJSON412() *PreconditionFailed {
+	return r.ApplicationProblemJSON412
+}
+
+// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
+func (r DeleteSnapshotResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
+	return r.ApplicationProblemJSON422
+}
+
+// GetApplicationProblemJSON429 returns the response for an HTTP 429 `application/problem+json` response
+func (r DeleteSnapshotResponse) GetApplicationProblemJSON429() *TooManyJobs {
+	return r.ApplicationProblemJSON429
 }
 
 // GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
@@ -11663,7 +11907,7 @@ func (c *ClientWithResponses) GetEventsWithResponse(ctx context.Context, params 
 	return ParseGetEventsResponse(rsp)
 }
 
-// GetHistoryWithResponse Show the appends and the stores' lag of the last hour
+// GetHistoryWithResponse Show the guests' requests, the appends, the stores' lag and the space of the last hour
 //
 // The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
 // logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
@@ -12235,7 +12479,7 @@ func (c *ClientWithResponses) GetStatusWithResponse(ctx context.Context, reqEdit
 	return ParseGetStatusResponse(rsp)
 }
 
-// ListVolumesWithResponse List the volumes, ordered by name
+// ListVolumesWithResponse List the volumes, ordered by name or by another column
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -12248,15 +12492,15 @@ func (c *ClientWithResponses) ListVolumesWithResponse(ctx context.Context, param
 	return ParseListVolumesResponse(rsp)
 }
 
-// CreateVolumeWithBodyWithResponse Create a volume and its log
+// CreateVolumeWithBodyWithResponse Create a volume, or clone a snapshot
 //
-// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+// With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
+// store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 //
-// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
-// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
-// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
+// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
+// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
 //
+// With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 // With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 // knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
 //
@@ -12271,15 +12515,15 @@ func (c *ClientWithResponses) CreateVolumeWithBodyWithResponse(ctx context.Conte
 	return ParseCreateVolumeResponse(rsp)
 }
 
-// CreateVolumeWithResponse Create a volume and its log
+// CreateVolumeWithResponse Create a volume, or clone a snapshot
 //
-// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+// With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
+// store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 //
-// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
-// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
-// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
+// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
+// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
 //
+// With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 // With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 // knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
 //
@@ -12294,15 +12538,16 @@ func (c *ClientWithResponses) CreateVolumeWithResponse(ctx context.Context, para
 	return ParseCreateVolumeResponse(rsp)
 }
 
-// DeleteVolumeWithResponse Delete a volume, in two steps
+// DeleteVolumeWithResponse Delete a volume
 //
-// Prefer a [job](#operation/createJob) of the kind `delete`, which does both steps.
+// With `Prefer: wait=N`, `with_snapshots` or `keep_objects`, a [job](#operation/createJob) deletes the volume. It refuses a volume
+// that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
 //
-// The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
-// volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
-// with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
-// Both are refused while a gateway runs on the target of a live migration.
+// **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
+// at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
 //
+// A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
+// With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
 // If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
 // objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
 // which the same holds.
@@ -12631,13 +12876,10 @@ func (c *ClientWithResponses) ReportVolumeWithResponse(ctx context.Context, volu
 	return ParseReportVolumeResponse(rsp)
 }
 
-// ResizeVolumeWithBodyWithResponse Make a served volume larger, or change the block size of an idle one
+// ResizeVolumeWithBodyWithResponse Grow or shrink a volume, or change its block size
 //
-// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
-//
-// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
-// and use `graven volume resize --shrink`.
+// A volume can grow while it is served. Clients that connect from then on see the new size. The new space reads as zeroes.
+// A volume that has the size already stays as it is. A smaller size needs `shrink`, and is an exclusive [job](#operation/createJob).
 //
 // With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 //
@@ -12652,13 +12894,10 @@ func (c *ClientWithResponses) ResizeVolumeWithBodyWithResponse(ctx context.Conte
 	return ParseResizeVolumeResponse(rsp)
 }
 
-// ResizeVolumeWithResponse Make a served volume larger, or change the block size of an idle one
+// ResizeVolumeWithResponse Grow or shrink a volume, or change its block size
 //
-// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
-//
-// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
-// and use `graven volume resize --shrink`.
+// A volume can grow while it is served. Clients that connect from then on see the new size. The new space reads as zeroes.
+// A volume that has the size already stays as it is. A smaller size needs `shrink`, and is an exclusive [job](#operation/createJob).
 //
 // With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 //
@@ -12741,10 +12980,8 @@ func (c *ClientWithResponses) ListSnapshotsWithResponse(ctx context.Context, vol
 
 // CreateSnapshotWithBodyWithResponse Take a snapshot of a volume
 //
-// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
-//
-// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
-// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, or else an agent.
+// A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12759,10 +12996,8 @@ func (c *ClientWithResponses) CreateSnapshotWithBodyWithResponse(ctx context.Con
 
 // CreateSnapshotWithResponse Take a snapshot of a volume
 //
-// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
-//
-// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
-// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, or else an agent.
+// A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12777,9 +13012,7 @@ func (c *ClientWithResponses) CreateSnapshotWithResponse(ctx context.Context, vo
 
 // DeleteSnapshotWithResponse Delete a snapshot of a volume
 //
-// Prefer a [job](#operation/createJob) of the kind `delete_snapshot`, which needs no gateway.
-//
-// The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
+// The volume's gateway deletes the snapshot, or else an agent. The store's space is freed later.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -15547,12 +15780,26 @@ func ParseCreateVolumeResponse(rsp *http.Response) (*CreateVolumeResponse, error
 		}
 		response.JSON201 = &dest
 
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 202:
+		var dest Unfinished
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON202 = &dest
+
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
 		var dest BadRequest
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}
 		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
 
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
 		var dest Problem
@@ -15561,12 +15808,26 @@ func ParseCreateVolumeResponse(rsp *http.Response) (*CreateVolumeResponse, error
 		}
 		response.ApplicationProblemJSON409 = &dest
 
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
+		var dest PreconditionFailed
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON412 = &dest
+
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
 		var dest IdempotencyMismatch
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}
 		response.ApplicationProblemJSON422 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 429:
+		var dest TooManyJobs
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON429 = &dest
 
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
 		var dest Unavailable
@@ -15602,6 +15863,16 @@ func ParseCreateVolumeResponse(rsp *http.Response) (*CreateVolumeResponse, error
 			headers.Location = value
 		}
 		response.Headers201 = &headers
+	case rsp.StatusCode == 202:
+		var headers CreateVolumeResponse202Headers
+		if values := rsp.Header.Values("Location"); len(values) > 0 {
+			var value string
+			if err := runtime.BindStyledParameterWithOptions("simple", "Location", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.Location = value
+		}
+		response.Headers202 = &headers
 	case rsp.StatusCode == 503:
 		var headers CreateVolumeResponse503Headers
 		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
@@ -15631,6 +15902,13 @@ func ParseDeleteVolumeResponse(rsp *http.Response) (*DeleteVolumeResponse, error
 	}
 
 	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 202:
+		var dest Unfinished
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON202 = &dest
+
 	case rsp.StatusCode == 204:
 		break // No content-type
 
@@ -15662,6 +15940,20 @@ func ParseDeleteVolumeResponse(rsp *http.Response) (*DeleteVolumeResponse, error
 		}
 		response.ApplicationProblemJSON412 = &dest
 
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
+		var dest IdempotencyMismatch
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON422 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 429:
+		var dest TooManyJobs
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON429 = &dest
+
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
 		var dest Unavailable
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
@@ -15679,6 +15971,16 @@ func ParseDeleteVolumeResponse(rsp *http.Response) (*DeleteVolumeResponse, error
 	}
 
 	switch {
+	case rsp.StatusCode == 202:
+		var headers DeleteVolumeResponse202Headers
+		if values := rsp.Header.Values("Location"); len(values) > 0 {
+			var value string
+			if err := runtime.BindStyledParameterWithOptions("simple", "Location", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.Location = value
+		}
+		response.Headers202 = &headers
 	case rsp.StatusCode == 503:
 		var headers DeleteVolumeResponse503Headers
 		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
@@ -16508,6 +16810,13 @@ func ParseResizeVolumeResponse(rsp *http.Response) (*ResizeVolumeResponse, error
 	}
 
 	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 202:
+		var dest Unfinished
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON202 = &dest
+
 	case rsp.StatusCode == 204:
 		break // No content-type
 
@@ -16532,6 +16841,27 @@ func ParseResizeVolumeResponse(rsp *http.Response) (*ResizeVolumeResponse, error
 		}
 		response.ApplicationProblemJSON409 = &dest
 
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
+		var dest PreconditionFailed
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON412 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
+		var dest IdempotencyMismatch
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON422 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 429:
+		var dest TooManyJobs
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON429 = &dest
+
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
 		var dest Unavailable
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
@@ -16549,6 +16879,16 @@ func ParseResizeVolumeResponse(rsp *http.Response) (*ResizeVolumeResponse, error
 	}
 
 	switch {
+	case rsp.StatusCode == 202:
+		var headers ResizeVolumeResponse202Headers
+		if values := rsp.Header.Values("Location"); len(values) > 0 {
+			var value string
+			if err := runtime.BindStyledParameterWithOptions("simple", "Location", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.Location = value
+		}
+		response.Headers202 = &headers
 	case rsp.StatusCode == 503:
 		var headers ResizeVolumeResponse503Headers
 		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
@@ -16800,6 +17140,13 @@ func ParseCreateSnapshotResponse(rsp *http.Response) (*CreateSnapshotResponse, e
 		}
 		response.JSON201 = &dest
 
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 202:
+		var dest Unfinished
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON202 = &dest
+
 	case rsp.StatusCode == 204:
 		break // No content-type
 
@@ -16824,12 +17171,26 @@ func ParseCreateSnapshotResponse(rsp *http.Response) (*CreateSnapshotResponse, e
 		}
 		response.ApplicationProblemJSON409 = &dest
 
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
+		var dest PreconditionFailed
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON412 = &dest
+
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
 		var dest IdempotencyMismatch
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}
 		response.ApplicationProblemJSON422 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 429:
+		var dest TooManyJobs
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON429 = &dest
 
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
 		var dest Unavailable
@@ -16848,6 +17209,16 @@ func ParseCreateSnapshotResponse(rsp *http.Response) (*CreateSnapshotResponse, e
 	}
 
 	switch {
+	case rsp.StatusCode == 202:
+		var headers CreateSnapshotResponse202Headers
+		if values := rsp.Header.Values("Location"); len(values) > 0 {
+			var value string
+			if err := runtime.BindStyledParameterWithOptions("simple", "Location", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.Location = value
+		}
+		response.Headers202 = &headers
 	case rsp.StatusCode == 503:
 		var headers CreateSnapshotResponse503Headers
 		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
@@ -16877,6 +17248,13 @@ func ParseDeleteSnapshotResponse(rsp *http.Response) (*DeleteSnapshotResponse, e
 	}
 
 	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 202:
+		var dest Unfinished
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON202 = &dest
+
 	case rsp.StatusCode == 204:
 		break // No content-type
 
@@ -16901,6 +17279,27 @@ func ParseDeleteSnapshotResponse(rsp *http.Response) (*DeleteSnapshotResponse, e
 		}
 		response.ApplicationProblemJSON409 = &dest
 
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
+		var dest PreconditionFailed
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON412 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
+		var dest IdempotencyMismatch
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON422 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 429:
+		var dest TooManyJobs
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON429 = &dest
+
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
 		var dest Unavailable
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
@@ -16918,6 +17317,16 @@ func ParseDeleteSnapshotResponse(rsp *http.Response) (*DeleteSnapshotResponse, e
 	}
 
 	switch {
+	case rsp.StatusCode == 202:
+		var headers DeleteSnapshotResponse202Headers
+		if values := rsp.Header.Values("Location"); len(values) > 0 {
+			var value string
+			if err := runtime.BindStyledParameterWithOptions("simple", "Location", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.Location = value
+		}
+		response.Headers202 = &headers
 	case rsp.StatusCode == 503:
 		var headers DeleteSnapshotResponse503Headers
 		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {

@@ -16,10 +16,11 @@ info:
     replacement, upload or event that is repeated with the same `Idempotency-Key` returns the first answer again. Repeat a `DELETE`
     whose answer was lost: 404 `not-found` then means that the object is deleted.
 
-    **Jobs.** To create, snapshot, clone, resize, roll back, move or delete a volume, post a job to `/v1/jobs`. The volume's
-    gateway, or else an agent, does the work.
+    **Jobs.** The routes that create, snapshot, resize and delete volumes create a job, which the volume's gateway or an agent does.
+    Send `Prefer: wait=N`: the answer is the result, the job's problem, or after N seconds 202 with the job. Without that header, the
+    server asks the gateway of a served volume directly, and waits up to 8 seconds. `/v1/jobs` has the other changes, such as rollbacks.
 
-    **Content.** A snapshot can be downloaded, and a disk can be uploaded. The server streams such data from or to an agent or
+    **Content.** A disk or a snapshot can be downloaded, and a disk can be uploaded. The server streams such data from or to an agent or
     the volume's gateway, and keeps none.
 
     **Servers.** With `--follow-members`, a server's answers have the header `Graven-Servers`: the URLs of all servers, separated by
@@ -72,7 +73,7 @@ info:
     | `urn:graven:problem:log-of-volume` | 409 | the log belongs to a volume, and can be opened only by its gateway and deleted only with the volume |
     | `urn:graven:problem:name-taken` | 409 | another log or volume has this name |
     | `urn:graven:problem:other-host` | 409 | the volume is on another host, which `detail` names; `graven volume takeover` takes it from there |
-    | `urn:graven:problem:not-served` | 409 | no gateway serves the volume, and only a gateway can do this; `graven volume snapshot` then opens the volume itself |
+    | `urn:graven:problem:not-served` | 409 | no gateway serves the volume, and no agent can do this in its place; see `detail` |
     | `urn:graven:problem:gateway-silent` | 409 | the volume's gateway has not answered in time: it is of an older release, has crashed, or its log is not available; the change may still be made |
     | `urn:graven:problem:job-conflict` | 409 | another job of the volume has not ended; `job_id` names that job: wait for it, or cancel it |
     | `urn:graven:problem:job-lost` | 409 | the caller no longer owns the job: stop working on it |
@@ -1023,18 +1024,19 @@ paths:
       operationId: createVolume
       x-roles: [client]
       tags: [volumes]
-      summary: Create a volume and its log
+      summary: Create a volume, or clone a snapshot
       description: |
-        Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+        With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
+        store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 
-        With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
-        the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-        let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
-        can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
+        A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
+        pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
 
+        With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
         With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
         knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
       parameters:
+        - $ref: '#/components/parameters/Prefer'
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
         required: true
@@ -1043,7 +1045,7 @@ paths:
             schema: {$ref: '#/components/schemas/CreateVolumeRequest'}
       responses:
         '201':
-          description: Created; the log's space is reserved on every daemon. The first gateway makes the disk.
+          description: Created; the log's space is reserved on every daemon.
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             Location:
@@ -1053,14 +1055,18 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Volume'}
               examples: {Volume: {$ref: '#/components/examples/Volume'}}
+        '202': {$ref: '#/components/responses/Unfinished'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '409':
           description: |
             The name is taken, too few daemons meet the placement rules, or a volume can't be cloned (conflict), because it is being
             deleted or an API server is of an older release.
-          x-problem-types: [name-taken, no-placement, conflict, quota-exceeded]
+          x-problem-types: &routeProblems [job-conflict, jobs-unavailable, name-taken, log-in-use, other-host, loses-data, conflict, no-placement, job-failed, job-cancelled, job-expired, outcome-unknown, store-full, volume-damaged, quota-exceeded, not-served, gateway-silent]
           content: *problem
         '422': {$ref: '#/components/responses/IdempotencyMismatch'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
+        '429': {$ref: '#/components/responses/TooManyJobs'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}:
@@ -1088,19 +1094,32 @@ paths:
       operationId: deleteVolume
       x-roles: [client]
       tags: [volumes]
-      summary: Delete a volume, in two steps
+      summary: Delete a volume
       description: |
-        Prefer a [job](#operation/createJob) of the kind `delete`, which does both steps.
+        With `Prefer: wait=N`, `with_snapshots` or `keep_objects`, a [job](#operation/createJob) deletes the volume. It refuses a volume
+        that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
 
-        The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
-        volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
-        with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
-        Both are refused while a gateway runs on the target of a live migration.
+        **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
+        at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
 
+        A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
+        With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
         If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
         objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
         which the same holds.
       parameters:
+        - $ref: '#/components/parameters/Prefer'
+        - $ref: '#/components/parameters/IdempotencyKey'
+        - name: with_snapshots
+          in: query
+          description: Whether to delete the volume although it has snapshots.
+          x-go-type-skip-optional-pointer: false
+          schema: {type: boolean}
+        - name: keep_objects
+          in: query
+          description: Leave the volume's objects in its folder or bucket.
+          x-go-type-skip-optional-pointer: false
+          schema: {type: boolean}
         - $ref: '#/components/parameters/IfMatch'
         - name: emptied
           in: query
@@ -1115,16 +1134,56 @@ paths:
           schema: {$ref: '#/components/schemas/UUID'}
       responses:
         '204':
-          description: The volume is `deleting`, or, with `emptied=true`, deleted.
+          description: The volume is deleted, or `deleting` after a request without `Prefer` and parameters.
+        '202': {$ref: '#/components/responses/Unfinished'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: |
             A gateway serves the volume, it has clones, it was changed at the same time, it is not `deleting` yet, or objects of a retired
             volume have to be removed first.
-          x-problem-types: [log-in-use, conflict, job-conflict]
+          x-problem-types: *routeProblems
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
+        '422': {$ref: '#/components/responses/IdempotencyMismatch'}
+        '429': {$ref: '#/components/responses/TooManyJobs'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+    patch:
+      operationId: updateVolume
+      x-roles: [client]
+      tags: [volumes]
+      summary: Change a volume's name, size, limits, copies or owner
+      description: |
+        The server makes the changes one after the other, in the order of the body's schema, and stops at the first refusal.
+        A repeated request changes only what still differs. The server checks `If-Match` once, before the first change.
+        The body may also be declared as `application/merge-patch+json`.
+      parameters:
+        - $ref: '#/components/parameters/Prefer'
+        - $ref: '#/components/parameters/IfMatch'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/UpdateVolumeRequest'}
+      responses:
+        '200':
+          description: The changed volume.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Volume'}
+              examples: {Volume: {$ref: '#/components/examples/Volume'}}
+        '202': {$ref: '#/components/responses/Unfinished'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: A change was refused, for example a new name for a served volume, or the job that grows the disk has failed.
+          x-problem-types: *routeProblems
+          content: *problem
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
+        '429': {$ref: '#/components/responses/TooManyJobs'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/retire:
@@ -1589,15 +1648,16 @@ paths:
       operationId: resizeVolume
       x-roles: [client]
       tags: [volumes]
-      summary: Make a served volume larger, or change the block size of an idle one
+      summary: Grow or shrink a volume, or change its block size
       description: |
-        Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
-
-        The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-        new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
-        and use `graven volume resize --shrink`.
+        A volume can grow while it is served. Clients that connect from then on see the new size. The new space reads as zeroes.
+        A volume that has the size already stays as it is. A smaller size needs `shrink`, and is an exclusive [job](#operation/createJob).
 
         With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
+      parameters:
+        - $ref: '#/components/parameters/Prefer'
+        - $ref: '#/components/parameters/IdempotencyKey'
+        - $ref: '#/components/parameters/IfMatch'
       requestBody:
         required: true
         content:
@@ -1606,12 +1666,16 @@ paths:
       responses:
         '204':
           description: The disk has the size.
+        '202': {$ref: '#/components/responses/Unfinished'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: No gateway serves the volume, its gateway did not answer, or it can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it, or older servers run (conflict).
-          x-problem-types: [not-served, gateway-silent, conflict, log-in-use, quota-exceeded]
+          description: No gateway or agent is at hand, the gateway did not answer, or it can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it, or older servers run (conflict).
+          x-problem-types: *routeProblems
           content: *problem
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
+        '422': {$ref: '#/components/responses/IdempotencyMismatch'}
+        '429': {$ref: '#/components/responses/TooManyJobs'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/name:
@@ -1936,11 +2000,10 @@ paths:
       tags: [volumes]
       summary: Take a snapshot of a volume
       description: |
-        Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
-
-        The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
-        the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+        The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, or else an agent.
+        A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
       parameters:
+        - $ref: '#/components/parameters/Prefer'
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
         required: true
@@ -1956,39 +2019,62 @@ paths:
               examples: {Snapshot: {$ref: '#/components/examples/Snapshot'}}
         '204':
           description: The gateway has done the step `pause` or `abort` of `group`.
+        '202': {$ref: '#/components/responses/Unfinished'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: |
-            Another snapshot of the volume has the name, no gateway serves the volume, its gateway did not answer, or it can't take a
+            Another snapshot of the volume has the name, no gateway or agent is at hand, the gateway did not answer, or it can't take a
             snapshot (conflict), for example because the volume has 1024 or is of an old format.
-          x-problem-types: [name-taken, not-served, gateway-silent, conflict]
+          x-problem-types: *routeProblems
           content: *problem
         '422': {$ref: '#/components/responses/IdempotencyMismatch'}
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
+        '429': {$ref: '#/components/responses/TooManyJobs'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/snapshots/{snapshot}:
     parameters:
       - $ref: '#/components/parameters/VolumeRef'
       - $ref: '#/components/parameters/SnapshotRef'
+    get:
+      operationId: getSnapshot
+      x-roles: [viewer, client, daemon]
+      tags: [volumes]
+      summary: Show a snapshot of a volume
+      responses:
+        '200':
+          description: The snapshot.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Snapshot'}
+              examples: {Snapshot: {$ref: '#/components/examples/Snapshot'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        default: {$ref: '#/components/responses/Other'}
     delete:
       operationId: deleteSnapshot
       x-roles: [client]
       tags: [volumes]
       summary: Delete a snapshot of a volume
       description: |
-        Prefer a [job](#operation/createJob) of the kind `delete_snapshot`, which needs no gateway.
-
-        The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
+        The volume's gateway deletes the snapshot, or else an agent. The store's space is freed later.
+      parameters:
+        - $ref: '#/components/parameters/Prefer'
+        - $ref: '#/components/parameters/IdempotencyKey'
       responses:
         '204':
           description: Deleted.
+        '202': {$ref: '#/components/responses/Unfinished'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: No gateway serves the volume, its gateway did not answer, or it can't delete the snapshot (conflict).
-          x-problem-types: [not-served, gateway-silent, conflict]
+          description: No gateway or agent is at hand, the gateway did not answer, or it can't delete the snapshot (conflict).
+          x-problem-types: *routeProblems
           content: *problem
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
+        '422': {$ref: '#/components/responses/IdempotencyMismatch'}
+        '429': {$ref: '#/components/responses/TooManyJobs'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/snapshots/{snapshot}/content:
@@ -2099,6 +2185,30 @@ paths:
   /v1/volumes/{volume}/content:
     parameters:
       - $ref: '#/components/parameters/VolumeRef'
+    get:
+      operationId: downloadVolume
+      x-roles: [client]
+      tags: [volumes, raw]
+      summary: Download a volume's disk as a raw image
+      description: |
+        The image is crash-consistent, and has all writes that were acknowledged before the request. The server takes a snapshot
+        whose name begins with `download:`, sends it, and deletes it. If the server dies, another server deletes the snapshot.
+
+        If the download fails after it has begun, the server breaks the connection. For ranges, diffs, or a download that
+        can be continued, take a snapshot and [download that](#operation/downloadSnapshot).
+      responses:
+        '200':
+          description: The image.
+          content: *bytes
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: No agent or gateway can take or read the snapshot.
+          x-problem-types: [not-served, job-conflict, jobs-unavailable, log-in-use, other-host, conflict, job-failed, job-cancelled, job-expired, outcome-unknown, store-full, volume-damaged, store-unreachable, transfer-failed]
+          content: *problem
+        '429': {$ref: '#/components/responses/TooManyJobs'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
     put:
       operationId: uploadVolume
       x-roles: [client]
@@ -3054,6 +3164,8 @@ paths:
               schema: {type: string}
             text/javascript:
               schema: {type: string}
+            text/markdown:
+              schema: {type: string}
             image/svg+xml:
               schema: {type: string}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -3197,6 +3309,7 @@ components:
       description: |
         A string that the client chooses for this request. Repeating the request with the same key within an hour returns
         the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+        Each authenticated client has its own keys.
       schema: {type: string, pattern: '^([A-Za-z0-9._:-]{1,128}|"[A-Za-z0-9._:-]{1,128}")$'}
   responses:
     BadRequest:
@@ -3206,6 +3319,17 @@ components:
     NotFound:
       description: The object does not exist.
       x-problem-types: [not-found]
+      content: *problem
+    Unfinished:
+      description: The request's job is waiting or running.
+      headers:
+        Location:
+          description: Path of the job.
+          schema: {type: string}
+      content: *job
+    TooManyJobs:
+      description: There are too many unfinished jobs, or the client sends too many requests.
+      x-problem-types: [too-many-jobs, rate-limited]
       content: *problem
     Unreadable:
       description: No agent or gateway can read the snapshot, or the volume is being deleted (conflict).
@@ -5403,16 +5527,17 @@ components:
         from: {$ref: '#/components/schemas/SnapshotOf'}
         adopt: {$ref: '#/components/schemas/Adoption'}
         size_bytes:
-          description: Required without `from`, and refused with it. A clone has the snapshot's size, and can be resized.
+          description: Required without `from`. A clone has the snapshot's size, unless this is larger.
           allOf:
             - $ref: '#/components/schemas/VolumeSize'
         block_size_bytes:
           description: If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
           allOf:
             - $ref: '#/components/schemas/BlockSize'
+        store: {type: string, minLength: 1, maxLength: 2048, description: 'As in `JobRequest`; the default store if absent.'}
         stores:
           type: array
-          description: One store; later versions may take more. Required without `from`, and refused with it, because a clone uses its origin's store.
+          description: For a client that has prepared the store itself. Refused with `from`, because a clone uses its origin's store.
           minItems: 1
           maxItems: 1
           items: {$ref: '#/components/schemas/NewVolumeStore'}
@@ -6611,11 +6736,40 @@ components:
           description: A deleted origin whose objects nothing needs any more. Absent when the volume is no longer a clone.
           allOf:
             - $ref: '#/components/schemas/UUID'
+    UpdateVolumeRequest:
+      type: object
+      description: An absent member keeps its value. `name` and `block_size_bytes` need an idle volume.
+      additionalProperties: false
+      example: {size_bytes: 21474836480, limits: {iops: 2000}}
+      properties:
+        name: {$ref: '#/components/schemas/ID'}
+        block_size_bytes: {$ref: '#/components/schemas/BlockSize'}
+        copies: {$ref: '#/components/schemas/CopyCount'}
+        locality: {type: boolean, x-go-type-skip-optional-pointer: false, description: As in `SetCopyPolicyRequest`.}
+        limits:
+          description: Replaces all limits; `{}` removes them.
+          x-go-type-skip-optional-pointer: false
+          allOf:
+            - $ref: '#/components/schemas/SetVolumeLimitsRequest'
+        owner: {type: string, minLength: 1, maxLength: 128, description: As in `SetLogOwnerRequest`.}
+        groups:
+          type: array
+          description: As in `SetLogOwnerRequest`.
+          x-go-type-skip-optional-pointer: false
+          maxItems: 32
+          items: {type: string, minLength: 1, maxLength: 128}
+        size_bytes:
+          description: At least the present size.
+          allOf:
+            - $ref: '#/components/schemas/VolumeSize'
     ResizeVolumeRequest:
       type: object
       description: Either `size_bytes` or `block_size_bytes`.
       additionalProperties: false
       properties:
+        shrink:
+          type: boolean
+          description: Cut the disk off at `size_bytes`. What lies beyond is lost, except in snapshots.
         size_bytes: {$ref: '#/components/schemas/VolumeSize'}
         block_size_bytes: {$ref: '#/components/schemas/BlockSize'}
         reconnect:
@@ -7557,7 +7711,7 @@ components:
                   name: {type: string}
                   state:
                     type: string
-                    description: '`up`, `down`, `learner` (it has no vote yet), or `unknown` if no endpoint of the server names the member.'
+                    description: '`up`, `down`, `learner` (it has no vote yet), `leaderless` (it runs, but reaches no majority), or `unknown` if no endpoint of the server names the member.'
             tolerates:
               type: integer
               description: How many more members can fail before the control plane stops. Members of unknown state count as up.
@@ -7750,8 +7904,8 @@ components:
         promised_bytes: {type: integer, format: int64, description: The sum of all volumes' sizes.}
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.

@@ -4,6 +4,7 @@ generate:
   chi-server: true
   strict-server: true
 output-options:
+  overlay: {path: released.overlay.yaml}
   prefer-skip-optional-pointer: true
   prefer-skip-optional-pointer-with-omitzero: true
   # This list is closed: another method would break programs that implement the generated

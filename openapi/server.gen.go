@@ -54,7 +54,7 @@ type ServerInterface interface {
 	// GetEvents Follow changes as server-sent events
 	// (GET /v1/events)
 	GetEvents(w http.ResponseWriter, r *http.Request, params GetEventsParams)
-	// GetHistory Show the appends and the stores' lag of the last hour
+	// GetHistory Show the guests' requests, the appends, the stores' lag and the space of the last hour
 	// (GET /v1/history)
 	GetHistory(w http.ResponseWriter, r *http.Request, params GetHistoryParams)
 	// ListJournal List the journal's entries, the newest first
@@ -135,13 +135,13 @@ type ServerInterface interface {
 	// GetStatus Show a summary of the cluster and its alarms
 	// (GET /v1/status)
 	GetStatus(w http.ResponseWriter, r *http.Request)
-	// ListVolumes List the volumes, ordered by name
+	// ListVolumes List the volumes, ordered by name or by another column
 	// (GET /v1/volumes)
 	ListVolumes(w http.ResponseWriter, r *http.Request, params ListVolumesParams)
-	// CreateVolume Create a volume and its log
+	// CreateVolume Create a volume, or clone a snapshot
 	// (POST /v1/volumes)
 	CreateVolume(w http.ResponseWriter, r *http.Request, params CreateVolumeParams)
-	// DeleteVolume Delete a volume, in two steps
+	// DeleteVolume Delete a volume
 	// (DELETE /v1/volumes/{volume})
 	DeleteVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef, params DeleteVolumeParams)
 	// GetVolume Show a volume
@@ -177,7 +177,7 @@ type ServerInterface interface {
 	// ReportVolume Report how full a volume is and what is wrong with its store
 	// (POST /v1/volumes/{volume}/report)
 	ReportVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef)
-	// ResizeVolume Make a served volume larger, or change the block size of an idle one
+	// ResizeVolume Grow or shrink a volume, or change its block size
 	// (POST /v1/volumes/{volume}/resize)
 	ResizeVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef)
 	// RetireVolume Delete a volume whose clones stay
@@ -276,7 +276,7 @@ func (_ Unimplemented) GetEvents(w http.ResponseWriter, r *http.Request, params 
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// GetHistory Show the appends and the stores' lag of the last hour
+// GetHistory Show the guests' requests, the appends, the stores' lag and the space of the last hour
 // (GET /v1/history)
 func (_ Unimplemented) GetHistory(w http.ResponseWriter, r *http.Request, params GetHistoryParams) {
 	w.WriteHeader(http.StatusNotImplemented)
@@ -438,19 +438,19 @@ func (_ Unimplemented) GetStatus(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// ListVolumes List the volumes, ordered by name
+// ListVolumes List the volumes, ordered by name or by another column
 // (GET /v1/volumes)
 func (_ Unimplemented) ListVolumes(w http.ResponseWriter, r *http.Request, params ListVolumesParams) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// CreateVolume Create a volume and its log
+// CreateVolume Create a volume, or clone a snapshot
 // (POST /v1/volumes)
 func (_ Unimplemented) CreateVolume(w http.ResponseWriter, r *http.Request, params CreateVolumeParams) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// DeleteVolume Delete a volume, in two steps
+// DeleteVolume Delete a volume
 // (DELETE /v1/volumes/{volume})
 func (_ Unimplemented) DeleteVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef, params DeleteVolumeParams) {
 	w.WriteHeader(http.StatusNotImplemented)
@@ -522,7 +522,7 @@ func (_ Unimplemented) ReportVolume(w http.ResponseWriter, r *http.Request, volu
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// ResizeVolume Make a served volume larger, or change the block size of an idle one
+// ResizeVolume Grow or shrink a volume, or change its block size
 // (POST /v1/volumes/{volume}/resize)
 func (_ Unimplemented) ResizeVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
 	w.WriteHeader(http.StatusNotImplemented)
@@ -2254,6 +2254,58 @@ func (siw *ServerInterfaceWrapper) ListVolumes(w http.ResponseWriter, r *http.Re
 	// Parameter object where we will unmarshal all parameters from the context
 	var params ListVolumesParams
 
+	// ------------- Optional query parameter "sort" -------------
+
+	err = runtime.BindQueryParameterWithOptions("form", true, false, "sort", r.URL.Query(), &params.Sort, runtime.BindQueryParameterOptions{Type: "string", Format: ""})
+	if err != nil {
+		var requiredError *runtime.RequiredParameterError
+		if errors.As(err, &requiredError) {
+			siw.ErrorHandlerFunc(w, r, &RequiredParamError{ParamName: "sort"})
+		} else {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "sort", Err: err})
+		}
+		return
+	}
+
+	// ------------- Optional query parameter "reverse" -------------
+
+	err = runtime.BindQueryParameterWithOptions("form", true, false, "reverse", r.URL.Query(), &params.Reverse, runtime.BindQueryParameterOptions{Type: "boolean", Format: ""})
+	if err != nil {
+		var requiredError *runtime.RequiredParameterError
+		if errors.As(err, &requiredError) {
+			siw.ErrorHandlerFunc(w, r, &RequiredParamError{ParamName: "reverse"})
+		} else {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "reverse", Err: err})
+		}
+		return
+	}
+
+	// ------------- Optional query parameter "host" -------------
+
+	err = runtime.BindQueryParameterWithOptions("form", true, false, "host", r.URL.Query(), &params.Host, runtime.BindQueryParameterOptions{Type: "string", Format: ""})
+	if err != nil {
+		var requiredError *runtime.RequiredParameterError
+		if errors.As(err, &requiredError) {
+			siw.ErrorHandlerFunc(w, r, &RequiredParamError{ParamName: "host"})
+		} else {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "host", Err: err})
+		}
+		return
+	}
+
+	// ------------- Optional query parameter "recent" -------------
+
+	err = runtime.BindQueryParameterWithOptions("form", true, false, "recent", r.URL.Query(), &params.Recent, runtime.BindQueryParameterOptions{Type: "boolean", Format: ""})
+	if err != nil {
+		var requiredError *runtime.RequiredParameterError
+		if errors.As(err, &requiredError) {
+			siw.ErrorHandlerFunc(w, r, &RequiredParamError{ParamName: "recent"})
+		} else {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "recent", Err: err})
+		}
+		return
+	}
+
 	// ------------- Optional query parameter "unlisted" -------------
 
 	err = runtime.BindQueryParameterWithOptions("form", true, false, "unlisted", r.URL.Query(), &params.Unlisted, runtime.BindQueryParameterOptions{Type: "boolean", Format: ""})
@@ -2341,6 +2393,25 @@ func (siw *ServerInterfaceWrapper) CreateVolume(w http.ResponseWriter, r *http.R
 
 	headers := r.Header
 
+	// ------------- Optional header parameter "Prefer" -------------
+	if valueList, found := headers[http.CanonicalHeaderKey("Prefer")]; found {
+		var Prefer Prefer
+		n := len(valueList)
+		if n != 1 {
+			siw.ErrorHandlerFunc(w, r, &TooManyValuesForParamError{ParamName: "Prefer", Count: n})
+			return
+		}
+
+		err = runtime.BindStyledParameterWithOptions("simple", "Prefer", valueList[0], &Prefer, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""})
+		if err != nil {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "Prefer", Err: err})
+			return
+		}
+
+		params.Prefer = &Prefer
+
+	}
+
 	// ------------- Optional header parameter "Idempotency-Key" -------------
 	if valueList, found := headers[http.CanonicalHeaderKey("Idempotency-Key")]; found {
 		var IdempotencyKey IdempotencyKey
@@ -2389,6 +2460,32 @@ func (siw *ServerInterfaceWrapper) DeleteVolume(w http.ResponseWriter, r *http.R
 	// Parameter object where we will unmarshal all parameters from the context
 	var params DeleteVolumeParams
 
+	// ------------- Optional query parameter "with_snapshots" -------------
+
+	err = runtime.BindQueryParameterWithOptions("form", true, false, "with_snapshots", r.URL.Query(), &params.WithSnapshots, runtime.BindQueryParameterOptions{Type: "boolean", Format: ""})
+	if err != nil {
+		var requiredError *runtime.RequiredParameterError
+		if errors.As(err, &requiredError) {
+			siw.ErrorHandlerFunc(w, r, &RequiredParamError{ParamName: "with_snapshots"})
+		} else {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "with_snapshots", Err: err})
+		}
+		return
+	}
+
+	// ------------- Optional query parameter "keep_objects" -------------
+
+	err = runtime.BindQueryParameterWithOptions("form", true, false, "keep_objects", r.URL.Query(), &params.KeepObjects, runtime.BindQueryParameterOptions{Type: "boolean", Format: ""})
+	if err != nil {
+		var requiredError *runtime.RequiredParameterError
+		if errors.As(err, &requiredError) {
+			siw.ErrorHandlerFunc(w, r, &RequiredParamError{ParamName: "keep_objects"})
+		} else {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "keep_objects", Err: err})
+		}
+		return
+	}
+
 	// ------------- Optional query parameter "emptied" -------------
 
 	err = runtime.BindQueryParameterWithOptions("form", true, false, "emptied", r.URL.Query(), &params.Emptied, runtime.BindQueryParameterOptions{Type: "boolean", Format: ""})
@@ -2416,6 +2513,44 @@ func (siw *ServerInterfaceWrapper) DeleteVolume(w http.ResponseWriter, r *http.R
 	}
 
 	headers := r.Header
+
+	// ------------- Optional header parameter "Prefer" -------------
+	if valueList, found := headers[http.CanonicalHeaderKey("Prefer")]; found {
+		var Prefer Prefer
+		n := len(valueList)
+		if n != 1 {
+			siw.ErrorHandlerFunc(w, r, &TooManyValuesForParamError{ParamName: "Prefer", Count: n})
+			return
+		}
+
+		err = runtime.BindStyledParameterWithOptions("simple", "Prefer", valueList[0], &Prefer, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""})
+		if err != nil {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "Prefer", Err: err})
+			return
+		}
+
+		params.Prefer = &Prefer
+
+	}
+
+	// ------------- Optional header parameter "Idempotency-Key" -------------
+	if valueList, found := headers[http.CanonicalHeaderKey("Idempotency-Key")]; found {
+		var IdempotencyKey IdempotencyKey
+		n := len(valueList)
+		if n != 1 {
+			siw.ErrorHandlerFunc(w, r, &TooManyValuesForParamError{ParamName: "Idempotency-Key", Count: n})
+			return
+		}
+
+		err = runtime.BindStyledParameterWithOptions("simple", "Idempotency-Key", valueList[0], &IdempotencyKey, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""})
+		if err != nil {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "Idempotency-Key", Err: err})
+			return
+		}
+
+		params.IdempotencyKey = &IdempotencyKey
+
+	}
 
 	// ------------- Optional header parameter "If-Match" -------------
 	if valueList, found := headers[http.CanonicalHeaderKey("If-Match")]; found {
@@ -2939,6 +3074,25 @@ func (siw *ServerInterfaceWrapper) CreateSnapshot(w http.ResponseWriter, r *http
 
 	headers := r.Header
 
+	// ------------- Optional header parameter "Prefer" -------------
+	if valueList, found := headers[http.CanonicalHeaderKey("Prefer")]; found {
+		var Prefer Prefer
+		n := len(valueList)
+		if n != 1 {
+			siw.ErrorHandlerFunc(w, r, &TooManyValuesForParamError{ParamName: "Prefer", Count: n})
+			return
+		}
+
+		err = runtime.BindStyledParameterWithOptions("simple", "Prefer", valueList[0], &Prefer, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""})
+		if err != nil {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "Prefer", Err: err})
+			return
+		}
+
+		params.Prefer = &Prefer
+
+	}
+
 	// ------------- Optional header parameter "Idempotency-Key" -------------
 	if valueList, found := headers[http.CanonicalHeaderKey("Idempotency-Key")]; found {
 		var IdempotencyKey IdempotencyKey
@@ -3168,6 +3322,12 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 	}
 
 	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/healthz", wrapper.GetHealth)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/readyz", wrapper.GetReady)
+	})
+	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/daemons", wrapper.ListDaemons)
 	})
 	r.Group(func(r chi.Router) {
@@ -3180,13 +3340,10 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Put(options.BaseURL+"/v1/daemons/{daemon_id}", wrapper.RegisterDaemon)
 	})
 	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/daemons/{daemon_id}/heartbeat", wrapper.HeartbeatDaemon)
-	})
-	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/daemons/{daemon_id}/drain", wrapper.DrainDaemon)
 	})
 	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/daemons/{daemon_id}/undrain", wrapper.UndrainDaemon)
+		r.Post(options.BaseURL+"/v1/daemons/{daemon_id}/heartbeat", wrapper.HeartbeatDaemon)
 	})
 	r.Group(func(r chi.Router) {
 		r.Put(options.BaseURL+"/v1/daemons/{daemon_id}/store", wrapper.ReportStore)
@@ -3195,7 +3352,25 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Delete(options.BaseURL+"/v1/daemons/{daemon_id}/store/copies/{copy_id}", wrapper.RemoveStoredCopy)
 	})
 	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/placements", wrapper.GetPlacement)
+		r.Post(options.BaseURL+"/v1/daemons/{daemon_id}/undrain", wrapper.UndrainDaemon)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/events", wrapper.GetEvents)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/history", wrapper.GetHistory)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/journal", wrapper.ListJournal)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/keys", wrapper.ListKeys)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/keys/{key_id}/retire", wrapper.RetireKey)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/keys/rotate", wrapper.RotateKeys)
 	})
 	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/logs", wrapper.ListLogs)
@@ -3210,10 +3385,16 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Get(options.BaseURL+"/v1/logs/{log}", wrapper.GetLog)
 	})
 	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/logs/{log}/open", wrapper.OpenLog)
+		r.Post(options.BaseURL+"/v1/logs/{log}/close", wrapper.CloseLog)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/logs/{log}/events", wrapper.RecordLogEvent)
 	})
 	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/logs/{log}/grant", wrapper.GrantRead)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/logs/{log}/open", wrapper.OpenLog)
 	})
 	r.Group(func(r chi.Router) {
 		r.Put(options.BaseURL+"/v1/logs/{log}/owner", wrapper.SetLogOwner)
@@ -3222,82 +3403,13 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Post(options.BaseURL+"/v1/logs/{log}/renew", wrapper.RenewLog)
 	})
 	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/logs/{log}/close", wrapper.CloseLog)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/logs/{log}/replicas", wrapper.ChangeReplicas)
-	})
-	r.Group(func(r chi.Router) {
 		r.Delete(options.BaseURL+"/v1/logs/{log}/replacement", wrapper.AbandonReplacement)
 	})
 	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/logs/{log}/replacement", wrapper.StartReplacement)
 	})
 	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/logs/{log}/events", wrapper.RecordLogEvent)
-	})
-	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/volumes", wrapper.ListVolumes)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes", wrapper.CreateVolume)
-	})
-	r.Group(func(r chi.Router) {
-		r.Delete(options.BaseURL+"/v1/volumes/{volume}", wrapper.DeleteVolume)
-	})
-	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/volumes/{volume}", wrapper.GetVolume)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/retire", wrapper.RetireVolume)
-	})
-	r.Group(func(r chi.Router) {
-		r.Put(options.BaseURL+"/v1/volumes/{volume}/store", wrapper.MoveVolumeStore)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/log", wrapper.ReplaceVolumeLog)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/report", wrapper.ReportVolume)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/copies", wrapper.ChangeCopies)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/move", wrapper.MoveVolume)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/arrived", wrapper.VolumeArrived)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/resize", wrapper.ResizeVolume)
-	})
-	r.Group(func(r chi.Router) {
-		r.Put(options.BaseURL+"/v1/volumes/{volume}/name", wrapper.RenameVolume)
-	})
-	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/volumes/{volume}/hosts", wrapper.GetVolumeHosts)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/hosts", wrapper.ListHost)
-	})
-	r.Group(func(r chi.Router) {
-		r.Delete(options.BaseURL+"/v1/volumes/{volume}/hosts/{entry_id}", wrapper.ReleaseHost)
-	})
-	r.Group(func(r chi.Router) {
-		r.Put(options.BaseURL+"/v1/volumes/{volume}/hosts/{entry_id}", wrapper.AnnounceGateway)
-	})
-	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/volumes/{volume}/snapshots", wrapper.ListSnapshots)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/snapshots", wrapper.CreateSnapshot)
-	})
-	r.Group(func(r chi.Router) {
-		r.Delete(options.BaseURL+"/v1/volumes/{volume}/snapshots/{snapshot}", wrapper.DeleteSnapshot)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/snapshot-tasks", wrapper.NextSnapshotTask)
+		r.Post(options.BaseURL+"/v1/logs/{log}/replicas", wrapper.ChangeReplicas)
 	})
 	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/operators", wrapper.ListOperators)
@@ -3321,31 +3433,73 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Put(options.BaseURL+"/v1/operators/settings", wrapper.SetOperatorLimits)
 	})
 	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/keys", wrapper.ListKeys)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/keys/rotate", wrapper.RotateKeys)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/keys/{key_id}/retire", wrapper.RetireKey)
+		r.Get(options.BaseURL+"/v1/placements", wrapper.GetPlacement)
 	})
 	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/status", wrapper.GetStatus)
 	})
 	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/history", wrapper.GetHistory)
+		r.Get(options.BaseURL+"/v1/volumes", wrapper.ListVolumes)
 	})
 	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/journal", wrapper.ListJournal)
+		r.Post(options.BaseURL+"/v1/volumes", wrapper.CreateVolume)
 	})
 	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/events", wrapper.GetEvents)
+		r.Delete(options.BaseURL+"/v1/volumes/{volume}", wrapper.DeleteVolume)
 	})
 	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/healthz", wrapper.GetHealth)
+		r.Get(options.BaseURL+"/v1/volumes/{volume}", wrapper.GetVolume)
 	})
 	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/readyz", wrapper.GetReady)
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/arrived", wrapper.VolumeArrived)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/copies", wrapper.ChangeCopies)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/volumes/{volume}/hosts", wrapper.GetVolumeHosts)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/hosts", wrapper.ListHost)
+	})
+	r.Group(func(r chi.Router) {
+		r.Delete(options.BaseURL+"/v1/volumes/{volume}/hosts/{entry_id}", wrapper.ReleaseHost)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/hosts/{entry_id}", wrapper.AnnounceGateway)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/log", wrapper.ReplaceVolumeLog)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/move", wrapper.MoveVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/name", wrapper.RenameVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/report", wrapper.ReportVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/resize", wrapper.ResizeVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/retire", wrapper.RetireVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/snapshot-tasks", wrapper.NextSnapshotTask)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/volumes/{volume}/snapshots", wrapper.ListSnapshots)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/snapshots", wrapper.CreateSnapshot)
+	})
+	r.Group(func(r chi.Router) {
+		r.Delete(options.BaseURL+"/v1/volumes/{volume}/snapshots/{snapshot}", wrapper.DeleteSnapshot)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/store", wrapper.MoveVolumeStore)
 	})
 
 	return r
@@ -3361,6 +3515,8 @@ type OtherApplicationProblemPlusJSONResponse Problem
 
 type PreconditionFailedApplicationProblemPlusJSONResponse Problem
 
+type TooManyJobsApplicationProblemPlusJSONResponse Problem
+
 type UnavailableResponseHeaders struct {
 	RetryAfter int
 }
@@ -3368,6 +3524,15 @@ type UnavailableApplicationProblemPlusJSONResponse struct {
 	Body Problem
 
 	Headers UnavailableResponseHeaders
+}
+
+type UnfinishedResponseHeaders struct {
+	Location string
+}
+type UnfinishedJSONResponse struct {
+	Body Job
+
+	Headers UnfinishedResponseHeaders
 }
 
 type GetHealthRequestObject struct {
@@ -7002,6 +7167,21 @@ func (response CreateVolume201JSONResponse) VisitCreateVolumeResponse(w http.Res
 	return err
 }
 
+type CreateVolume202JSONResponse struct{ UnfinishedJSONResponse }
+
+func (response CreateVolume202JSONResponse) VisitCreateVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Location", fmt.Sprint(response.Headers.Location))
+	w.WriteHeader(202)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type CreateVolume400ApplicationProblemPlusJSONResponse struct {
 	BadRequestApplicationProblemPlusJSONResponse
 }
@@ -7014,6 +7194,22 @@ func (response CreateVolume400ApplicationProblemPlusJSONResponse) VisitCreateVol
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type CreateVolume404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response CreateVolume404ApplicationProblemPlusJSONResponse) VisitCreateVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
 	_, err := buf.WriteTo(w)
 	return err
 }
@@ -7032,6 +7228,22 @@ func (response CreateVolume409ApplicationProblemPlusJSONResponse) VisitCreateVol
 	return err
 }
 
+type CreateVolume412ApplicationProblemPlusJSONResponse struct {
+	PreconditionFailedApplicationProblemPlusJSONResponse
+}
+
+func (response CreateVolume412ApplicationProblemPlusJSONResponse) VisitCreateVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(412)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type CreateVolume422ApplicationProblemPlusJSONResponse struct {
 	IdempotencyMismatchApplicationProblemPlusJSONResponse
 }
@@ -7044,6 +7256,22 @@ func (response CreateVolume422ApplicationProblemPlusJSONResponse) VisitCreateVol
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(422)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type CreateVolume429ApplicationProblemPlusJSONResponse struct {
+	TooManyJobsApplicationProblemPlusJSONResponse
+}
+
+func (response CreateVolume429ApplicationProblemPlusJSONResponse) VisitCreateVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(429)
 	_, err := buf.WriteTo(w)
 	return err
 }
@@ -7089,6 +7317,21 @@ type DeleteVolumeRequestObject struct {
 
 type DeleteVolumeResponseObject interface {
 	VisitDeleteVolumeResponse(w http.ResponseWriter) error
+}
+
+type DeleteVolume202JSONResponse struct{ UnfinishedJSONResponse }
+
+func (response DeleteVolume202JSONResponse) VisitDeleteVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Location", fmt.Sprint(response.Headers.Location))
+	w.WriteHeader(202)
+	_, err := buf.WriteTo(w)
+	return err
 }
 
 type DeleteVolume204Response struct {
@@ -7157,6 +7400,38 @@ func (response DeleteVolume412ApplicationProblemPlusJSONResponse) VisitDeleteVol
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(412)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type DeleteVolume422ApplicationProblemPlusJSONResponse struct {
+	IdempotencyMismatchApplicationProblemPlusJSONResponse
+}
+
+func (response DeleteVolume422ApplicationProblemPlusJSONResponse) VisitDeleteVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(422)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type DeleteVolume429ApplicationProblemPlusJSONResponse struct {
+	TooManyJobsApplicationProblemPlusJSONResponse
+}
+
+func (response DeleteVolume429ApplicationProblemPlusJSONResponse) VisitDeleteVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(429)
 	_, err := buf.WriteTo(w)
 	return err
 }
@@ -8299,6 +8574,21 @@ type ResizeVolumeResponseObject interface {
 	VisitResizeVolumeResponse(w http.ResponseWriter) error
 }
 
+type ResizeVolume202JSONResponse struct{ UnfinishedJSONResponse }
+
+func (response ResizeVolume202JSONResponse) VisitResizeVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Location", fmt.Sprint(response.Headers.Location))
+	w.WriteHeader(202)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type ResizeVolume204Response struct {
 }
 
@@ -8349,6 +8639,54 @@ func (response ResizeVolume409ApplicationProblemPlusJSONResponse) VisitResizeVol
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ResizeVolume412ApplicationProblemPlusJSONResponse struct {
+	PreconditionFailedApplicationProblemPlusJSONResponse
+}
+
+func (response ResizeVolume412ApplicationProblemPlusJSONResponse) VisitResizeVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(412)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ResizeVolume422ApplicationProblemPlusJSONResponse struct {
+	IdempotencyMismatchApplicationProblemPlusJSONResponse
+}
+
+func (response ResizeVolume422ApplicationProblemPlusJSONResponse) VisitResizeVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(422)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ResizeVolume429ApplicationProblemPlusJSONResponse struct {
+	TooManyJobsApplicationProblemPlusJSONResponse
+}
+
+func (response ResizeVolume429ApplicationProblemPlusJSONResponse) VisitResizeVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(429)
 	_, err := buf.WriteTo(w)
 	return err
 }
@@ -8710,6 +9048,21 @@ func (response CreateSnapshot201JSONResponse) VisitCreateSnapshotResponse(w http
 	return err
 }
 
+type CreateSnapshot202JSONResponse struct{ UnfinishedJSONResponse }
+
+func (response CreateSnapshot202JSONResponse) VisitCreateSnapshotResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Location", fmt.Sprint(response.Headers.Location))
+	w.WriteHeader(202)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type CreateSnapshot204Response struct {
 }
 
@@ -8764,6 +9117,22 @@ func (response CreateSnapshot409ApplicationProblemPlusJSONResponse) VisitCreateS
 	return err
 }
 
+type CreateSnapshot412ApplicationProblemPlusJSONResponse struct {
+	PreconditionFailedApplicationProblemPlusJSONResponse
+}
+
+func (response CreateSnapshot412ApplicationProblemPlusJSONResponse) VisitCreateSnapshotResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(412)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type CreateSnapshot422ApplicationProblemPlusJSONResponse struct {
 	IdempotencyMismatchApplicationProblemPlusJSONResponse
 }
@@ -8776,6 +9145,22 @@ func (response CreateSnapshot422ApplicationProblemPlusJSONResponse) VisitCreateS
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(422)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type CreateSnapshot429ApplicationProblemPlusJSONResponse struct {
+	TooManyJobsApplicationProblemPlusJSONResponse
+}
+
+func (response CreateSnapshot429ApplicationProblemPlusJSONResponse) VisitCreateSnapshotResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(429)
 	_, err := buf.WriteTo(w)
 	return err
 }
@@ -8821,6 +9206,21 @@ type DeleteSnapshotRequestObject struct {
 
 type DeleteSnapshotResponseObject interface {
 	VisitDeleteSnapshotResponse(w http.ResponseWriter) error
+}
+
+type DeleteSnapshot202JSONResponse struct{ UnfinishedJSONResponse }
+
+func (response DeleteSnapshot202JSONResponse) VisitDeleteSnapshotResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Location", fmt.Sprint(response.Headers.Location))
+	w.WriteHeader(202)
+	_, err := buf.WriteTo(w)
+	return err
 }
 
 type DeleteSnapshot204Response struct {
@@ -8873,6 +9273,54 @@ func (response DeleteSnapshot409ApplicationProblemPlusJSONResponse) VisitDeleteS
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type DeleteSnapshot412ApplicationProblemPlusJSONResponse struct {
+	PreconditionFailedApplicationProblemPlusJSONResponse
+}
+
+func (response DeleteSnapshot412ApplicationProblemPlusJSONResponse) VisitDeleteSnapshotResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(412)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type DeleteSnapshot422ApplicationProblemPlusJSONResponse struct {
+	IdempotencyMismatchApplicationProblemPlusJSONResponse
+}
+
+func (response DeleteSnapshot422ApplicationProblemPlusJSONResponse) VisitDeleteSnapshotResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(422)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type DeleteSnapshot429ApplicationProblemPlusJSONResponse struct {
+	TooManyJobsApplicationProblemPlusJSONResponse
+}
+
+func (response DeleteSnapshot429ApplicationProblemPlusJSONResponse) VisitDeleteSnapshotResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(429)
 	_, err := buf.WriteTo(w)
 	return err
 }
@@ -9061,7 +9509,7 @@ type StrictServerInterface interface {
 	// GetEvents Follow changes as server-sent events
 	// (GET /v1/events)
 	GetEvents(ctx context.Context, request GetEventsRequestObject) (GetEventsResponseObject, error)
-	// GetHistory Show the appends and the stores' lag of the last hour
+	// GetHistory Show the guests' requests, the appends, the stores' lag and the space of the last hour
 	// (GET /v1/history)
 	GetHistory(ctx context.Context, request GetHistoryRequestObject) (GetHistoryResponseObject, error)
 	// ListJournal List the journal's entries, the newest first
@@ -9142,13 +9590,13 @@ type StrictServerInterface interface {
 	// GetStatus Show a summary of the cluster and its alarms
 	// (GET /v1/status)
 	GetStatus(ctx context.Context, request GetStatusRequestObject) (GetStatusResponseObject, error)
-	// ListVolumes List the volumes, ordered by name
+	// ListVolumes List the volumes, ordered by name or by another column
 	// (GET /v1/volumes)
 	ListVolumes(ctx context.Context, request ListVolumesRequestObject) (ListVolumesResponseObject, error)
-	// CreateVolume Create a volume and its log
+	// CreateVolume Create a volume, or clone a snapshot
 	// (POST /v1/volumes)
 	CreateVolume(ctx context.Context, request CreateVolumeRequestObject) (CreateVolumeResponseObject, error)
-	// DeleteVolume Delete a volume, in two steps
+	// DeleteVolume Delete a volume
 	// (DELETE /v1/volumes/{volume})
 	DeleteVolume(ctx context.Context, request DeleteVolumeRequestObject) (DeleteVolumeResponseObject, error)
 	// GetVolume Show a volume
@@ -9184,7 +9632,7 @@ type StrictServerInterface interface {
 	// ReportVolume Report how full a volume is and what is wrong with its store
 	// (POST /v1/volumes/{volume}/report)
 	ReportVolume(ctx context.Context, request ReportVolumeRequestObject) (ReportVolumeResponseObject, error)
-	// ResizeVolume Make a served volume larger, or change the block size of an idle one
+	// ResizeVolume Grow or shrink a volume, or change its block size
 	// (POST /v1/volumes/{volume}/resize)
 	ResizeVolume(ctx context.Context, request ResizeVolumeRequestObject) (ResizeVolumeResponseObject, error)
 	// RetireVolume Delete a volume whose clones stay

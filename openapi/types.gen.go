@@ -40,6 +40,7 @@ const (
 	AlarmVolumeDamaged      AlarmKind = "volume-damaged"
 	AlarmVolumeStore        AlarmKind = "volume-store"
 	AlarmVolumeUnavailable  AlarmKind = "volume-unavailable"
+	AlarmVolumeUndeleted    AlarmKind = "volume-undeleted"
 	AlarmVolumeUnreconciled AlarmKind = "volume-unreconciled"
 	AlarmVolumeUnstored     AlarmKind = "volume-unstored"
 	AlarmVolumeWritesFail   AlarmKind = "volume-writes-fail"
@@ -110,6 +111,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmVolumeStore:
 		return true
 	case AlarmVolumeUnavailable:
+		return true
+	case AlarmVolumeUndeleted:
 		return true
 	case AlarmVolumeUnreconciled:
 		return true
@@ -530,6 +533,7 @@ const (
 	JournalOperatorsResumed      JournalKind = "operators-resumed"
 	JournalQuorumBack            JournalKind = "quorum-back"
 	JournalQuorumLost            JournalKind = "quorum-lost"
+	JournalQuotaChanged          JournalKind = "quota-changed"
 	JournalReplacementAbandoned  JournalKind = "replacement-abandoned"
 	JournalReplacementDone       JournalKind = "replacement-done"
 	JournalReplacementStarted    JournalKind = "replacement-started"
@@ -542,6 +546,7 @@ const (
 	JournalVolumeDeleted         JournalKind = "volume-deleted"
 	JournalVolumeDeleting        JournalKind = "volume-deleting"
 	JournalVolumeHosts           JournalKind = "volume-hosts-changed"
+	JournalVolumeLimits          JournalKind = "volume-limits-changed"
 	JournalVolumeLogReplaced     JournalKind = "volume-log-replaced"
 	JournalVolumePublication     JournalKind = "volume-publication-changed"
 	JournalVolumeRenamed         JournalKind = "volume-renamed"
@@ -614,6 +619,8 @@ func (e JournalKind) Valid() bool {
 		return true
 	case JournalQuorumLost:
 		return true
+	case JournalQuotaChanged:
+		return true
 	case JournalReplacementAbandoned:
 		return true
 	case JournalReplacementDone:
@@ -637,6 +644,8 @@ func (e JournalKind) Valid() bool {
 	case JournalVolumeDeleting:
 		return true
 	case JournalVolumeHosts:
+		return true
+	case JournalVolumeLimits:
 		return true
 	case JournalVolumeLogReplaced:
 		return true
@@ -889,6 +898,7 @@ const (
 	ProblemPoolRolledBack        ProblemType = "urn:graven:problem:pool-rolled-back"
 	ProblemPoolWiped             ProblemType = "urn:graven:problem:pool-wiped"
 	ProblemPreconditionFailed    ProblemType = "urn:graven:problem:precondition-failed"
+	ProblemQuotaExceeded         ProblemType = "urn:graven:problem:quota-exceeded"
 	ProblemRangeNotSatisfiable   ProblemType = "urn:graven:problem:range-not-satisfiable"
 	ProblemRateLimited           ProblemType = "urn:graven:problem:rate-limited"
 	ProblemReplacementAbandoned  ProblemType = "urn:graven:problem:replacement-abandoned"
@@ -994,6 +1004,8 @@ func (e ProblemType) Valid() bool {
 		return true
 	case ProblemPreconditionFailed:
 		return true
+	case ProblemQuotaExceeded:
+		return true
 	case ProblemRangeNotSatisfiable:
 		return true
 	case ProblemRateLimited:
@@ -1054,6 +1066,24 @@ func (e PublicationState) Valid() bool {
 	case PublicationStarting:
 		return true
 	case PublicationStopping:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for QuotaKind.
+const (
+	QuotaGroup QuotaKind = "group"
+	QuotaOwner QuotaKind = "owner"
+)
+
+// Valid indicates whether the value is a known member of the QuotaKind enum.
+func (e QuotaKind) Valid() bool {
+	switch e {
+	case QuotaGroup:
+		return true
+	case QuotaOwner:
 		return true
 	default:
 		return false
@@ -1249,6 +1279,54 @@ func (e VolumeCopyState) Valid() bool {
 	case CopyLost:
 		return true
 	case CopyOK:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for VolumeOrder.
+const (
+	OrderBandwidth VolumeOrder = "bandwidth"
+	OrderHealth    VolumeOrder = "health"
+	OrderHost      VolumeOrder = "host"
+	OrderIOPS      VolumeOrder = "iops"
+	OrderLatency   VolumeOrder = "latency"
+	OrderName      VolumeOrder = "name"
+	OrderReads     VolumeOrder = "reads"
+	OrderSize      VolumeOrder = "size"
+	OrderStored    VolumeOrder = "stored"
+	OrderThrottled VolumeOrder = "throttled"
+	OrderUsed      VolumeOrder = "used"
+	OrderWrites    VolumeOrder = "writes"
+)
+
+// Valid indicates whether the value is a known member of the VolumeOrder enum.
+func (e VolumeOrder) Valid() bool {
+	switch e {
+	case OrderBandwidth:
+		return true
+	case OrderHealth:
+		return true
+	case OrderHost:
+		return true
+	case OrderIOPS:
+		return true
+	case OrderLatency:
+		return true
+	case OrderName:
+		return true
+	case OrderReads:
+		return true
+	case OrderSize:
+		return true
+	case OrderStored:
+		return true
+	case OrderThrottled:
+		return true
+	case OrderUsed:
+		return true
+	case OrderWrites:
 		return true
 	default:
 		return false
@@ -1814,10 +1892,13 @@ type CreateVolumeRequest struct {
 	// Replicas Number of replicas of the volume's log, each on another daemon; 3 if absent.
 	Replicas int32 `json:"replicas,omitempty,omitzero"`
 
-	// SizeBytes Required without `from`, and refused with it. A clone has the snapshot's size, and can be resized.
+	// SizeBytes Required without `from`. A clone has the snapshot's size, unless this is larger.
 	SizeBytes VolumeSize `json:"size_bytes,omitempty,omitzero"`
 
-	// Stores One store; later versions may take more. Required without `from`, and refused with it, because a clone uses its origin's store.
+	// Store As in `JobRequest`; the default store if absent.
+	Store string `json:"store,omitempty,omitzero"`
+
+	// Stores For a client that has prepared the store itself. Refused with `from`, because a clone uses its origin's store.
 	Stores []NewVolumeStore `json:"stores,omitempty,omitzero"`
 }
 
@@ -2249,6 +2330,37 @@ type GrantedPart struct {
 	VolumeID UUID `json:"volume_id"`
 }
 
+// GuestActivity The requests that a volume's gateway has answered in the `seconds` since its last request of this kind. The
+// other times are sums over the requests. Absent while the guest stays idle.
+type GuestActivity struct {
+	ReadBytes        int64   `json:"read_bytes,omitempty,omitzero"`
+	ReadSeconds      float64 `json:"read_seconds,omitempty,omitzero"`
+	Reads            int64   `json:"reads,omitempty,omitzero"`
+	Seconds          float64 `json:"seconds"`
+	ThrottledSeconds float64 `json:"throttled_seconds,omitempty,omitzero"`
+	WriteSeconds     float64 `json:"write_seconds,omitempty,omitzero"`
+	Writes           int64   `json:"writes,omitempty,omitzero"`
+	WrittenBytes     int64   `json:"written_bytes,omitempty,omitzero"`
+}
+
+// GuestRates The requests of guests, as gateways count them. Discards and zeroes count as writes without bytes. A volume
+// has its newest rates. Absent without requests, and for gateways before 0.10.0.
+type GuestRates struct {
+	ReadBytesPerSecond float64 `json:"read_bytes_per_second"`
+
+	// ReadSeconds Mean time of a read in the gateway, without the wait for a limit; absent without reads.
+	ReadSeconds    float64 `json:"read_seconds,omitempty,omitzero"`
+	ReadsPerSecond float64 `json:"reads_per_second"`
+
+	// ThrottledRatio The share of the time in which a request waited for a limit. Several volumes' shares add up.
+	ThrottledRatio float64 `json:"throttled_ratio,omitempty,omitzero"`
+
+	// WriteSeconds The same for a write.
+	WriteSeconds          float64 `json:"write_seconds,omitempty,omitzero"`
+	WritesPerSecond       float64 `json:"writes_per_second"`
+	WrittenBytesPerSecond float64 `json:"written_bytes_per_second"`
+}
+
 // Health A daemon's health, as the daemon reports it.
 //
 // Example: {"state":"ok"}
@@ -2374,8 +2486,33 @@ type HistoryPoint struct {
 	// BytesPerSecond Bytes of the log, with the records' headers.
 	BytesPerSecond float64 `json:"bytes_per_second"`
 
+	// Guest The requests of guests, as gateways count them. Discards and zeroes count as writes without bytes. A volume
+	// has its newest rates. Absent without requests, and for gateways before 0.10.0.
+	Guest *GuestRates `json:"guest,omitempty"`
+
+	// Space Only in the history of the whole cluster.
+	Space *HistorySpace `json:"space,omitempty"`
+
 	// StoreLagSeconds Age of the oldest write that a volume's store did not have yet; absent without a report about a volume.
 	StoreLagSeconds *float64 `json:"store_lag_seconds,omitempty"`
+
+	// VolumeUsedBytes The sum of `used_bytes` in the volumes' reports.
+	VolumeUsedBytes int64 `json:"volume_used_bytes,omitempty,omitzero"`
+}
+
+// HistorySpace Only in the history of the whole cluster.
+type HistorySpace struct {
+	// PromisedBytes The sum of all volumes' sizes.
+	PromisedBytes int64 `json:"promised_bytes"`
+
+	// SizeBytes The raw size of the store disks that work.
+	SizeBytes int64 `json:"size_bytes"`
+
+	// StoredBytes What one copy of each volume takes, in any store.
+	StoredBytes int64 `json:"stored_bytes"`
+
+	// UsedBytes What all copies take on these disks.
+	UsedBytes int64 `json:"used_bytes"`
 }
 
 // Host An IP address or host name.
@@ -2884,6 +3021,8 @@ type JournalEntry struct {
 // | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
 // | `volume-resized` | a volume's disk has another size; `detail` has both |
 // | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
+// | `volume-limits-changed` | a volume has other limits on IOPS and bandwidth |
+// | `quota-changed` | the quota of an owner or a group was set or removed |
 // | `volume-renamed` | a volume has another name; `detail` has both |
 // | `volume-hosts-changed` | a host was added to a volume's empty host list, has joined the list for a live migration, or has left the list |
 // | `volume-publication-changed` | a volume was published or unpublished, or another agent runs its gateway |
@@ -3769,6 +3908,34 @@ type PublishRequest struct {
 	Shared *bool `json:"shared,omitempty"`
 }
 
+// Quota defines model for Quota.
+type Quota struct {
+	// Exceeded The use is above a bound.
+	Exceeded bool      `json:"exceeded"`
+	Kind     QuotaKind `json:"kind"`
+	Name     string    `json:"name"`
+
+	// SizeBytes The most that the volumes' sizes may add up to; no bound if absent. Snapshots don't count.
+	SizeBytes int64 `json:"size_bytes,omitempty,omitzero"`
+
+	// UsedSizeBytes The sum of the sizes, with pending growth.
+	UsedSizeBytes int64 `json:"used_size_bytes"`
+
+	// UsedVolumes The number of volumes.
+	UsedVolumes int64 `json:"used_volumes"`
+
+	// Volumes The largest number of volumes; no bound if absent.
+	Volumes int64 `json:"volumes,omitempty,omitzero"`
+}
+
+// QuotaKind Example: group
+type QuotaKind string
+
+// QuotaList defines model for QuotaList.
+type QuotaList struct {
+	Items []Quota `json:"items"`
+}
+
 // RNICAddr IP address of the RDMA network card through which writers write to the daemon's pool; daemons may share it.
 //
 // Example: 10.0.0.1
@@ -4355,6 +4522,14 @@ type ReportedSnapshot struct {
 	SnapshotID UUID `json:"snapshot_id"`
 }
 
+// ReserveGrowthRequest defines model for ReserveGrowthRequest.
+type ReserveGrowthRequest struct {
+	// SizeBytes Size of the disk in bytes.
+	//
+	// Example: 10737418240
+	SizeBytes VolumeSize `json:"size_bytes"`
+}
+
 // ResizeVolumeRequest Either `size_bytes` or `block_size_bytes`.
 type ResizeVolumeRequest struct {
 	// BlockSizeBytes The logical block size, 512 or 4096, of the disk that `graven volume attach` makes. Virtual machines see what QEMU is told.
@@ -4365,6 +4540,9 @@ type ResizeVolumeRequest struct {
 	// Reconnect The gateway then ends its connections to the disk, except those of the kernel. QEMU with `reconnect-delay` connects again with its
 	// next request, and learns the size.
 	Reconnect bool `json:"reconnect,omitempty,omitzero"`
+
+	// Shrink Cut the disk off at `size_bytes`. What lies beyond is lost, except in snapshots.
+	Shrink bool `json:"shrink,omitempty,omitzero"`
 
 	// SizeBytes Size of the disk in bytes.
 	//
@@ -4402,6 +4580,29 @@ type SetLogOwnerRequest struct {
 
 	// Owner Name in the certificate or token of the new owner.
 	Owner string `json:"owner,omitempty,omitzero"`
+}
+
+// SetQuotaRequest At least one member is required.
+//
+// Example: {"size_bytes":2199023255552,"volumes":20}
+type SetQuotaRequest struct {
+	// SizeBytes The most that the volumes' sizes may add up to; no bound if absent. Snapshots don't count.
+	SizeBytes int64 `json:"size_bytes,omitempty,omitzero"`
+
+	// Volumes The largest number of volumes; no bound if absent.
+	Volumes int64 `json:"volumes,omitempty,omitzero"`
+}
+
+// SetVolumeLimitsRequest Example: {"burst_seconds":10,"bytes_per_second":104857600,"iops":2000}
+type SetVolumeLimitsRequest struct {
+	// BurstSeconds A guest may save what it leaves unused for this long, and spend it at full speed; 0.1 if absent.
+	BurstSeconds float64 `json:"burst_seconds,omitempty,omitzero"`
+
+	// BytesPerSecond Bytes that are read and written, together.
+	BytesPerSecond int64 `json:"bytes_per_second,omitempty,omitzero"`
+
+	// IOPS Reads, writes, discards and zeroes a second.
+	IOPS int64 `json:"iops,omitempty,omitzero"`
 }
 
 // Severity `critical`: clients wait or get errors, or the control plane does not work. `warning`: the cluster works, and needs an
@@ -4657,7 +4858,7 @@ type DaemonCounts struct {
 type EtcdMember struct {
 	Name string `json:"name"`
 
-	// State `up`, `down`, `learner` (it has no vote yet), or `unknown` if no endpoint of the server names the member.
+	// State `up`, `down`, `learner` (it has no vote yet), `leaderless` (it runs, but reaches no majority), or `unknown` if no endpoint of the server names the member.
 	State string `json:"state"`
 }
 
@@ -4938,6 +5139,40 @@ type UntriedDaemon struct {
 	TCPPort Port `json:"tcp_port"`
 }
 
+// UpdateVolumeRequest An absent member keeps its value. `name` and `block_size_bytes` need an idle volume.
+//
+// Example: {"limits":{"iops":2000},"size_bytes":21474836480}
+type UpdateVolumeRequest struct {
+	// BlockSizeBytes The logical block size, 512 or 4096, of the disk that `graven volume attach` makes. Virtual machines see what QEMU is told.
+	//
+	// Example: 512
+	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
+
+	// Copies How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
+	// origin, and another volume has the `default_copies` of the list of volumes.
+	Copies CopyCount `json:"copies,omitempty,omitzero"`
+
+	// Groups As in `SetLogOwnerRequest`.
+	Groups *[]string `json:"groups,omitempty"`
+
+	// Limits Replaces all limits; `{}` removes them.
+	Limits *SetVolumeLimitsRequest `json:"limits,omitempty"`
+
+	// Locality As in `SetCopyPolicyRequest`.
+	Locality *bool `json:"locality,omitempty"`
+
+	// Name An ID or name.
+	//
+	// Example: d1
+	Name ID `json:"name,omitempty,omitzero"`
+
+	// Owner As in `SetLogOwnerRequest`.
+	Owner string `json:"owner,omitempty,omitzero"`
+
+	// SizeBytes At least the present size.
+	SizeBytes VolumeSize `json:"size_bytes,omitempty,omitzero"`
+}
+
 // Volume defines model for Volume.
 type Volume struct {
 	// Adopting Its adoption is not finished, so no gateway can serve it. `graven volume adopt` finishes it.
@@ -4971,6 +5206,13 @@ type Volume struct {
 	// stopped while it removed the volume's objects there may resume that later.
 	FormerStores []FormerStore `json:"former_stores,omitempty,omitzero"`
 
+	// Guest The requests of guests, as gateways count them. Discards and zeroes count as writes without bytes. A volume
+	// has its newest rates. Absent without requests, and for gateways before 0.10.0.
+	Guest *GuestRates `json:"guest,omitempty"`
+
+	// Host The host of the volume's gateway, also of a lost gateway; absent if there is none.
+	Host string `json:"host,omitempty,omitzero"`
+
 	// Hosts The host that has the volume, and during a live migration the one to which it moves. Absent if there is none.
 	Hosts []VolumeHost `json:"hosts,omitempty,omitzero"`
 
@@ -4981,6 +5223,9 @@ type Volume struct {
 	// InitialFormat The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now. Absent
 	// from servers of older releases, for 1. It becomes 3 when the first gateway or an upgrade gives the volume that format.
 	InitialFormat int32 `json:"initial_format,omitempty,omitzero"`
+
+	// Limits Limits on all of a volume's clients together. An absent member is no limit.
+	Limits VolumeLimits `json:"limits,omitempty,omitzero"`
 
 	// Log The volume's log. Its writer is the gateway that serves the volume, its owner is the volume's.
 	Log Log `json:"log"`
@@ -5006,8 +5251,14 @@ type Volume struct {
 	// Publication How a published volume is served.
 	Publication *Publication `json:"publication,omitempty"`
 
+	// RecentIops Only in a list with `recent`. Reads and writes a second in up to 20 steps, the oldest first.
+	RecentIops []float64 `json:"recent_iops,omitempty,omitzero"`
+
 	// Report The last gateway's last report; null if there is none yet.
 	Report *VolumeReport `json:"report"`
+
+	// Severity The `Severity` of the volume's worst alarm; absent without alarms. Only in a list with `sort`.
+	Severity string `json:"severity,omitempty,omitzero"`
 
 	// SizeBytes Size of the disk in bytes.
 	//
@@ -5238,6 +5489,9 @@ type VolumeHosts struct {
 	// LastHost The host whose gateway has opened the volume last.
 	LastHost HostName `json:"last_host,omitempty,omitzero"`
 
+	// Limits Limits on all of a volume's clients together. An absent member is no limit.
+	Limits VolumeLimits `json:"limits,omitempty,omitzero"`
+
 	// Rewritten A command has changed the disk since a gateway last opened the volume. Gateways refuse the clients that they had before.
 	Rewritten bool `json:"rewritten,omitempty,omitzero"`
 
@@ -5256,6 +5510,18 @@ type VolumeHosts struct {
 	Writer *Writer `json:"writer,omitempty"`
 }
 
+// VolumeLimits Limits on all of a volume's clients together. An absent member is no limit.
+type VolumeLimits struct {
+	// BurstSeconds A guest may save what it leaves unused for this long, and spend it at full speed; 0.1 if absent.
+	BurstSeconds float64 `json:"burst_seconds,omitempty,omitzero"`
+
+	// BytesPerSecond Bytes that are read and written, together.
+	BytesPerSecond int64 `json:"bytes_per_second,omitempty,omitzero"`
+
+	// IOPS Reads, writes, discards and zeroes a second.
+	IOPS int64 `json:"iops,omitempty,omitzero"`
+}
+
 // VolumeList defines model for VolumeList.
 type VolumeList struct {
 	// Continue Absent on the last page.
@@ -5272,9 +5538,15 @@ type VolumeList struct {
 	// Retired With the parameter `unlisted`. The deleted volumes whose objects are kept for clones.
 	Retired []UUID `json:"retired,omitempty,omitzero"`
 
+	// Total With `sort`. How many volumes all pages have together.
+	Total int `json:"total,omitempty,omitzero"`
+
 	// Unlisted With the parameter `unlisted`. The volumes that the cluster does not know, and of which store disks have copies.
 	Unlisted []UUID `json:"unlisted,omitempty,omitzero"`
 }
+
+// VolumeOrder A column by which volumes are sorted. `used` and `stored` are those of the volume's `report`.
+type VolumeOrder string
 
 // VolumePart A share of a volume's objects, with copies of its own. The first part has no ID, and holds the volume's map.
 type VolumePart struct {
@@ -5437,6 +5709,10 @@ type WriterRequest struct {
 	// Example: 3
 	Epoch Epoch `json:"epoch"`
 
+	// Guest The requests that a volume's gateway has answered in the `seconds` since its last request of this kind. The
+	// other times are sums over the requests. Absent while the guest stays idle.
+	Guest *GuestActivity `json:"guest,omitempty"`
+
 	// Nonce Distinguishes two opens with the same epoch, which can happen after etcd was restored from a backup.
 	//
 	// Example: 9f86d081884c7d65
@@ -5548,10 +5824,18 @@ type Other = Problem
 // Example: {"detail":"capacity_bytes: must be a multiple of 4096","fields":[{"name":"capacity_bytes","rule":"must be a multiple of 4096"}],"instance":"/v1/logs","request_id":"1f0c2b7d9e4a6a10","status":400,"title":"The request is invalid","type":"urn:graven:problem:invalid-request"}
 type PreconditionFailed = Problem
 
+// TooManyJobs An error (RFC 9457).
+//
+// Example: {"detail":"capacity_bytes: must be a multiple of 4096","fields":[{"name":"capacity_bytes","rule":"must be a multiple of 4096"}],"instance":"/v1/logs","request_id":"1f0c2b7d9e4a6a10","status":400,"title":"The request is invalid","type":"urn:graven:problem:invalid-request"}
+type TooManyJobs = Problem
+
 // Unavailable An error (RFC 9457).
 //
 // Example: {"detail":"capacity_bytes: must be a multiple of 4096","fields":[{"name":"capacity_bytes","rule":"must be a multiple of 4096"}],"instance":"/v1/logs","request_id":"1f0c2b7d9e4a6a10","status":400,"title":"The request is invalid","type":"urn:graven:problem:invalid-request"}
 type Unavailable = Problem
+
+// Unfinished A change of a volume, with its progress and its outcome.
+type Unfinished = Job
 
 // Unreadable An error (RFC 9457).
 //
@@ -5665,6 +5949,7 @@ type CreateJobParams struct {
 
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
 	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 
 	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
@@ -5735,6 +6020,7 @@ type ListLogsParams struct {
 type CreateLogParams struct {
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
 	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
@@ -5749,6 +6035,7 @@ type DeleteLogParams struct {
 type RecordLogEventParams struct {
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
 	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
@@ -5756,6 +6043,7 @@ type RecordLogEventParams struct {
 type OpenLogParams struct {
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
 	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
@@ -5777,6 +6065,7 @@ type AbandonReplacementParams struct {
 type StartReplacementParams struct {
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
 	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
@@ -5835,6 +6124,20 @@ type GetPlacementParams struct {
 
 // ListVolumesParams defines parameters for ListVolumes.
 type ListVolumesParams struct {
+	// Sort `name` and `host` ascend. Numbers descend, and `health` begins with the worst alarms. Equal volumes are
+	// ordered by name. With `sort` or `reverse`, a volume whose place changes between two pages can be listed
+	// twice or not at all.
+	Sort *VolumeOrder `form:"sort,omitempty" json:"sort,omitempty"`
+
+	// Reverse Reverses the order.
+	Reverse *bool `form:"reverse,omitempty" json:"reverse,omitempty"`
+
+	// Host Only the volumes with this `host`.
+	Host *string `form:"host,omitempty" json:"host,omitempty"`
+
+	// Recent Each volume also has `recent_iops`.
+	Recent *bool `form:"recent,omitempty" json:"recent,omitempty"`
+
 	// Unlisted The answer also has `unlisted` and `retired`, which list the volumes that can be adopted.
 	Unlisted *bool `form:"unlisted,omitempty" json:"unlisted,omitempty"`
 
@@ -5854,19 +6157,50 @@ type ListVolumesParams struct {
 
 // CreateVolumeParams defines parameters for CreateVolume.
 type CreateVolumeParams struct {
+	// Prefer `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+	// alone means `wait=0`.
+	Prefer *Prefer `json:"Prefer,omitempty"`
+
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
 	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
 // DeleteVolumeParams defines parameters for DeleteVolume.
 type DeleteVolumeParams struct {
+	// WithSnapshots Whether to delete the volume although it has snapshots.
+	WithSnapshots *bool `form:"with_snapshots,omitempty" json:"with_snapshots,omitempty"`
+
+	// KeepObjects Leave the volume's objects in its folder or bucket.
+	KeepObjects *bool `form:"keep_objects,omitempty" json:"keep_objects,omitempty"`
+
 	// Emptied The volume's objects have been removed from its store, or are to stay there.
 	Emptied bool `form:"emptied,omitempty" json:"emptied,omitempty,omitzero"`
 
 	// EmptiedOrigin The ID of a retired volume whose objects have been removed, or are to stay there, since only this volume needed them. This volume has to
 	// be `deleting`, and stays in that state. The parameter can't be combined with `emptied`.
 	EmptiedOrigin *UUID `form:"emptied_origin,omitempty" json:"emptied_origin,omitempty"`
+
+	// Prefer `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+	// alone means `wait=0`.
+	Prefer *Prefer `json:"Prefer,omitempty"`
+
+	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
+	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
+
+	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+	// every version; a weak tag (`W/"42"`) matches none.
+	IfMatch *IfMatch `json:"If-Match,omitempty"`
+}
+
+// UpdateVolumeParams defines parameters for UpdateVolume.
+type UpdateVolumeParams struct {
+	// Prefer `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+	// alone means `wait=0`.
+	Prefer *Prefer `json:"Prefer,omitempty"`
 
 	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
 	// every version; a weak tag (`W/"42"`) matches none.
@@ -5909,6 +6243,7 @@ type UploadVolumeParams struct {
 
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
 	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 
 	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
@@ -5932,6 +6267,7 @@ type GetVolumeHostsParams struct {
 type ReplaceVolumeLogParams struct {
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
 	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
@@ -5950,8 +6286,13 @@ type RetireVolumeParams struct {
 
 // CreateSnapshotParams defines parameters for CreateSnapshot.
 type CreateSnapshotParams struct {
+	// Prefer `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+	// alone means `wait=0`.
+	Prefer *Prefer `json:"Prefer,omitempty"`
+
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
 	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
@@ -6061,11 +6402,17 @@ type ChangeReplicasJSONRequestBody = ChangeReplicasRequest
 // SetOperatorLimitsJSONRequestBody defines body for SetOperatorLimits for application/json ContentType.
 type SetOperatorLimitsJSONRequestBody = NewOperatorLimits
 
+// SetQuotaJSONRequestBody defines body for SetQuota for application/json ContentType.
+type SetQuotaJSONRequestBody = SetQuotaRequest
+
 // ClaimTransferJSONRequestBody defines body for ClaimTransfer for application/json ContentType.
 type ClaimTransferJSONRequestBody = ClaimTransferRequest
 
 // CreateVolumeJSONRequestBody defines body for CreateVolume for application/json ContentType.
 type CreateVolumeJSONRequestBody = CreateVolumeRequest
+
+// UpdateVolumeJSONRequestBody defines body for UpdateVolume for application/json ContentType.
+type UpdateVolumeJSONRequestBody = UpdateVolumeRequest
 
 // VolumeArrivedJSONRequestBody defines body for VolumeArrived for application/json ContentType.
 type VolumeArrivedJSONRequestBody = VolumeArrivedRequest
@@ -6085,11 +6432,17 @@ type SetCopyPolicyJSONRequestBody = SetCopyPolicyRequest
 // VolumeFlattenedJSONRequestBody defines body for VolumeFlattened for application/json ContentType.
 type VolumeFlattenedJSONRequestBody = VolumeFlattenedRequest
 
+// ReserveGrowthJSONRequestBody defines body for ReserveGrowth for application/json ContentType.
+type ReserveGrowthJSONRequestBody = ReserveGrowthRequest
+
 // ListHostJSONRequestBody defines body for ListHost for application/json ContentType.
 type ListHostJSONRequestBody = ListHostRequest
 
 // AnnounceGatewayJSONRequestBody defines body for AnnounceGateway for application/json ContentType.
 type AnnounceGatewayJSONRequestBody = AnnounceGatewayRequest
+
+// SetVolumeLimitsJSONRequestBody defines body for SetVolumeLimits for application/json ContentType.
+type SetVolumeLimitsJSONRequestBody = SetVolumeLimitsRequest
 
 // ReplaceVolumeLogJSONRequestBody defines body for ReplaceVolumeLog for application/json ContentType.
 type ReplaceVolumeLogJSONRequestBody = ReplaceVolumeLogRequest

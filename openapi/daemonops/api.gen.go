@@ -39,6 +39,7 @@ type PlacementProblem = openapi.PlacementProblem
 type Port = openapi.Port
 type Problem = openapi.Problem
 type ProblemType = openapi.ProblemType
+type QuotaKind = openapi.QuotaKind
 type RNICAddr = openapi.RNICAddr
 type RNICPort = openapi.RNICPort
 type SnapshotName = openapi.SnapshotName

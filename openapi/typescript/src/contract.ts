@@ -547,18 +547,18 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the volumes, ordered by name */
+        /** List the volumes, ordered by name or by another column */
         get: operations["listVolumes"];
         put?: never;
         /**
-         * Create a volume and its log
-         * @description Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+         * Create a volume, or clone a snapshot
+         * @description With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
+         *     store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
          *
-         *     With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
-         *     the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-         *     let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
-         *     can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
+         *     A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
+         *     pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
          *
+         *     With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
          *     With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
          *     knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
          */
@@ -587,14 +587,15 @@ export interface paths {
         put?: never;
         post?: never;
         /**
-         * Delete a volume, in two steps
-         * @description Prefer a [job](#operation/createJob) of the kind `delete`, which does both steps.
+         * Delete a volume
+         * @description With `Prefer: wait=N`, `with_snapshots` or `keep_objects`, a [job](#operation/createJob) deletes the volume. It refuses a volume
+         *     that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
          *
-         *     The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
-         *     volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
-         *     with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
-         *     Both are refused while a gateway runs on the target of a live migration.
+         *     **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
+         *     at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
          *
+         *     A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
+         *     With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
          *     If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
          *     objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
          *     which the same holds.
@@ -602,7 +603,13 @@ export interface paths {
         delete: operations["deleteVolume"];
         options?: never;
         head?: never;
-        patch?: never;
+        /**
+         * Change a volume's name, size, limits, copies or owner
+         * @description The server makes the changes one after the other, in the order of the body's schema, and stops at the first refusal.
+         *     A repeated request changes only what still differs. The server checks `If-Match` once, before the first change.
+         *     The body may also be declared as `application/merge-patch+json`.
+         */
+        patch: operations["updateVolume"];
         trace?: never;
     };
     "/v1/volumes/{volume}/retire": {
@@ -859,6 +866,61 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/volumes/{volume}/limits": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        /** Get a volume's limits on IOPS and bandwidth */
+        get: operations["getVolumeLimits"];
+        /**
+         * Replace a volume's limits on IOPS and bandwidth
+         * @description A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
+         *     removes all. Gateways before 0.10.0 ignore limits. A clone does not inherit them.
+         */
+        put: operations["setVolumeLimits"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/growth": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Reserve a larger size in the quotas of a volume's owner and groups
+         * @description A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
+         *     volume reports another size, or for some minutes. Jobs and `resizeVolume` need no such request.
+         */
+        put: operations["reserveGrowth"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/volumes/{volume}/copies/move": {
         parameters: {
             query?: never;
@@ -929,12 +991,9 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Make a served volume larger, or change the block size of an idle one
-         * @description Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
-         *
-         *     The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-         *     new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
-         *     and use `graven volume resize --shrink`.
+         * Grow or shrink a volume, or change its block size
+         * @description A volume can grow while it is served. Clients that connect from then on see the new size. The new space reads as zeroes.
+         *     A volume that has the size already stays as it is. A smaller size needs `shrink`, and is an exclusive [job](#operation/createJob).
          *
          *     With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
          */
@@ -1171,10 +1230,8 @@ export interface paths {
         put?: never;
         /**
          * Take a snapshot of a volume
-         * @description Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
-         *
-         *     The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
-         *     the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+         * @description The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, or else an agent.
+         *     A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
          */
         post: operations["createSnapshot"];
         delete?: never;
@@ -1201,14 +1258,13 @@ export interface paths {
             };
             cookie?: never;
         };
-        get?: never;
+        /** Show a snapshot of a volume */
+        get: operations["getSnapshot"];
         put?: never;
         post?: never;
         /**
          * Delete a snapshot of a volume
-         * @description Prefer a [job](#operation/createJob) of the kind `delete_snapshot`, which needs no gateway.
-         *
-         *     The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
+         * @description The volume's gateway deletes the snapshot, or else an agent. The store's space is freed later.
          */
         delete: operations["deleteSnapshot"];
         options?: never;
@@ -1297,7 +1353,15 @@ export interface paths {
             };
             cookie?: never;
         };
-        get?: never;
+        /**
+         * Download a volume's disk as a raw image
+         * @description The image is crash-consistent, and has all writes that were acknowledged before the request. The server takes a snapshot
+         *     whose name begins with `download:`, sends it, and deletes it. If the server dies, another server deletes the snapshot.
+         *
+         *     If the download fails after it has begun, the server breaks the connection. For ranges, diffs, or a download that
+         *     can be continued, take a snapshot and [download that](#operation/downloadSnapshot).
+         */
+        get: operations["downloadVolume"];
         /**
          * Upload a raw image or a diff to an idle volume, or create a volume from it
          * @description The server creates an exclusive job of the kind `import`, and streams the body to the agent that takes the job. It sends
@@ -1583,6 +1647,54 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/quotas": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the quotas and their use, ordered by kind and name */
+        get: operations["listQuotas"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/quotas/{kind}/{name}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Whether the name is that of an owner or of a group. */
+                kind: components["schemas"]["QuotaKind"];
+                /**
+                 * @description The owner or the group, as certificates and tokens name it.
+                 * @example team-a
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        /** Get a quota and its use */
+        get: operations["getQuota"];
+        /**
+         * Create or replace the quota of an owner or a group
+         * @description A quota refuses to create, grow or give away a volume beyond it, with `quota-exceeded`. It refuses no write,
+         *     snapshot, rollback or adoption. A quota below the present use is accepted, and is `exceeded`.
+         */
+        put: operations["setQuota"];
+        post?: never;
+        /** Remove a quota */
+        delete: operations["deleteQuota"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/keys": {
         parameters: {
             query?: never;
@@ -1694,7 +1806,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Show the appends and the stores' lag of the last hour
+         * Show the guests' requests, the appends, the stores' lag and the space of the last hour
          * @description The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
          *     logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
          *     keeps the history in memory, so it begins at the server's start. It ends up to a minute
@@ -3604,11 +3716,13 @@ export interface components {
             name: components["schemas"]["ID"];
             from?: components["schemas"]["SnapshotOf"];
             adopt?: components["schemas"]["Adoption"];
-            /** @description Required without `from`, and refused with it. A clone has the snapshot's size, and can be resized. */
+            /** @description Required without `from`. A clone has the snapshot's size, unless this is larger. */
             size_bytes?: components["schemas"]["VolumeSize"];
             /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
             block_size_bytes?: components["schemas"]["BlockSize"];
-            /** @description One store; later versions may take more. Required without `from`, and refused with it, because a clone uses its origin's store. */
+            /** @description As in `JobRequest`; the default store if absent. */
+            store?: string;
+            /** @description For a client that has prepared the store itself. Refused with `from`, because a clone uses its origin's store. */
             stores?: components["schemas"]["NewVolumeStore"][];
             /**
              * Format: int32
@@ -3807,6 +3921,14 @@ export interface components {
             /** @description The host that has the volume, and during a live migration the one to which it moves. Absent if there is none. */
             hosts?: components["schemas"]["VolumeHost"][];
             lost_gateway?: components["schemas"]["LostGateway"];
+            /** @description The host of the volume's gateway, also of a lost gateway; absent if there is none. */
+            host?: string;
+            /** @description The `Severity` of the volume's worst alarm; absent without alarms. Only in a list with `sort`. */
+            severity?: string;
+            limits?: components["schemas"]["VolumeLimits"];
+            guest?: components["schemas"]["GuestRates"];
+            /** @description Only in a list with `recent`. Reads and writes a second in up to 20 steps, the oldest first. */
+            recent_iops?: number[];
             /** Format: date-time */
             created_at: string;
         };
@@ -4140,6 +4262,7 @@ export interface components {
             last_host?: components["schemas"]["HostName"];
             /** @description The process that has the lease of the volume's log; absent if none has. */
             writer?: components["schemas"]["Writer"];
+            limits?: components["schemas"]["VolumeLimits"];
             size_bytes: components["schemas"]["VolumeSize"];
         };
         /**
@@ -4662,8 +4785,34 @@ export interface components {
             /** @description A deleted origin whose objects nothing needs any more. Absent when the volume is no longer a clone. */
             empty_origin?: components["schemas"]["UUID"];
         };
+        /**
+         * @description An absent member keeps its value. `name` and `block_size_bytes` need an idle volume.
+         * @example {
+         *       "size_bytes": 21474836480,
+         *       "limits": {
+         *         "iops": 2000
+         *       }
+         *     }
+         */
+        UpdateVolumeRequest: {
+            name?: components["schemas"]["ID"];
+            block_size_bytes?: components["schemas"]["BlockSize"];
+            copies?: components["schemas"]["CopyCount"];
+            /** @description As in `SetCopyPolicyRequest`. */
+            locality?: boolean;
+            /** @description Replaces all limits; `{}` removes them. */
+            limits?: components["schemas"]["SetVolumeLimitsRequest"];
+            /** @description As in `SetLogOwnerRequest`. */
+            owner?: string;
+            /** @description As in `SetLogOwnerRequest`. */
+            groups?: string[];
+            /** @description At least the present size. */
+            size_bytes?: components["schemas"]["VolumeSize"];
+        };
         /** @description Either `size_bytes` or `block_size_bytes`. */
         ResizeVolumeRequest: {
+            /** @description Cut the disk off at `size_bytes`. What lies beyond is lost, except in snapshots. */
+            shrink?: boolean;
             size_bytes?: components["schemas"]["VolumeSize"];
             block_size_bytes?: components["schemas"]["BlockSize"];
             /**
@@ -4810,6 +4959,8 @@ export interface components {
             unlisted?: components["schemas"]["UUID"][];
             /** @description With the parameter `unlisted`. The deleted volumes whose objects are kept for clones. */
             retired?: components["schemas"]["UUID"][];
+            /** @description With `sort`. How many volumes all pages have together. */
+            total?: number;
             /**
              * Format: int32
              * @description How many copies a new volume gets on the cluster's own disks; 2 if absent.
@@ -4961,6 +5112,7 @@ export interface components {
              */
             untouched?: boolean;
             activity?: components["schemas"]["WriterActivity"];
+            guest?: components["schemas"]["GuestActivity"];
             /**
              * @description In a renewal after a conflict: the request with which this writer has opened the log. If a restored etcd has forgotten that open,
              *     and the daemons report the writer's epoch as the highest, the server registers the writer again.
@@ -4982,6 +5134,160 @@ export interface components {
              * @description The time in which they were committed.
              */
             seconds: number;
+        };
+        /**
+         * @description The requests that a volume's gateway has answered in the `seconds` since its last request of this kind. The
+         *     other times are sums over the requests. Absent while the guest stays idle.
+         */
+        GuestActivity: {
+            /** Format: int64 */
+            reads?: number;
+            /** Format: int64 */
+            writes?: number;
+            /** Format: int64 */
+            read_bytes?: number;
+            /** Format: int64 */
+            written_bytes?: number;
+            /** Format: double */
+            read_seconds?: number;
+            /** Format: double */
+            write_seconds?: number;
+            /** Format: double */
+            throttled_seconds?: number;
+            /** Format: double */
+            seconds: number;
+        };
+        /**
+         * @description The requests of guests, as gateways count them. Discards and zeroes count as writes without bytes. A volume
+         *     has its newest rates. Absent without requests, and for gateways before 0.10.0.
+         */
+        GuestRates: {
+            /** Format: double */
+            reads_per_second: number;
+            /** Format: double */
+            writes_per_second: number;
+            /** Format: double */
+            read_bytes_per_second: number;
+            /** Format: double */
+            written_bytes_per_second: number;
+            /**
+             * Format: double
+             * @description Mean time of a read in the gateway, without the wait for a limit; absent without reads.
+             */
+            read_seconds?: number;
+            /**
+             * Format: double
+             * @description The same for a write.
+             */
+            write_seconds?: number;
+            /**
+             * Format: double
+             * @description The share of the time in which a request waited for a limit. Several volumes' shares add up.
+             */
+            throttled_ratio?: number;
+        };
+        /**
+         * @description A column by which volumes are sorted. `used` and `stored` are those of the volume's `report`.
+         * @enum {string}
+         */
+        VolumeOrder: "name" | "health" | "host" | "size" | "used" | "stored" | "iops" | "reads" | "writes" | "bandwidth" | "latency" | "throttled";
+        /** @description Limits on all of a volume's clients together. An absent member is no limit. */
+        VolumeLimits: {
+            /**
+             * Format: int64
+             * @description Reads, writes, discards and zeroes a second.
+             */
+            iops?: number;
+            /**
+             * Format: int64
+             * @description Bytes that are read and written, together.
+             */
+            bytes_per_second?: number;
+            /**
+             * Format: double
+             * @description A guest may save what it leaves unused for this long, and spend it at full speed; 0.1 if absent.
+             */
+            burst_seconds?: number;
+        };
+        /**
+         * @example {
+         *       "iops": 2000,
+         *       "bytes_per_second": 104857600,
+         *       "burst_seconds": 10
+         *     }
+         */
+        SetVolumeLimitsRequest: {
+            /**
+             * Format: int64
+             * @description Reads, writes, discards and zeroes a second.
+             */
+            iops?: number;
+            /**
+             * Format: int64
+             * @description Bytes that are read and written, together.
+             */
+            bytes_per_second?: number;
+            /**
+             * Format: double
+             * @description A guest may save what it leaves unused for this long, and spend it at full speed; 0.1 if absent.
+             */
+            burst_seconds?: number;
+        };
+        ReserveGrowthRequest: {
+            size_bytes: components["schemas"]["VolumeSize"];
+        };
+        /**
+         * @example group
+         * @enum {string}
+         */
+        QuotaKind: "owner" | "group";
+        /**
+         * @description At least one member is required.
+         * @example {
+         *       "size_bytes": 2199023255552,
+         *       "volumes": 20
+         *     }
+         */
+        SetQuotaRequest: {
+            /**
+             * Format: int64
+             * @description The most that the volumes' sizes may add up to; no bound if absent. Snapshots don't count.
+             */
+            size_bytes?: number;
+            /**
+             * Format: int64
+             * @description The largest number of volumes; no bound if absent.
+             */
+            volumes?: number;
+        };
+        Quota: {
+            kind: components["schemas"]["QuotaKind"] | string;
+            name: string;
+            /**
+             * Format: int64
+             * @description The most that the volumes' sizes may add up to; no bound if absent. Snapshots don't count.
+             */
+            size_bytes?: number;
+            /**
+             * Format: int64
+             * @description The largest number of volumes; no bound if absent.
+             */
+            volumes?: number;
+            /**
+             * Format: int64
+             * @description The sum of the sizes, with pending growth.
+             */
+            used_size_bytes: number;
+            /**
+             * Format: int64
+             * @description The number of volumes.
+             */
+            used_volumes: number;
+            /** @description The use is above a bound. */
+            exceeded: boolean;
+        };
+        QuotaList: {
+            items: components["schemas"]["Quota"][];
         };
         RenewedLog: {
             /** Format: int64 */
@@ -5074,6 +5380,8 @@ export interface components {
          *     | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
          *     | `volume-resized` | a volume's disk has another size; `detail` has both |
          *     | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
+         *     | `volume-limits-changed` | a volume has other limits on IOPS and bandwidth |
+         *     | `quota-changed` | the quota of an owner or a group was set or removed |
          *     | `volume-renamed` | a volume has another name; `detail` has both |
          *     | `volume-hosts-changed` | a host was added to a volume's empty host list, has joined the list for a live migration, or has left the list |
          *     | `volume-publication-changed` | a volume was published or unpublished, or another agent runs its gateway |
@@ -5104,7 +5412,7 @@ export interface components {
          * @example log-taken-over
          * @enum {string}
          */
-        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "volume-renamed" | "volume-hosts-changed" | "volume-taken-over" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored" | "daemon-down" | "daemon-up" | "daemon-restarted" | "quorum-lost" | "quorum-back" | "gateway-lost" | "gateway-back" | "store-failing" | "store-back" | "volume-publication-changed" | "volume-client-changed" | "maintenance-begun" | "maintenance-ended";
+        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "volume-renamed" | "volume-hosts-changed" | "volume-taken-over" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored" | "daemon-down" | "daemon-up" | "daemon-restarted" | "quorum-lost" | "quorum-back" | "gateway-lost" | "gateway-back" | "store-failing" | "store-back" | "volume-publication-changed" | "volume-client-changed" | "maintenance-begun" | "maintenance-ended" | "volume-limits-changed" | "quota-changed";
         /**
          * @description An event that operators may need to look up later. The control plane makes no decisions by the journal. Repeated
          *     refusals of the same client share one entry, which counts them.
@@ -5285,7 +5593,7 @@ export interface components {
             etcd?: {
                 members: {
                     name: string;
-                    /** @description `up`, `down`, `learner` (it has no vote yet), or `unknown` if no endpoint of the server names the member. */
+                    /** @description `up`, `down`, `learner` (it has no vote yet), `leaderless` (it runs, but reaches no majority), or `unknown` if no endpoint of the server names the member. */
                     state: string;
                 }[];
                 /** @description How many more members can fail before the control plane stops. Members of unknown state count as up. */
@@ -5407,9 +5715,39 @@ export interface components {
              * @description Age of the oldest write that a volume's store did not have yet; absent without a report about a volume.
              */
             store_lag_seconds?: number;
+            guest?: components["schemas"]["GuestRates"];
+            /**
+             * Format: int64
+             * @description The sum of `used_bytes` in the volumes' reports.
+             */
+            volume_used_bytes?: number;
+            space?: components["schemas"]["HistorySpace"];
+        };
+        /** @description Only in the history of the whole cluster. */
+        HistorySpace: {
+            /**
+             * Format: int64
+             * @description The raw size of the store disks that work.
+             */
+            size_bytes: number;
+            /**
+             * Format: int64
+             * @description What all copies take on these disks.
+             */
+            used_bytes: number;
+            /**
+             * Format: int64
+             * @description What one copy of each volume takes, in any store.
+             */
+            stored_bytes: number;
+            /**
+             * Format: int64
+             * @description The sum of all volumes' sizes.
+             */
+            promised_bytes: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */
@@ -5432,7 +5770,7 @@ export interface components {
          */
         EventKind: "daemon" | "log" | "volume" | "operator" | "journal" | "job";
         /** @enum {string} */
-        ProblemType: "about:blank" | "urn:graven:problem:invalid-request" | "urn:graven:problem:ttl-too-short" | "urn:graven:problem:unauthenticated" | "urn:graven:problem:token-invalid" | "urn:graven:problem:token-expired" | "urn:graven:problem:forbidden" | "urn:graven:problem:foreign-daemon" | "urn:graven:problem:foreign-log" | "urn:graven:problem:forbidden-origin" | "urn:graven:problem:not-found" | "urn:graven:problem:lease-expired" | "urn:graven:problem:method-not-allowed" | "urn:graven:problem:address-in-use" | "urn:graven:problem:conflict" | "urn:graven:problem:daemon-in-use" | "urn:graven:problem:set-behind" | "urn:graven:problem:last-copies" | "urn:graven:problem:key-in-use" | "urn:graven:problem:log-in-use" | "urn:graven:problem:log-of-volume" | "urn:graven:problem:name-taken" | "urn:graven:problem:not-served" | "urn:graven:problem:other-host" | "urn:graven:problem:gateway-silent" | "urn:graven:problem:no-placement" | "urn:graven:problem:incarnation-ahead" | "urn:graven:problem:pool-cloned" | "urn:graven:problem:pool-mismatch" | "urn:graven:problem:pool-rolled-back" | "urn:graven:problem:pool-wiped" | "urn:graven:problem:replacement-abandoned" | "urn:graven:problem:replacement-in-progress" | "urn:graven:problem:stale-incarnation" | "urn:graven:problem:superseded" | "urn:graven:problem:daemon-gone" | "urn:graven:problem:events-gap" | "urn:graven:problem:precondition-failed" | "urn:graven:problem:too-large" | "urn:graven:problem:unsupported-media-type" | "urn:graven:problem:idempotency-mismatch" | "urn:graven:problem:rate-limited" | "urn:graven:problem:etcd-no-space" | "urn:graven:problem:unavailable" | "urn:graven:problem:job-conflict" | "urn:graven:problem:job-lost" | "urn:graven:problem:job-failed" | "urn:graven:problem:job-cancelled" | "urn:graven:problem:job-expired" | "urn:graven:problem:outcome-unknown" | "urn:graven:problem:jobs-unavailable" | "urn:graven:problem:loses-data" | "urn:graven:problem:store-full" | "urn:graven:problem:volume-damaged" | "urn:graven:problem:too-many-jobs" | "urn:graven:problem:store-unreachable" | "urn:graven:problem:transfer-failed" | "urn:graven:problem:range-not-satisfiable" | "urn:graven:problem:upload-incomplete" | "urn:graven:problem:not-a-disk";
+        ProblemType: "about:blank" | "urn:graven:problem:invalid-request" | "urn:graven:problem:ttl-too-short" | "urn:graven:problem:unauthenticated" | "urn:graven:problem:token-invalid" | "urn:graven:problem:token-expired" | "urn:graven:problem:forbidden" | "urn:graven:problem:foreign-daemon" | "urn:graven:problem:foreign-log" | "urn:graven:problem:forbidden-origin" | "urn:graven:problem:not-found" | "urn:graven:problem:lease-expired" | "urn:graven:problem:method-not-allowed" | "urn:graven:problem:address-in-use" | "urn:graven:problem:conflict" | "urn:graven:problem:daemon-in-use" | "urn:graven:problem:set-behind" | "urn:graven:problem:last-copies" | "urn:graven:problem:key-in-use" | "urn:graven:problem:log-in-use" | "urn:graven:problem:log-of-volume" | "urn:graven:problem:name-taken" | "urn:graven:problem:not-served" | "urn:graven:problem:other-host" | "urn:graven:problem:gateway-silent" | "urn:graven:problem:no-placement" | "urn:graven:problem:incarnation-ahead" | "urn:graven:problem:pool-cloned" | "urn:graven:problem:pool-mismatch" | "urn:graven:problem:pool-rolled-back" | "urn:graven:problem:pool-wiped" | "urn:graven:problem:replacement-abandoned" | "urn:graven:problem:replacement-in-progress" | "urn:graven:problem:stale-incarnation" | "urn:graven:problem:superseded" | "urn:graven:problem:daemon-gone" | "urn:graven:problem:events-gap" | "urn:graven:problem:precondition-failed" | "urn:graven:problem:too-large" | "urn:graven:problem:unsupported-media-type" | "urn:graven:problem:idempotency-mismatch" | "urn:graven:problem:rate-limited" | "urn:graven:problem:etcd-no-space" | "urn:graven:problem:unavailable" | "urn:graven:problem:job-conflict" | "urn:graven:problem:job-lost" | "urn:graven:problem:job-failed" | "urn:graven:problem:job-cancelled" | "urn:graven:problem:job-expired" | "urn:graven:problem:outcome-unknown" | "urn:graven:problem:jobs-unavailable" | "urn:graven:problem:loses-data" | "urn:graven:problem:store-full" | "urn:graven:problem:volume-damaged" | "urn:graven:problem:too-many-jobs" | "urn:graven:problem:store-unreachable" | "urn:graven:problem:transfer-failed" | "urn:graven:problem:range-not-satisfiable" | "urn:graven:problem:upload-incomplete" | "urn:graven:problem:not-a-disk" | "urn:graven:problem:quota-exceeded";
         /**
          * @description An error (RFC 9457).
          * @example {
@@ -5524,6 +5862,26 @@ export interface components {
         };
         /** @description The object does not exist. */
         NotFound: {
+            headers: {
+                [name: string]: unknown;
+            };
+            content: {
+                "application/problem+json": components["schemas"]["Problem"];
+            };
+        };
+        /** @description The request's job is waiting or running. */
+        Unfinished: {
+            headers: {
+                /** @description Path of the job. */
+                Location?: string;
+                [name: string]: unknown;
+            };
+            content: {
+                "application/json": components["schemas"]["Job"];
+            };
+        };
+        /** @description There are too many unfinished jobs, or the client sends too many requests. */
+        TooManyJobs: {
             headers: {
                 [name: string]: unknown;
             };
@@ -5652,6 +6010,7 @@ export interface components {
         /**
          * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
          *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+         *     Each authenticated client has its own keys.
          */
         IdempotencyKey: string;
     };
@@ -6396,6 +6755,7 @@ export interface operations {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
                  *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -6518,6 +6878,7 @@ export interface operations {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
                  *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -6811,6 +7172,7 @@ export interface operations {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
                  *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -6927,6 +7289,7 @@ export interface operations {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
                  *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -6982,6 +7345,18 @@ export interface operations {
     listVolumes: {
         parameters: {
             query?: {
+                /**
+                 * @description `name` and `host` ascend. Numbers descend, and `health` begins with the worst alarms. Equal volumes are
+                 *     ordered by name. With `sort` or `reverse`, a volume whose place changes between two pages can be listed
+                 *     twice or not at all.
+                 */
+                sort?: components["schemas"]["VolumeOrder"];
+                /** @description Reverses the order. */
+                reverse?: boolean;
+                /** @description Only the volumes with this `host`. */
+                host?: string;
+                /** @description Each volume also has `recent_iops`. */
+                recent?: boolean;
                 /** @description The answer also has `unlisted` and `retired`, which list the volumes that can be adopted. */
                 unlisted?: boolean;
                 /**
@@ -7021,8 +7396,15 @@ export interface operations {
             query?: never;
             header?: {
                 /**
+                 * @description `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+                 *     alone means `wait=0`.
+                 * @example wait=10
+                 */
+                Prefer?: components["parameters"]["Prefer"];
+                /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
                  *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -7035,7 +7417,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Created; the log's space is reserved on every daemon. The first gateway makes the disk. */
+            /** @description Created; the log's space is reserved on every daemon. */
             201: {
                 headers: {
                     ETag: components["headers"]["ETag"];
@@ -7047,7 +7429,9 @@ export interface operations {
                     "application/json": components["schemas"]["Volume"];
                 };
             };
+            202: components["responses"]["Unfinished"];
             400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
             /**
              * @description The name is taken, too few daemons meet the placement rules, or a volume can't be cloned (conflict), because it is being
              *     deleted or an API server is of an older release.
@@ -7060,7 +7444,9 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            412: components["responses"]["PreconditionFailed"];
             422: components["responses"]["IdempotencyMismatch"];
+            429: components["responses"]["TooManyJobs"];
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };
@@ -7099,6 +7485,10 @@ export interface operations {
     deleteVolume: {
         parameters: {
             query?: {
+                /** @description Whether to delete the volume although it has snapshots. */
+                with_snapshots?: boolean;
+                /** @description Leave the volume's objects in its folder or bucket. */
+                keep_objects?: boolean;
                 /** @description The volume's objects have been removed from its store, or are to stay there. */
                 emptied?: boolean;
                 /**
@@ -7108,6 +7498,18 @@ export interface operations {
                 emptied_origin?: components["schemas"]["UUID"];
             };
             header?: {
+                /**
+                 * @description `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+                 *     alone means `wait=0`.
+                 * @example wait=10
+                 */
+                Prefer?: components["parameters"]["Prefer"];
+                /**
+                 * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
+                 */
+                "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**
                  * @description An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
                  *     every version; a weak tag (`W/"42"`) matches none.
@@ -7126,7 +7528,8 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The volume is `deleting`, or, with `emptied=true`, deleted. */
+            202: components["responses"]["Unfinished"];
+            /** @description The volume is deleted, or `deleting` after a request without `Prefer` and parameters. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -7148,6 +7551,68 @@ export interface operations {
                 };
             };
             412: components["responses"]["PreconditionFailed"];
+            422: components["responses"]["IdempotencyMismatch"];
+            429: components["responses"]["TooManyJobs"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    updateVolume: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+                 *     alone means `wait=0`.
+                 * @example wait=10
+                 */
+                Prefer?: components["parameters"]["Prefer"];
+                /**
+                 * @description An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+                 *     every version; a weak tag (`W/"42"`) matches none.
+                 * @example "42"
+                 */
+                "If-Match"?: components["parameters"]["IfMatch"];
+            };
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["UpdateVolumeRequest"];
+            };
+        };
+        responses: {
+            /** @description The changed volume. */
+            200: {
+                headers: {
+                    ETag: components["headers"]["ETag"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Volume"];
+                };
+            };
+            202: components["responses"]["Unfinished"];
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description A change was refused, for example a new name for a served volume, or the job that grows the disk has failed. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            412: components["responses"]["PreconditionFailed"];
+            429: components["responses"]["TooManyJobs"];
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };
@@ -7266,6 +7731,7 @@ export interface operations {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
                  *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -7618,6 +8084,119 @@ export interface operations {
             default: components["responses"]["Other"];
         };
     };
+    getVolumeLimits: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The limits; an empty object if the volume has none. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["VolumeLimits"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            default: components["responses"]["Other"];
+        };
+    };
+    setVolumeLimits: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SetVolumeLimitsRequest"];
+            };
+        };
+        responses: {
+            /** @description The new limits. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["VolumeLimits"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description An API server is older than 0.10.0, or another change was made at the same time. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    reserveGrowth: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ReserveGrowthRequest"];
+            };
+        };
+        responses: {
+            /** @description The disk may grow to that size. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description A quota has no room, or another change was made at the same time. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
     moveCopy: {
         parameters: {
             query?: never;
@@ -7707,7 +8286,26 @@ export interface operations {
     resizeVolume: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /**
+                 * @description `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+                 *     alone means `wait=0`.
+                 * @example wait=10
+                 */
+                Prefer?: components["parameters"]["Prefer"];
+                /**
+                 * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
+                 */
+                "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
+                /**
+                 * @description An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+                 *     every version; a weak tag (`W/"42"`) matches none.
+                 * @example "42"
+                 */
+                "If-Match"?: components["parameters"]["IfMatch"];
+            };
             path: {
                 /**
                  * @description A volume's `volume_id` or its name.
@@ -7723,6 +8321,7 @@ export interface operations {
             };
         };
         responses: {
+            202: components["responses"]["Unfinished"];
             /** @description The disk has the size. */
             204: {
                 headers: {
@@ -7732,7 +8331,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description No gateway serves the volume, its gateway did not answer, or it can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it, or older servers run (conflict). */
+            /** @description No gateway or agent is at hand, the gateway did not answer, or it can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it, or older servers run (conflict). */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -7741,6 +8340,9 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            412: components["responses"]["PreconditionFailed"];
+            422: components["responses"]["IdempotencyMismatch"];
+            429: components["responses"]["TooManyJobs"];
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };
@@ -8215,8 +8817,15 @@ export interface operations {
             query?: never;
             header?: {
                 /**
+                 * @description `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+                 *     alone means `wait=0`.
+                 * @example wait=10
+                 */
+                Prefer?: components["parameters"]["Prefer"];
+                /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
                  *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
             };
@@ -8244,6 +8853,7 @@ export interface operations {
                     "application/json": components["schemas"]["Snapshot"];
                 };
             };
+            202: components["responses"]["Unfinished"];
             /** @description The gateway has done the step `pause` or `abort` of `group`. */
             204: {
                 headers: {
@@ -8254,7 +8864,7 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
             /**
-             * @description Another snapshot of the volume has the name, no gateway serves the volume, its gateway did not answer, or it can't take a
+             * @description Another snapshot of the volume has the name, no gateway or agent is at hand, the gateway did not answer, or it can't take a
              *     snapshot (conflict), for example because the volume has 1024 or is of an old format.
              */
             409: {
@@ -8265,12 +8875,14 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            412: components["responses"]["PreconditionFailed"];
             422: components["responses"]["IdempotencyMismatch"];
+            429: components["responses"]["TooManyJobs"];
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };
     };
-    deleteSnapshot: {
+    getSnapshot: {
         parameters: {
             query?: never;
             header?: never;
@@ -8290,6 +8902,54 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
+            /** @description The snapshot. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Snapshot"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            default: components["responses"]["Other"];
+        };
+    };
+    deleteSnapshot: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+                 *     alone means `wait=0`.
+                 * @example wait=10
+                 */
+                Prefer?: components["parameters"]["Prefer"];
+                /**
+                 * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
+                 */
+                "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
+            };
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+                /**
+                 * @description A snapshot's `snapshot_id` or its name.
+                 * @example monday
+                 */
+                snapshot: components["parameters"]["SnapshotRef"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            202: components["responses"]["Unfinished"];
             /** @description Deleted. */
             204: {
                 headers: {
@@ -8299,7 +8959,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description No gateway serves the volume, its gateway did not answer, or it can't delete the snapshot (conflict). */
+            /** @description No gateway or agent is at hand, the gateway did not answer, or it can't delete the snapshot (conflict). */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -8308,6 +8968,9 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            412: components["responses"]["PreconditionFailed"];
+            422: components["responses"]["IdempotencyMismatch"];
+            429: components["responses"]["TooManyJobs"];
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };
@@ -8454,6 +9117,46 @@ export interface operations {
             default: components["responses"]["Other"];
         };
     };
+    downloadVolume: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The image. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/octet-stream": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description No agent or gateway can take or read the snapshot. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["TooManyJobs"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
     uploadVolume: {
         parameters: {
             query?: {
@@ -8489,6 +9192,7 @@ export interface operations {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
                  *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**
@@ -8723,6 +9427,7 @@ export interface operations {
                 /**
                  * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
                  *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**
@@ -9159,6 +9864,141 @@ export interface operations {
             default: components["responses"]["Other"];
         };
     };
+    listQuotas: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description All quotas. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["QuotaList"];
+                };
+            };
+            default: components["responses"]["Other"];
+        };
+    };
+    getQuota: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Whether the name is that of an owner or of a group. */
+                kind: components["schemas"]["QuotaKind"];
+                /**
+                 * @description The owner or the group, as certificates and tokens name it.
+                 * @example team-a
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The quota. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Quota"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            default: components["responses"]["Other"];
+        };
+    };
+    setQuota: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Whether the name is that of an owner or of a group. */
+                kind: components["schemas"]["QuotaKind"];
+                /**
+                 * @description The owner or the group, as certificates and tokens name it.
+                 * @example team-a
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SetQuotaRequest"];
+            };
+        };
+        responses: {
+            /** @description The quota. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Quota"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            /** @description An API server is older than 0.10.0, or another change was made at the same time. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    deleteQuota: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Whether the name is that of an owner or of a group. */
+                kind: components["schemas"]["QuotaKind"];
+                /**
+                 * @description The owner or the group, as certificates and tokens name it.
+                 * @example team-a
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Removed. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description An API server is older than 0.10.0, or another change was made at the same time. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
     listKeys: {
         parameters: {
             query?: never;
@@ -9573,6 +10413,7 @@ export interface operations {
                 content: {
                     "text/css": string;
                     "text/javascript": string;
+                    "text/markdown": string;
                     "image/svg+xml": string;
                 };
             };
