@@ -146,6 +146,11 @@ var alarmKinds = []alarmRules{
 		steps: steps{do("graven volume serve {volume}", "moves the log's writes to the store; stop the gateway afterwards if no guest needs the volume")},
 	},
 	{
+		kind: openapi.AlarmVolumeUndeleted, severity: warning,
+		one: "the deletion of volume {volume} has been unfinished", many: "the deletions of {n} volumes have been unfinished",
+		steps: steps{do("graven volume rm {volume}", "on a host that reaches its store: completes the deletion")},
+	},
+	{
 		kind: openapi.AlarmDaemonFlapping, severity: warning, many: "{n} daemons are flapping",
 		steps: steps{do("graven events ls --daemon {daemon}", "shows when"), do("journalctl -u graven-agent", "on its host: shows why")},
 	},

@@ -49,7 +49,7 @@ func (s *Server) shareWithOrigins(next http.Handler) http.Handler {
 			h.Set("Access-Control-Allow-Origin", origin)
 			h.Set("Access-Control-Expose-Headers", "Accept-Ranges, Content-Range, ETag, Graven-Revision, Location, Preference-Applied, Retry-After, WWW-Authenticate, X-Request-Id")
 			if r.Method == http.MethodOptions {
-				h.Set("Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, DELETE")
+				h.Set("Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, PATCH, DELETE")
 				h.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, Idempotency-Key, If-Match, If-Modified-Since, "+
 					"If-None-Match, If-Range, If-Unmodified-Since, Last-Event-ID, Prefer, Range, X-Request-Id")
 				h.Set("Access-Control-Max-Age", "600")

@@ -11,7 +11,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -28,23 +27,26 @@ const (
 	extentUnit     = 4096
 )
 
-// downloadSnapshot answers the operation of that name.
-func (s *Server) downloadSnapshot(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := s.whileRunning(r.Context())
-	defer cancel()
-	err := s.sendSnapshot(ctx, w, r)
-	if err == nil {
-		return
-	}
-	started := responseStarted(w)
-	if s.fail(w, r, err); started {
-		if r.Context().Err() == nil {
-			s.o.Logger.Warn("a download has failed", "path", r.URL.Path, "request_id", infoOf(r).id, "error", err)
+// downloading returns the handler of a download.
+func (s *Server) downloading(send func(context.Context, http.ResponseWriter, *http.Request) error) http.HandlerFunc {
+	return s.unhurried(func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := s.whileRunning(r.Context())
+		defer cancel()
+		err := send(ctx, w, r)
+		if err == nil {
+			return
 		}
-		panic(http.ErrAbortHandler) // else the client would take a part of a diff for the whole
-	}
+		started := responseStarted(w)
+		if s.fail(w, r, err); started {
+			if r.Context().Err() == nil {
+				s.o.Logger.Warn("a download has failed", "path", r.URL.Path, "request_id", infoOf(r).id, "error", err)
+			}
+			panic(http.ErrAbortHandler) // else the client would take a part of a diff for the whole
+		}
+	})
 }
 
+// sendSnapshot answers the operation downloadSnapshot.
 func (s *Server) sendSnapshot(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
 	info, query := infoOf(r), r.URL.Query()
 	isDiff := query.Get("format") == string(openapi.ContentDiff)
@@ -124,10 +126,7 @@ func (s *Server) findContent(ctx context.Context, volume, snapshot, since string
 	if err != nil {
 		return want, nil, err
 	}
-	index := func(name string) int {
-		return slices.IndexFunc(all, func(one store.Snapshot) bool { return one.SnapshotID == name || one.Name == name })
-	}
-	at, older := index(snapshot), index(since)
+	at, older := snapshotIndex(all, snapshot), snapshotIndex(all, since)
 	switch {
 	case before.Unreconciled && (at < 0 || since != "" && older < 0):
 		return want, nil, fmt.Errorf("etcd was restored, so the snapshots of volume %s are not known yet: "+

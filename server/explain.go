@@ -1,11 +1,14 @@
 package server
 
 import (
+	"encoding/base64"
+	"encoding/json"
+	"errors"
 	"fmt"
-	"regexp"
+	"net/http"
 	"slices"
-	"strconv"
 	"strings"
+	"time"
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"
@@ -43,17 +46,20 @@ func fieldsIn(err error, outer string) []openapi.FieldProblem {
 		if e.Parameter != nil {
 			name, outer = e.Parameter.Name, e.Parameter.Name
 		}
-		if e.Err != nil {
+		if is[*openapi3.SchemaError](e.Err) {
 			return fieldsIn(e.Err, outer)
 		}
-		return []openapi.FieldProblem{{Name: name, Rule: clip(e.Reason)}}
+		return []openapi.FieldProblem{{Name: name, Rule: parsingRule(e)}}
 	case *openapi3.SchemaError:
+		if inner, ok := errors.AsType[openapi3.MultiError](e.Origin); ok && e.SchemaField == "allOf" {
+			return fieldsIn(inner, outer)
+		}
 		return []openapi.FieldProblem{schemaProblem(e, outer)}
 	}
 	if outer == "" {
 		outer = "body"
 	}
-	return []openapi.FieldProblem{{Name: outer, Rule: clip(err.Error())}}
+	return []openapi.FieldProblem{{Name: outer, Rule: otherRule}}
 }
 
 // schemaProblem names the field by its path in the body, or by the parameter's name.
@@ -75,33 +81,27 @@ func schemaProblem(e *openapi3.SchemaError, outer string) openapi.FieldProblem {
 	return openapi.FieldProblem{Name: name, Rule: rule}
 }
 
-// ruleOf describes the rule that was broken. It writes numbers such as 1048576 in full,
-// which the validator would write as 1.048576e+06.
-func ruleOf(e *openapi3.SchemaError) string {
-	s := e.Schema
-	switch {
-	case e.SchemaField == "required":
-		return "is required"
-	case e.SchemaField == "pattern":
-		text, _ := e.Value.(string)
-		lower := strings.ToLower(text)
-		if ok, _ := regexp.MatchString(s.Pattern, lower); ok && lower != text {
-			return fmt.Sprintf("must be in lower case: %q, not %q", clip(lower), clip(text))
+// explainDecoding describes what the validator has let pass, and a generated decoder has refused. Each generated
+// package has its own types of errors, so only their texts tell the parameter.
+func explainDecoding(r *http.Request, err error) error {
+	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		return invalid(e.Field, "is out of range, or has another type: %s", clip(e.Value))
+	}
+	if e, ok := errors.AsType[*time.ParseError](err); ok && r.Method != http.MethodGet {
+		return invalid("body", "must have times such as 2026-01-31T12:00:00Z, not %s", valueText(e.Value))
+	}
+	if is[base64.CorruptInputError](err) {
+		return invalid("body", "must have keys and other bytes in base64, with padding")
+	}
+	for _, ref := range deref(infoOf(r).operation).Parameters {
+		p, text := ref.Value, err.Error()
+		if !strings.Contains(text, " "+p.Name+":") && !strings.Contains(text, " "+p.Name+",") {
+			continue
 		}
-		return "must match " + s.Pattern
-	case e.SchemaField == "enum":
-		return "must be one of " + strings.Trim(fmt.Sprint(s.Enum), "[]")
-	case e.SchemaField == "minimum" && s.Min != nil:
-		return "must be at least " + plain(*s.Min)
-	case e.SchemaField == "maximum" && s.Max != nil:
-		return "must be at most " + plain(*s.Max)
-	case e.SchemaField == "multipleOf" && s.MultipleOf != nil:
-		return "must be a multiple of " + plain(*s.MultipleOf)
+		if len(r.URL.Query()[p.Name]) > 1 || len(r.Header.Values(p.Name)) > 1 {
+			return invalid(p.Name, "must be given only once")
+		}
+		return invalid(p.Name, "must be %s", typeText(p.Schema.Value))
 	}
-	if strings.HasPrefix(e.Reason, "cannot convert json.Number") {
-		return "is too large a number"
-	}
-	return clip(e.Reason)
+	return invalid("body", "%s", otherRule)
 }
-
-func plain(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }

@@ -50,23 +50,24 @@ func (s volumeOps) CreateJob(ctx context.Context, r volumeops.CreateJobRequestOb
 	if err != nil {
 		return nil, err
 	}
-	switch out := job(s.awaitJob(ctx, made, preferredWait(r.Params.Prefer, defaultJobWait))); {
-	case out.Problem != nil:
-		return nil, &failedJobError{*out.Problem}
-	case out.State == openapi.JobDone:
-		return volumeops.CreateJob200JSONResponse(*out), nil
-	default:
-		return volumeops.CreateJob202JSONResponse{Body: *out, Headers: volumeops.CreateJob202ResponseHeaders{Location: jobsPath + "/" + out.JobID}}, nil
+	done, err := outcomeOf(s.awaitJob(ctx, made, preferredWait(r.Params.Prefer, defaultJobWait)))
+	if err != nil {
+		return nil, err
 	}
+	return volumeops.CreateJob200JSONResponse(*done), nil
 }
 
 // createJob records a job. etags is the request's If-Match, or nil.
-func (s *Server) createJob(ctx context.Context, b openapi.JobRequest, key string, etags *string) (made *store.Job, _ error) {
+func (s *Server) createJob(ctx context.Context, b openapi.JobRequest, key string, etags *string) (*store.Job, error) {
 	request, err := s.jobRequest(b)
 	if err != nil {
 		return nil, err
 	}
 	request.IdempotencyKey = key
+	return s.recordJob(ctx, request, etags)
+}
+
+func (s *Server) recordJob(ctx context.Context, request store.CreateJobRequest, etags *string) (made *store.Job, err error) {
 	err = ifMatch(s.generation(), etags, func(version *int64) (err error) {
 		request.IfMatch = written(version)
 		made, err = s.store.CreateJob(ctx, request)
@@ -184,8 +185,7 @@ func (s *Server) applyPreference(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost && infoOf(r).route == jobsPath {
 			joinLines(r.Header, "Prefer")
-			wait := min(preferredWait(new(r.Header.Get("Prefer")), defaultJobWait), s.o.WriteTimeout/2)
-			w.Header().Set("Preference-Applied", "wait="+strconv.Itoa(int(wait/time.Second)))
+			s.confirmWait(w, preferenceOf(r.Header).wait)
 		}
 		next.ServeHTTP(w, r)
 	})

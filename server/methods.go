@@ -29,7 +29,7 @@ func routeHeadAsGet(r *http.Request) {
 // methods returns the methods that the request's path takes, sorted, and the path as the
 // contract writes it. It returns none if the contract has no such path.
 func (s *Server) methods(r *http.Request) (allow []string, path string) {
-	for _, m := range []string{http.MethodDelete, http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut} {
+	for _, m := range []string{http.MethodDelete, http.MethodGet, http.MethodHead, http.MethodPatch, http.MethodPost, http.MethodPut} {
 		other := *r
 		other.Method = m
 		if route, _ := s.find(&other); route != nil {

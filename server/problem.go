@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -339,7 +338,7 @@ func problemOf(err error) openapi.Problem {
 	p.Detail = unprefixed(err)
 	p.Fields = fieldsOf(err)
 	if is[*idleError](err) {
-		p.Detail += "; POST /v1/jobs does this without a gateway"
+		p.Detail += "; with the header `Prefer: wait=10`, or by POST /v1/jobs, the request becomes a job that waits"
 	}
 	if e, ok := errors.AsType[*placement.NoPlacementError](err); ok {
 		p.Placement = placementProblem(e)
@@ -441,18 +440,5 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 // failDecode answers a request that passed the contract's validation, but has a value that
 // does not fit its Go type, such as 1e400 or a parameter given twice.
 func (s *Server) failDecode(w http.ResponseWriter, r *http.Request, err error) {
-	s.fail(w, r, invalid(decodeField(err), "%v", err))
-}
-
-func decodeField(err error) string {
-	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return e.Field
-	}
-	if e, ok := errors.AsType[*openapi.InvalidParamFormatError](err); ok {
-		return e.ParamName
-	}
-	if e, ok := errors.AsType[*openapi.TooManyValuesForParamError](err); ok {
-		return e.ParamName
-	}
-	return "body"
+	s.fail(w, r, explainDecoding(r, err))
 }

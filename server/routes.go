@@ -7,13 +7,14 @@ import (
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/openapi/daemonops"
+	"github.com/gravenio/graven/openapi/resourceops"
 	"github.com/gravenio/graven/openapi/volumeops"
 	"github.com/gravenio/graven/web"
 )
 
 // newRouter returns the router with a route for every operation in the contract.
 func (s *Server) newRouter() *chi.Mux {
-	api, volumeAPI, daemonAPI := s.operations(), s.volumeOps(), s.daemonOps()
+	api, volumeAPI, daemonAPI, resourceAPI := s.operations(), s.volumeOps(), s.daemonOps(), s.resourceOps()
 	r := chi.NewRouter()
 	r.Use(s.identify, linger, s.observe, s.recoverPanic, s.shareWithOrigins, s.guardOrigin, s.route, answerEarly, s.applyPreference, s.admit, s.nameServers, s.requireView, s.validate)
 	notFound := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.fail(w, r, errNoPath) })
@@ -48,9 +49,10 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/logs/{log}/events", api.RecordLogEvent)
 
 	r.Get("/v1/volumes", api.ListVolumes)
-	r.Post("/v1/volumes", api.CreateVolume)
+	r.Post("/v1/volumes", s.withJobs(api.CreateVolume))
 	r.Get("/v1/volumes/{volume}", api.GetVolume)
-	r.Delete("/v1/volumes/{volume}", api.DeleteVolume)
+	r.Delete("/v1/volumes/{volume}", s.withJobs(api.DeleteVolume))
+	r.Patch("/v1/volumes/{volume}", s.withJobs(resourceAPI.UpdateVolume))
 	r.Put("/v1/logs/{log}/owner", api.SetLogOwner)
 	r.Put("/v1/volumes/{volume}/store", api.MoveVolumeStore)
 	r.Post("/v1/volumes/{volume}/log", api.ReplaceVolumeLog)
@@ -65,7 +67,7 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/volumes/{volume}/arrived", api.VolumeArrived)
 	r.Post("/v1/volumes/{volume}/flattened", volumeAPI.VolumeFlattened)
 	r.Post("/v1/volumes/{volume}/reconcile", volumeAPI.ReconcileVolume)
-	r.Post("/v1/volumes/{volume}/resize", api.ResizeVolume)
+	r.Post("/v1/volumes/{volume}/resize", s.withJobs(api.ResizeVolume))
 	r.Put("/v1/volumes/{volume}/name", api.RenameVolume)
 	r.Put("/v1/volumes/{volume}/publication", volumeAPI.PublishVolume)
 	r.Delete("/v1/volumes/{volume}/publication", volumeAPI.UnpublishVolume)
@@ -78,11 +80,13 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Put(hostsPath+"/{entry_id}", api.AnnounceGateway)
 	r.Delete(hostsPath+"/{entry_id}", api.ReleaseHost)
 	r.Get("/v1/volumes/{volume}/snapshots", api.ListSnapshots)
-	r.Post("/v1/volumes/{volume}/snapshots", api.CreateSnapshot)
-	r.Delete("/v1/volumes/{volume}/snapshots/{snapshot}", api.DeleteSnapshot)
+	r.Post("/v1/volumes/{volume}/snapshots", s.withJobs(api.CreateSnapshot))
+	r.Delete("/v1/volumes/{volume}/snapshots/{snapshot}", s.withJobs(api.DeleteSnapshot))
+	r.Get("/v1/volumes/{volume}/snapshots/{snapshot}", resourceAPI.GetSnapshot)
 	r.Post(snapshotTasksPath, api.NextSnapshotTask)
-	r.Get("/v1/volumes/{volume}/snapshots/{snapshot}/content", s.unhurried(s.downloadSnapshot))
+	r.Get("/v1/volumes/{volume}/snapshots/{snapshot}/content", s.downloading(s.sendSnapshot))
 	r.Get("/v1/volumes/{volume}/snapshots/{snapshot}/changes", s.unhurried(volumeAPI.ListSnapshotChanges))
+	r.Get(uploadPath, s.downloading(s.sendVolume))
 	r.Put(uploadPath, s.uploadVolume)
 	r.Post("/v1/transfer-claims", volumeAPI.ClaimTransfer)
 
@@ -127,7 +131,7 @@ func (s *Server) operations() *openapi.ServerInterfaceWrapper {
 	return &openapi.ServerInterfaceWrapper{
 		Handler: openapi.NewStrictHandlerWithOptions(s, []openapi.StrictMiddlewareFunc{keepAuditAttrs}, openapi.StrictHTTPServerOptions{
 			RequestErrorHandlerFunc:  s.failDecode,
-			ResponseErrorHandlerFunc: s.fail,
+			ResponseErrorHandlerFunc: s.acceptOrFail,
 		}),
 		ErrorHandlerFunc: s.failDecode,
 	}
@@ -141,7 +145,7 @@ func (s *Server) volumeOps() *volumeops.ServerInterfaceWrapper {
 	return &volumeops.ServerInterfaceWrapper{
 		Handler: volumeops.NewStrictHandlerWithOptions(volumeOps{s}, []volumeops.StrictMiddlewareFunc{audit}, volumeops.StrictHTTPServerOptions{
 			RequestErrorHandlerFunc:  s.failDecode,
-			ResponseErrorHandlerFunc: s.fail,
+			ResponseErrorHandlerFunc: s.acceptOrFail,
 		}),
 		ErrorHandlerFunc: s.failDecode,
 	}
@@ -155,7 +159,21 @@ func (s *Server) daemonOps() *daemonops.ServerInterfaceWrapper {
 	return &daemonops.ServerInterfaceWrapper{
 		Handler: daemonops.NewStrictHandlerWithOptions(daemonOps{s}, []daemonops.StrictMiddlewareFunc{audit}, daemonops.StrictHTTPServerOptions{
 			RequestErrorHandlerFunc:  s.failDecode,
-			ResponseErrorHandlerFunc: s.fail,
+			ResponseErrorHandlerFunc: s.acceptOrFail,
+		}),
+		ErrorHandlerFunc: s.failDecode,
+	}
+}
+
+// resourceOps is operations for those of package resourceops.
+func (s *Server) resourceOps() *resourceops.ServerInterfaceWrapper {
+	audit := func(next resourceops.StrictHandlerFunc, id string) resourceops.StrictHandlerFunc {
+		return resourceops.StrictHandlerFunc(keepAuditAttrs(openapi.StrictHandlerFunc(next), id))
+	}
+	return &resourceops.ServerInterfaceWrapper{
+		Handler: resourceops.NewStrictHandlerWithOptions(resourceOps{s}, []resourceops.StrictMiddlewareFunc{audit}, resourceops.StrictHTTPServerOptions{
+			RequestErrorHandlerFunc:  s.failDecode,
+			ResponseErrorHandlerFunc: s.acceptOrFail,
 		}),
 		ErrorHandlerFunc: s.failDecode,
 	}

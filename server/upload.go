@@ -29,10 +29,14 @@ const (
 	lingerBytes = 16 << 20
 )
 
+func isUpload(r *http.Request) bool {
+	return r.Method == http.MethodPut && infoOf(r).route == uploadPath
+}
+
 // answerEarly lets the server answer an upload before it has read the body.
 func answerEarly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if infoOf(r).route == uploadPath {
+		if isUpload(r) {
 			_ = http.NewResponseController(w).EnableFullDuplex() // ResponseWriters in tests may lack this method.
 			if r.ProtoMajor == 1 {
 				w.Header().Set("Connection", "close")
@@ -49,7 +53,7 @@ func linger(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		next.ServeHTTP(w, r)
 		info := infoOf(r)
-		if info.route != uploadPath {
+		if !isUpload(r) {
 			return
 		}
 		c := http.NewResponseController(w)

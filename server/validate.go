@@ -83,7 +83,7 @@ func (s *Server) check(w http.ResponseWriter, r *http.Request) error {
 	}
 	joinLines(r.Header, ifMatchHeader)
 	unquoteKey(r.Header)
-	streamed := route.Path == uploadPath
+	streamed := isUpload(r)
 	if streamed { // the validator would read the body into memory
 		r = r.Clone(r.Context())
 		r.Body = http.NoBody
@@ -165,7 +165,10 @@ func checkQuery(route *routers.Route, r *http.Request) error {
 // readBody reads the whole body, with a limit on its size and on the time, and replaces it
 // with the decoded text.
 func (s *Server) readBody(w http.ResponseWriter, r *http.Request) error {
-	if mt, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); mt != "application/json" {
+	mt, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if r.Method == http.MethodPatch && mt == "application/merge-patch+json" {
+		r.Header.Set("Content-Type", "application/json")
+	} else if mt != "application/json" {
 		return errMediaType
 	}
 	c := http.NewResponseController(w)

@@ -19,6 +19,11 @@ func volumeAlarms(view *store.View, volumes []store.Volume) []alarm {
 		out = append(out, gatewayAlarm(v)...)
 		out = append(out, publicationAlarms(v)...)
 		out = append(out, restoreAlarms(v)...)
+		if since := view.StalledDeletion(v.VolumeID); !since.IsZero() {
+			a := volumeAlarm(openapi.AlarmVolumeUndeleted, v, "its deletion has not ended, so it keeps its name and its space")
+			a.since = since
+			out = append(out, a)
+		}
 		if v.Report != nil {
 			out = append(out, reportAlarms(v, view.StoreFailingSince(v.VolumeID))...)
 		}

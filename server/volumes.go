@@ -1,16 +1,12 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"time"
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
-
-// defaultVolumeLog is the capacity of a volume's log if the request names none.
-const defaultVolumeLog = 256 << 20
 
 // ListVolumes implements openapi.StrictServerInterface.
 func (s *Server) ListVolumes(_ context.Context, r openapi.ListVolumesRequestObject) (openapi.ListVolumesResponseObject, error) {
@@ -57,66 +53,6 @@ func volumeWithClones(view *store.View, v *store.Volume) openapi.Volume {
 		}
 	}
 	return body
-}
-
-// CreateVolume implements openapi.StrictServerInterface.
-func (s *Server) CreateVolume(ctx context.Context, r openapi.CreateVolumeRequestObject) (openapi.CreateVolumeResponseObject, error) {
-	b := *r.Body
-	switch {
-	case b.From == nil && b.SizeBytes == 0:
-		return nil, invalid("size_bytes", "is required without from")
-	case b.From == nil && len(b.Stores) == 0:
-		return nil, invalid("stores", "is required without from; POST /v1/jobs with the kind create needs only a name and a size")
-	}
-	b.LogCapacityBytes = cmp.Or(b.LogCapacityBytes, defaultVolumeLog)
-	log, err := newCreate(openapi.CreateLogRequest{
-		Replicas: b.Replicas, AckQuorum: b.AckQuorum, CapacityBytes: b.LogCapacityBytes, Placement: b.Placement,
-	}, deref(r.Params.IdempotencyKey))
-	if err != nil {
-		return nil, err
-	}
-	if log.log.RequestHash, err = hashOf(b); err != nil {
-		return nil, err
-	}
-	v, err := s.store.CreatedVolume(ctx, log.log.IdempotencyKey, log.log.RequestHash)
-	if err == nil && v == nil {
-		v, err = create(ctx, s, log, func(l store.CreateLogRequest) (*store.Volume, error) {
-			return s.store.CreateVolume(ctx, store.CreateVolumeRequest{
-				Name: b.Name, From: snapshotOf(b.From), SizeBytes: b.SizeBytes, Stores: storeStores(b.Stores), Copies: int(b.Copies), MinCopies: int(b.MinCopies), Exclude: b.Placement.Exclude, Log: l,
-				BlockSize: int(b.BlockSizeBytes),
-				Adopt:     adoption(b.Adopt),
-				ForImport: b.ForImport,
-			})
-		})
-	}
-	if err != nil {
-		return nil, err
-	}
-	if now, ok := s.store.View().Volume(v.VolumeID); ok {
-		v = &now
-	}
-	return openapi.CreateVolume201JSONResponse{
-		Body:    volume(v),
-		Headers: openapi.CreateVolume201ResponseHeaders{ETag: s.etag(v.ModRevision), Location: "/v1/volumes/" + v.Name},
-	}, nil
-}
-
-// DeleteVolume implements openapi.StrictServerInterface.
-func (s *Server) DeleteVolume(ctx context.Context, r openapi.DeleteVolumeRequestObject) (openapi.DeleteVolumeResponseObject, error) {
-	origin := deref(r.Params.EmptiedOrigin)
-	if origin != "" && r.Params.Emptied {
-		return nil, invalid("emptied_origin", "must be without emptied: first one, then the other")
-	}
-	err := ifMatch(s.generation(), r.Params.IfMatch, func(version *int64) error {
-		if origin != "" {
-			return s.store.DropOrigin(ctx, r.Volume, origin, written(version))
-		}
-		return s.store.DeleteVolume(ctx, r.Volume, written(version), r.Params.Emptied)
-	})
-	if err != nil {
-		return nil, err
-	}
-	return openapi.DeleteVolume204Response{}, nil
 }
 
 // RetireVolume implements openapi.StrictServerInterface.

@@ -2,10 +2,12 @@ package server
 
 import (
 	"context"
-	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/openapi/resourceops"
 	"github.com/gravenio/graven/store"
 )
 
@@ -30,11 +32,30 @@ func (s *Server) ListSnapshots(_ context.Context, r openapi.ListSnapshotsRequest
 	}, nil
 }
 
+// GetSnapshot implements resourceops.StrictServerInterface.
+func (s resourceOps) GetSnapshot(
+	_ context.Context, r resourceops.GetSnapshotRequestObject,
+) (resourceops.GetSnapshotResponseObject, error) {
+	all, ok := s.store.View().Snapshots(r.Volume)
+	if !ok {
+		return nil, &notFoundError{"volume", r.Volume}
+	}
+	i := snapshotIndex(all, r.Snapshot)
+	if i < 0 {
+		return nil, &notFoundError{"snapshot", r.Volume + "@" + r.Snapshot}
+	}
+	return resourceops.GetSnapshot200JSONResponse(volumeSnapshot(&all[i])), nil
+}
+
+func snapshotIndex(all []store.Snapshot, idOrName string) int {
+	return slices.IndexFunc(all, func(one store.Snapshot) bool { return one.SnapshotID == idOrName || one.Name == idOrName })
+}
+
 // CreateSnapshot implements openapi.StrictServerInterface.
 func (s *Server) CreateSnapshot(ctx context.Context, r openapi.CreateSnapshotRequestObject) (openapi.CreateSnapshotResponseObject, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.o.GatewayTimeout)
-	defer cancel()
 	if g := r.Body.Group; g != nil {
+		ctx, cancel := context.WithTimeout(ctx, s.o.GatewayTimeout)
+		defer cancel()
 		made, err := s.store.SnapshotGroupStep(ctx, r.Volume, store.SnapshotTask{Kind: store.SnapshotTaskKind(g.Step), SnapshotID: g.SnapshotID, Name: r.Body.Name, Epoch: g.Epoch})
 		switch {
 		case err != nil:
@@ -44,58 +65,31 @@ func (s *Server) CreateSnapshot(ctx context.Context, r openapi.CreateSnapshotReq
 		}
 		return openapi.CreateSnapshot201JSONResponse(volumeSnapshot(made)), nil
 	}
-	made, err := s.store.CreateSnapshot(ctx, r.Volume, r.Body.Name, deref(r.Params.IdempotencyKey))
-	if err != nil {
-		return nil, pointToJobs(err)
+	var made *store.Snapshot
+	request := openapi.JobRequest{Kind: openapi.JobSnapshot, Volume: r.Volume, Snapshot: r.Body.Name}
+	done, err := s.stepOrJob(ctx, request, func(ctx context.Context) (err error) {
+		made, err = s.store.CreateSnapshot(ctx, r.Volume, r.Body.Name, deref(r.Params.IdempotencyKey))
+		return err
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case done == nil:
+		return openapi.CreateSnapshot201JSONResponse(volumeSnapshot(made)), nil
+	case done.Result == nil || len(done.Result.Snapshots) == 0:
+		return nil, fmt.Errorf("job %s is done, and names no snapshot: %w", done.JobID, store.ErrConflict)
 	}
-	return openapi.CreateSnapshot201JSONResponse(volumeSnapshot(made)), nil
+	return openapi.CreateSnapshot201JSONResponse(done.Result.Snapshots[0]), nil
 }
 
 // DeleteSnapshot implements openapi.StrictServerInterface.
 func (s *Server) DeleteSnapshot(ctx context.Context, r openapi.DeleteSnapshotRequestObject) (openapi.DeleteSnapshotResponseObject, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.o.GatewayTimeout)
-	defer cancel()
-	if err := s.store.DeleteSnapshot(ctx, r.Volume, r.Snapshot); err != nil {
-		return nil, pointToJobs(err)
+	request := openapi.JobRequest{Kind: openapi.JobDeleteSnapshot, Volume: r.Volume, Snapshot: r.Snapshot}
+	step := func(ctx context.Context) error { return s.store.DeleteSnapshot(ctx, r.Volume, r.Snapshot) }
+	if _, err := s.stepOrJob(ctx, request, step); err != nil {
+		return nil, err
 	}
 	return openapi.DeleteSnapshot204Response{}, nil
-}
-
-// ResizeVolume implements openapi.StrictServerInterface.
-func (s *Server) ResizeVolume(ctx context.Context, r openapi.ResizeVolumeRequestObject) (openapi.ResizeVolumeResponseObject, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.o.GatewayTimeout)
-	defer cancel()
-	resize := s.store.ResizeVolume
-	if r.Body.Reconnect {
-		resize = s.store.ResizeVolumeUnderGuest
-	}
-	var err error
-	switch b := r.Body; {
-	case b.BlockSizeBytes == 0 && b.SizeBytes == 0:
-		err = invalid("size_bytes", "is required")
-	case b.BlockSizeBytes == 0:
-		err = resize(ctx, r.Volume, b.SizeBytes)
-	case b.SizeBytes != 0 || b.Reconnect:
-		err = invalid("block_size_bytes", "must be without size_bytes and reconnect")
-	default:
-		err = s.store.SetBlockSize(ctx, r.Volume, int(b.BlockSizeBytes))
-	}
-	if err != nil {
-		return nil, pointToJobs(err)
-	}
-	return openapi.ResizeVolume204Response{}, nil
-}
-
-// idleError refuses a request that needs a gateway, and that a job could do without one.
-type idleError struct{ error }
-
-func (e *idleError) Unwrap() error { return e.error }
-
-func pointToJobs(err error) error {
-	if errors.Is(err, store.ErrNotServed) {
-		return &idleError{err}
-	}
-	return err
 }
 
 // NextSnapshotTask implements openapi.StrictServerInterface.

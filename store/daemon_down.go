@@ -96,7 +96,7 @@ func (s *Store) tryGiveUp(ctx context.Context, id string, g *GiveUp) (bool, erro
 	}
 	entry, err := s.journalOp(ctx, signed(ctx, JournalEntry{
 		Kind: JournalDaemonLost, DaemonID: id,
-		Detail: fmt.Sprintf("daemon %s with pool %s was removed as lost, with its replicas of %d logs: %s", id, rec.PoolID, len(logs), listNames(logs)),
+		Detail: fmt.Sprintf("daemon %s with pool %s was removed as lost, with its replicas of %s: %s", id, rec.PoolID, countOf(len(logs), "log"), listNames(logs)),
 	}))
 	if err != nil {
 		return false, err

@@ -44,20 +44,48 @@ func replay[T any](e etcd.Entry, hash string) (*T, error) {
 	return &answer, nil
 }
 
-// remember returns the comparison and the write that store a response under an idempotency key;
-// nothing if the key is empty.
-func (s *Store) remember(ctx context.Context, key, hash string, answer any) ([]clientv3.Cmp, []clientv3.Op, error) {
-	if key == "" {
+// idempotency is what etcd has under an idempotency key. Keys belong to their callers. The first caller
+// of a key takes the shared place, where servers of 0.9.0 look for a repetition, too. Each other caller
+// takes a place of its own.
+type idempotency struct {
+	mine, other etcd.Entry // the caller's response is, or will be, in mine
+}
+
+// idempotencyPlaces returns the etcd keys whose entries recall takes.
+func idempotencyPlaces(ctx context.Context, key string) []string {
+	return []string{schema.PrefixIdem + key, schema.PrefixIdem + key + "/of/" + callerName(ctx)}
+}
+
+// recall chooses the caller's place. It returns the zero value for a request without a key.
+func recall(ctx context.Context, places []etcd.Entry) idempotency {
+	shared, own := places[0], places[1]
+	if shared.Key == schema.PrefixIdem {
+		return idempotency{}
+	}
+	rec, _ := decodeIf[schema.IdempotencyRecord](shared) // replay reports a damaged record
+	if own.Exists() || rec.Caller != "" && rec.Caller != callerName(ctx) {
+		return idempotency{own, shared}
+	}
+	return idempotency{shared, own}
+}
+
+// remember returns the comparisons and the write that store a response under an idempotency key;
+// nothing without a key.
+func (s *Store) remember(
+	ctx context.Context, at idempotency, hash string, answer any,
+) ([]clientv3.Cmp, []clientv3.Op, error) {
+	if at.mine.Key == "" {
 		return nil, nil, nil
 	}
 	lease, err := s.idemLease.ID(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	rec := schema.IdempotencyRecord{Header: schema.NewHeader(), Hash: hash, Answer: json.RawMessage(schema.Encode(answer))}
-	k := schema.PrefixIdem + key
-	return []clientv3.Cmp{clientv3.Compare(clientv3.CreateRevision(k), "=", 0)},
-		[]clientv3.Op{put(k, rec, clientv3.WithLease(lease))}, nil
+	rec := schema.IdempotencyRecord{
+		Header: schema.NewHeader(), Hash: hash, Answer: json.RawMessage(schema.Encode(answer)), Caller: callerName(ctx),
+	}
+	return []clientv3.Cmp{at.mine.Unchanged(), at.other.Unchanged()},
+		[]clientv3.Op{put(at.mine.Key, rec, clientv3.WithLease(lease))}, nil
 }
 
 // CreatedLog returns the log that CreateLog created with this idempotency key and request hash, or
@@ -71,11 +99,11 @@ func (s *Store) CreatedLog(ctx context.Context, key, hash string) (*Log, error) 
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	es, _, err := s.read(ctx, schema.PrefixIdem+key)
+	es, _, err := s.read(ctx, idempotencyPlaces(ctx, key)...)
 	if err != nil {
 		return nil, err
 	}
-	l, err := replayLog(es[0], CreateLogRequest{RequestHash: hash}.hash(ctx))
+	l, err := replayLog(recall(ctx, es).mine, CreateLogRequest{RequestHash: hash}.hash(ctx))
 	return s.unlessDeleted(ctx, l, err)
 }
 

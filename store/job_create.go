@@ -34,6 +34,8 @@ type CreateJobRequest struct {
 	Deadline time.Duration
 	// ByCaller keeps agents and gateways from the job at first.
 	ByCaller bool
+	// NeedsTaker refuses the job with ErrNotServed unless an agent or a gateway can take it.
+	NeedsTaker bool
 	// Request is passed to the job's owners.
 	Request json.RawMessage
 	// IfMatch is the ModRevision that the first volume must have, or 0.
@@ -91,11 +93,12 @@ type jobCreation struct {
 // try returns nil if etcd has to be read again.
 func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 	s, r := c.s, &c.req
-	es, at, err := s.readAt(ctx, schema.PrefixIdem+r.IdempotencyKey, schema.KeyRestored)
+	es, at, err := s.readAt(ctx, append(idempotencyPlaces(ctx, r.IdempotencyKey), schema.KeyRestored)...)
 	if err != nil {
 		return nil, err
 	}
-	if id, err := replay[string](es[0], c.hash); err != nil {
+	idem := recall(ctx, es)
+	if id, err := replay[string](idem.mine, c.hash); err != nil {
 		return nil, err
 	} else if id != nil {
 		first, err := s.ReadJob(ctx, *id)
@@ -106,7 +109,7 @@ func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 			return first, nil
 		}
 	}
-	if err := c.begin(ctx, at, es[1].Exists()); err != nil {
+	if err := c.begin(ctx, at, es[2].Exists()); err != nil {
 		return nil, err
 	}
 	add := c.addVolumes
@@ -116,15 +119,17 @@ func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 	if err := add(ctx); err != nil {
 		return nil, err
 	}
+	if r.NeedsTaker {
+		if err := s.view.checkTaker(&c.rec); err != nil {
+			return nil, err
+		}
+	}
 	if err := c.addDeadline(ctx); err != nil {
 		return nil, err
 	}
-	rememberIf, rememberOp, err := s.remember(ctx, r.IdempotencyKey, c.hash, c.id)
+	rememberIf, rememberOp, err := s.remember(ctx, idem, c.hash, c.id)
 	if err != nil {
 		return nil, err
-	}
-	if es[0].Exists() {
-		rememberIf = []clientv3.Cmp{es[0].Unchanged()}
 	}
 	rev, ok, err := s.commit(ctx, append(c.cmps, rememberIf...), slices.Concat(c.ops, rememberOp, []clientv3.Op{put(schema.PrefixJobs+c.id, c.rec)}))
 	if err != nil || !ok {

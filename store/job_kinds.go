@@ -90,7 +90,7 @@ func chooseSnapshot(v *snapshotVolume, idOrName string, to *JobVolume) error {
 
 func admitGrow(r *CreateJobRequest, v *snapshotVolume, _ *JobVolume) error {
 	if r.SizeBytes < v.rec.SizeBytes {
-		return &messageError{ErrLosesData, fmt.Sprintf("volume %s has %d bytes, which is more than %d: to cut off the end of its disk, use the kind shrink", v.rec.Name, v.rec.SizeBytes, r.SizeBytes)}
+		return &messageError{ErrLosesData, fmt.Sprintf("volume %s has %d bytes, which is more than %d: to cut off the end of its disk, use the kind shrink, or resize with \"shrink\": true", v.rec.Name, v.rec.SizeBytes, r.SizeBytes)}
 	}
 	return checkVolumeSize(r.SizeBytes)
 }
@@ -114,7 +114,9 @@ func admitFlatten(r *CreateJobRequest, v *snapshotVolume, _ *JobVolume) error {
 
 func admitDelete(r *CreateJobRequest, v *snapshotVolume, _ *JobVolume) error {
 	if n := len(v.snapshots); n > 0 && !r.WithSnapshots && v.rec.DeletingSince.IsZero() {
-		return &messageError{ErrLosesData, fmt.Sprintf("volume %s has %d snapshots, such as %s: delete them first, or set with_snapshots", v.rec.Name, n, v.snapshots[0].Name)}
+		return &messageError{ErrLosesData, fmt.Sprintf(
+			"volume %s has %s, such as %s: delete its snapshots first, or set with_snapshots",
+			v.rec.Name, countOf(n, "snapshot"), v.snapshots[0].Name)}
 	}
 	return nil
 }

@@ -33,14 +33,19 @@ type jobNeeds struct {
 	stores  []string // the folders and buckets that an agent must reach
 }
 
-func (t *tables) needsOf(id string, rec *schema.JobRecord) (n jobNeeds) {
-	kind, _ := jobKindOf(rec.Kind)
+func (t *tables) needsOf(id string, rec *schema.JobRecord) jobNeeds {
 	for _, v := range rec.Volumes {
 		if q := t.jobs.queues[v.VolumeID]; q != nil && q.Ahead(id) != nil {
 			ahead := q.Ahead(id)
 			return jobNeeds{blocked: "job " + ahead.JobID + " (" + ahead.Kind + ") of volume " + v.Name}
 		}
 	}
+	return t.needsInTurn(rec)
+}
+
+// needsInTurn is needsOf for a job that has no other job ahead of it.
+func (t *tables) needsInTurn(rec *schema.JobRecord) (n jobNeeds) {
+	kind, _ := jobKindOf(rec.Kind)
 	if o := rec.Origin; o != nil { // the owner opens an origin that has no gateway
 		if l := t.volumeLog(o.VolumeID); l != nil && l.writer == nil {
 			if n.blocked = t.logBlocks(l, o.Name, kind); n.blocked != "" {
@@ -124,6 +129,24 @@ func (t *tables) waitsFor(id string, row *jobRow) (text string, needsOwner bool)
 	}
 	return fmt.Sprintf("an agent that reaches %s: name the place in an agent's --job-store, or run `graven job wait %s` on a host that reaches it",
 		strings.Join(slices.Compact(n.stores), " and "), id), true
+}
+
+// checkTaker returns an error unless an agent or a gateway can take a new job when its turn has come.
+func (v *View) checkTaker(rec *schema.JobRecord) error {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	var why string
+	switch n := v.t.needsInTurn(rec); {
+	case n.blocked != "":
+		why = "a job would wait for " + n.blocked
+	case n.noAgent, v.t.hasAgent(rec.Kind, n.stores):
+		return nil
+	case len(n.stores) == 0:
+		why = "no agent takes jobs"
+	default:
+		why = "no agent's --job-store names " + strings.Join(slices.Compact(n.stores), " and ")
+	}
+	return &messageError{ErrNotServed, fmt.Sprintf("no gateway serves volume %s, and %s", rec.Volumes[0].Name, why)}
 }
 
 // isOrphan reports whether a command has died with a job that locks its volume, or an agent with an upload,

@@ -8,6 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -68,7 +69,8 @@ func uploadKey(jobID string) string { return "upload/" + jobID }
 func (s *Store) NoteUpload(ctx context.Context, jobID, digest string) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	cmps, ops, err := s.remember(ctx, uploadKey(jobID), digest, struct{}{})
+	absent := etcd.Entry{Key: schema.PrefixIdem + uploadKey(jobID)}
+	cmps, ops, err := s.remember(ctx, idempotency{absent, absent}, digest, struct{}{})
 	if err == nil {
 		_, _, err = s.commit(ctx, cmps, ops)
 	}

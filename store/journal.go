@@ -131,14 +131,14 @@ func (r *LogEventRequest) check() error {
 }
 
 func (s *Store) tryRecord(ctx context.Context, r LogEventRequest, hash string) (bool, error) {
-	l, err := s.readLog(ctx, r.Writer.Log, schema.PrefixIdem+r.IdempotencyKey)
+	l, err := s.readLog(ctx, r.Writer.Log, idempotencyPlaces(ctx, r.IdempotencyKey)...)
 	if err != nil {
 		return false, err
 	}
 	if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
 		return false, err
 	}
-	if answer, err := replay[struct{}](l.extra[0], hash); answer != nil || err != nil {
+	if answer, err := replay[struct{}](recall(ctx, l.extra).mine, hash); answer != nil || err != nil {
 		return answer != nil, err
 	}
 	if err := l.checkWriter(r.Writer); err != nil {
@@ -148,7 +148,7 @@ func (s *Store) tryRecord(ctx context.Context, r LogEventRequest, hash string) (
 	if err != nil {
 		return false, err
 	}
-	rememberIf, rememberOp, err := s.remember(ctx, r.IdempotencyKey, hash, struct{}{})
+	rememberIf, rememberOp, err := s.remember(ctx, recall(ctx, l.extra), hash, struct{}{})
 	if err != nil {
 		return false, err
 	}

@@ -111,7 +111,7 @@ func (r *refusals) due(now time.Time) []JournalEntry {
 		if f.count > 1 {
 			e.Count = f.count
 		}
-		e.Detail = clipDetail(fmt.Sprintf("%d more times in %v; the last one: %s", f.count, now.Sub(f.since).Round(time.Second), e.Detail))
+		e.Detail = clipDetail(fmt.Sprintf("%s in %v; the last one: %s", countOf(f.count, "more time"), now.Sub(f.since).Round(time.Second), e.Detail))
 		out = append(out, e)
 		f.count, f.since = 0, now
 	}

@@ -109,13 +109,14 @@ type creation struct {
 
 // creationEntries holds the keys on which the creation of a log is based.
 type creationEntries struct {
-	name, idem etcd.Entry
+	idem       idempotency
+	name       etcd.Entry
 	volumeName etcd.Entry   // only with a volume
 	daemons    []etcd.Entry // for each daemon: its daemon, live and space records
 }
 
 func (s *Store) readCreation(ctx context.Context, c *creation) (read creationEntries, at readPoint, err error) {
-	keys := []string{schema.PrefixLogNames + c.req.Name, schema.PrefixIdem + c.req.IdempotencyKey}
+	keys := append(idempotencyPlaces(ctx, c.req.IdempotencyKey), schema.PrefixLogNames+c.req.Name)
 	for _, id := range c.req.Daemons {
 		keys = append(keys, schema.PrefixDaemons+id, schema.PrefixLive+id, schema.PrefixSpace+id)
 	}
@@ -127,7 +128,7 @@ func (s *Store) readCreation(ctx context.Context, c *creation) (read creationEnt
 	if err != nil {
 		return read, at, err
 	}
-	read = creationEntries{name: es[0], idem: es[1], daemons: es[2:ofLog]}
+	read = creationEntries{idem: recall(ctx, es), name: es[2], daemons: es[3:ofLog]}
 	if c.volume != nil {
 		read.volumeName = es[ofLog]
 	}
@@ -144,7 +145,7 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 		return nil, err
 	}
 	c.generation = ident.generation
-	if answer, err := replayLog(read.idem, c.hash); answer != nil || err != nil {
+	if answer, err := replayLog(read.idem.mine, c.hash); answer != nil || err != nil {
 		return s.unlessDeleted(ctx, answer, err)
 	}
 	rec, change := c.record(ctx), &setChange{}
@@ -163,7 +164,7 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 	}
 	cmps, ops = append(cmps, change.cmps...), append(ops, change.ops...)
 	answer := publicLog(c.id, &rec)
-	rememberIf, rememberOp, err := s.remember(ctx, c.req.IdempotencyKey, c.hash, answer)
+	rememberIf, rememberOp, err := s.remember(ctx, read.idem, c.hash, answer)
 	if err != nil {
 		return nil, err
 	}

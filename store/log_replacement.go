@@ -79,14 +79,14 @@ type starting struct {
 }
 
 func (s *Store) tryStart(ctx context.Context, st *starting) (*Log, error) {
-	l, err := s.readLog(ctx, st.req.Log, schema.PrefixIdem+st.req.IdempotencyKey)
+	l, err := s.readLog(ctx, st.req.Log, idempotencyPlaces(ctx, st.req.IdempotencyKey)...)
 	if err != nil {
 		return nil, err
 	}
 	if err := l.mayOwn(ctx); err != nil {
 		return nil, err
 	}
-	if answer, err := replayLog(l.extra[0], st.hash); answer != nil || err != nil {
+	if answer, err := replayLog(recall(ctx, l.extra).mine, st.hash); answer != nil || err != nil {
 		return answer, err
 	}
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
@@ -181,7 +181,7 @@ func (s *Store) addLearner(ctx context.Context, l *logEntries, st *starting, old
 	if err != nil {
 		return nil, err
 	}
-	rememberIf, rememberOp, err := s.remember(ctx, st.req.IdempotencyKey, st.hash, publicLog(l.id, &l.rec))
+	rememberIf, rememberOp, err := s.remember(ctx, recall(ctx, l.extra), st.hash, publicLog(l.id, &l.rec))
 	if err != nil {
 		return nil, err
 	}

@@ -157,14 +157,15 @@ type opening struct {
 }
 
 func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
-	l, err := s.readLog(ctx, o.req.Log, schema.PrefixIdem+o.req.IdempotencyKey, schema.KeyGrantKeys, schema.KeyPeriod)
+	keys := append(idempotencyPlaces(ctx, o.req.IdempotencyKey), schema.KeyGrantKeys, schema.KeyPeriod)
+	l, err := s.readLog(ctx, o.req.Log, keys...)
 	if err != nil {
 		return nil, err
 	}
 	if err := s.mayWrite(ctx, l, o.req.Recovering && !o.req.Takeover); err != nil {
 		return nil, err
 	}
-	if answer, err := replay[OpenAnswer](l.extra[0], o.hash); answer != nil || err != nil {
+	if answer, err := replay[OpenAnswer](recall(ctx, l.extra).mine, o.hash); answer != nil || err != nil {
 		return answer, err
 	}
 	owner, err := s.ownerVolume(ctx, l)
@@ -231,7 +232,7 @@ func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner
 		return nil, err
 	}
 	s.view.carryOverBehind(l.id, &rec)
-	g, err := grantsOf(l.extra[1], l.extra[2])
+	g, err := grantsOf(l.extra[2], l.extra[3])
 	if err != nil {
 		return nil, err
 	}
@@ -240,7 +241,7 @@ func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner
 		return nil, err
 	}
 	answer.AfterClose = l.rec.Epoch > 0 && l.rec.ClosedEpoch == l.rec.Epoch
-	rememberIf, rememberOp, err := s.remember(ctx, o.req.IdempotencyKey, o.hash, answer)
+	rememberIf, rememberOp, err := s.remember(ctx, recall(ctx, l.extra), o.hash, answer)
 	if err != nil {
 		return nil, err
 	}
@@ -271,7 +272,7 @@ func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner
 // unchanged compares all that the open is based on: the log, its writer, the grant keys and the
 // cluster's record.
 func (*opening) unchanged(l *logEntries) []clientv3.Cmp {
-	return []clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged(), l.extra[1].Unchanged(), l.asOf.cluster.Unchanged()}
+	return []clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged(), l.extra[2].Unchanged(), l.asOf.cluster.Unchanged()}
 }
 
 // next returns the log's record in the new epoch, and its writer's. Each cluster generation has its

@@ -100,6 +100,7 @@ func (s *Store) Run(ctx context.Context) error {
 	g.Go(func() error { return s.shareActivity(ctx) })
 	g.Go(func() error { return s.keepSchema(ctx) })
 	g.Go(func() error { return s.sweepJobs(ctx) })
+	g.Go(func() error { return s.sweepDownloads(ctx) })
 	g.Go(func() error { return s.tendPublications(ctx) })
 	err := g.Wait()
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {

@@ -81,7 +81,9 @@ func (s *Store) checkNoClones(ctx context.Context, v *volumeEntries, l *logEntri
 	clones, seen := s.view.Clones(v.id)
 	clones = slices.DeleteFunc(clones, func(c Clone) bool { return !c.Held && c.Error != "" }) // the snapshot was never held for them
 	if len(clones) > 0 {
-		return clientv3.Cmp{}, fmt.Errorf("volume %s has %d clones, such as %s, which need its objects: retire it, which keeps them: %w", v.rec.Name, len(clones), clones[0].Name, ErrConflict)
+		return clientv3.Cmp{}, fmt.Errorf("volume %s has %s, such as %s, and clones need its objects: "+
+			"delete it with with_snapshots=true, or retire it; both keep the clones: %w",
+			v.rec.Name, countOf(len(clones), "clone"), clones[0].Name, ErrConflict)
 	}
 	return noNewerClone(v.id, seen), nil
 }

@@ -101,6 +101,25 @@ func (s *Store) readForSnapshot(ctx context.Context, idOrName string) (*snapshot
 	return v, err
 }
 
+// OwnVolume returns a volume that the caller owns, with all changes that etcd has now.
+//
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrUnavailable.
+func (s *Store) OwnVolume(ctx context.Context, idOrName string) (*Volume, error) {
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	read, err := s.readOwnVolume(ctx, idOrName)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.view.WaitRevision(ctx, read.log.asOf.revision); err != nil {
+		return nil, err
+	}
+	if v, ok := s.view.Volume(read.id); ok {
+		return &v, nil
+	}
+	return nil, fmt.Errorf("volume %s: %w", read.rec.Name, ErrNotFound)
+}
+
 // readOwnVolume reads a volume that the caller owns, with its log and its snapshots.
 func (s *Store) readOwnVolume(ctx context.Context, idOrName string) (*snapshotVolume, error) {
 	ctx, cancel := s.call(ctx)

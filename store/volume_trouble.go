@@ -43,12 +43,36 @@ func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
 	return &lost
 }
 
+// deletionTime is how long a client may take to delete a volume without a job, before that is an alarm.
+const deletionTime = time.Minute
+
+func (t *tables) deletionStalls(id string) bool {
+	row := t.volumes[id]
+	if row == nil || row.rec == nil || row.rec.DeletingSince.IsZero() || time.Since(row.rec.DeletingSince) < deletionTime {
+		return false
+	}
+	q := t.jobs.queues[id]
+	return q == nil || q.Lock() == nil || t.jobs.claims[q.Lock().JobID] == ""
+}
+
+// StalledDeletion returns when the deletion of a volume began, if that was long ago and no job's owner
+// works on it. Otherwise it returns zero.
+func (v *View) StalledDeletion(volumeID string) time.Time {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if !v.t.deletionStalls(volumeID) {
+		return time.Time{}
+	}
+	return v.t.volumes[volumeID].rec.DeletingSince
+}
+
 // VolumeSummary sums up all volumes.
 type VolumeSummary struct {
 	States               map[VolumeState]int
 	SizeBytes, UsedBytes int64
 	// Notable has, in no order, the volumes that are published, that have lost their gateway, whose last report names a
-	// problem, that are idle while their object store lacks data, or whose records may be outdated.
+	// problem, that are idle while their object store lacks data, whose records may be outdated, or whose
+	// deletion has stalled.
 	Notable []Volume
 }
 
@@ -72,7 +96,8 @@ func (v *View) SumVolumes() VolumeSummary {
 			out.UsedBytes += r.UsedBytes
 		}
 		if r != nil && (reportsFailure(r) || r.WritesFail || r.WaitsFor != "" || r.UnstoredBytes > 0 && writer == nil) || v.t.lostGateway(id, row) != nil ||
-			v.t.reconciliation(row).due || len(v.t.differences(row)) > 0 || v.t.routes[id] != nil {
+			v.t.reconciliation(row).due || len(v.t.differences(row)) > 0 || v.t.routes[id] != nil ||
+			v.t.deletionStalls(id) {
 			vol, _ := v.t.volume(id)
 			out.Notable = append(out.Notable, vol)
 		}

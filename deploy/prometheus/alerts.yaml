@@ -172,6 +172,13 @@ groups:
           summary: Volumes without a gateway have writes that are only in their logs
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-unstored
+      - alert: GravenVolumeUndeleted
+        expr: max by (job, kind, severity) (graven_alarms{kind="volume-undeleted"}) > 0
+        for: 15m
+        annotations:
+          summary: Deletions of volumes have begun, and have not ended
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-undeleted
       - alert: GravenVolumeUnreconciled
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-unreconciled"}) > 0
         for: 5m

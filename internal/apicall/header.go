@@ -20,3 +20,12 @@ func WithHeader(api *openapi.ClientWithResponses, name, value string) *openapi.C
 	})
 	return &openapi.ClientWithResponses{ClientInterface: &with}
 }
+
+// PreferStep, in the header Prefer, asks a route of volumes or snapshots for its own step, without a job.
+const PreferStep = "graven-step"
+
+// AsStep edits the request of a caller that does the rest of the operation itself.
+func AsStep(_ context.Context, r *http.Request) error {
+	r.Header.Add("Prefer", PreferStep)
+	return nil
+}

@@ -195,7 +195,7 @@ func (c *creation) post(ctx context.Context) error {
 		ctx = apiclient.Optional(ctx, "block_size_bytes")
 	}
 	key := uuid.NewString()
-	rsp, err := apicall.Checked(c.API.CreateVolumeWithResponse(apiclient.Optional(ctx, "for_import"), &openapi.CreateVolumeParams{IdempotencyKey: &key}, c.request))
+	rsp, err := apicall.Checked(c.API.CreateVolumeWithResponse(apiclient.Optional(ctx, "for_import"), &openapi.CreateVolumeParams{IdempotencyKey: &key}, c.request, apicall.AsStep))
 	if err != nil {
 		return apicall.NameHint(apicall.VolumeHint(err), c.request.Name)
 	}

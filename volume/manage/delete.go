@@ -101,7 +101,7 @@ func deleteVolume(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, ke
 	if slices.ContainsFunc(v.Clones, func(clone openapi.Clone) bool { return clone.Held }) {
 		return d.retire(ctx)
 	}
-	if _, err := apicall.Checked(c.API.DeleteVolumeWithResponse(ctx, v.VolumeID, nil)); err != nil {
+	if _, err := apicall.Checked(c.API.DeleteVolumeWithResponse(ctx, v.VolumeID, nil, apicall.AsStep)); err != nil {
 		now, ferr := c.Find(ctx, v.VolumeID) // it may have got clones since the user was asked, or a clone may wait for its snapshot
 		if d.v = &now; ferr == nil && len(now.Clones) > 0 && openapi.IsProblem(err, openapi.ProblemConflict) {
 			return d.retire(ctx)

@@ -81,7 +81,7 @@ func (c *target) createSnapshot(ctx context.Context, id format.ID, name string) 
 func (c *target) askForSnapshot(ctx context.Context, name string) (openapi.Snapshot, error) {
 	key := uuid.NewString()
 	rsp, err := apicall.Checked(c.API.CreateSnapshotWithResponse(ctx, c.volume.VolumeID,
-		&openapi.CreateSnapshotParams{IdempotencyKey: &key}, openapi.CreateSnapshotRequest{Name: name}))
+		&openapi.CreateSnapshotParams{IdempotencyKey: &key}, openapi.CreateSnapshotRequest{Name: name}, apicall.AsStep))
 	if err != nil {
 		return openapi.Snapshot{}, apicall.OlderServer(err)
 	}
@@ -131,7 +131,7 @@ func (c *target) deleteSnapshots(ctx context.Context, names []string, removed fu
 		left = append(left, s)
 	}
 	for ; len(left) > 0 && c.volume.State == openapi.VolumeServed; left = left[1:] {
-		_, err := apicall.Checked(c.API.DeleteSnapshotWithResponse(ctx, c.volume.VolumeID, left[0].SnapshotID))
+		_, err := apicall.Checked(c.API.DeleteSnapshotWithResponse(ctx, c.volume.VolumeID, left[0].SnapshotID, apicall.AsStep))
 		if openapi.IsProblem(err, openapi.ProblemNotServed) {
 			break
 		}

@@ -37,4 +37,5 @@ type IdempotencyRecord struct {
 	Header
 	Hash   string          `json:"hash"`
 	Answer json.RawMessage `json:"answer"`
+	Caller string          `json:"caller,omitempty"` // "" without identities, and from servers before 0.10.0
 }

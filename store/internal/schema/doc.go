@@ -34,6 +34,8 @@
 //	servers/<lease>                ServerRecord           the server's lease
 //	election/<lease>               a server's name        the server's lease
 //	idem/<key>                     IdempotencyRecord      at least IdempotencyTTL
+//	idem/<key>/of/<caller>         IdempotencyRecord      the same, if another caller has idem/<key>
+//	idem/download/<snapshot>       Header                 while a server sends that snapshot
 //
 //	daemons/<daemon>               DaemonRecord           until the daemon is deleted
 //	live/<daemon>                  LiveRecord             the daemon's lease

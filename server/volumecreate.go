@@ -1,0 +1,112 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/store"
+)
+
+// defaultVolumeLog is the capacity of a volume's log if the request names none.
+const defaultVolumeLog = 256 << 20
+
+// CreateVolume implements openapi.StrictServerInterface.
+func (s *Server) CreateVolume(
+	ctx context.Context, r openapi.CreateVolumeRequestObject,
+) (_ openapi.CreateVolumeResponseObject, err error) {
+	var v *store.Volume
+	b, p, key := *r.Body, preferenceIn(ctx), deref(r.Params.IdempotencyKey)
+	switch step := p.step || len(b.Stores) > 0 || b.Adopt != nil || b.ForImport; {
+	case b.From == nil && b.SizeBytes == 0:
+		err = invalid("size_bytes", "is required without from")
+	case step && b.Store != "":
+		err = invalid("store", "can't be combined with stores, adopt or for_import")
+	case step && b.From == nil && len(b.Stores) == 0:
+		err = invalid("stores", "is required with adopt or for_import, and for a step of a job")
+	case step:
+		v, err = s.recordVolume(ctx, b, key)
+	case b.From != nil && b.SizeBytes == 0 && b.Store == "" && !p.waits:
+		v, err = s.cloneAtOnce(ctx, p, b)
+	default:
+		v, err = s.createByJob(ctx, p, b, false)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if now, ok := s.store.View().Volume(v.VolumeID); ok {
+		v = &now
+	}
+	return openapi.CreateVolume201JSONResponse{
+		Body:    volume(v),
+		Headers: openapi.CreateVolume201ResponseHeaders{ETag: s.etag(v.ModRevision), Location: "/v1/volumes/" + v.Name},
+	}, nil
+}
+
+// recordVolume creates a volume's records and its log. The first gateway makes the disk.
+func (s *Server) recordVolume(ctx context.Context, b openapi.CreateVolumeRequest, key string) (*store.Volume, error) {
+	b.LogCapacityBytes = cmp.Or(b.LogCapacityBytes, defaultVolumeLog)
+	log, err := newCreate(openapi.CreateLogRequest{
+		Replicas: b.Replicas, AckQuorum: b.AckQuorum, CapacityBytes: b.LogCapacityBytes, Placement: b.Placement,
+	}, key)
+	if err != nil {
+		return nil, err
+	}
+	if log.log.RequestHash, err = hashOf(b); err != nil {
+		return nil, err
+	}
+	v, err := s.store.CreatedVolume(ctx, log.log.IdempotencyKey, log.log.RequestHash)
+	if err == nil && v == nil {
+		v, err = create(ctx, s, log, func(l store.CreateLogRequest) (*store.Volume, error) {
+			return s.store.CreateVolume(ctx, store.CreateVolumeRequest{
+				Name: b.Name, From: snapshotOf(b.From), SizeBytes: b.SizeBytes, Stores: storeStores(b.Stores), Copies: int(b.Copies), MinCopies: int(b.MinCopies), Exclude: b.Placement.Exclude, Log: l,
+				BlockSize: int(b.BlockSizeBytes),
+				Adopt:     adoption(b.Adopt),
+				ForImport: b.ForImport,
+			})
+		})
+	}
+	return v, err
+}
+
+func (s *Server) createByJob(
+	ctx context.Context, p preference, b openapi.CreateVolumeRequest, needsTaker bool,
+) (*store.Volume, error) {
+	request := openapi.JobRequest{
+		Kind: openapi.JobCreate, Volume: b.Name, From: b.From, SizeBytes: b.SizeBytes, Store: b.Store,
+		BlockSizeBytes: b.BlockSizeBytes, Copies: b.Copies, MinCopies: b.MinCopies,
+		Replicas: b.Replicas, AckQuorum: b.AckQuorum, LogCapacityBytes: b.LogCapacityBytes, Placement: b.Placement,
+	}
+	if b.From != nil {
+		request.Kind = openapi.JobClone
+	}
+	done, err := s.runJob(ctx, p, request, needsTaker)
+	if err != nil {
+		return nil, err
+	}
+	if v, ok := s.store.View().Volume(done.Volumes[0].VolumeID); ok {
+		return &v, nil
+	}
+	return nil, fmt.Errorf("%w: volume %s was created, and has been deleted since", store.ErrIdempotencyMismatch, b.Name)
+}
+
+// cloneAtOnce answers a request that 0.9.0 answered with the clone, so its caller can't be told to wait.
+// If no job makes the clone in time, the clone is pending until a gateway or a job opens it.
+func (s *Server) cloneAtOnce(ctx context.Context, p preference, b openapi.CreateVolumeRequest) (*store.Volume, error) {
+	v, err := s.createByJob(ctx, p, b, true)
+	if unfinished, ok := errors.AsType[*unfinishedJobError](err); ok {
+		if v, ok := s.store.View().Volume(unfinished.job.Volumes[0].VolumeID); ok {
+			return &v, nil
+		}
+	}
+	switch err = s.withdraw(ctx, err); {
+	case err == nil:
+		return v, nil
+	case errors.Is(err, store.ErrGatewaySilent), errors.Is(err, store.ErrUnavailable), // the job may go on
+		errors.Is(err, store.ErrIdempotencyMismatch), errors.Is(err, store.ErrJobConflict):
+		return nil, err
+	}
+	return s.recordVolume(ctx, b, p.key)
+}

@@ -1,0 +1,98 @@
+package server
+
+import (
+	"context"
+	"errors"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/store"
+)
+
+// DeleteVolume implements openapi.StrictServerInterface.
+func (s *Server) DeleteVolume(
+	ctx context.Context, r openapi.DeleteVolumeRequestObject,
+) (_ openapi.DeleteVolumeResponseObject, err error) {
+	q, p := r.Params, preferenceIn(ctx)
+	origin, hasOptions := deref(q.EmptiedOrigin), q.WithSnapshots != nil || q.KeepObjects != nil
+	switch {
+	case origin != "" && q.Emptied:
+		err = invalid("emptied_origin", "must be without emptied: first one, then the other")
+	case hasOptions && (origin != "" || q.Emptied || p.step):
+		err = invalid("query", "with_snapshots and keep_objects are for the whole deletion, and not for one of its steps")
+	case origin != "":
+		err = ifMatch(s.generation(), q.IfMatch, func(version *int64) error {
+			return s.store.DropOrigin(ctx, r.Volume, origin, written(version))
+		})
+	case q.Emptied:
+		err = s.endDeletion(ctx, r.Volume, q.IfMatch)
+	case p.step:
+		err = s.deletionStep(ctx, r.Volume, q.IfMatch, false)
+	case hasOptions || p.waits:
+		s.cancelCompletion(ctx, r.Volume)
+		_, err = s.runJob(ctx, p, openapi.JobRequest{
+			Kind: openapi.JobDelete, Volume: r.Volume, WithSnapshots: deref(q.WithSnapshots), KeepObjects: deref(q.KeepObjects),
+		}, false)
+	default:
+		err = s.beginDeletion(ctx, r.Volume, q.IfMatch)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return openapi.DeleteVolume204Response{}, nil
+}
+
+func (s *Server) deletionStep(ctx context.Context, volume string, etags *string, emptied bool) error {
+	return ifMatch(s.generation(), etags, func(version *int64) error {
+		return s.store.DeleteVolume(ctx, volume, written(version), emptied)
+	})
+}
+
+// beginDeletion does the first step, and leaves a job that completes the deletion. Agents leave that job alone at
+// first, because a caller of 0.9.0 does the second step itself, and may want to keep the objects. The step
+// refuses a volume with clones, which is essential: after a 204, such a caller removes all objects.
+func (s *Server) beginDeletion(ctx context.Context, volume string, etags *string) error {
+	v, err := s.store.OwnVolume(ctx, volume)
+	if err != nil {
+		return err
+	}
+	if err := s.deletionStep(ctx, v.VolumeID, etags, false); err != nil {
+		return err
+	}
+	completion := openapi.JobRequest{Kind: openapi.JobDelete, Volume: v.VolumeID, WithSnapshots: true, ByCaller: true}
+	_, err = s.runJob(context.WithoutCancel(ctx), preference{}, completion, true)
+	if errors.Is(err, store.ErrUnavailable) {
+		return err // the client repeats its request
+	}
+	return nil // the job exists; or else the caller, or the alarm volume-undeleted, sees to the rest
+}
+
+// endDeletion does the second step, unless the job of beginDeletion has been faster.
+func (s *Server) endDeletion(ctx context.Context, volume string, etags *string) error {
+	err := s.deletionStep(ctx, volume, etags, true)
+	if j := s.completionOf(volume); errors.Is(err, store.ErrNotFound) && j != nil && j.Attempts > 0 {
+		return nil
+	}
+	if err == nil {
+		s.cancelCompletion(ctx, volume)
+	}
+	return err
+}
+
+// completionOf returns a volume's newest job if that is a deletion which its creator may do itself, or nil.
+func (s *Server) completionOf(volume string) *store.Job {
+	newest, _ := s.store.View().Jobs("", 1, store.JobFilter{Volume: volume})
+	if len(newest) == 0 {
+		return nil
+	}
+	if r := job(&newest[0]).Request; r.Kind != openapi.JobDelete || !r.ByCaller {
+		return nil
+	}
+	return &newest[0]
+}
+
+// cancelCompletion cancels the job of beginDeletion, unless it has begun.
+func (s *Server) cancelCompletion(ctx context.Context, volume string) {
+	if j := s.completionOf(volume); j != nil && j.State == store.JobWaiting {
+		_, _ = s.store.CancelJob(ctx, j.JobID, false) // else its owner finds the volume gone, or deletes it
+	}
+}

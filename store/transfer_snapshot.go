@@ -1,0 +1,123 @@
+package store
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// The download of a volume's present disk reads a snapshot of its own. The server that sends it holds a
+// leased key from before the snapshot is taken. Any server deletes such a snapshot once the key is gone.
+
+const (
+	downloadPrefix = "download:"
+	// downloadTTL is how long a snapshot outlasts a server that has died during its download.
+	downloadTTL = time.Minute
+)
+
+// downloadName has a checksum, so that no snapshot that a user has named or imported counts as a download's.
+func downloadName(volumeID, random string) string {
+	sum := sha256.Sum256([]byte(volumeID + random))
+	return downloadPrefix + random + "-" + hex.EncodeToString(sum[:8])
+}
+
+func isDownloadName(volumeID, name string) bool {
+	rest, ok := strings.CutPrefix(name, downloadPrefix)
+	random, _, _ := strings.Cut(rest, "-")
+	return ok && name == downloadName(volumeID, random)
+}
+
+func downloadKey(snapshot string) string { return schema.PrefixIdem + "download/" + snapshot }
+
+// HoldDownload returns the name for the snapshot of a download. The cluster deletes that snapshot soon
+// after release is called, or after this server has died.
+//
+// Errors: ErrUnavailable.
+func (s *Store) HoldDownload(ctx context.Context, volumeID string) (snapshot string, release func(), _ error) {
+	snapshot = downloadName(volumeID, uuid.NewString()[:8])
+	call, cancel := s.call(ctx)
+	defer cancel()
+	lease, _, err := s.etcd.GrantLease(call, downloadTTL) // if it is not used, it expires
+	if err != nil {
+		return "", nil, err
+	}
+	hold := put(downloadKey(snapshot), schema.NewHeader(), clientv3.WithLease(lease))
+	if _, _, err := s.commit(call, nil, []clientv3.Op{hold}); err != nil {
+		return "", nil, err
+	}
+	held, stop := context.WithCancel(context.WithoutCancel(ctx))
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for etcd.Sleep(held, downloadTTL/6) == nil {
+			call, cancel := s.call(held)
+			_, _ = s.etcd.RenewLease(call, lease) // a download that loses its snapshot breaks
+			cancel()
+		}
+		s.etcd.RevokeLease(held, lease)
+	}()
+	return snapshot, func() { stop(); <-done }, nil
+}
+
+// sweepDownloads deletes the snapshots that downloads have left, until ctx ends.
+func (s *Store) sweepDownloads(ctx context.Context) error {
+	for etcd.Sleep(ctx, downloadTTL/2) == nil {
+		if err := s.sweepDownloadsOnce(ctx); err != nil && ctx.Err() == nil {
+			s.log.Debug("could not delete the snapshot of a download; retrying", "error", err)
+		}
+	}
+	return ctx.Err()
+}
+
+func (s *Store) sweepDownloadsOnce(ctx context.Context) (all error) {
+	for _, one := range s.view.downloadSnapshots() {
+		all = errors.Join(all, s.dropDownload(ctx, one))
+	}
+	return all
+}
+
+// dropDownload creates the job that deletes a snapshot, unless a server holds the snapshot.
+func (s *Store) dropDownload(ctx context.Context, of SnapshotOf) error {
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	es, _, err := s.read(ctx, downloadKey(of.Snapshot))
+	if err != nil || es[0].Exists() {
+		return err
+	}
+	const kind = "delete_snapshot"
+	request := json.RawMessage(schema.Encode(map[string]string{"kind": kind, "volume": of.Volume, "snapshot": of.Snapshot}))
+	_, err = s.CreateJob(asCluster(ctx), CreateJobRequest{
+		Kind: kind, Volumes: []string{of.Volume}, Snapshot: of.Snapshot, Request: request, NeedsTaker: true,
+		IdempotencyKey: of.Snapshot, // one job for all servers; after a failure, the next when the key has expired
+	})
+	return err
+}
+
+// asCluster returns the context for a job that no client has asked for. Its owner acts with an admin's rights.
+func asCluster(ctx context.Context) context.Context {
+	return caller.With(ctx, caller.Principal{Name: "graven", Roles: []caller.Role{caller.RoleAdmin}})
+}
+
+func (v *View) downloadSnapshots() (found []SnapshotOf) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	for id, row := range v.t.volumes {
+		for i := range row.snapshots {
+			if name := row.snapshots[i].Name; isDownloadName(id, name) {
+				found = append(found, SnapshotOf{id, name})
+			}
+		}
+	}
+	return found
+}
