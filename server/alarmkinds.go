@@ -163,7 +163,7 @@ var alarmKinds = []alarmRules{
 		steps: steps{do("graven operator limits", "shows --max-down: raise it if these daemons are permanently lost")},
 	},
 	{
-		kind: openapi.AlarmEtcdMemberDown, severity: warning, many: "{n} members of etcd are down",
+		kind: openapi.AlarmEtcdMemberDown, severity: warning, many: "{n} members of etcd are down or cut off",
 		steps: steps{do("journalctl -u graven-etcd -u etcd", "on the member's host: shows why")},
 	},
 	{kind: openapi.AlarmEtcdNearlyFull, severity: warning, steps: steps{

@@ -14,6 +14,8 @@ import (
 type alarm struct {
 	openapi.Alarm
 	causes []string // the daemons from whose failure it may follow
+	host   []string // the names and addresses of the host from whose failure it may follow
+	sudden bool     // a process fell silent at since, as in a power cut
 	inUse  bool     // its log has a writer
 	since  time.Time
 	place  string // the host or the store that it is about; alarms of one kind and place are one incident

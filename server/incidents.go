@@ -21,7 +21,6 @@ type incident struct {
 type grouping struct {
 	incidents []*incident
 	byDaemon  map[string]*incident // of the daemons whose failure explains other alarms
-	byHost    map[string]*incident // of the hosts that are down
 	byLog     map[aboutLog]*incident
 	byPlace   map[aboutPlace]*incident
 }
@@ -38,16 +37,14 @@ type (
 )
 
 // incidentsOf groups alarms by their causes, and returns the most serious first. daemons are sorted by ID.
-func incidentsOf(alarms []alarm, daemons []*store.Daemon, now time.Time) []openapi.Incident {
-	g := grouping{byDaemon: map[string]*incident{}, byHost: map[string]*incident{}, byLog: map[aboutLog]*incident{}, byPlace: map[aboutPlace]*incident{}}
-	for _, o := range outagesOf(daemons) {
+// managed says that `graven cluster` manages their hosts.
+func incidentsOf(alarms []alarm, daemons []*store.Daemon, managed bool, now time.Time) []openapi.Incident {
+	g := grouping{byDaemon: map[string]*incident{}, byLog: map[aboutLog]*incident{}, byPlace: map[aboutPlace]*incident{}}
+	for _, o := range outagesOf(daemons, managed) {
 		in := &incident{rules: rulesOf(openapi.AlarmDaemonDown), down: o}
 		g.incidents = append(g.incidents, in)
 		for _, d := range o.daemons {
 			g.byDaemon[d.DaemonID] = in
-		}
-		for _, host := range o.hosts {
-			g.byHost[host] = cmp.Or(g.byHost[host], in)
 		}
 	}
 	byKind := make([][]*alarm, len(alarmKinds))
@@ -97,7 +94,9 @@ func (g *grouping) causeOf(a *alarm, rules *alarmRules) *incident {
 	case openapi.AlarmDaemonDown:
 		return g.byDaemon[a.DaemonID]
 	case openapi.AlarmGatewayLost:
-		return g.byHost[a.place]
+		return cmp.Or(g.outageOf(a.host), g.first(func(in *incident) bool { return in.coincides(a) }))
+	case openapi.AlarmEtcdMemberDown:
+		return cmp.Or(g.outageOf(a.host), g.byPlace[aboutPlace{kind: openapi.AlarmNotReady}])
 	case openapi.AlarmOperatorsBraked:
 		return g.first(func(in *incident) bool { return in.down != nil || in.rules.kind == openapi.AlarmDaemonUnreachable })
 	default:
@@ -115,6 +114,20 @@ func (g *grouping) causeOf(a *alarm, rules *alarmRules) *incident {
 		}
 	}
 	return nil
+}
+
+// outageOf returns the incident in which the host with one of these names is down, or nil.
+func (g *grouping) outageOf(names []string) *incident {
+	return g.first(func(in *incident) bool { return in.down != nil && slices.ContainsFunc(names, in.down.hasHost) })
+}
+
+// coincides reports whether a process fell silent together with those of the incident. A gateway's host may have no
+// daemon, or another name than its daemon's label, so only the time tells that they have shared a power cut.
+func (in *incident) coincides(a *alarm) bool {
+	if in.down != nil {
+		return a.sudden && in.down.struckAt(a.since)
+	}
+	return a.sudden && in.own[0].sudden && together(a.since, in.own[0].since)
 }
 
 func (g *grouping) first(is func(*incident) bool) *incident {

@@ -73,7 +73,7 @@ func TestIncidents(t *testing.T) {
 			c.alarms = append(c.alarms, daemonAlarms(d)...)
 		}
 		got, alarms := "", 0
-		for _, in := range incidentsOf(c.alarms, c.daemons, now) {
+		for _, in := range incidentsOf(c.alarms, c.daemons, false, now) {
 			got += fmt.Sprintf("%s: %s\n", in.Severity, in.Text)
 			for _, n := range in.Alarms {
 				alarms += n
@@ -104,7 +104,7 @@ func TestEachKindIsTold(t *testing.T) {
 			if k.kind == openapi.AlarmDaemonDown {
 				continue
 			}
-			all := incidentsOf(alarms, nil, time.Now())
+			all := incidentsOf(alarms, nil, false, time.Now())
 			if len(all) != 1 || all[0].Cause == "" || len(all[0].Steps) == 0 || strings.Contains(fmt.Sprint(all[0].Text, all[0].Steps[0].Command, all[0].Steps[0].Purpose), "{") ||
 				all[0].Volumes.Count != n || len(all[0].Volumes.Names) != min(n, maxNames) {
 				t.Errorf("%d of %s: %+v", n, k.kind, all)

@@ -60,16 +60,51 @@ func (in *incident) tell(now time.Time) openapi.Incident {
 	}
 	out.Daemons, out.Volumes, out.Logs = daemons.names(), volumes.names(), logs.names()
 	var since time.Time
-	if o := in.down; o != nil {
-		out.Cause, out.Where, out.Steps, since = o.cause, o.where, o.steps(out.Severity, volumes.first(lostGateway)), o.since
+	if in.down != nil {
+		since = in.describeOutage(&out)
 	} else {
 		since = in.describe(&out)
 	}
 	if in.down != nil || in.isAboutStore() || in.own[0].LogID == "" { // else the cause names the logs or volumes
-		out.Effect = effectText(volumes, logs, in.rules.kind != openapi.AlarmOperatorsBraked && out.Alarms[string(openapi.AlarmOperatorsBraked)] > 0)
+		out.Effect = effectText(volumes, logs, in.sideEffects(out.Alarms))
 	}
 	out.Since = instant(since)
 	out.Text = out.Sentence(now, time.UTC)
+	return out
+}
+
+// describeOutage is describe for daemons that are down.
+func (in *incident) describeOutage(out *openapi.Incident) (since time.Time) {
+	o, volume := in.down, ""
+	lost := slices.DeleteFunc(slices.Clone(in.followed), func(a *alarm) bool {
+		return a.Kind != openapi.AlarmGatewayLost
+	})
+	if len(lost) > 0 {
+		volume = lost[0].Volume
+	}
+	if others := slices.DeleteFunc(placesOf(lost), o.hasHost); len(others) > 0 {
+		out.Detail = "gateways on " + some(others) + " were lost at the same time"
+	}
+	out.Cause, out.Where, out.Steps = o.cause, o.where, o.steps(out.Severity, volume)
+	return o.since
+}
+
+func placesOf(alarms []*alarm) (places []string) {
+	for _, a := range alarms {
+		places = append(places, a.place)
+	}
+	slices.Sort(places)
+	return slices.Compact(places)
+}
+
+// sideEffects says what the incident does to the control plane. alarms counts its alarms by kind.
+func (in *incident) sideEffects(alarms map[string]int) (out []string) {
+	if n := alarms[string(openapi.AlarmEtcdMemberDown)]; n > 0 && in.down != nil {
+		out = append(out, counting(n, "%d member of etcd is down", "%d members of etcd are down"))
+	}
+	if in.rules.kind != openapi.AlarmOperatorsBraked && alarms[string(openapi.AlarmOperatorsBraked)] > 0 {
+		out = append(out, "automatic repair is stopped")
+	}
 	return out
 }
 
@@ -83,7 +118,7 @@ func (in *incident) describe(out *openapi.Incident) (since time.Time) {
 	if first.Kind == openapi.AlarmStoreDisk && first.place == failedDisk {
 		one, many = "the disk for volumes of daemon {daemon} has failed", "{n} disks for volumes have failed"
 	} else {
-		out.Where = first.place
+		out.Where = some(placesOf(in.own))
 	}
 	fill := strings.NewReplacer("{daemon}", first.DaemonID, "{volume}", first.Volume, "{log}", first.Log, "{n}", strconv.Itoa(len(in.own)), "{place}", first.place)
 	switch {
@@ -140,7 +175,7 @@ func (t touched) first(e effect) (first string) {
 }
 
 // effectText returns something like "10 volumes wait, 3 logs are degraded".
-func effectText(volumes, logs touched, braked bool) string {
+func effectText(volumes, logs touched, others []string) string {
 	var parts []string
 	for e := failing; e <= replacing; e++ {
 		for i, t := range []touched{volumes, logs} {
@@ -159,10 +194,7 @@ func effectText(volumes, logs touched, braked bool) string {
 			}
 		}
 	}
-	if braked {
-		parts = append(parts, "automatic repair is stopped")
-	}
-	return strings.Join(parts, ", ")
+	return strings.Join(append(parts, others...), ", ")
 }
 
 // subject returns "volume v1" or "3 volumes".

@@ -32,6 +32,7 @@ func TestWhetherAHostMayGoDown(t *testing.T) {
 		{"up up up", "", 1, true},
 		{"up unknown unknown", "", 1, true},
 		{"up up down", "", 0, false},
+		{"up up leaderless", "", 0, false},
 		{"up down down", "", 0, false},
 		{"up up up up down", "", 1, false},
 		{"unknown unknown unknown", openapi.AlarmNotReady, 0, false},

@@ -83,6 +83,13 @@ func (m *managers) excuse(now time.Time) {
 	m.since, m.silent = now, false
 }
 
+// exist reports whether `graven cluster` manages the hosts.
+func (m *managers) exist() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.revision != 0
+}
+
 // alarms returns an alarm for each host with a problem. daemons are all daemons.
 func (m *managers) alarms(daemons []*store.Daemon) (out []alarm) {
 	m.mu.Lock()

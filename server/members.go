@@ -21,7 +21,7 @@ func etcdStatus(members []store.EtcdMember, ready bool) *openapi.EtcdStatus {
 		if m.State != store.EtcdMemberLearner {
 			voters++
 		}
-		if m.State == store.EtcdMemberDown {
+		if m.State == store.EtcdMemberDown || m.State == store.EtcdMemberLeaderless {
 			down++
 		}
 	}
@@ -33,8 +33,18 @@ func etcdStatus(members []store.EtcdMember, ready bool) *openapi.EtcdStatus {
 
 func memberAlarms(members []store.EtcdMember) (out []alarm) {
 	for _, m := range members {
-		if m.State == store.EtcdMemberDown {
-			out = append(out, newAlarm(openapi.AlarmEtcdMemberDown, "etcd's member "+m.Name+" is down, or is cut off from the majority"))
+		switch m.State {
+		case store.EtcdMemberDown:
+			a := newAlarm(openapi.AlarmEtcdMemberDown, "etcd's member "+m.Name+" is down, or can't be reached")
+			a.host = []string{m.Name}
+			if u, err := url.Parse(m.URL); err == nil {
+				a.host = append(a.host, u.Hostname())
+			}
+			out = append(out, a)
+		case store.EtcdMemberLeaderless:
+			text := "etcd's member " + m.Name + " runs, but reaches no majority"
+			out = append(out, newAlarm(openapi.AlarmEtcdMemberDown, text))
+		default:
 		}
 	}
 	return out

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gravenio/graven/openapi"
@@ -15,6 +16,8 @@ const (
 	outageGap = 10 * time.Minute
 	// mostOutages is how many are told apart. The oldest one has all that went down before.
 	mostOutages = 4
+	// sameMoment is how far apart the leases of processes may expire that have ended together.
+	sameMoment = time.Minute
 )
 
 // hosts counts the daemons of each host.
@@ -52,19 +55,19 @@ type outage struct {
 	hosts        []string        // of these, that have no daemon left
 	since        time.Time
 	cause, where string
+	managed      bool // by `graven cluster`
 }
 
 // outagesOf returns the newest outage first. all is sorted by ID.
-func outagesOf(all []*store.Daemon) (out []*outage) {
+func outagesOf(all []*store.Daemon, managed bool) (out []*outage) {
 	down := slices.DeleteFunc(slices.Clone(all), func(d *store.Daemon) bool { return d.State != store.DaemonDown })
 	if len(down) == 0 {
 		return nil
 	}
-	wentDown := func(d *store.Daemon) time.Time { return cmp.Or(d.DownSince, d.LastSeen) }
 	slices.SortFunc(down, func(a, b *store.Daemon) int { return wentDown(b).Compare(wentDown(a)) })
 	for _, d := range down {
 		if n := len(out); n == 0 || n < mostOutages && out[n-1].since.Sub(wentDown(d)) >= outageGap {
-			out = append(out, &outage{})
+			out = append(out, &outage{managed: managed})
 		}
 		o := out[len(out)-1]
 		o.daemons, o.since = append(o.daemons, d), wentDown(d)
@@ -74,6 +77,27 @@ func outagesOf(all []*store.Daemon) (out []*outage) {
 		o.describe(all)
 	}
 	return out
+}
+
+func wentDown(d *store.Daemon) time.Time { return cmp.Or(d.DownSince, d.LastSeen) }
+
+func together(a, b time.Time) bool { return !a.IsZero() && a.Sub(b).Abs() < sameMoment }
+
+// hasHost reports whether a name, with or without its domain, or an address is that of a host of the outage.
+func (o *outage) hasHost(name string) bool {
+	short, _, _ := strings.Cut(name, ".")
+	return name != "" && slices.ContainsFunc(o.daemons, func(d *store.Daemon) bool {
+		host := hostLabel(d)
+		is := strings.EqualFold(host, name) || strings.EqualFold(host, short) || d.DaemonID == name || d.TCPAddr == name
+		return is && slices.Contains(o.hosts, host)
+	})
+}
+
+// struckAt reports whether a host of the outage fell silent at about this time.
+func (o *outage) struckAt(t time.Time) bool {
+	return slices.ContainsFunc(o.daemons, func(d *store.Daemon) bool {
+		return !d.Stopped && together(t, wentDown(d)) && slices.Contains(o.hosts, hostLabel(d))
+	})
 }
 
 // describe says what is down: hosts, unless one of them has a daemon left.
@@ -133,7 +157,11 @@ func (o *outage) steps(severity openapi.Severity, lost string) steps {
 		out = append(out, do("graven volume takeover "+lost, "on another host, to start its guest there"))
 	}
 	if severity != critical { // else it is refused
-		out = append(out, do("graven daemon rm "+o.daemons[0].DaemonID+" --lost", "only if it will never return"))
+		remove := "graven daemon rm "
+		if o.managed { // it takes a daemon's ID for the host, and also frees the host's seat in etcd
+			remove = "graven cluster remove "
+		}
+		out = append(out, do(remove+o.daemons[0].DaemonID+" --lost", "only if it will never return"))
 	}
 	return out
 }

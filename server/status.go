@@ -85,6 +85,7 @@ const (
 type survey struct {
 	snapshot
 	ready   bool
+	managed bool // by `graven cluster`
 	volumes store.VolumeSummary
 	found   []alarm
 	// neededHost is that of [store.Redundancy].
@@ -94,6 +95,7 @@ type survey struct {
 func (s *Server) survey(now time.Time) *survey {
 	view, ready := s.store.View(), s.store.Ready()
 	all := &survey{snapshot: s.snapshots.of(view), ready: ready == nil, volumes: view.SumVolumes()}
+	all.managed = s.managers.exist()
 	safety := view.Redundancy()
 	unavailable, weak := copyAlarms(safety.Weak)
 	var flapping []alarm
@@ -116,9 +118,9 @@ func (s *Server) survey(now time.Time) *survey {
 
 func (s *survey) incidents(now time.Time) []openapi.Incident {
 	if s.daemons[store.DaemonDown] == 0 {
-		return incidentsOf(s.found, nil, now)
+		return incidentsOf(s.found, nil, s.managed, now)
 	}
-	return incidentsOf(s.found, s.members, now)
+	return incidentsOf(s.found, s.members, s.managed, now)
 }
 
 func (s *survey) countVolumes() *openapi.VolumeCounts {

@@ -49,6 +49,7 @@ func gatewayAlarm(v *store.Volume) []alarm {
 		}
 		a = volumeAlarm(openapi.AlarmGatewayLost, v, "its gateway on host %s %s", g.Host, how)
 		a.since, a.place, a.reason = g.Since, g.Host, "the gateway "+how
+		a.host, a.sudden = []string{g.Host}, !g.Stopped && !g.Connected
 	case r != nil && r.UnstoredBytes > 0 && v.Log.Writer == nil && v.Publication == nil && v.State != store.VolumeDeleting:
 		a = volumeAlarm(openapi.AlarmVolumeUnstored, v, "it has no gateway, and %d bytes of its writes are only in its log; the next gateway stores them", r.UnstoredBytes)
 		a.since, a.reason = r.At, r.StoreError
@@ -94,7 +95,10 @@ func publicationAlarms(v *store.Volume) (out []alarm) {
 	}
 	if why := v.Publication.Problem; why != "" {
 		a := volumeAlarm(openapi.AlarmPublicationDown, v, "it is published, and has no gateway: %s", why)
-		a.reason = why
+		a.reason, a.causes = why, []string{v.Publication.DaemonID}
+		if unavailable, _ := logAlarms(&v.Log); len(unavailable) > 0 {
+			a.causes = append(a.causes, unavailable[0].causes...)
+		}
 		out = append(out, a)
 	}
 	for _, name := range v.Clients.Active() {

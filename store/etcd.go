@@ -44,6 +44,8 @@ const (
 	EtcdMemberDown    = etcd.MemberDown
 	EtcdMemberLearner = etcd.MemberLearner
 	EtcdMemberUnknown = etcd.MemberUnknown
+	// EtcdMemberLeaderless runs, but reaches no majority.
+	EtcdMemberLeaderless = etcd.MemberLeaderless
 )
 
 // StartEmbedded starts etcd in the folder, which it creates if necessary, and returns when etcd

@@ -57,5 +57,5 @@ func TestMembersWithoutAMajority(t *testing.T) {
 	if now := s.ConfirmedEtcdMembers(t.Context()); now[0].State != EtcdMemberDown || now[1].State != EtcdMemberDown {
 		t.Errorf("members that have ended are %+v", now)
 	}
-	awaitMembers(t, s, EtcdMemberDown, EtcdMemberDown, EtcdMemberDown)
+	awaitMembers(t, s, EtcdMemberDown, EtcdMemberDown, EtcdMemberLeaderless)
 }

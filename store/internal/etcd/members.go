@@ -20,6 +20,8 @@ const (
 	MemberDown    MemberState = "down"
 	MemberLearner MemberState = "learner" // it has no vote yet
 	MemberUnknown MemberState = "unknown" // no endpoint of the client names it
+	// MemberLeaderless runs, but reaches no majority.
+	MemberLeaderless MemberState = "leaderless"
 )
 
 // Member is a member of etcd.
@@ -80,8 +82,11 @@ func (c *Client) Confirm(ctx context.Context, members []Member) []Member {
 
 // stateAt returns MemberUp if a member answers and has a leader.
 func (c *Client) stateAt(ctx context.Context, url string) MemberState {
-	if status, err := c.client.Status(ctx, url); err != nil || status.Leader == 0 {
+	switch status, err := c.client.Status(ctx, url); {
+	case err != nil:
 		return MemberDown
+	case status.Leader == 0:
+		return MemberLeaderless
 	}
 	return MemberUp
 }

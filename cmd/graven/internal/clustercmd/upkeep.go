@@ -2,6 +2,7 @@ package clustercmd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
@@ -28,11 +29,22 @@ func upkeepRows(t *ui.Table, s *openapi.Status) {
 		return
 	}
 	t.Row("etcd", ui.Printable(etcdText(s.Etcd)))
-	if m := s.Maintenance; m != nil && m.Safe {
-		t.Row("maintenance", "one host may go down")
-	} else if m != nil {
-		t.Row("maintenance", "wait: "+ui.Printable(m.Reason))
+	if s.Maintenance != nil {
+		t.Row("maintenance", maintenanceVerdict(s.Maintenance, s.InMaintenance))
 	}
+}
+
+// maintenanceVerdict says which host may go down. A host in maintenance may do so at any time, so no other host may.
+func maintenanceVerdict(m *openapi.Maintenance, in []openapi.MaintainedDaemon) string {
+	switch {
+	case !m.Safe:
+		return "wait: " + ui.Printable(m.Reason)
+	case len(in) == 0:
+		return "one host may go down"
+	case slices.ContainsFunc(in, func(d openapi.MaintainedDaemon) bool { return d.Host != in[0].Host }):
+		return "wait: several hosts are in maintenance"
+	}
+	return "only the host in maintenance may go down"
 }
 
 func versionText(v openapi.VersionCount) string {
@@ -50,13 +62,13 @@ func etcdText(e *openapi.EtcdStatus) string {
 	count := map[string]int{}
 	for _, m := range e.Members {
 		count[m.State]++
-		if m.State == "down" || m.State == "learner" {
+		if m.State == "down" || m.State == "leaderless" || m.State == "learner" {
 			m.Name += " (" + m.State + ")"
 		}
 		names = append(names, m.Name)
 	}
 	text := words.List(names)
-	if 2*count["down"] >= len(e.Members)-count["learner"] {
+	if 2*(count["down"]+count["leaderless"]) >= len(e.Members)-count["learner"] {
 		return text + "; no majority: served volumes go on, but none can be created, opened or changed"
 	}
 	if e.Tolerates > 0 {
