@@ -30,7 +30,7 @@ func complete(a *ui.App, root *cobra.Command) {
 	ui.VisitCommands(root, func(c *cobra.Command) {
 		_, args, _ := strings.Cut(c.Use, " ")
 		first, _, _ := strings.Cut(args, " ")
-		c.ValidArgsFunction = completeArgs(a, c, first)
+		c.ValidArgsFunction = completeArgs(a, c, strings.Trim(first, "[]."))
 		for _, set := range []*pflag.FlagSet{c.Flags(), c.PersistentFlags()} {
 			set.VisitAll(func(f *pflag.Flag) {
 				if complete := completeFlag(a, c, f); complete != nil {

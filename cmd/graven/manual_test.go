@@ -39,7 +39,7 @@ func TestManualNamesRealCommands(t *testing.T) {
 	if found < 300 {
 		t.Errorf("only %d commands were found", found)
 	}
-	for _, wrong := range []string{"volume clone v1", "volume rm v1 --force", "volumes ls"} {
+	for _, wrong := range []string{"volume twin v1", "volume rm v1 --force", "volumes ls"} {
 		if checkCommandLine(wrong) == nil {
 			t.Errorf("graven %s passes", wrong)
 		}

@@ -11,10 +11,8 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/internal/image"
 	"github.com/gravenio/graven/volume/nbd"
 	"github.com/gravenio/graven/volume/rbddiff"
@@ -39,8 +37,8 @@ type ExportResult struct {
 	DataBytes      int64
 }
 
-// Export writes a snapshot, or its changes since an older snapshot. If a gateway serves the volume,
-// that gateway must run on this host, unless the volume is published.
+// Export writes a snapshot, or its changes since an older snapshot. It reads from the volume's gateway
+// if that runs on this host, and otherwise from the store.
 func (m *Manager) Export(ctx context.Context, name SnapshotName, out io.Writer, o ExportOptions) (_ *ExportResult, err error) {
 	defer classify(ctx, &err)
 	if o.Raw && (o.From != "" || o.Checked) {
@@ -50,18 +48,11 @@ func (m *Manager) Export(ctx context.Context, name SnapshotName, out io.Writer, 
 	if e.target, err = findTarget(ctx, m.begin(), name.Volume); err != nil {
 		return nil, err
 	}
-	e.reads = true
 	if e.ids, err = e.lookUp(ctx); err != nil {
 		return nil, err
 	}
 	var copied atomic.Uint64
-	read := e.read
-	if e.volume.Publication != nil {
-		read = func(ctx context.Context, f func(context.Context, image.Snapshot) error) error {
-			return e.readStored(ctx, m, f)
-		}
-	}
-	err = read(ctx, func(ctx context.Context, s image.Snapshot) error {
+	err = e.read(ctx, m, func(ctx context.Context, s image.Snapshot) error {
 		defer e.Feedback.Track(feedback.Export, func() feedback.Progress {
 			done := copied.Load()
 			return feedback.Progress{Text: words.Size(done) + " exported", Done: int64(done)}
@@ -109,9 +100,9 @@ func (e *exporter) lookUp(ctx context.Context) (ids rbddiff.Check, err error) {
 	return ids, err
 }
 
-// read calls f with the snapshot: from the volume's gateway on this host, or from the volume, which this process opens.
-func (e *exporter) read(ctx context.Context, f func(ctx context.Context, s image.Snapshot) error) error {
-	if e.volume.State == openapi.VolumeServed {
+// read calls f with the snapshot: from the volume's gateway on this host, or from the store.
+func (e *exporter) read(ctx context.Context, m *Manager, f func(ctx context.Context, s image.Snapshot) error) error {
+	if e.volume.State == openapi.VolumeServed && e.volume.Publication == nil {
 		c, err := e.connect(ctx)
 		if err == nil {
 			return e.readServed(ctx, c, f)
@@ -120,25 +111,14 @@ func (e *exporter) read(ctx context.Context, f func(ctx context.Context, s image
 			return err
 		}
 	}
-	return e.open(ctx, "", func(v *volume.Volume) error {
-		s, err := v.OpenSnapshot(ctx, e.to)
-		if err != nil {
-			return e.explain(err, e.to)
-		}
-		defer s.Close()
-		if e.from != "" && !slices.Contains(s.Older(), e.from) {
-			return e.notOlder()
-		}
-		e.ids = rbddiff.Check{From: gateway.SnapshotNamed(v, e.from).ID, To: gateway.SnapshotNamed(v, e.to).ID}
-		return f(ctx, s)
-	})
+	return e.readStored(ctx, m, f)
 }
 
 // readStored calls f with the snapshot as the store has it.
 func (e *exporter) readStored(ctx context.Context, m *Manager, f func(ctx context.Context, s image.Snapshot) error) error {
 	s, err := m.OpenSnapshot(ctx, SnapshotName{e.volume.VolumeID, format.ID(e.ids.To).String()})
 	if err != nil {
-		return err
+		return e.pointToGateway(err)
 	}
 	defer func() { _ = s.Close() }() // it never fails
 	if s.base = e.from; e.from != "" && !slices.Contains(s.older, e.from) {
@@ -180,4 +160,12 @@ func exportCutOff(request, open error) error {
 func (e *exporter) notOlder() error {
 	return fault.WithHint(fault.Infer(fmt.Errorf("snapshot %s of volume %s is not older than %s", e.from, e.volume.Name, e.to), ErrInvalid),
 		"`graven volume snapshot ls %s` lists them, the oldest first", e.volume.Name)
+}
+
+// pointToGateway adds the other way to the error of a store that this host can't read.
+func (e *exporter) pointToGateway(err error) error {
+	if w := e.volume.Log.Writer; w != nil && e.volume.State == openapi.VolumeServed {
+		return fault.WithHint(err, "run the command on a host that reaches the store, such as %s", w.Host)
+	}
+	return err
 }

@@ -52,7 +52,7 @@ func (e *exporter) dial(ctx context.Context, paths []string) (net.Conn, error) {
 		}
 		conn, err := (&net.Dialer{}).DialContext(ctx, "unix", path)
 		switch {
-		case errors.Is(err, fs.ErrNotExist):
+		case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission) && e.socket == "":
 			continue
 		case errors.Is(err, syscall.ECONNREFUSED):
 			crashed = true
@@ -62,12 +62,12 @@ func (e *exporter) dial(ctx context.Context, paths []string) (net.Conn, error) {
 		}
 		return conn, nil
 	}
-	if w := e.volume.Log.Writer; w != nil && !crashed {
+	if w := e.volume.Log.Writer; w != nil && !crashed && e.socket != "" {
 		if w.Name == apicall.CommandWriter {
 			return nil, gateway.InCommand(&e.volume)
 		}
 		err := gateway.InUsef("volume %s is served by %s, and has no socket at %s", e.volume.Name, words.Writer(w), paths[0])
-		return nil, fault.WithHint(err, "run the command on that host, and name the gateway's socket with --socket if it has another one")
+		return nil, fault.WithHint(err, "run the command on that host, or without --socket to read from the store")
 	}
 	return nil, errNoGateway
 }

@@ -45,7 +45,11 @@ func TestExportFindsItsGateway(t *testing.T) {
 		if err == nil {
 			_ = conn.Close()
 		}
-		if _, err := e.dial(t.Context(), []string{first}); err == nil || errors.Is(err, errNoGateway) != (first == stale) {
+		if _, err := e.dial(t.Context(), []string{first}); !errors.Is(err, errNoGateway) {
+			t.Errorf("only %s, as the usual socket: %v", first, err)
+		}
+		named := exporter{target: e.target, socket: first}
+		if _, err := named.dial(t.Context(), []string{first}); err == nil || errors.Is(err, errNoGateway) != (first == stale) {
 			t.Errorf("only %s: %v", first, err)
 		}
 	}

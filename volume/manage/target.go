@@ -30,7 +30,6 @@ type target struct {
 	volume openapi.Volume
 
 	// These say how the volume is opened.
-	reads    bool          // to read a snapshot; other clients may change snapshots meanwhile
 	rewrites bool          // to change the disk's contents
 	upgrades bool          // with snapshotFormat at least
 	frees    time.Duration // garbage is collected for this time after a change, beyond freeTime
@@ -63,12 +62,7 @@ func (c *target) openGateway(ctx context.Context, rolledBackTo string, change fu
 		if c.upgrades && hasOldFormat(&g.Record) {
 			c.Feedback.Infof("Volume %s now has the format that snapshots need. Releases before 0.3.0 can't serve it any more.", g.Record.Name)
 		}
-		var stop func()
-		if c.reads {
-			stop = g.RunTasks(ctx)
-		} else {
-			stop = wait.Background(ctx, g.Reporter.Run) // objects that a long import overwrites are deleted after its reports
-		}
+		stop := wait.Background(ctx, g.Reporter.Run) // objects that a long import overwrites are deleted after its reports
 		err := change(g)
 		stop()
 		if err == nil {
@@ -78,7 +72,7 @@ func (c *target) openGateway(ctx context.Context, rolledBackTo string, change fu
 				c.Logger.Warn("the control plane does not know of this yet; the volume's next gateway reports it", "err", rerr)
 			}
 		}
-		if err == nil && !c.reads && g.Volume.Size() == BlockSize {
+		if err == nil && g.Volume.Size() == BlockSize {
 			g.Tidy(ctx, emptiedTime)
 		} else if err == nil {
 			g.Tidy(ctx, freeTime+c.frees)

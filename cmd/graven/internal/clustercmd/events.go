@@ -138,7 +138,7 @@ func journalSubject(j *openapi.JournalEntry) string {
 }
 
 func journalDetail(j *openapi.JournalEntry) string {
-	text := j.Detail
+	text := words.InUnits(j.Detail)
 	for _, g := range j.GivenUp {
 		text += fmt.Sprintf("; gave up replica %s: %s", g.ReplicaID, g.Detail)
 	}

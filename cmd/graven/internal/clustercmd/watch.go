@@ -240,7 +240,8 @@ func eventText(e *openapi.Event) string {
 		return string(e.Kind) + " " + e.ID + " deleted"
 	case e.Daemon != nil:
 		d := e.Daemon
-		return fmt.Sprintf("daemon %s %s, %s free, %d replicas", d.DaemonID, d.State, words.Size(d.FreeBytes), d.ReplicaCount)
+		return fmt.Sprintf("daemon %s %s, %s free, %s", d.DaemonID, d.State, words.Size(d.FreeBytes),
+			words.Count(uint64(d.ReplicaCount), "replica"))
 	case e.Log != nil:
 		l := e.Log
 		text := "log " + l.Name + " " + string(l.State) + ", epoch " + strconv.FormatInt(l.Epoch, 10) + ", replicas " + ui.ReplicaText(l.Replicas)

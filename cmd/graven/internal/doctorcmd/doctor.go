@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -83,6 +84,9 @@ func (d *doctor) show(all bool) error {
 			}
 		}
 	})
+	if !slices.ContainsFunc(d.checks, func(c doctorCheck) bool { return c.State != checkOK }) && d.Output != ui.OutputJSON {
+		ui.Note(d.Err, "All is well: %s passed.", words.Count(uint64(len(d.checks)), "check")) // scripts expect no output
+	}
 	if failed > 0 {
 		err = errors.Join(err, fmt.Errorf("%s of %d must be repaired", words.Count(uint64(failed), "check"), len(d.checks)))
 	}
@@ -102,10 +106,10 @@ RDMA. ` + "`graven doctor server`" + ` and ` + "`graven doctor agent`" + ` check
 or an agent needs. All read the same flags, variables and settings file as the
 program that they check, and change nothing.
 
-The command prints what needs attention, or else nothing; -v and -o json show
-all checks. Limits are those of the shell: a systemd unit can have others. Run
-it as the program's user, since root can read every file. The exit status is 1
-if something must be repaired.`,
+The command prints what needs attention, or else "All is well" on standard
+error; -v and -o json show all checks. Limits are those of the shell: a systemd
+unit can have others. Run it as the program's user, since root can read every
+file. The exit status is 1 if something must be repaired.`,
 		Example: `  graven doctor
   graven doctor server --config server.yaml
   graven doctor agent --config agent.yaml -v`,

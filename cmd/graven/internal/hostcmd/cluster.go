@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
@@ -29,7 +30,7 @@ hosts that have systemd and Graven's package. The hosts then run etcd, API
 servers and agents with TLS, renew their certificates, and save etcd daily.
 See docs/operate/deployment.md.`,
 		c.newInit(), c.newAdd(), c.newJoin(), c.newLs(), c.newSet(), c.newDisk(), c.newMaintenance(),
-		c.newRemove(), c.newLeave(), c.newBackup(), c.newRestore())
+		c.newRemove(), c.newLeave(), c.newBackup(), c.newRestore(), ui.SameAs(clustercmd.NewStatus(a), "status"))
 }
 
 // onHost returns the function of a command that works on this host.

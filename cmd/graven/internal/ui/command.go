@@ -2,6 +2,7 @@ package ui
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,6 +23,22 @@ func Group(use, short, long string, subs ...*cobra.Command) *cobra.Command {
 	}
 	cmd.Example = strings.TrimSuffix(cmd.Example, "\n")
 	cmd.AddCommand(subs...)
+	return cmd
+}
+
+// AddTitled adds commands that help lists under a title.
+func AddTitled(parent *cobra.Command, title string, commands ...*cobra.Command) {
+	parent.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+	for _, c := range commands {
+		c.GroupID = title
+	}
+	parent.AddCommand(commands...)
+}
+
+// SameAs prepares a second instance of a command for another place in the tree, where users look for it.
+// Its help points to the first instance, whose path is original.
+func SameAs(cmd *cobra.Command, original string) *cobra.Command {
+	cmd.Long, cmd.Example = fmt.Sprintf("%s. This is `graven %s`.", cmd.Short, original), ""
 	return cmd
 }
 
@@ -66,5 +83,12 @@ func Exactly(names ...string) cobra.PositionalArgs {
 			}
 		}
 		return nil
+	}
+}
+
+// OneOrMore requires at least one argument.
+func OneOrMore(name string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		return Exactly(slices.Repeat([]string{name}, max(1, len(args)))...)(cmd, args)
 	}
 }

@@ -69,8 +69,9 @@ func reportDetails(w io.Writer, p *openapi.Problem) {
 		}
 	}
 	if c := p.Placement; c != nil {
-		fmt.Fprintf(w, "  %d replicas requested; %d of %d daemons qualify, in %d failure domains; rule not met: %s\n",
-			c.Replicas, c.Eligible, c.Daemons, c.Domains, c.Rule)
+		fmt.Fprintf(w, "  %s requested; %d of %s qualify, in %s; rule not met: %s\n",
+			words.Count(uint64(c.Replicas), "replica"), c.Eligible, words.Count(uint64(c.Daemons), "daemon"),
+			words.Count(uint64(c.Domains), "failure domain"), c.Rule)
 		for _, rule := range slices.Sorted(maps.Keys(c.Removed)) {
 			fmt.Fprintf(w, "  excluded by rule %s: %d\n", rule, c.Removed[rule])
 		}

@@ -24,7 +24,7 @@ func TestProblemsAreExplained(t *testing.T) {
 				Rule: "media", Replicas: 3, Daemons: 4, Eligible: 1, Domains: 1, Removed: map[string]int{"media": 2, "down": 1},
 			}},
 			ExitFailed,
-			[]string{"3 replicas requested; 1 of 4 daemons qualify, in 1 failure domains; rule not met: media", "excluded by rule down: 1", "excluded by rule media: 2", "hint: "},
+			[]string{"3 replicas requested; 1 of 4 daemons qualify, in 1 failure domain; rule not met: media", "excluded by rule down: 1", "excluded by rule media: 2", "hint: "},
 		},
 		{
 			openapi.Problem{Type: openapi.ProblemLogInUse, Title: "in use", Writer: &openapi.Writer{Host: "h1", PID: 12, Epoch: 3}},

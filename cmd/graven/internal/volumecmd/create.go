@@ -222,5 +222,8 @@ func copiesPlace(v *openapi.Volume) string {
 	for i := range v.Copies {
 		hosts[i] = v.Copies[i].DaemonID
 	}
-	return fmt.Sprintf("%d copies, on the disks of %s", len(hosts), strings.Replace(strings.Join(hosts, " and "), " and ", ", ", max(0, len(hosts)-2)))
+	if len(hosts) == 1 {
+		return "1 copy, on the disk of " + hosts[0]
+	}
+	return fmt.Sprintf("%d copies, on the disks of %s", len(hosts), words.List(hosts))
 }

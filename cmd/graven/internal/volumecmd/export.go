@@ -36,9 +36,8 @@ so that an import refuses it if it is damaged or is an increment of another
 volume. ` + "`rbd import-diff`" + ` reads such a file, and checks nothing.
 
 The snapshot is read from the volume's gateway if that runs on this host, and
-from the store if that gateway ends or the volume is migrated meanwhile. A
-volume that no gateway serves is opened for this, so its store must be reachable
-from this host.`,
+otherwise from the store. So the command works on any host that reaches the
+store, and gateways can start, stop and migrate meanwhile.`,
 		Example: `  graven volume export v1@mon --checked --out mon.diff
   graven volume export v1@tue --checked --from mon --out tue.diff
   graven volume export v1@tue --checked --from mon | graven volume import v2

@@ -16,12 +16,14 @@ import (
 // afterInterruption says, by command, what to do when that was interrupted and has no better advice; read-only.
 var afterInterruption = map[string]string{
 	"volume create":            "repeat the command unless `graven volume ls` lists the volume",
+	"volume clone":             "repeat the command unless `graven volume ls` lists the volume",
+	"volume rollback":          "repeat the command: the disk is either as before or rolled back",
 	"volume import":            "repeat the command",
 	"volume export":            "the export is incomplete, and --out has made no file: repeat the command",
 	"volume check":             "not all was read, and nothing was changed: repeat the command",
 	"volume move":              "the volume is usable: repeat the command to complete the move",
 	"volume rm":                "repeat the command if `graven volume ls` still lists the volume: a deletion that has begun can't be undone",
-	"volume resize":            "repeat the command: the disk has the old size or the new one, and what lies beyond a smaller one may be lost already",
+	"volume resize":            "repeat the command, with the whole size instead of +SIZE: the disk has the old size or the new one, and what lies beyond a smaller one may be lost already",
 	"volume recover":           "repeat the command, without --new-log if it has replaced the log already",
 	"volume adopt":             "repeat the command",
 	"volume upgrade":           "repeat the command",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -26,7 +27,8 @@ func newResize(a *ui.App) *cobra.Command {
 		Use:   "resize NAME SIZE",
 		Short: "Grow or shrink a volume",
 		Long: `Grow a volume, even while it is in use. The new space reads as zeroes. Then
-enlarge the partition and the file system in the guest.
+enlarge the partition and the file system in the guest. A SIZE that begins with
++ is added to the present size, again each time that you run the command.
 
 Clients that connect from then on see the new size. To tell a running guest, run
 the command on its host, with --qmp or --domain; a guest that libvirt has
@@ -42,6 +44,7 @@ volume's gateway.
 A volume that no gateway serves is opened for this, so its store must be
 reachable from this host.`,
 		Example: `  graven volume resize v1 20GiB
+  graven volume resize v1 +10GiB
   graven volume resize v1 20GiB --qmp /run/vm1.qmp
   graven volume resize v1 20GiB --domain vm1
   graven volume resize v1 10GiB --shrink
@@ -56,7 +59,8 @@ reachable from this host.`,
 	var job jobFlags
 	job.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		to, err := parseVolumeSize(args[1])
+		size, adds := strings.CutPrefix(strings.TrimSpace(args[1]), "+")
+		to, err := parseVolumeSize(size)
 		if err != nil {
 			return err
 		}
@@ -70,6 +74,12 @@ reachable from this host.`,
 		v, err := m.Find(cmd.Context(), args[0])
 		if err != nil {
 			return err
+		}
+		if adds {
+			to += v.SizeBytes
+			if err := limits.CheckVolumeSize("the new size", to); err != nil {
+				return err
+			}
 		}
 		r := resizing{a, m.WithJobs(), v, to, vm, job}
 		switch {
@@ -156,7 +166,9 @@ func (r resizing) grow(ctx context.Context) error {
 	case device != "":
 		ui.Note(r.Err, "%s has the new size. Now enlarge its file system.", device)
 	case done.Served:
-		ui.Note(r.Err, "Clients that connect from now on see the new size. To tell a running guest, repeat the command on its host with --qmp or --domain: QEMU learns a size only when it connects.")
+		ui.Note(r.Err, "Clients that connect from now on see the new size. To tell a running guest, "+
+			"run `graven volume resize %s %s` on its host with --qmp or --domain: QEMU learns a size only when it connects.",
+			v.Name, words.FlagSize(r.to))
 	}
 	return nil
 }

@@ -28,6 +28,10 @@ func TestResizeErrors(t *testing.T) {
 		{"v1 512MiB --shrink", true, ui.ExitUsage, "or with --yes"},
 		{"v2 2GiB", false, ui.ExitFailed, "`graven volume ls` lists the volumes"},
 		{"v1 2GiB", false, ui.ExitOK, "QEMU learns a size only when it connects"},
+		{"v1 +10G -o json", false, ui.ExitOK, `"size_bytes": 11811160064`},
+		{"v1 +1G", false, ui.ExitOK, "`graven volume resize v1 2GiB`"},
+		{"v1 +16TiB", false, ui.ExitUsage, "4KiB to 16TiB"},
+		{"v1 +10", false, ui.ExitUsage, "has no unit"},
 		{"v1 2GiB -o json", false, ui.ExitOK, `"size_bytes": 2147483648`},
 	} {
 		s := newSnapshotServer()

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -42,9 +41,7 @@ first, as by ` + "`graven volume upgrade`.",
 		Example: `  graven volume snapshot create v1@monday
   graven volume snapshot create v1@$(date +%FT%H:%M)
   graven volume snapshot create data@monday wal@monday`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			return ui.Exactly("VOLUME@SNAPSHOT")(cmd, args[:min(1, len(args))])
-		},
+		Args: ui.OneOrMore("VOLUME@SNAPSHOT"),
 	}
 	transport.Register(cmd.Flags(), verbs.Auto)
 	var job jobFlags
@@ -78,47 +75,6 @@ first, as by ` + "`graven volume upgrade`.",
 	return cmd
 }
 
-func newSnapshotLs(a *ui.App) *cobra.Command {
-	return &cobra.Command{
-		Use:   "ls VOLUME",
-		Short: "List the snapshots of a volume, the oldest first",
-		Long: `List the snapshots of a volume, the oldest first. FREES is the space that only
-this snapshot holds, and that its deletion would free. Space that two snapshots
-share is freed when both are deleted. Objects that a clone needs stay whole, so
-FREES is a lower bound for a snapshot that precedes a snapshot with clones.`,
-		Example: `  graven volume snapshot ls v1`,
-		Args:    ui.Exactly("VOLUME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if n, err := manage.ParseSnapshotName(args[0]); err == nil {
-				return fault.Invalidf("%q is a snapshot: name only its volume, %s", args[0], n.Volume)
-			}
-			api, err := a.Client()
-			if err != nil {
-				return err
-			}
-			v, err := apicall.FindVolume(cmd.Context(), api, args[0])
-			if err != nil {
-				return err
-			}
-			noteOutdated(a, v)
-			rsp, err := apicall.Checked(api.ListSnapshotsWithResponse(cmd.Context(), v.VolumeID))
-			if err != nil {
-				return apicall.OlderServer(err)
-			}
-			list, err := apicall.Decoded[openapi.SnapshotList](rsp.Body)
-			if err != nil {
-				return err
-			}
-			return a.Show(rsp.Body, func(t *ui.Table) {
-				t.Row("SNAPSHOT", "CREATED", "SIZE", "FREES")
-				for _, s := range list.Items {
-					t.Row(manage.SnapshotName{Volume: v.Name, Snapshot: s.Name}, t.Stamp(s.CreatedAt), words.Size(s.SizeBytes), words.Size(s.AloneBytes))
-				}
-			})
-		},
-	}
-}
-
 func newSnapshotRm(a *ui.App) *cobra.Command {
 	var transport ui.TransportFlags
 	cmd := &cobra.Command{
@@ -133,9 +89,7 @@ reachable from this host. The command then frees space for up to a second. The
 volume's next gateway or import frees the rest.`,
 		Example: `  graven volume snapshot rm v1@monday
   graven volume snapshot rm v1@monday v1@tuesday`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			return ui.Exactly("VOLUME@SNAPSHOT")(cmd, args[:min(1, len(args))])
-		},
+		Args: ui.OneOrMore("VOLUME@SNAPSHOT"),
 	}
 	transport.Register(cmd.Flags(), verbs.Auto)
 	var job jobFlags
@@ -170,17 +124,10 @@ volume's next gateway or import frees the rest.`,
 				removed = append(removed, volume+"@"+name)
 			}
 			if err != nil {
-				for _, name := range removed {
-					ui.Note(a.Err, "removed  %s", name)
-				}
-				return err
+				return showRemoved(a, removed, err)
 			}
 		}
-		return a.ShowValue(map[string]any{"removed": removed}, func(t *ui.Table) {
-			for _, name := range removed {
-				t.Row("removed", name)
-			}
-		})
+		return showRemoved(a, removed, nil)
 	}
 	return cmd
 }
@@ -206,9 +153,7 @@ A job does that, and no gateway can open any of them until the job has ended.`,
   graven volume snapshot rollback v1@monday
   graven volume snapshot rollback v1@monday --yes  # in a script
   graven volume snapshot rollback data@monday wal@monday`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			return ui.Exactly("VOLUME@SNAPSHOT")(cmd, args[:min(1, len(args))])
-		},
+		Args: ui.OneOrMore("VOLUME@SNAPSHOT"),
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
 	transport.Register(cmd.Flags(), verbs.Auto)

@@ -8,9 +8,18 @@ import (
 
 // New returns the command `graven volume`.
 func New(a *ui.App) *cobra.Command {
-	return adviseOnSignals(ui.Group("volume", "Create block volumes and serve them as disks", "",
-		newCreate(a), newServe(a), newAttach(a), newDetach(a), newLs(a), newShow(a), newTakeover(a), newJoin(a), newRelease(a),
-		newPublish(a), newUnpublish(a), newClients(a), newEvict(a), newAdmit(a),
-		newSet(a), newRename(a), newMove(a), newCopy(a), newFlatten(a), newResize(a), newUpgrade(a), newSnapshot(a),
-		newExport(a), newImport(a), newCheck(a), newRecover(a), newReconcile(a), newAdopt(a), newRm(a)))
+	cmd := ui.Group("volume", "Create block volumes and serve them as disks", "")
+	cmd.Example = `  graven volume create v1 --size 10GiB
+  graven volume serve v1
+  graven volume snapshot create v1@monday
+  graven volume clone v1@monday v2
+  graven volume resize v1 +10GiB`
+	ui.AddTitled(cmd, "Manage volumes", newCreate(a), newLs(a), newShow(a), newSet(a), newRename(a), newResize(a), newRm(a))
+	ui.AddTitled(cmd, "Use a volume on this host", newServe(a), newAttach(a), newDetach(a))
+	ui.AddTitled(cmd, "Use a volume over the network", newPublish(a), newUnpublish(a), newClients(a), newEvict(a), newAdmit(a))
+	ui.AddTitled(cmd, "Snapshots, clones and backups", newSnapshot(a), newClone(a), newFlatten(a), newExport(a), newImport(a),
+		ui.SameAs(newSnapshotRollback(a), "volume snapshot rollback"))
+	ui.AddTitled(cmd, "Change a volume's host or store", newTakeover(a), newJoin(a), newRelease(a), newMove(a), newCopy(a))
+	ui.AddTitled(cmd, "Check and repair", newCheck(a), newUpgrade(a), newRecover(a), newReconcile(a), newAdopt(a))
+	return adviseOnSignals(cmd)
 }
