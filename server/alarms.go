@@ -178,7 +178,7 @@ func daemonAlarms(d *store.Daemon) []alarm {
 		add(openapi.AlarmDaemonUnhealthy, "daemon %s reports that it is %s: %s", d.DaemonID, h.State, h.Reason)
 	}
 	if n := len(d.Quarantined); n > 0 {
-		add(openapi.AlarmQuarantine, "daemon %s has %d quarantined replicas (%d bytes): they match no log's record and are not served; after a restore of etcd, the next open of a known log takes its replicas back; `graven store ls` lists volumes that etcd has lost, and `graven volume adopt` takes them back; export the records that you need, then remove the replicas with `graven pool remove`", d.DaemonID, n, d.QuarantinedBytes)
+		add(openapi.AlarmQuarantine, "daemon %s has %s (%d bytes): such replicas match no log's record and are not served; after a restore of etcd, the next open of a known log takes its replicas back; `graven store ls` lists volumes that etcd has lost, and `graven volume adopt` takes them back; export the records that you need, then remove the replicas with `graven pool remove`", d.DaemonID, counting(n, "%d quarantined replica", "%d quarantined replicas"), d.QuarantinedBytes)
 	}
 	return append(out, diskAlarms(d)...)
 }

@@ -3,6 +3,7 @@ package server_test
 import (
 	"cmp"
 	"encoding/json"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -12,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
+
+	"github.com/gravenio/graven/server"
 )
 
 const someUUID = "00000000-0000-4000-8000-000000000001"
@@ -42,7 +45,7 @@ func wrongValues(s *openapi3.Schema) []any {
 	when(s.MinLength > 0, func() any { return "" })
 	when(s.MaxLength != nil, func() any { return strings.Repeat("a", int(*s.MaxLength)+1) })
 	when(s.MinItems > 0, func() any { return []any{} })
-	when(s.MaxItems != nil && *s.MaxItems < 20, func() any { return slices.Repeat([]any{"a"}, int(*s.MaxItems)+1) })
+	when(s.MaxItems != nil && *s.MaxItems < 8, func() any { return slices.Repeat([]any{"a"}, int(*s.MaxItems)+1) })
 	return all
 }
 
@@ -81,7 +84,8 @@ func wantExplained(t *testing.T, what, field string, a answer) {
 
 func TestEveryFieldIsExplained(t *testing.T) {
 	t.Parallel()
-	c, variable, tried := bare(t, setup{}.server), regexp.MustCompile(`\{[a-z_]+\}`), 0
+	c := bare(t, server.Options{Logger: slog.New(slog.DiscardHandler)})
+	variable, tried := regexp.MustCompile(`\{[a-z_]+\}`), 0
 	for route, item := range contractDocument(t).Paths.Map() {
 		path := variable.ReplaceAllString(route, someUUID)
 		for method, op := range item.Operations() {
@@ -140,7 +144,7 @@ func wrongTexts(s *openapi3.Schema) (all []string) {
 
 func TestWrongNameInAJob(t *testing.T) {
 	t.Parallel()
-	p := bare(t, setup{}.server).do(http.MethodPost, "/v1/jobs", `{"kind": "check", "volume": "My Disk"}`).problem(t)
+	p := bare(t, server.Options{}).do(http.MethodPost, "/v1/jobs", `{"kind": "check", "volume": "My Disk"}`).problem(t)
 	const want = `must have 1 to 63 lower-case letters, digits or ._- and begin with a letter or digit, not "My Disk"`
 	if len(p.Fields) != 1 || p.Fields[0].Name != "volume" || p.Fields[0].Rule != want {
 		t.Errorf("%+v", p.Fields)

@@ -217,8 +217,8 @@ func TestReplayedKeyWithAnotherBody(t *testing.T) {
 			c.unchanged(before)
 		}
 	}
-	// TestSnapshots, TestReplaceVolumeLog and TestRepeatedUpload have what these need.
-	elsewhere := []string{"createSnapshot", "replaceVolumeLog", "uploadVolume"}
+	// TestSnapshots, TestReplaceVolumeLog, TestRepeatedUpload and TestRoutesRepeated in volume/manage have what these need.
+	elsewhere := []string{"createSnapshot", "replaceVolumeLog", "uploadVolume", "deleteSnapshot", "deleteVolume", "resizeVolume"}
 	for _, op := range operations(t) {
 		if _, ok := bodies[op.id]; !ok && op.takes("Idempotency-Key") && !slices.Contains(elsewhere, op.id) {
 			t.Errorf("%s takes an Idempotency-Key: give replayed its bodies", op.id)

@@ -212,6 +212,11 @@ func (c *jobCreation) addOrigin(ctx context.Context) error {
 	}
 	c.rec.Origin = &JobVolume{VolumeID: v.id, Name: v.rec.Name}
 	c.rec.Store, c.rec.Related = v.rec.Stores[0].URL, append(c.s.view.originIDs(v.id), v.id)
+	if from := findSnapshot(v.snapshots, c.req.From.Snapshot); from != nil && !v.outdated {
+		if size := c.req.SizeBytes; size != 0 && size < from.SizeBytes {
+			return invalid("size_bytes", "must be at least %d, the size of snapshot %s, not %d", from.SizeBytes, from.Name, size)
+		}
+	}
 	return chooseSnapshot(v, c.req.From.Snapshot, c.rec.Origin)
 }
 

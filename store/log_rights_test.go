@@ -164,8 +164,8 @@ func TestAnswersAreGivenAgainToTheirCallerOnly(t *testing.T) {
 	if err != nil || again.WriterID != first.WriterID {
 		t.Errorf("the same again: %v, %v", again, err)
 	}
-	if _, err := s.OpenLog(as(t, "bob", caller.RoleClient, "team"), r); !errors.Is(err, ErrIdempotencyMismatch) {
-		t.Errorf("another of the group, with her key: %v, want ErrIdempotencyMismatch", err)
+	if _, err := s.OpenLog(as(t, "bob", caller.RoleClient, "team"), r); !errors.Is(err, ErrLogInUse) {
+		t.Errorf("another of the group, with her key: %v, want ErrLogInUse", err)
 	}
 	if _, err := s.OpenLog(as(t, "eve", caller.RoleClient), r); !errors.Is(err, ErrForeignLog) {
 		t.Errorf("a stranger with her key: %v, want ErrForeignLog", err)

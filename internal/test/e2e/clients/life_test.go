@@ -34,7 +34,8 @@ func newJobSite(t *testing.T, lease time.Duration) *jobSite {
 	s.OK(err)
 	for i := range 3 {
 		id := fmt.Sprint("d", i+1)
-		a, err := s.AddAgent(id, 512<<20, true, "--job-store", s.folder,
+		a, err := s.AddAgent(id, 512<<20, true, "--job-store", s.folder, "--nbd-listen", net.JoinHostPort(at.Hostname(), fmt.Sprint(7300+i)),
+			"--gateway-listen", at.Hostname()+":0",
 			"--store-dir", filepath.Join(s.Dir(), id, "store"), "--store-listen", net.JoinHostPort(at.Hostname(), fmt.Sprint(7200+i)))
 		s.OK(err)
 		s.OK(a.Start())
@@ -65,6 +66,10 @@ const lifeScript = "docs/examples/volume-life.sh"
 
 // startExample runs an example with a PATH that has only curl, jq and some programs of POSIX.
 func (s *jobSite) startExample(file, volume string, seed uint64, interpreter ...string) *e2e.Process {
+	return s.startWith(file, interpreter, s.image(seed), s.folder, volume)
+}
+
+func (s *jobSite) startWith(file string, interpreter []string, args ...string) *e2e.Process {
 	_, err := os.ReadFile(file) // Go repeats a cached result unless the test itself has read the file that has changed
 	s.OK(err)
 	home := s.T.TempDir()
@@ -72,7 +77,7 @@ func (s *jobSite) startExample(file, volume string, seed uint64, interpreter ...
 		s.OK(os.Symlink(disk.Tool(s.T, name), filepath.Join(home, name)))
 	}
 	env := []string{"-i", "PATH=" + home, "HOME=" + home, "TMPDIR=" + home, "GRAVEN_API=" + s.API}
-	return e2e.StartProgram(s.T, nil, disk.Tool(s.T, "env"), slices.Concat(env, interpreter, []string{file, s.image(seed), s.folder, volume})...)
+	return e2e.StartProgram(s.T, nil, disk.Tool(s.T, "env"), slices.Concat(env, interpreter, []string{file}, args)...)
 }
 
 func hasEnded(p *e2e.Process) bool {
@@ -164,4 +169,17 @@ func TestVolumeLifeWaitsForAnAgent(t *testing.T) {
 	await.Until(t, script.Stderr, func() bool { return hasEnded(script) || strings.Contains(script.Stderr(), "again after no-placement") })
 	s.OK(away.Start())
 	s.wantLife(script, "patient")
+}
+
+func TestVolumeLifeByItsRoutes(t *testing.T) {
+	e2e.Long(t)
+	s := newJobSite(t, e2e.LongLease)
+	for _, mode := range []string{"idle", "served"} {
+		script := s.startWith(e2e.Path("docs/examples/volume-routes.sh"), nil, s.image(3), mode, mode)
+		await.Within(t, 5*e2e.Patience, script.Stderr, func() bool { return hasEnded(script) })
+		if status := script.Exit(t); status != 0 {
+			t.Fatalf("%s: status %d: %s%s", mode, status, script.Stdout(), script.Stderr())
+		}
+	}
+	await.Until(t, func() string { return fmt.Sprint("left: ", s.leftovers()) }, func() bool { return len(s.leftovers()) == 0 })
 }

@@ -1,0 +1,39 @@
+package store
+
+import (
+	"errors"
+	"testing"
+
+	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+func TestKeysBelongToTheirCallers(t *testing.T) {
+	t.Parallel()
+	s := jobStore(t)
+	create := func(who, name string) (string, error) {
+		r := CreateJobRequest{Kind: "create", Volumes: []string{name}, Creates: true, IdempotencyKey: "1", RequestHash: name}
+		job, err := s.CreateJob(as(t, who, caller.RoleClient), r)
+		if err != nil {
+			return "", err
+		}
+		return job.JobID, nil
+	}
+	jobs := map[string]string{}
+	for _, who := range []string{"alice", "bob", "carol", "bob", "alice"} {
+		id, err := create(who, who)
+		if first, repeated := jobs[who]; err != nil || repeated && id != first {
+			t.Fatalf("%s: job %q, %v; the first was %q", who, id, err, first)
+		}
+		jobs[who] = id
+		if _, err := create(who, "other"); !errors.Is(err, ErrIdempotencyMismatch) {
+			t.Errorf("%s, with another request: %v", who, err)
+		}
+	}
+	// The first caller's record is where servers of 0.9.0 look for it, and expires first.
+	if rsp, err := s.client.Delete(t.Context(), schema.PrefixIdem+"1"); err != nil || rsp.Deleted != 1 {
+		t.Fatalf("the shared place: %v, %v", rsp, err)
+	}
+	id, err := create("bob", "bob")
+	check(t, err, equal("the job after the first caller's key has expired", id, jobs["bob"]))
+}
