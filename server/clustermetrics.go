@@ -78,6 +78,7 @@ type volumeCollector struct {
 	state, size            *prometheus.Desc
 	appends, bytes, append *prometheus.Desc
 	reported               []reportedMetric
+	load                   *loadMetrics
 }
 
 type reportedMetric struct {
@@ -96,6 +97,7 @@ func newVolumeCollector(st *store.Store) *volumeCollector {
 	served := func(v *volume, is bool) float64 { return oneIf(is && v.State == store.VolumeServed) }
 	return &volumeCollector{
 		store:     st,
+		load:      newLoadMetrics(),
 		state:     desc("state", "1 for the state of each volume: served, idle, deleting, or lost if it should have a gateway and has none.", "state"),
 		size:      desc("size_bytes", "Size of the disk."),
 		published: desc("publication_serving", "For each published volume: 1 while an agent runs its gateway, else 0."),
@@ -127,10 +129,14 @@ func (c *volumeCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, m := range c.reported {
 		out <- m.desc
 	}
+	for _, d := range c.load.all {
+		out <- d
+	}
 }
 
 // Collect implements prometheus.Collector.
 func (c *volumeCollector) Collect(out chan<- prometheus.Metric) {
+	c.load.collectQuotas(c.store.View().Quotas(), out)
 	volumes, _ := c.store.View().VolumesAfter("", math.MaxInt)
 	for i := range volumes {
 		v := &volumes[i]
@@ -143,6 +149,7 @@ func (c *volumeCollector) Collect(out chan<- prometheus.Metric) {
 		}
 		gauge(c.state, 1, state)
 		gauge(c.size, float64(v.SizeBytes))
+		c.load.collectVolume(v, gauge)
 		if v.Publication != nil {
 			gauge(c.published, oneIf(v.Publication.Serving))
 			for state, n := range countClients(v.Clients) {

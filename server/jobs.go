@@ -158,7 +158,7 @@ func isProblemOfJobs(t openapi.ProblemType) bool {
 	return slices.Contains([]openapi.ProblemType{
 		openapi.ProblemInvalidRequest, openapi.ProblemNotFound, openapi.ProblemNameTaken, openapi.ProblemLosesData, openapi.ProblemConflict, openapi.ProblemOtherHost,
 		openapi.ProblemNoPlacement, openapi.ProblemJobExpired, openapi.ProblemStoreFull, openapi.ProblemVolumeDamaged, openapi.ProblemTooLarge,
-		openapi.ProblemStoreUnreachable, openapi.ProblemUploadIncomplete, openapi.ProblemNotADisk,
+		openapi.ProblemStoreUnreachable, openapi.ProblemUploadIncomplete, openapi.ProblemNotADisk, openapi.ProblemQuotaExceeded,
 	}, t)
 }
 

@@ -28,6 +28,7 @@ func forOwners(operation string) (kinds []string, ok bool) {
 		"replaceVolumeLog": "recover",
 		"moveVolume":       "move",
 		"resizeVolume":     "grow clone",
+		"reserveGrowth":    "grow clone import",
 		"createSnapshot":   "snapshot",
 		"deleteSnapshot":   "delete_snapshot snapshot", // a group's second owner removes the first owner's snapshots
 	}[operation]

@@ -185,6 +185,8 @@ func kindOfJobs(t openapi.ProblemType) kind {
 		return kind{http.StatusConflict, "The cluster takes no such job now"}
 	case openapi.ProblemLosesData:
 		return kind{http.StatusConflict, "The job would destroy data"}
+	case openapi.ProblemQuotaExceeded:
+		return kind{http.StatusConflict, "A quota would be exceeded"}
 	case openapi.ProblemStoreFull:
 		return kind{http.StatusConflict, "The volume's store is full"}
 	case openapi.ProblemVolumeDamaged:
@@ -212,6 +214,7 @@ func typeOf(err error) openapi.ProblemType {
 		{store.ErrJobLost, openapi.ProblemJobLost},
 		{store.ErrJobsUnavailable, openapi.ProblemJobsUnavailable},
 		{store.ErrTooManyJobs, openapi.ProblemTooManyJobs},
+		{store.ErrQuotaExceeded, openapi.ProblemQuotaExceeded},
 		{store.ErrLosesData, openapi.ProblemLosesData},
 		{store.ErrInvalid, openapi.ProblemInvalidRequest},
 		{store.ErrNotFound, openapi.ProblemNotFound},

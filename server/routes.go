@@ -7,6 +7,7 @@ import (
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/openapi/daemonops"
+	"github.com/gravenio/graven/openapi/limitops"
 	"github.com/gravenio/graven/openapi/resourceops"
 	"github.com/gravenio/graven/openapi/volumeops"
 	"github.com/gravenio/graven/web"
@@ -90,6 +91,15 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Put(uploadPath, s.uploadVolume)
 	r.Post("/v1/transfer-claims", volumeAPI.ClaimTransfer)
 
+	limitAPI := s.limitOps()
+	r.Get("/v1/volumes/{volume}/limits", limitAPI.GetVolumeLimits)
+	r.Put("/v1/volumes/{volume}/limits", limitAPI.SetVolumeLimits)
+	r.Put("/v1/volumes/{volume}/growth", limitAPI.ReserveGrowth)
+	r.Get("/v1/quotas", limitAPI.ListQuotas)
+	r.Get("/v1/quotas/{kind}/{name}", limitAPI.GetQuota)
+	r.Put("/v1/quotas/{kind}/{name}", limitAPI.SetQuota)
+	r.Delete("/v1/quotas/{kind}/{name}", limitAPI.DeleteQuota)
+
 	r.Get(jobsPath, volumeAPI.ListJobs)
 	r.Post(jobsPath, volumeAPI.CreateJob)
 	r.Get(jobsPath+"/{job_id}", volumeAPI.GetJob)
@@ -161,6 +171,21 @@ func (s *Server) daemonOps() *daemonops.ServerInterfaceWrapper {
 			RequestErrorHandlerFunc:  s.failDecode,
 			ResponseErrorHandlerFunc: s.acceptOrFail,
 		}),
+		ErrorHandlerFunc: s.failDecode,
+	}
+}
+
+// limitOps is operations for those of package limitops.
+func (s *Server) limitOps() *limitops.ServerInterfaceWrapper {
+	audit := func(next limitops.StrictHandlerFunc, id string) limitops.StrictHandlerFunc {
+		return limitops.StrictHandlerFunc(keepAuditAttrs(openapi.StrictHandlerFunc(next), id))
+	}
+	return &limitops.ServerInterfaceWrapper{
+		Handler: limitops.NewStrictHandlerWithOptions(limitOps{s}, []limitops.StrictMiddlewareFunc{audit},
+			limitops.StrictHTTPServerOptions{
+				RequestErrorHandlerFunc:  s.failDecode,
+				ResponseErrorHandlerFunc: s.acceptOrFail,
+			}),
 		ErrorHandlerFunc: s.failDecode,
 	}
 }

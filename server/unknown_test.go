@@ -31,6 +31,9 @@ func bodies(w openapi.OpenedLog, setVersion int64) map[string]string {
 		"volumeArrived":      strings.TrimSuffix(writerRef(w), "}") + `,"store_id":"00000000-0000-4000-8000-000000000001"}`,
 		"reportVolume":       strings.TrimSuffix(writerRef(w), "}") + `,"used_bytes":0,"stored_bytes":0,"unstored_bytes":0}`,
 		"reconcileVolume":    `{}`,
+		"setVolumeLimits":    `{"iops":1}`,
+		"setQuota":           `{"volumes":1}`,
+		"reserveGrowth":      `{"size_bytes":8192}`,
 		"setCopyPolicy":      `{"copies":3}`,
 		"publishVolume":      `{}`,
 		"changeVolumeClient": `{"action":"evict","client":"h1"}`,
@@ -87,6 +90,7 @@ func TestNoOperationIsForUnknownCallers(t *testing.T) {
 		t.Fatalf("no operator is under way: %d %s", a.status, a.body)
 	}
 	fill := strings.NewReplacer("{daemon_id}", "d2", "{log}", "l1", "{volume}", "v1", "{snapshot}", "monday", "{entry_id}", storeID, "{job_id}", storeID,
+		"{kind}", "owner", "{name}", "ann",
 		"{number}", "1", "{operator_id}", operators.Items[0].OperatorID, "{key_id}", keys.Items[0].KeyID)
 	before := c.contents()
 	for n, caller := range p.unknown() {

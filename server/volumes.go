@@ -8,27 +8,6 @@ import (
 	"github.com/gravenio/graven/store"
 )
 
-// ListVolumes implements openapi.StrictServerInterface.
-func (s *Server) ListVolumes(_ context.Context, r openapi.ListVolumesRequestObject) (openapi.ListVolumesResponseObject, error) {
-	last, n, err := pageStart(r.Params.Limit, r.Params.Continue)
-	if err != nil {
-		return nil, err
-	}
-	items, rev := s.store.View().VolumesWhere(last, n+1, s.narrowing(r.Params.Search, r.Params.Troubled).volume)
-	items, next := cut(items, n, func(v *store.Volume) string { return v.Name })
-	body := openapi.VolumeList{Items: make([]openapi.Volume, len(items)), Continue: next, DefaultStore: s.defaultStore(), DefaultCopies: int32(s.store.DefaultCopies())}
-	for i := range items {
-		body.Items[i] = volume(&items[i])
-	}
-	if r.Params.Unlisted != nil && *r.Params.Unlisted {
-		body.Unlisted, body.Retired = s.store.View().UnlistedVolumes()
-	}
-	return openapi.ListVolumes200JSONResponse{
-		Body:    body,
-		Headers: openapi.ListVolumes200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
-	}, nil
-}
-
 // GetVolume implements openapi.StrictServerInterface.
 func (s *Server) GetVolume(_ context.Context, r openapi.GetVolumeRequestObject) (openapi.GetVolumeResponseObject, error) {
 	view := s.store.View()
@@ -152,6 +131,7 @@ func volume(v *store.Volume) openapi.Volume {
 	}
 	out.BlockSizeBytes = int32(v.BlockSize)
 	out.NoLocality = v.NoLocality
+	out.Host, out.Guest, out.Limits = v.Host, guestRates(v.Guest), volumeLimits(v.Limits)
 	if v.IndependentCopies != nil {
 		out.IndependentCopies = new(int32(*v.IndependentCopies))
 	}

@@ -71,6 +71,7 @@ func (s *Server) CloseLog(ctx context.Context, r openapi.CloseLogRequestObject) 
 func writerRef(log string, b *openapi.WriterRequest) store.WriterRef {
 	return store.WriterRef{
 		Log: log, WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce, ClientKey: b.ClientKey, Copies: b.Copies, Untouched: b.Untouched, Activity: activity(b.Activity),
+		Guest: guestActivity(b.Guest),
 	}
 }
 

@@ -13,9 +13,9 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// A writer reports its appends to the server that renews its lease. Each server aggregates these
-// reports and writes them to etcd once per history step. Every server's view then adds them to its
-// history.
+// A writer reports its appends, and a gateway also its guest's requests, to the server that renews
+// its lease. Each server aggregates these reports and writes them to etcd once per history step.
+// Every server's view then adds them to its history.
 
 // maxShared limits the number of logs in one record. The reports of the other logs keep
 // accumulating, and are written first the next time.
@@ -30,19 +30,24 @@ type activity struct {
 type pendingActivity struct {
 	history.Activity
 	from, to time.Time
+	guest    pendingGuest
 }
 
 func (s *Store) noteActivity(w *WriterRef) {
-	if w.Activity.Appends == 0 {
+	if w.Activity.Appends == 0 && w.Guest.During == 0 {
 		return
 	}
 	s.view.mu.RLock()
-	id := s.view.t.idOf(w.Log)
+	id, table := s.view.t.idOf(w.Log), s.view.t.history
 	s.view.mu.RUnlock()
-	s.activity.add(id, w.Activity, time.Now())
+	now := time.Now()
+	if w.Guest.During > 0 {
+		table.SetNewest(id, now, w.Guest)
+	}
+	s.activity.add(id, w.Activity, w.Guest, now)
 }
 
-func (a *activity) add(logID string, more history.Activity, now time.Time) {
+func (a *activity) add(logID string, more history.Activity, guest history.GuestActivity, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	h := a.logs[logID]
@@ -53,10 +58,11 @@ func (a *activity) add(logID string, more history.Activity, now time.Time) {
 		if a.logs == nil {
 			a.logs = make(map[string]*pendingActivity)
 		}
-		h = &pendingActivity{from: now.Add(-more.During)}
+		h = &pendingActivity{from: now.Add(-max(more.During, guest.During))}
 		a.logs[logID] = h
 	}
 	h.Appends, h.Bytes, h.Took, h.to = h.Appends+more.Appends, h.Bytes+more.Bytes, h.Took+more.Took, now
+	h.guest.add(guest)
 }
 
 // take removes the oldest reports, and returns them as a record.
@@ -64,10 +70,16 @@ func (a *activity) take(now time.Time) schema.ActivityRecord {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	ids := slices.SortedFunc(maps.Keys(a.logs), func(x, y string) int { return a.logs[x].from.Compare(a.logs[y].from) })
-	rec := schema.ActivityRecord{Header: schema.NewHeader(), Logs: make(map[string][5]int64)}
+	rec := schema.ActivityRecord{Header: schema.NewHeader(), Logs: map[string][5]int64{}, Guests: map[string][10]int64{}}
 	for _, id := range ids[:min(len(ids), maxShared)] {
 		h := a.logs[id]
-		rec.Logs[id] = [5]int64{int64(h.Appends), int64(h.Bytes), h.Took.Microseconds(), now.Sub(h.from).Milliseconds(), now.Sub(h.to).Milliseconds()}
+		if h.Appends > 0 {
+			began, ended := now.Sub(h.from).Milliseconds(), now.Sub(h.to).Milliseconds()
+			rec.Logs[id] = [5]int64{int64(h.Appends), int64(h.Bytes), h.Took.Microseconds(), began, ended}
+		}
+		if h.guest.During > 0 {
+			rec.Guests[id] = h.guest.encode(now.Sub(h.to))
+		}
 		delete(a.logs, id)
 	}
 	return rec
@@ -83,12 +95,13 @@ func (s *Store) shareActivity(ctx context.Context) error {
 			return ctx.Err()
 		case <-t.C:
 		}
-		if rec := s.activity.take(time.Now()); len(rec.Logs) > 0 {
+		if rec := s.activity.take(time.Now()); len(rec.Logs)+len(rec.Guests) > 0 {
 			if err := s.writeActivity(ctx, rec); err != nil {
 				s.log.Debug("the writers' activity was not recorded; the history has a gap", "error", err)
 			}
 		}
 		s.view.mu.RLock()
+		s.view.t.history.AddSpace(time.Now(), s.view.t.spaceSample())
 		s.view.t.history.Expire(time.Now(), func(id string) bool { return s.view.t.logs[id] != nil })
 		s.view.mu.RUnlock()
 	}
@@ -114,6 +127,9 @@ func (t *tables) addActivity(rec *schema.ActivityRecord, now time.Time) {
 	if t.history == nil {
 		return
 	}
+	for id, n := range rec.Guests {
+		t.addGuest(id, n, now)
+	}
 	for id, n := range rec.Logs {
 		t.history.Add(id, now.Add(-time.Duration(n[4])*time.Millisecond), history.Activity{
 			Appends: uint64(n[0]), Bytes: uint64(n[1]), Took: time.Duration(n[2]) * time.Microsecond, During: time.Duration(n[3]-n[4]) * time.Millisecond,
@@ -125,7 +141,26 @@ func (t *tables) addActivity(rec *schema.ActivityRecord, now time.Time) {
 func (t *tables) addLag(v *volumeRow, at time.Time) {
 	if t.history != nil && v.rec != nil && v.report != nil {
 		t.history.AddLag(v.rec.LogID, at, v.report.Lag())
+		t.history.AddUsed(v.rec.LogID, at, v.report.UsedBytes)
 	}
+}
+
+// spaceSample is the part of [Store.Space] that the history keeps, for the volumes in any store.
+func (t *tables) spaceSample() (s history.Space) {
+	for id, row := range t.disks {
+		if d := row.rec; t.offers(id) && d.Error == "" {
+			s.DisksSize, s.DisksUsed = s.DisksSize+d.SizeBytes, s.DisksUsed+d.UsedBytes
+		}
+	}
+	for _, v := range t.volumes {
+		if v.rec == nil {
+			continue
+		}
+		if s.VolumesSize += v.rec.SizeBytes; v.report != nil {
+			s.VolumesUsed, s.VolumesStored = s.VolumesUsed+v.report.UsedBytes, s.VolumesStored+v.report.StoredBytes
+		}
+	}
+	return s
 }
 
 // inheritHistory continues the history with rebuilt tables.
@@ -146,6 +181,14 @@ func (v *View) History(logIDs []string, steps int) ([]history.Point, time.Durati
 	h := v.t.history
 	v.mu.RUnlock()
 	return h.Series(logIDs, time.Now(), steps), h.Step()
+}
+
+// ClusterHistory is History for the whole cluster, with its space.
+func (v *View) ClusterHistory(steps int) ([]history.Point, time.Duration) {
+	v.mu.RLock()
+	h := v.t.history
+	v.mu.RUnlock()
+	return h.ClusterSeries(v.LogIDs(""), time.Now(), steps), h.Step()
 }
 
 // LogIDs returns the IDs of the logs that have a replica on a daemon, or of all logs for "".

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -37,7 +36,7 @@ func (s *Store) SetMaintenance(ctx context.Context, daemonID string, lasts time.
 	if lasts < 0 || lasts > MaxMaintenance {
 		return nil, invalid("seconds", "must be at most 7 days, and not negative")
 	}
-	if err := s.view.requireMaintenanceLevel(); err != nil && lasts > 0 {
+	if err := s.view.requireLevel(maintenanceLevel); err != nil && lasts > 0 {
 		return nil, err
 	}
 	ctx, cancel := s.call(ctx)
@@ -91,16 +90,6 @@ func (s *Store) writeMaintenance(ctx context.Context, daemonID string, daemon, b
 		s.etcd.RevokeLease(ctx, before.Lease)
 	}
 	return done, err
-}
-
-// requireMaintenanceLevel refuses a maintenance that some API server would ignore.
-func (v *View) requireMaintenanceLevel() error {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	if older := v.t.serversBelow(maintenanceLevel); len(older) > 0 {
-		return fmt.Errorf("%w, or with --allow-downgrade: %s; upgrade them first, to 0.10.0 or later", ErrOlderServers, strings.Join(older, ", "))
-	}
-	return nil
 }
 
 // endMaintenances ends those whose time has passed.

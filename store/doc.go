@@ -72,7 +72,8 @@
 //	view*.go                 the copy of etcd in memory, and the watch that updates it
 //	event*.go                event streams
 //	hostreport.go            what the hosts' managers report
-//	activity.go              append rates, for the history
+//	activity*.go             rates of appends and of guests, for the history
+//	quota*.go                quotas, and how transactions keep within them
 //
 // To see how a transaction is written, read RenameVolume in volume_rename.go: it reads, decides,
 // and commits with comparisons, inside a retry loop.
@@ -111,7 +112,7 @@
 //	                    place of a volume's log: the volume unchanged, and as DeleteLog; with an adopted volume, and
 //	                    each deleted origin that comes with it: volume and retired record absent, no copy to be
 //	                    removed, and the copies' daemons not deleted; the volume or the retired record of the first
-//	                    origin that the cluster knows unchanged
+//	                    origin that the cluster knows unchanged; with any other volume: its quotas unchanged
 //	adopt a set         log unchanged; per daemon of a member that comes back: record, live and space
 //	                    unchanged; the daemon of a replica that is condemned not given up; the
 //	                    cluster's record unchanged
@@ -150,6 +151,10 @@
 //	                    report: also the log
 //	RenameVolume        volume and writer unchanged, the new name absent
 //	SetBlockSize        volume and writer unchanged
+//	SetLimits           volume unchanged
+//	ReserveGrowth       log (and with it the owners), the reserved growth and the quotas unchanged
+//	SetLogOwner         log and writer unchanged; a volume's: the volume, its reserved growth and the quotas
+//	                    of the new owner and groups unchanged
 //	MoveVolume          volume unchanged, no clone is newer than the view in which there was none; to the daemons'
 //	                    disks: as CreateLog for the copies
 //	VolumeArrived       volume and log unchanged (and with it the writer); from the daemons' disks: the set

@@ -179,7 +179,8 @@ func subjectOf(key string) subject {
 		return subject{kind: EventDaemon, id: daemonOfDisk(id)}
 	case schema.TableLogs, schema.TableWriters:
 		return subject{kind: EventLog, id: id}
-	case schema.TableVolumes, schema.TableVolumeReports, schema.TableSnapshots, schema.TableSnapshotChanges, schema.TableCopies, schema.TableHosts:
+	case schema.TableVolumes, schema.TableVolumeReports, schema.TableSnapshots, schema.TableSnapshotChanges, schema.TableCopies, schema.TableHosts,
+		schema.TableLimits:
 		return subject{kind: EventVolume, id: id}
 	case schema.TableClones:
 		volumeID, _, _ := strings.Cut(id, "/")

@@ -119,6 +119,9 @@ func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 	if err := add(ctx); err != nil {
 		return nil, err
 	}
+	if err := s.checkQuotasOfJob(ctx, r); err != nil {
+		return nil, err
+	}
 	if r.NeedsTaker {
 		if err := s.view.checkTaker(&c.rec); err != nil {
 			return nil, err

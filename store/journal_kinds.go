@@ -28,6 +28,8 @@ const (
 	JournalVolumeResized         JournalKind = "volume-resized"
 	JournalVolumeCopies          JournalKind = "volume-copies-changed"
 	JournalVolumeRenamed         JournalKind = "volume-renamed"
+	JournalVolumeLimits          JournalKind = "volume-limits-changed"
+	JournalQuotaChanged          JournalKind = "quota-changed"
 	JournalVolumeHosts           JournalKind = "volume-hosts-changed"
 	JournalVolumeTakenOver       JournalKind = "volume-taken-over"
 	JournalVolumePublication     JournalKind = "volume-publication-changed"
@@ -85,7 +87,8 @@ func classOf(k JournalKind) journalClass {
 		return classRefused
 	case JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack:
 		return classOutage
-	case JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumePublication, JournalVolumeClient, JournalLogOpened, JournalLogRecovering, JournalLogRecovered, JournalLogOwnerChanged, JournalDaemonRegistered:
+	case JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumePublication, JournalVolumeClient, JournalLogOpened, JournalLogRecovering, JournalLogRecovered, JournalLogOwnerChanged, JournalDaemonRegistered,
+		JournalVolumeLimits:
 		return classRoutine
 	}
 	return classRare

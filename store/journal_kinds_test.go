@@ -30,7 +30,8 @@ type telling struct {
 }
 
 func tellings() []telling {
-	return slices.Concat(tellingsOfLogs(), tellingsOfReplacements(), tellingsOfDaemons(), tellingsOfTheCluster(), tellingsOfVolumes(), tellingsOfSnapshots(), tellingsOfCopies(), tellingsOfHosts(), tellingsOfOutages(), tellingsOfPublications(), tellingsOfMaintenance())
+	return slices.Concat(tellingsOfLogs(), tellingsOfReplacements(), tellingsOfDaemons(), tellingsOfTheCluster(), tellingsOfVolumes(), tellingsOfSnapshots(), tellingsOfCopies(), tellingsOfHosts(), tellingsOfOutages(), tellingsOfPublications(), tellingsOfMaintenance(),
+		tellingsOfQuotas())
 }
 
 func tellingsOfLogs() []telling {

@@ -41,7 +41,7 @@ func (o *Ownership) check() error {
 // SetLogOwner changes the owner or the groups of a log, and so of its volume. Only the owner and
 // admins may do that. ifMatch is the ModRevision that the log must have, or 0.
 //
-// Errors: ErrInvalid, ErrNotFound, ErrForeignLog, ErrPrecondition, ErrConflict, ErrUnavailable;
+// Errors: ErrInvalid, ErrNotFound, ErrForeignLog, ErrPrecondition, ErrQuotaExceeded, ErrConflict, ErrUnavailable;
 // ErrLogInUse, as an InUseError, if a client would lose rights while a writer has the log open.
 func (s *Store) SetLogOwner(ctx context.Context, idOrName string, to Ownership, ifMatch int64) error {
 	if err := to.check(); err != nil {
@@ -95,11 +95,16 @@ func (s *Store) trySetLogOwner(ctx context.Context, l *logEntries, to Ownership)
 		}
 		return false, inUse
 	}
+	quotas, err := s.chargeNewHolders(ctx, v, &l.rec, &next)
+	if err != nil {
+		return false, err
+	}
+	cmps, ops := append(settled.cmps, quotas.cmps...), append(settled.ops, quotas.ops...)
 	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalLogOwnerChanged, Detail: clipDetail(fmt.Sprintf("to %s; before: %s", describeOwnership(&next), describeOwnership(&l.rec)))})
 	if err != nil {
 		return false, err
 	}
-	_, ok, err := s.commit(ctx, append(settled.cmps, l.log.Unchanged(), l.writer.Unchanged()), append(settled.ops, put(l.log.Key, next), journalOp))
+	_, ok, err := s.commit(ctx, append(cmps, l.log.Unchanged(), l.writer.Unchanged()), append(ops, put(l.log.Key, next), journalOp))
 	return ok, err
 }
 

@@ -216,6 +216,8 @@ type WriterRef struct {
 	Untouched bool
 	// Activity is, in a renewal or a close, what the writer has committed since the last one.
 	Activity history.Activity
+	// Guest is the same for the guest of a volume; zero is no report.
+	Guest history.GuestActivity
 }
 
 // RenewAnswer is the answer to Renew.

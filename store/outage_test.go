@@ -312,7 +312,7 @@ func TestActivityOfManyLogs(t *testing.T) {
 	now := time.Now()
 	for i := range maxShared + 5 {
 		ids = append(ids, uuid.NewString())
-		a.add(ids[i], history.Activity{Appends: 1 << 30, Bytes: 1 << 40, Took: time.Hour}, now.Add(time.Duration(i)))
+		a.add(ids[i], history.Activity{Appends: 1 << 30, Bytes: 1 << 40, Took: time.Hour}, history.GuestActivity{}, now.Add(time.Duration(i)))
 	}
 	first, second := a.take(now), a.take(now)
 	if len(first.Logs) != maxShared || len(schema.Encode(first)) > 256<<10 || slices.ContainsFunc(ids[maxShared:], func(id string) bool { return second.Logs[id][0] == 0 }) {

@@ -24,6 +24,8 @@ const (
 	spreadLevel = 4
 	// domainsLevel is the first level whose servers count copies by their failure domains.
 	domainsLevel = 5
+	// limitsLevel is the first level whose servers pass limits on to gateways, and enforce quotas.
+	limitsLevel = 5
 	// serverLevel is the level of this release.
 	serverLevel = 5
 )
@@ -68,6 +70,17 @@ func (t *tables) serversBelow(level int) []string {
 func (v *View) noOlderServers() error {
 	if older := v.OlderServers(); len(older) > 0 {
 		return fmt.Errorf("%w: %s; upgrade them first, to 0.4.0 or later", ErrOlderServers, strings.Join(older, ", "))
+	}
+	return nil
+}
+
+// requireLevel returns an error that names the API servers below a level of release 0.10.0, if there are any.
+func (v *View) requireLevel(level int) error {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if older := v.t.serversBelow(level); len(older) > 0 {
+		return fmt.Errorf("%w, or with --allow-downgrade: %s; upgrade them first, to 0.10.0 or later",
+			ErrOlderServers, strings.Join(older, ", "))
 	}
 	return nil
 }

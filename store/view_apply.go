@@ -64,6 +64,15 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 		return load(e, func(rec *schema.ReconciledRecord) { t.volumeRow(id).reconciled = rec })
 	case schema.TableBlockSizes:
 		return load(e, func(rec *schema.BlockSizeRecord) { t.volumeRow(id).blockSize = rec.Bytes })
+	case schema.TableLimits:
+		return load(e, func(rec *schema.LimitsRecord) {
+			t.volumeRow(id).limits = rec.VolumeLimits
+			t.snapshotsChanged(id)
+		})
+	case schema.TableQuotas:
+		return load(e, func(rec *schema.QuotaRecord) { t.quotas[holderOf(id)] = rec.QuotaAmount })
+	case schema.TableGrowth:
+		return load(e, func(rec *schema.GrowthRecord) { t.growth[id] = *rec })
 	case schema.TableVolumeReports:
 		return load(e, func(rec *schema.VolumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport, now) })
 	case schema.TableSnapshots:
@@ -217,6 +226,10 @@ func (t *tables) remove(key string, now time.Time) {
 		if v := t.volumes[id]; v != nil {
 			v.blockSize = 0
 		}
+	case schema.TableQuotas:
+		delete(t.quotas, holderOf(id))
+	case schema.TableGrowth:
+		delete(t.growth, id)
 	case schema.TableSnapshotTasks:
 		t.removeSnapshotTask(id)
 	case schema.TableClones:

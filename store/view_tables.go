@@ -44,6 +44,9 @@ type tables struct {
 
 	transfers map[string]transferRow // by ID
 
+	quotas map[QuotaHolder]QuotaAmount
+	growth map[string]schema.GrowthRecord // by volume ID
+
 	diskTables
 	publicationTables
 	jobs *jobTables
@@ -140,6 +143,9 @@ func newTables() *tables {
 		retired:         make(map[string]*schema.RetiredRecord),
 		diskTables:      newDiskTables(),
 		jobs:            newJobTables(),
+
+		quotas: make(map[QuotaHolder]QuotaAmount),
+		growth: make(map[string]schema.GrowthRecord),
 
 		condemned:  make(map[string]string),
 		tasks:      make(map[string]*taskRow),

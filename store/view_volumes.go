@@ -13,6 +13,7 @@ type volumeRow struct {
 	rec       *schema.VolumeRecord
 	mod       int64
 	blockSize int // 0 without a record
+	limits    VolumeLimits
 	report    *VolumeReport
 	snapshots []Snapshot
 	deleting  []string // IDs of the snapshots that its writer is about to delete
@@ -101,6 +102,7 @@ func (t *tables) volumeWithoutCopies(id string) (Volume, bool) {
 	out.Publication, out.Clients = t.publicationOf(id), t.clientsOf(id)
 	out.BlockSize = cmp.Or(v.blockSize, VolumeBlock)
 	out.LostGateway = t.lostGateway(id, v)
+	out.Host, out.Guest, out.Limits = t.servingHost(id, l), t.guestRates(v.rec.LogID), v.limits
 	out.Adopting = v.rec.Adopted && v.report == nil
 	out.Unreconciled, out.Differences = t.reconciliation(v).due, t.differences(v)
 	out.Import = v.unfinishedImport()

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/store/history"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/volume/hostlist"
 )
@@ -76,6 +77,11 @@ type Volume struct {
 	Origins []OriginCopies
 	// Hosts has the host that serves the volume, or two hosts during a live migration.
 	Hosts []hostlist.Entry
+	// Host is the host of the volume's gateway, also of a lost gateway, or "".
+	Host string
+	// Guest has the newest rates of the volume's clients, and Limits their limits.
+	Guest  history.GuestRates
+	Limits VolumeLimits
 	// Publication is nil unless the volume is published, and Clients unless it is published, shared or refuses a client.
 	Publication *Publication
 	Clients     *Clients

@@ -45,7 +45,7 @@ type CreateVolumeRequest struct {
 //
 // With the store ClusterStore, its copies are placed in the same transaction.
 //
-// Errors: those of CreateLog; NoDiskError and ErrOlderServers for ClusterStore; for a clone also
+// Errors: those of CreateLog; ErrQuotaExceeded; NoDiskError and ErrOlderServers for ClusterStore; for a clone also
 // ErrNotFound, ErrForeignLog, ErrOlderServers, and ErrConflict if its origin or the snapshot is
 // being deleted, or a command of an older release has the origin open.
 func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volume, error) {
@@ -157,6 +157,13 @@ func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, genera
 			return nil, nil, err
 		}
 		cmps, ops = append(cmps, moreCmps...), append(ops, moreOps)
+	}
+	if v.adopt == nil {
+		quotas, err := s.charge(ctx, holdersOf(ownerOfNew(ctx)), newVolumeOf(v.rec.SizeBytes))
+		if err != nil {
+			return nil, nil, err
+		}
+		cmps, ops = append(cmps, quotas.cmps...), append(ops, quotas.ops...)
 	}
 	blockSize, err := s.firstBlockSize(ctx, v)
 	if err != nil {

@@ -124,6 +124,7 @@ func (v *volumeEntries) records() []clientv3.Op {
 		clientv3.OpDelete(schema.CloneKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(schema.PrefixHosts + v.id),
 		clientv3.OpDelete(schema.GatewayKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(schema.PrefixSnapshotChanges + v.id),
 		clientv3.OpDelete(schema.PrefixBlockSizes + v.id), clientv3.OpDelete(schema.PrefixReconciled + v.id),
+		clientv3.OpDelete(schema.PrefixLimits + v.id),
 	}
 }
 

@@ -53,6 +53,7 @@ type hostEntries struct {
 	log        *logEntries
 	hosts      etcd.Entry
 	record     schema.HostsRecord
+	limits     VolumeLimits
 	generation uint64
 	list       hostlist.List
 	tenure     hostlist.Tenure
@@ -65,7 +66,7 @@ func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, e
 	if err != nil {
 		return nil, err
 	}
-	l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixHosts+v.id)
+	l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixHosts+v.id, schema.PrefixLimits+v.id)
 	if err != nil {
 		return nil, err
 	}
@@ -73,8 +74,13 @@ func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, e
 	if err != nil {
 		return nil, err
 	}
+	limits, err := decodeIf[schema.LimitsRecord](l.extra[1])
+	if err != nil {
+		return nil, err
+	}
 	rec, err := decodeIf[schema.HostsRecord](l.extra[0])
 	h := &hostEntries{volumeEntries: v, log: l, hosts: l.extra[0], record: rec, generation: ident.generation, list: rec.InGeneration(ident.generation)}
+	h.limits = limits.VolumeLimits
 	h.tenure, _ = s.view.tenure(l, ident.generation) // while it is unknown, the open is refused
 	if rec.Generation < ident.generation {
 		h.former = rec.List

@@ -32,6 +32,8 @@ type VolumeHosts struct {
 	Rewritten bool `json:",omitempty"`
 	// Tenure names the last writer that may have changed the disk.
 	Tenure hostlist.Tenure `json:",omitzero"`
+	// Limits leave the Version as older servers compute it while they are zero.
+	Limits VolumeLimits `json:",omitzero"`
 }
 
 func (h *hostEntries) public() *VolumeHosts {
@@ -44,6 +46,7 @@ func (h *hostEntries) public() *VolumeHosts {
 	if w := h.log.writerRec; w != nil {
 		out.Writer = &w.Writer
 	}
+	out.Limits = h.limits
 	out.Version = out.digest()
 	return out
 }

@@ -10,7 +10,7 @@ import (
 // ResizeVolume asks a volume's gateway to grow the disk, and waits for the result until ctx ends.
 // The volume's record gets the size that the gateway reports.
 //
-// Errors: those of DeleteSnapshot.
+// Errors: those of DeleteSnapshot; ErrQuotaExceeded.
 func (s *Store) ResizeVolume(ctx context.Context, idOrName string, bytes int64) error {
 	return s.resizeVolume(ctx, idOrName, SnapshotTask{SizeBytes: bytes})
 }
@@ -28,6 +28,9 @@ func (s *Store) resizeVolume(ctx context.Context, idOrName string, task Snapshot
 	}
 	v, err := s.readForSnapshot(ctx, idOrName)
 	if err != nil {
+		return err
+	}
+	if err := s.reserveGrowth(ctx, v.id, bytes, s.snapshotLease); err != nil { // for as long as the task lasts
 		return err
 	}
 	task.TaskID, task.Kind = uuid.NewString(), VolumeResize

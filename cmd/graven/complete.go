@@ -16,6 +16,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/volumeorder"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -110,6 +111,8 @@ func flagValues(c *cobra.Command, flag string) []string {
 			return []string{"diff", "raw"}
 		}
 		return []string{"raw"}
+	case "sort":
+		return wordsOf(volumeorder.Columns()...)
 	case "log-level":
 		return []string{"debug", "info", "warn", "error"}
 	case "media":
@@ -144,7 +147,7 @@ func flagValues(c *cobra.Command, flag string) []string {
 				openapi.JournalReplacementAbandoned, openapi.JournalReplacementDone, openapi.JournalReplacementStarted,
 				openapi.JournalSetAdopted, openapi.JournalVolumeCopies, openapi.JournalVolumeCreated, openapi.JournalVolumeDeleted,
 				openapi.JournalVolumeDeleting, openapi.JournalVolumeLogReplaced, openapi.JournalVolumeResized, openapi.JournalVolumeRolledBack, openapi.JournalVolumeSnapshotCreated, openapi.JournalVolumeSnapshotDeleted,
-				openapi.JournalVolumeStoreMoved,
+				openapi.JournalVolumeStoreMoved, openapi.JournalVolumeLimits, openapi.JournalQuotaChanged,
 			)
 		}
 	case "state":

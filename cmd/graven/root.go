@@ -46,9 +46,10 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	}
 	a.Build = thisBuild()
 	a.InitRoot(root)
-	ui.AddTitled(root, "Volumes", volumecmd.New(a), jobcmd.New(a))
+	ui.AddTitled(root, "Volumes", volumecmd.New(a), jobcmd.New(a), volumecmd.NewQuota(a))
 	ui.AddTitled(root, "Logs", logcmd.New(a), logcmd.NewPlace(a))
-	ui.AddTitled(root, "Look at a cluster", clustercmd.NewStatus(a), clustercmd.NewDF(a), clustercmd.NewEvents(a), clustercmd.NewWatch(a), doctorcmd.New(a), doctorcmd.NewSupport(a))
+	ui.AddTitled(root, "Look at a cluster", clustercmd.NewStatus(a), volumecmd.NewTop(a), clustercmd.NewDF(a),
+		clustercmd.NewEvents(a), clustercmd.NewWatch(a), doctorcmd.New(a), doctorcmd.NewSupport(a))
 	ui.AddTitled(root, "Run a cluster", servicecmd.NewDev(a), hostcmd.New(a, machine.This), servicecmd.NewServer(a), servicecmd.NewAgent(a), hostcmd.NewManager(a, machine.This), hostcmd.NewEtcd(),
 		servicecmd.NewCSI(a), clustercmd.NewDaemon(a), clustercmd.NewOperator(a), poolcmd.New(a), poolcmd.NewStore(a), authcmd.NewCA(a), authcmd.NewToken(a), authcmd.NewKey(a))
 	root.AddCommand(benchcmd.New(a), newVersion(a), newPackageFiles(a), hypervisor.NewLibvirtHook(a), servicecmd.NewHostedGateway(a), volumecmd.NewFence(a))

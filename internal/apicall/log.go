@@ -44,9 +44,45 @@ func isHeldByCommand(err error) bool {
 
 // SetOwner changes the owner of a log and of its volume, and returns the log.
 func SetOwner(ctx context.Context, api *openapi.ClientWithResponses, log string, r *openapi.SetLogOwnerRequest) (openapi.Log, error) {
-	_, err := Checked(api.SetLogOwnerWithResponse(ctx, log, nil, *r))
+	return setOwner(ctx, api, log, nil, r)
+}
+
+// ChangeGroups adds and removes groups of a log. It keeps the other groups, also those that another client adds
+// meanwhile.
+func ChangeGroups(
+	ctx context.Context, api *openapi.ClientWithResponses, log string, add, remove []string,
+) (openapi.Log, error) {
+	const attempts = 20
+	for attempt := 1; ; attempt++ {
+		rsp, err := Checked(api.GetLogWithResponse(ctx, log))
+		if err != nil {
+			return openapi.Log{}, err
+		}
+		l, err := Decoded[openapi.Log](rsp.Body)
+		if err != nil {
+			return l, err
+		}
+		groups := append([]string{}, add...) // not nil, which would leave them as they are
+		for _, name := range l.Groups {
+			if !slices.Contains(add, name) && !slices.Contains(remove, name) {
+				groups = append(groups, name)
+			}
+		}
+		unchanged := &openapi.SetLogOwnerParams{IfMatch: new(rsp.HTTPResponse.Header.Get("ETag"))}
+		l, err = setOwner(ctx, api, log, unchanged, &openapi.SetLogOwnerRequest{Groups: groups})
+		if attempt == attempts || !openapi.IsProblem(err, openapi.ProblemPreconditionFailed) {
+			return l, err
+		}
+	}
+}
+
+func setOwner(
+	ctx context.Context, api *openapi.ClientWithResponses, log string,
+	params *openapi.SetLogOwnerParams, r *openapi.SetLogOwnerRequest,
+) (openapi.Log, error) {
+	_, err := Checked(api.SetLogOwnerWithResponse(ctx, log, params, *r))
 	for begun := time.Now(); IsHeldByAgent(err) && time.Since(begun) < AgentTime && wait.Sleep(ctx, AgentPoll) == nil; { // an agent repairs the volume
-		_, err = Checked(api.SetLogOwnerWithResponse(ctx, log, nil, *r))
+		_, err = Checked(api.SetLogOwnerWithResponse(ctx, log, params, *r))
 	}
 	switch {
 	case openapi.IsProblem(err, openapi.ProblemNotFound):

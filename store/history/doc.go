@@ -1,5 +1,5 @@
-// Package history keeps the last hour of each log's append rate, latency and store lag, for
-// display.
+// Package history keeps the last hour of each log's append rate, latency and store lag, of each
+// volume's guest, and of the cluster's space, for display.
 //
 // # What it promises
 //

@@ -36,6 +36,12 @@ type Point struct {
 	// Lag is the age of the oldest write that a store did not have, if HasLag.
 	Lag    time.Duration
 	HasLag bool
+	Guest  GuestRates
+	// Used is the data on the volumes' disks, in bytes.
+	Used int64
+	// Space is that of the whole cluster, if HasSpace.
+	Space    Space
+	HasSpace bool
 }
 
 // Table has the samples of logs, by their IDs. Make it with NewTable.
@@ -45,12 +51,18 @@ type Table struct {
 
 	mu   sync.Mutex
 	logs map[string]*samples
+	// The cluster has its own samples, so that its past stays as it was when a volume is deleted.
+	guests guestSteps
+	space  levels[Space]
 }
 
 // samples are the samples of one log, the oldest first. Times are relative to the table's start.
 type samples struct {
-	spans []span
-	lags  []lag
+	spans  []span
+	lags   []lag
+	guest  guestSteps
+	newest guestReport
+	used   levels[int64]
 }
 
 type span struct {
@@ -121,6 +133,7 @@ func (t *Table) Expire(now time.Time, exists func(log string) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	oldest := now.Sub(t.begun) - (Steps+lateSteps+1)*t.step
+	t.guests.expire(int(oldest / t.step))
 	for id, s := range t.logs {
 		for len(s.spans) > 0 && s.spans[0].to < oldest {
 			s.spans = s.spans[1:]
@@ -128,7 +141,8 @@ func (t *Table) Expire(now time.Time, exists func(log string) bool) {
 		for len(s.lags) > 1 && s.lags[1].at < oldest { // a lag holds until the next one
 			s.lags = s.lags[1:]
 		}
-		if len(s.spans)+len(s.lags) == 0 || !exists(id) {
+		s.guest.expire(int(oldest / t.step))
+		if len(s.spans)+len(s.lags)+len(s.guest)+len(s.used) == 0 && s.newest.to <= max(0, oldest) || !exists(id) {
 			delete(t.logs, id)
 		}
 	}
@@ -137,13 +151,14 @@ func (t *Table) Expire(now time.Time, exists func(log string) bool) {
 // Series returns the last steps of some logs together, up to Steps, the oldest point first: the sum
 // of their rates, their mean latency and their highest lag.
 func (t *Table) Series(logs []string, now time.Time, steps int) []Point {
-	end := max(0, int(now.Sub(t.begun)/t.step)-lateSteps)
-	first := max(0, end-min(steps, Steps))
+	first, end := t.window(now, steps)
 	sums := make([]sum, end-first)
 	t.mu.Lock()
 	for _, id := range logs {
 		if s := t.logs[id]; s != nil {
 			s.addTo(sums, time.Duration(first)*t.step, t.step)
+			s.guest.addTo(sums, first)
+			s.used.visit(first, end, func(i int, bytes int64) { sums[i].used += bytes })
 		}
 	}
 	t.mu.Unlock()
@@ -151,6 +166,7 @@ func (t *Table) Series(logs []string, now time.Time, steps int) []Point {
 	for i, s := range sums {
 		points[i] = Point{
 			At: t.begun.Add(time.Duration(first+i+1) * t.step), Appends: s.appends / t.step.Seconds(), Bytes: s.bytes / t.step.Seconds(), Lag: s.lag, HasLag: s.hasLag,
+			Guest: s.guest.rates(t.step), Used: s.used,
 		}
 		if s.appends > 0 {
 			points[i].Latency = time.Duration(s.seconds / s.appends * float64(time.Second))
@@ -159,11 +175,38 @@ func (t *Table) Series(logs []string, now time.Time, steps int) []Point {
 	return points
 }
 
+// window returns the numbers of the last steps about which all reports have arrived: from first to before end.
+func (t *Table) window(now time.Time, steps int) (first, end int) {
+	end = max(0, t.stepAt(now)-lateSteps)
+	return max(0, end-min(steps, Steps)), end
+}
+
+func (t *Table) stepAt(at time.Time) int { return int(at.Sub(t.begun) / t.step) }
+
+// ClusterSeries is Series for all logs. Its points have the space, and the guests of deleted volumes, too.
+func (t *Table) ClusterSeries(logs []string, now time.Time, steps int) []Point {
+	points := t.Series(logs, now, steps)
+	first, end := t.window(now, steps)
+	sums := make([]sum, len(points))
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.guests.addTo(sums, first)
+	for i := range points {
+		points[i].Guest = sums[i].guest.rates(t.step)
+	}
+	t.space.visit(first, end, func(i int, s Space) {
+		points[i].Space, points[i].HasSpace, points[i].Used = s, true, s.VolumesUsed
+	})
+	return points
+}
+
 // sum is the total activity of some logs in one step.
 type sum struct {
 	appends, bytes, seconds float64
 	lag                     time.Duration
 	hasLag                  bool
+	guest                   guestSums
+	used                    int64
 }
 
 // addTo adds the samples to steps, of which the first begins at a time.

@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/hostlist"
+	"github.com/gravenio/graven/volume/internal/throttle"
 	"github.com/gravenio/graven/volume/serving"
 )
 
@@ -45,6 +46,10 @@ func (h Hosts) Hosts(ctx context.Context, known string) (*serving.State, error) 
 	}
 	s := &serving.State{Version: now.Version, Generation: uint64(now.Generation), Peers: map[string]serving.Peer{}, Size: uint64(now.SizeBytes)}
 	s.List, s.Rewritten, s.Tenure = hostlist.List{Entries: entries(now.Hosts), Last: now.LastHost}, now.Rewritten, tenureOf(now.Tenure)
+	s.Limits = throttle.Limits{
+		IOPS: now.Limits.IOPS, BytesPerSecond: now.Limits.BytesPerSecond,
+		Burst: time.Duration(now.Limits.BurstSeconds * float64(time.Second)),
+	}
 	for _, e := range now.Hosts {
 		s.Peers[e.Host] = serving.Peer{Address: e.Address, Key: e.Key}
 	}

@@ -46,12 +46,15 @@ func (c *creation) makeClone(ctx context.Context, origin string, begins int64) e
 	} else {
 		err = (&target{Cluster: c.Cluster, volume: c.made}).open(ctx, "", func(v *volume.Volume) error {
 			if uint64(size) > v.Size() {
-				return v.Resize(ctx, uint64(size))
+				return quotaDisk{v, c.API, c.made.VolumeID}.Resize(ctx, uint64(size))
 			}
 			return nil
 		})
 	}
 	switch name := c.made.Name; {
+	case isOverQuota(err):
+		err = fmt.Errorf("volume %s was not created: %w", name, err)
+		return errors.Join(err, deleteVolume(context.WithoutCancel(ctx), c.Cluster, &c.made, false))
 	case errors.Is(err, gateway.ErrNeverHeld):
 		err = fault.WithHint(fmt.Errorf("volume %s was not created: %w", name, err), "`graven volume snapshot ls %s` lists the snapshots", origin)
 		return errors.Join(err, deleteVolume(context.WithoutCancel(ctx), c.Cluster, &c.made, false))

@@ -27,6 +27,7 @@ func kindByCause(err error) error {
 	case is(ErrInvalid, ErrNotFound, ErrExists, ErrInUse, ErrLosesData, ErrUnavailable, ErrFull, ErrDamaged, ErrFenced, ErrClosed):
 		return nil
 	case is(rdmaio.ErrNoSpace, objects.ErrFull, syscall.ENOSPC), openapi.IsProblem(err, openapi.ProblemStoreFull),
+		isOverQuota(err),
 		unplaced && problem.Problem.Placement != nil && problem.Problem.Placement.Rule == "space":
 		return ErrFull
 	case errors.As(err, new(*rbddiff.Error)), is(image.ErrDamaged):

@@ -36,7 +36,7 @@ var (
 	// ErrUnavailable: the control plane, the volume's gateway, its store or too many replicas don't
 	// answer, or too few daemons qualify for a new volume.
 	ErrUnavailable = errors.New("the cluster is unavailable")
-	// ErrFull: the store or the pools have no room.
+	// ErrFull: the store, the pools or a quota have no room.
 	ErrFull = replog.ErrFull
 	// ErrDamaged: objects of the volume are damaged or missing, or an export or image is damaged.
 	ErrDamaged = volume.ErrDamaged

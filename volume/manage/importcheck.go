@@ -107,7 +107,8 @@ func (i *importer) copyFailed(ctx context.Context, err error) error {
 	if i.upload != nil { // unlike a pipe, it says whether it has ended in order
 		cutOff = i.upload.broken
 	}
-	refused := damaged && !cutOff || errors.Is(err, image.ErrNoRoom) || errors.Is(err, image.ErrTooLarge)
+	refused := damaged && !cutOff || errors.Is(err, image.ErrNoRoom) || errors.Is(err, image.ErrTooLarge) ||
+		isOverQuota(err)
 	if err = fmt.Errorf("import %s: %w", i.image.Name, err); ctx.Err() == nil && refused {
 		return refusal{err}
 	}

@@ -70,7 +70,11 @@ func (*importer) rollBackHere(ctx context.Context, g *gateway.Gateway, to volume
 
 // withinRoom returns an error if the image is known not to fit. Otherwise it returns the disk, which takes no more than fits.
 func (i *importer) withinRoom(ctx context.Context, g *gateway.Gateway) (*image.BoundedDisk, error) {
-	to := &image.BoundedDisk{Disk: g.Volume, Most: math.MaxUint64}
+	disk := quotaDisk{g.Volume, i.API, i.volume.VolumeID}
+	if err := disk.reserve(ctx, i.image.DiskSize()); err != nil { // before the import changes the disk
+		return nil, err
+	}
+	to := &image.BoundedDisk{Disk: disk, Most: math.MaxUint64}
 	stats, replaces := g.Volume.Stats(), i.image.Header().From == ""
 	kept := uint64(0)
 	if !replaces {

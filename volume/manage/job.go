@@ -174,7 +174,9 @@ func problemOf(err error) openapi.ProblemType {
 			return one.problem
 		}
 	}
-	for _, t := range []openapi.ProblemType{openapi.ProblemNoPlacement, openapi.ProblemConflict} {
+	for _, t := range []openapi.ProblemType{
+		openapi.ProblemQuotaExceeded, openapi.ProblemNoPlacement, openapi.ProblemConflict,
+	} {
 		if openapi.IsProblem(err, t) {
 			return t
 		}

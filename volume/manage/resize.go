@@ -88,6 +88,6 @@ func (c *target) resize(ctx context.Context, to int64, reconnect bool) error {
 		if int64(v.Size()) > to && !c.rewrites { // the control plane did not know its size
 			return errors.New("the disk is larger than its record says: repeat the command")
 		}
-		return v.Resize(ctx, uint64(to))
+		return quotaDisk{v, c.API, c.volume.VolumeID}.Resize(ctx, uint64(to))
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/gravenio/graven/apiclient"
@@ -29,7 +30,14 @@ type SetOptions struct {
 	Locality *bool
 	// Owner names the client and the groups that may use the volume.
 	Owner *openapi.SetLogOwnerRequest
+	// Groups adds and removes groups, and keeps the others. It is applied before Owner.
+	Groups *GroupsChange
+	// Limits apply at once, also while the volume is served.
+	Limits LimitsChange
 }
+
+// GroupsChange names the groups that a volume gains and loses.
+type GroupsChange struct{ Add, Remove []string }
 
 // RecordResult is the result of [Manager.Set].
 type RecordResult struct {
@@ -45,6 +53,9 @@ func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *Record
 	if err == nil && o.Store == "" {
 		reconcileIfPossible(ctx, c, &v)
 	}
+	if err == nil && o.Limits != (LimitsChange{}) {
+		err = setLimits(ctx, c, &v, o.Limits)
+	}
 	if err == nil && o.BlockSize != 0 {
 		err = setBlockSize(ctx, c, &v, o.BlockSize)
 		settled(&v, openapi.DifferenceBlockSize)
@@ -55,6 +66,10 @@ func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *Record
 	if err == nil && (o.Copies != 0 || o.Locality != nil) {
 		err = setCopyPolicy(ctx, c, &v, openapi.SetCopyPolicyRequest{Copies: o.Copies, Locality: o.Locality})
 	}
+	if err == nil && o.Groups != nil {
+		err = changeGroups(ctx, c, &v, o.Groups)
+		settled(&v, openapi.DifferenceOwner)
+	}
 	if err == nil && o.Owner != nil {
 		v.Log, err = apicall.SetOwner(ctx, c.API, v.Log.LogID, o.Owner)
 		settled(&v, openapi.DifferenceOwner)
@@ -62,8 +77,20 @@ func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *Record
 	if err != nil {
 		return nil, err
 	}
-	c.Describe(ctx, &v)
+	if onlyLimits := o != (SetOptions{}) && o == (SetOptions{Limits: o.Limits}); !onlyLimits { // descriptions have none
+		c.Describe(ctx, &v)
+	}
 	return &RecordResult{resultOf(c, &v), v}, nil
+}
+
+func changeGroups(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, change *GroupsChange) (err error) {
+	for _, name := range change.Remove {
+		if !slices.Contains(v.Log.Groups, name) {
+			c.Feedback.Notef("volume %s does not have the group %q", v.Name, name)
+		}
+	}
+	v.Log, err = apicall.ChangeGroups(ctx, c.API, v.Log.LogID, change.Add, change.Remove)
+	return err
 }
 
 func setBlockSize(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to int32) error {

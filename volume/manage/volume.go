@@ -114,6 +114,13 @@ func (v *Volume) do(ctx context.Context, off, n, unit int64, request func(contex
 		if err := checkRange(off, n, unit, v.Size()); err != nil || n == 0 {
 			return err
 		}
+		bytes := int(n)
+		if unit == BlockSize { // a discard
+			bytes = 0
+		}
+		if err := v.server.Throttle.Wait(ctx, bytes, nil); err != nil {
+			return err
+		}
 		return request(ctx)
 	})
 }

@@ -88,6 +88,7 @@ type request struct {
 	buf            *[]byte        // which has them
 	loan           *fastread.Loan // if set, it has the bytes of a READ instead of data
 	queued         bool           // a READ whose reply must not wait for room in the outbox
+	passed         bool           // it has counted against the limits
 }
 
 // release gives the memory for the data back.

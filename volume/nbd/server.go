@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/burst"
+	"github.com/gravenio/graven/volume/internal/throttle"
 )
 
 // Disk is what is served. Its methods return when the request is done.
@@ -70,6 +71,8 @@ type Options struct {
 	// Memory limits the data of all running requests to the disk, in bytes; 64 MiB if zero. Those to snapshots get half as much, together.
 	Memory int64
 	Logger *slog.Logger // slog.Default() if nil
+	// Throttle, unless nil, holds the clients of the disk to a volume's limits. Flushes and snapshots are free.
+	Throttle *throttle.Throttle
 
 	leaveTime time.Duration // 10 s if zero
 }

@@ -34,7 +34,10 @@ func (w *worker) take() (*request, Code, error) {
 				return nil, OK, err
 			}
 		}
-		if c.gone.Load() { // it was noticed while the request waited for memory
+		if code == OK && c.opts.Throttle.Limited() && !w.pass(r) {
+			return w.leave(r, code)
+		}
+		if c.gone.Load() { // it was noticed while the request waited for memory, or for the limits
 			c.unread, c.refused = r, code
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 	"net"
 
 	"github.com/gravenio/graven/volume/hostlist"
+	"github.com/gravenio/graven/volume/internal/throttle"
 	"github.com/gravenio/graven/volume/nbd"
 )
 
@@ -41,6 +42,8 @@ type Options struct {
 	Memory   Memory
 	Remember func(Memory)
 	Logger   *slog.Logger
+	// Throttle, unless nil, gets the limits of each new state.
+	Throttle *throttle.Throttle
 }
 
 // Opening says how the log is opened.
@@ -101,6 +104,7 @@ type State struct {
 	Size        uint64
 	Rewritten   bool // a command has changed the disk since a gateway last opened the log
 	Tenure      hostlist.Tenure
+	Limits      throttle.Limits
 }
 
 // Peer is how a gateway is reached and recognized.

@@ -33,6 +33,9 @@ func (g *Gateway) turn(ctx context.Context) (again bool, err error) {
 	}
 	g.state, g.fenced = s, nil
 	g.size.Store(s.Size)
+	if g.o.Throttle != nil {
+		g.o.Throttle.Set(s.Limits)
+	}
 	if again, err = g.take(ctx, g.facts(s, len(askers) > 0).Next(s.List, s.Writer), s, askers); again {
 		return true, err
 	}

@@ -57,6 +57,9 @@
 //	volumes/<volume>               VolumeRecord           until the volume is deleted
 //	volumenames/<name>             VolumeNameRecord       the volume's
 //	blocksizes/<volume>            BlockSizeRecord        the volume's
+//	limits/<volume>                LimitsRecord           the volume's
+//	growth/<volume>                GrowthRecord           the writer's lease, or that of a gateway's task
+//	quotas/<kind>/<name>           QuotaRecord            until an admin removes it
 //	volumereports/<volume>         VolumeReportRecord     the volume's
 //	proxies/<daemon>               ProxyRecord            the daemon's lease
 //	formerclients/<name>           FormerClientsRecord    until the next volume of that name takes it

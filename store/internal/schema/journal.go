@@ -83,4 +83,8 @@ type ActivityRecord struct {
 	// Logs has, by log ID: appends, bytes, the microseconds that they took, and how many
 	// milliseconds ago they began and ended.
 	Logs map[string][5]int64 `json:"logs"`
+	// Guests has, by the ID of a volume's log: reads, writes, the bytes of each, the microseconds that each took, the
+	// throttled microseconds, the microseconds that all this covers, how many microseconds ago it ended, and for how
+	// many microseconds the guest had been idle by then.
+	Guests map[string][10]int64 `json:"guests,omitempty"`
 }

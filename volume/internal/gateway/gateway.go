@@ -76,6 +76,7 @@ type Gateway struct {
 	memory  uint64                        // that the gateway may use, in bytes; 0 for no limit
 	reach   reach
 	latency pace.Guests // of the volume's requests
+	meter   *meter      // in the mode serve
 }
 
 // Use opens a volume, by its name or ID, and calls f, which has to call [Gateway.Close]. Then Use

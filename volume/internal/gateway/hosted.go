@@ -11,7 +11,9 @@ import (
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/tcp"
+	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/internal/gate"
+	"github.com/gravenio/graven/volume/internal/throttle"
 	"github.com/gravenio/graven/volume/nbd"
 	"github.com/gravenio/graven/volume/serving"
 )
@@ -41,7 +43,7 @@ func (c *Cluster) host(ctx context.Context, r *hostReporter, o ServerOptions) (e
 	if _, err := r.insist(ctx); err != nil {
 		return err
 	}
-	s := &Server{c: c, o: o, cutOff: r.cutOff}
+	s := &Server{c: c, o: o, cutOff: r.cutOff, Throttle: throttle.New()}
 	if s.record, err = c.findUsable(ctx, r.VolumeID); err != nil {
 		return err
 	}
@@ -51,6 +53,7 @@ func (c *Cluster) host(ctx context.Context, r *hostReporter, o ServerOptions) (e
 		return err
 	}
 	defer func() { err = errors.Join(err, s.at.leave(true)) }()
+	defer wait.Background(ctx, s.followLimits)()
 	var clients atomic.Pointer[gate.Gate]
 	stop := wait.Background(ctx, r.awaitEnd)
 	v, err := s.openServed(ctx, serving.Opening{Entry: r.EntryID, Takeover: true}, func() {
@@ -83,7 +86,22 @@ func (c *Cluster) host(ctx context.Context, r *hostReporter, o ServerOptions) (e
 	g := gate.New(v, first, r.propose)
 	clients.Store(g)
 	defer wait.Background(ctx, func(ctx context.Context) { r.follow(ctx, g) }, func(ctx context.Context) { r.reportCutOff(ctx, g) })()
-	return g.Serve(ctx, nbd.Options{Name: s.Name(), Code: NBDCode, Logger: c.Logger, Snapshots: v}, r.gateway.Secret, network, gate.Entrance{Listener: s.at.listener})
+	export := nbd.Options{Name: s.Name(), Code: NBDCode, Logger: c.Logger, Snapshots: v, Throttle: s.Throttle}
+	return g.Serve(ctx, export, r.gateway.Secret, network, gate.Entrance{Listener: s.at.listener})
+}
+
+// followLimits keeps the limits of a published volume up to date, until ctx ends.
+func (s *Server) followLimits(ctx context.Context) {
+	hosts := control.Hosts{API: s.c.API, VolumeID: s.record.VolumeID, Name: s.Name()}
+	for known := ""; ctx.Err() == nil; {
+		state, err := hosts.Hosts(ctx, known)
+		if err != nil || state.Version == known { // a server that stops answers at once
+			_ = wait.Sleep(ctx, reportPause) // the loop checks ctx
+			continue
+		}
+		known = state.Version
+		s.Throttle.Set(state.Limits)
+	}
 }
 
 // listen opens the port for other agents' proxies, which the following reports announce.

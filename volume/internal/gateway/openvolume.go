@@ -111,6 +111,9 @@ func (g *Gateway) observe(r *volume.Request) {
 	if g.o.Mode == serve && r.Bytes <= small && r.Err == nil {
 		g.latency.Observe(r.Took - r.Wait)
 	}
+	if g.meter != nil {
+		g.meter.count(r)
+	}
 	if g.monitor != nil {
 		g.monitor.Observe(r)
 	}

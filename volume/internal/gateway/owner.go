@@ -146,7 +146,8 @@ func (g *Gateway) logAPI() *openapi.ClientWithResponses {
 	if g.o.Mode != serve {
 		return g.API
 	}
-	return &openapi.ClientWithResponses{ClientInterface: servingClient{g.API.ClientInterface, g.o.server.o.JobKinds, g.o.opening}}
+	metered := meteredClient{g.API.ClientInterface, g.meter}
+	return &openapi.ClientWithResponses{ClientInterface: servingClient{metered, g.o.server.o.JobKinds, g.o.opening}}
 }
 
 // WriterID returns the ID under which the gateway has opened the volume's log.

@@ -45,6 +45,7 @@ func (s *Server) openServed(ctx context.Context, as serving.Opening, reconnect f
 	if err := s.noteBlockSize(&g.Record); err != nil {
 		return nil, err
 	}
+	g.meter = newMeter(s.Throttle.Waited)
 	if s.o.Monitor != nil {
 		g.monitor = s.o.Monitor(s.Name())
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/volume/control"
+	"github.com/gravenio/graven/volume/internal/throttle"
 	"github.com/gravenio/graven/volume/nbd"
 	"github.com/gravenio/graven/volume/serving"
 )
@@ -50,6 +51,8 @@ type ServerOptions struct {
 type Server struct {
 	Disk  *serving.Gateway // nil for a published volume
 	Place serving.Place    // where the volume was at the start
+	// Throttle has the volume's limits. A process that uses Disk itself has to wait for it.
+	Throttle *throttle.Throttle
 
 	c         *Cluster
 	o         ServerOptions
@@ -63,7 +66,7 @@ type Server struct {
 // Start takes the socket, and opens the volume unless the volume is on another host. Clients wait
 // until [Server.Run] is called. The caller has to call [Server.Close].
 func (c *Cluster) Start(ctx context.Context, name string, o ServerOptions) (_ *Server, err error) {
-	s := &Server{c: c, o: o}
+	s := &Server{c: c, o: o, Throttle: throttle.New()}
 	if s.record, err = c.findUsable(ctx, name); err != nil {
 		return nil, errors.Join(err, noteGone(err, o.Socket, name))
 	}
@@ -85,7 +88,7 @@ func (c *Cluster) Start(ctx context.Context, name string, o ServerOptions) (_ *S
 		return nil, errors.Join(err, s.at.leave(false))
 	}
 	s.Disk = serving.New(serving.Options{
-		Name: v.Name, Host: c.Hostname, Takeover: o.Takeover, Logger: c.Logger,
+		Name: v.Name, Host: c.Hostname, Takeover: o.Takeover, Logger: c.Logger, Throttle: s.Throttle,
 		Control: control.Hosts{API: c.API, VolumeID: v.VolumeID, Name: v.Name, Host: c.Hostname},
 		Open:    s.open, Check: s.canOpen,
 		Key: key.Certificate(), Digest: key.Digest(),
@@ -138,7 +141,10 @@ func (s *Server) Run(ctx context.Context) error {
 	both, ctx := errgroup.WithContext(ctx)
 	both.Go(func() error { return s.Disk.Run(ctx) })
 	both.Go(func() error {
-		return nbd.Serve(ctx, s.at.listener, s.Disk, nbd.Options{Name: s.Name(), Code: NBDCode, Logger: s.c.Logger, Snapshots: s.Disk, Admit: s.Disk.Admit})
+		return nbd.Serve(ctx, s.at.listener, s.Disk, nbd.Options{
+			Name: s.Name(), Code: NBDCode, Logger: s.c.Logger,
+			Snapshots: s.Disk, Admit: s.Disk.Admit, Throttle: s.Throttle,
+		})
 	})
 	return both.Wait()
 }

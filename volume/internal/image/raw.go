@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
 )
 
@@ -42,7 +43,7 @@ func copyRaw(ctx context.Context, to newDisk, from io.Reader, copied *atomic.Uin
 		n, err = readChunk(from, p)
 		at, end := uint64(off), uint64(off)+uint64(n)
 		if off = int64(end); to.Size() < roundUp(end) {
-			if gerr := to.Resize(gctx, max(min(at+growStep, format.MaxSize), roundUp(end))); gerr != nil {
+			if gerr := growAhead(gctx, to, at, end); gerr != nil {
 				err = gerr
 				break
 			}
@@ -59,6 +60,17 @@ func copyRaw(ctx context.Context, to newDisk, from io.Reader, copied *atomic.Uin
 		err = werr
 	}
 	return uint64(off), cmp.Or(context.Cause(ctx), err)
+}
+
+// growAhead makes room for a chunk, and for as many of the next chunks as a quota allows, up to growStep.
+func growAhead(ctx context.Context, to newDisk, at, end uint64) error {
+	for step := uint64(growStep); ; step /= 2 {
+		size := max(min(at+step, format.MaxSize), end)
+		err := to.Resize(ctx, roundUp(size))
+		if size == end || !openapi.IsProblem(err, openapi.ProblemQuotaExceeded) {
+			return err
+		}
+	}
 }
 
 // readChunk fills p, or returns the reader's own error. io.ReadFull would report the end of a whole image as

@@ -95,6 +95,8 @@ func ProblemHint(p *openapi.Problem) string {
 		return "wait until that writer has closed the log, or fence it: some commands have --takeover"
 	case openapi.ProblemJobConflict:
 		return fmt.Sprintf("`graven job wait %s` waits for that job, and `graven job cancel %s` cancels it", p.JobID, p.JobID)
+	case openapi.ProblemQuotaExceeded:
+		return "`graven quota ls` shows the quotas and their use"
 	case openapi.ProblemTooManyJobs:
 		return "retry when some have ended: `graven job ls --unfinished` lists them"
 	case openapi.ProblemNameTaken:

@@ -1,7 +1,11 @@
 package volumecmd
 
 import (
+	"cmp"
+	"context"
+	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -9,45 +13,98 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/volumeorder"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/control"
 )
 
 func newLs(a *ui.App) *cobra.Command {
-	return &cobra.Command{
-		Use:     "ls",
-		Short:   "List the volumes",
-		Example: `  graven volume ls`,
-		Args:    ui.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := a.Client()
-			if err != nil {
-				return err
-			}
-			var now time.Time
-			body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
-				rsp, err := api.ListVolumesWithResponse(cmd.Context(), &openapi.ListVolumesParams{Limit: limit, Continue: from})
-				if err == nil {
-					now = ui.ServerTime(rsp.HTTPResponse)
-				}
-				return rsp, err
-			})
-			if err != nil {
-				return err
-			}
-			list, err := apicall.Decoded[openapi.VolumeList](body)
-			if err != nil {
-				return err
-			}
-			noteOutdated(a, list.Items...)
-			return a.Show(body, func(t *ui.Table) { volumeRows(t, list.Items, now) })
-		},
+	var by order
+	cmd := &cobra.Command{
+		Use:   "ls",
+		Short: "List the volumes",
+		Example: `  graven volume ls
+  graven volume ls --sort used`,
+		Args: ui.Exactly(),
 	}
+	by.register(cmd.Flags(), openapi.OrderName)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := by.check(); err != nil {
+			return err
+		}
+		api, err := a.Client()
+		if err != nil {
+			return err
+		}
+		list, err := listVolumes(cmd.Context(), api, by, openapi.ListVolumesParams{})
+		if err != nil {
+			return err
+		}
+		noteOutdated(a, list.volumes...)
+		return a.ShowValue(list, func(t *ui.Table) { volumeRows(t, list.volumes, list.at, by.column) })
+	}
+	return cmd
 }
 
-func volumeRows(t *ui.Table, volumes []openapi.Volume, now time.Time) {
-	t.Row("VOLUME", "STATE", "SIZE", "USED", "NOT STORED", "LOG", "GATEWAY", "STORE", "FIGURES")
+// volumeList is a list as the server has sent it, and decoded.
+type volumeList struct {
+	Items   []json.RawMessage `json:"items"`
+	volumes []openapi.Volume
+	at      time.Time // by the server's clock
+}
+
+// listVolumes fetches all volumes by name and then sorts them, because pages in another order could miss some.
+func listVolumes(
+	ctx context.Context, api *openapi.ClientWithResponses, by order, p openapi.ListVolumesParams,
+) (list volumeList, _ error) {
+	if by.column == openapi.OrderHealth { // only a sorted list has the severities
+		p.Sort = new(openapi.OrderName)
+	}
+	body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+		p.Continue, p.Limit = from, limit
+		rsp, err := api.ListVolumesWithResponse(ctx, &p)
+		if err == nil {
+			list.at = ui.ServerTime(rsp.HTTPResponse)
+		}
+		return rsp, err
+	})
+	if err == nil {
+		err = list.decode(body, by)
+	}
+	return list, err
+}
+
+func (l *volumeList) decode(body []byte, by order) error {
+	decoded, err := apicall.Decoded[openapi.VolumeList](body)
+	if err := cmp.Or(err, json.Unmarshal(body, l)); err != nil {
+		return err
+	}
+	l.volumes = decoded.Items
+	sent := make(map[string]json.RawMessage, len(l.Items))
+	for i := range l.volumes {
+		sent[l.volumes[i].Name] = l.Items[i]
+	}
+	compare := volumeorder.By(by.column, by.reverse)
+	slices.SortFunc(l.volumes, func(a, b openapi.Volume) int {
+		return compare(volumeorder.RowOf(&a), volumeorder.RowOf(&b))
+	})
+	for i := range l.volumes {
+		l.Items[i] = sent[l.volumes[i].Name]
+	}
+	return nil
+}
+
+// volumeRows adds the column by which the volumes are sorted, unless the table has it anyway.
+func volumeRows(t *ui.Table, volumes []openapi.Volume, now time.Time, by openapi.VolumeOrder) {
+	usual := []openapi.VolumeOrder{openapi.OrderName, openapi.OrderHost, openapi.OrderSize, openapi.OrderUsed}
+	row := func(sorted any, cells ...any) {
+		if !slices.Contains(usual, by) {
+			cells = slices.Insert(cells, 1, sorted)
+		}
+		t.Row(cells...)
+	}
+	row(strings.ToUpper(string(by)), "VOLUME", "STATE", "SIZE", "USED", "NOT STORED", "LOG", "GATEWAY", "STORE", "FIGURES")
 	for i := range volumes {
 		v := &volumes[i]
 		used, unstored, gateway := "", "", ""
@@ -64,7 +121,8 @@ func volumeRows(t *ui.Table, volumes []openapi.Volume, now time.Time) {
 		case len(v.Hosts) > 0:
 			gateway = "none on " + v.Hosts[0].Host
 		}
-		t.Row(v.Name, v.State, words.Size(v.SizeBytes), used, unstored, v.Log.State, gateway, placesText(v), figuresText(v, now))
+		row(cell(v, by), v.Name, v.State, words.Size(v.SizeBytes), used, unstored, v.Log.State, gateway,
+			placesText(v), figuresText(v, now))
 	}
 }
 

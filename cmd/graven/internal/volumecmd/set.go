@@ -22,8 +22,12 @@ func newSet(a *ui.App) *cobra.Command {
 	var fl ui.OwnerFlags
 	cmd := &cobra.Command{
 		Use:   "set NAME",
-		Short: "Change a volume's block size, copies, store location or owner",
+		Short: "Change a volume's limits, block size, copies, store or owner",
 		Long: `Change a volume's record.
+
+--iops and --bandwidth limit all of the volume's clients together, at once, also
+while it is served; none removes a limit. With --burst, a guest may save what it
+leaves unused for that long, and spend it at full speed.
 
 --store is another address or path of its store, after the store was moved there
 with all its objects. The command checks that it is the same store. A gateway
@@ -39,12 +43,15 @@ A partition table is only found with the block size for which it was made.
 added or removed in the background, while the volume is used.
 
 --owner and --group are the client and the groups that may serve, change and
-delete the volume. Only its owner and admins may change them.`,
-		Example: `  graven volume set v1 --store s3://volumes?endpoint=https://s3.new.example.com
+delete the volume. Only its owner and admins may change them. --group replaces
+all groups; --add-group and --remove-group keep the others.`,
+		Example: `  graven volume set v1 --iops 2000 --bandwidth 100MiB --burst 10s
+  graven volume set v1 --iops none
+  graven volume set v1 --store s3://volumes?endpoint=https://s3.new.example.com
   graven volume set v1 --store /mnt/new/volumes
   graven volume set v1 --block-size 512
   graven volume set v1 --copies 3
-  graven volume set v1 --group gateways  # all members may serve it
+  graven volume set v1 --add-group gateways  # all members may serve it
   graven volume set v1 --owner vm-h2`,
 		Args: ui.Exactly("NAME"),
 	}
@@ -53,20 +60,26 @@ delete the volume. Only its owner and admins may change them.`,
 	cmd.Flags().Var(&copies, "copies", "copies on the daemons' disks, 2 or 3")
 	cmd.Flags().Var(&locality, "locality", "whether a copy moves to the host on which the volume has been served for an hour")
 	fl.Register(cmd.Flags())
-	shared := sharedFlag(cmd)
+	shared, readLimits, readGroups := sharedFlag(cmd), limitFlags(cmd.Flags()), groupFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		owner, err := fl.Request(cmd.Flags())
-		if err != nil {
+		rates, wrongLimits := readLimits()
+		groups, wrongGroups := readGroups()
+		if err := cmp.Or(err, wrongLimits, wrongGroups); err != nil {
 			return err
 		}
-		if store == "" && owner == nil && block == 0 && copies == 0 && locality.on == nil && shared() == nil {
-			return fault.Invalidf("--shared, --copies, --locality, --block-size, --store, --owner or --group is missing: say what to change")
+		o := manage.SetOptions{
+			Store: store, BlockSize: int32(block), Copies: int32(copies), Locality: locality.on,
+			Owner: owner, Groups: groups, Limits: rates,
+		}
+		if o == (manage.SetOptions{}) && shared() == nil {
+			return fault.Invalidf("--iops, --bandwidth, " +
+				"--shared, --copies, --locality, --block-size, --store, --owner or --group is missing: say what to change")
 		}
 		m, err := a.Volumes(ui.TransportFlags{})
 		if err != nil {
 			return err
 		}
-		o := manage.SetOptions{Store: store, BlockSize: int32(block), Copies: int32(copies), Locality: locality.on, Owner: owner}
 		r, err := m.Set(cmd.Context(), args[0], o)
 		if err == nil {
 			err = share(cmd.Context(), m, &r.Record, shared())
@@ -82,6 +95,10 @@ delete the volume. Only its owner and admins may change them.`,
 func showSet(a *ui.App, v *openapi.Volume, o *manage.SetOptions) error {
 	result := map[string]any{
 		"volume": v.Name, "store": v.Stores[0], "owner": v.Log.Owner, "groups": v.Log.Groups, "block_size_bytes": cmp.Or(v.BlockSizeBytes, apicall.FormerBlockSize),
+	}
+	changesLimits := o.Limits != manage.LimitsChange{}
+	if changesLimits {
+		result["limits"] = v.Limits
 	}
 	if v.Clients != nil {
 		result["shared"] = v.Clients.Shared
@@ -101,9 +118,14 @@ func showSet(a *ui.App, v *openapi.Volume, o *manage.SetOptions) error {
 		if o.Locality != nil {
 			t.Row("locality", (&onOff{o.Locality}).String())
 		}
+		if changesLimits {
+			t.Row("limits", limitsText(v.Limits))
+		}
 		publicationRows(t, v)
 		if v.Log.Owner != "" {
 			t.Row("owner", ui.OwnerText(&v.Log))
+		} else if o.Groups != nil {
+			t.Row("groups", strings.Join(v.Log.Groups, ", "))
 		}
 	})
 }

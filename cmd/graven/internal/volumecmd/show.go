@@ -63,6 +63,7 @@ func volumeDetails(t *ui.Table, v *openapi.Volume) {
 	if r := v.Report; r != nil {
 		t.Row("used", words.Size(r.UsedBytes))
 	}
+	loadRows(t, v)
 	publicationRows(t, v)
 	if len(v.Hosts) > 0 && v.Publication == nil {
 		t.Row("host", listedText(v.Hosts))

@@ -25,6 +25,8 @@ type Scene struct {
 	API      string
 	daemons  map[string]*store.RegisterRequest
 	Gateways map[string]store.WriterRef
+	// StoreURL is the store of new volumes. Set it to a folder before a command opens the store.
+	StoreURL string
 }
 
 // New registers the daemons d1, d2, … on the hosts h1, h2, …, three in a rack.
@@ -33,6 +35,7 @@ func New(t *testing.T, daemons int, o store.Options) *Scene {
 	o.DaemonTTL, o.WriterTTL, o.RecoverAfter, o.GatherOutages = time.Hour, time.Hour, time.Hour, time.Millisecond
 	p := controlplane.Start(t, controlplane.Options{Store: o, Server: server.Options{Version: "1.0"}})
 	s := &Scene{T: t, Etcd: p.Etcd, Store: p.Store, API: p.URL, daemons: map[string]*store.RegisterRequest{}, Gateways: map[string]store.WriterRef{}}
+	s.StoreURL = "s3://volumes"
 	for n := 1; n <= daemons; n++ {
 		id := fmt.Sprint("d", n)
 		s.daemons[id] = &store.RegisterRequest{
@@ -79,7 +82,7 @@ func (s *Scene) Volumes(names, daemons, host string) {
 	s.Helper()
 	for name := range strings.FieldsSeq(names) {
 		v, err := s.Store.CreateVolume(s.Context(), store.CreateVolumeRequest{
-			Name: name, SizeBytes: 10 << 30, Stores: []store.VolumeStore{{StoreID: uuid.NewString(), URL: "s3://volumes"}},
+			Name: name, SizeBytes: 10 << 30, Stores: []store.VolumeStore{{StoreID: uuid.NewString(), URL: s.StoreURL}},
 			Log: store.CreateLogRequest{Daemons: strings.Fields(daemons), AckQuorum: 2, CapacityBytes: store.MinVolumeLog},
 		})
 		s.Must(err)

@@ -1,0 +1,43 @@
+package schema
+
+// The tables of limits and quotas, and their prefixes. Servers older than 0.10.0 ignore them.
+const (
+	TableLimits  = "limits"
+	TableQuotas  = "quotas"
+	TableGrowth  = "growth"
+	PrefixLimits = Prefix + TableLimits + "/"
+	PrefixQuotas = Prefix + TableQuotas + "/"
+	PrefixGrowth = Prefix + TableGrowth + "/"
+)
+
+// VolumeLimits are the limits on a volume's clients. Zero is no limit, and the default burst.
+type VolumeLimits struct {
+	IOPS           int64   `json:"iops,omitempty"`
+	BytesPerSecond int64   `json:"bytes_per_second,omitempty"`
+	BurstSeconds   float64 `json:"burst_seconds,omitempty"`
+}
+
+// LimitsRecord has a volume's limits.
+type LimitsRecord struct {
+	Header
+	VolumeLimits
+}
+
+// QuotaAmount is a number of volumes, and the sum of their sizes.
+type QuotaAmount struct {
+	SizeBytes int64 `json:"size_bytes,omitempty"`
+	Volumes   int64 `json:"volumes,omitempty"`
+}
+
+// QuotaRecord has the bounds of an owner or a group. Zero is no bound.
+type QuotaRecord struct {
+	Header
+	QuotaAmount
+}
+
+// GrowthRecord is a size that the writer of an epoch may give its volume.
+type GrowthRecord struct {
+	Header
+	SizeBytes int64  `json:"size_bytes"`
+	Epoch     uint64 `json:"epoch"`
+}

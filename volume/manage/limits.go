@@ -1,0 +1,54 @@
+package manage
+
+import (
+	"context"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/limits"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/internal/gateway"
+)
+
+// LimitsChange changes a volume's IOPS, BytesPerSecond and Burst. Nil keeps a value, and zero removes it.
+type LimitsChange = limits.Change
+
+func setLimits(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, change LimitsChange) (err error) {
+	if v.Limits, err = limits.Apply(change, v.Limits); err != nil {
+		return err
+	}
+	body := openapi.SetVolumeLimitsRequest(v.Limits)
+	_, err = apicall.Checked(apiclient.LimitOps(c.API).SetVolumeLimitsWithResponse(ctx, v.VolumeID, body))
+	return apicall.OlderServer(err)
+}
+
+// quotaDisk is a volume that this process has open, and that grows only as far as its quotas allow.
+type quotaDisk struct {
+	*volume.Volume
+	api *openapi.ClientWithResponses
+	id  string
+}
+
+// reserve asks for a size, unless the disk is that large already.
+func (d quotaDisk) reserve(ctx context.Context, size uint64) error {
+	if size <= d.Size() {
+		return nil
+	}
+	body := openapi.ReserveGrowthRequest{SizeBytes: int64(size)}
+	_, err := apicall.Checked(apiclient.LimitOps(d.api).ReserveGrowthWithResponse(ctx, d.id, body))
+	if openapi.IsProblem(err, openapi.ProblemNotFound) { // a server before 0.10.0 has no quotas
+		return nil
+	}
+	return err
+}
+
+// Resize implements image.Disk.
+func (d quotaDisk) Resize(ctx context.Context, size uint64) error {
+	if err := d.reserve(ctx, size); err != nil {
+		return err
+	}
+	return d.Volume.Resize(ctx, size)
+}
+
+func isOverQuota(err error) bool { return openapi.IsProblem(err, openapi.ProblemQuotaExceeded) }
