@@ -20,19 +20,20 @@ import (
 )
 
 // parameters are what a StorageClass can set. They have the names and the values of the flags of
-// `graven volume create`.
-const parameters = "ack block-size capacity copies failure-domain label media min-copies replicas shared store transport"
+// `graven volume create` and `set`.
+const parameters = "ack block-size capacity copies failure-domain label media min-copies replicas shared store transport " +
+	limits.RateNames
+
+// kubernetesPrefix begins the parameters that the sidecars add.
+const kubernetesPrefix = "csi.storage.k8s.io/"
 
 // classOf returns the parameters that apply to a request.
 func classOf(r *spec.CreateVolumeRequest) (map[string]string, error) {
-	if len(r.GetMutableParameters()) > 0 {
-		return nil, status.Error(codes.InvalidArgument, "volumes have no mutable parameters: remove the VolumeAttributesClass")
-	}
 	class := map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(r.GetParameters())) {
 		switch {
-		case strings.HasPrefix(key, "csi.storage.k8s.io/"), (key == "store" || key == "block-size") && r.GetVolumeContentSource() != nil: // a clone has its origin's
-		case key == "shared": // see wantsSharing
+		case strings.HasPrefix(key, kubernetesPrefix), (key == "store" || key == "block-size") && r.GetVolumeContentSource() != nil: // a clone has its origin's
+		case key == "shared", isLimit(key): // see wantsSharing and firstLimits
 		case slices.Contains(strings.Fields(parameters), key):
 			class[key] = strings.TrimSpace(r.GetParameters()[key])
 		default:

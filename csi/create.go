@@ -40,6 +40,10 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 	if err := cmp.Or(need("name", r.GetName()), checkCapabilities(r.GetVolumeCapabilities()...), err, wrongSharing, c.checkTopology(r.GetAccessibilityRequirements())); err != nil {
 		return nil, err
 	}
+	rates, err := firstLimits(r)
+	if err != nil {
+		return nil, err
+	}
 	name := volumeName(r.GetName())
 	v, err := c.find(ctx, name)
 	if err == nil && v != nil && (v.State == openapi.VolumeDeleting || v.ClonedFrom != nil && !v.ClonedFrom.Held) { // an earlier call was cut off
@@ -53,6 +57,9 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 	}
 	if err == nil {
 		err = c.complete(ctx, v, r)
+	}
+	if err == nil {
+		err = c.limit(ctx, v, rates)
 	}
 	if err == nil && shared {
 		_, err = c.Volumes.Publish(ctx, v.VolumeID, manage.PublishOptions{Shared: &shared})

@@ -139,6 +139,7 @@ func withCode(err error) error {
 		openapi.ProblemInvalidRequest: codes.InvalidArgument, openapi.ProblemJobConflict: codes.Aborted, openapi.ProblemStoreFull: codes.ResourceExhausted,
 		openapi.ProblemJobExpired: codes.Unavailable, openapi.ProblemOutcomeUnknown: codes.Unavailable, openapi.ProblemRateLimited: codes.Unavailable,
 		openapi.ProblemStoreUnreachable: codes.Unavailable, openapi.ProblemTransferFailed: codes.Unavailable,
+		openapi.ProblemQuotaExceeded: codes.ResourceExhausted,
 	} {
 		if openapi.IsProblem(err, problem) {
 			code = c

@@ -582,6 +582,24 @@ sub properties {
             minimum => SMALLEST_LOG_MIB,
             default => 256,
         },
+        graven_iops => {
+            description => 'Limit on the requests of each disk in a second; 0 removes it.',
+            type => 'integer',
+            minimum => 0,
+            maximum => 100_000_000,
+        },
+        graven_bandwidth => {
+            description => 'Limit on the bandwidth of each disk, in MiB/s; 0 removes it.',
+            type => 'integer',
+            minimum => 0,
+            maximum => MIB,
+        },
+        graven_burst => {
+            description => 'Seconds for which a disk may save what it leaves unused of its limits.',
+            type => 'integer',
+            minimum => 0,
+            maximum => 3600,
+        },
     };
 }
 
@@ -589,6 +607,7 @@ sub options {
     return {
         graven_prefix => { optional => 1, fixed => 1 },
         map { $_ => { optional => 1 } } qw(graven_store graven_replicas graven_log_size nodes disable content bwlimit),
+            qw(graven_iops graven_bandwidth graven_burst),
     };
 }
 
@@ -631,11 +650,47 @@ sub deactivate_storage { return 1 }
 
 sub get_identity { return graven(undef, ['status'])->{cluster_id} =~ /\A([0-9a-f-]+)\z/ ? $1 : die "the cluster has no ID\n" }
 
+# limit_flags returns the flags that give a disk the storage's limits, if its present limits differ. Saved RAM has none.
+sub limit_flags {
+    my ($scfg, $disk, $present) = @_;
+    return if $disk->{name} =~ /\Avm-[0-9]+-state-/;
+    my @limits = (['iops', 'iops', 1, ''], ['bandwidth', 'bytes_per_second', MIB, 'MiB']);
+    push @limits, ['burst', 'burst_seconds', 1, 's'] if $scfg->{graven_iops} || $scfg->{graven_bandwidth};
+    my @flags;
+    for my $limit (@limits) {
+        my ($name, $member, $factor, $unit) = @$limit;
+        my $wanted = number($scfg->{"graven_$name"} // next);
+        next if $present && ($present->{$member} // 0) == $wanted * $factor;
+        push @flags, "--$name=" . ($wanted ? "$wanted$unit" : 'none');
+    }
+    return @flags;
+}
+
+sub set_limits {
+    my ($scfg, $disk, $present) = @_;
+    my @flags = limit_flags($scfg, $disk, $present) or return;
+    graven($disk->{volume}, ['volume', 'set', $disk->{volume}, @flags], timeout => STATUS_TIME);
+    return;
+}
+
+# follow_limits passes a change of the storage's limits on to the disks that this node uses.
+sub follow_limits {
+    my ($scfg, $records) = @_;
+    my ($begun, %is_here) = (time, map { $_ => 1 } remembered_volumes('state'));
+    for my $record (grep { $is_here{ $_->{name} } } @$records) {
+        last if time - $begun >= STATUS_TIME;    # the next call continues
+        my $name = disk_name($scfg, $record->{name}) // next;
+        eval { set_limits($scfg, disk($scfg, $name), $record->{limits} // {}); 1 } or warn $@;
+    }
+    return;
+}
+
 sub status {
     my ($class, $storeid, $scfg) = @_;
     my $volumes = graven(undef, ['volume', 'ls'], timeout => STATUS_TIME);
     eval { tidy($volumes->{items}); 1 } or warn $@;
     eval { tidy_views($volumes->{items}); 1 } or warn $@;
+    follow_limits($scfg, $volumes->{items});
     # The size of a bucket or a shared folder is not known here.
     return (0, 0, 0, 1) if ($scfg->{graven_store} // $volumes->{default_store} // 'cluster://') !~ /\Acluster:/;
 
@@ -821,7 +876,9 @@ sub volume_has_feature {
 
 sub activate_volume {
     my ($class, $storeid, $scfg, $volname) = @_;
-    serve(disk($scfg, $volname));
+    my $disk = disk($scfg, $volname);
+    serve($disk);
+    eval { set_limits($scfg, $disk); 1 } or warn "disk $disk->{name} gets its limits later: $@";
     return 1;
 }
 

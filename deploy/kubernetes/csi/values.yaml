@@ -47,6 +47,10 @@ storageClasses:
       csi.storage.k8s.io/fstype: ext4
       replicas: 3
 
+# Limits that a claim can choose and change, by name, such as {slow: {iops: 500, bandwidth: 50MiB, burst: 10s}}.
+# An absent key means no such limit. Needs Kubernetes 1.34.
+volumeAttributesClasses: {}
+
 snapshots:
   # Needs the definitions and the snapshot controller of kubernetes-csi/external-snapshotter.
   enabled: false

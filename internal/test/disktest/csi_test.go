@@ -120,6 +120,7 @@ func csiNode(t *testing.T) {
 		c := sanity.NewTestConfig()
 		c.ControllerAddress, c.Address, c.TargetPath, c.StagingPath = "unix:///tmp/controller", "unix:///tmp/node", "/mnt/target", "/mnt/staging"
 		c.TestVolumeParameters, c.IdempotentCount, c.TestVolumeSize, c.TestVolumeExpandSize = parameters, 1, 64<<20, 128<<20
+		c.TestVolumeMutableParameters = map[string]string{"iops": "5000"}
 		sanity.Test(t, c)
 	}
 	sh(t, `[ -z "$(ls /run/graven/disks /disk/store | grep -v -e : -e graven -e '^$')" ] && ! grep /mnt /proc/mounts`)

@@ -21,6 +21,21 @@ parameters:
 {{- end }}
 {{- end }}
 {{- end }}
+{{- range $name, $limits := .Values.volumeAttributesClasses }}
+{{- if kindIs "map" $limits }}
+---
+apiVersion: storage.k8s.io/v1
+kind: VolumeAttributesClass
+metadata:
+  name: {{ quote $name }}
+driverName: csi.graven.io
+parameters:
+  {{- range $key := list "iops" "bandwidth" "burst" }}
+  {{- $value := dig $key "none" $limits }}
+  {{ $key }}: {{ kindIs "float64" $value | ternary (int64 $value) $value | quote }}
+  {{- end }}
+{{- end }}
+{{- end }}
 {{- if include "graven.snapshots" . }}
 ---
 apiVersion: snapshot.storage.k8s.io/v1

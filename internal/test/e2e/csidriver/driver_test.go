@@ -114,6 +114,7 @@ func csiSanity() {
 		c.ControllerAddress, c.Address = "unix://"+os.Getenv("CONTROLLER"), "unix://"+os.Getenv("NODE")
 		c.TargetPath, c.StagingPath = dir+"/target", dir+"/staging"
 		c.TestVolumeParameters, c.IdempotentCount = map[string]string{"replicas": "1", "capacity": "64MiB"}, 2
+		c.TestVolumeMutableParameters = map[string]string{"iops": "5000"}
 		sanity.Test(t, c)
 	}}}, nil, nil)
 }

@@ -31,6 +31,8 @@ func TestChartValues(t *testing.T) {
 	}
 	l.Want("0", "helm template"+chart+required+" --set storageClasses.graven=null | { grep -c 'kind: StorageClass' || true; }")
 	l.Want(`"capacity": "268435456"`, "echo 'storageClasses: {big: {parameters: {capacity: 268435456}}}' | helm template"+chart+required+` -f - | grep '"capacity"'`)
+	l.Want("iops: 2000000 bandwidth: none burst: none", "echo 'volumeAttributesClasses: {a: {iops: 2000000}}' | "+
+		"helm template"+chart+required+" -f - | grep -A2 ' iops:' | xargs")
 	for values, place := range map[string]string{
 		"image=":                       "--set image=",
 		"sidecars.prefix=":             "--set sidecars.prefix=",

@@ -1,0 +1,30 @@
+package hypervisors
+
+import (
+	"testing"
+
+	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/openapi"
+)
+
+func TestProxmoxLimits(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n, storage := p.node("a", 15), p.storages["gv"]
+	p.vms[100] = "a"
+	has := func(volume string, want openapi.VolumeLimits) {
+		t.Helper()
+		if got := p.Volume(volume).Limits; got != want {
+			t.Errorf("%s has %+v, want %+v", volume, got, want)
+		}
+	}
+	storage["graven_iops"], storage["graven_bandwidth"], storage["graven_burst"] = 500, 20, 10
+	for _, name := range []string{"vm-100-disk-0", "vm-100-state-a"} {
+		n.call("vdisk_alloc", "gv", 100, "raw", name, 1024)
+		n.activate("gv:" + name)
+	}
+	has("vm-100-disk-0", openapi.VolumeLimits{IOPS: 500, BytesPerSecond: 20 << 20, BurstSeconds: 10})
+	storage["graven_iops"], storage["graven_bandwidth"] = 0, 30
+	n.poll()
+	has("vm-100-disk-0", openapi.VolumeLimits{BytesPerSecond: 30 << 20, BurstSeconds: 10})
+	has("vm-100-state-a", openapi.VolumeLimits{})
+}
