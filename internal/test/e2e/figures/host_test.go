@@ -1,6 +1,7 @@
 package figures
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,9 +15,10 @@ import (
 
 // host runs command lines, whose words contain no spaces.
 type host struct {
-	b     *testing.B
-	api   string
-	enter []string // the command that enters the host's namespaces or cgroup
+	b       *testing.B
+	api     string
+	enter   []string // the command that enters the host's namespaces or cgroup
+	program string   // "" for this source
 }
 
 func (h host) exec(format string, args ...any) *e2e.Process {
@@ -32,7 +34,7 @@ func (h host) run(format string, args ...any) string {
 
 func (h host) start(format string, args ...any) *e2e.Process {
 	h.b.Helper()
-	return h.exec("graven %s --api %s", fmt.Sprintf(format, args...), h.api)
+	return h.exec("%s %s --api %s", cmp.Or(h.program, "graven"), fmt.Sprintf(format, args...), h.api)
 }
 
 func (h host) graven(format string, args ...any) string {
