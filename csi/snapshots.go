@@ -46,10 +46,15 @@ func (c *Controller) reconcile(ctx context.Context, v *openapi.Volume) error {
 	return status.Errorf(codes.Unavailable, text, v.Name, why)
 }
 
-// snapshotsOf leaves out those that were taken for clones.
+// downloadPrefix begins the name of the snapshot that an API server keeps during a download.
+const downloadPrefix = "download:"
+
+// snapshotsOf leaves out those that were taken for clones and downloads.
 func (c *Controller) snapshotsOf(ctx context.Context, v *openapi.Volume) ([]openapi.Snapshot, error) {
 	all, err := c.allSnapshots(ctx, v)
-	return slices.DeleteFunc(all, func(s openapi.Snapshot) bool { return strings.HasPrefix(s.Name, clonePrefix) }), err
+	return slices.DeleteFunc(all, func(s openapi.Snapshot) bool {
+		return strings.HasPrefix(s.Name, clonePrefix) || strings.HasPrefix(s.Name, downloadPrefix)
+	}), err
 }
 
 // snapshot returns one by its ID, and its volume.

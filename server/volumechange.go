@@ -99,6 +99,9 @@ func (s *Server) updateRecords(ctx context.Context, v *store.Volume, b *openapi.
 	if err == nil && (b.Copies != 0 || b.Locality != nil) {
 		err = s.store.SetCopyPolicy(ctx, v.VolumeID, store.CopyPolicy{Copies: int(b.Copies), Locality: b.Locality})
 	}
+	if err == nil && b.Limits != nil {
+		err = s.setLimits(ctx, v.VolumeID, *b.Limits)
+	}
 	if err == nil && (b.Owner != "" || b.Groups != nil) {
 		err = s.store.SetLogOwner(ctx, v.Log.LogID, store.Ownership{Owner: b.Owner, Groups: deref(b.Groups)}, 0)
 	}
