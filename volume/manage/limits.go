@@ -2,12 +2,15 @@ package manage
 
 import (
 	"context"
+	"time"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/limits"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/gateway"
 )
 
@@ -23,6 +26,9 @@ func setLimits(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, chang
 	return apicall.OlderServer(err)
 }
 
+// reserveTime lets an import outlast a restart of the control plane: its stream can't be read again.
+const reserveTime = time.Minute
+
 // quotaDisk is a volume that this process has open, and that grows only as far as its quotas allow.
 type quotaDisk struct {
 	*volume.Volume
@@ -32,15 +38,19 @@ type quotaDisk struct {
 
 // reserve asks for a size, unless the disk is that large already.
 func (d quotaDisk) reserve(ctx context.Context, size uint64) error {
-	if size <= d.Size() {
+	if size <= d.Size() || size > format.MaxSize { // the disk refuses the latter
 		return nil
 	}
 	body := openapi.ReserveGrowthRequest{SizeBytes: int64(size)}
-	_, err := apicall.Checked(apiclient.LimitOps(d.api).ReserveGrowthWithResponse(ctx, d.id, body))
-	if openapi.IsProblem(err, openapi.ProblemNotFound) { // a server before 0.10.0 has no quotas
-		return nil
+	for begun := time.Now(); ; {
+		_, err := apicall.Checked(apiclient.LimitOps(d.api).ReserveGrowthWithResponse(ctx, d.id, body))
+		if openapi.IsProblem(err, openapi.ProblemNotFound) { // a server before 0.10.0 has no quotas
+			return nil
+		}
+		if !gateway.IsUnreachable(err) || time.Since(begun) > reserveTime || wait.Sleep(ctx, time.Second) != nil {
+			return err
+		}
 	}
-	return err
 }
 
 // Resize implements image.Disk.
