@@ -39,6 +39,14 @@ func TestController(t *testing.T) {
 		t.Errorf("the expanded volume has %d bytes", size)
 	}
 
+	c.Step("limit")
+	c.Run(upgrade + " --set volumeAttributesClasses.slow.iops=500")
+	c.Run(`kubectl patch pvc data-db-0 -p '{"spec": {"volumeAttributesClassName": "slow"}}'`)
+	c.await("slow", "pvc data-db-0", ".status.currentVolumeAttributesClassName")
+	if limits := c.volume("data-db-0").Limits; limits.IOPS != 500 {
+		t.Errorf("the limited volume has %+v", limits)
+	}
+
 	c.Step("snapshot, restore and clone")
 	source := c.snapshot("data-db-0")
 	c.Run(first.io("write -P 2 0 1M"))
