@@ -18,7 +18,8 @@ info:
 
     **Jobs.** The routes that create, snapshot, resize and delete volumes create a job, which the volume's gateway or an agent does.
     Send `Prefer: wait=N`: the answer is the result, the job's problem, or after N seconds 202 with the job. Without that header, the
-    server asks the gateway of a served volume directly, and waits up to 8 seconds. `/v1/jobs` has the other changes, such as rollbacks.
+    server asks the gateway of a served volume directly, and waits up to 8 seconds; a deletion or growth that is no job ignores
+    `Idempotency-Key`, and growth `If-Match`. `/v1/jobs` has the other changes, such as rollbacks.
 
     **Content.** A disk or a snapshot can be downloaded, and a disk can be uploaded. The server streams such data from or to an agent or
     the volume's gateway, and keeps none.
@@ -1559,7 +1560,7 @@ paths:
       summary: Reserve a larger size in the quotas of a volume's owner and groups
       description: |
         A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
-        volume reports another size, or for some minutes. Jobs and `resizeVolume` need no such request.
+        process closes the volume. Jobs and `resizeVolume` need no such request.
       requestBody:
         required: true
         content:

@@ -226,11 +226,3 @@ func (e *UnfitError) Error() string {
 
 // Unwrap makes errors.Is(err, ErrConflict) true.
 func (e *UnfitError) Unwrap() error { return ErrConflict }
-
-// countOf returns a number with its noun, which has a regular plural.
-func countOf(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -116,7 +117,7 @@ func admitDelete(r *CreateJobRequest, v *snapshotVolume, _ *JobVolume) error {
 	if n := len(v.snapshots); n > 0 && !r.WithSnapshots && v.rec.DeletingSince.IsZero() {
 		return &messageError{ErrLosesData, fmt.Sprintf(
 			"volume %s has %s, such as %s: delete its snapshots first, or set with_snapshots",
-			v.rec.Name, countOf(n, "snapshot"), v.snapshots[0].Name)}
+			v.rec.Name, words.Count(uint64(n), "snapshot"), v.snapshots[0].Name)}
 	}
 	return nil
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/internal/words"
 )
 
 // Limits of the remembered refusals. A host that is refused again and again causes one journal
@@ -111,7 +113,7 @@ func (r *refusals) due(now time.Time) []JournalEntry {
 		if f.count > 1 {
 			e.Count = f.count
 		}
-		e.Detail = clipDetail(fmt.Sprintf("%s in %v; the last one: %s", countOf(f.count, "more time"), now.Sub(f.since).Round(time.Second), e.Detail))
+		e.Detail = clipDetail(fmt.Sprintf("%s in %v; the last one: %s", words.Count(uint64(f.count), "more time"), now.Sub(f.since).Round(time.Second), e.Detail))
 		out = append(out, e)
 		f.count, f.since = 0, now
 	}

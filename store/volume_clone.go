@@ -9,6 +9,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -83,7 +84,7 @@ func (s *Store) checkNoClones(ctx context.Context, v *volumeEntries, l *logEntri
 	if len(clones) > 0 {
 		return clientv3.Cmp{}, fmt.Errorf("volume %s has %s, such as %s, and clones need its objects: "+
 			"delete it with with_snapshots=true, or retire it; both keep the clones: %w",
-			v.rec.Name, countOf(len(clones), "clone"), clones[0].Name, ErrConflict)
+			v.rec.Name, words.Count(uint64(len(clones)), "clone"), clones[0].Name, ErrConflict)
 	}
 	return noNewerClone(v.id, seen), nil
 }

@@ -166,7 +166,7 @@ type ClientInterface interface {
 	// ReserveGrowthWithBody Reserve a larger size in the quotas of a volume's owner and groups
 	//
 	// A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
-	// volume reports another size, or for some minutes. Jobs and `resizeVolume` need no such request.
+	// process closes the volume. Jobs and `resizeVolume` need no such request.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -176,7 +176,7 @@ type ClientInterface interface {
 	// ReserveGrowth Reserve a larger size in the quotas of a volume's owner and groups
 	//
 	// A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
-	// volume reports another size, or for some minutes. Jobs and `resizeVolume` need no such request.
+	// process closes the volume. Jobs and `resizeVolume` need no such request.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -297,7 +297,7 @@ func (c *Client) SetQuota(ctx context.Context, kind QuotaKind, name string, body
 // ReserveGrowthWithBody Reserve a larger size in the quotas of a volume's owner and groups
 //
 // A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
-// volume reports another size, or for some minutes. Jobs and `resizeVolume` need no such request.
+// process closes the volume. Jobs and `resizeVolume` need no such request.
 //
 // Takes any type of body and a specified content type.
 //
@@ -317,7 +317,7 @@ func (c *Client) ReserveGrowthWithBody(ctx context.Context, volume VolumeRef, co
 // ReserveGrowth Reserve a larger size in the quotas of a volume's owner and groups
 //
 // A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
-// volume reports another size, or for some minutes. Jobs and `resizeVolume` need no such request.
+// process closes the volume. Jobs and `resizeVolume` need no such request.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -768,7 +768,7 @@ type ClientWithResponsesInterface interface {
 	// ReserveGrowthWithBodyWithResponse Reserve a larger size in the quotas of a volume's owner and groups
 	//
 	// A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
-	// volume reports another size, or for some minutes. Jobs and `resizeVolume` need no such request.
+	// process closes the volume. Jobs and `resizeVolume` need no such request.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -778,7 +778,7 @@ type ClientWithResponsesInterface interface {
 	// ReserveGrowthWithResponse Reserve a larger size in the quotas of a volume's owner and groups
 	//
 	// A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
-	// volume reports another size, or for some minutes. Jobs and `resizeVolume` need no such request.
+	// process closes the volume. Jobs and `resizeVolume` need no such request.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -1370,7 +1370,7 @@ func (c *ClientWithResponses) SetQuotaWithResponse(ctx context.Context, kind Quo
 // ReserveGrowthWithBodyWithResponse Reserve a larger size in the quotas of a volume's owner and groups
 //
 // A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
-// volume reports another size, or for some minutes. Jobs and `resizeVolume` need no such request.
+// process closes the volume. Jobs and `resizeVolume` need no such request.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -1386,7 +1386,7 @@ func (c *ClientWithResponses) ReserveGrowthWithBodyWithResponse(ctx context.Cont
 // ReserveGrowthWithResponse Reserve a larger size in the quotas of a volume's owner and groups
 //
 // A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
-// volume reports another size, or for some minutes. Jobs and `resizeVolume` need no such request.
+// process closes the volume. Jobs and `resizeVolume` need no such request.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //

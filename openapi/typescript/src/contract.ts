@@ -911,7 +911,7 @@ export interface paths {
         /**
          * Reserve a larger size in the quotas of a volume's owner and groups
          * @description A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
-         *     volume reports another size, or for some minutes. Jobs and `resizeVolume` need no such request.
+         *     process closes the volume. Jobs and `resizeVolume` need no such request.
          */
         put: operations["reserveGrowth"];
         post?: never;
