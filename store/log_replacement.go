@@ -75,6 +75,7 @@ type starting struct {
 	id   string // the learner's
 
 	reason  planner.Reason
+	idem    idempotency
 	planned []clientv3.Cmp // what the plan was based on, if the planner starts it
 }
 
@@ -86,7 +87,8 @@ func (s *Store) tryStart(ctx context.Context, st *starting) (*Log, error) {
 	if err := l.mayOwn(ctx); err != nil {
 		return nil, err
 	}
-	if answer, err := replayLog(recall(ctx, l.extra).mine, st.hash); answer != nil || err != nil {
+	st.idem = recall(ctx, l.extra)
+	if answer, err := replayLog(st.idem.mine, st.hash); answer != nil || err != nil {
 		return answer, err
 	}
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
@@ -181,7 +183,7 @@ func (s *Store) addLearner(ctx context.Context, l *logEntries, st *starting, old
 	if err != nil {
 		return nil, err
 	}
-	rememberIf, rememberOp, err := s.remember(ctx, recall(ctx, l.extra), st.hash, publicLog(l.id, &l.rec))
+	rememberIf, rememberOp, err := s.remember(ctx, st.idem, st.hash, publicLog(l.id, &l.rec))
 	if err != nil {
 		return nil, err
 	}
