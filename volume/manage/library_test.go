@@ -136,12 +136,12 @@ func TestCallsEndWithoutAQuorum(t *testing.T) {
 		"snapshot":          errorOf(m.CreateSnapshot(ctx, d.at("b"))),
 		"delete a snapshot": errorOf(m.DeleteSnapshots(ctx, d.name, "a")),
 		"resize":            errorOf(m.Resize(ctx, d.name, 8192, manage.ResizeOptions{})),
-		"export":            errorOf(m.Export(ctx, d.at("a"), io.Discard, manage.ExportOptions{})),
 	} {
 		if !errors.Is(err, manage.ErrUnavailable) || errors.Is(err, context.Canceled) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
+	get(m.Export(ctx, d.at("a"), io.Discard, manage.ExportOptions{}))(t) // it needs only the store
 	limited, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	wantKind(t, "with a deadline", errorOf(m.Open(limited, d.name, manage.GatewayOptions{})), context.DeadlineExceeded)
