@@ -14,13 +14,20 @@ import (
 	"github.com/gravenio/graven/server"
 )
 
+// page opens a page of the dashboard.
+func (c *cluster) page(hash string) chromedp.Action[chromedp.Void] {
+	return chromedp.Navigate(c.url + "/#/" + hash)
+}
+
 // The page shows an empty cluster, then daemons and a log, then a daemon that
 // goes down though nobody reloads, and says when the server itself is lost.
 func TestPage(t *testing.T) {
 	ctx := browser.Start(t)
 	c := start(t, setup{server: server.Options{LoopbackOnly: true, Version: "test"}})
 	browser.Look(ctx, t, "empty", chromedp.Navigate(c.url+"/"),
-		browser.Shows("#link", "live"), browser.Shows("#daemon-body", "No daemon has registered yet"), browser.Shows("#log-body", "graven log create"))
+		browser.Shows("#link", "live"), browser.Shows("#busiest", "No guest"),
+		c.page("daemons"), browser.Shows("#daemon-body", "No daemon has registered yet"),
+		c.page("logs"), browser.Shows("#log-body", "graven log create"))
 
 	c.three()
 	c.createLog("l1")
@@ -29,7 +36,8 @@ func TestPage(t *testing.T) {
 	o := c.open("l1", `{"writer":{"name":"<b>bold</b>","host":"h1","pid":4711}}`)
 	c.makePresent(o)
 	browser.Look(ctx, t, "cluster",
-		browser.Shows(`[data-daemon=d4]`, "up"), browser.Shows(`[data-log=l1]`, "present"), browser.Shows(`[data-log=l1]`, "<b>bold</b> on h1, pid 4711"),
+		browser.Shows(`[data-log=l1]`, "present"), browser.Shows(`[data-log=l1]`, "<b>bold</b> on h1, pid 4711"),
+		c.page("daemons"), browser.Shows(`[data-daemon=d4]`, "up"),
 		browser.Shows(`#alarm-list`, "volatile pools lose all data"), browser.Shows(`[data-daemon=v1]`, "volatile"))
 	c.plane.Expire(t, "d4")
 	browser.Look(ctx, t, "down", browser.Shows(`[data-daemon=d4]`, "went down"), browser.Shows(`#alarm-list`, "1 of 5 hosts is down since"))
@@ -42,7 +50,9 @@ func TestPage(t *testing.T) {
 	if a := c.do(http.MethodPost, "/v1/volumes", volumeBody("disk", "1073741824")); a.status != http.StatusCreated {
 		t.Fatalf("create a volume: %d %s", a.status, a.body)
 	}
-	browser.Look(ctx, t, "volume", browser.Shows(`[data-volume=disk]`, "idle"), browser.Shows(`[data-volume=disk]`, "file:///srv/volumes"), browser.Shows(`#log-body`, "volume disk"))
+	browser.Look(ctx, t, "volume", c.page("logs"), browser.Shows(`#log-body`, "volume disk"),
+		c.page("volumes"), browser.Shows(`[data-volume=disk]`, "idle"),
+		c.page("volumes/disk"), browser.Shows("#detail", "file:///srv/volumes"))
 
 	serve := func(volume string) {
 		t.Helper()
@@ -59,16 +69,17 @@ func TestPage(t *testing.T) {
 	if a := c.do(http.MethodPost, "/v1/volumes/disk/hosts", `{"action":"takeover","entry_id":"`+storeID+`","host":"<b>far</b>"}`); a.status != http.StatusOK {
 		t.Fatalf("take the volume over: %d %s", a.status, a.body)
 	}
-	browser.Look(ctx, t, "host", browser.Shows(`[data-volume=disk]`, "on <b>far</b>"))
-	browser.Look(ctx, t, "snapshot", browser.Shows(`[data-volume=disk]`, "1 snapshot"))
+	browser.Look(ctx, t, "host", browser.Shows("#detail", "on <b>far</b>"))
+	browser.Look(ctx, t, "snapshot", browser.Shows("#detail", "1 snapshot"))
 	if a := c.do(http.MethodPost, "/v1/volumes", cloneBody("copy", "disk")); a.status != http.StatusCreated {
 		t.Fatalf("clone it: %d %s", a.status, a.body)
 	}
-	browser.Look(ctx, t, "clone", browser.Shows(`[data-volume=copy]`, "clone of disk@monday"), browser.Shows(`[data-volume=disk]`, "1 snapshot, 1 clone"))
+	browser.Look(ctx, t, "clone", browser.Shows("#detail", "1 snapshot, 1 clone"),
+		c.page("volumes/copy"), browser.Shows("#detail", "clone of disk@monday"))
 	browser.Look(ctx, t, "origin", chromedp.Navigate(c.url+"/#/volumes/copy"), browser.Shows("#detail", "Origindisk@monday"),
 		browser.Shows("#detail a[href$=disk]", "disk"), browser.Shows("#snapshot-body", "no snapshots"))
 	browser.Look(ctx, t, "snapshots", chromedp.Navigate(c.url+"/#/volumes/disk"), browser.Shows("[data-snapshot=monday] a", "copy"))
-	browser.Look(ctx, t, "overview", chromedp.Navigate(c.url+"/#/"))
+	browser.Look(ctx, t, "daemons", c.page("daemons"))
 	if caller := get[openapi.Status](c, "/v1/status").Caller; caller == nil || strings.Join(caller.Roles, ",") != "admin" {
 		t.Errorf("a server without identities names the caller %+v, want an admin", caller)
 	}
@@ -82,16 +93,17 @@ func TestPage(t *testing.T) {
 		t.Fatalf("create a volume on the disks: %d %s", a.status, a.body)
 	}
 	browser.Look(ctx, t, "copies", browser.Shows(`[data-daemon=d1]`, "volumes: 976 KiB of 976 KiB free, 0 copies"),
-		browser.Shows(`[data-volume=mirrored]`, "d1"), browser.Holds(`!document.querySelector('[data-volume=mirrored]').textContent.includes('incomplete')`))
+		c.page("volumes/mirrored"), browser.Shows("#detail", "cluster://d"),
+		browser.Holds(`!document.querySelector('#detail').textContent.includes('incomplete')`))
 	serve("mirrored")
 	report := `,"used_bytes":0,"stored_bytes":0,"unstored_bytes":0,"uncopied_bytes":4096,"uncopied_seconds":150}`
 	if a := c.do(http.MethodPost, "/v1/volumes/mirrored/report", strings.TrimSuffix(writerRef(o), "}")+report); a.status != http.StatusNoContent {
 		t.Fatalf("report what is copied: %d %s", a.status, a.body)
 	}
-	browser.Look(ctx, t, "copying", browser.Shows(`[data-volume=mirrored] li`, "d1 incomplete"), browser.Shows(`[data-volume=mirrored] li`, "d2 incomplete"),
-		browser.Shows(`[data-volume=mirrored]`, "4 KiB left to copy, for about 3 min more"))
+	browser.Look(ctx, t, "copying", browser.Shows(`#detail li`, "d1 incomplete"), browser.Shows(`#detail li`, "d2 incomplete"),
+		browser.Shows(`#detail`, "4 KiB left to copy, for about 3 min more"))
 
-	browser.Look(ctx, t, "dark", browser.Dark, browser.Shows("#link", "live"))
+	browser.Look(ctx, t, "dark", browser.Dark, c.page("daemons"), browser.Has("[data-daemon]"), browser.Shows("#link", "live"))
 	browser.Accessible(ctx, t, "..", "dark")
 	c.plane.StopServer()
 	browser.Look(ctx, t, "lost", browser.Shows("#link", "connection lost"), browser.Shows("#lost", "No connection to the server"))

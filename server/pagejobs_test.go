@@ -73,14 +73,15 @@ func TestPageShowsJobs(t *testing.T) {
 		}
 	}
 	press := func(action string) chromedp.Action[chromedp.Void] {
-		return browser.Holds(`(b => b && (b.click(), true))(document.querySelector("button[data-action=` + action + `]"))`)
+		return browser.Press("button[data-action=" + action + "]")
 	}
 	noMarkup := browser.Holds(`!document.querySelector("main b")`)
 	c.three()
 	post("/v1/volumes", volumeBody("disk", "1073741824"))
 
 	post("/v1/jobs", `{"kind":"check","volume":"disk"}`, "Prefer", "wait=0")
-	browser.Look(ctx, t, "job-waits", chromedp.Navigate(c.url+"/"), browser.Shows("[data-job]", "waiting"))
+	browser.Look(ctx, t, "job-waits", c.page(""), browser.Shows("#tiles", "1 unfinished"),
+		c.page("volumes"), browser.Shows("[data-job]", "waiting"))
 	report := claim()
 	report(`"state":"running","progress":{"step":"check","text":"<b>reading</b>","done":268435456,"total":1073741824,"unit":"bytes"}`)
 	browser.Look(ctx, t, "job-runs", browser.Holds(`document.querySelector("[data-job] progress")?.position === 0.25`),
@@ -92,6 +93,7 @@ func TestPageShowsJobs(t *testing.T) {
 	grow := []chromedp.Action[chromedp.Void]{
 		press("grow"), browser.Shows("#ask[open]", "Grow disk"), chromedp.Click("#ask-submit"),
 		browser.Holds(`!document.getElementById("ask").open`), browser.Shows("[data-job] .tag", "waiting"),
+		browser.Shows("#reports", "Grow: waiting for 1 job"),
 	}
 	browser.Look(ctx, t, "volume-jobs", chromedp.Navigate(c.url+"/#/volumes/disk"))
 	browser.Look(ctx, t, "grow-waits", grow...)
@@ -101,7 +103,7 @@ func TestPageShowsJobs(t *testing.T) {
 	browser.Look(ctx, t, "grow-failed", browser.Shows("#reports .bad", "<b>no room</b>"), browser.Shows("[data-job]", "<b>no room</b>"), noMarkup)
 
 	// The question was about another state of the volume, so its answer deletes nothing.
-	browser.Look(ctx, t, "delete-asked", press("delete"), browser.Shows("#ask[open]", "Delete volume disk"))
+	browser.Look(ctx, t, "delete-asked", press("delete"), browser.Shows("#ask[open]", "Delete disk"))
 	if a := c.do(http.MethodPut, "/v1/volumes/disk/name", `{"name":"precious"}`); a.status >= http.StatusMultipleChoices {
 		t.Fatalf("rename: %d %s", a.status, a.body)
 	}

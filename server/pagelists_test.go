@@ -152,7 +152,7 @@ func TestPageOfManyLogs(t *testing.T) {
 	c.populate(6, 120)
 	c.leave("d004", "d005") // the odd logs are unavailable
 	next := chromedp.Click(".pages a:last-child")
-	browser.Look(ctx, t, "troubled-first", chromedp.Navigate(c.url+"/"), listed("l00001", "l00015", 8), chromedp.Click(`nav a[href="#/logs"]`), listed("l00001", "l00099", 50))
+	browser.Look(ctx, t, "troubled-first", chromedp.Navigate(c.url+"/"), chromedp.Click(`nav a[href="#/logs"]`), listed("l00001", "l00099", 50))
 	browser.Look(ctx, t, "next-pages", next, listed("l00101", "l00078", 50), next, listed("l00080", "l00118", 20), browser.Holds(`document.querySelectorAll('.pages a').length === 1`))
 	browser.Look(ctx, t, "search", chromedp.SendKeys("#search", "L0011"), listed("l00111", "l00118", 10), chromedp.Reload(), listed("l00111", "l00118", 10))
 	browser.Look(ctx, t, "no-match", chromedp.SendKeys("#search", "<b>"), browser.Shows("#log-body", "No log matches"), browser.Holds(`!document.querySelector('main b')`))
@@ -175,9 +175,11 @@ func TestPageWithOddInput(t *testing.T) {
 		_, err := chromedp.Evaluate[bool](`(now => { Date.now = () => now() - 3 * 3600e3 })(Date.now); true`)(ctx, tab)
 		return chromedp.Void{}, err
 	}
-	browser.Look(ctx, t, "odd", chromedp.EmulateViewport(390, 844), chromedp.Navigate(c.url+"/"), browser.Shows("[data-log]", "<img src=x>"), browser.Holds(`!document.querySelector('img')`))
-	browser.Accessible(ctx, t, "..", "overview")
+	browser.Look(ctx, t, "odd", chromedp.EmulateViewport(390, 844), c.page("logs"), browser.Shows("[data-log]", "<img src=x>"), browser.Holds(`!document.querySelector('img')`))
+	browser.Accessible(ctx, t, "..", "logs")
 	browser.Look(ctx, t, "odd-detail", late, chromedp.Click("[data-log] a"), browser.Shows("#detail", "磁"), browser.Shows("#clock", "3 h behind the server's"),
 		browser.Holds(`!/\d+ h ago/.test(document.body.textContent)`))
 	browser.Accessible(ctx, t, "..", "detail")
+	browser.Look(ctx, t, "odd-overview", c.page(""), browser.Shows("#recent", "<img src=x>"), browser.Lacks("img"))
+	browser.Accessible(ctx, t, "..", "overview")
 }

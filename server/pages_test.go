@@ -35,7 +35,7 @@ func TestPageBelowAPath(t *testing.T) {
 	defer proxy.Close()
 	defer proxy.CloseClientConnections() // the event stream
 	own := proxy.URL + "/ops/graven/"
-	browser.Look(ctx, t, "below-a-path", chromedp.Navigate(own), browser.Shows("#link", "live"), browser.Shows(`[data-daemon=d3]`, "up"))
+	browser.Look(ctx, t, "below-a-path", chromedp.Navigate(own+"#/daemons"), browser.Shows("#link", "live"), browser.Shows(`[data-daemon=d3]`, "up"))
 	named, err := chromedp.Run(ctx, chromedp.Evaluate[[]string](links))
 	if err != nil || len(named) < 5 {
 		t.Fatalf("links %v, %v", named, err)
@@ -48,6 +48,7 @@ func TestPageBelowAPath(t *testing.T) {
 			t.Errorf("GET %s: %d", u, status)
 		}
 	}
+	browser.Look(ctx, t, "manual-below-a-path", browser.Press(`nav a[href="#/manual"]`), browser.Has("#manual h4"))
 }
 
 // windows are pages of one browser, all of them visible: a hidden one reads nothing.
@@ -72,7 +73,7 @@ func TestPagesShareAStream(t *testing.T) {
 	c := start(t, setup{})
 	all := windows(ctx, t, 8)
 	for _, w := range all {
-		browser.Look(w, t, "one-of-many", chromedp.Navigate(c.url+"/"), browser.Shows("#link", "live"))
+		browser.Look(w, t, "one-of-many", c.page("daemons"), browser.Shows("#link", "live"))
 	}
 	c.register(daemonSpec{id: "d1", n: 1})
 	for _, w := range all {
@@ -87,7 +88,7 @@ func TestPagesShareAStream(t *testing.T) {
 func TestPageWithoutSharedWorkers(t *testing.T) {
 	ctx := browser.Start(t, chromedp.Flag("disable-shared-workers", true))
 	c := start(t, setup{})
-	browser.Look(ctx, t, "alone", chromedp.Navigate(c.url+"/"), browser.Holds("!self.SharedWorker"), browser.Shows("#link", "live"))
+	browser.Look(ctx, t, "alone", c.page("daemons"), browser.Holds("!self.SharedWorker"), browser.Shows("#link", "live"))
 	c.register(daemonSpec{id: "d1", n: 1})
 	browser.Look(ctx, t, "alone", browser.Shows(`[data-daemon=d1]`, "up"))
 }
@@ -103,7 +104,7 @@ func TestPageTakesAToken(t *testing.T) {
 	old := strings.TrimPrefix(p.give("old", time.Now().Add(-time.Second), identity.RoleViewer), "Bearer ")
 
 	all := windows(ctx, t, 2)
-	browser.Look(ctx, t, "not-signed-in", chromedp.Navigate(own),
+	browser.Look(ctx, t, "not-signed-in", chromedp.Navigate(own+"#/daemons"),
 		browser.Shows("#link", "not signed in"), browser.Shows("#who", "authentication required"), browser.Holds(`document.getElementById('lost').hidden`))
 	sign := func(typed string) []chromedp.Action[chromedp.Void] {
 		return []chromedp.Action[chromedp.Void]{chromedp.SendKeys("#token", typed), chromedp.Click("#sign-in button")}
@@ -111,7 +112,7 @@ func TestPageTakesAToken(t *testing.T) {
 	browser.Look(ctx, t, "expired-token", append(sign(old), browser.Shows("#who", "expired on"))...)
 	browser.Look(ctx, t, "signed-in", append(sign(" Bearer "+token+" "),
 		browser.Shows("#link", "live"), browser.Shows("#daemon-body", "No daemon"), browser.Holds(`document.getElementById('sign-in').hidden`))...)
-	browser.Look(all[1], t, "another-page", chromedp.Navigate(own), browser.Shows("#link", "live"))
+	browser.Look(all[1], t, "another-page", chromedp.Navigate(own+"#/daemons"), browser.Shows("#link", "live"))
 	browser.Look(ctx, t, "reloaded", chromedp.Reload(), browser.Shows("#link", "live"), browser.Shows("#daemon-body", "No daemon"))
 
 	p.write(p.tokens, nil)

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"context"
 	"flag"
 	"slices"
 	"syscall"
@@ -12,7 +13,7 @@ import (
 	"github.com/gravenio/graven/internal/test/browser"
 )
 
-var pageSpeed = flag.Bool("pagespeed", false, "measure the dashboard with 500 daemons and 10,000 logs")
+var pageSpeed = flag.Bool("pagespeed", false, "measure the dashboard with 500 daemons and 10,000 logs, and 4,000 volumes")
 
 // TestPageSpeed logs when the page is drawn, and what an open one costs the server, which shares this process with etcd.
 func TestPageSpeed(t *testing.T) {
@@ -34,18 +35,7 @@ func TestPageSpeed(t *testing.T) {
 		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &after)
 		return 100 * float64(after.Utime.Nano()+after.Stime.Nano()-before.Utime.Nano()-before.Stime.Nano()) / float64(span)
 	}
-	drawn := func(what string) {
-		var times []float64
-		for range 9 {
-			browser.Look(ctx, t, "speed", chromedp.Navigate("about:blank"), chromedp.Navigate(c.url+"/"), browser.Holds(`performance.getEntriesByName("drawn").length`))
-			ms, err := chromedp.Run(ctx, chromedp.Evaluate[float64](`performance.getEntriesByName("drawn")[0].startTime`))
-			if err != nil {
-				t.Fatal(err)
-			}
-			times = append(times, ms)
-		}
-		t.Logf("%s: drawn after %.0f ms the first time, median %.0f ms", what, times[0], slices.Sorted(slices.Values(times))[len(times)/2])
-	}
+	drawn := func(what string) { logDrawn(ctx, t, what, c.page("")) }
 	without := share()
 	drawn("healthy")
 	t.Logf("CPU: %.2f%% of a core without a page, %.2f%% with one", without, share())
@@ -57,4 +47,32 @@ func TestPageSpeed(t *testing.T) {
 	c.leave(rack...)
 	time.Sleep(10 * time.Second)
 	drawn("100 daemons down")
+}
+
+func logDrawn(ctx context.Context, t *testing.T, what string, open chromedp.Action[chromedp.Void]) {
+	t.Helper()
+	const mark = `performance.getEntriesByName("drawn")[0]`
+	var times []float64
+	for range 9 {
+		browser.Look(ctx, t, "speed", chromedp.Navigate("about:blank"), open, browser.Holds(mark))
+		ms, err := chromedp.Run(ctx, chromedp.Evaluate[float64](mark+".startTime"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		times = append(times, ms)
+	}
+	median := slices.Sorted(slices.Values(times))[len(times)/2]
+	t.Logf("%s: drawn after %.0f ms the first time, median %.0f ms", what, times[0], median)
+}
+
+func TestPageSpeedWithVolumes(t *testing.T) {
+	if !*pageSpeed {
+		t.Skip("a measurement: run it with -pagespeed -v")
+	}
+	ctx := browser.Start(t)
+	c := start(t, setup{})
+	c.createVolumes(4000)
+	logDrawn(ctx, t, "overview", c.page(""))
+	logDrawn(ctx, t, "volumes by size", c.page("volumes?sort=size"))
+	browser.Look(ctx, t, "4000-volumes", volumesBegin("v3999"), browser.Shows("h2", "Volumes (4,000)"))
 }

@@ -2,9 +2,9 @@
 //
 // # What it promises
 //
-// The page shows the cluster's incidents, daemons, volumes, snapshots, jobs, logs and events as the API returns them, and
-// says when its data is out of date. Its buttons post jobs, and ask before they destroy data. It loads one screen of items, however large the cluster is. It loads nothing from other servers, so it works
-// without internet access. It inserts all data as text, never as HTML.
+// The page shows the cluster's incidents, daemons, volumes, snapshots, quotas, jobs, logs and events as the API returns them, and
+// says when its data is out of date. Its buttons use the public API, and ask before they destroy data. It loads one screen of items, however large the cluster is. It loads nothing from other servers, so it works
+// without internet access, and has a copy of the troubleshooting guide. It inserts all data as text, never as HTML.
 //
 // # What it assumes
 //
@@ -20,5 +20,6 @@
 //
 // The status page is at /, the API's description at /docs, and their files are at /ui/. A content security policy allows only
 // these files and the API. The page authenticates like any other client of the API: by
-// the browser's certificate, or by a token that the user enters.
+// the browser's certificate, or by a token that the user enters. A link can't send a token, so a service
+// worker (download.js) streams downloads then.
 package web

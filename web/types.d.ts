@@ -6,34 +6,106 @@ type Space = Schemas["Space"];
 type Job = Schemas["Job"];
 type Volume = Schemas["Volume"];
 type Snapshot = Schemas["Snapshot"];
-type Caller = Schemas["Status"]["caller"];
+type Quota = Schemas["Quota"];
+type Point = Schemas["HistoryPoint"];
+type Status = Schemas["Status"];
+type Caller = Status["caller"];
 
 /** An input of a dialog. */
 interface Field {
   field: HTMLInputElement;
   row: HTMLElement;
-  value(): string | number;
+  value(): any;
   /** Why the value can't be used, or "". */
   refusal?(): string;
 }
 
-/** What the user has entered into the fields. */
-interface Values {
-  name?: string;
-  size?: number;
+/** What the user has entered, by the names of the fields. */
+type Values = Record<string, any>;
+
+/** What a button is about. */
+interface Subject {
+  volumes: (Volume & { etag: string })[];
+  snapshot?: Snapshot;
+  daemons: string[];
+  /** KIND/NAME, as in a URL. */
+  quota?: string;
 }
 
-/** What a button asks, and the job that it posts. */
+/** A request that a form sends, or a function that it runs instead. */
+interface Step {
+  /** Of the volumes or other objects that it changes. */
+  names: string[];
+  method?: string;
+  path?: string;
+  body?: object;
+  file?: File;
+  etag?: string;
+  run?(): Promise<void>;
+}
+
+/** A step that the server has accepted. */
+interface Accepted {
+  names: string[];
+  job?: Job;
+}
+
+/** What a button asks, and what it then does. */
 interface Form {
   title: string;
   text: string[];
   submit: string;
-  fields: Record<string, Field>;
-  /** Whether the job destroys data. */
+  fields?: Record<string, Field>;
+  /** Whether it destroys data, or stops a guest. */
   destroys?: boolean;
-  request(values: Values): Schemas["JobRequest"];
-  /** The sentence for a job that is done. */
-  done(values: Values): string;
+  /** What the steps' names are; "volume" by default. */
+  noun?: string;
+  steps(values: Values): Step[];
+  /** The sentence for the steps that have succeeded. what is like "volume db" or "3 volumes". */
+  done(what: string, values: Values): string;
+}
+
+type Forms = Record<string, (subject: Subject) => Form | Promise<Form>>;
+
+/** The address of a page: #/LIST/NAME?QUERY. */
+interface Route {
+  list: string;
+  name: string;
+  query: URLSearchParams;
+}
+
+/** Loads what a page shows, and returns its elements. */
+type Page = (at: Route, status: Promise<Status>) => Promise<HTMLElement[]>;
+
+/** How items of one kind are shown. */
+interface Kind {
+  title: string;
+  one: string;
+  name(item: any): string;
+  /** A text and a command, for an empty list. */
+  empty?: string[];
+  columns: Record<string, (item: any, caller?: Caller) => unknown>;
+  facts?: Kind["columns"];
+  head?(title: string): HTMLElement;
+}
+
+/** The vertical axis of a chart. */
+interface Scale {
+  format(n: number): string;
+  /** The factor between two units; 1000 by default. */
+  base?: number;
+  /** The lowest top. */
+  least: number;
+}
+
+/** Makes the element of a link in Markdown. */
+type Linker = (text: (Node | string)[], target: string) => HTMLElement;
+
+/** What download.js uses of a service worker's events. */
+interface WorkerEvent extends MessageEvent {
+  request: Request;
+  respondWith(answer: Response): void;
+  waitUntil(work: Promise<unknown>): void;
 }
 
 // The elements of index.html that have more than an HTMLElement.
@@ -48,9 +120,13 @@ interface Document {
 interface Window {
   /** Only in a shared worker. */
   onconnect: (event: MessageEvent) => void;
+  /** Only in a service worker. */
+  skipWaiting(): Promise<void>;
 }
 
 interface Error {
   /** The HTTP status, if a server has answered. */
   status?: number;
+  /** The type of the server's problem. */
+  type?: string;
 }

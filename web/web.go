@@ -6,13 +6,16 @@ import (
 	"strings"
 )
 
+// A package can embed only its own files.
+//go:generate cp ../docs/operate/troubleshooting.md static/troubleshooting.markdown
+
 //go:embed static
 var static embed.FS
 
 // policy is the content security policy: the page may load only its own files and the API,
-// and no page may embed it in a frame.
+// and no page may embed it in a frame. Its own frames start downloads.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; " +
-	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+	"frame-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 // mediaType returns the media type of a file by its extension.
 func mediaType(name string) string {
@@ -23,6 +26,8 @@ func mediaType(name string) string {
 		return "text/css; charset=utf-8"
 	case "js":
 		return "text/javascript; charset=utf-8"
+	case "markdown":
+		return "text/markdown; charset=utf-8"
 	case "svg":
 		return "image/svg+xml"
 	}

@@ -1,12 +1,17 @@
 package web
 
 import (
+	"fmt"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/gravenio/graven/internal/release"
 )
 
 func TestHandler(t *testing.T) {
@@ -38,6 +43,9 @@ func TestFilesAreSelfContained(t *testing.T) {
 	}
 	for _, f := range files {
 		name := f.Name()
+		if path.Ext(name) == ".markdown" { // it is shown as text
+			continue
+		}
 		b, err := fs.ReadFile(static, "static/"+name)
 		if err != nil {
 			t.Fatal(err)
@@ -57,5 +65,22 @@ func TestFilesAreSelfContained(t *testing.T) {
 		if mediaType(name) == "" {
 			t.Errorf("%s has no media type", name)
 		}
+	}
+}
+
+func TestGuideIsThatOfTheManual(t *testing.T) {
+	t.Parallel()
+	want, err := os.ReadFile("../docs/operate/troubleshooting.md")
+	if got, _ := static.ReadFile("static/troubleshooting.markdown"); err != nil || string(got) != string(want) {
+		t.Errorf("the dashboard has another troubleshooting guide than the manual: run go generate ./web (%v)", err)
+	}
+}
+
+// With a lower level, the server would refuse the takeover of volumes in the newest format.
+func TestTakeoverNamesTheClientLevel(t *testing.T) {
+	t.Parallel()
+	want := fmt.Sprintf("const CLIENT_LEVEL = %d;", release.ClientLevel)
+	if script, _ := static.ReadFile("static/serving.js"); !strings.Contains(string(script), want) {
+		t.Errorf("serving.js lacks %s", want)
 	}
 }

@@ -2,12 +2,14 @@
 // as text, never as HTML.
 
 import { listen } from "./actions.js";
-import { byID, update } from "./dom.js";
+import { byID, redraw } from "./dom.js";
 import { follow } from "./follow.js";
 import { duration, server } from "./format.js";
-import { kinds } from "./rows.js";
+import { onKey } from "./keys.js";
+import { get, session } from "./requests.js";
+import { deselect, drawSelection, onSelect } from "./selection.js";
 import { state } from "./status.js";
-import { api } from "./stream.js";
+import { address } from "./tables.js";
 import { route, view } from "./views.js";
 
 const REFRESH_MS = 10_000; // lease renewals cause no event, but change "last seen"
@@ -18,8 +20,10 @@ const SKEW_MS = 60_000; // from which the page says that the clocks differ
 // of one origin have separate tokens.
 const TOKEN_KEY = `graven token of ${new URL("..", import.meta.url).pathname}`;
 let stream = { state: "connecting", token: sessionStorage.getItem(TOKEN_KEY) ?? "" }; // see Stream.status
+session.token = stream.token;
 let heard = false; // from the stream, which may have the token of another page
 let at = route(location.hash);
+let drawnAt = null; // the route of the data shown
 let asOf = null; // of the data shown
 let loadError = null; // of the last load
 let loading = false;
@@ -31,25 +35,19 @@ const show = (node, text) => { if (node.textContent !== text) node.textContent =
 
 // ---- loading ----
 
-async function get(path, query = {}) {
-  const set = Object.entries(query).filter(([, v]) => v !== "" && v !== undefined);
-  const r = await api(set.length ? `${path}?${new URLSearchParams(set)}` : path, stream.token,
-    { headers: { Accept: "application/json" }, signal: AbortSignal.timeout(10_000) });
-  const date = Date.parse(r.headers.get("Date") ?? "");
-  if (date) server.skew = date - Date.now();
-  return r.json();
-}
-
 // load draws the status even if the rest fails: without etcd, a server answers nothing else.
 async function load() {
   const wanted = at;
   const status = get("v1/status");
-  const [s, rest] = await Promise.allSettled([status, view(get, status, wanted)]);
+  const [s, rest] = await Promise.allSettled([status, view(wanted, status)]);
   if (s.status === "rejected") throw s.reason;
   drawStatus(s.value);
   if (wanted !== at) return;
   if (rest.status === "rejected") throw rest.reason;
-  update(byID("view"), rest.value);
+  redraw(byID("view"), rest.value);
+  drawSelection();
+  if (drawnAt !== at) showEntry();
+  drawnAt = at;
   asOf = new Date();
   performance.clearMarks("drawn");
   performance.mark("drawn");
@@ -75,6 +73,7 @@ function onStreamStatus(status) {
   const urgent = status.token !== stream.token;
   if (urgent) loadError = null;
   stream = status;
+  session.token = stream.token;
   heard = true;
   if (stream.token) sessionStorage.setItem(TOKEN_KEY, stream.token);
   else if (stream.state === "unknown") sessionStorage.removeItem(TOKEN_KEY);
@@ -111,7 +110,7 @@ function setLink(tone, text) {
 
 function drawStatus(s) {
   byID("data").hidden = false;
-  update(byID("state"), [state(s, at.list !== "")]);
+  redraw(byID("state"), [state(s, at.list)]);
   const worst = s.incidents?.[0]?.severity;
   document.title = `${worst && worst !== "info" ? `${worst.toUpperCase()} · ` : ""}${at.name || at.list ? `${at.name || at.list} · ` : ""}Graven`;
   show(byID("about"), `cluster ${s.cluster_id || "not known yet"}, server version ${s.version || "unknown"}, revision ${s.view.revision}${s.ready ? "" : ", not ready"}`);
@@ -119,12 +118,21 @@ function drawStatus(s) {
   show(byID("clock"), `This device's clock is ${duration(Math.round(Math.abs(server.skew) / 60_000) * 60)} ${server.skew > 0 ? "behind" : "ahead of"} the server's. Times here are by the server's clock.`);
 }
 
+// showEntry scrolls to the entry of the manual that the address names.
+function showEntry() {
+  const entry = byID(`entry-${at.query.get("entry")}`);
+  entry?.scrollIntoView();
+  entry?.focus();
+}
+
 function drawRoute() {
+  const current = `#/${at.list === "hosts" ? "daemons" : at.list}`;
+  document.body.dataset.page = at.list || "overview";
   for (const a of document.querySelectorAll("nav a")) {
-    if (a.getAttribute("href") === `#/${at.list}`) a.setAttribute("aria-current", "page");
+    if (a.getAttribute("href") === current) a.setAttribute("aria-current", "page");
     else a.removeAttribute("aria-current");
   }
-  byID("find").hidden = !at.list || !kinds[at.list].facts || at.name !== "";
+  byID("find").hidden = !["volumes", "daemons", "logs"].includes(at.list) || at.name !== "";
   byID("search").value = at.query.get("search") ?? "";
 }
 
@@ -132,21 +140,31 @@ function drawRoute() {
 
 window.addEventListener("hashchange", () => {
   if (location.hash && !location.hash.startsWith("#/")) return; // a place within the page
+  const before = at;
   at = route(location.hash);
   drawRoute();
-  byID("view").replaceChildren();
-  window.scrollTo(0, 0);
+  const left = before.list !== at.list || before.name !== at.name;
+  if (left) {
+    deselect();
+    byID("view").replaceChildren();
+  }
+  if (left || before.query.get("from") !== at.query.get("from")) {
+    byID("view").focus();
+    window.scrollTo(0, 0);
+  }
   refresh(true);
 });
 
 byID("find").addEventListener("submit", (e) => e.preventDefault());
 byID("search").addEventListener("input", () => {
-  history.replaceState(null, "", `#/${at.list}?${new URLSearchParams({ search: byID("search").value })}`);
+  history.replaceState(null, "", address(at, { search: byID("search").value, from: "" }));
   at = route(location.hash);
   refresh(true);
 });
 
-listen({ token: () => stream.token, refresh: () => refresh(true) });
+listen(() => refresh(true));
+byID("view").addEventListener("click", onSelect);
+document.addEventListener("keydown", onKey);
 
 const signIn = follow(onStreamStatus);
 

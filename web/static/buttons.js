@@ -24,3 +24,31 @@ export function button(action, text, ids = {}, label = "") {
 }
 
 export const buttons = (...all) => (all.some(Boolean) ? el("div", { class: "buttons" }, ...all.filter(Boolean)) : "");
+
+export const isAdmin = (/** @type {Caller} */ caller) => Boolean(caller?.roles.includes("admin"));
+
+// volumeActions has the buttons of volumes. An action with `when` is only for some volumes, which `only` describes.
+/** @type {Record<string, { text: string, alone?: boolean, only?: string, when?: (v: Volume) => unknown }>} */
+export const volumeActions = {
+  snapshot: { text: "Take snapshot" },
+  rollback: { text: "Roll back", only: "volumes with snapshots", when: (v) => v.snapshot_count },
+  grow: { text: "Grow", alone: true },
+  limits: { text: "Limits" },
+  takeover: { text: "Take over" },
+  release: {
+    text: "Release", only: "idle volumes that a host still has",
+    when: (v) => v.hosts?.length && v.state === "idle" && !v.publication,
+  },
+  publish: { text: "Publish", only: "idle, unpublished volumes", when: (v) => !v.publication && v.state === "idle" },
+  unpublish: { text: "Unpublish", only: "published volumes", when: (v) => v.publication },
+  flatten: { text: "Flatten", only: "clones", when: (v) => v.cloned_from },
+  upload: { text: "Upload", alone: true, only: "idle volumes", when: (v) => v.state === "idle" },
+  download: { text: "Download" },
+  delete: { text: "Delete" },
+};
+
+/** @param {string} action @param {Volume} v */
+export function applies(action, v) {
+  const when = volumeActions[action]?.when;
+  return v.state === "deleting" ? action === "delete" : !when || Boolean(when(v));
+}

@@ -1,45 +1,87 @@
-// The last hour of a volume, a log or a daemon, as charts.
+// Draws values over time.
 
-import { el } from "./dom.js";
-import { clock, duration, number, size } from "./format.js";
+import { byID, el } from "./dom.js";
+import { clock } from "./format.js";
 
-// paths returns the line of the values and the area below it. Each value is level for its step; one that is not known leaves a gap.
+// paths returns the line of the values and the area below it. A value that is not known leaves a gap.
+/** @param {number[]} values @param {number} top */
 function paths(values, top) {
   let line = "", area = "";
+  const x = (i) => (1000 * i / values.length).toFixed(1);
   values.forEach((v, i) => {
     if (!Number.isFinite(v)) return;
-    const [from, to] = [i, i + 1].map((n) => (1000 * n / values.length).toFixed(1));
-    const y = (98 - 94 * v / (top || 1)).toFixed(1);
-    line += `${Number.isFinite(values[i - 1]) ? "L" : "M"}${from} ${y}H${to}`;
-    area += `M${from} 100V${y}H${to}V100Z`;
+    const y = (100 - 100 * v / top).toFixed(1);
+    const [first, last] = [i - 1, i + 1].map((n) => !Number.isFinite(values[n]));
+    const part = `L${x(i + 0.5)} ${y}${last ? `H${x(i + 1)}` : ""}`;
+    line += (first ? `M${x(i)} ${y}` : "") + part;
+    area += (first ? `M${x(i)} 100V${y}` : "") + part + (last ? "V100Z" : "");
   });
   return { line, area };
 }
 
-function chart(title, points, of, format) {
-  const values = points.map(of);
-  const known = values.filter(Number.isFinite);
-  const top = Math.max(0, ...known);
-  const summary = known.length ? `${format(values.at(-1))}, at most ${format(top)}` : "no appends";
-  const svg = /** @type {SVGElement} */ (document.getElementById("chart").content.firstElementChild.cloneNode(true));
-  svg.setAttribute("aria-label", `${title}: ${summary}`);
-  for (const [name, d] of Object.entries(paths(values, top))) svg.querySelector(`.${name}`).setAttribute("d", d);
-  const value = el("span", { class: "dim" }, summary);
-  svg.onpointermove = (e) => {
-    const box = svg.getBoundingClientRect();
-    const i = Math.max(0, Math.min(values.length - 1, Math.floor((e.clientX - box.left) / box.width * values.length)));
-    value.replaceChildren(`${format(values[i])} at `, clock(points[i].at, true));
-  };
-  svg.onpointerleave = () => value.replaceChildren(summary);
-  return el("figure", {}, el("figcaption", {}, el("strong", {}, title), " ", value), svg,
-    el("div", { class: "axis dim" }, clock(points[0].at), clock(points.at(-1).at)));
+/** @param {number[][]} series one or two @param {number} top */
+function drawing(series, top) {
+  const svg = /** @type {SVGElement} */ (byID("chart").content.firstElementChild.cloneNode(true));
+  series.forEach((values, i) => {
+    for (const [name, d] of Object.entries(paths(values, top))) {
+      svg.querySelector(`.s${i} .${name}`).setAttribute("d", d);
+    }
+  });
+  return svg;
 }
 
-export function charts({ points }) {
-  if (!points.length) return el("p", { class: "empty" }, "This server has just started. The first figures come within a minute.");
-  return el("div", { class: "charts" },
-    chart("Appends", points, (p) => p.appends_per_second, (n) => `${number(n)}/s`),
-    chart("Written", points, (p) => p.bytes_per_second, (n) => `${size(n)}/s`),
-    chart("Latency", points, (p) => p.append_seconds, duration),
-    points.some((p) => "store_lag_seconds" in p) ? chart("Store lag", points, (p) => p.store_lag_seconds, duration) : "");
+// roundUp returns the top of an axis. It and its half are round numbers in units that differ by the factor base.
+/** @param {number} n @param {number} base */
+function roundUp(n, base) {
+  const unit = base ** Math.floor(Math.log(n) / Math.log(base));
+  const power = 10 ** Math.floor(Math.log10(n / unit));
+  const top = power * ([1, 2, 3, 4, 6, 8].find((step) => step * power * unit >= n) ?? 10);
+  return unit * (top >= 1000 ? base : top);
+}
+
+export const sparkline = (/** @type {number[]} */ values) =>
+  el("div", { class: "spark" }, drawing([values], Math.max(1, ...values)));
+
+// explore calls show with the index of the point that the pointer or the arrow keys choose, and with -1 afterwards.
+/** @param {HTMLElement} figure @param {number} n @param {(i: number) => void} show */
+function explore(figure, n, show) {
+  const svg = figure.querySelector("svg");
+  let at = n;
+  const go = (i) => show(at = Math.max(0, Math.min(n - 1, i)));
+  svg.onpointermove = (e) => {
+    const box = svg.getBoundingClientRect();
+    go(Math.floor((e.clientX - box.left) / box.width * n));
+  };
+  figure.onkeydown = (e) => {
+    const step = { ArrowLeft: -1, ArrowRight: 1 }[e.key];
+    if (step) go(at + step);
+  };
+  svg.onpointerleave = figure.onblur = () => show(-1);
+}
+
+// chart draws one or two series. Its legend has their newest values.
+/**
+ * @param {string} title @param {Point[]} points @param {Scale} scale
+ * @param {Record<string, (p: Point) => number>} of
+ */
+export function chart(title, points, { format, base = 1000, least }, of) {
+  const series = Object.values(of).map((value) => points.map(value));
+  const most = Math.max(0, ...series.flat().filter(Number.isFinite));
+  const top = roundUp(Math.max(most, least), base);
+  const [svg, legend] = [drawing(series, top), el("span", { class: "legend" })];
+  const show = (i) => {
+    legend.replaceChildren(i < 0 ? "" : clock(points[i].at, true), ...Object.keys(of).map((name, n) =>
+      el("span", { class: `s${n}` }, `${name} `, el("strong", {}, format(series[n].at(i))))));
+    svg.querySelector(".cursor").setAttribute("d", i < 0 ? "" : `M${1000 * (i + 0.5) / points.length} 0V100`);
+  };
+  show(-1);
+  const times = points.length ? [0, points.length >> 1, -1].map((i) => clock(points.at(i).at, points.length < 12)) : [];
+  const id = `chart-${title.toLowerCase().replaceAll(" ", "-")}`;
+  const figure = el("figure", { id, tabindex: 0, "aria-label": `${title}, at most ${format(most)}` },
+    el("figcaption", {}, el("strong", {}, title), legend),
+    el("div", { class: "scale" }, ...[format(top), format(top / 2), "0"].map((text) => el("span", {}, text))),
+    el("div", { class: "plot" }, svg),
+    el("div", { class: "axis" }, ...times, points.length ? "" : "The first figures come within a minute."));
+  if (points.length) explore(figure, points.length, show);
+  return figure;
 }

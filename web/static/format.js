@@ -6,7 +6,7 @@ import { el } from "./dom.js";
 export const server = { skew: 0 };
 export const now = () => Date.now() + server.skew;
 
-const UNKNOWN = "–";
+export const UNKNOWN = "–";
 
 export function size(n) {
   if (!Number.isFinite(n)) return UNKNOWN;
@@ -17,9 +17,19 @@ export function size(n) {
   return `${n >= 100 || i === 0 ? Math.floor(n) : Math.floor(n * 100) / 100} ${units[i]}`;
 }
 
+// inUnits rewrites the numbers of bytes in a text of the server.
+export const inUnits = (text = "") => text.replace(/\b(\d{4,})(?: bytes\b|(?= (?:to|of) \d+ bytes))/g, (_, n) => size(+n));
+
+export const rate = (n) => (Number.isFinite(n) ? `${size(n)}/s` : UNKNOWN);
+
 export const number = (n) => (Number.isFinite(n) ? n.toLocaleString("en", { maximumFractionDigits: n < 10 ? 1 : 0 }) : UNKNOWN);
 
 export const count = (n, what) => `${number(n)} ${what}${n === 1 ? "" : "s"}`;
+
+/** @param {Volume[]} volumes */
+export const named = (volumes) => (volumes.length > 1 ? count(volumes.length, "volume") : volumes[0].name);
+
+export const hostOf = (/** @type {Daemon} */ d) => d.labels.host || d.daemon_id;
 
 export function duration(s) {
   if (!Number.isFinite(s)) return UNKNOWN;
@@ -44,11 +54,13 @@ export const clock = (iso, seconds = false) => time(iso, (at) => new Date(at).to
 }));
 
 const tones = {
-  good: ["up", "open", "served", "present", "ok", "done", "daemon-up", "quorum-back", "gateway-back", "store-back"],
+  good: ["up", "healthy", "open", "served", "present", "ok", "done", "daemon-up", "quorum-back", "gateway-back", "store-back"],
   warn: ["deleting", "draining", "recovering", "learner", "degraded", "read-only", "volatile", "unfilled", "behind", "incomplete", "misplaced",
-    "comes and goes", "daemon-restarted", "store-failing", "daemon-refused", "waiting", "cancelling", "warning", "evicted", "replaced"],
+    "comes and goes", "daemon-restarted", "store-failing", "daemon-refused", "waiting", "cancelling", "warning", "evicted", "replaced",
+    "throttled", "full"],
   bad: ["failed", "lost", "down", "missing", "suspect", "unreachable", "damaged", "unavailable", "writes wait", "writes fail", "gateway lost", "contested",
-    "daemon-down", "quorum-lost", "gateway-lost", "daemon-lost", "data-loss-accepted", "etcd-restored"],
+    "daemon-down", "quorum-lost", "gateway-lost", "daemon-lost", "data-loss-accepted", "etcd-restored",
+    "critical", "exceeded"],
 };
 
 export const tag = (text) => el("span", { class: `tag ${Object.keys(tones).find((t) => tones[t].includes(text)) ?? ""}` }, text);

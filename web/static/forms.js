@@ -1,92 +1,120 @@
-// What each button asks, and the job that it posts.
+// What the buttons ask that change the data of volumes, and the jobs that they post.
 
-import { el } from "./dom.js";
-import { count, now, size } from "./format.js";
+import { UNITS, bytes, choice, confirmation, snapshotName, volumeName } from "./fields.js";
+import { count, named, size } from "./format.js";
+import { get, inTurns } from "./requests.js";
 
-const BLOCK = 4096;
-const UNITS = { MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 };
+const MOST_TOGETHER = 16; // volumes in one job
 
-function input(id, label, attributes, ...more) {
-  const field = el("input", { id, required: "", autocomplete: "off", autocapitalize: "none", spellcheck: "false", ...attributes });
-  return { field, row: el("p", {}, el("label", { for: id }, label), el("span", {}, field, ...more)), value: () => field.value.trim() };
+/** @param {string[]} names @param {Schemas["JobRequest"]} body @returns {Step} */
+const job = (names, body, etag = "") => ({ names, method: "POST", path: "v1/jobs", body, etag });
+
+/** @param {Volume[]} all @param {Schemas["JobRequest"]} body */
+const each = (all, body) => all.map((v) => job([v.name], { ...body, volume: v.volume_id }));
+
+/** @param {Volume[]} all @param {Schemas["JobRequest"]} body */
+const together = (all, body) => [job(all.map((v) => v.name), { ...body, volumes: all.map((v) => v.volume_id) })];
+
+const fitOneJob = (/** @type {Volume[]} */ all) => all.length > 1 && all.length <= MOST_TOGETHER;
+const sum = (all, member) => all.reduce((n, v) => n + (v[member] ?? 0), 0);
+
+// commonSnapshots returns the names of the snapshots that all volumes have, the newest first.
+/** @param {Volume[]} all @returns {Promise<string[]>} */
+async function commonSnapshots(all) {
+  const lists = await inTurns(all, async (v) => (await get(`v1/volumes/${v.volume_id}/snapshots`)).items);
+  const names = lists.map((list) => list.map((s) => s.name)).reduce((a, b) => a.filter((name) => b.includes(name)));
+  if (!names.length) throw new Error("A rollback needs a snapshot, with the same name in each selected volume.");
+  return names.reverse();
 }
 
-const volumeName = () => input("ask-name", "Name", {
-  pattern: "\\s*[a-z0-9][a-z0-9._\\-]{0,62}\\s*", title: "up to 63 lower-case letters, digits, dots, dashes and underscores, beginning with a letter or a digit",
-});
-
-// snapshotName proposes the present time in UTC.
-const snapshotName = () => input("ask-name", "Name", {
-  value: `${new Date(now()).toISOString().slice(0, 19)}Z`,
-  pattern: "\\s*[A-Za-z0-9][A-Za-z0-9._:+\\-]{0,62}\\s*", title: "up to 63 letters, digits and the signs . _ : + -, beginning with a letter or a digit",
-});
-
-// bytes asks for a size above a limit, and rounds it up to whole blocks.
-function bytes(label, proposed, above = 0) {
-  const unit = Object.keys(UNITS).findLast((u) => proposed % UNITS[u] === 0) ?? "MiB";
-  const units = el("select", { id: "ask-unit", "aria-label": "Unit" }, ...Object.keys(UNITS).map((u) => el("option", u === unit ? { selected: "" } : {}, u)));
-  const { field, row } = input("ask-size", label, { type: "number", step: "any", value: Math.ceil(proposed / UNITS[unit]) }, units);
-  const value = () => Math.ceil(field.valueAsNumber * UNITS[units.value] / BLOCK) * BLOCK;
-  return { field, row, value, refusal: () => (value() > above ? "" : `The size must be more than ${size(above)}.`) };
-}
-
-function confirmation(name) {
-  const typed = input("ask-confirm", `Type ${name} to confirm`, {});
-  return { ...typed, refusal: () => (typed.value() === name ? "" : `The volume's name is ${name}.`) };
-}
-
-// forms has a function for each action, which gets the volume and the snapshot of the button.
-/** @type {Record<string, (volume: Volume, snapshot: Snapshot) => Form>} */
-export const forms = {
+/** @type {Forms} */
+export const dataForms = {
   create: () => ({
     title: "Create a volume", submit: "Create",
     text: ["The volume is empty, and takes space in the default store only as it is written."],
     fields: { name: volumeName(), size: bytes("Size", 10 * UNITS.GiB) },
-    request: (got) => ({ kind: "create", volume: got.name, size_bytes: got.size }),
-    done: (got) => `Volume ${got.name} was created.`,
+    steps: (got) => [job([got.name], { kind: "create", volume: got.name, size_bytes: got.size })],
+    done: (what) => `Created ${what}.`,
   }),
 
-  snapshot: (v) => ({
-    title: `Take a snapshot of ${v.name}`, submit: "Take snapshot",
-    text: ["The snapshot is crash-consistent: it has every write that was acknowledged before."],
-    fields: { name: snapshotName() },
-    request: (got) => ({ kind: "snapshot", volume: v.volume_id, snapshot: got.name }),
-    done: (got) => `Snapshot ${v.name}@${got.name} was taken.`,
+  snapshot: ({ volumes }) => ({
+    title: `Take a snapshot of ${named(volumes)}`, submit: "Take snapshot",
+    text: ["A snapshot is crash-consistent: it has every write that was acknowledged before."],
+    fields: {
+      name: snapshotName(),
+      ...(fitOneJob(volumes) && {
+        together: choice("together", "Moment",
+          [["", "Each volume by itself"], ["yes", "The same, for one guest's disks"]]),
+      }),
+    },
+    steps: (got) => (got.together ? together : each)(volumes, { kind: "snapshot", snapshot: got.name }),
+    done: (what, got) => `Took snapshot ${got.name} of ${what}.`,
   }),
 
-  clone: (v, s) => ({
+  clone: ({ volumes: [v], snapshot: s }) => ({
     title: `Clone ${v.name}@${s.name}`, submit: "Clone",
-    text: [`The clone is a new volume of ${size(s.size_bytes)}. It shares the snapshot's data, and takes space only for its own writes.`],
+    text: [`The clone is a new volume of ${size(s.size_bytes)}. It shares the snapshot's data, and takes space only for
+      its own writes.`],
     fields: { name: volumeName() },
-    request: (got) => ({ kind: "clone", volume: got.name, from: { volume: v.volume_id, snapshot: s.snapshot_id } }),
-    done: (got) => `Volume ${got.name} was cloned from ${v.name}@${s.name}.`,
+    steps: ({ name }) => [
+      job([name], { kind: "clone", volume: name, from: { volume: v.volume_id, snapshot: s.snapshot_id } }),
+    ],
+    done: (what) => `Cloned ${what} from ${v.name}@${s.name}.`,
   }),
 
-  grow: (v) => ({
+  grow: ({ volumes: [v] }) => ({
     title: `Grow ${v.name}`, submit: "Grow",
-    text: [`The volume has ${size(v.size_bytes)}. An NBD client learns the new size when it connects again. Grow the file system in the guest afterwards.`],
+    text: [`The volume has ${size(v.size_bytes)}. An NBD client learns the new size when it connects again. Grow the
+      file system in the guest afterwards.`],
     fields: { size: bytes("New size", 2 * v.size_bytes, v.size_bytes) },
-    request: (got) => ({ kind: "grow", volume: v.volume_id, size_bytes: got.size }),
-    done: (got) => `Volume ${v.name} has ${size(got.size)} now.`,
+    steps: (got) => each([v], { kind: "grow", size_bytes: got.size }),
+    done: (what, got) => `Grew ${what} to ${size(got.size)}.`,
   }),
 
-  "delete-snapshot": (v, s) => ({
+  flatten: ({ volumes }) => ({
+    title: `Flatten ${named(volumes)}`, submit: "Flatten",
+    text: ["A clone copies the data that it shares with its origin, and takes that space itself. Its guest goes on."],
+    steps: () => each(volumes, { kind: "flatten" }),
+    done: (what) => `Flattened ${what}.`,
+  }),
+
+  rollback: async ({ volumes, snapshot: s }) => ({
+    title: `Roll back ${named(volumes)}${s ? ` to ${s.name}` : ""}?`, submit: "Roll back", destroys: true,
+    text: [
+      "All that was written after the snapshot is discarded permanently. Newer snapshots stay.",
+      volumes.some((v) => v.state === "served") && "Stop the guest and its gateway first: a served volume is refused.",
+    ],
+    fields: {
+      ...(!s && { name: choice("snapshot", "Snapshot", (await commonSnapshots(volumes)).map((name) => [name, name])) }),
+      confirm: confirmation(volumes),
+    },
+    steps: (got) =>
+      (fitOneJob(volumes) ? together : each)(volumes, { kind: "rollback", snapshot: s?.snapshot_id ?? got.name }),
+    done: (what, got) => `Rolled back ${what} to ${s?.name ?? got.name}.`,
+  }),
+
+  "delete-snapshot": ({ volumes: [v], snapshot: s }) => ({
     title: `Delete snapshot ${v.name}@${s.name}?`, submit: "Delete snapshot", destroys: true,
     text: ["The snapshot is deleted permanently. The volume and the snapshot's clones stay."],
-    fields: {},
-    request: () => ({ kind: "delete_snapshot", volume: v.volume_id, snapshot: s.snapshot_id }),
-    done: () => `Snapshot ${v.name}@${s.name} was deleted.`,
+    steps: () => each([v], { kind: "delete_snapshot", snapshot: s.snapshot_id }),
+    done: () => `Deleted snapshot ${v.name}@${s.name}.`,
   }),
 
-  // The request allows the loss of snapshots only if the question has named some.
-  delete: (v) => ({
-    title: `Delete volume ${v.name}?`, submit: "Delete volume", destroys: true,
-    text: [
-      `All data of the volume (${size(v.size_bytes)})${v.snapshot_count ? ` and its ${count(v.snapshot_count, "snapshot")}` : ""} will be deleted permanently.`,
-      v.clone_count && `Its ${count(v.clone_count, "clone")} will stay.`,
-    ],
-    fields: { name: confirmation(v.name) },
-    request: () => ({ kind: "delete", volume: v.volume_id, ...(v.snapshot_count && { with_snapshots: true }) }),
-    done: () => `Volume ${v.name} was deleted.`,
-  }),
+  // A request allows the loss of snapshots only if the question has named some.
+  delete({ volumes }) {
+    const snapshots = sum(volumes, "snapshot_count");
+    const clones = volumes.flatMap((v) => v.clones ?? []).filter((c) => !volumes.some((v) => v.name === c.name)).length;
+    const also = snapshots ? ` and ${count(snapshots, "snapshot")}` : "";
+    return {
+      title: `Delete ${named(volumes)}?`, submit: "Delete", destroys: true,
+      text: [
+        `All data (${size(sum(volumes, "size_bytes"))})${also} will be deleted permanently.`,
+        clones && `${count(clones, "clone")} will stay.`,
+      ],
+      fields: { confirm: confirmation(volumes) },
+      steps: () => volumes.map((v) => job([v.name],
+        { kind: "delete", volume: v.volume_id, ...(v.snapshot_count && { with_snapshots: true }) }, v.etag)),
+      done: (what) => `Deleted ${what}.`,
+    };
+  },
 };

@@ -1,11 +1,12 @@
-// The columns of jobs.
+// The columns and the lists of jobs.
 
 import { button, mayChange } from "./buttons.js";
 import { el } from "./dom.js";
 import { ago, dim, link, number, own, size, tag } from "./format.js";
+import { get, hasEnded, orElse } from "./requests.js";
+import { section } from "./tables.js";
 
-/** @param {Job} job */
-export const hasEnded = (job) => job.state !== "waiting" && job.state !== "running";
+const GLANCE = 8;
 
 // subject says what a job does to its volume, besides its kind.
 /** @param {Job} job */
@@ -58,3 +59,13 @@ export const jobs = {
     Created: (job) => [ago(job.created_at), job.created_by ? dim("by ", own(job.created_by)) : ""],
   },
 };
+
+// getJobs returns no jobs if an older server answers, as one may behind a load balancer.
+export const getJobs = (query) => get("v1/jobs", query).catch(orElse(404, { items: [] }));
+
+export const unfinishedJobs = (volume = "") => getJobs({ volume, unfinished: true, limit: GLANCE });
+
+// someJobs shows a list of jobs. Its place stays while the list is empty, so that the elements after it stay.
+/** @param {string} title @param {Schemas["JobList"]} list @param {Caller} caller */
+export const someJobs = (title, list, caller) => el("div", {}, list.items.length
+  ? section(jobs, title, list.items, { caller, more: [list.continue && el("a", { href: "#/jobs" }, "All jobs")] }) : "");

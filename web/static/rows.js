@@ -1,9 +1,10 @@
 // The columns of daemons, volumes, logs and events: each has a title, and a function that returns an item's cell.
-// A list shows columns; the page of one item shows these and its facts.
+// A list shows columns; the page of one item shows these and its facts. volumelist.js has the list of volumes.
 
 import { el } from "./dom.js";
-import { ago, clock, count, dim, duration, link, own, size, tag } from "./format.js";
+import { ago, clock, count, dim, duration, hostOf, inUnits, link, number, own, rate, size, tag } from "./format.js";
 import { jobs } from "./jobs.js";
+import { activeClients } from "./serving.js";
 import { space } from "./space.js";
 
 const spaced = (...parts) => parts.filter(Boolean).flatMap((p, i) => (i ? [" ", p] : [p]));
@@ -24,6 +25,7 @@ const daemons = {
   empty: ["No daemon has registered yet. To start three on this machine, run ", "graven dev"],
   columns: {
     Daemon: (d) => link("daemons", d.daemon_id),
+    Host: (d) => link("hosts", hostOf(d)),
     State: (d) => [tag(d.state), d.state !== "down" && d.health.state !== "ok" ? note(d.health.state, d.health.reason ?? "") : ""],
     Media: (d) => (d.media === "volatile" ? tag("volatile") : d.media),
     Space: (d) => [`logs: ${size(d.free_bytes)} of ${size(d.capacity_bytes)} free`, ...(d.disks ?? [d.store]).map(disk)],
@@ -54,7 +56,7 @@ const quorum = (l) => `${l.ack_quorum} of ${l.replicas.filter((r) => r.state !==
 
 function writer(w) {
   if (!w) return [none()];
-  return [...(w.name ? [own(w.name), " on "] : []), own(w.host), `, pid ${w.pid}`, dim("opened ", ago(w.since))];
+  return [...(w.name ? [own(w.name), " on "] : []), link("hosts", w.host, own(w.host)), `, pid ${w.pid}`, dim("opened ", ago(w.since))];
 }
 
 const logs = {
@@ -81,8 +83,7 @@ const logs = {
 
 function published(v) {
   if (!v.publication) return "";
-  const active = v.clients.items.filter((c) => ["writer", "joining"].includes(c.state));
-  return dim(`${v.clients.shared ? "shared" : "published"}, ${count(active.length, "client")}`);
+  return dim(`${v.clients.shared ? "shared" : "published"}, ${count(activeClients(v).length, "client")}`);
 }
 
 function proxies(v) {
@@ -94,13 +95,28 @@ function client({ name, state, connection: at }) {
     at ? dim("from ", own(at.address), ", since ", clock(at.since)) : dim("not connected"));
 }
 
-function volumeState(v) {
-  const r = v.state === "served" ? v.report : null;
-  if (v.lost_gateway) return [tag("gateway lost"), v.lost_gateway.since ? dim("since ", clock(v.lost_gateway.since)) : ""];
-  if (v.publication?.problem) return [tag("gateway lost"), dim(own(v.publication.problem))];
-  if (!r?.writes_fail && !r?.waits_for) return [tag(v.state), published(v)];
-  return [tag(r.writes_fail ? "writes fail" : "writes wait"), dim("since ", clock(r.waiting_since))];
+// trouble says what keeps a volume's gateway from working, or returns "".
+/** @param {Volume} v */
+export function trouble(v) {
+  if (v.lost_gateway || v.publication?.problem) return "gateway lost";
+  if (v.state !== "served") return "";
+  if (v.report?.writes_fail) return "writes fail";
+  return v.report?.waits_for ? "writes wait" : "";
 }
+
+/** @param {Volume} v */
+function volumeState(v) {
+  if (!trouble(v)) return [tag(v.state), published(v)];
+  if (v.publication?.problem) return [tag(trouble(v)), dim(own(v.publication.problem))];
+  const since = v.lost_gateway ? v.lost_gateway.since : v.report.waiting_since;
+  return [tag(trouble(v)), since ? dim("since ", clock(since)) : ""];
+}
+
+/** @param {Volume} v */
+export const limitsText = ({ limits: l = {} }) => [
+  l.iops && `${number(l.iops)} IOPS`, l.bytes_per_second && rate(l.bytes_per_second),
+  l.burst_seconds && `bursts of ${duration(l.burst_seconds)}`,
+].filter(Boolean).join(", ");
 
 // hosts says where a volume is, unless its gateway says the same.
 function hosts(v) {
@@ -142,17 +158,15 @@ function origin({ cloned_from: from }) {
 
 const volumes = {
   title: "Volumes", one: "volume", name: (v) => v.name,
-  empty: ["There are no volumes yet. Create one with ", "graven volume create v1 --size 10GiB"],
-  columns: {
-    Volume: (v) => link("volumes", v.name),
+  columns: {},
+  facts: {
     State: volumeState,
     Gateway: (v) => [...writer(v.log.writer), hosts(v)],
     Size: volumeSize,
+    Limits: (v) => limitsText(v) || none(),
     Store: store,
     "Not stored yet": (v) => [size(v.report?.unstored_bytes), v.report?.unstored_since ? dim("the oldest from ", ago(v.report.unstored_since)) : ""],
     Log: (v) => tag(v.log.state),
-  },
-  facts: {
     "Published at": proxies,
     Clients: (v) => (v.clients?.items.length ? v.clients.items.map(client) : none()),
     Origin: origin,
@@ -180,23 +194,8 @@ const events = {
     Time: (e) => clock(e.at, true),
     Kind: (e) => tag(e.kind),
     Subject: subject,
-    Detail: (e) => [own(e.detail), e.who ? dim("by ", own(e.who)) : ""],
+    Detail: (e) => [own(inUnits(e.detail)), e.who ? dim("by ", own(e.who)) : ""],
   },
 };
 
 export const kinds = { daemons, volumes, logs, events, jobs, space };
-
-// table passes the caller of /v1/status to the cells that have buttons.
-export function table(kind, items, caller) {
-  const columns = Object.entries(kind.columns);
-  const row = (item) => el("tr", { [`data-${kind.one}`]: kind.name(item) },
-    ...columns.map(([title, cell]) => el("td", { "data-title": title }, el("div", {}, ...[cell(item, caller)].flat()))));
-  return el("table", { class: `items ${kind.one}s`, "aria-label": kind.title },
-    el("thead", {}, el("tr", {}, ...columns.map(([title]) => el("th", { scope: "col" }, title)))),
-    el("tbody", {}, ...items.map(row)));
-}
-
-export function facts(kind, item) {
-  const all = [...Object.entries(kind.columns).slice(1), ...Object.entries(kind.facts)];
-  return el("dl", { class: "facts" }, ...all.map(([title, cell]) => el("div", {}, el("dt", {}, title), el("dd", {}, ...[cell(item)].flat()))));
-}

@@ -19,7 +19,10 @@ export function snapshotsOf(volume, changes) {
       Size: (s) => size(s.size_bytes),
       "Own space": (s) => size(s.alone_bytes),
       Clones: (s) => el("ul", { class: "inline" }, ...clones(s).map((c) => el("li", {}, link("volumes", c.name)))),
-      ...(changes && { Actions: (s) => buttons(action("clone", "Clone", s), action("delete-snapshot", "Delete", s)) }),
+      ...(changes && {
+        Actions: (s) => buttons(action("clone", "Clone", s), action("download", "Download", s),
+          action("rollback", "Roll back", s), action("delete-snapshot", "Delete", s)),
+      }),
     },
   };
 }

@@ -1,7 +1,10 @@
 // The top of the page: the cluster's state in one sentence, what else is wrong, and the tiles.
 
+import { button, isAdmin } from "./buttons.js";
 import { el } from "./dom.js";
 import { clock, count, dim, link, number, own, size } from "./format.js";
+
+const OVERVIEW_INCIDENTS = 3;
 
 const tones = { critical: "bad", warning: "warn", info: "calm" };
 
@@ -10,37 +13,53 @@ function sentence(i) {
 }
 
 function names(title, kind, some) {
-  const shown = some.names.slice(0, 10);
+  const shown = some.names.slice(0, 8);
   if (!shown.length) return "";
   const more = some.count > shown.length ? ` and ${number(some.count - shown.length)} more` : "";
-  return el("p", {}, `${title}: `, ...shown.flatMap((name, i) => [i ? ", " : "", link(kind, name)]), more);
+  return el("span", {}, `${title}: `, ...shown.flatMap((name, i) => [i ? ", " : "", link(kind, name)]), more);
 }
 
-function incident(i, first, brief) {
-  const text = el("p", { class: "sentence", ...(first && { id: "summary" }) }, el("span", { class: "severity" }, i.severity), " ", ...sentence(i));
-  if (brief) return el("li", { class: tones[i.severity] ?? "warn" }, text);
-  return el("li", { class: tones[i.severity] ?? "warn" }, text,
-    i.detail ? el("p", {}, own(i.detail)) : "",
-    names("Daemons", "daemons", i.daemons), names("Volumes", "volumes", i.volumes), names("Logs", "logs", i.logs),
-    ...i.steps.map((s, n) => el("p", { class: "step" }, n ? "Or: " : "Next: ", el("code", {}, s.command), " ", own(s.purpose))),
-    i.kind ? el("p", {}, "Manual: ", el("code", {}, `docs/operate/troubleshooting.md#${i.kind}`)) : "");
+// takeover offers to take over those volumes of an incident that have lost their gateways.
+/** @param {Schemas["Incident"]} i @param {Status} s */
+function takeover(i, s) {
+  const losing = (s.incidents ?? []).filter((one) => one.alarms["gateway-lost"]);
+  const lost = s.alarms.filter((a) => a.kind === "gateway-lost" &&
+    (losing.length === 1 || i.volumes.names.includes(a.volume))); // an incident names only its first volumes
+  if (!losing.includes(i) || !lost.length || !isAdmin(s.caller)) return "";
+  return button("takeover", `Take over ${count(lost.length, "volume")}`, { volume: lost.map((a) => a.volume_id).join(" ") });
+}
+
+function incident(i, s, first, brief) {
+  const text = el("p", { class: "sentence", id: first && "summary" },
+    el("span", { class: "severity" }, i.severity), " ", ...sentence(i));
+  const help = el("div", { class: "buttons" }, brief ? el("a", { href: "#/incidents" }, "Details") : takeover(i, s),
+    i.kind && el("a", { href: `#/manual?entry=${i.kind}` }, "Manual"));
+  const item = el("li", { class: tones[i.severity] ?? "warn" }, el("div", { class: "lead" }, text, help));
+  if (brief) return item;
+  item.append(el("p", { class: "about" }, i.detail ? own(i.detail) : "",
+    names("Daemons", "daemons", i.daemons), names("Volumes", "volumes", i.volumes), names("Logs", "logs", i.logs)),
+  el("p", { class: "about" }, ...i.steps.map((step, n) =>
+    el("span", { class: "step" }, n ? "Or: " : "Next: ", el("code", {}, step.command), " ", own(step.purpose)))));
+  return item;
 }
 
 // A server of an older release, behind the same proxy, knows no causes.
 const alone = (a) => ({ severity: "warning", cause: a.detail, daemons: { names: [] }, volumes: { names: [] }, logs: { names: [] }, steps: [] });
 
-// state returns the first sentence, and unless brief, all incidents with what to do.
-export function state(s, brief) {
+// state returns the first sentence. The overview adds what to do and the next incidents, and their own page has all.
+/** @param {Status} s @param {string} page */
+export function state(s, page) {
+  const explained = { "": 1, incidents: Infinity }[page] ?? 0;
   const all = s.summary ? s.incidents ?? [] : s.alarms.map(alone);
   const well = all.every((i) => i.severity === "info");
-  const shown = all.slice(0, brief ? Number(!well) : undefined);
+  const shown = all.slice(0, explained ? Math.max(explained, OVERVIEW_INCIDENTS) : Number(!well));
   const more = (s.incident_count ?? all.length) - shown.length;
   return el("ul", { id: "alarm-list" },
     well ? el("li", { class: s.daemons.up ? "good" : "calm" }, el("p", { class: "sentence", id: "summary" }, s.summary ?? "No alarms")) : "",
-    ...shown.map((i, n) => incident(i, n === 0 && !well, brief)),
+    ...shown.map((i, n) => incident(i, s, n === 0 && !well, n >= explained)),
     ...(s.older_servers ?? []).map((name) => el("li", { class: "warn" },
       "API server ", own(name), " runs a release before 0.4.0: upgrade it soon; a server of 0.1.0 lets commands for logs destroy volumes")),
-    more > 0 && !well ? el("li", { class: "more" }, el("a", { href: "#/" }, `and ${count(more, "more incident")}`)) : "");
+    more > 0 && !well ? el("li", { class: "more" }, el("a", { href: "#/incidents" }, `and ${count(more, "more incident")}`)) : "");
 }
 
 function tile(title, href, tone, main, ...notes) {
@@ -49,7 +68,13 @@ function tile(title, href, tone, main, ...notes) {
 
 const listed = (counts) => Object.entries(counts).filter(([, n]) => n > 0).map(([what, n]) => `${number(n)} ${what}`).join(", ");
 
-export function tiles(s) {
+/** @param {Schemas["JobList"]} jobs */
+function jobsTile({ items, continue: more }) {
+  const kinds = new Set(items.map((job) => job.kind.replaceAll("_", " ")));
+  return tile("Jobs", "#/jobs", "", `${items.length}${more ? "+" : ""} unfinished`, [...kinds].join(", "));
+}
+
+export function tiles(s, jobs) {
   const { daemons: d, logs: l, bytes: b } = s;
   const h = s.hosts ?? { total: d.up + d.down + d.draining, down: d.down };
   const v = s.volumes ?? { served: 0, idle: 0, deleting: 0 };
@@ -65,5 +90,6 @@ export function tiles(s) {
     tile("Logs", "#/logs", l.unavailable ? "bad" : l.degraded ? "warn" : "", `${number(l.open + l.closed)} of ${number(logs)} healthy`,
       listed({ unavailable: l.unavailable, degraded: l.degraded, recovering: l.recovering, open: l.open, closed: l.closed })),
     tile("Space", store ? "#/space" : "#/daemons", "", `${size((store ?? b).free)} free`,
-      store ? `of ${size(store.size)} for volumes` : `of ${size(b.capacity)} for logs`, store ? `${size(b.free)} of ${size(b.capacity)} for logs` : ""));
+      store ? `of ${size(store.size)} for volumes` : `of ${size(b.capacity)} for logs`, store ? `${size(b.free)} of ${size(b.capacity)} for logs` : ""),
+    jobsTile(jobs));
 }

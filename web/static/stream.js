@@ -41,6 +41,7 @@ export async function api(path, token, options = {}) {
   const problem = await r.json().catch(() => ({}));
   const error = new Error(problem.detail || problem.title || `the server answered ${r.status}`);
   error.status = r.status;
+  error.type = problem.type;
   if (r.status === 429 || r.status === 503) hold(name, r, error);
   throw error;
 }

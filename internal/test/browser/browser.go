@@ -10,8 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 )
 
@@ -59,7 +61,8 @@ func Look(ctx context.Context, t *testing.T, picture string, steps ...chromedp.A
 	ctx, cancel := context.WithTimeout(ctx, 2*patience)
 	defer cancel()
 	if err := chromedp.Do(ctx, steps...); err != nil {
-		t.Fatalf("%s: %v", picture, err)
+		shown, _ := chromedp.Run(ctx, chromedp.Evaluate[string](`document.body.innerText.replace(/\s+/g, " ")`))
+		t.Fatalf("%s: %v\nthe page shows: %.6000s", picture, err, shown)
 	}
 	dir := os.Getenv("GRAVEN_SCREENSHOTS")
 	if dir == "" {
@@ -89,6 +92,44 @@ func Holds(expression string) chromedp.Action[chromedp.Void] {
 // Shows waits until an element's text contains a word.
 func Shows(selector, word string) chromedp.Action[chromedp.Void] {
 	return Holds("[...document.querySelectorAll(" + strconv.Quote(selector) + ")].some(n => n.textContent.includes(" + strconv.Quote(word) + "))")
+}
+
+// Press waits until an element is visible and enabled, and clicks it. A redraw may replace the element at any time, so
+// one script does both.
+func Press(selector string) chromedp.Action[chromedp.Void] {
+	return Holds(`(n => n?.checkVisibility({visibilityProperty: true}) && !n.disabled && (n.click(), true))(` +
+		query(selector) + `)`)
+}
+
+// Fill waits until an input is visible, and sets its value.
+func Fill(selector, value string) chromedp.Action[chromedp.Void] {
+	return Holds(`(n => n?.checkVisibility() && (n.value = ` + strconv.Quote(value) + `, true))(` + query(selector) + `)`)
+}
+
+// Shortcut presses a character's key. Unlike with chromedp.KeyEvent, the page can keep the character from being typed.
+func Shortcut(key string) chromedp.Action[chromedp.Void] {
+	return func(ctx context.Context, tab *chromedp.Target) (chromedp.Void, error) {
+		down := input.DispatchKeyEventParams{Type: "keyDown", Key: key, Text: key}
+		_, err := cdp.Call(ctx, tab, input.DispatchKeyEvent, down)
+		return chromedp.Void{}, err
+	}
+}
+
+// Has waits until an element exists.
+func Has(selector string) chromedp.Action[chromedp.Void] { return Holds(query(selector)) }
+
+// Lacks waits until no element matches a selector.
+func Lacks(selector string) chromedp.Action[chromedp.Void] { return Holds("!" + query(selector)) }
+
+func query(selector string) string { return "document.querySelector(" + strconv.Quote(selector) + ")" }
+
+// SaveDownloads makes the browser save its downloads in a folder.
+func SaveDownloads(dir string) chromedp.Action[chromedp.Void] {
+	return func(ctx context.Context, tab *chromedp.Target) (chromedp.Void, error) {
+		allow := browser.SetDownloadBehaviorParams{Behavior: "allow", DownloadPath: dir}
+		_, err := cdp.Call(ctx, tab, browser.SetDownloadBehavior, allow)
+		return chromedp.Void{}, err
+	}
 }
 
 // Dark makes the window dark and narrow, as an operator on call sees it.

@@ -204,7 +204,7 @@ func Table() []Package {
 		{Path: "openapi/resourceops", Imports: []string{"openapi"}},
 		{Path: "openapi/volumeops", Imports: []string{"openapi"}},
 		{Path: "openapi"},
-		{Path: "web"},
+		{Path: "web", Tests: []string{"internal/release"}},
 		{Path: "internal/test/e2e", Imports: []string{Everything}, Harness: true},
 		{Path: "internal/test/e2e/etcd", Harness: true},
 		{Path: "internal/test/e2e/backups", Imports: []string{Everything}, Harness: true},

@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -15,6 +14,19 @@ import (
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
 )
+
+type step = chromedp.Action[chromedp.Void]
+
+func press(action string) step  { return browser.Press("#view button[data-action=" + action + "]") }
+func asks(text string) step     { return browser.Shows("#ask[open]", text) }
+func fill(id, text string) step { return browser.Fill("#ask-"+id, text) }
+func reports(text string) step  { return browser.Shows("#reports", text) }
+
+// signInWith sends the form, which is hidden while a user is signed in.
+func signInWith(token string) step {
+	return browser.Holds(`document.getElementById("token").value = "` + token + `",
+		document.getElementById("sign-in").requestSubmit(), true`)
+}
 
 // A user takes a volume through its life with the buttons, and agents do the work. A viewer and
 // another user see no buttons for that volume.
@@ -27,29 +39,16 @@ func TestDashboardButtons(t *testing.T) {
 	for name, role := range map[string]string{"alice": "client", "bob": "client", "night": "viewer", "root": "admin"} {
 		tokens[name] = regexp.MustCompile(`graven_\S+`).FindString(e2e.Must(t, "token", "new", name, "--role", role, "--file", filepath.Join(c.Data, "tls", "tokens")))
 	}
-	type step = chromedp.Action[chromedp.Void]
 	look := func(name string, steps ...step) { t.Helper(); browser.Look(ctx, t, name, steps...) }
 	open := func(hash string) step { return chromedp.Navigate(c.API + "/#/" + hash) }
-	// The form is hidden while a user is signed in, but a script can send it.
-	signIn := func(name string) step {
-		return browser.Holds(`document.getElementById("token").value = "` + tokens[name] + `", document.getElementById("sign-in").requestSubmit(), true`)
-	}
-	// A redraw may replace a button at any time, so one script finds and clicks it.
-	press := func(action string) step {
-		return browser.Holds(`(b => b && (b.click(), true))(document.querySelector("button[data-action=` + action + `]"))`)
-	}
-	asks := func(text string) step { return browser.Shows("#ask[open]", text) }
-	fill := func(id, text string) step {
-		return browser.Holds(`document.getElementById("ask-` + id + `").value = ` + strconv.Quote(text))
-	}
+	signIn := func(name string) step { return signInWith(tokens[name]) }
 	send, closed := chromedp.Click("#ask-submit"), browser.Holds(`!document.getElementById("ask").open`)
-	reports := func(text string) step { return browser.Shows("#reports", text) }
 	noMarkup := browser.Holds(`!document.querySelector("main b")`)
 	volumes := func() string { return e2e.Must(t, append([]string{"volume", "ls"}, admin...)...) }
 
 	look("buttons-sign-in", open("volumes"), browser.Shows("#link", "not signed in"), signIn("alice"), press("create"), asks("Create a volume"))
 	onBothScreens(ctx, t, "create", fill("name", "db"), fill("size", "1.5"))
-	look("created", send, closed, reports("Volume db was created"), browser.Shows("[data-volume=db]", "1.5 GiB"))
+	look("created", send, closed, reports("Created volume db"), browser.Shows("[data-volume=db]", "1.5 GiB"))
 	look("name-taken", press("create"), asks("Create a volume"), fill("name", "db"), send, browser.Shows("#ask-error", "db"), chromedp.Click("#ask-cancel"), closed)
 
 	look("markup-name", press("create"), asks("Create a volume"), fill("name", "<b>db</b>"), browser.Holds(`document.getElementById("ask-name").validity.patternMismatch`),
@@ -62,10 +61,10 @@ func TestDashboardButtons(t *testing.T) {
 	e2e.Must(t, append([]string{"volume", "import", "db", image}, admin...)...)
 
 	look("snapshot", open("volumes/db"), press("snapshot"), asks("Take a snapshot of db"), fill("name", "monday"), send, closed,
-		reports("Snapshot db@monday was taken"), browser.Shows("[data-snapshot=monday]", "1.5 GiB"))
-	look("cloned", press("clone"), asks("Clone db@monday"), fill("name", "test"), send, closed, browser.Shows("[data-snapshot=monday] a", "test"), reports("Volume test was cloned"))
+		reports("Took snapshot monday of volume db"), browser.Shows("[data-snapshot=monday]", "1.5 GiB"))
+	look("cloned", press("clone"), asks("Clone db@monday"), fill("name", "test"), send, closed, browser.Shows("[data-snapshot=monday] a", "test"), reports("Cloned volume test"))
 	look("grow", press("grow"), asks("Grow db"), fill("size", "1"), send, browser.Shows("#ask-error", "must be more than 1.5 GiB"),
-		fill("size", "4"), send, closed, reports("Volume db has 4 GiB now"), browser.Shows("#detail", "4 GiB"))
+		fill("size", "4"), send, closed, reports("Grew volume db to 4 GiB"), browser.Shows("#detail", "4 GiB"))
 	look("dismiss", browser.Holds(`document.querySelector("#reports button")?.click(), !document.querySelector("#reports button")`))
 	onBothScreens(ctx, t, "snapshots", browser.Shows("#job-body", "alice"))
 
@@ -84,7 +83,7 @@ func TestDashboardButtons(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	look("running", open(""), browser.Holds(`document.querySelector("[data-job] progress")?.position > 0`), browser.Shows("[data-job]", "<b>x</b>"), noMarkup,
+	look("running", open("volumes"), browser.Holds(`document.querySelector("[data-job] progress")?.position > 0`), browser.Shows("[data-job]", "<b>x</b>"), noMarkup,
 		browser.Holds(`!document.querySelector("button[data-action=cancel]")`))
 	onBothScreens(ctx, t, "jobs", signIn("root"), open("jobs"), browser.Holds(`document.querySelectorAll("button[data-action=cancel]").length === 2`))
 	cancelled := func(n string) step {
@@ -95,15 +94,15 @@ func TestDashboardButtons(t *testing.T) {
 	look("second-snapshot", open("volumes/db"), browser.Shows("#detail h2", "db"), press("snapshot"), asks("Take a snapshot"), send, closed,
 		browser.Holds(`document.querySelectorAll("[data-snapshot]").length === 2`))
 	look("keep-snapshot", press("delete-snapshot"), asks("permanently"), browser.Holds(`document.activeElement.id === "ask-cancel"`), chromedp.Click("#ask-cancel"), closed)
-	look("keep-volume", press("delete"), asks("and its 2 snapshots will be deleted permanently"), fill("confirm", "test"), send, browser.Shows("#ask-error", "name is db"))
-	onBothScreens(ctx, t, "delete", asks("Its 1 clone will stay"))
+	look("keep-volume", press("delete"), asks("and 2 snapshots will be deleted permanently"), fill("confirm", "test"), send, browser.Shows("#ask-error", "name is db"))
+	onBothScreens(ctx, t, "delete", asks("1 clone will stay"))
 	jobs := e2e.Must(t, append([]string{"job", "ls", "--volume", "db", "-o", "json"}, admin...)...)
 	if !strings.Contains(jobs, `"grow"`) || strings.Contains(jobs, `"`+string(openapi.JobDelete)) {
 		t.Errorf("a question that was not confirmed has created a job: %s", jobs)
 	}
 	look("delete-snapshot", chromedp.Click("#ask-cancel"), closed, press("delete-snapshot"), asks("permanently"), send, closed,
-		browser.Holds(`document.querySelectorAll("[data-snapshot]").length === 1`), reports("was deleted"))
-	look("deleted", press("delete"), asks("Delete volume db"), fill("confirm", "db"), send, closed, reports("Volume db was deleted"),
+		browser.Holds(`document.querySelectorAll("[data-snapshot]").length === 1`), reports("Deleted snapshot"))
+	look("deleted", press("delete"), asks("Delete db"), fill("confirm", "db"), send, closed, reports("Deleted volume db"),
 		browser.Holds(`document.querySelector("[data-volume=test]") && !document.querySelector("[data-volume=db]")`))
 	if left := volumes(); !regexp.MustCompile(`(?m)^test `).MatchString(left) || regexp.MustCompile(`(?m)^db `).MatchString(left) {
 		t.Errorf("the volumes after the deletion:\n%s", left)

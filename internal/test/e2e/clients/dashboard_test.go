@@ -67,7 +67,8 @@ func TestDashboard(t *testing.T) {
 	browser.Look(ctx, t, "story", open("events"),
 		browser.Shows("[data-event=daemon-down]", "2 daemons (d2, d3) are down"), browser.Shows("[data-event=quorum-lost]", "2 volumes (db, web) and log l1"))
 	onBothScreens(ctx, t, "two-hosts-down", open(""), browser.Shows("#summary", "2 of 3 hosts are down since"), browser.Shows("#summary", "(d2, d3): 2 volumes wait, log l1 can't be opened"),
-		browser.Shows("[data-volume=db]", "writes wait"), browser.Holds(`document.querySelectorAll('#alarm-list li').length === 1`))
+		browser.Has("#overview"), browser.Holds(`document.querySelectorAll('#alarm-list li').length === 1`))
+	browser.Look(ctx, t, "waiting", open("volumes"), browser.Shows("[data-volume=db]", "writes wait"))
 	for _, id := range []string{"d2", "d3"} {
 		_, command := c.Agent(id)
 		e2e.Start(t, nil, command...)
@@ -79,9 +80,9 @@ func TestDashboard(t *testing.T) {
 	onBothScreens(ctx, t, "back", browser.Shows("#summary", "All is well"), open("events"), browser.Shows("[data-event=daemon-up]", "back after"), browser.Shows("[data-event=quorum-back]", "can be written again"))
 
 	web.Process.Send(t, syscall.SIGKILL)
-	onBothScreens(ctx, t, "gateway-lost", open(""), browser.Shows("#summary", "volume web has had no gateway since"), browser.Holds(`document.querySelector('[data-volume]').dataset.volume === 'web'`))
+	onBothScreens(ctx, t, "gateway-lost", open("volumes"), browser.Shows("#summary", "volume web has had no gateway since"), browser.Holds(`document.querySelector('[data-volume]')?.dataset.volume === 'web'`))
 	do("volume", "release", "web")
-	onBothScreens(ctx, t, "volume", open("volumes/db"), browser.Shows("#history", "Store lag"), browser.Holds(`/Written.*at most [\d.]+ [KM]iB/.test(document.querySelector('#history').textContent)`),
+	onBothScreens(ctx, t, "volume", open("volumes/db"), browser.Shows("#history", "Store lag"), browser.Holds(`/at most [\d.]+ [KM]iB/.test(document.querySelector('#chart-throughput').ariaLabel)`),
 		browser.Holds(`!document.querySelector('#state').textContent.includes('no gateway since')`))
 }
 

@@ -1,0 +1,79 @@
+// The inputs of dialogs.
+
+import { el } from "./dom.js";
+import { now, size } from "./format.js";
+
+const BLOCK = 4096;
+export const UNITS = { MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 };
+
+const labelled = (label, field, ...more) =>
+  el("p", {}, el("label", { for: field.id }, label), el("span", {}, field, ...more));
+
+/** @param {string} id @param {string} label @returns {Field} */
+export function input(id, label, attributes = {}, ...more) {
+  const field = el("input", {
+    id: `ask-${id}`, required: true, autocomplete: "off", autocapitalize: "none", spellcheck: "false", ...attributes,
+  });
+  return { field, row: labelled(label, field, ...more), value: () => field.value.trim() };
+}
+
+export const volumeName = (attributes = {}) => input("name", "Name", {
+  pattern: "\\s*[a-z0-9][a-z0-9._\\-]{0,62}\\s*", ...attributes,
+  title: "up to 63 lower-case letters, digits, dots, dashes and underscores, beginning with a letter or a digit",
+});
+
+// snapshotName proposes the present time in UTC.
+export const snapshotName = () => input("name", "Name", {
+  value: `${new Date(now()).toISOString().slice(0, 19)}Z`, pattern: "\\s*[A-Za-z0-9][A-Za-z0-9._:+\\-]{0,62}\\s*",
+  title: "up to 63 letters, digits and the signs . _ : + -, beginning with a letter or a digit",
+});
+
+// bytes asks for a size above a limit, and rounds it up to whole blocks.
+/** @param {string} label @param {number} proposed @returns {Field} */
+export function bytes(label, proposed, above = 0) {
+  const unit = Object.keys(UNITS).findLast((u) => proposed % UNITS[u] === 0) ?? "MiB";
+  const units = el("select", { id: "ask-unit", "aria-label": "Unit" },
+    ...Object.keys(UNITS).map((u) => el("option", { selected: u === unit }, u)));
+  const attributes = { type: "number", step: "any", value: Math.ceil(proposed / UNITS[unit]) };
+  const { field, row } = input("size", label, attributes, units);
+  const value = () => Math.ceil(field.valueAsNumber * UNITS[units.value] / BLOCK) * BLOCK;
+  return { field, row, value, refusal: () => (value() > above ? "" : `The size must be more than ${size(above)}.`) };
+}
+
+// bound asks for a limit, in multiples of unit. An empty field is no limit, and has the value undefined.
+/** @param {string} id @param {string} label @param {number | undefined} present @returns {Field} */
+export function bound(id, label, present, { unit = 1, least = 1, step = "1", placeholder = "no limit" } = {}) {
+  const attributes = { type: "number", required: false, step, placeholder, value: present && present / unit };
+  const { field, row } = input(id, label, attributes);
+  const scaled = () => (unit === 1 ? field.valueAsNumber : Math.round(field.valueAsNumber * unit));
+  return {
+    field, row, value: () => (field.value === "" ? undefined : scaled()),
+    refusal: () => (field.valueAsNumber < least
+      ? `${label} is ${field.value}: enter at least ${least}, or leave the field empty.` : ""),
+  };
+}
+
+/** @param {string} id @param {string} label @param {string[][]} options a value and a text each @returns {Field} */
+export function choice(id, label, options) {
+  const field = el("select", { id: `ask-${id}` }, ...options.map(([value, text]) => el("option", { value }, text)));
+  return { field, row: labelled(label, field), value: () => field.value };
+}
+
+/** @param {string} id @param {string} label @param {string[]} proposals @returns {Field} */
+export const proposing = (id, label, proposals) => input(id, label, { list: "ask-proposals", maxlength: 255 },
+  el("datalist", { id: "ask-proposals" }, ...proposals.map((value) => el("option", { value }))));
+
+/** @param {string} label @param {boolean} multiple @returns {Field} */
+export function files(label, multiple) {
+  const typed = input("files", label, { type: "file", multiple });
+  return { ...typed, value: () => [...typed.field.files] };
+}
+
+// confirmation asks for the volume's name, or for the number of several volumes.
+/** @param {Volume[]} all @returns {Field} */
+export function confirmation(all) {
+  const text = all.length > 1 ? `${all.length} volumes` : all[0].name;
+  const typed = input("confirm", `Type “${text}” to confirm`);
+  const hint = all.length > 1 ? `You have selected ${text}.` : `The volume's name is ${text}.`;
+  return { ...typed, refusal: () => (typed.value() === text ? "" : hint) };
+}

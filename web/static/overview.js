@@ -1,0 +1,49 @@
+// The first page: the cluster on one screen.
+
+import { sparkline } from "./chart.js";
+import { el } from "./dom.js";
+import { clock, inUnits, own } from "./format.js";
+import { guestCharts } from "./history.js";
+import { unfinishedJobs } from "./jobs.js";
+import { get, orElse } from "./requests.js";
+import { kinds } from "./rows.js";
+import { tiles } from "./status.js";
+import { heading, table } from "./tables.js";
+import { iops, volumeRows } from "./volumelist.js";
+
+const BUSIEST = 6;
+const EVENTS = 12;
+
+/** @param {string} id @param {string} title @param {string} href @param {string} more @param {HTMLElement} body */
+const panel = (id, title, href, more, body) =>
+  el("section", { id, class: "panel", "aria-label": title }, heading(title, el("a", { href }, more)), body);
+
+/** @param {Volume[]} volumes */
+function busiest(volumes) {
+  const { Volume, IOPS, Throughput, Latency } = volumeRows.columns;
+  const columns = { Volume, Trend: (v) => sparkline(v.recent_iops ?? []), IOPS, Throughput, Latency };
+  const head = (title) => el("th", { scope: "col", "data-title": title }, title);
+  const busy = volumes.filter(iops);
+  return panel("busiest", "Busiest volumes", "#/volumes?sort=iops", "All volumes", busy.length
+    ? table({ ...volumeRows, columns, head }, busy) : el("p", { class: "dim" }, "No guest reads or writes."));
+}
+
+/** @param {Schemas["JournalEntry"][]} entries */
+function recent(entries) {
+  const { Kind, Subject } = kinds.events.columns;
+  const line = (e) =>
+    el("li", { title: inUnits(e.detail) }, clock(e.at), " ", Kind(e), " ", Subject(e), " ", own(inUnits(e.detail)));
+  return panel("recent", "Recent events", "#/events", "All events", el("ul", { tabindex: 0 }, ...entries.map(line)));
+}
+
+/** @type {Page} */
+export async function overview(_, status) {
+  const [s, jobs, { points }, volumes, journal] = await Promise.all([
+    status, unfinishedJobs(), get("v1/history"),
+    get("v1/volumes", { sort: "iops", recent: true, limit: BUSIEST }).catch(orElse(400, null)), // before 0.10.0
+    get("v1/journal", { limit: EVENTS }),
+  ]);
+  return [tiles(s, jobs), el("div", { id: "overview" },
+    el("section", { class: "charts", "aria-label": "Last hour" }, ...guestCharts(points)),
+    el("div", { class: "side" }, volumes && busiest(volumes.items), recent(journal.items)))];
+}

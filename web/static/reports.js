@@ -1,0 +1,49 @@
+// Tells the user how requests have ended. The reports are outside the part of the page that is redrawn.
+
+import { byID, el } from "./dom.js";
+import { count, own } from "./format.js";
+import { ended, hasEnded, inTurns } from "./requests.js";
+
+const MAX_REPORTS = 3;
+const SUCCESS_MS = 15_000;
+
+/** @param {"good" | "warn" | "bad" | "calm"} tone @param {(string | Node)[]} lines */
+export function report(tone, ...lines) {
+  const [all, dismiss] = [byID("reports"), el("button", { type: "button" }, "Dismiss")];
+  const text = el("div", {}, ...lines.map((line) => el("p", {}, own(line))));
+  const item = el("div", { class: `notice ${tone}` }, text, dismiss);
+  dismiss.addEventListener("click", () => item.remove());
+  if (tone === "good") setTimeout(() => item.remove(), SUCCESS_MS);
+  all.append(item);
+  // A success gives way first, so that no failure goes unseen.
+  if (all.children.length > MAX_REPORTS) {
+    (all.querySelector(":is(.good, .calm):not(:last-child)") ?? all.firstChild).remove();
+  }
+  return item;
+}
+
+/** @param {Job} job */
+function failure(job) {
+  const how = job.state === "failed" ? `has failed: ${job.problem?.detail}` : "was cancelled.";
+  return `The ${job.kind.replaceAll("_", " ")} job of volume ${job.volume} ${how}`;
+}
+
+// reportEnds waits for the jobs of the steps that the server has accepted, and returns the names of what has succeeded.
+/** @param {Form} form @param {Values} values @param {Accepted[]} accepted */
+export async function reportEnds(form, values, accepted) {
+  const [names, warnings, failed] = [[], [], []];
+  const unfinished = accepted.filter((one) => one.job && !hasEnded(one.job)).length;
+  const waiting = unfinished
+    ? report("calm", el("a", { href: "#/jobs" }, `${form.submit}: waiting for ${count(unfinished, "job")} …`)) : null;
+  const jobs = await inTurns(accepted, (one) => one.job && ended(one.job), 1).finally(() => waiting?.remove());
+  for (const [i, job] of jobs.entries()) {
+    if (job && job.state !== "done") failed.push(job);
+    else names.push(...accepted[i].names);
+    warnings.push(...(job?.result?.warnings ?? []).map((text) => `Warning for ${job.volume}: ${text}`));
+  }
+  const noun = form.noun ?? "volume";
+  const what = names.length > 1 ? count(names.length, noun) : `${noun} ${names[0]}`;
+  if (names.length) report(warnings.length ? "warn" : "good", form.done(what, values), ...warnings);
+  if (failed.length) report(failed.some((job) => job.state === "failed") ? "bad" : "warn", ...failed.map(failure));
+  return names;
+}

@@ -1,0 +1,85 @@
+// The page's requests to the API.
+
+import { server } from "./format.js";
+import { api } from "./stream.js";
+
+const READ_MS = 10_000;
+const CHANGE_MS = 30_000;
+const RETRY_MS = 1000;
+const AT_ONCE = 3; // of the browser's six connections
+const SILENT_TRIES = 10;
+
+export const session = { token: "" };
+
+// randomID returns a UUID, also on pages without HTTPS, which lack crypto.randomUUID.
+export const randomID = () => "xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx"
+  .replace(/x/g, () => (crypto.getRandomValues(new Uint8Array(1))[0] % 16).toString(16));
+
+// isRefusal reports whether the cluster has answered. After any other error, the request may have had its effect.
+export const isRefusal = (/** @type {Error} */ e) => e.status < 500;
+
+export const hasEnded = (/** @type {Job} */ job) => job.state !== "waiting" && job.state !== "running";
+
+// orElse returns a handler that turns an error with this status into a value.
+export const orElse = (/** @type {number} */ status, value) => (/** @type {Error} */ e) => {
+  if (e.status !== status) throw e;
+  return value;
+};
+
+const pause = () => new Promise((done) => { setTimeout(done, RETRY_MS); });
+
+// get returns an object of the API with its ETag.
+/** @param {string} path */
+export async function get(path, query = {}) {
+  const set = Object.entries(query).filter(([, v]) => v !== "" && v !== undefined);
+  const r = await api(set.length ? `${path}?${new URLSearchParams(set)}` : path, session.token,
+    { headers: { Accept: "application/json" }, signal: AbortSignal.timeout(READ_MS) });
+  const date = Date.parse(r.headers.get("Date") ?? "");
+  if (date) server.skew = date - Date.now();
+  return { ...await r.json(), etag: r.headers.get("ETag") };
+}
+
+// inTurns maps items by an asynchronous function, a few at a time.
+/** @template T, R @param {T[]} items @param {(item: T) => Promise<R>} work @returns {Promise<R[]>} */
+export async function inTurns(items, work, atOnce = AT_ONCE) {
+  const [queue, results] = [items.entries(), []];
+  await Promise.all(Array.from({ length: atOnce }, async () => {
+    for (const [i, item] of queue) results[i] = await work(item);
+  }));
+  return results;
+}
+
+// send sends a step's request, and returns the job if the request has one. The same key gets the same job.
+/** @param {Omit<Step, "names">} step @returns {Promise<Job | undefined>} */
+export async function send({ method, path, body, file, etag }, key = "") {
+  const isJob = path === "v1/jobs" || file !== undefined;
+  const headers = {
+    ...(body && { "Content-Type": "application/json" }), ...(etag && { "If-Match": etag }),
+    ...(isJob && { "Idempotency-Key": key, Prefer: "wait=1" }),
+  };
+  for (let tries = 1; ; tries++) {
+    try {
+      const signal = file ? undefined : AbortSignal.timeout(CHANGE_MS);
+      const r = await api(path, session.token, { method, headers, signal, body: file ?? JSON.stringify(body) });
+      return isJob ? await r.json() : undefined;
+    } catch (e) {
+      if (e.type !== "urn:graven:problem:gateway-silent" || tries === SILENT_TRIES) throw e;
+    }
+    await pause();
+  }
+}
+
+// ended returns a job after its end. The job outlives the server, so the page waits for the server.
+/** @param {Job} job */
+export async function ended(job) {
+  while (!hasEnded(job)) {
+    const paused = pause();
+    try {
+      job = await get(`v1/jobs/${job.job_id}`); // a request that waits would block one of the browser's connections
+    } catch (e) {
+      if (isRefusal(e) && e.status !== 429) throw e;
+    }
+    if (!hasEnded(job)) await paused;
+  }
+  return job;
+}

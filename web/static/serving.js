@@ -1,0 +1,113 @@
+// What the buttons ask that change where and how fast volumes are served, and their requests.
+
+import { UNITS, bound, choice, confirmation, proposing } from "./fields.js";
+import { count, hostOf, named } from "./format.js";
+import { get, randomID } from "./requests.js";
+
+// A takeover names the level of the new host's gateway. The server checks it again when that gateway opens the volume.
+const CLIENT_LEVEL = 2;
+
+/** @param {Volume} v @param {string} method @param {string} part @param {object} [body] @returns {Step} */
+const request = (v, method, part, body) =>
+  ({ names: [v.name], method, path: `v1/volumes/${v.volume_id}/${part}`, body });
+
+/** @param {Volume} v */
+export const activeClients = (v) => (v.clients?.items ?? []).filter((c) => ["writer", "joining"].includes(c.state));
+
+/** @type {Forms} */
+export const servingForms = {
+  async takeover({ volumes }) {
+    const { items } = await get("v1/daemons", { state: "up", limit: 1000 });
+    const running = volumes.filter((v) => v.state === "served");
+    const entries = volumes.map(randomID);
+    return {
+      title: `Take over ${named(volumes)}`, submit: "Take over", destroys: running.length > 0,
+      text: [
+        `Only the new host can open a volume afterwards. Start the gateway and the guest there. A guest that still runs
+        on the old host gets I/O errors, so it can't damage the disk.`,
+        running.length && `A gateway serves ${named(running)} now. To move a running guest, use a live migration.`,
+        volumes.some((v) => v.publication) && "For a published volume, name the NBD client that gets it.",
+      ],
+      fields: {
+        host: proposing("host", "New host", [...new Set(items.map(hostOf))]),
+        ...(running.length && { confirm: confirmation(volumes) }),
+      },
+      steps: ({ host }) => volumes.map((v, i) => (v.publication
+        ? request(v, "POST", "clients", { action: "takeover", client: host })
+        : request(v, "POST", "hosts", {
+          action: "takeover", host, entry_id: entries[i], pin: true, client_level: CLIENT_LEVEL,
+        }))),
+      done: (what, got) => `Host ${got.host} has ${what} now.`,
+    };
+  },
+
+  release: ({ volumes }) => ({
+    title: `Release ${named(volumes)}`, submit: "Release",
+    text: [`Release a volume when its guest has stopped on
+      ${[...new Set(volumes.map((v) => v.hosts[0].host))].join(", ")}.
+      Any host can then open it, and it can be rolled back or deleted.`],
+    steps: () => volumes.map((v) => request(v, "DELETE", `hosts/${v.hosts[0].entry_id}`)),
+    done: (what) => `Released ${what}.`,
+  }),
+
+  publish: ({ volumes }) => ({
+    title: `Publish ${named(volumes)}`, submit: "Publish",
+    text: ["An agent serves a published volume over NBD, and another agent takes over if that one fails."],
+    fields: {
+      shared: choice("shared", "Writers", [
+        ["", "As set for the volume"], ["false", "One client at a time"], ["true", "Many, with a cluster file system"],
+      ]),
+    },
+    steps: (got) =>
+      volumes.map((v) => request(v, "PUT", "publication", got.shared ? { shared: got.shared === "true" } : {})),
+    done: (what) => `Published ${what}. A volume's page has its addresses.`,
+  }),
+
+  // A request evicts clients only if the question has named some.
+  unpublish({ volumes }) {
+    const clients = volumes.flatMap(activeClients).length;
+    return {
+      title: `Unpublish ${named(volumes)}?`, submit: "Unpublish", destroys: clients > 0,
+      text: ["The data stays.", clients && `${count(clients, "client")} will be evicted, and will get I/O errors.`],
+      fields: clients ? { confirm: confirmation(volumes) } : {},
+      steps: () => volumes.map((v) => request(v, "DELETE", `publication?force=${activeClients(v).length > 0}`)),
+      done: (what) => `Unpublished ${what}.`,
+    };
+  },
+
+  limits({ volumes }) {
+    const same = new Set(volumes.map((v) => JSON.stringify(v.limits ?? {}))).size === 1;
+    const now = (same && volumes[0].limits) || {};
+    return {
+      title: `Limit ${named(volumes)}`, submit: "Set limits",
+      text: [
+        "The limits apply at once, to each volume's reads and writes together. An empty field removes its limit.",
+        !same && "The volumes have different limits now, and all are replaced.",
+      ],
+      fields: {
+        iops: bound("iops", "IOPS", now.iops),
+        bytes_per_second: bound("bandwidth", "Bandwidth in MiB/s", now.bytes_per_second,
+          { unit: UNITS.MiB, least: 1 / 16, step: "any" }),
+        burst_seconds: bound("burst", "Burst in seconds", now.burst_seconds,
+          { least: 0.1, step: "any", placeholder: "0.1" }),
+      },
+      steps: (got) => volumes.map((v) => request(v, "PUT", "limits", got.iops || got.bytes_per_second ? got : {})),
+      done: (what, got) => `${got.iops || got.bytes_per_second ? "Set" : "Removed"} the limits of ${what}.`,
+    };
+  },
+
+  drain: ({ daemons }) => ({
+    title: `Drain ${daemons.join(", ")}?`, submit: "Drain", noun: "daemon",
+    text: [`A daemon's replicas, copies and published volumes move to other hosts, as far as these have room. It gets no
+      new ones until you stop the drain. Guests go on.`],
+    steps: () => daemons.map((id) => ({ names: [id], method: "POST", path: `v1/daemons/${id}/drain` })),
+    done: (what) => `Began to drain ${what}.`,
+  }),
+
+  undrain: ({ daemons }) => ({
+    title: `Stop draining ${daemons.join(", ")}?`, submit: "Stop draining", noun: "daemon",
+    text: ["What has moved stays where it is."],
+    steps: () => daemons.map((id) => ({ names: [id], method: "POST", path: `v1/daemons/${id}/undrain` })),
+    done: (what) => `Stopped draining ${what}.`,
+  }),
+};
