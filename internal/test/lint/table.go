@@ -191,7 +191,7 @@ func Table() []Package {
 		{Path: "grant"},
 		{Path: "internal/words", Imports: []string{"openapi"}},
 		{Path: "internal/volumeorder", Imports: []string{"openapi"}},
-		{Path: "apiclient", Imports: []string{"openapi/limitops", "openapi", "openapi/daemonops", "openapi/volumeops"}},
+		{Path: "apiclient", Imports: []string{"openapi/limitops", "openapi", "openapi/daemonops", "openapi/resourceops", "openapi/volumeops"}},
 		{Path: "identity", Imports: []string{"internal/atomicfile", "internal/textfile", "internal/revocation"}},
 		{Path: "internal/revocation", Imports: []string{"internal/textfile"}},
 		{Path: "internal/httplog"},
