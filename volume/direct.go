@@ -21,6 +21,9 @@ type queue struct {
 	volume *Volume
 	batch  *direct.Batch // nil if it may not
 	then   func(ok bool)
+	// last is set while the request reads the last blocks that it lacks. Only that read may be queued,
+	// because its end answers the client. An earlier read, such as of a page of the map, must not.
+	last bool
 }
 
 // FetchOrQueue is Fetch for the NBD server. It adds a read to the batch instead, if all that is not in
@@ -29,7 +32,7 @@ func (v *Volume) FetchOrQueue(_ context.Context, p []byte, off uint64, batch *di
 	r := v.begin(v.canceled, OpRead, off, uint64(len(p))) // it must not wait for the log either
 	r.noWait = true
 	if isWholeBlocks(p, off) {
-		r.queue = queue{v, batch, then}
+		r.queue = queue{volume: v, batch: batch, then: then}
 	}
 	switch err := v.read(r, p, off); {
 	case err == nil:
@@ -68,7 +71,7 @@ func (rd *reader) fetchOrQueue(r *request, p []byte, o layout.Object, ref format
 // enqueue reports whether it has queued the read of consecutive blocks, which have these checksums.
 func (rd *reader) enqueue(r *request, p []byte, name string, off int64, ref format.Ref, sums []uint32) bool {
 	store, ok := rd.store.backend.(direct.Store)
-	if !ok || r.queue.batch == nil {
+	if !ok || r.queue.batch == nil || !r.queue.last {
 		return false
 	}
 	file := store.Direct(name, off, len(p))

@@ -111,6 +111,32 @@ func TestFirstReadIsQueuedAndRepeatedReadIsCached(t *testing.T) {
 	}
 }
 
+// A read that needs a page of the map, or an object's checksums, must not end when only these have arrived.
+func TestQueuedReadWithColdMetadata(t *testing.T) {
+	t.Parallel()
+	const pages, stride = 128, 37 // scattered, because a sequence goes through the page cache
+	c := newColdDisk(t, false)
+	err := c.v.Grow(t.Context(), pages*pageBytes)
+	for off := uint64(0); off < pages*pageBytes && err == nil; off += pageBytes {
+		err = c.v.Write(t.Context(), numbered(off, block), off)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkpoint(t, c.v)
+	c.v.reader.pageCache.Purge()
+	for i := range uint64(pages / 2) {
+		if aiotest.Uncache(t, filepath.Dir(filepath.Dir(c.path))); i%4 == 0 {
+			c.v.reader.fronts.Purge()
+		}
+		off := i * stride % pages * pageBytes
+		if state, ended := c.queue(off, block); state == fastread.Queued {
+			<-ended // queue compares the bytes
+		}
+		c.want(c.v, off, numbered(off, block))
+	}
+}
+
 func TestCachedReadsSeldomAskForADirectRead(t *testing.T) {
 	t.Parallel()
 	c := newColdDisk(t, false)

@@ -83,7 +83,10 @@ func (v *Volume) readFromStore(r *request, runs []run) error {
 	case r.noWait && v.Batches():
 		return errWait
 	case len(runs) == 1:
-		return v.readRun(r, runs[0])
+		r.queue.last = true
+		err := v.readRun(r, runs[0])
+		r.queue.last = false
+		return err
 	case v.Batches():
 		return v.readConcurrently(r, v.reader.gatherRuns(r, runs))
 	}
@@ -120,7 +123,7 @@ func (v *Volume) readRun(r *request, c run) error {
 // started I/O, and the remaining runs.
 func (v *Volume) fetchRuns(r *request, runs []run) (begun, others []run, err error) {
 	quick := *r
-	quick.noWait, quick.queue = true, queue{}
+	quick.noWait = true
 	for _, c := range runs {
 		err := errWait
 		if !r.window || len(c.p) < minStreamed { // a long run of a window may bypass the page cache
