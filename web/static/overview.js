@@ -28,11 +28,18 @@ function busiest(volumes) {
     ? table({ ...volumeRows, columns, head }, busy) : el("p", { class: "dim" }, "No guest reads or writes."));
 }
 
+// line shows an event. It names the subject once, although many details begin with it.
+/** @param {Schemas["JournalEntry"]} e */
+function line(e) {
+  const { Kind, Subject } = kinds.events.columns;
+  const [subject, detail] = [Subject(e), inUnits(e.detail)];
+  const name = subject instanceof Node ? `${subject.textContent} ` : "";
+  return el("li", { title: detail }, clock(e.at), " ", Kind(e), " ", name && subject, " ",
+    own(detail.startsWith(name) ? detail.slice(name.length) : detail));
+}
+
 /** @param {Schemas["JournalEntry"][]} entries */
 function recent(entries) {
-  const { Kind, Subject } = kinds.events.columns;
-  const line = (e) =>
-    el("li", { title: inUnits(e.detail) }, clock(e.at), " ", Kind(e), " ", Subject(e), " ", own(inUnits(e.detail)));
   return panel("recent", "Recent events", "#/events", "All events", el("ul", { tabindex: 0 }, ...entries.map(line)));
 }
 
