@@ -18,8 +18,8 @@ info:
 
     **Jobs.** The routes that create, snapshot, resize and delete volumes create a job, which the volume's gateway or an agent does.
     Send `Prefer: wait=N`: the answer is the result, the job's problem, or after N seconds 202 with the job. Without that header, the
-    server asks the gateway of a served volume directly, and waits up to 8 seconds; a deletion or growth that is no job ignores
-    `Idempotency-Key`, and growth `If-Match`. `/v1/jobs` has the other changes, such as rollbacks.
+    server asks the gateway of a served volume directly, and waits up to 8 seconds, and growth then ignores
+    `If-Match`. `/v1/jobs` has the other changes, such as rollbacks.
 
     **Content.** A disk or a snapshot can be downloaded, and a disk can be uploaded. The server streams such data from or to an agent or
     the volume's gateway, and keeps none.
@@ -1156,10 +1156,11 @@ paths:
       tags: [volumes]
       summary: Change a volume's name, size, limits, copies or owner
       description: |
-        The server makes the changes one after the other, in the order of the body's schema, and stops at the first refusal.
-        A repeated request changes only what still differs. The server checks `If-Match` once, before the first change.
+        The server makes the changes one after the other, the size first, and stops at the first refusal.
+        The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
         The body may also be declared as `application/merge-patch+json`.
       parameters:
+        - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Prefer'
         - $ref: '#/components/parameters/IfMatch'
       requestBody:
@@ -1183,6 +1184,7 @@ paths:
           description: A change was refused, for example a new name for a served volume, or the job that grows the disk has failed.
           x-problem-types: *routeProblems
           content: *problem
+        '422': {$ref: '#/components/responses/IdempotencyMismatch'}
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '429': {$ref: '#/components/responses/TooManyJobs'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -6748,10 +6750,14 @@ components:
         copies: {$ref: '#/components/schemas/CopyCount'}
         locality: {type: boolean, x-go-type-skip-optional-pointer: false, description: As in `SetCopyPolicyRequest`.}
         limits:
-          description: Replaces all limits; `{}` removes them.
-          x-go-type-skip-optional-pointer: false
-          allOf:
-            - $ref: '#/components/schemas/SetVolumeLimitsRequest'
+          type: object
+          description: As in `VolumeLimits`. An absent member keeps its value, and null removes it.
+          x-go-type: map[string]any
+          additionalProperties: false
+          properties:
+            iops: {type: integer, format: int64, nullable: true, minimum: 1, maximum: 100000000}
+            bytes_per_second: {type: integer, format: int64, nullable: true, minimum: 65536, maximum: 1099511627776}
+            burst_seconds: {type: number, format: double, nullable: true, minimum: 0.1, maximum: 3600}
         owner: {type: string, minLength: 1, maxLength: 128, description: As in `SetLogOwnerRequest`.}
         groups:
           type: array

@@ -5155,8 +5155,8 @@ type UpdateVolumeRequest struct {
 	// Groups As in `SetLogOwnerRequest`.
 	Groups *[]string `json:"groups,omitempty"`
 
-	// Limits Replaces all limits; `{}` removes them.
-	Limits *SetVolumeLimitsRequest `json:"limits,omitempty"`
+	// Limits As in `VolumeLimits`. An absent member keeps its value, and null removes it.
+	Limits map[string]any `json:"limits,omitempty,omitzero"`
 
 	// Locality As in `SetCopyPolicyRequest`.
 	Locality *bool `json:"locality,omitempty"`
@@ -6198,6 +6198,11 @@ type DeleteVolumeParams struct {
 
 // UpdateVolumeParams defines parameters for UpdateVolume.
 type UpdateVolumeParams struct {
+	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
+	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
+
 	// Prefer `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
 	// alone means `wait=0`.
 	Prefer *Prefer `json:"Prefer,omitempty"`

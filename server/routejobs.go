@@ -2,8 +2,6 @@ package server
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -95,10 +93,7 @@ func (s *Server) runJob(ctx context.Context, p preference, b openapi.JobRequest,
 	if err != nil {
 		return nil, err
 	}
-	if request.NeedsTaker = needsTaker; p.key != "" { // the route's step may need the key itself
-		sum := sha256.Sum256([]byte(p.key))
-		request.IdempotencyKey = "route:" + hex.EncodeToString(sum[:])
-	}
+	request.NeedsTaker, request.IdempotencyKey = needsTaker, p.keyFor("job")
 	made, err := s.recordJob(ctx, request, p.etags)
 	if err != nil {
 		return nil, err

@@ -33,7 +33,8 @@ func (s *Server) DeleteVolume(
 			Kind: openapi.JobDelete, Volume: r.Volume, WithSnapshots: deref(q.WithSnapshots), KeepObjects: deref(q.KeepObjects),
 		}, false)
 	default:
-		err = s.beginDeletion(ctx, r.Volume, q.IfMatch)
+		begin := func(id string) error { return s.beginDeletion(ctx, id, q.IfMatch) }
+		_, err = s.once(ctx, []any{"delete", r.Volume}, s.volumeID(ctx, r.Volume), begin)
 	}
 	if err != nil {
 		return nil, err
@@ -50,16 +51,12 @@ func (s *Server) deletionStep(ctx context.Context, volume string, etags *string,
 // beginDeletion does the first step, and leaves a job that completes the deletion. Agents leave that job alone at
 // first, because a caller of 0.9.0 does the second step itself, and may want to keep the objects. The step
 // refuses a volume with clones, which is essential: after a 204, such a caller removes all objects.
-func (s *Server) beginDeletion(ctx context.Context, volume string, etags *string) error {
-	v, err := s.store.OwnVolume(ctx, volume)
-	if err != nil {
+func (s *Server) beginDeletion(ctx context.Context, id string, etags *string) error {
+	if err := s.deletionStep(ctx, id, etags, false); err != nil {
 		return err
 	}
-	if err := s.deletionStep(ctx, v.VolumeID, etags, false); err != nil {
-		return err
-	}
-	completion := openapi.JobRequest{Kind: openapi.JobDelete, Volume: v.VolumeID, WithSnapshots: true, ByCaller: true}
-	_, err = s.runJob(context.WithoutCancel(ctx), preference{}, completion, true)
+	completion := openapi.JobRequest{Kind: openapi.JobDelete, Volume: id, WithSnapshots: true, ByCaller: true}
+	_, err := s.runJob(context.WithoutCancel(ctx), preference{}, completion, true)
 	if errors.Is(err, store.ErrUnavailable) {
 		return err // the client repeats its request
 	}

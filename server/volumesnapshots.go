@@ -84,9 +84,12 @@ func (s *Server) CreateSnapshot(ctx context.Context, r openapi.CreateSnapshotReq
 
 // DeleteSnapshot implements openapi.StrictServerInterface.
 func (s *Server) DeleteSnapshot(ctx context.Context, r openapi.DeleteSnapshotRequestObject) (openapi.DeleteSnapshotResponseObject, error) {
-	request := openapi.JobRequest{Kind: openapi.JobDeleteSnapshot, Volume: r.Volume, Snapshot: r.Snapshot}
-	step := func(ctx context.Context) error { return s.store.DeleteSnapshot(ctx, r.Volume, r.Snapshot) }
-	if _, err := s.stepOrJob(ctx, request, step); err != nil {
+	_, err := s.once(ctx, r, s.snapshotID(ctx, r.Volume, r.Snapshot), func(id string) error {
+		request := openapi.JobRequest{Kind: openapi.JobDeleteSnapshot, Volume: r.Volume, Snapshot: id}
+		_, err := s.stepOrJob(ctx, request, func(ctx context.Context) error { return s.store.DeleteSnapshot(ctx, r.Volume, id) })
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	return openapi.DeleteSnapshot204Response{}, nil

@@ -88,6 +88,51 @@ func (s *Store) remember(
 		[]clientv3.Op{put(at.mine.Key, rec, clientv3.WithLease(lease))}, nil
 }
 
+// NoteOnce stores a note under the caller's idempotency key, unless the key has a note, and returns the key's
+// note. It stores no empty note. hash identifies the request.
+//
+// Errors: ErrInvalid; ErrIdempotencyMismatch; ErrConflict; ErrUnavailable.
+func (s *Store) NoteOnce(ctx context.Context, key, hash, note string) (string, error) {
+	if err := checkIdempotencyKey(key); err != nil {
+		return "", err
+	}
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	hash = requestHash(ctx, "note", hash)
+	err := etcd.Retry(ctx, fmt.Errorf("idempotency key %s: %w", key, ErrConflict), func() (bool, error) {
+		es, _, err := s.read(ctx, idempotencyPlaces(ctx, key)...)
+		if err != nil {
+			return false, err
+		}
+		at := recall(ctx, es)
+		if first, err := replay[string](at.mine, hash); first != nil {
+			note = *first
+			return true, nil
+		} else if err != nil || note == "" {
+			return true, err
+		}
+		cmps, ops, err := s.remember(ctx, at, hash, note)
+		if err != nil {
+			return false, err
+		}
+		_, ok, err := s.commit(ctx, cmps, ops)
+		return ok, err
+	})
+	return note, err
+}
+
+// unlessOvertaken returns a refusal, or nil if a repetition of the request has stored its response meanwhile.
+// That repetition may be what has caused the refusal.
+func (s *Store) unlessOvertaken(ctx context.Context, at idempotency, refusal error) error {
+	if at.mine.Key == "" {
+		return refusal
+	}
+	if es, _, err := s.read(ctx, at.mine.Key); err == nil && es[0].ModRevision != at.mine.ModRevision {
+		return nil
+	}
+	return refusal
+}
+
 // CreatedLog returns the log that CreateLog created with this idempotency key and request hash, or
 // nil. Call it before placing the log again: the first request may have reserved the very space
 // that placement would look for.

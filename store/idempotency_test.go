@@ -2,7 +2,10 @@ package store
 
 import (
 	"errors"
+	"fmt"
+	"sync"
 	"testing"
+	"time"
 
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -36,4 +39,25 @@ func TestKeysBelongToTheirCallers(t *testing.T) {
 	}
 	id, err := create("bob", "bob")
 	check(t, err, equal("the job after the first caller's key has expired", id, jobs["bob"]))
+}
+
+// Each store has its own turns for jobs, as each server has.
+func TestSimultaneousRepetitionsGetOneJob(t *testing.T) {
+	t.Parallel()
+	e := own(t, t.TempDir())
+	stores := []*Store{startOwn(t, e, Options{CallTimeout: time.Minute}), startOwn(t, e, Options{CallTimeout: time.Minute})}
+	for _, s := range stores {
+		knowingServers(t, s, len(stores))
+	}
+	for round := range 40 {
+		name := fmt.Sprint("v", round)
+		var all sync.WaitGroup
+		for _, s := range stores {
+			all.Go(func() {
+				r := CreateJobRequest{Kind: "create", Volumes: []string{name}, Creates: true, IdempotencyKey: name}
+				check(t, posted(s.CreateJob(t.Context(), r)))
+			})
+		}
+		all.Wait()
+	}
 }

@@ -117,7 +117,7 @@ func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 		add = c.addNewVolume
 	}
 	if err := add(ctx); err != nil {
-		return nil, err
+		return nil, s.unlessOvertaken(ctx, idem, err)
 	}
 	if err := s.checkQuotasOfJob(ctx, r); err != nil {
 		return nil, err
@@ -197,7 +197,7 @@ func (c *jobCreation) addNewVolume(ctx context.Context) error {
 	}
 	es, _, err := s.read(ctx, schema.PrefixVolumeNames+name)
 	if err == nil && es[0].Exists() {
-		err = fmt.Errorf("volume %s: %w", name, ErrNameTaken)
+		err = s.view.nameTaken(name)
 	}
 	return err
 }

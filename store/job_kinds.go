@@ -115,6 +115,10 @@ func admitFlatten(r *CreateJobRequest, v *snapshotVolume, _ *JobVolume) error {
 
 func admitDelete(r *CreateJobRequest, v *snapshotVolume, _ *JobVolume) error {
 	if n := len(v.snapshots); n > 0 && !r.WithSnapshots && v.rec.DeletingSince.IsZero() {
+		if n == 1 && isDownloadName(v.id, v.snapshots[0].Name) {
+			return &messageError{ErrLosesData, fmt.Sprintf(
+				"volume %s is being downloaded: wait for the download's end, or set with_snapshots", v.rec.Name)}
+		}
 		return &messageError{ErrLosesData, fmt.Sprintf(
 			"volume %s has %s, such as %s: delete its snapshots first, or set with_snapshots",
 			v.rec.Name, words.Count(uint64(n), "snapshot"), v.snapshots[0].Name)}

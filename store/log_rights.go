@@ -39,8 +39,11 @@ func (l *logEntries) foreign(p caller.Principal) error {
 	if l.rec.Owner != "" {
 		owner = fmt.Sprintf("%q", l.rec.Owner)
 	}
-	return fmt.Errorf("%w: log %s belongs to %s; %s is neither its owner nor in one of its groups %q",
-		ErrForeignLog, l.rec.Name, owner, p, l.rec.Groups)
+	const text = "belongs to %s; %s is neither its owner nor in one of its groups %q"
+	if volumeOfLogName(l.rec.Name) != "" {
+		return &messageError{ErrForeignLog, fmt.Sprintf("the volume "+text, owner, p, l.rec.Groups)}
+	}
+	return fmt.Errorf("%w: log %s "+text, ErrForeignLog, l.rec.Name, owner, p, l.rec.Groups)
 }
 
 // isOwnedBy says whether the caller has all rights on the log.

@@ -140,7 +140,7 @@ type volumeCreation struct {
 // volume's name.
 func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, generation uint64, name etcd.Entry) (cmps []clientv3.Cmp, ops []clientv3.Op, err error) {
 	if name.Exists() {
-		return nil, nil, fmt.Errorf("volume %s: %w", v.rec.Name, ErrNameTaken)
+		return nil, nil, s.view.nameTaken(v.rec.Name)
 	}
 	if v.from != nil {
 		if cmps, ops, err = s.addClone(ctx, v); err != nil {

@@ -44,7 +44,7 @@ func (s *Store) RenameVolume(ctx context.Context, idOrName, name string) error {
 		case v.rec.Name == name:
 			return s.commitIfAny(ctx, settled)
 		case l.extra[0].Exists():
-			return false, fmt.Errorf("volume %s: %w", name, ErrNameTaken)
+			return false, s.view.nameTaken(name)
 		case !v.rec.DeletingSince.IsZero():
 			return false, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
 		case name == stored.Name: // a gateway has that name already
@@ -84,4 +84,12 @@ func (t *tables) volumeName(id, former string) string {
 		return v.rec.Name
 	}
 	return former
+}
+
+// nameTaken returns the error for a name that a volume has.
+func (v *View) nameTaken(name string) error {
+	if other, _ := v.Volume(name); other.State == VolumeDeleting {
+		return fmt.Errorf("volume %s: %w until its deletion has ended", name, ErrNameTaken)
+	}
+	return fmt.Errorf("volume %s: %w", name, ErrNameTaken)
 }

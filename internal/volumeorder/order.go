@@ -45,6 +45,9 @@ func By(column openapi.VolumeOrder, reverse bool) func(a, b Row) int {
 		if column == openapi.OrderHost {
 			order = cmp.Or(order, strings.Compare(a.Host, b.Host))
 		}
+		if column == openapi.OrderIOPS || column == openapi.OrderBandwidth { // a guest that only waits is not idle
+			order = cmp.Or(order, cmp.Compare(b.Value(openapi.OrderThrottled), a.Value(openapi.OrderThrottled)))
+		}
 		return cmp.Or(order, strings.Compare(a.Name, b.Name))
 	}
 }

@@ -65,7 +65,6 @@ type ReplicaLacks = openapi.ReplicaLacks
 type ReplicaState = openapi.ReplicaState
 type ReplicaSummary = openapi.ReplicaSummary
 type RetiredVolume = openapi.RetiredVolume
-type SetVolumeLimitsRequest = openapi.SetVolumeLimitsRequest
 type Snapshot = openapi.Snapshot
 type SnapshotName = openapi.SnapshotName
 type Tenure = openapi.Tenure
@@ -87,6 +86,7 @@ type VolumeStore = openapi.VolumeStore
 type Writer = openapi.Writer
 type WriterID = openapi.WriterID
 type DaemonRef = openapi.DaemonRef
+type IdempotencyKey = openapi.IdempotencyKey
 type IfMatch = openapi.IfMatch
 type JobRef = openapi.JobRef
 type KeyRef = openapi.KeyRef
@@ -95,6 +95,7 @@ type Prefer = openapi.Prefer
 type SnapshotRef = openapi.SnapshotRef
 type VolumeRef = openapi.VolumeRef
 type BadRequest = openapi.BadRequest
+type IdempotencyMismatch = openapi.IdempotencyMismatch
 type NotFound = openapi.NotFound
 type Other = openapi.Other
 type PreconditionFailed = openapi.PreconditionFailed
@@ -182,8 +183,8 @@ type ClientInterface interface {
 
 	// UpdateVolumeWithBody Change a volume's name, size, limits, copies or owner
 	//
-	// The server makes the changes one after the other, in the order of the body's schema, and stops at the first refusal.
-	// A repeated request changes only what still differs. The server checks `If-Match` once, before the first change.
+	// The server makes the changes one after the other, the size first, and stops at the first refusal.
+	// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
 	// The body may also be declared as `application/merge-patch+json`.
 	//
 	// Takes any type of body and a specified content type.
@@ -193,8 +194,8 @@ type ClientInterface interface {
 
 	// UpdateVolume Change a volume's name, size, limits, copies or owner
 	//
-	// The server makes the changes one after the other, in the order of the body's schema, and stops at the first refusal.
-	// A repeated request changes only what still differs. The server checks `If-Match` once, before the first change.
+	// The server makes the changes one after the other, the size first, and stops at the first refusal.
+	// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
 	// The body may also be declared as `application/merge-patch+json`.
 	//
 	// Takes a body of the `application/json` content type.
@@ -210,8 +211,8 @@ type ClientInterface interface {
 
 // UpdateVolumeWithBody Change a volume's name, size, limits, copies or owner
 //
-// The server makes the changes one after the other, in the order of the body's schema, and stops at the first refusal.
-// A repeated request changes only what still differs. The server checks `If-Match` once, before the first change.
+// The server makes the changes one after the other, the size first, and stops at the first refusal.
+// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
 // The body may also be declared as `application/merge-patch+json`.
 //
 // Takes any type of body and a specified content type.
@@ -231,8 +232,8 @@ func (c *Client) UpdateVolumeWithBody(ctx context.Context, volume VolumeRef, par
 
 // UpdateVolume Change a volume's name, size, limits, copies or owner
 //
-// The server makes the changes one after the other, in the order of the body's schema, and stops at the first refusal.
-// A repeated request changes only what still differs. The server checks `If-Match` once, before the first change.
+// The server makes the changes one after the other, the size first, and stops at the first refusal.
+// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
 // The body may also be declared as `application/merge-patch+json`.
 //
 // Takes a body of the `application/json` content type.
@@ -311,26 +312,37 @@ func NewUpdateVolumeRequestWithBody(server string, volume VolumeRef, params *Upd
 
 	if params != nil {
 
-		if params.Prefer != nil {
+		if params.IdempotencyKey != nil {
 			var headerParam0 string
 
-			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Prefer", *params.Prefer, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", *params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
 			if err != nil {
 				return nil, err
 			}
 
-			req.Header.Set("Prefer", headerParam0)
+			req.Header.Set("Idempotency-Key", headerParam0)
+		}
+
+		if params.Prefer != nil {
+			var headerParam1 string
+
+			headerParam1, err = runtime.StyleParamWithOptions("simple", false, "Prefer", *params.Prefer, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Prefer", headerParam1)
 		}
 
 		if params.IfMatch != nil {
-			var headerParam1 string
+			var headerParam2 string
 
-			headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-Match", *params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			headerParam2, err = runtime.StyleParamWithOptions("simple", false, "If-Match", *params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
 			if err != nil {
 				return nil, err
 			}
 
-			req.Header.Set("If-Match", headerParam1)
+			req.Header.Set("If-Match", headerParam2)
 		}
 
 	}
@@ -425,8 +437,8 @@ type ClientWithResponsesInterface interface {
 
 	// UpdateVolumeWithBodyWithResponse Change a volume's name, size, limits, copies or owner
 	//
-	// The server makes the changes one after the other, in the order of the body's schema, and stops at the first refusal.
-	// A repeated request changes only what still differs. The server checks `If-Match` once, before the first change.
+	// The server makes the changes one after the other, the size first, and stops at the first refusal.
+	// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
 	// The body may also be declared as `application/merge-patch+json`.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
@@ -436,8 +448,8 @@ type ClientWithResponsesInterface interface {
 
 	// UpdateVolumeWithResponse Change a volume's name, size, limits, copies or owner
 	//
-	// The server makes the changes one after the other, in the order of the body's schema, and stops at the first refusal.
-	// A repeated request changes only what still differs. The server checks `If-Match` once, before the first change.
+	// The server makes the changes one after the other, the size first, and stops at the first refusal.
+	// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
 	// The body may also be declared as `application/merge-patch+json`.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
@@ -483,6 +495,8 @@ type UpdateVolumeResponse struct {
 	ApplicationProblemJSON409 *Problem
 	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
 	ApplicationProblemJSON412 *PreconditionFailed
+	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
+	ApplicationProblemJSON422 *IdempotencyMismatch
 	// ApplicationProblemJSON429 the response for an HTTP 429 `application/problem+json` response
 	ApplicationProblemJSON429 *TooManyJobs
 	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
@@ -525,6 +539,11 @@ func (r UpdateVolumeResponse) GetApplicationProblemJSON409() *Problem {
 // GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
 func (r UpdateVolumeResponse) GetApplicationProblemJSON412() *PreconditionFailed {
 	return r.ApplicationProblemJSON412
+}
+
+// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
+func (r UpdateVolumeResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
+	return r.ApplicationProblemJSON422
 }
 
 // GetApplicationProblemJSON429 returns the response for an HTTP 429 `application/problem+json` response
@@ -635,8 +654,8 @@ func (r GetSnapshotResponse) ContentType() string {
 
 // UpdateVolumeWithBodyWithResponse Change a volume's name, size, limits, copies or owner
 //
-// The server makes the changes one after the other, in the order of the body's schema, and stops at the first refusal.
-// A repeated request changes only what still differs. The server checks `If-Match` once, before the first change.
+// The server makes the changes one after the other, the size first, and stops at the first refusal.
+// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
 // The body may also be declared as `application/merge-patch+json`.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
@@ -652,8 +671,8 @@ func (c *ClientWithResponses) UpdateVolumeWithBodyWithResponse(ctx context.Conte
 
 // UpdateVolumeWithResponse Change a volume's name, size, limits, copies or owner
 //
-// The server makes the changes one after the other, in the order of the body's schema, and stops at the first refusal.
-// A repeated request changes only what still differs. The server checks `If-Match` once, before the first change.
+// The server makes the changes one after the other, the size first, and stops at the first refusal.
+// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
 // The body may also be declared as `application/merge-patch+json`.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
@@ -735,6 +754,13 @@ func ParseUpdateVolumeResponse(rsp *http.Response) (*UpdateVolumeResponse, error
 			return nil, err
 		}
 		response.ApplicationProblemJSON412 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
+		var dest IdempotencyMismatch
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON422 = &dest
 
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 429:
 		var dest TooManyJobs
@@ -896,6 +922,25 @@ func (siw *ServerInterfaceWrapper) UpdateVolume(w http.ResponseWriter, r *http.R
 	var params UpdateVolumeParams
 
 	headers := r.Header
+
+	// ------------- Optional header parameter "Idempotency-Key" -------------
+	if valueList, found := headers[http.CanonicalHeaderKey("Idempotency-Key")]; found {
+		var IdempotencyKey IdempotencyKey
+		n := len(valueList)
+		if n != 1 {
+			siw.ErrorHandlerFunc(w, r, &TooManyValuesForParamError{ParamName: "Idempotency-Key", Count: n})
+			return
+		}
+
+		err = runtime.BindStyledParameterWithOptions("simple", "Idempotency-Key", valueList[0], &IdempotencyKey, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""})
+		if err != nil {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "Idempotency-Key", Err: err})
+			return
+		}
+
+		params.IdempotencyKey = &IdempotencyKey
+
+	}
 
 	// ------------- Optional header parameter "Prefer" -------------
 	if valueList, found := headers[http.CanonicalHeaderKey("Prefer")]; found {
@@ -1106,6 +1151,8 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 
 type BadRequestApplicationProblemPlusJSONResponse Problem
 
+type IdempotencyMismatchApplicationProblemPlusJSONResponse Problem
+
 type NotFoundApplicationProblemPlusJSONResponse Problem
 
 type OtherApplicationProblemPlusJSONResponse Problem
@@ -1237,6 +1284,22 @@ func (response UpdateVolume412ApplicationProblemPlusJSONResponse) VisitUpdateVol
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(412)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type UpdateVolume422ApplicationProblemPlusJSONResponse struct {
+	IdempotencyMismatchApplicationProblemPlusJSONResponse
+}
+
+func (response UpdateVolume422ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(422)
 	_, err := buf.WriteTo(w)
 	return err
 }

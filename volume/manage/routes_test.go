@@ -146,6 +146,53 @@ func TestRoutesRepeated(t *testing.T) {
 	d.wantRoute(200, "GET /V", "")
 }
 
+// No job covers these requests.
+func TestRoutesRepeatedSpareWhatHasTheNameNow(t *testing.T) {
+	t.Parallel()
+	d, renamed := newDisk(t, small(8192)), futureDisk(t)
+	key, rename := "Idempotency-Key: "+d.name, fmt.Sprintf(`{"name": %q}`, renamed.name)
+	first := d.wantRoute(200, "PATCH /V", rename, key+"a")
+	for range 2 {
+		get(d.Create(t.Context(), d.name, small(8192)))(t)
+		if again := d.wantRoute(200, "PATCH /V", rename, key+"a"); again != first {
+			t.Errorf("%+v, and then %+v", first, again)
+		}
+		if d.wantRoute(204, "DELETE /V", "", key+"b"); d.wantRoute(200, "GET /V", "").State == "deleting" {
+			d.wantRoute(204, "DELETE /V?emptied=true", "")
+		}
+	}
+	d.wantRoute(422, "PATCH /V", `{"size_bytes": 16384}`, key+"a")
+	d.open(manage.GatewayOptions{})
+	for range 2 {
+		d.snapshot("s")
+		d.wantRoute(204, "DELETE /V/snapshots/s", "", key+"c")
+	}
+	d.wantRoute(200, "GET /V/snapshots/s", "")
+}
+
+func TestRouteMergesLimits(t *testing.T) {
+	t.Parallel()
+	d := newDisk(t, small(8192))
+	for _, step := range [][2]string{
+		{`{"iops": 50, "bytes_per_second": 1099511627776}`, `{"bytes_per_second":1099511627776,"iops":50}`},
+		{`{"burst_seconds": 2, "bytes_per_second": null}`, `{"burst_seconds":2,"iops":50}`},
+		{`{"iops": null}`, `{}`},
+	} {
+		d.wantRoute(200, "PATCH /V", `{"limits": `+step[0]+`}`)
+		if _, got := d.route("GET /V/limits", ""); strings.TrimSpace(string(got)) != step[1] {
+			t.Errorf("after %s: %s", step[0], got)
+		}
+	}
+	d.wantRefusal(openapi.ProblemNameTaken, "PATCH /V", fmt.Sprintf(`{"size_bytes": 16384, "name": %q}`, newDisk(t, small(4096)).name))
+	if got := d.wantRoute(200, "GET /V", ""); got.SizeBytes != 8192 {
+		t.Errorf("after the refusal: %+v", got)
+	}
+	status, answer := d.route("PATCH /V", `{"locality": false, "limits": {"burst_seconds": 2}}`)
+	if status != 400 || !bytes.Contains(answer, []byte("has changed the copies")) {
+		t.Errorf("stopped halfway: %d %s", status, answer)
+	}
+}
+
 func TestRouteChangesRecords(t *testing.T) {
 	t.Parallel()
 	d, renamed := newDisk(t, small(8192)), futureDisk(t)

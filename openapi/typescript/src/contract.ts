@@ -605,8 +605,8 @@ export interface paths {
         head?: never;
         /**
          * Change a volume's name, size, limits, copies or owner
-         * @description The server makes the changes one after the other, in the order of the body's schema, and stops at the first refusal.
-         *     A repeated request changes only what still differs. The server checks `If-Match` once, before the first change.
+         * @description The server makes the changes one after the other, the size first, and stops at the first refusal.
+         *     The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
          *     The body may also be declared as `application/merge-patch+json`.
          */
         patch: operations["updateVolume"];
@@ -4800,8 +4800,15 @@ export interface components {
             copies?: components["schemas"]["CopyCount"];
             /** @description As in `SetCopyPolicyRequest`. */
             locality?: boolean;
-            /** @description Replaces all limits; `{}` removes them. */
-            limits?: components["schemas"]["SetVolumeLimitsRequest"];
+            /** @description As in `VolumeLimits`. An absent member keeps its value, and null removes it. */
+            limits?: {
+                /** Format: int64 */
+                iops?: number | null;
+                /** Format: int64 */
+                bytes_per_second?: number | null;
+                /** Format: double */
+                burst_seconds?: number | null;
+            };
             /** @description As in `SetLogOwnerRequest`. */
             owner?: string;
             /** @description As in `SetLogOwnerRequest`. */
@@ -7562,6 +7569,12 @@ export interface operations {
             query?: never;
             header?: {
                 /**
+                 * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
+                 */
+                "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
+                /**
                  * @description `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
                  *     alone means `wait=0`.
                  * @example wait=10
@@ -7612,6 +7625,7 @@ export interface operations {
                 };
             };
             412: components["responses"]["PreconditionFailed"];
+            422: components["responses"]["IdempotencyMismatch"];
             429: components["responses"]["TooManyJobs"];
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];

@@ -41,6 +41,11 @@ exist, none is deleted.`,
 	var job jobFlags
 	job.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		for _, arg := range args {
+			if n, err := manage.ParseSnapshotName(arg); err == nil {
+				return fault.Invalidf("%s is a snapshot: `graven volume snapshot rm %[1]s` deletes it", n)
+			}
+		}
 		if job.noWait && len(args) > 1 {
 			return fault.Invalidf("--no-wait takes one volume, and %d are named: run the command for each", len(args))
 		}

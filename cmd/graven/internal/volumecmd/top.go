@@ -65,6 +65,9 @@ quits. Elsewhere, and with -o json, the command prints one list and exits.`,
 		if err != nil {
 			return err
 		}
+		if t.host != "" && len(list.volumes) == 0 {
+			ui.Note(a.Err, "No volume is served on host %q. `graven top` shows the hosts of all volumes.", t.host)
+		}
 		return a.ShowValue(list, func(table *ui.Table) {
 			for _, line := range topLines(list.volumes, t.by.column, 0) {
 				fmt.Fprintln(table, line)
