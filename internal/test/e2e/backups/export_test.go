@@ -14,7 +14,7 @@ import (
 )
 
 // Snapshots can be taken while an export waits for its reader. When the reader exits, the export
-// fails and closes the volume.
+// fails.
 func TestExportLosesItsReader(t *testing.T) {
 	m := e2e.NewImports(t, e2e.LongLease)
 	m.Must("create exported --size 4MiB")
@@ -25,8 +25,11 @@ func TestExportLosesItsReader(t *testing.T) {
 	}
 	defer r.Close()
 	defer w.Close()
-	p := e2e.StartProgram(t, r, "bash", "-o", "pipefail", "-c", `exec 3<&0; graven volume export "$0" --format raw --api "$1" | { read -r x <&3; }`, "exported@monday", m.API)
-	await.Until(t, p.Stderr, func() bool { return m.Volume("exported").State == openapi.VolumeServed })
+	p := e2e.StartProgram(t, r, "bash", "-o", "pipefail", "-c", `exec 3<&0; graven volume export "$0" --format raw --api "$1" | { read -rn1 x; echo begun; read -r x <&3; }`, "exported@monday", m.API)
+	await.Until(t, p.Stderr, func() bool { return strings.Contains(p.Stdout(), "begun") })
+	if state := m.Volume("exported").State; state != openapi.VolumeIdle {
+		t.Errorf("the volume is %s during the export, so no gateway could start", state)
+	}
 	m.Must("snapshot create exported@meanwhile")
 	if _, err := w.WriteString("end\n"); err != nil {
 		t.Fatal(err)
