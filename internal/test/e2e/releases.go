@@ -41,6 +41,7 @@ func (s *Site) Serves(srv *fleet.Server, program string) {
 
 // Releases with a certain lack. internal/release has their commits, and knows the last release.
 const (
+	BeforeStages = "0.9.0" // the last one without volumes of format 3
 	BeforeJobs   = "0.8.0" // the last one without jobs, flatten, publications, three copies, parts and thin pools
 	BeforeGuard  = "0.6.0" // the last one whose servers can't read a cluster's record that stops older ones
 	BeforeShort  = "0.4.0" // the last one without short checkpoints

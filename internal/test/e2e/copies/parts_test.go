@@ -30,12 +30,27 @@ type spreadSite struct {
 // newSpreadSite returns a served, empty volume. fill is the share of the raw space that write will use.
 func newSpreadSite(t *testing.T, lease time.Duration, copies int, fill float64, create ...string) *spreadSite {
 	t.Helper()
+	h := newIdleSpreadSite(t, lease, copies, fill, create...)
+	h.Serve()
+	return h
+}
+
+// newSpreadSiteOfFormat2 is for tests with older releases.
+func newSpreadSiteOfFormat2(t *testing.T, fill float64) *spreadSite {
+	t.Helper()
+	h := newIdleSpreadSite(t, e2e.LongLease, 2, fill)
+	h.KeepFormat2("v1")
+	h.Serve()
+	return h
+}
+
+func newIdleSpreadSite(t *testing.T, lease time.Duration, copies int, fill float64, create ...string) *spreadSite {
+	t.Helper()
 	h := newEmptySpreadSite(t, lease, int(float64(6**partDisk)*fill/float64(copies)))
 	for range 6 {
 		h.addHost()
 	}
 	h.Graven(append([]string{"volume", "create", "v1", "--size", fmt.Sprint(h.mib, "MiB"), "--capacity", "64MiB", "--copies", fmt.Sprint(copies)}, create...)...)
-	h.Serve()
 	return h
 }
 
@@ -236,7 +251,7 @@ func TestPartsOnFullDisks(t *testing.T) {
 }
 
 func TestPartsStopOlderReleases(t *testing.T) {
-	h := newSpreadSite(t, e2e.LongLease, 2, 0.15)
+	h := newSpreadSiteOfFormat2(t, 0.15)
 	old := e2e.ReleasedProgram(t, e2e.BeforeJobs)
 	use := func(id, program string) {
 		a := h.Agent(id)

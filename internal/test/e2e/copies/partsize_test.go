@@ -26,7 +26,7 @@ func (h *spreadSite) setPartSize(size string) {
 }
 
 func TestVolumeReturnsToOnePart(t *testing.T) {
-	h := newSpreadSite(t, e2e.LongLease, 2, 0.1)
+	h := newSpreadSiteOfFormat2(t, 0.1)
 	h.write()
 	h.awaitHealthy()
 	h.EndGateway()

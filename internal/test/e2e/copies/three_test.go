@@ -31,7 +31,9 @@ func TestThreeCopiesSurviveTwoHosts(t *testing.T) {
 func TestThreeCopiesStopOlderReleases(t *testing.T) {
 	e2e.Long(t)
 	old := e2e.ReleasedProgram(t, e2e.BeforeJobs)
-	h := e2e.NewCopiesSite(t, e2e.LongLease, 3, 3)
+	h := e2e.NewCopiesSiteServedBy(t, e2e.ReleasedProgram(t, e2e.BeforeStages), e2e.LongLease, 3, 3) // for format 2
+	h.Program = "graven"
+	h.StopGateway()
 	h.PutObjects()
 	h.Graven("volume", "set", "v1", "--copies", "3")
 	h.AwaitCopies("v1", "d1", "d2", "d3")

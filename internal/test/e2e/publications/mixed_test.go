@@ -12,6 +12,7 @@ import (
 // Servers and gateways of 0.9.0 know no dormant clients, and proxies of 0.9.0 no peers.
 func TestDormantClientsBesideAnOlderRelease(t *testing.T) {
 	h := e2e.NewPublishedSite(t, e2e.LongLease)
+	h.KeepFormat2("v1")
 	old := e2e.ReleasedProgram(t, "0.9.0")
 	servers := func(program string) {
 		for _, srv := range h.Servers() {

@@ -185,6 +185,7 @@ func TestPublicationOutlastsARestore(t *testing.T) {
 
 func TestPublicationStopsAReleaseWithoutPublications(t *testing.T) {
 	h := e2e.NewPublishedSite(t, e2e.LongLease)
+	h.KeepFormat2("v1")
 	old, second := e2e.ReleasedProgram(t, e2e.BeforeJobs), h.Servers()[1]
 	h.Serves(second, old)
 	h.API = h.URLs()[0]

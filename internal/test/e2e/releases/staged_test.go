@@ -11,13 +11,10 @@ import (
 	"github.com/gravenio/graven/volume/nbd"
 )
 
-// beforeStages is the last release without volumes of format 3.
-const beforeStages = "0.9.0"
-
 // A volume gets format 3 only when no agent is older. From then on, no older program disturbs it.
 func TestFormat3BesideReleased(t *testing.T) {
 	e2e.Long(t)
-	old := e2e.ReleasedProgram(t, beforeStages)
+	old := e2e.ReleasedProgram(t, e2e.BeforeStages)
 	today, err := exec.LookPath("graven")
 	if err != nil {
 		t.Fatal(err)
