@@ -21,7 +21,7 @@ func WithHeader(api *openapi.ClientWithResponses, name, value string) *openapi.C
 	return &openapi.ClientWithResponses{ClientInterface: &with}
 }
 
-// PreferStep, in the header Prefer, asks a route of volumes or snapshots for its own step, without a job.
+// PreferStep is a value of the header Prefer. It asks a route of volumes or snapshots for its step, without a job.
 const PreferStep = "graven-step"
 
 // AsStep edits the request of a caller that does the rest of the operation itself.

@@ -106,7 +106,7 @@ func (m *Manager) doJob(ctx context.Context, c *owner.Claim, as *gateway.Owner, 
 	}
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	if c.Job.Kind != openapi.JobImport { // no other owner could continue an upload
+	if as.Once = c.Job.Kind == openapi.JobImport; !as.Once { // no other owner could continue an upload
 		as.GiveUp = giveUp
 	}
 	result, err := kind.run(j, ctx)

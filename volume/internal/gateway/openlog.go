@@ -40,7 +40,7 @@ func (g *Gateway) openLog(ctx context.Context) error {
 	opening, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if g.Owner != nil && recovery == nil { // a job that waits can be cancelled, and needs no slot
-		opening, cancel = context.WithTimeout(opening, ownerOpenTime)
+		opening, cancel = context.WithTimeout(opening, g.jobOpenTime())
 		defer cancel()
 	}
 	g.writer, err = logopen.Open(opening, open, g.Feedback.Waiting)

@@ -26,6 +26,8 @@ const (
 	ownerOpenTime = 20 * time.Second
 	// ownerPatience is how long a job's owner waits for replicas or a store that don't answer, and then for its probe.
 	ownerPatience = ownerOpenTime / 2
+	// firstOpenTime replaces ownerOpenTime for a new log, if the job can't be given back.
+	firstOpenTime = 2 * time.Minute
 	// lockPoll is how often a gateway tries to open a volume that a job has locked.
 	lockPoll = 250 * time.Millisecond
 )
@@ -45,6 +47,8 @@ type Owner struct {
 	Reaches func(url string) error
 	// Listen, unless nil, listens for the API server of a download or an upload. peers are HOST:PORT.
 	Listen func(peers []string) (net.Listener, error)
+	// Once says that the job fails if the owner gives up, as an upload does.
+	Once bool
 	// Deadline, unless zero, ends an open.
 	Deadline time.Time
 	// GiveUp, unless nil, ends the work with ErrStalled if the store of an open volume has an outage.
@@ -55,6 +59,15 @@ type Owner struct {
 
 // HasOpened reports whether the owner has opened a volume, and so may have changed it.
 func (o *Owner) HasOpened() bool { return o.opened.Load() }
+
+// jobOpenTime returns how long a job's owner waits for the replicas of the log. Those of a new log answer only when
+// they are zeroed, which takes long on busy disks.
+func (g *Gateway) jobOpenTime() time.Duration {
+	if g.Owner.Once && g.Record.Report == nil {
+		return firstOpenTime
+	}
+	return ownerOpenTime
+}
 
 // MayUse returns an error if this process must not use the store at a URL.
 func (c *Cluster) MayUse(url string) error {

@@ -38,7 +38,7 @@ func (g *Gateway) openPatiently(ctx context.Context) error {
 	patience := g.patience(ctx)
 	forJob := g.isForJob()
 	if forJob { // a job that waits can be cancelled, and needs no slot
-		patience, waits = ownerPatience, false
+		patience, waits = g.jobOpenTime()/2, false
 		if at := g.Owner.Deadline; !at.IsZero() {
 			late := fault.Mark(fmt.Errorf("volume %s was not open at the job's deadline", g.Record.Name), ErrStalled)
 			defer time.AfterFunc(time.Until(at), func() { giveUp(late) }).Stop()
