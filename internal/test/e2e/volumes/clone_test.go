@@ -26,7 +26,7 @@ func TestWaitingCloneKeepsItsSnapshot(t *testing.T) {
 	clone := func(name, snapshot string) {
 		t.Helper()
 		r := openapi.CreateVolumeRequest{Name: name, From: &openapi.SnapshotOf{Volume: "v1", Snapshot: snapshot}, LogCapacityBytes: 64 << 20}
-		if _, err := apicall.Checked(api.CreateVolumeWithResponse(t.Context(), nil, r)); err != nil {
+		if _, err := apicall.Checked(api.CreateVolumeWithResponse(t.Context(), nil, r, apicall.AsStep)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -81,7 +81,7 @@ func TestNoChangeUnderGuests(t *testing.T) {
 		s.Process.Send(t, syscall.SIGKILL)
 		await.Until(t, func() string { return "its lease ends" }, func() bool { return c.Volume("v1").State == openapi.VolumeIdle })
 	}
-	volume("create v1 --size 1MiB --capacity 64MiB")
+	volume("create v1 --size 1MiB --capacity 64MiB --store " + t.TempDir()) // of format 2, which the older release reads
 	h1 := serve("h1")
 	h1.Must("write -P 1 0 4k")
 	volume("snapshot create v1@monday")
@@ -95,7 +95,7 @@ func TestNoChangeUnderGuests(t *testing.T) {
 		"import v1 "+image+" --yes", "resize v1 4KiB --shrink --yes", "recover v1 --yes", "recover v1 --new-log --yes", "rm v1 --yes --snapshots", "rename v1 v2")
 	for _, line := range []string{rollback, "rm v1 --yes --snapshots"} {
 		if p := e2e.StartProgram(t, nil, old, append([]string{"volume", "--api", c.API}, strings.Fields(line)...)...); p.Exit(t) != e2e.ExitFailed {
-			t.Fatalf("%s of the release before: %s", line, p.Stdout())
+			t.Fatalf("%s of the release before: %s%s", line, p.Stdout(), p.Stderr())
 		}
 	}
 	volume("release v1 --hostname h1")
