@@ -49,7 +49,7 @@ func (c *Controller) limit(ctx context.Context, v *openapi.Volume, change limits
 		return err
 	}
 	body := openapi.SetVolumeLimitsRequest(to)
-	_, err = checked(apiclient.LimitOps(c.API).SetVolumeLimitsWithResponse(ctx, v.VolumeID, body))
+	_, err = checked(apiclient.ManageOps(c.API).SetVolumeLimitsWithResponse(ctx, v.VolumeID, body))
 	if openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return status.Errorf(codes.Unavailable, "%s; limits need API servers of 0.10.0 or later", err)
 	}

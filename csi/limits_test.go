@@ -43,7 +43,7 @@ func TestLimitsAndQuotas(t *testing.T) {
 	has(openapi.VolumeLimits{BytesPerSecond: 1 << 20, BurstSeconds: 10})
 
 	quota := openapi.SetQuotaRequest{SizeBytes: 1 << 20}
-	get(checked(apiclient.LimitOps(o.API).SetQuotaWithResponse(ctx, openapi.QuotaOwner, r.Name, quota)))(t)
+	get(checked(apiclient.ManageOps(o.API).SetQuotaWithResponse(ctx, openapi.QuotaOwner, r.Name, quota)))(t)
 	get(d.m.Set(ctx, r.Name, manage.SetOptions{Owner: &openapi.SetLogOwnerRequest{Owner: r.Name}}))(t)
 	d.gets(codes.ResourceExhausted)(d.ControllerExpandVolume(ctx, &spec.ControllerExpandVolumeRequest{
 		VolumeId: r.Name, CapacityRange: &spec.CapacityRange{RequiredBytes: 2 << 20},

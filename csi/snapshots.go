@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/transfer"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -46,14 +47,11 @@ func (c *Controller) reconcile(ctx context.Context, v *openapi.Volume) error {
 	return status.Errorf(codes.Unavailable, text, v.Name, why)
 }
 
-// downloadPrefix begins the name of the snapshot that an API server keeps during a download.
-const downloadPrefix = "download:"
-
 // snapshotsOf leaves out those that were taken for clones and downloads.
 func (c *Controller) snapshotsOf(ctx context.Context, v *openapi.Volume) ([]openapi.Snapshot, error) {
 	all, err := c.allSnapshots(ctx, v)
 	return slices.DeleteFunc(all, func(s openapi.Snapshot) bool {
-		return strings.HasPrefix(s.Name, clonePrefix) || strings.HasPrefix(s.Name, downloadPrefix)
+		return strings.HasPrefix(s.Name, clonePrefix) || strings.HasPrefix(s.Name, transfer.SnapshotPrefix)
 	}), err
 }
 

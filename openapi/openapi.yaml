@@ -4554,6 +4554,11 @@ components:
         owner:
           type: string
           description: The gateway, agent or command that works on the job, or that was the last to do so.
+        owner_role:
+          type: string
+          description: What `owner` is, `gateway`, `agent` or `command`. Absent if a server before 0.10.0 has changed the job.
+        owner_host: {type: string, description: The `host` of the owner's claim.}
+        owner_pid: {type: integer, format: int32, x-go-name: OwnerPID, description: The `pid` of the owner's claim.}
         waits_for:
           type: string
           description: Why a waiting job does not run, as text.
@@ -4682,6 +4687,8 @@ components:
           allOf:
             - $ref: '#/components/schemas/UUID'
         owner: {type: string, minLength: 1, maxLength: 320, description: 'The caller, as text for users.'}
+        host: {type: string, maxLength: 255, description: 'Set by a command, so that the next command on its host can tell whether it still runs.'}
+        pid: {type: integer, format: int32, minimum: 0, description: Set with `host` to the command's process ID.}
         kinds:
           type: array
           description: The kinds of jobs that the caller can do. With `import_cleanup`, an agent also discards the data of an upload whose owner has gone.
@@ -5448,6 +5455,9 @@ components:
         recovering:
           type: boolean
           description: The writer is an agent that recovers the log.
+        role:
+          type: string
+          description: The `role` with which it opened the log; absent without one, and if a server before 0.10.0 has recorded it.
         since: {type: string, format: date-time}
         identity:
           type: string
@@ -6305,7 +6315,7 @@ components:
           minimum: 0
         postponed:
           type: boolean
-          description: The copy is not rebuilt elsewhere, however long it is away, because its daemon is in maintenance and the other copies work.
+          description: The copy is not rebuilt elsewhere, however long it is unavailable, because its daemon is in maintenance and the other copies work.
         bytes:
           type: integer
           format: int64
@@ -7051,6 +7061,10 @@ components:
         recovering:
           type: boolean
           description: Set by an agent that recovers the log without a client; a client's open takes precedence.
+        role:
+          type: string
+          description: Set with `recovering`, to `job` by the owner of a job, which closes the log in a moment, or to `repair` by an agent that repairs copies.
+          maxLength: 32
         min_epoch:
           type: integer
           format: int64

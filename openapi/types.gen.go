@@ -1582,6 +1582,9 @@ type ClaimJobRequest struct {
 	// Example: d1
 	DaemonID ID `json:"daemon_id,omitempty,omitzero"`
 
+	// Host Set by a command, so that the next command on its host can tell whether it still runs.
+	Host string `json:"host,omitempty,omitzero"`
+
 	// JobID A UUID in lower-case hexadecimal with dashes.
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
@@ -1592,6 +1595,9 @@ type ClaimJobRequest struct {
 
 	// Owner The caller, as text for users.
 	Owner string `json:"owner"`
+
+	// PID Set with `host` to the command's process ID.
+	PID int32 `json:"pid,omitempty,omitzero"`
 
 	// Skip Jobs that the caller does not want now.
 	Skip []UUID `json:"skip,omitempty,omitzero"`
@@ -2648,6 +2654,15 @@ type Job struct {
 	// Owner The gateway, agent or command that works on the job, or that was the last to do so.
 	Owner string `json:"owner,omitempty,omitzero"`
 
+	// OwnerHost The `host` of the owner's claim.
+	OwnerHost string `json:"owner_host,omitempty,omitzero"`
+
+	// OwnerPID The `pid` of the owner's claim.
+	OwnerPID int32 `json:"owner_pid,omitempty,omitzero"`
+
+	// OwnerRole What `owner` is, `gateway`, `agent` or `command`. Absent if a server before 0.10.0 has changed the job.
+	OwnerRole string `json:"owner_role,omitempty,omitzero"`
+
 	// Problem Why the job has failed or was cancelled. Its `detail` also says which room the job keeps now, so it can change.
 	Problem *Problem `json:"problem,omitempty"`
 
@@ -3348,6 +3363,9 @@ type OpenLogRequest struct {
 
 	// Rewrites Set with `volume` by a writer that is no gateway, and changes what the disk holds. It sets `rewritten` for the volume's hosts.
 	Rewrites bool `json:"rewrites,omitempty,omitzero"`
+
+	// Role Set with `recovering`, to `job` by the owner of a job, which closes the log in a moment, or to `repair` by an agent that repairs copies.
+	Role string `json:"role,omitempty,omitzero"`
 
 	// Socket Set with `host_entry` to the path at which the gateway serves the volume.
 	Socket string `json:"socket,omitempty,omitzero"`
@@ -5397,7 +5415,7 @@ type VolumeCopy struct {
 	// Missing How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
 	Missing int32 `json:"missing,omitempty,omitzero"`
 
-	// Postponed The copy is not rebuilt elsewhere, however long it is away, because its daemon is in maintenance and the other copies work.
+	// Postponed The copy is not rebuilt elsewhere, however long it is unavailable, because its daemon is in maintenance and the other copies work.
 	Postponed bool `json:"postponed,omitempty,omitzero"`
 
 	// Retired Its volume was deleted, and has no gateway any more. The gateways of its clones may replace it.
@@ -5649,8 +5667,11 @@ type Writer struct {
 	PID      int32  `json:"pid"`
 
 	// Recovering The writer is an agent that recovers the log.
-	Recovering bool      `json:"recovering"`
-	Since      time.Time `json:"since"`
+	Recovering bool `json:"recovering"`
+
+	// Role The `role` with which it opened the log; absent without one, and if a server before 0.10.0 has recorded it.
+	Role  string    `json:"role,omitempty,omitzero"`
+	Since time.Time `json:"since"`
 
 	// WriterID ID that the server gives a writer when it opens the log.
 	//

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/resourceops"
+	"github.com/gravenio/graven/openapi/manageops"
 	"github.com/gravenio/graven/openapi/volumeops"
 )
 
@@ -157,7 +157,7 @@ func auditAttrs(request any) []slog.Attr {
 		return []slog.Attr{slog.Bool("abandon", q.Params.Abandon)}
 	case openapi.CreateVolumeRequestObject:
 		return []slog.Attr{slog.String("name", q.Body.Name), slog.Int64("size_bytes", q.Body.SizeBytes)}
-	case resourceops.UpdateVolumeRequestObject:
+	case manageops.UpdateVolumeRequestObject:
 		return []slog.Attr{slog.String("changes", clip(string(encoded(q.Body))))}
 	case openapi.CreateSnapshotRequestObject:
 		return []slog.Attr{slog.String("name", q.Body.Name)}

@@ -121,7 +121,7 @@ func writer(w *store.Writer) *openapi.Writer {
 	}
 	return &openapi.Writer{
 		WriterID: w.WriterID, Name: w.Name, Host: w.Host, PID: int32(w.PID), Identity: w.Identity,
-		Epoch: int64(w.Epoch), Recovering: w.Recovering, Since: w.Since.UTC(),
+		Epoch: int64(w.Epoch), Recovering: w.Recovering, Role: w.Role, Since: w.Since.UTC(),
 	}
 }
 

@@ -5,30 +5,27 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/daemonops"
+	"github.com/gravenio/graven/openapi/manageops"
 	"github.com/gravenio/graven/store"
 )
 
 // maxMaintained limits the daemons in maintenance that a status lists.
 const maxMaintained = 256
 
-// daemonOps implements daemonops.StrictServerInterface.
-type daemonOps struct{ *Server }
-
-func (s daemonOps) BeginMaintenance(ctx context.Context, r daemonops.BeginMaintenanceRequestObject) (daemonops.BeginMaintenanceResponseObject, error) {
+func (s manageOps) BeginMaintenance(ctx context.Context, r manageops.BeginMaintenanceRequestObject) (manageops.BeginMaintenanceResponseObject, error) {
 	d, err := s.store.SetMaintenance(ctx, r.DaemonID, time.Duration(r.Body.Seconds)*time.Second)
 	if err != nil {
 		return nil, err
 	}
-	return daemonops.BeginMaintenance200JSONResponse(daemon(d)), nil
+	return manageops.BeginMaintenance200JSONResponse(daemon(d)), nil
 }
 
-func (s daemonOps) EndMaintenance(ctx context.Context, r daemonops.EndMaintenanceRequestObject) (daemonops.EndMaintenanceResponseObject, error) {
+func (s manageOps) EndMaintenance(ctx context.Context, r manageops.EndMaintenanceRequestObject) (manageops.EndMaintenanceResponseObject, error) {
 	d, err := s.store.SetMaintenance(ctx, r.DaemonID, 0)
 	if err != nil {
 		return nil, err
 	}
-	return daemonops.EndMaintenance200JSONResponse(daemon(d)), nil
+	return manageops.EndMaintenance200JSONResponse(daemon(d)), nil
 }
 
 // maintained returns those of the daemons that are in maintenance.

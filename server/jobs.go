@@ -121,7 +121,7 @@ func (s volumeOps) ClaimJob(ctx context.Context, r volumeops.ClaimJobRequestObje
 	defer cancel()
 	claim, err := s.store.ClaimJob(ctx, store.ClaimJobRequest{
 		ClaimID: b.ClaimID, Owner: b.Owner, Kinds: b.Kinds, Skip: b.Skip, DaemonID: b.DaemonID, Stores: b.Stores, Busy: b.Busy,
-		VolumeID: b.VolumeID, WriterID: b.WriterID, JobID: b.JobID,
+		VolumeID: b.VolumeID, WriterID: b.WriterID, JobID: b.JobID, Host: b.Host, PID: int(b.PID),
 	}, wait.Done())
 	if err != nil {
 		return nil, err
@@ -200,6 +200,7 @@ func job(j *store.Job) *openapi.Job {
 	out := &openapi.Job{
 		JobID: j.JobID, Kind: openapi.JobKind(j.Kind), State: openapi.JobState(j.State), Volume: j.Volumes[0].Name, Volumes: make([]openapi.JobVolume, len(j.Volumes)),
 		CreatedBy: j.Creator, Owner: j.Owner, WaitsFor: j.WaitsFor, NeedsOwner: j.NeedsOwner, Attempts: int32(j.Attempts), Cancelling: j.Cancelling,
+		OwnerRole: j.OwnerRole, OwnerHost: j.OwnerHost, OwnerPID: int32(j.OwnerPID),
 		Request: decoded[openapi.JobRequest](j.Request), Progress: decoded[*openapi.JobProgress](j.Progress),
 		Notices: decoded[[]openapi.JobNotice](j.Notices), Result: decoded[*openapi.JobResult](j.Result),
 		CreatedAt: j.CreatedAt.UTC(), StartedAt: instant(j.StartedAt), EndedAt: instant(j.EndedAt),

@@ -6,16 +6,14 @@ import (
 	"github.com/go-chi/chi/v5"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/daemonops"
-	"github.com/gravenio/graven/openapi/limitops"
-	"github.com/gravenio/graven/openapi/resourceops"
+	"github.com/gravenio/graven/openapi/manageops"
 	"github.com/gravenio/graven/openapi/volumeops"
 	"github.com/gravenio/graven/web"
 )
 
 // newRouter returns the router with a route for every operation in the contract.
 func (s *Server) newRouter() *chi.Mux {
-	api, volumeAPI, daemonAPI, resourceAPI := s.operations(), s.volumeOps(), s.daemonOps(), s.resourceOps()
+	api, volumeAPI, manageAPI := s.operations(), s.volumeOps(), s.manageOps()
 	r := chi.NewRouter()
 	r.Use(s.identify, linger, s.observe, s.recoverPanic, s.shareWithOrigins, s.guardOrigin, s.route, answerEarly, s.applyPreference, s.admit, s.nameServers, s.requireView, s.validate)
 	notFound := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.fail(w, r, errNoPath) })
@@ -29,8 +27,8 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/daemons/{daemon_id}/heartbeat", api.HeartbeatDaemon)
 	r.Post("/v1/daemons/{daemon_id}/drain", api.DrainDaemon)
 	r.Post("/v1/daemons/{daemon_id}/undrain", api.UndrainDaemon)
-	r.Put("/v1/daemons/{daemon_id}/maintenance", daemonAPI.BeginMaintenance)
-	r.Delete("/v1/daemons/{daemon_id}/maintenance", daemonAPI.EndMaintenance)
+	r.Put("/v1/daemons/{daemon_id}/maintenance", manageAPI.BeginMaintenance)
+	r.Delete("/v1/daemons/{daemon_id}/maintenance", manageAPI.EndMaintenance)
 	r.Put("/v1/daemons/{daemon_id}/store", api.ReportStore)
 	r.Delete("/v1/daemons/{daemon_id}/store/copies/{copy_id}", api.RemoveStoredCopy)
 
@@ -53,7 +51,7 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/volumes", s.withJobs(api.CreateVolume))
 	r.Get("/v1/volumes/{volume}", api.GetVolume)
 	r.Delete("/v1/volumes/{volume}", s.withJobs(api.DeleteVolume))
-	r.Patch("/v1/volumes/{volume}", s.withJobs(resourceAPI.UpdateVolume))
+	r.Patch("/v1/volumes/{volume}", s.withJobs(manageAPI.UpdateVolume))
 	r.Put("/v1/logs/{log}/owner", api.SetLogOwner)
 	r.Put("/v1/volumes/{volume}/store", api.MoveVolumeStore)
 	r.Post("/v1/volumes/{volume}/log", api.ReplaceVolumeLog)
@@ -83,7 +81,7 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Get("/v1/volumes/{volume}/snapshots", api.ListSnapshots)
 	r.Post("/v1/volumes/{volume}/snapshots", s.withJobs(api.CreateSnapshot))
 	r.Delete("/v1/volumes/{volume}/snapshots/{snapshot}", s.withJobs(api.DeleteSnapshot))
-	r.Get("/v1/volumes/{volume}/snapshots/{snapshot}", resourceAPI.GetSnapshot)
+	r.Get("/v1/volumes/{volume}/snapshots/{snapshot}", manageAPI.GetSnapshot)
 	r.Post(snapshotTasksPath, api.NextSnapshotTask)
 	r.Get("/v1/volumes/{volume}/snapshots/{snapshot}/content", s.downloading(s.sendSnapshot))
 	r.Get("/v1/volumes/{volume}/snapshots/{snapshot}/changes", s.unhurried(volumeAPI.ListSnapshotChanges))
@@ -91,14 +89,13 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Put(uploadPath, s.uploadVolume)
 	r.Post("/v1/transfer-claims", volumeAPI.ClaimTransfer)
 
-	limitAPI := s.limitOps()
-	r.Get("/v1/volumes/{volume}/limits", limitAPI.GetVolumeLimits)
-	r.Put("/v1/volumes/{volume}/limits", limitAPI.SetVolumeLimits)
-	r.Put("/v1/volumes/{volume}/growth", limitAPI.ReserveGrowth)
-	r.Get("/v1/quotas", limitAPI.ListQuotas)
-	r.Get("/v1/quotas/{kind}/{name}", limitAPI.GetQuota)
-	r.Put("/v1/quotas/{kind}/{name}", limitAPI.SetQuota)
-	r.Delete("/v1/quotas/{kind}/{name}", limitAPI.DeleteQuota)
+	r.Get("/v1/volumes/{volume}/limits", manageAPI.GetVolumeLimits)
+	r.Put("/v1/volumes/{volume}/limits", manageAPI.SetVolumeLimits)
+	r.Put("/v1/volumes/{volume}/growth", manageAPI.ReserveGrowth)
+	r.Get("/v1/quotas", manageAPI.ListQuotas)
+	r.Get("/v1/quotas/{kind}/{name}", manageAPI.GetQuota)
+	r.Put("/v1/quotas/{kind}/{name}", manageAPI.SetQuota)
+	r.Delete("/v1/quotas/{kind}/{name}", manageAPI.DeleteQuota)
 
 	r.Get(jobsPath, volumeAPI.ListJobs)
 	r.Post(jobsPath, volumeAPI.CreateJob)
@@ -161,45 +158,20 @@ func (s *Server) volumeOps() *volumeops.ServerInterfaceWrapper {
 	}
 }
 
-// daemonOps is operations for those of package daemonops.
-func (s *Server) daemonOps() *daemonops.ServerInterfaceWrapper {
-	audit := func(next daemonops.StrictHandlerFunc, id string) daemonops.StrictHandlerFunc {
-		return daemonops.StrictHandlerFunc(keepAuditAttrs(openapi.StrictHandlerFunc(next), id))
-	}
-	return &daemonops.ServerInterfaceWrapper{
-		Handler: daemonops.NewStrictHandlerWithOptions(daemonOps{s}, []daemonops.StrictMiddlewareFunc{audit}, daemonops.StrictHTTPServerOptions{
-			RequestErrorHandlerFunc:  s.failDecode,
-			ResponseErrorHandlerFunc: s.acceptOrFail,
-		}),
-		ErrorHandlerFunc: s.failDecode,
-	}
-}
+// manageOps implements manageops.StrictServerInterface.
+type manageOps struct{ *Server }
 
-// limitOps is operations for those of package limitops.
-func (s *Server) limitOps() *limitops.ServerInterfaceWrapper {
-	audit := func(next limitops.StrictHandlerFunc, id string) limitops.StrictHandlerFunc {
-		return limitops.StrictHandlerFunc(keepAuditAttrs(openapi.StrictHandlerFunc(next), id))
+// manageOps is operations for those of package manageops.
+func (s *Server) manageOps() *manageops.ServerInterfaceWrapper {
+	audit := func(next manageops.StrictHandlerFunc, id string) manageops.StrictHandlerFunc {
+		return manageops.StrictHandlerFunc(keepAuditAttrs(openapi.StrictHandlerFunc(next), id))
 	}
-	return &limitops.ServerInterfaceWrapper{
-		Handler: limitops.NewStrictHandlerWithOptions(limitOps{s}, []limitops.StrictMiddlewareFunc{audit},
-			limitops.StrictHTTPServerOptions{
+	return &manageops.ServerInterfaceWrapper{
+		Handler: manageops.NewStrictHandlerWithOptions(manageOps{s}, []manageops.StrictMiddlewareFunc{audit},
+			manageops.StrictHTTPServerOptions{
 				RequestErrorHandlerFunc:  s.failDecode,
 				ResponseErrorHandlerFunc: s.acceptOrFail,
 			}),
-		ErrorHandlerFunc: s.failDecode,
-	}
-}
-
-// resourceOps is operations for those of package resourceops.
-func (s *Server) resourceOps() *resourceops.ServerInterfaceWrapper {
-	audit := func(next resourceops.StrictHandlerFunc, id string) resourceops.StrictHandlerFunc {
-		return resourceops.StrictHandlerFunc(keepAuditAttrs(openapi.StrictHandlerFunc(next), id))
-	}
-	return &resourceops.ServerInterfaceWrapper{
-		Handler: resourceops.NewStrictHandlerWithOptions(resourceOps{s}, []resourceops.StrictMiddlewareFunc{audit}, resourceops.StrictHTTPServerOptions{
-			RequestErrorHandlerFunc:  s.failDecode,
-			ResponseErrorHandlerFunc: s.acceptOrFail,
-		}),
 		ErrorHandlerFunc: s.failDecode,
 	}
 }

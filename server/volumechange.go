@@ -7,12 +7,9 @@ import (
 
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/resourceops"
+	"github.com/gravenio/graven/openapi/manageops"
 	"github.com/gravenio/graven/store"
 )
-
-// resourceOps implements the operations of package resourceops.
-type resourceOps struct{ *Server }
 
 // ResizeVolume implements openapi.StrictServerInterface.
 func (s *Server) ResizeVolume(
@@ -45,10 +42,10 @@ func (s *Server) ResizeVolume(
 	return openapi.ResizeVolume204Response{}, nil
 }
 
-// UpdateVolume implements resourceops.StrictServerInterface.
-func (s resourceOps) UpdateVolume(
-	ctx context.Context, r resourceops.UpdateVolumeRequestObject,
-) (resourceops.UpdateVolumeResponseObject, error) {
+// UpdateVolume implements manageops.StrictServerInterface.
+func (s manageOps) UpdateVolume(
+	ctx context.Context, r manageops.UpdateVolumeRequestObject,
+) (manageops.UpdateVolumeResponseObject, error) {
 	id, err := s.once(ctx, []any{"update", r.Volume, r.Body}, s.volumeID(ctx, r.Volume), func(id string) error {
 		v, err := s.store.OwnVolume(ctx, id)
 		if err != nil {
@@ -67,8 +64,8 @@ func (s resourceOps) UpdateVolume(
 	if !ok {
 		return nil, &notFoundError{"volume", r.Volume}
 	}
-	return resourceops.UpdateVolume200JSONResponse{
-		Body: volumeWithClones(view, &now), Headers: resourceops.UpdateVolume200ResponseHeaders{ETag: s.etag(now.ModRevision)},
+	return manageops.UpdateVolume200JSONResponse{
+		Body: volumeWithClones(view, &now), Headers: manageops.UpdateVolume200ResponseHeaders{ETag: s.etag(now.ModRevision)},
 	}, nil
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/resourceops"
+	"github.com/gravenio/graven/openapi/manageops"
 	"github.com/gravenio/graven/store"
 )
 
@@ -32,10 +32,10 @@ func (s *Server) ListSnapshots(_ context.Context, r openapi.ListSnapshotsRequest
 	}, nil
 }
 
-// GetSnapshot implements resourceops.StrictServerInterface.
-func (s resourceOps) GetSnapshot(
-	_ context.Context, r resourceops.GetSnapshotRequestObject,
-) (resourceops.GetSnapshotResponseObject, error) {
+// GetSnapshot implements manageops.StrictServerInterface.
+func (s manageOps) GetSnapshot(
+	_ context.Context, r manageops.GetSnapshotRequestObject,
+) (manageops.GetSnapshotResponseObject, error) {
 	all, ok := s.store.View().Snapshots(r.Volume)
 	if !ok {
 		return nil, &notFoundError{"volume", r.Volume}
@@ -44,7 +44,7 @@ func (s resourceOps) GetSnapshot(
 	if i < 0 {
 		return nil, &notFoundError{"snapshot", r.Volume + "@" + r.Snapshot}
 	}
-	return resourceops.GetSnapshot200JSONResponse(volumeSnapshot(&all[i])), nil
+	return manageops.GetSnapshot200JSONResponse(volumeSnapshot(&all[i])), nil
 }
 
 func snapshotIndex(all []store.Snapshot, idOrName string) int {

@@ -93,6 +93,10 @@ type Job struct {
 	Creator string
 	// Owner and WaitsFor are texts for users.
 	Owner, WaitsFor string
+	// OwnerRole is "agent", "gateway" or "command", or "" if an older server has changed the job.
+	// OwnerHost and OwnerPID are as in the owner's claim.
+	OwnerRole, OwnerHost string
+	OwnerPID             int
 	// NeedsOwner says that no agent or gateway can take the job.
 	NeedsOwner bool
 	Attempts   int
@@ -120,6 +124,7 @@ func publicJob(id string, rec *schema.JobRecord, owned bool) Job {
 	}
 	return Job{
 		JobID: id, Kind: rec.Kind, State: state, Volumes: rec.Volumes, Origin: rec.Origin, Creator: rec.Creator.Name, Owner: rec.Owner,
+		OwnerRole: rec.OwnerRole, OwnerHost: rec.OwnerHost, OwnerPID: rec.OwnerPID,
 		Attempts: rec.Attempts, Cancelling: rec.Cancelling && !state.Ended(),
 		Request: rec.Request, Progress: rec.Progress, Notices: rec.Notices, Result: rec.Result, Problem: rec.Problem, Detail: rec.Detail,
 		CreatedAt: rec.CreatedAt, StartedAt: rec.StartedAt, EndedAt: rec.EndedAt,

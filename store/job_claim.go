@@ -38,6 +38,9 @@ type ClaimJobRequest struct {
 
 	VolumeID, WriterID string
 	JobID              string
+	// Host and PID name a command's process.
+	Host string
+	PID  int
 }
 
 // JobClaim is a job that the caller owns.
@@ -52,6 +55,16 @@ func (r *ClaimJobRequest) check() error {
 		return invalid("daemon_id", "exactly one of daemon_id, volume_id and job_id must be set, not %d", n)
 	}
 	return checkUUID("claim_id", r.ClaimID)
+}
+
+func (r *ClaimJobRequest) role() string {
+	switch {
+	case r.DaemonID != "":
+		return "agent"
+	case r.VolumeID != "":
+		return "gateway"
+	}
+	return "command"
 }
 
 // ClaimJob makes the caller the owner of a job. It looks at least once, and waits for a job until
@@ -167,6 +180,7 @@ func (s *Store) tryClaim(ctx context.Context, id string, r *ClaimJobRequest) (*J
 	}
 	next.Attempts++
 	next.Claimed, next.Owner, next.WaitsFor, next.Progress = true, r.Owner, "", nil
+	next.OwnerRole, next.OwnerHost, next.OwnerPID = r.role(), r.Host, r.PID
 	claim := schema.JobOwnerRecord{Header: schema.NewHeader(), ClaimID: r.ClaimID, Caller: callerName(ctx), Agent: r.DaemonID != ""}
 	_, ok, err := s.commit(ctx, // each claim rewrites the job, so the job's comparison stands for the claim's
 		[]clientv3.Cmp{j.job.Unchanged()},

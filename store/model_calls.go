@@ -163,6 +163,9 @@ type OpenLogRequest struct {
 	Upgrades bool `json:"upgrades,omitempty"`
 	// ClientLevel says which volumes the caller can maintain. Level 1 knows three copies, and level 2 format 3.
 	ClientLevel int `json:"client_level,omitempty"`
+	// Role says why a recovering writer opens the log. It is no part of the request's identity,
+	// because a repetition leaves it out for a server before 0.10.0.
+	Role string `json:"-"`
 	// TakesJobs has the kinds of jobs that a gateway claims, separated by commas.
 	TakesJobs string `json:"takes_jobs,omitempty"`
 	// Recovering is set by an agent that opens the log to recover it. A client can open the log

@@ -226,6 +226,7 @@ func (s *Store) tryRegisterWriter(ctx context.Context, l *logEntries, w *WriterR
 	rec.EnterGeneration(id.generation)
 	rec.Tenure = rec.Tenure.AfterRestore(rec.Epoch, w.Epoch)
 	rec.Writer = &Writer{WriterID: w.WriterID, Name: r.Name, Host: r.Host, PID: r.PID, Identity: callerName(ctx), Epoch: w.Epoch, Recovering: r.Recovering, Since: time.Now().UTC()}
+	rec.Writer.Role = r.Role
 	rec.Epoch, rec.Nonce, rec.TTLSeconds, rec.ClientKey, rec.TakesJobs = w.Epoch, w.Nonce, int64(r.LeaseTTL/time.Second), r.ClientKey, r.TakesJobs
 	rec.LostGateway, rec.Rewritten = nil, r.Rewrites
 	journalOp, err := s.logJournalOp(ctx, &logEntries{id: l.id, rec: rec}, JournalEntry{

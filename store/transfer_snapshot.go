@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/transfer"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -20,20 +21,17 @@ import (
 // The download of a volume's present disk reads a snapshot of its own. The server that sends it holds a
 // leased key from before the snapshot is taken. Any server deletes such a snapshot once the key is gone.
 
-const (
-	downloadPrefix = "download:"
-	// downloadTTL is how long a snapshot outlasts a server that has died during its download.
-	downloadTTL = time.Minute
-)
+// downloadTTL is how long a snapshot outlasts a server that has died during its download.
+const downloadTTL = time.Minute
 
 // downloadName has a checksum, so that no snapshot that a user has named or imported counts as a download's.
 func downloadName(volumeID, random string) string {
 	sum := sha256.Sum256([]byte(volumeID + random))
-	return downloadPrefix + random + "-" + hex.EncodeToString(sum[:8])
+	return transfer.SnapshotPrefix + random + "-" + hex.EncodeToString(sum[:8])
 }
 
 func isDownloadName(volumeID, name string) bool {
-	rest, ok := strings.CutPrefix(name, downloadPrefix)
+	rest, ok := strings.CutPrefix(name, transfer.SnapshotPrefix)
 	random, _, _ := strings.Cut(rest, "-")
 	return ok && name == downloadName(volumeID, random)
 }

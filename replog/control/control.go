@@ -246,11 +246,11 @@ func describeRecovery(g replog.Grant, r *core.Recovery) string {
 		parts = append(parts, fmt.Sprintf("replica %s on %s %s from LSN %d", x.ID, daemonOf(g, x.ID), what, x.From))
 	}
 	if len(r.Away) > 0 {
-		away := make([]string, len(r.Away))
+		unavailable := make([]string, len(r.Away))
 		for i, id := range r.Away {
-			away[i] = daemonOf(g, id)
+			unavailable[i] = daemonOf(g, id)
 		}
-		parts = append(parts, "unavailable: "+strings.Join(away, ", "))
+		parts = append(parts, "unavailable: "+strings.Join(unavailable, ", "))
 	}
 	return fmt.Sprintf("epoch %d begins at LSN %d: %s", g.Term.Epoch, r.T, strings.Join(parts, "; "))
 }
@@ -322,7 +322,8 @@ func asWriter(ctx context.Context) context.Context {
 	return apiclient.Optional(apiclient.Repeatable(ctx), "copies", "untouched", "activity")
 }
 
-// The contract's limits on a writer's activity. A renewal must not fail because of them, however long the control plane was away.
+// The contract's limits on a writer's activity. A renewal must not fail because of them,
+// however long the control plane was unavailable.
 const (
 	maxCount   = 1 << 40
 	maxSeconds = 1e9

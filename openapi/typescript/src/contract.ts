@@ -2831,6 +2831,15 @@ export interface components {
             created_by?: string;
             /** @description The gateway, agent or command that works on the job, or that was the last to do so. */
             owner?: string;
+            /** @description What `owner` is, `gateway`, `agent` or `command`. Absent if a server before 0.10.0 has changed the job. */
+            owner_role?: string;
+            /** @description The `host` of the owner's claim. */
+            owner_host?: string;
+            /**
+             * Format: int32
+             * @description The `pid` of the owner's claim.
+             */
+            owner_pid?: number;
             /** @description Why a waiting job does not run, as text. */
             waits_for?: string;
             /** @description No agent or gateway can take the waiting job. A command that reaches the volume's store can claim it. */
@@ -2970,6 +2979,13 @@ export interface components {
             claim_id: components["schemas"]["UUID"];
             /** @description The caller, as text for users. */
             owner: string;
+            /** @description Set by a command, so that the next command on its host can tell whether it still runs. */
+            host?: string;
+            /**
+             * Format: int32
+             * @description Set with `host` to the command's process ID.
+             */
+            pid?: number;
             /** @description The kinds of jobs that the caller can do. With `import_cleanup`, an agent also discards the data of an upload whose owner has gone. */
             kinds: string[];
             daemon_id?: components["schemas"]["ID"];
@@ -3645,6 +3661,8 @@ export interface components {
             epoch: components["schemas"]["Epoch"];
             /** @description The writer is an agent that recovers the log. */
             recovering: boolean;
+            /** @description The `role` with which it opened the log; absent without one, and if a server before 0.10.0 has recorded it. */
+            role?: string;
             /** Format: date-time */
             since: string;
             /** @description Name in the certificate or token with which it opened the log; absent without one, and if a server before 0.10.0 has recorded it. */
@@ -4350,7 +4368,7 @@ export interface components {
              * @description For how long the daemon has been down, or its disk has failed; absent while both work.
              */
             away_seconds?: number;
-            /** @description The copy is not rebuilt elsewhere, however long it is away, because its daemon is in maintenance and the other copies work. */
+            /** @description The copy is not rebuilt elsewhere, however long it is unavailable, because its daemon is in maintenance and the other copies work. */
             postponed?: boolean;
             /**
              * Format: int64
@@ -5033,6 +5051,8 @@ export interface components {
             takes_jobs?: string[];
             /** @description Set by an agent that recovers the log without a client; a client's open takes precedence. */
             recovering?: boolean;
+            /** @description Set with `recovering`, to `job` by the owner of a job, which closes the log in a moment, or to `repair` by an agent that repairs copies. */
+            role?: string;
             /**
              * Format: int64
              * @description The lowest acceptable epoch. After etcd was rolled back, send the highest epoch found on a replica plus one. The

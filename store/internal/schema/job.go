@@ -36,6 +36,10 @@ type JobRecord struct {
 	Claimed    bool   `json:"claimed,omitempty"`
 	Owner      string `json:"owner,omitempty"`
 	Cancelling bool   `json:"cancelling,omitempty"`
+	// OwnerRole, OwnerHost and OwnerPID say for programs what Owner says for users. Servers before 0.10.0 drop them.
+	OwnerRole string `json:"owner_role,omitempty"`
+	OwnerHost string `json:"owner_host,omitempty"`
+	OwnerPID  int    `json:"owner_pid,omitempty"`
 	// WaitsFor is why the last owner has given the job back.
 	WaitsFor string          `json:"waits_for,omitempty"`
 	Progress json.RawMessage `json:"progress,omitempty"`

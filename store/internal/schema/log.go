@@ -207,6 +207,7 @@ type Writer struct {
 	Name       string    `json:"name,omitempty"`
 	Host       string    `json:"host,omitempty"`
 	PID        int       `json:"pid,omitempty"`
+	Role       string    `json:"role,omitempty"` // why a recovering writer has the log open
 	Epoch      uint64    `json:"epoch"`
 	Recovering bool      `json:"recovering,omitempty"`
 	Since      time.Time `json:"since"`

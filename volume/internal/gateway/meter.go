@@ -12,7 +12,8 @@ import (
 	"github.com/gravenio/graven/volume"
 )
 
-// The contract's bounds. A renewal must not fail because of them, however long the control plane was away.
+// The contract's bounds. A renewal must not fail because of them,
+// however long the control plane was unavailable.
 const (
 	maxCounted = 1 << 40
 	maxSeconds = 1e9

@@ -79,7 +79,7 @@ The maintenance ends by itself. Repeat the command to set a new end.`,
 // Maintain puts a daemon into maintenance for a time, and waits until the gateways of published volumes have
 // left it. It notes the gateways that no other agent can run. The time 0 ends the maintenance. It returns the changed daemon in JSON.
 func Maintain(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, daemonID string, d time.Duration) ([]byte, error) {
-	ops := apiclient.DaemonOps(api)
+	ops := apiclient.ManageOps(api)
 	if d == 0 {
 		rsp, err := apicall.Checked(ops.EndMaintenanceWithResponse(ctx, daemonID))
 		if err != nil {

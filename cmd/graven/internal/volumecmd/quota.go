@@ -17,7 +17,7 @@ import (
 	"github.com/gravenio/graven/internal/limits"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/limitops"
+	"github.com/gravenio/graven/openapi/manageops"
 )
 
 // NewQuota returns the command `graven quota`.
@@ -80,7 +80,7 @@ it is. A quota below the present use is accepted: the volumes stay and work.`,
 		if err != nil {
 			return err
 		}
-		q, err := setQuota(cmd.Context(), apiclient.LimitOps(api), kind, name, size, count)
+		q, err := setQuota(cmd.Context(), apiclient.ManageOps(api), kind, name, size, count)
 		if err != nil {
 			return err
 		}
@@ -111,7 +111,7 @@ func parseCount(text string) (int64, bool) {
 
 // setQuota keeps a bound for which it gets nil.
 func setQuota(
-	ctx context.Context, api *limitops.ClientWithResponses, kind openapi.QuotaKind, name string, size, count *int64,
+	ctx context.Context, api *manageops.ClientWithResponses, kind openapi.QuotaKind, name string, size, count *int64,
 ) (q openapi.Quota, _ error) {
 	before, err := apicall.Checked(api.GetQuotaWithResponse(ctx, kind, name))
 	if err == nil {
@@ -163,7 +163,7 @@ func newQuotaLs(a *ui.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rsp, err := apicall.Checked(apiclient.LimitOps(api).ListQuotasWithResponse(cmd.Context()))
+			rsp, err := apicall.Checked(apiclient.ManageOps(api).ListQuotasWithResponse(cmd.Context()))
 			if err != nil {
 				return olderForQuotas(err)
 			}
@@ -213,8 +213,8 @@ func newQuotaRm(a *ui.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		err = ui.Remove(cmd.Context(), func(ctx context.Context) (*limitops.DeleteQuotaResponse, error) {
-			return apiclient.LimitOps(api).DeleteQuotaWithResponse(ctx, kind, name)
+		err = ui.Remove(cmd.Context(), func(ctx context.Context) (*manageops.DeleteQuotaResponse, error) {
+			return apiclient.ManageOps(api).DeleteQuotaWithResponse(ctx, kind, name)
 		})
 		if openapi.IsProblem(err, openapi.ProblemNotFound) {
 			return fault.WithHint(err, "`graven quota ls` lists the quotas")
