@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 )
@@ -35,10 +36,10 @@ type Agent struct {
 	store      *storeDisks // nil for none
 	tends      *tends
 	monitor    *monitor
-	forgets    string        // why the pool is lost when the machine restarts; empty if it is not known to be
-	news       chan struct{} // asks for a heartbeat now
-	writersDue atomic.Bool   // see writersChanged
-	card       usable        // the RDMA card for writers; Run sets it before the agent registers
+	forgets    string      // why the pool is lost when the machine restarts; empty if it is not known to be
+	news       wait.Signal // asks for a heartbeat now
+	writersDue atomic.Bool // see writersChanged
+	card       usable      // the RDMA card for writers; Run sets it before the agent registers
 
 	incarnation atomic.Uint64
 	stopped     atomic.Bool // no more sessions are admitted
@@ -68,7 +69,7 @@ func New(opts Options) (*Agent, error) {
 		return nil, bad("Endpoints", "%v", err)
 	}
 	a := &Agent{
-		opts: opts, api: api, metrics: newMetrics(), news: make(chan struct{}, 1),
+		opts: opts, api: api, metrics: newMetrics(), news: wait.NewSignal(),
 		trust: newTrust(opts.now), watermarks: newWatermarks(opts.now), listening: make(chan struct{}), finished: make(chan struct{}),
 	}
 	a.watch = newObserver(a.metrics.syncs, opts.slow)
@@ -92,7 +93,7 @@ func (a *Agent) init() error {
 	self := a.pool.Identity()
 	a.incarnation.Store(self.Incarnation)
 	a.catalog, a.jobs, a.recoveries = newCatalog(a), newJobs(a), newRecoveries(a)
-	a.wanted = &newReplicas{a: a, wake: make(chan struct{}, 1)}
+	a.wanted = &newReplicas{a: a, wake: wait.NewSignal()}
 	a.scrubs, a.monitor, a.reach = newScrubber(a), newMonitor(a), newReach(a)
 	a.tends = newTends(a)
 	if a.store, err = newStoreDisks(a); err != nil {
@@ -208,5 +209,5 @@ func (a *Agent) poolFailed(err error) {
 		then = "free up space on its file system, and the daemon continues automatically"
 	}
 	a.log.Error("the pool has failed and is read-only; "+then, "err", err)
-	signal(a.news)
+	a.news.Notify()
 }

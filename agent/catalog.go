@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
@@ -95,7 +96,7 @@ func (c *catalog) createInBackground(ctx context.Context, spec pmemlog.Spec) err
 	if !mine {
 		return nil
 	}
-	signal(c.a.news)
+	c.a.news.Notify()
 	return c.create(cr)
 }
 
@@ -106,7 +107,7 @@ func (c *catalog) claim(ctx context.Context, spec pmemlog.Spec) (cr *creation, m
 	if cr := c.creations[spec.Replica]; cr != nil || c.removed[spec.Replica] {
 		return cr, false
 	}
-	cr = &creation{spec: spec, over: make(chan struct{}), wake: make(chan struct{}, 1)}
+	cr = &creation{spec: spec, over: make(chan struct{}), wake: wait.NewSignal()}
 	cr.ctx, cr.stop = context.WithCancel(ctx)
 	c.creations[spec.Replica] = cr
 	return cr, true
@@ -129,7 +130,7 @@ func (c *catalog) create(cr *creation) error {
 	case err == nil:
 		c.a.log.Info("created a replica", "log", cr.spec.Log, "replica", cr.spec.Replica, "capacity_bytes", cr.spec.Capacity,
 			"seconds", time.Since(begun).Seconds(), "free_bytes", c.a.pool.Free().Free)
-		signal(c.a.news)
+		c.a.news.Notify()
 	}
 	return err
 }

@@ -28,7 +28,7 @@ func (a *Agent) writersChanged() {
 	if a.writersDue.CompareAndSwap(false, true) {
 		time.AfterFunc(writersDelay, func() {
 			a.writersDue.Store(false)
-			signal(a.news)
+			a.news.Notify()
 		})
 	}
 }

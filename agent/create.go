@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -33,7 +34,7 @@ type creation struct {
 	over chan struct{} // closed when it has ended
 
 	urgent atomic.Bool
-	wake   chan struct{} // ends a pause
+	wake   wait.Signal // ends a pause
 
 	total, unwritten atomic.Int64 // bytes; total is 0 at first
 }
@@ -41,7 +42,7 @@ type creation struct {
 // hurry ends the pauses, because a writer waits.
 func (c *creation) hurry() {
 	c.urgent.Store(true)
-	signal(c.wake)
+	c.wake.Notify()
 }
 
 // pace limits the creation to rate bytes a second until a writer waits.
@@ -51,7 +52,8 @@ func (c *creation) pace(rate int64) pmemlog.CreatePace {
 		c.unwritten.Store(total - done)
 		c.total.Store(total)
 		if took := time.Since(begun); done > 0 && !c.urgent.Load() {
-			_ = sleep(c.ctx, max(idleTimes*took, createPiece*time.Second/time.Duration(rate)-took), c.wake) // the end of ctx is seen below
+			// The end of ctx is seen below.
+			_ = c.wake.Sleep(c.ctx, max(idleTimes*took, createPiece*time.Second/time.Duration(rate)-took))
 		}
 		begun = time.Now()
 		return createPiece, c.ctx.Err()
@@ -61,7 +63,7 @@ func (c *creation) pace(rate int64) pmemlog.CreatePace {
 // newReplicas creates the replicas of new logs before a writer needs them, one at a time.
 type newReplicas struct {
 	a    *Agent
-	wake chan struct{} // there is something to do
+	wake wait.Signal // there is something to do
 
 	mu     sync.Mutex
 	wanted []pmemlog.Spec // from the last answer to a heartbeat; without Cluster
@@ -84,7 +86,7 @@ func (n *newReplicas) want(replicas []openapi.NewReplica) {
 	defer n.mu.Unlock()
 	n.wanted = wanted
 	if len(wanted) > 0 && n.a.opts.CreateRate > 0 {
-		signal(n.wake)
+		n.wake.Notify()
 	}
 }
 
@@ -109,7 +111,7 @@ func (n *newReplicas) run(ctx context.Context) error {
 			spec.Cluster = n.a.pool.Identity().Cluster
 			if err := n.a.catalog.createInBackground(ctx, spec); err != nil && !errors.Is(err, context.Canceled) {
 				n.a.log.Warn("can't create a new replica in the background; retrying, at the latest when a writer needs it", "log", spec.Log, "replica", spec.Replica, "err", err)
-				_ = sleep(ctx, createPause, nil) // the end of ctx is seen above
+				_ = wait.Sleep(ctx, createPause) // the end of ctx is seen above
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -253,12 +254,12 @@ func TestPowerCutKeepsWhatWasAcknowledged(t *testing.T) {
 type slow struct {
 	pmemlog.Medium
 	gate sync.RWMutex
-	hang chan struct{} // one token for each sync that has begun to hang
+	hang wait.Signal // one token for each sync that has begun to hang
 }
 
 func (s *slow) Sync() error {
 	if !s.gate.TryRLock() {
-		signal(s.hang)
+		s.hang.Notify()
 		s.gate.RLock()
 	}
 	defer s.gate.RUnlock()
@@ -274,7 +275,7 @@ func TestRenewalsGoOnWhileTheMediumHangs(t *testing.T) {
 	o.LeaseTTL = shortTTL // six renewals outlast it
 	var medium *slow
 	o.wrap = func(m pmemlog.Medium) pmemlog.Medium {
-		medium = &slow{Medium: m, hang: make(chan struct{}, 1)}
+		medium = &slow{Medium: m, hang: wait.NewSignal()}
 		return medium
 	}
 	a := start(t, o)

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -51,9 +52,9 @@ func TestNewsIsCollected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for replicas, want := range map[int]time.Duration{0: 0, 1000: time.Second, 4096: 3 * time.Second} {
 			var r reportedInventory
-			news, now := make(chan struct{}, 1), time.Now()
+			news, now := wait.NewSignal(), time.Now()
 			r.taken(inventory{replicas: make([]openapi.ReplicaSummary, replicas)}, now)
-			signal(news)
+			news.Notify()
 			if err := sleepAtLeast(context.Background(), r.newsWait(now), 3*time.Second, news); err != nil || time.Since(now) != want {
 				t.Errorf("%d replicas: the next heartbeat is sent after %v; %v", replicas, time.Since(now), err)
 			}

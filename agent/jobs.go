@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -21,7 +22,7 @@ const bindingWait = 2 * time.Second
 // that the lease never waits for I/O.
 type jobs struct {
 	a    *Agent
-	wake chan struct{} // there is something to do
+	wake wait.Signal // there is something to do
 
 	bound     chan struct{} // closed once a registration has been stored, or could not be
 	boundOnce sync.Once
@@ -34,15 +35,7 @@ type jobs struct {
 }
 
 func newJobs(a *Agent) *jobs {
-	return &jobs{a: a, wake: make(chan struct{}, 1), bound: make(chan struct{})}
-}
-
-// signal fills a channel that holds one token at most.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	return &jobs{a: a, wake: wait.NewSignal(), bound: make(chan struct{})}
 }
 
 // registered queues the jobs that follow from a registration.
@@ -72,7 +65,7 @@ func (c *jobs) registered(cluster format.ID, reg *openapi.Registration) {
 		c.a.log.Error("the control plane expects a replica that is not in the pool", "replica", id)
 	}
 	c.a.catalog.setQuarantine(quarantine)
-	signal(c.wake)
+	c.wake.Notify()
 }
 
 // keep queues the storing of the grant keys and of the revision watermark.
@@ -83,7 +76,7 @@ func (c *jobs) keep(keys, mark bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.keys, c.mark = c.keys || keys, c.mark || mark
-	signal(c.wake)
+	c.wake.Notify()
 }
 
 // run does the queued jobs until ctx ends. It returns an error if the pool belongs to
@@ -165,6 +158,6 @@ func (c *jobs) writeKeys() {
 	}
 	if uint64(c.a.trust.keptVersion()) != version {
 		c.a.trust.isKept(version)
-		signal(c.a.news)
+		c.a.news.Notify()
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/internal/atomicfile"
+	"github.com/gravenio/graven/internal/files/atomicfile"
 )
 
 const (

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 )
@@ -57,7 +58,7 @@ func (l *lease) run(ctx context.Context) error {
 		if err == nil {
 			l.a.metrics.lease.Store(true)
 			for _, d := range l.a.store.each() {
-				signal(d.news)
+				d.news.Notify()
 			}
 			err = l.renew(ctx)
 			l.a.metrics.lease.Store(false)
@@ -100,7 +101,7 @@ func (l *lease) register(ctx context.Context) error {
 			return refusal
 		}
 		l.away("register", err)
-		if err := sleep(ctx, l.pause.NextBackOff(), nil); err != nil {
+		if err := wait.Sleep(ctx, l.pause.NextBackOff()); err != nil {
 			return err
 		}
 	}
@@ -321,28 +322,14 @@ func (l *lease) away(op string, err error) {
 	l.a.log.Warn(what+"; replicas are still served, and the agent retries", "op", op, "err", err)
 }
 
-// sleep waits for d or for news, which may be nil. The error is the context's.
-func sleep(ctx context.Context, d time.Duration, news <-chan struct{}) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-news:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
 // sleepAtLeast is sleep, but news does not end it before least.
-func sleepAtLeast(ctx context.Context, least, d time.Duration, news <-chan struct{}) error {
+func sleepAtLeast(ctx context.Context, least, d time.Duration, news wait.Signal) error {
 	if least <= 0 { // expired timers in a synctest bubble can crash Go's race detector
-		return sleep(ctx, d, news)
+		return news.Sleep(ctx, d)
 	}
 	end := time.Now().Add(d)
-	if err := sleep(ctx, min(least, d), nil); err != nil {
+	if err := wait.Sleep(ctx, min(least, d)); err != nil {
 		return err
 	}
-	return sleep(ctx, time.Until(end), news)
+	return news.Sleep(ctx, time.Until(end))
 }

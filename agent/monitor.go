@@ -108,7 +108,7 @@ func (v *monitor) tell(ctx context.Context) error {
 			v.a.log.Info("the daemon is no longer degraded")
 		case openapi.HealthReadOnly: // logged when it happened
 		}
-		signal(v.a.news)
+		v.a.news.Notify()
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/net/netutil"
 
-	"github.com/gravenio/graven/internal/httplog"
+	"github.com/gravenio/graven/internal/network/httplog"
 
 	"github.com/gravenio/graven/openapi"
 )

@@ -20,6 +20,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -306,15 +307,13 @@ func (o Options) withDefaults() Options {
 
 var (
 	idPattern   = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
-	labelKey    = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/-]{0,62}$`)
-	labelValue  = regexp.MustCompile(`^[A-Za-z0-9._-]{0,63}$`)
 	hostPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9.:%_-]{0,254}$|^::[A-Za-z0-9.:%_-]{0,253}$`)
 )
 
 // withHost returns the labels with the machine's host name as host.
-func withHost(labels map[string]string) map[string]string {
+func withHost(given map[string]string) map[string]string {
 	name, _ := os.Hostname() // without one, the daemon is its own host
-	out := maps.Clone(labels)
+	out := maps.Clone(given)
 	if out == nil {
 		out = map[string]string{}
 	}
@@ -330,7 +329,7 @@ func hostLabel(name string) string {
 		return ""
 	}
 	name = strings.Map(func(r rune) rune {
-		if labelValue.MatchString(string(r)) {
+		if labels.IsValue(string(r)) {
 			return r
 		}
 		return '-'
@@ -430,8 +429,8 @@ func (o *Options) validateLabels() error {
 		return bad("Labels", "are %d, at most %d", len(o.Labels), maxLabels)
 	}
 	for k, v := range o.Labels {
-		if !labelKey.MatchString(k) || !labelValue.MatchString(v) {
-			return bad("Labels", "%q=%q: key and value must be up to 63 letters, digits, '.', '_' or '-' (in a key also '/'), a key begins with a letter or digit", k, v)
+		if !labels.IsKey(k) || !labels.IsValue(v) {
+			return bad("Labels", "%q=%q: %s", k, v, labels.Rule)
 		}
 	}
 	return nil

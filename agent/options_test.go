@@ -12,6 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/gravenio/graven/pmemlog"
+
+	"github.com/gravenio/graven/internal/labels"
 )
 
 func castagnoli(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
@@ -133,7 +135,7 @@ func TestHostIsTheMachineUnlessNamed(t *testing.T) {
 	if o := (Options{Labels: map[string]string{"host": "h1"}}).withDefaults(); o.Labels["host"] != "h1" {
 		t.Errorf("h1 became %v", o.Labels)
 	}
-	if got := hostLabel("höst.example"); got != "h-st.example" || !labelValue.MatchString(got) {
+	if got := hostLabel("höst.example"); got != "h-st.example" || !labels.IsValue(got) {
 		t.Errorf("got %q", got)
 	}
 }

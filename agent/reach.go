@@ -12,6 +12,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
@@ -33,7 +34,7 @@ const (
 type reach struct {
 	a     *Agent
 	tried chan struct{}                // closed after the first attempt
-	wake  chan struct{}                // somebody has connected: no more attempts are needed
+	wake  wait.Signal                  // somebody has connected: no more attempts are needed
 	dials chan []openapi.UntriedDaemon // for tryOthers; capacity 1
 
 	mu    sync.Mutex
@@ -42,7 +43,7 @@ type reach struct {
 }
 
 func newReach(a *Agent) *reach {
-	return &reach{a: a, tried: make(chan struct{}), wake: make(chan struct{}, 1), dials: make(chan []openapi.UntriedDaemon, 1)}
+	return &reach{a: a, tried: make(chan struct{}), wake: wait.NewSignal(), dials: make(chan []openapi.UntriedDaemon, 1)}
 }
 
 // run retries until the daemon has received a Hello.
@@ -52,7 +53,7 @@ func (r *reach) run(ctx context.Context) error {
 	}
 	close(r.tried)
 	pause := &backoff.ExponentialBackOff{InitialInterval: reachFirst, RandomizationFactor: 0.3, Multiplier: 2, MaxInterval: reachSlowest}
-	for r.failure() != nil && sleep(ctx, pause.NextBackOff(), r.wake) == nil {
+	for r.failure() != nil && r.wake.Sleep(ctx, pause.NextBackOff()) == nil {
 		r.look(ctx)
 	}
 	return nil
@@ -73,7 +74,7 @@ func (r *reach) look(ctx context.Context) {
 		r.a.log.Error("the advertised address can't be dialled; no replicas are placed here until it can (see --advertise)", "addr", r.address(), "err", err)
 	case err == nil && was != nil:
 		r.a.log.Info("the advertised address can be dialled again", "addr", r.address())
-		signal(r.a.news)
+		r.a.news.Notify()
 	}
 }
 
@@ -160,7 +161,7 @@ func (r *reach) served() {
 	r.heard = true
 	r.mu.Unlock()
 	if first {
-		signal(r.wake)
+		r.wake.Notify()
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -287,13 +288,13 @@ func TestAgentLeavesInRecovery(t *testing.T) {
 					f.agents[id].end()
 				}
 			}
-			asked, closed := make(chan struct{}, 1), make(chan struct{}, 1)
+			asked, closed := wait.NewSignal(), wait.NewSignal()
 			f.gate.onRequest(func(r *http.Request, _ []byte) {
 				switch {
 				case strings.HasSuffix(r.URL.Path, "/replicas"):
-					signal(asked)
+					asked.Notify()
 				case strings.HasSuffix(r.URL.Path, "/close"):
-					signal(closed)
+					closed.Notify()
 				}
 			})
 			f.gate.onlyWithout("/replicas")

@@ -9,6 +9,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/pmemlog/format"
 )
 
@@ -26,7 +27,7 @@ const (
 type recoveries struct {
 	a    *Agent
 	api  *apiclient.Client
-	wake chan struct{} // the queue is not empty
+	wake wait.Signal // the queue is not empty
 
 	mu       sync.Mutex
 	running  format.ID // the log; zero for none
@@ -41,7 +42,7 @@ type retry struct {
 }
 
 func newRecoveries(a *Agent) *recoveries {
-	return &recoveries{a: a, api: a.api.Apart(), wake: make(chan struct{}, 1), backoffs: map[format.ID]*retry{}}
+	return &recoveries{a: a, api: a.api.Apart(), wake: wait.NewSignal(), backoffs: map[format.ID]*retry{}}
 }
 
 // asked replaces the queue by the recoveries that the control plane requests now. It never
@@ -64,7 +65,7 @@ func (q *recoveries) asked(now []task) {
 		q.waiting = append(q.waiting, s)
 	}
 	if len(q.waiting) > 0 {
-		signal(q.wake)
+		q.wake.Notify()
 	}
 }
 

@@ -29,7 +29,7 @@ func (c *jobs) add(r removal) {
 		return // the control plane requests it again
 	}
 	c.removals = append(c.removals, r)
-	signal(c.wake)
+	c.wake.Notify()
 }
 
 // removeNext does one removal, and reports whether there was one.
@@ -57,7 +57,7 @@ func (c *jobs) removeNext() bool {
 			OperatorID: r.task, Kind: openapi.OperatorRemoveReplica, ReplicaID: r.replica.String(),
 		}, err)
 	} else if err == nil {
-		signal(c.a.news) // the control plane then creates the task for it
+		c.a.news.Notify() // the control plane then creates the task for it
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"net"
 	"strconv"
-	"strings"
 
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -17,11 +17,6 @@ const maxReason = 256
 // maxDamaged limits how many damaged replicas are reported with details; the others are
 // reported as suspect only.
 const maxDamaged = 32
-
-// clip shortens a text to maxReason.
-func clip(text string) string {
-	return strings.ToValidUTF8(text[:min(len(text), maxReason)], "")
-}
 
 // The functions of this file build registrations and heartbeats. None of them waits for
 // I/O: the pool and its replicas answer from memory.
@@ -78,9 +73,9 @@ func (a *Agent) health() openapi.Health {
 	case pmemlog.Full(failure):
 		return openapi.Health{State: openapi.HealthReadOnly, Reason: "the file system of the pool is full and can't even overwrite existing data: free up space there, and the daemon continues automatically"}
 	case failure != nil:
-		return openapi.Health{State: openapi.HealthReadOnly, Reason: clip(failure.Error())}
+		return openapi.Health{State: openapi.HealthReadOnly, Reason: words.Clip(failure.Error(), maxReason)}
 	case away != nil:
-		return openapi.Health{State: openapi.HealthUnreachable, Reason: clip(away.Error())}
+		return openapi.Health{State: openapi.HealthUnreachable, Reason: words.Clip(away.Error(), maxReason)}
 	case a.watch.sluggish():
 		return openapi.Health{State: openapi.HealthDegraded, Reason: "a read, write or sync of the medium takes longer than " + a.watch.slow.String()}
 	case a.monitor.short.Load() != nil:
@@ -97,7 +92,7 @@ func (a *Agent) replicas() []openapi.ReplicaSummary {
 	damaged := func(s *openapi.ReplicaSummary, lsn uint64, err error) {
 		s.Suspect = true
 		if told++; told <= maxDamaged {
-			s.DamageLSN, s.Damage = openapi.LSN(lsn), clip(err.Error())
+			s.DamageLSN, s.Damage = openapi.LSN(lsn), words.Clip(err.Error(), maxReason)
 		}
 	}
 	for _, l := range listed {

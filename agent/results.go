@@ -31,7 +31,7 @@ func (a *Agent) result(op *openapi.Operator, err error) {
 	}
 	a.results.add(&r)
 	if r.Ok {
-		signal(a.news)
+		a.news.Notify()
 	}
 }
 

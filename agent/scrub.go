@@ -208,7 +208,7 @@ func (s *scrubber) came(err error) bool {
 // repaired, so its sessions go on. If a fence has already cut the damaged tail off, the
 // repair is in progress.
 func (s *scrubber) repair(r *pmemlog.Replica, d *pmemlog.Damage) {
-	signal(s.a.news)
+	s.a.news.Notify()
 	if now := r.Info(); now.Failure != nil || now.Damage == nil || now.Tail <= d.LSN {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/pmemlog"
 )
 
@@ -40,7 +41,7 @@ func Serve(ctx context.Context, o Options) error {
 			log.Info("the pool's file system has free space again; reopening the pool", "daemon", o.ID)
 		case again && (pmemlog.Full(err) || errors.Is(err, pmemlog.ErrLocked)):
 			log.Warn("can't reopen the pool yet; retrying", "daemon", o.ID, "err", err)
-			if sleep(ctx, reopenPause, nil) != nil {
+			if wait.Sleep(ctx, reopenPause) != nil {
 				return nil //nolint:nilerr // stopped as requested
 			}
 		default:

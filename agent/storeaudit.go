@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -20,8 +21,8 @@ const doubtEvery = 10 * time.Second
 type audits struct {
 	log    *slog.Logger
 	disk   func() *copies.Disk // nil while it is not open
-	news   chan struct{}       // there is something to report
-	wake   chan struct{}       // the queue is not empty
+	news   wait.Signal         // there is something to report
+	wake   wait.Signal         // the queue is not empty
 	doubts *rate.Limiter
 
 	mu      sync.Mutex
@@ -30,8 +31,8 @@ type audits struct {
 	due     map[string]bool // copies of which a report has said that their audit is due
 }
 
-func newAudits(log *slog.Logger, disk func() *copies.Disk, news chan struct{}) *audits {
-	return &audits{log: log, disk: disk, news: news, wake: make(chan struct{}, 1), doubts: rate.NewLimiter(rate.Every(doubtEvery), 3)}
+func newAudits(log *slog.Logger, disk func() *copies.Disk, news wait.Signal) *audits {
+	return &audits{log: log, disk: disk, news: news, wake: wait.NewSignal(), doubts: rate.NewLimiter(rate.Every(doubtEvery), 3)}
 }
 
 // heard takes the round from the answer to a heartbeat. A new one means that an operator waits for audits.
@@ -40,7 +41,7 @@ func (q *audits) heard(round int64) {
 	defer q.mu.Unlock()
 	if round != 0 && round != q.round {
 		q.round = round
-		signal(q.news)
+		q.news.Notify()
 	}
 }
 
@@ -58,7 +59,7 @@ func (q *audits) look(all []copies.Copy) {
 		return
 	}
 	if q.due = due; more {
-		signal(q.news)
+		q.news.Notify()
 	}
 }
 
@@ -67,7 +68,7 @@ func (q *audits) asked(some []openapi.CopyAudit) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.waiting = some; len(some) > 0 {
-		signal(q.wake)
+		q.wake.Notify()
 	}
 }
 
@@ -119,7 +120,7 @@ func (q *audits) report(before map[string]copies.Copy, now []copies.Copy) {
 			q.log.Error("a copy lacks objects that its volume needs", "copy", c.ID, "volume", c.Volume, "objects", c.Missing)
 		}
 		if c.Missing != was.Missing || c.Missing == 0 && c.Bytes != was.Bytes && c.Audited != was.Audited || was.Audited < round && c.Audited >= round {
-			signal(q.news)
+			q.news.Notify()
 		}
 	}
 }

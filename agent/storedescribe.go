@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -16,14 +17,14 @@ import (
 type descriptions struct {
 	log     *slog.Logger
 	disk    func() *copies.Disk
-	news    chan struct{}                  // there is something to report
+	news    wait.Signal                    // there is something to report
 	waiting chan []openapi.CopyDescription // capacity 1
 	warn    rate.Sometimes
 
 	lacking map[string]bool // copies without a description at the last look
 }
 
-func newDescriptions(log *slog.Logger, disk func() *copies.Disk, news chan struct{}) *descriptions {
+func newDescriptions(log *slog.Logger, disk func() *copies.Disk, news wait.Signal) *descriptions {
 	return &descriptions{log: log, disk: disk, news: news, waiting: make(chan []openapi.CopyDescription, 1), warn: rate.Sometimes{Interval: time.Hour}}
 }
 
@@ -45,7 +46,7 @@ func (d *descriptions) look(all []copies.Copy) {
 	for i := range all {
 		if c := &all[i]; c.Described == 0 && !c.Removing {
 			if d.lacking[c.ID] = true; !before[c.ID] {
-				signal(d.news)
+				d.news.Notify()
 			}
 		}
 	}

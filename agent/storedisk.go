@@ -13,7 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gravenio/graven/internal/atomicfile"
+	"github.com/gravenio/graven/internal/files/atomicfile"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -33,8 +34,8 @@ type storeDisk struct {
 	group      *storeDisks
 	neighbours atomic.Pointer[neighbours]   // nil before the disk is opened
 	serving    atomic.Pointer[http.Handler] // nil while the disk can't be used
-	removes    chan struct{}                // there is something to remove
-	news       chan struct{}                // there is something to report
+	removes    wait.Signal                  // there is something to remove
+	news       wait.Signal                  // there is something to report
 	looked     chan struct{}                // closed after the first attempt to open the disk
 	tests      *diskTests                   // of other daemons' disks
 	audits     *audits
@@ -58,7 +59,7 @@ func newStoreDisk(group *storeDisks, dir string) (*storeDisk, error) {
 	a := group.a
 	d := &storeDisk{
 		a: a, group: group, dir: dir, err: errOpening,
-		removes: make(chan struct{}, 1), news: make(chan struct{}, 1), looked: make(chan struct{}),
+		removes: wait.NewSignal(), news: wait.NewSignal(), looked: make(chan struct{}),
 	}
 	d.tests, d.audits = newDiskTests(a, d.news), newAudits(a.log, d.now, d.news)
 	d.descriptions = newDescriptions(a.log, d.now, d.news)
@@ -97,7 +98,7 @@ func (d *storeDisk) remember(disk copies.Incarnation) {
 		other.mu.Lock()
 		other.status, other.reported = status, reported
 		other.mu.Unlock()
-		signal(other.news)
+		other.news.Notify()
 	}
 	if err := d.group.known.save(); err != nil {
 		d.a.log.Warn("can't store the record of the store disk; an older image of it would not be detected", "err", err)
@@ -126,7 +127,7 @@ func (d *storeDisk) watch(ctx context.Context) {
 	for {
 		d.look(ctx)
 		first()
-		if sleep(ctx, 2*d.a.opts.slow, nil) != nil {
+		if wait.Sleep(ctx, 2*d.a.opts.slow) != nil {
 			break
 		}
 	}
@@ -194,7 +195,7 @@ func (d *storeDisk) found(s *copies.Status, err error) {
 	default:
 		return
 	}
-	signal(d.news)
+	d.news.Notify()
 }
 
 // tellSpeed logs and reports that the disk has become slow, or with 0 that it no longer is.
@@ -204,7 +205,7 @@ func (d *storeDisk) tellSpeed(rate uint64) {
 	} else {
 		d.a.log.Info("the store disk is no longer slow", "dir", d.dir)
 	}
-	signal(d.news)
+	d.news.Notify()
 }
 
 // open opens the disk and starts to serve and to scrub it.
@@ -240,10 +241,10 @@ func (d *storeDisk) open(ctx context.Context) (*copies.Disk, error) {
 	d.status = s
 	d.disk, d.stop = disk, func() { cancel(); <-done }
 	d.mu.Unlock()
-	disk.OnDescriptionRead(func() { signal(d.news) }) // the answer to a report has the changed descriptions
+	disk.OnDescriptionRead(func() { d.news.Notify() }) // the answer to a report has the changed descriptions
 	h := copies.GuardedWith(disk, d.a.storeTrust, d.a.checkHolder)
 	d.serving.Store(&h)
-	signal(d.removes) // those that were cut off
+	d.removes.Notify() // those that were cut off
 	return disk, nil
 }
 

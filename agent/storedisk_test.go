@@ -262,7 +262,7 @@ func TestOldServerKnowsNoStores(t *testing.T) {
 	desk.mu.Lock()
 	desk.old = false
 	desk.mu.Unlock()
-	signal(a.store.all[0].news)
+	a.store.all[0].news.Notify()
 	desk.until(t, "a disk", works)
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/volume/copies"
@@ -40,7 +41,7 @@ func (a *Agent) logPart(ctx context.Context, part copies.LogPart) (read func(p [
 		if now.Sub(moved) > lagStill || now.Sub(begun) > lagMost {
 			return nil, fmt.Errorf("the replica of log %s ends at LSN %d, before %d", part.Log, i.Tail, part.End)
 		}
-		if err := sleep(ctx, lagEvery, nil); err != nil {
+		if err := wait.Sleep(ctx, lagEvery); err != nil {
 			return nil, err
 		}
 	}

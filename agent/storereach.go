@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -22,7 +24,7 @@ const certainAfter = 2
 type diskTests struct {
 	a    *Agent
 	asks chan []openapi.StoreAddress // capacity 1
-	news chan struct{}               // the result has changed
+	news wait.Signal                 // the result has changed
 
 	mu     sync.Mutex
 	failed map[openapi.StoreAddress]diskFailure
@@ -33,7 +35,7 @@ type diskFailure struct {
 	first string // why; later texts may differ, and each change of a report is recorded
 }
 
-func newDiskTests(a *Agent, news chan struct{}) *diskTests {
+func newDiskTests(a *Agent, news wait.Signal) *diskTests {
 	return &diskTests{a: a, asks: make(chan []openapi.StoreAddress, 1), news: news}
 }
 
@@ -61,7 +63,7 @@ func (d *diskTests) test(ctx context.Context, disks []openapi.StoreAddress) {
 	failed := map[openapi.StoreAddress]diskFailure{}
 	for _, at := range disks {
 		if err := d.dial(ctx, at); err != nil {
-			failed[at] = diskFailure{1, cut(err.Error(), maxDiskError)}
+			failed[at] = diskFailure{1, words.Clip(err.Error(), maxDiskError)}
 		}
 	}
 	if ctx.Err() != nil {
@@ -77,7 +79,7 @@ func (d *diskTests) test(ctx context.Context, disks []openapi.StoreAddress) {
 	d.failed = failed
 	d.mu.Unlock()
 	if !slices.Equal(before, d.unreachable()) {
-		signal(d.news)
+		d.news.Notify()
 	}
 }
 

@@ -15,7 +15,7 @@ func (d *storeDisk) unneed(ids []string) {
 		d.unneeded[id] = true
 	}
 	if len(ids) > 0 {
-		signal(d.removes)
+		d.removes.Notify()
 	}
 }
 
@@ -57,5 +57,5 @@ func (d *storeDisk) removeCopy(ctx context.Context, disk *copies.Disk, c *copies
 		}
 	}
 	log.Info("removed a copy of a volume that is no longer needed")
-	signal(d.news)
+	d.news.Notify()
 }

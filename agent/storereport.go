@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -97,7 +97,7 @@ func (d *storeDisk) state() openapi.ReportStoreRequest {
 	d.toldFree = s.Free
 	d.mu.Unlock()
 	out := openapi.ReportStoreRequest{
-		Incarnation: int64(d.a.Incarnation()), Address: d.group.address, Dir: cut(d.dir, maxStoreDir), Place: cut(s.Place.Text, maxPlace), Volatile: s.Volatile(),
+		Incarnation: int64(d.a.Incarnation()), Address: d.group.address, Dir: words.Clip(d.dir, maxStoreDir), Place: words.Clip(s.Place.Text, maxPlace), Volatile: s.Volatile(),
 		Untested: d.a.opts.AdvertiseUntried, ClientLevel: release.ClientLevel, Audits: true, Describes: true, SlowBytesPerSecond: int64(s.SlowRate), FewInodes: s.FewInodes, Weight: d.a.opts.StoreWeight,
 		DiskID: cmp.Or(s.Disk, noDisk(d.a.id)), SizeBytes: int64(s.Size), UsedBytes: int64(s.Used), FreeBytes: steady(int64(s.Free)),
 	}
@@ -105,7 +105,7 @@ func (d *storeDisk) state() openapi.ReportStoreRequest {
 		out.DiskID = noDisk(d.a.id + ":" + d.dir)
 	}
 	if err != nil {
-		out.Error = cut(err.Error(), maxDiskError)
+		out.Error = words.Clip(err.Error(), maxDiskError)
 	}
 	out.Copies, out.Unreachable = d.copies(disk), d.tests.unreachable()
 	return out
@@ -152,9 +152,4 @@ func (d *storeDisk) failure() error {
 		return fmt.Errorf("the disk at %s has not answered for more than %v; see whether the kernel reports errors of the disk", d.dir, limit)
 	}
 	return d.err
-}
-
-// cut shortens a text to at most so many bytes.
-func cut(text string, most int) string {
-	return strings.ToValidUTF8(text[:min(len(text), most)], "")
 }

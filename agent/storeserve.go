@@ -11,7 +11,7 @@ import (
 	"golang.org/x/net/netutil"
 
 	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/internal/httplog"
+	"github.com/gravenio/graven/internal/network/httplog"
 	"github.com/gravenio/graven/rdmaio/tcp"
 )
 

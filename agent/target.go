@@ -97,7 +97,7 @@ func (t *target) Fence() (format.Report, error) {
 // sends a heartbeat, which reports the damage.
 func (t *target) wire(err error) error {
 	if errors.Is(err, pmemlog.ErrUnwritable) {
-		signal(t.a.news)
+		t.a.news.Notify()
 	}
 	return wireError(err)
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // maxTended is how many volumes the queue has. The control plane asks for others again.
@@ -16,7 +18,7 @@ const maxTended = 64
 // tends has Options.Tend called for volumes that no gateway serves, one at a time.
 type tends struct {
 	a    *Agent
-	wake chan struct{} // the queue is not empty
+	wake wait.Signal // the queue is not empty
 
 	mu       sync.Mutex
 	waiting  []string
@@ -25,7 +27,7 @@ type tends struct {
 }
 
 func newTends(a *Agent) *tends {
-	return &tends{a: a, wake: make(chan struct{}, 1), backoffs: map[string]*retry{}}
+	return &tends{a: a, wake: wait.NewSignal(), backoffs: map[string]*retry{}}
 }
 
 // asked replaces the queue by the volumes for which the control plane asks now. It never waits.
@@ -50,7 +52,7 @@ func (q *tends) asked(volumes []string) {
 		}
 	}
 	if len(q.waiting) > 0 {
-		signal(q.wake)
+		q.wake.Notify()
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -48,7 +49,7 @@ func (t thinner) run(ctx context.Context) error {
 	if t.a.pool.Identity().ThinSize == 0 {
 		return nil
 	}
-	for sleep(ctx, t.a.opts.grace/4, nil) == nil {
+	for wait.Sleep(ctx, t.a.opts.grace/4) == nil {
 		for _, r := range t.idle(t.a.opts.grace) {
 			if !t.shrink(ctx, r) {
 				break

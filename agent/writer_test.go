@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
@@ -59,14 +60,14 @@ type writer struct {
 	mu      sync.Mutex
 	durable uint64
 	ended   error
-	changed chan struct{} // one token: durable or ended has changed
+	changed wait.Signal // one token: durable or ended has changed
 	onFlush func(durable uint64)
 }
 
 // write opens a replica as a log's writer does: fence, load, seal in.
 func write(t *testing.T, addr net.Addr, h rdmaio.Hello, onFlush func(uint64)) *writer {
 	t.Helper()
-	w := &writer{t: t, hello: h, ring: make(format.Ring, h.Capacity), changed: make(chan struct{}, 1), onFlush: onFlush}
+	w := &writer{t: t, hello: h, ring: make(format.Ring, h.Capacity), changed: wait.NewSignal(), onFlush: onFlush}
 	conn, _, err := dial(addr, h, rdmaio.Events{Flushed: w.flushed, Ended: w.end})
 	if err != nil {
 		t.Fatal(err)
@@ -123,14 +124,14 @@ func (w *writer) flushed(durable uint64) {
 	w.mu.Lock()
 	w.durable = durable
 	w.mu.Unlock()
-	signal(w.changed)
+	w.changed.Notify()
 }
 
 func (w *writer) end(err error) {
 	w.mu.Lock()
 	w.ended = err
 	w.mu.Unlock()
-	signal(w.changed)
+	w.changed.Notify()
 }
 
 // append posts a record and returns the LSN behind it.

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 const (
@@ -30,12 +32,10 @@ func (c *Client) Do(r *http.Request) (*http.Response, error) {
 	var waited, busy time.Duration
 	for repeats := 0; ; repeats++ {
 		if d := c.holds.left(name); d > 0 && hasTime(ctx, d) {
-			select {
-			case <-time.After(d):
-				waited += d
-			case <-ctx.Done():
+			if wait.Sleep(ctx, d) != nil {
 				return nil, fmt.Errorf("wait as the API server has asked: %w", context.Cause(ctx))
 			}
+			waited += d
 		}
 		begun := time.Now()
 		rsp, err := c.failOver(r)

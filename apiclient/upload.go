@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -96,9 +97,7 @@ func (v *Volumes) watchImport(ctx context.Context, volume string) (stop func()) 
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		for {
-			select {
-			case <-time.After(time.Second):
-			case <-ctx.Done():
+			if wait.Sleep(ctx, time.Second) != nil {
 				return
 			}
 			rsp, err := v.jobs.api.ListJobsWithResponse(ctx, &openapi.ListJobsParams{Volume: volume, Unfinished: true})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -159,10 +160,8 @@ func (v *Volumes) start(ctx context.Context, r openapi.JobRequest) (*openapi.Job
 		if !openapi.IsProblem(err, openapi.ProblemPreconditionFailed) || lost() || attempt == etagAttempts {
 			return job, err
 		}
-		select {
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		case <-time.After(time.Duration(attempt) * etagPause):
+		if err := wait.Sleep(ctx, time.Duration(attempt)*etagPause); err != nil {
+			return nil, err
 		}
 	}
 }

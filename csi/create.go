@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -70,7 +71,7 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 	made := c.describe(v)
 	made.ContentSource = r.GetVolumeContentSource()
 	if text := strings.Join(warnings, "; "); text != "" {
-		made.VolumeContext = map[string]string{warningsKey: strings.ToValidUTF8(text[:min(len(text), maxWarnings)], "")}
+		made.VolumeContext = map[string]string{warningsKey: words.Clip(text, maxWarnings)}
 	}
 	return &spec.CreateVolumeResponse{Volume: made}, nil
 }

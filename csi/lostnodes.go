@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -59,9 +60,7 @@ func (l *LostNodes) Run(ctx context.Context) {
 		if err := l.Look(ctx, time.Now()); err != nil && ctx.Err() == nil {
 			l.Logger.Warn("lost nodes can't be marked", "err", err)
 		}
-		select {
-		case <-time.After(lookEvery):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, lookEvery) != nil {
 			return
 		}
 	}

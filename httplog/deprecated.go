@@ -7,7 +7,7 @@ import (
 	"log" //nolint:depguard // The released signature has this type.
 	"log/slog"
 
-	"github.com/gravenio/graven/internal/httplog"
+	"github.com/gravenio/graven/internal/network/httplog"
 )
 
 // New calls [httplog.New].

@@ -11,7 +11,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/internal/files/textfile"
 )
 
 // maxPEM is the maximum size of each file, in bytes.

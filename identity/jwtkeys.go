@@ -13,7 +13,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/internal/files/textfile"
 )
 
 const minRSABits = 2048

@@ -8,8 +8,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/gravenio/graven/internal/atomicfile"
-	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/internal/files/atomicfile"
+	"github.com/gravenio/graven/internal/files/textfile"
 )
 
 // AddToken appends an entry to a token file. If the file does not exist, it is created with

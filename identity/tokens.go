@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/internal/files/textfile"
 )
 
 // TokenPrefix is the prefix of every token that NewToken creates. It makes leaked tokens

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gravenio/graven/internal/demand"
+	"github.com/gravenio/graven/internal/wait"
 )
 
 const (
@@ -32,7 +32,7 @@ type Timer interface {
 // may be called from any goroutine.
 type HintTimer struct {
 	replica hinted
-	timer   demand.Timer
+	timer   wait.DemandTimer
 	failed  func(error)
 
 	flushes atomic.Uint64 // flushes that have made more of the log persistent
@@ -60,9 +60,9 @@ func NewHintTimer(r *Replica, clock func(do func()) Timer, failed func(error)) *
 
 func newHintTimer(r hinted, clock func(do func()) Timer, failed func(error)) *HintTimer {
 	h := &HintTimer{replica: r, failed: failed}
-	o := demand.Options{Period: hintBeat, Tick: h.tick, Due: h.flushedSince}
+	o := wait.DemandOptions{Period: hintBeat, Tick: h.tick, Due: h.flushedSince}
 	if clock != nil {
-		o.Clock = func(do func()) demand.Clock { return clock(do) }
+		o.Clock = func(do func()) wait.Clock { return clock(do) }
 	}
 	h.timer.Init(o)
 	return h

@@ -12,14 +12,7 @@ import (
 // Need has the sessions' goroutines receive, because something is awaited for which no caller does.
 func (i *Inbox) Need() {
 	if i != nil && i.active.Load() {
-		i.need()
-	}
-}
-
-func (i *Inbox) need() {
-	select {
-	case i.needed <- struct{}{}:
-	default:
+		i.needed.Notify()
 	}
 }
 
@@ -37,7 +30,7 @@ func (i *Inbox) CallersReceive() bool {
 	}
 	i.begin()
 	if i.waiting.Load() > 0 { // that caller may have found that callers don't receive
-		i.need()
+		i.needed.Notify()
 	}
 	return true
 }

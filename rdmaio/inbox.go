@@ -12,6 +12,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // Inbox lets a caller that waits for an answer of one of several sessions receive for all of them.
@@ -34,13 +36,13 @@ type Inbox struct {
 	events [8]unix.EpollEvent
 	step   func(fd uintptr) bool
 
-	active   atomic.Bool   // callers receive
-	waiting  atomic.Int32  // callers that wait while another goroutine receives
-	alone    atomic.Int32  // so many of them in a row were the only one
-	handling atomic.Bool   // what has arrived is being handled; Over is asked afterwards
-	leads    atomic.Bool   // a caller is receiving
-	led      atomic.Bool   // a caller has received since the last look
-	needed   chan struct{} // ends the hand-over
+	active   atomic.Bool  // callers receive
+	waiting  atomic.Int32 // callers that wait while another goroutine receives
+	alone    atomic.Int32 // so many of them in a row were the only one
+	handling atomic.Bool  // what has arrived is being handled; Over is asked afterwards
+	leads    atomic.Bool  // a caller is receiving
+	led      atomic.Bool  // a caller has received since the last look
+	needed   wait.Signal  // ends the hand-over
 
 	mu      sync.Mutex
 	closed  bool
@@ -80,7 +82,7 @@ func NewInbox() (*Inbox, error) {
 	err = unix.SetNonblock(fd, true) // has os.NewFile put it into Go's poller
 	i := &Inbox{
 		epoll: os.NewFile(uintptr(fd), "epoll"), bell: -1, ended: make(chan struct{}),
-		needed: make(chan struct{}, 1), begun: make(chan struct{}, 1), sockets: map[int32]*handed{},
+		needed: wait.NewSignal(), begun: make(chan struct{}, 1), sockets: map[int32]*handed{},
 	}
 	i.step = i.once
 	if err == nil {
@@ -128,7 +130,7 @@ func (i *Inbox) Close() {
 	i.mu.Lock()
 	i.closed = true
 	i.mu.Unlock()
-	i.need()
+	i.needed.Notify()
 	i.begin()
 	<-i.ended
 	i.closeFiles()
@@ -158,7 +160,7 @@ func (i *Inbox) Wait(ctx context.Context, a Awaited, alone bool) bool {
 		return false
 	}
 	if i.active.Load() {
-		i.need()
+		i.needed.Notify()
 	}
 	return false
 }
@@ -198,7 +200,7 @@ func (i *Inbox) lead(ctx context.Context, a Awaited) bool {
 	} else if i.vain >= vainEnough {
 		i.vain = 0
 		i.alone.Store(-vainPause)
-		i.need()
+		i.needed.Notify()
 	}
 	return true
 }
@@ -209,7 +211,7 @@ func (i *Inbox) noLeader() {
 	i.leader = nil
 	if i.watched {
 		i.watched = false
-		i.need()
+		i.needed.Notify()
 	}
 }
 

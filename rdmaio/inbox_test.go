@@ -179,7 +179,7 @@ func TestInboxGoesBack(t *testing.T) {
 		"when no caller comes any more":     func(*Inbox) {},
 		"when something else is awaited":    (*Inbox).Need,
 		"when a second caller waits, too":   func(i *Inbox) { i.Wait(t.Context(), &count{want: 1}, false); i.Left() },
-		"when callers receive only in vain": func(i *Inbox) { i.alone.Store(-vainPause); i.need() },
+		"when callers receive only in vain": func(i *Inbox) { i.alone.Store(-vainPause); i.needed.Notify() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

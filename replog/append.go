@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gravenio/graven/internal/burst"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog/core"
 )
@@ -62,7 +62,7 @@ func (w *Writer) Submit(ctx context.Context, rec format.Record) (*Ticket, error)
 	}
 	size, begun := format.RecordSize(len(rec.Payload)), time.Now()
 	for {
-		t, wait, err := w.trySubmit(rec, size, begun, burst.HasMore(ctx))
+		t, wait, err := w.trySubmit(rec, size, begun, wait.MoreFollows(ctx))
 		if err != nil || t != nil {
 			return t, err
 		}

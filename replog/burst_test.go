@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/gravenio/graven/internal/burst"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 )
@@ -57,7 +57,7 @@ func TestBurstIsOnePost(t *testing.T) {
 			})
 			var tickets []*Ticket
 			for i := range records {
-				ticket, err := w.Submit(burst.More(testContext(t)), format.Record{Payload: payload(i)})
+				ticket, err := w.Submit(wait.ForMore(testContext(t)), format.Record{Payload: payload(i)})
 				if err != nil {
 					t.Fatal(err)
 				}

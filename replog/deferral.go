@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/gravenio/graven/internal/demand"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/replog/core"
 )
 
@@ -16,7 +16,7 @@ const (
 
 // initTicks prepares the timer that gives the core its ticks. It runs only during a deferral.
 func (w *Writer) initTicks() {
-	w.ticks.Init(demand.Options{
+	w.ticks.Init(wait.DemandOptions{
 		Period: core.TickMillis * time.Millisecond, Clock: w.opts.clock,
 		Tick: func() (again bool) {
 			w.event(func(c *core.Core) {

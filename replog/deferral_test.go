@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/demand"
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"
@@ -33,7 +33,7 @@ func afterTrial(t *testing.T, change ...func(*Options)) (*cluster, *Writer, *han
 	t.Helper()
 	c, clock := newCluster(t, setup{proxied: true}), &handClock{}
 	w := c.open(OpenRequest{}, append(change, func(o *Options) {
-		o.catchUp, o.clock = time.Minute, func(do func()) demand.Clock { clock.do = do; return clock }
+		o.catchUp, o.clock = time.Minute, func(do func()) wait.Clock { clock.do = do; return clock }
 	})...)
 	settle(t, w)
 	c.proxies[2].Hold(true)

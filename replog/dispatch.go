@@ -46,7 +46,7 @@ func (w *Writer) dispatch() {
 		case core.MakePresent:
 			w.wantPresent(w.peers[e.Peer.Index].id)
 		case core.Promote:
-			wakeUp(w.promote)
+			w.promote.Notify()
 		case core.Retired:
 			w.retired(w.peers[e.Peer.Index])
 		case core.GaveUp:

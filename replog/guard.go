@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"
 )
@@ -19,12 +20,12 @@ const guardedFor = 50 * time.Millisecond
 type guard struct {
 	last   atomic.Pointer[time.Time] // when the replicas were asked; nil before the first time
 	wanted atomic.Bool               // a caller of Confirm waits
-	wake   chan struct{}             // wakes the goroutine that asks; capacity 1
+	wake   wait.Signal               // wakes the goroutine that asks
 	mu     sync.Mutex
 	asked  chan struct{} // closed and replaced each time the replicas have been asked
 }
 
-func newGuard() *guard { return &guard{wake: make(chan struct{}, 1), asked: make(chan struct{})} }
+func newGuard() *guard { return &guard{wake: wait.NewSignal(), asked: make(chan struct{})} }
 
 // next returns a channel that is closed when the replicas have been asked the next time.
 func (g *guard) next() chan struct{} {
@@ -49,7 +50,7 @@ func (g *guard) age() time.Duration {
 func (g *guard) fresh() bool {
 	age := g.age()
 	if age > guardedFor/2 {
-		wakeUp(g.wake)
+		g.wake.Notify()
 	}
 	return age <= guardedFor
 }
@@ -71,7 +72,7 @@ func (w *Writer) Confirm(ctx context.Context) error {
 			return nil
 		}
 		g.wanted.Store(true)
-		wakeUp(g.wake)
+		g.wake.Notify()
 		select {
 		case <-asked:
 		case <-w.Done():

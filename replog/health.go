@@ -81,7 +81,7 @@ func (w *Writer) askForReplacement(ctx context.Context, g Grant, s *core.Replica
 		return
 	}
 	w.opts.Log.Info("requested a replacement for a failing replica", "log", g.Name, "replica", s.ID, "unwell_for", unwell)
-	wakeUp(w.renewNow)
+	w.renewNow.Notify()
 }
 
 func (w *Writer) abandon(ctx context.Context, g Grant, s *core.ReplicaStatus) {

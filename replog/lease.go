@@ -75,15 +75,7 @@ func (w *Writer) wantPresent(id format.ID) {
 	if !slices.Contains(w.present, id) {
 		w.present = append(w.present, id)
 	}
-	wakeUp(w.record)
-}
-
-// wakeUp puts a token into a channel that holds one at most.
-func wakeUp(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	w.record.Notify()
 }
 
 // recordPresent repeats MakePresent until it succeeds. Only then do the replica's

@@ -26,7 +26,7 @@ func (w *Writer) offerLoss(ctx context.Context) {
 				return
 			}
 			w.event(func(c *core.Core) { c.AcceptLoss(loss) })
-			wakeUp(w.renewNow) // the renewal also has lost replicas replaced
+			w.renewNow.Notify() // the renewal also has lost replicas replaced
 			continue
 		}
 		select {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
-	"github.com/gravenio/graven/internal/demand"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -88,7 +88,7 @@ type Options struct {
 	room func() uint64
 
 	// Tests replace the clock of the ticks, and catchUpTime.
-	clock   func(do func()) demand.Clock
+	clock   func(do func()) wait.Clock
 	catchUp time.Duration
 }
 

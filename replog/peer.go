@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"
@@ -28,13 +29,13 @@ type peer struct {
 	session uint64
 	conn    rdmaio.Session          // nil without one
 	asked   []core.Effect           // for the peer's goroutine, in order
-	wake    chan struct{}           // signals that asked is not empty
+	wake    wait.Signal             // signals that asked is not empty
 	endWith context.CancelCauseFunc // ends the session, and what waits for it
 	used    bool                    // the replica has acknowledged a send in this session
 	route   rdmaio.Route            // of the newest session that has fenced the replica; zero before the first
 	refusal error                   // why reconnecting would fail in the same way; nil once a session worked
 	closing chan struct{}           // closed when a session that was cut no longer reads the mirror
-	redial  chan struct{}           // the address has changed: reconnect without waiting
+	redial  wait.Signal             // the address has changed: reconnect without waiting
 	retire  context.CancelFunc      // called when the replica takes no part any more
 	active  context.Context         // ends then, or with the writer
 
@@ -46,7 +47,7 @@ type peer struct {
 func newPeer(w *Writer, index int, r Replica, session uint64) *peer {
 	p := &peer{
 		w: w, index: index, id: r.ID, address: r.Address, daemon: r.Daemon, session: session,
-		wake: make(chan struct{}, 1), redial: make(chan struct{}, 1),
+		wake: wait.NewSignal(), redial: wait.NewSignal(),
 	}
 	p.sends.posted.L = &w.mu
 	p.log = w.opts.Log.With("log", w.grant.Name, "replica", r.ID, "daemon", r.Daemon)
@@ -219,10 +220,7 @@ func (p *peer) next(ctx context.Context) (core.Effect, error) {
 func (p *peer) ask(e *core.Effect) {
 	if p.conn != nil && e.Peer.Session == p.session {
 		p.asked = append(p.asked, *e)
-		select {
-		case p.wake <- struct{}{}:
-		default:
-		}
+		p.wake.Notify()
 	}
 }
 
@@ -245,10 +243,7 @@ func (p *peer) move(address string) {
 		return
 	}
 	p.address = address
-	select {
-	case p.redial <- struct{}{}:
-	default:
-	}
+	p.redial.Notify()
 }
 
 // hello returns the first message of a session. The writer's lock is held.

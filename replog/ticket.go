@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/rdmaio"
 )
 
@@ -22,7 +23,7 @@ type Ticket struct {
 	finished bool
 	err      error
 	done     chan struct{} // made by the first call of Done
-	wake     chan struct{} // gets an element at the end, while one caller waits
+	wake     wait.Signal   // gets an element at the end, while one caller waits
 	slab     *slab
 }
 

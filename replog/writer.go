@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/internal/demand"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"
@@ -39,10 +39,10 @@ type Writer struct {
 	changed  chan struct{} // closed and replaced at every change other than an append or a commit
 	settling int           // callers of Settle, which wait for appends and commits, too
 	present  []format.ID   // replicas that the control plane has yet to record as present
-	record   chan struct{} // wakes the goroutine that has them recorded
+	record   wait.Signal   // wakes the goroutine that has them recorded
 	refusal  error         // why the control plane's last call to do so failed, or nil
-	promote  chan struct{} // wakes the goroutine that has a learner promoted
-	renewNow chan struct{} // wakes the goroutine that renews the lease
+	promote  wait.Signal   // wakes the goroutine that has a learner promoted
+	renewNow wait.Signal   // wakes the goroutine that renews the lease
 	health   health
 
 	commitThen uint64      // the commit LSN at the last renewal
@@ -51,7 +51,7 @@ type Writer struct {
 
 	quorum   quorumWatch
 	guard    *guard
-	ticks    demand.Timer
+	ticks    wait.DemandTimer
 	loss     *core.Loss    // the accepted loss of acknowledged records, or nil
 	recorded chan struct{} // closed once the control plane has recorded the loss
 
@@ -72,8 +72,8 @@ func start(g Grant, c Control, o Options, begun time.Time) (*Writer, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &Writer{
 		grant: g, control: c, opts: o, cancel: cancel, ended: ctx,
-		opened: make(chan struct{}), refusals: make(chan error, 1), changed: make(chan struct{}), record: make(chan struct{}, 1),
-		promote: make(chan struct{}, 1), renewNow: make(chan struct{}, 1), recorded: make(chan struct{}),
+		opened: make(chan struct{}), refusals: make(chan error, 1), changed: make(chan struct{}), record: wait.NewSignal(),
+		promote: wait.NewSignal(), renewNow: wait.NewSignal(), recorded: make(chan struct{}),
 		guard: newGuard(),
 	}
 	w.opening.since = time.Now()

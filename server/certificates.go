@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -138,9 +139,7 @@ func (c *certificates) run(ctx context.Context) {
 			c.others = others
 			c.mu.Unlock()
 		}
-		select {
-		case <-time.After(shareCertificatesEvery):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, shareCertificatesEvery) != nil {
 			return
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/internal/test/controlplane"
-	"github.com/gravenio/graven/internal/transfer"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 )

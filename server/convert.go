@@ -78,7 +78,7 @@ func daemon(d *store.Daemon) openapi.Daemon {
 		TCPAddr: d.TCPAddr, TCPPort: int32(d.TCPPort), RNICAddr: d.RNICAddr, RNICPort: int32(d.RNICPort),
 		Transports: convert[openapi.Transport](d.Transports), FlushModes: convert[openapi.FlushMode](d.FlushModes),
 		CapacityBytes: d.CapacityBytes, FreeBytes: d.FreeBytes, ReservedBytes: d.ReservedBytes,
-		QuarantinedBytes: d.QuarantinedBytes, Labels: labels(d.Labels), Version: d.Version,
+		QuarantinedBytes: d.QuarantinedBytes, Labels: labelsOf(d.Labels), Version: d.Version,
 		Health: health(d.Health), LeaseTTLSeconds: d.LeaseTTLSeconds, ReplicaCount: d.Placed,
 		Quarantined: convert[string](d.Quarantined), Missing: convert[string](d.Missing),
 		Identity: d.Identity, RegisteredAt: d.RegisteredAt.UTC(), LastSeen: d.LastSeen.UTC(), DownSince: instant(d.DownSince),
@@ -183,7 +183,7 @@ func convert[To, From ~string](in []From) []To {
 	return out
 }
 
-func labels(m map[string]string) openapi.Labels {
+func labelsOf(m map[string]string) openapi.Labels {
 	if m == nil {
 		return openapi.Labels{}
 	}

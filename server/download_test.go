@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/internal/test/controlplane"
-	"github.com/gravenio/graven/internal/transfer"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 )

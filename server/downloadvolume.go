@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/gravenio/graven/internal/transfer"
+	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )

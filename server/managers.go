@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/gravenio/graven/internal/hostreport"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -44,9 +45,7 @@ func (m *managers) run(ctx context.Context, st *store.Store) {
 		if h := st.Health(); err != nil || h.NoSpace || h.Corrupt { // another alarm says that etcd fails
 			m.excuse(time.Now())
 		}
-		select {
-		case <-time.After(readManagersEvery):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, readManagersEvery) != nil {
 			return
 		}
 	}

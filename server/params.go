@@ -2,24 +2,22 @@ package server
 
 import (
 	"encoding/base64"
-	"regexp"
 	"strings"
 
+	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/openapi"
 )
 
 const defaultLimit = 100
 
-// labelKey is the pattern of label keys. OpenAPI 3.0 has no way to express it, so the
-// contract describes it in words.
-var labelKey = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/-]{0,62}$`)
-
+// checkLabels checks the keys. OpenAPI 3.0 has no way to express their pattern, so the contract
+// describes it in words.
 func checkLabels(field string, m map[string]string) error {
 	var fields []openapi.FieldProblem
 	for k := range m {
-		if !labelKey.MatchString(k) {
+		if !labels.IsKey(k) {
 			fields = append(fields, openapi.FieldProblem{
-				Name: field + "." + clip(k), Rule: "the label's key must match " + labelKey.String(),
+				Name: field + "." + clip(k), Rule: "the label's key must match " + labels.KeyPattern,
 			})
 		}
 	}

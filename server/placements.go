@@ -32,7 +32,7 @@ func (s *Server) GetPlacement(_ context.Context, r openapi.GetPlacementRequestOb
 	for i, id := range ids {
 		d, _ := view.Daemon(id) // If the daemon was deleted since, only its ID is known.
 		body.Daemons[i] = openapi.PlacedDaemon{
-			DaemonID: id, Media: openapi.Media(d.Media), FreeBytes: d.FreeBytes, Labels: labels(d.Labels),
+			DaemonID: id, Media: openapi.Media(d.Media), FreeBytes: d.FreeBytes, Labels: labelsOf(d.Labels),
 		}
 	}
 	return body, nil

@@ -7,7 +7,7 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/openapi/volumeops"
 	"github.com/gravenio/graven/store"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/httplog"
+	"github.com/gravenio/graven/internal/network/httplog"
 	"github.com/gravenio/graven/store"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/net/netutil"

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/gravenio/graven/internal/transfer"
+	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/openapi/volumeops"
 	"github.com/gravenio/graven/store"

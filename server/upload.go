@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/gravenio/graven/internal/transfer"
+	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )

@@ -17,8 +17,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/internal/test/controlplane"
-	"github.com/gravenio/graven/internal/transfer"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"

@@ -10,7 +10,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/gravenio/graven/internal/transfer"
+	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )

@@ -1,7 +1,7 @@
 package server
 
 import (
-	"github.com/gravenio/graven/internal/description"
+	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/description"
+	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/openapi"
 )
 

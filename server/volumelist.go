@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/gravenio/graven/internal/volumeorder"
+	"github.com/gravenio/graven/internal/volumes/volumeorder"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )

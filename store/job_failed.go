@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gravenio/graven/internal/imported"
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/google/uuid"
 
 	caller "github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/imported"
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 

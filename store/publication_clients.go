@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 

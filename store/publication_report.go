@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/internal/headroom"
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/headroom"
+	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/store/internal/balance"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"

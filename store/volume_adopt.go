@@ -10,7 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	caller "github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 )

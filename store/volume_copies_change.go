@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	caller "github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 

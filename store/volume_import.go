@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/imported"
+	"github.com/gravenio/graven/internal/volumes/imported"
 )
 
 // UnfinishedImport is an import that is running or was interrupted.

@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/gravenio/graven/internal/headroom"
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/headroom"
+	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 )

@@ -3,7 +3,7 @@
 // Deprecated: The package is now internal to Graven, and has no public replacement.
 package textfile
 
-import "github.com/gravenio/graven/internal/textfile"
+import "github.com/gravenio/graven/internal/files/textfile"
 
 // CheckUTF8 calls [textfile.CheckUTF8].
 func CheckUTF8(b []byte) error {

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gravenio/graven/internal/aio"
+	"github.com/gravenio/graven/internal/files/aio"
 	"github.com/gravenio/graven/volume/objects"
 )
 

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/layout"
 )
@@ -17,12 +18,12 @@ const sparseSize = 8 << 20
 // slowMerges is a store that takes a second for each merged object.
 type slowMerges struct {
 	*memory
-	begun chan struct{}
+	begun wait.Signal
 }
 
 func (s slowMerges) Put(ctx context.Context, name string, b []byte) error {
 	if n, _ := format.ParseName(name); n.Kind == format.KindMerged {
-		wake(s.begun)
+		s.begun.Notify()
 		time.Sleep(time.Second)
 	}
 	return s.memory.Put(ctx, name, b)
@@ -32,7 +33,7 @@ func (s slowMerges) Put(ctx context.Context, name string, b []byte) error {
 // has begun to merge them into 16 objects.
 func collecting(t *testing.T) (*memory, *Volume) {
 	t.Helper()
-	begun := make(chan struct{}, 1)
+	begun := wait.NewSignal()
 	d, store := newSpace(t, sparseSize, func(o *Options) { o.SegmentBlocks, o.Store = 64, slowMerges{o.Store.(*memory), begun} })
 	v := d.open()
 	take(t, v, "a")

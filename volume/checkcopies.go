@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/objects"
@@ -115,9 +116,7 @@ func (c *copyCheck) classify(ctx context.Context, isNeeded func(format.Name) (ne
 		if !needed {
 			continue
 		}
-		select {
-		case <-time.After(time.Until(c.last.Add(maxCopyLag))):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, time.Until(c.last.Add(maxCopyLag))) != nil {
 			return nil, nil
 		}
 		if o.in.Verify(ctx, o.name.String()) == nil { // Verify waits for an upload in progress

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
@@ -28,8 +29,8 @@ type deleter struct {
 	onDeleted     func(bytes int64)
 	awaitsReports bool // see Options.Reports
 
-	wakeup         chan struct{}  // capacity 1
-	changed        chan struct{}  // capacity 1: isIdle may have become true
+	wakeup         wait.Signal
+	changed        wait.Signal    // isIdle may have become true
 	keptWarning    sync.Once      // logs that the store retains deleted objects
 	refusedWarning rate.Sometimes // logs that the store refuses deletions
 
@@ -45,7 +46,7 @@ type deleter struct {
 func newDeleter(life lifetime, store *storeClient, awaitsReports bool, onDeleted func(bytes int64)) *deleter {
 	return &deleter{
 		life: life, store: store, onDeleted: onDeleted, awaitsReports: awaitsReports,
-		wakeup: make(chan struct{}, 1), changed: make(chan struct{}, 1),
+		wakeup: wait.NewSignal(), changed: wait.NewSignal(),
 		refusedWarning: rate.Sometimes{Interval: time.Hour},
 	}
 }
@@ -80,7 +81,7 @@ func (d *deleter) markRegistered(checkpoint format.Number) {
 	d.mu.Lock()
 	d.registered = max(d.registered, checkpoint.Number)
 	d.mu.Unlock()
-	wake(d.wakeup)
+	d.wakeup.Notify()
 }
 
 // enqueue schedules the deletion of objects that neither this checkpoint nor any later checkpoint
@@ -94,7 +95,7 @@ func (d *deleter) enqueue(checkpoint format.Number, objects []layout.Dropped) {
 	}
 	reported := d.reported == checkpoint.String()
 	d.mu.Unlock()
-	wake(d.wakeup) // a newer checkpoint may be registered already
+	d.wakeup.Notify() // a newer checkpoint may be registered already
 	if reported || !d.awaitsReports {
 		d.markRegistered(checkpoint)
 	}
@@ -158,7 +159,7 @@ func (d *deleter) addProducers(by int) {
 	d.mu.Lock()
 	d.producers += by
 	d.mu.Unlock()
-	wake(d.changed)
+	d.changed.Notify()
 }
 
 // next dequeues a batch of objects that may be deleted now.
@@ -193,7 +194,7 @@ func (d *deleter) run() {
 				d.queue = append([]garbage{{format.Number{}, left}}, d.queue...)
 			}
 			d.mu.Unlock()
-			wake(d.changed)
+			d.changed.Notify()
 			if len(left) > 0 {
 				again.Reset(deleteRetry)
 				break

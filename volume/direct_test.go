@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/gravenio/graven/internal/aio/aiotest"
+	"github.com/gravenio/graven/internal/files/aio/aiotest"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/fastread"

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // A guest that reads much would share its disks with a collection that has no reason to hurry. The
@@ -23,9 +25,7 @@ func (gc *collector) giveWay(ctx context.Context, m *merger, blocks int) {
 	defer func() { m.moves++ }()
 	left := time.Duration(slowestShare * float64(blocks*block) / float64(gc.rate) * float64(time.Second))
 	for ; left > 0 && gc.reader.meter.isBusy() && !gc.isUrgent(m); left -= lookEvery {
-		select {
-		case <-time.After(min(left, lookEvery)):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, min(left, lookEvery)) != nil {
 			return
 		}
 	}

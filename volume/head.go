@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	logformat "github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/volume/format"
 )
@@ -23,19 +24,19 @@ type headWriter struct {
 	checkpoints *checkpointer
 	onTrimmed   func(bytes uint64)
 
-	wakeup chan struct{} // capacity 1
+	wakeup wait.Signal
 }
 
 func newHeadWriter(life lifetime, o *Options, order *appendOrder, st *state, p *throttle, c *checkpointer, onTrimmed func(bytes uint64)) headWriter {
 	copies, _ := o.Store.(Copies)
 	return headWriter{
 		life: life, log: o.Log, copies: copies, order: order, state: st, throttle: p, checkpoints: c, onTrimmed: onTrimmed,
-		wakeup: make(chan struct{}, 1),
+		wakeup: wait.NewSignal(),
 	}
 }
 
 // notify tells the head writer that a head or a checkpoint may be due. It never blocks.
-func (hw *headWriter) notify() { wake(hw.wakeup) }
+func (hw *headWriter) notify() { hw.wakeup.Notify() }
 
 // run commits all heads of this writer in order, so that no head names an older checkpoint or
 // segment than its predecessor. When the volume becomes idle, run starts garbage collection.

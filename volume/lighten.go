@@ -3,6 +3,8 @@ package volume
 import (
 	"context"
 	"time"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // These limit the work of the next open while [Volume.Lighten] runs.
@@ -22,9 +24,7 @@ func (v *Volume) Lighten(ctx context.Context) {
 			return
 		}
 		v.checkpoints.startEarly()
-		select {
-		case <-time.After(lightEvery):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, lightEvery) != nil {
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
@@ -159,10 +160,8 @@ func (m *merger) oldPages(r *request, refs []format.Ref) ([]*format.Page, error)
 	for _, ref := range refs {
 		one, err := m.reader.pages(r, []format.Ref{ref})
 		for errors.Is(err, ErrDamaged) && (errors.Is(err, objects.ErrRefused) || m.state.canDelayCheckpoint()) {
-			select {
-			case <-time.After(slowestRetry):
-			case <-r.Done():
-				return nil, context.Cause(r)
+			if err := wait.Sleep(r, slowestRetry); err != nil {
+				return nil, err
 			}
 			one, err = m.reader.pages(r, []format.Ref{ref})
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/layout"
@@ -28,7 +29,7 @@ type packer struct {
 	maxIndexed, segmentBlocks int
 	class                     reserve.Class // of the segments: Background if a job writes the disk
 
-	wakeup   chan struct{}        // capacity 1: changes were committed
+	wakeup   wait.Signal          // changes were committed
 	flushes  chan chan struct{}   // each is closed when all committed changes are cut
 	segments chan *layout.Segment // from the cutter to the workers
 }
@@ -50,7 +51,7 @@ func newPacker(life lifetime, o *Options, st *state, upload *uploader, p *thrott
 	return packer{
 		life: life, log: o.Log, state: st, upload: upload, throttle: p, wakeHeads: wakeHeads,
 		packAfter: o.PackAfter, maxIndexed: o.MaxIndexed, segmentBlocks: o.SegmentBlocks,
-		wakeup: make(chan struct{}, 1), flushes: make(chan chan struct{}), segments: make(chan *layout.Segment),
+		wakeup: wait.NewSignal(), flushes: make(chan chan struct{}), segments: make(chan *layout.Segment),
 	}
 }
 
@@ -63,7 +64,7 @@ func (pk *packer) start(workers int) {
 }
 
 // notify tells the packer that changes were committed. It never blocks.
-func (pk *packer) notify() { wake(pk.wakeup) }
+func (pk *packer) notify() { pk.wakeup.Notify() }
 
 // requestFlush has the packer cut all committed changes, even if their segment is not full. The
 // returned channel is closed when they are cut.

@@ -3,6 +3,8 @@ package volume
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // A host has many volumes, and few of them are busy at the same time. A volume therefore releases
@@ -33,21 +35,21 @@ type reclaimer struct {
 
 	bytes  atomic.Uint64 // of requests and objects, since the last tick
 	read   atomic.Bool   // the store was read since the last tick
-	wakeup chan struct{} // capacity 1
+	wakeup wait.Signal
 }
 
 func newReclaimer(life lifetime, o *Options, l limits, rd *reader, ahead *prefetcher, memory func() Memory, shrinkIndex func()) reclaimer {
 	log, _ := o.Log.(Releaser)
 	return reclaimer{
 		life: life, log: log, reader: rd, ahead: ahead, memory: memory, shrinkIndex: shrinkIndex, onRested: o.Rested,
-		keepBehind: l.behind, logExceedsMemory: l.log < o.Ring, wakeup: make(chan struct{}, 1),
+		keepBehind: l.behind, logExceedsMemory: l.log < o.Ring, wakeup: wait.NewSignal(),
 	}
 }
 
 // noteBytes counts bytes that were read, written or stored.
 func (rc *reclaimer) noteBytes(n uint64) {
 	if rc.bytes.Add(n+1) == n+1 {
-		wake(rc.wakeup)
+		rc.wakeup.Notify()
 	}
 }
 

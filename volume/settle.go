@@ -3,6 +3,8 @@ package volume
 import (
 	"context"
 	"time"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // Settle returns when each earlier request has either taken effect or never will. A write whose
@@ -47,15 +49,15 @@ func (v *Volume) settleAll(r *request) error {
 type settler struct {
 	life   lifetime
 	settle func(*request) error // see Volume.settleAll
-	wakeup chan struct{}        // capacity 1
+	wakeup wait.Signal
 }
 
 func newSettler(life lifetime, settle func(*request) error) settler {
-	return settler{life: life, settle: settle, wakeup: make(chan struct{}, 1)}
+	return settler{life: life, settle: settle, wakeup: wait.NewSignal()}
 }
 
 // notify tells the settler that a request has failed. It never blocks.
-func (s *settler) notify() { wake(s.wakeup) }
+func (s *settler) notify() { s.wakeup.Notify() }
 
 func (s *settler) run() {
 	for {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/internal/staging"
@@ -38,7 +39,7 @@ type stages struct {
 	ordinary atomic.Int64  // blocks that were written to the log
 	written  atomic.Uint64 // see Stats.Staged
 	sending  chan struct{} // has an element for each piece on its way
-	wakeup   chan struct{} // capacity 1: stages wait for their deletion
+	wakeup   wait.Signal   // stages wait for their deletion
 
 	mu      sync.RWMutex // guards the fields below, and those of each stage
 	all     map[format.Name]*stage
@@ -75,7 +76,7 @@ type stage struct {
 func (st *stages) init(life lifetime, o *Options, l limits, allowed bool, upload *uploader) {
 	st.life, st.upload, st.absentAfter, st.allowed = life, upload, o.AbsentAfter, allowed
 	st.stream.warning.Interval = time.Hour
-	st.sizes, st.wakeup, st.deleted = stageSizesFor(o.SegmentBlocks), make(chan struct{}, 1), make(chan struct{})
+	st.sizes, st.wakeup, st.deleted = stageSizesFor(o.SegmentBlocks), wait.NewSignal(), make(chan struct{})
 	st.sending = make(chan struct{}, maxSending)
 	st.all, st.data = map[format.Name]*stage{}, map[uint64]stagedData{}
 	if allowed && !o.NoStaging && l.puts == puts { // else memory is short
@@ -198,7 +199,7 @@ func (st *stages) dropIfCovered(s *stage) {
 	delete(st.all, s.name)
 	s.release()
 	st.dropped = append(st.dropped, s.name)
-	wake(st.wakeup)
+	st.wakeup.Notify()
 }
 
 // deleteDropped deletes stages until the volume ends. A copy that misses a deletion is swept.

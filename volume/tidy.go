@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/layout"
 )
 
@@ -62,9 +63,7 @@ func (v *Volume) packRegistering(ctx context.Context, record func(context.Contex
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for v.state.await(recording, func() bool { return v.store.health.fullSince(time.Time{}) && v.deleter.hasPending() }) == nil && record(recording) == nil {
-			select {
-			case <-time.After(fullRetry):
-			case <-recording.Done():
+			if wait.Sleep(recording, fullRetry) != nil {
 				return
 			}
 		}

@@ -227,10 +227,3 @@ func (v *Volume) pack(ctx context.Context) error {
 	v.stages.awaitDeleted(ctx)
 	return nil
 }
-
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}

@@ -1,2 +1,3 @@
-// Package labels reads the labels of daemons as users type them: in flags, settings and StorageClasses.
+// Package labels has the rules for labels, and reads labels as users type them: in flags, settings and
+// StorageClasses.
 package labels

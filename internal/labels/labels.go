@@ -4,13 +4,12 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/textfile"
-	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/internal/files/textfile"
 )
 
 // Parse parses arguments with one or several KEY=VALUE. Labels have no commas or spaces; the server checks the other characters.
-func Parse(args []string) (openapi.Labels, error) {
-	var labels openapi.Labels
+func Parse(args []string) (map[string]string, error) {
+	var labels map[string]string
 	for _, arg := range args {
 		for item := range strings.FieldsFuncSeq(arg, func(r rune) bool { return r == ',' || r == ';' }) {
 			for _, label := range splitLabels(textfile.Word(item)) {
@@ -22,7 +21,7 @@ func Parse(args []string) (openapi.Labels, error) {
 					return nil, fault.Invalidf("--label sets %s twice, to %q and %q", k, old, v)
 				}
 				if labels == nil {
-					labels = openapi.Labels{}
+					labels = map[string]string{}
 				}
 				labels[k] = v
 			}

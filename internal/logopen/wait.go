@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -24,9 +25,7 @@ func ExplainWait(ctx context.Context, api *openapi.ClientWithResponses, log stri
 	done.Go(func() {
 		said, pause := "", NoteDelay
 		for { // the API does not show a daemon as down at once
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
+			if wait.Sleep(ctx, pause) != nil {
 				return
 			}
 			if text := waitText(ctx, api, log, NoteDelay); text != "" && text != said {

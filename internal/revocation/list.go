@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/internal/files/textfile"
 )
 
 // Ending follows the name of the file of authorities in the name of the list.

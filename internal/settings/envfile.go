@@ -3,7 +3,7 @@ package settings
 import (
 	"strings"
 
-	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/internal/files/textfile"
 )
 
 // EnvironmentFile returns the variables in the text of a file for systemd's EnvironmentFile=, each as NAME=VALUE. Like systemd, it ignores lines that

@@ -3,7 +3,7 @@ package settings
 import (
 	"strings"
 
-	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/internal/files/textfile"
 )
 
 // Prefix begins the name of every variable that is a setting.

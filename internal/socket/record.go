@@ -25,8 +25,8 @@ type Record struct {
 	BlockSize int32 `json:"block_size_bytes,omitempty"`
 	// ServesOnly says that the gateway's process does not use the disk itself, except as an NBD client.
 	ServesOnly bool `json:"serves_only,omitempty"`
-	// Bridged says that the clients in Memory have used the volume through the agents' proxies.
-	Bridged bool `json:"bridged,omitempty"`
+	// Proxied says that the clients in Memory have used the volume through the agents' proxies.
+	Proxied bool `json:"bridged,omitempty"`
 	serving.Memory
 }
 

@@ -1,3 +1,5 @@
-// Package wait has waits that end with a context: pauses, background jobs, and reads and writes of
-// pipes, which the operating system can't cancel.
+// Package wait has the ways in which goroutines wait: pauses, background jobs and pipes that end
+// with a context, wake-ups, and a timer that rests while there is nothing to do.
+//
+// Everything in it may be used from any goroutine.
 package wait

@@ -7,14 +7,7 @@ import (
 )
 
 // Sleep returns nil after a time, or the cause if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
+func Sleep(ctx context.Context, d time.Duration) error { return Signal(nil).Sleep(ctx, d) }
 
 // PollPause returns how long to wait before the next poll. The pauses begin short, because most
 // results take milliseconds, and grow to 100 ms.

@@ -1,12 +1,9 @@
 package words
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"time"
-
-	"github.com/gravenio/graven/openapi"
 )
 
 // Shell quotes a word for the shell if it needs that.
@@ -48,23 +45,4 @@ func TimeIn(t time.Time, zone *time.Location) string {
 		return ""
 	}
 	return t.In(zone).Format(TimeLayout)
-}
-
-// Writer names the writer of a log, with its process and host.
-func Writer(w *openapi.Writer) string {
-	return fmt.Sprintf("%s (process %d on %s)", cmp.Or(w.Name, "unnamed"), w.PID, w.Host)
-}
-
-// Clones returns the names of a volume's clones.
-func Clones(v *openapi.Volume) string {
-	const most = 10
-	names := make([]string, 0, most)
-	for i := range v.Clones[:min(most, len(v.Clones))] {
-		names = append(names, v.Clones[i].Name)
-	}
-	text := strings.Join(names, ", ")
-	if more := len(v.Clones) - most; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
 }

@@ -2,9 +2,9 @@ package tcp
 
 import (
 	"encoding/binary"
-	"strings"
 	"unicode/utf8"
 
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 )
@@ -31,10 +31,7 @@ func appendBool(b []byte, v bool) []byte {
 
 // appendText appends a string, truncated to maxText bytes of valid UTF-8.
 func appendText(b []byte, s string) []byte {
-	if len(s) > maxText {
-		s = s[:maxText]
-	}
-	s = strings.ToValidUTF8(s, "") // shorter, never longer
+	s = words.Clip(s, maxText)
 	return append(le.AppendUint16(b, uint16(len(s))), s...)
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/rdmaio"
 )
 
@@ -95,17 +96,8 @@ func (l *Listener) accept(ctx context.Context) error {
 				l.opts.Logger.Warn("accepting a connection failed, trying again", "addr", l.ln.Addr(), "times", unsaid, "err", err)
 				warned, unsaid = time.Now(), 0
 			}
-			pause(ctx, acceptPause)
+			_ = wait.Sleep(ctx, acceptPause)
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
 	}
 }
 

@@ -3,7 +3,7 @@ package tcp
 import (
 	"sync/atomic"
 
-	"github.com/gravenio/graven/internal/demand"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/rdmaio"
 )
 
@@ -18,7 +18,7 @@ type liveness struct {
 
 	progress func() (count uint32, owed bool) // of the lane, if there is one; guarded by c.mu
 
-	timer demand.Timer
+	timer wait.DemandTimer
 	// Used by the timer's function only.
 	heard  uint32
 	silent int
@@ -26,7 +26,7 @@ type liveness struct {
 
 func (l *liveness) init(c *Conn) {
 	l.c = c
-	l.timer.Init(demand.Options{Period: c.opts.DeadAfter / silentTicks, Tick: l.tick, Due: func() bool { _, owed := l.look(); return owed }})
+	l.timer.Init(wait.DemandOptions{Period: c.opts.DeadAfter / silentTicks, Tick: l.tick, Due: func() bool { _, owed := l.look(); return owed }})
 }
 
 // watch is called when an answer is owed.

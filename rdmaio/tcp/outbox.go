@@ -9,7 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/rawsock"
+	"github.com/gravenio/graven/internal/network/rawsock"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/pmemlog/crc32c"
 	"github.com/gravenio/graven/rdmaio"
 )
@@ -44,7 +45,7 @@ type outbox struct {
 	agreed uint8           // version of the protocol
 	raw    syscall.RawConn // nil: the sender goroutine sends everything
 	limit  uint64          // of payload bytes that are waiting: the ring's capacity
-	wake   chan struct{}
+	wake   wait.Signal
 
 	onBroken func() // called when sending has failed; must not block
 
@@ -72,7 +73,7 @@ type outbox struct {
 }
 
 func newOutbox(conn net.Conn, agreed uint8, limit uint64) *outbox {
-	o := &outbox{conn: conn, agreed: agreed, raw: rawConn(conn), limit: limit, wake: make(chan struct{}, 1)}
+	o := &outbox{conn: conn, agreed: agreed, raw: rawConn(conn), limit: limit, wake: wait.NewSignal()}
 	o.direct = func(fd uintptr) bool {
 		o.wrote, o.errno = rawsock.Writev(fd, o.iov)
 		return true
@@ -284,10 +285,7 @@ func (o *outbox) fail(err error) error {
 		o.err = err
 	}
 	o.queue = nil
-	select {
-	case o.wake <- struct{}{}:
-	default:
-	}
+	o.wake.Notify()
 	return o.err
 }
 

@@ -3,7 +3,7 @@ package tcp
 import (
 	"errors"
 
-	"github.com/gravenio/graven/internal/rawsock"
+	"github.com/gravenio/graven/internal/network/rawsock"
 )
 
 // receive handles the daemon's frames, or has callers do so. It returns the error that ended it.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gravenio/graven/internal/demand"
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // enoughReplies is how many bytes of replies are collected before they are sent in any case.
@@ -25,13 +25,13 @@ type replies struct {
 	sent   uint32
 
 	working atomic.Int32
-	timer   demand.Timer
+	timer   wait.DemandTimer
 	seen    uint32 // sent at the last tick; used by the timer only
 }
 
 func newReplies(conn net.Conn, lowest uint8, every time.Duration) *replies {
 	r := &replies{conn: conn, agreed: lowest}
-	r.timer.Init(demand.Options{Period: every, Tick: r.tick, Due: r.busy})
+	r.timer.Init(wait.DemandOptions{Period: every, Tick: r.tick, Due: r.busy})
 	return r
 }
 

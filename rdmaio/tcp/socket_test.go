@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/net/nettest"
 
-	"github.com/gravenio/graven/internal/rawsock"
+	"github.com/gravenio/graven/internal/network/rawsock"
 )
 
 // sockets returns the two ends of a connection.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"
@@ -208,7 +209,7 @@ func (c *Client) RecordLoss(ctx context.Context, g replog.Grant, l core.Loss) er
 		Detail: fmt.Sprintf("opened from replica %s on %s, which ends at LSN %d of epoch %d; later records on other replicas are discarded", l.Chosen, daemonOf(g, l.Chosen), l.Last.LSN, l.Last.Epoch),
 	}
 	for _, u := range l.Unknown {
-		body.GivenUp = append(body.GivenUp, openapi.GivenUpReplica{ReplicaID: u.ID.String(), Detail: clip("on " + daemonOf(g, u.ID) + ": " + DescribeUnknown(u))})
+		body.GivenUp = append(body.GivenUp, openapi.GivenUpReplica{ReplicaID: u.ID.String(), Detail: words.Clip("on "+daemonOf(g, u.ID)+": "+DescribeUnknown(u), maxDetail)})
 	}
 	res, err := c.api.RecordLogEventWithResponse(ctx, g.Log.String(), &openapi.RecordLogEventParams{IdempotencyKey: &key}, body)
 	if err != nil {
@@ -276,13 +277,6 @@ func DescribeUnknown(u core.Unknown) string {
 
 // maxDetail is the API's limit for the length of a detail, in bytes.
 const maxDetail = 512
-
-func clip(s string) string {
-	if len(s) > maxDetail {
-		s = strings.ToValidUTF8(s[:maxDetail], "")
-	}
-	return s
-}
 
 // check returns the error of a response. Problems that a writer acts on become replog's errors. If
 // the writer was superseded by its own epoch or a lower one, the control plane was rolled back and

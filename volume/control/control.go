@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/internal/idle"
@@ -161,7 +163,7 @@ func (r *Reporter) Record(ctx context.Context) error {
 	if err := r.send(ctx, now); err != nil {
 		return err
 	}
-	for wait := recordPause; ; wait *= 2 { // the server that answers may not know of the report yet
+	for pause := recordPause; ; pause *= 2 { // the server that answers may not know of the report yet
 		v, err := r.find(ctx)
 		switch {
 		case err != nil:
@@ -170,10 +172,10 @@ func (r *Reporter) Record(ctx context.Context) error {
 			r.told = now.Checkpoint
 			r.tell(r.told)
 			return nil
-		case wait > troubleEvery/2:
+		case pause > troubleEvery/2:
 			return fmt.Errorf("volume %s: the control plane has not registered checkpoint %s: its server may be older than 0.3.0", r.g.Volume, now.Checkpoint)
 		}
-		pause(ctx, wait)
+		_ = wait.Sleep(ctx, pause)
 	}
 }
 
@@ -264,10 +266,4 @@ func (r *Reporter) report() openapi.ReportVolumeRequest {
 func seconds(since time.Time) int64 { return max(1, int64(time.Since(since)/time.Second)) }
 
 // clip makes a text one line of a report.
-func clip(s string) string {
-	s = strings.ReplaceAll(s, "\n", "; ")
-	if len(s) > maxText {
-		s = strings.ToValidUTF8(s[:maxText-3], "") + "…"
-	}
-	return s
-}
+func clip(s string) string { return words.Abridge(strings.ReplaceAll(s, "\n", "; "), maxText) }

@@ -3,6 +3,8 @@ package control
 import (
 	"context"
 	"time"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // Reconciling has reconcile called from [Snapshots.Run] while the control plane says that the
@@ -30,6 +32,6 @@ func (s *Snapshots) reconcileIfAsked(ctx context.Context) {
 		s.log.Warn("etcd was restored, and the volume's records can't be compared with its store; retrying", "err", err)
 	}
 	if s.unreconciled = err != nil; err != nil {
-		pause(ctx, troubleEvery)
+		_ = wait.Sleep(ctx, troubleEvery)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
@@ -93,17 +94,17 @@ func (s *Snapshots) Run(ctx context.Context) {
 		case ctx.Err() != nil:
 		case err != nil:
 			s.log.Debug("the control plane has no snapshot tasks for this gateway; asking again", "err", err)
-			pause(ctx, retryAfter(err))
+			_ = wait.Sleep(ctx, retryAfter(err))
 		case task != nil:
 			r := s.carryOut(ctx, task)
 			if r == nil && task.Kind == openapi.SnapshotTaskHold {
-				pause(ctx, troubleEvery)
+				_ = wait.Sleep(ctx, troubleEvery)
 			}
 			if r != nil && (r.Error == "" || ctx.Err() == nil) { // else the client learns that the gateway has ended
 				s.result = r
 			}
 		case time.Since(begun) < emptyPause && (!s.restored || s.reconcile == nil):
-			pause(ctx, emptyPause)
+			_ = wait.Sleep(ctx, emptyPause)
 		}
 	}
 }
@@ -134,13 +135,6 @@ func retryAfter(err error) time.Duration {
 		return NumbersEvery
 	}
 	return troubleEvery
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 // next reports what is new, and returns the next task, or nil.

@@ -32,11 +32,11 @@ type Waits struct {
 	resting bool // the last look has found no write, so the next may come later
 
 	mu   sync.Mutex
-	wait wait
+	wait holdup
 }
 
-// wait is why writes don't go on; the zero value if they do.
-type wait struct {
+// holdup is why writes don't go on; the zero value if they do.
+type holdup struct {
 	since time.Time
 	what  string // they wait for; "" if they fail
 	fail  bool
@@ -50,7 +50,7 @@ func NewWaits(flow func() volume.Flow, lacking func() (daemons map[string]error,
 
 // Run observes until ctx ends.
 func (w *Waits) Run(ctx context.Context) {
-	defer w.set(wait{})
+	defer w.set(holdup{})
 	for w.moved = time.Now(); ; {
 		every := flowEvery
 		if w.resting {
@@ -65,13 +65,13 @@ func (w *Waits) Run(ctx context.Context) {
 	}
 }
 
-func (w *Waits) now() wait {
+func (w *Waits) now() holdup {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.wait
 }
 
-func (w *Waits) set(now wait) {
+func (w *Waits) set(now holdup) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.wait = now
@@ -91,7 +91,7 @@ func (w *Waits) look(now time.Time) {
 	}
 	w.commit = f.Commit
 	is, why := w.reason(f, lacking, now)
-	if is != (wait{}) {
+	if is != (holdup{}) {
 		if is.since = before.since; is.since.IsZero() {
 			is.since = w.moved
 		}
@@ -111,14 +111,14 @@ func (w *Waits) look(now time.Time) {
 }
 
 // reason returns why writes don't go on, without a time, and attributes for the log.
-func (w *Waits) reason(f volume.Flow, lacking map[string]error, now time.Time) (is wait, why []any) {
+func (w *Waits) reason(f volume.Flow, lacking map[string]error, now time.Time) (is holdup, why []any) {
 	switch {
 	case f.Refusing:
-		return wait{fail: true}, nil
+		return holdup{fail: true}, nil
 	case now.Sub(w.moved) < waitsAfter:
-		return wait{}, nil
+		return holdup{}, nil
 	case !f.Pending:
-		return wait{what: "the store, because the log is full"}, nil
+		return holdup{what: "the store, because the log is full"}, nil
 	}
 	daemons := slices.Sorted(maps.Keys(lacking))
 	for _, id := range daemons {
@@ -127,7 +127,7 @@ func (w *Waits) reason(f volume.Flow, lacking map[string]error, now time.Time) (
 		}
 	}
 	if len(daemons) == 0 {
-		return wait{what: "replicas of the log"}, nil
+		return holdup{what: "replicas of the log"}, nil
 	}
-	return wait{what: fmt.Sprintf("replicas of the log (on %s)", strings.Join(daemons, ", "))}, why
+	return holdup{what: fmt.Sprintf("replicas of the log (on %s)", strings.Join(daemons, ", "))}, why
 }

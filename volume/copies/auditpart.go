@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/internal/parts"

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/internal/reserve"
@@ -165,9 +166,7 @@ func (c *Client) change(ctx context.Context, method, name string, body []byte, h
 		if !errors.Is(err, ErrBusy) {
 			return err
 		}
-		select {
-		case <-time.After(pause/2 + rand.N(pause)): // so that clients don't come back together
-		case <-ctx.Done():
+		if wait.Sleep(ctx, pause/2+rand.N(pause)) != nil { // so that clients don't come back together
 			return errors.Join(err, context.Cause(ctx))
 		}
 	}

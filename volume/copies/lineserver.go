@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gravenio/graven/internal/aio"
-	"github.com/gravenio/graven/internal/rawsock"
+	"github.com/gravenio/graven/internal/files/aio"
+	"github.com/gravenio/graven/internal/network/rawsock"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/direct"
 )

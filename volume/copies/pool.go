@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/partid"
 )
 
 // Pool lets clients share their connections to agents, so that a volume with many parts needs no more than a volume with one.

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -24,7 +25,7 @@ const (
 
 // Scrub reads and checks each object once in two weeks, until ctx ends. Damaged ones stay, and are named by Copies. After the scrub of a copy, its audit is due.
 func (d *Disk) Scrub(ctx context.Context) {
-	s := &scrub{Disk: d, pass: scrubPass, wait: sleep}
+	s := &scrub{Disk: d, pass: scrubPass, wait: wait.Sleep}
 	for ctx.Err() == nil {
 		if c := s.next(); c != nil {
 			s.copy(ctx, c)
@@ -41,17 +42,6 @@ type scrub struct {
 	pass time.Duration // see scrubPass
 	wait func(context.Context, time.Duration) error
 	kept time.Time // when records were stored last
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // next returns the copy whose scrub is due for the longest time, or nil.

@@ -10,7 +10,7 @@ import (
 	"os"
 	"path"
 
-	"github.com/gravenio/graven/internal/atomicfile"
+	"github.com/gravenio/graven/internal/files/atomicfile"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/internal/rawsock"
+	"github.com/gravenio/graven/internal/network/rawsock"
 )
 
 const (

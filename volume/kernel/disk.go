@@ -15,7 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/atomicfile"
+	"github.com/gravenio/graven/internal/files/atomicfile"
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // Disk is the folder with what is known about one disk.
@@ -257,10 +258,5 @@ func isOn(path, device string) bool {
 
 // pause waits before something is tried again.
 func pause(ctx context.Context) error {
-	select {
-	case <-time.After(50 * time.Millisecond):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return wait.Sleep(ctx, 50*time.Millisecond)
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/description"
+	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/imported"
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/description"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/gateway"

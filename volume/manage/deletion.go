@@ -55,7 +55,7 @@ func (d *deletion) awaitClose(ctx context.Context) error {
 		case err != nil, now.Log.Writer == nil:
 			return err
 		case !d.pause(ctx):
-			err = gateway.InUsef("volume %s is still open in %s", now.Name, words.Writer(now.Log.Writer))
+			err = gateway.InUsef("volume %s is still open in %s", now.Name, apicall.WriterName(now.Log.Writer))
 			return fault.WithHint(err, "repeat the command: the volume can't be used any more, but has its objects")
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/transfer"
+	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/gateway"

@@ -11,7 +11,6 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/socket"
-	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/nbd"
 )
@@ -66,7 +65,7 @@ func (e *exporter) dial(ctx context.Context, paths []string) (net.Conn, error) {
 		if w.Name == apicall.CommandWriter {
 			return nil, gateway.InCommand(&e.volume)
 		}
-		err := gateway.InUsef("volume %s is served by %s, and has no socket at %s", e.volume.Name, words.Writer(w), paths[0])
+		err := gateway.InUsef("volume %s is served by %s, and has no socket at %s", e.volume.Name, apicall.WriterName(w), paths[0])
 		return nil, fault.WithHint(err, "run the command on that host, or without --socket to read from the store")
 	}
 	return nil, errNoGateway

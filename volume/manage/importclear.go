@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/gravenio/graven/internal/imported"
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/internal/image"
 )

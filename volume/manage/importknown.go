@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/imported"
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/internal/feedback"

@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/imported"
-	"github.com/gravenio/graven/internal/limits"
-	"github.com/gravenio/graven/internal/ports"
+	"github.com/gravenio/graven/internal/network/ports"
+	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/gateway"

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/ports"
+	"github.com/gravenio/graven/internal/network/ports"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"

@@ -109,9 +109,9 @@ func changeHostAsClient(ctx context.Context, c *gateway.Cluster, v *openapi.Volu
 	return &HostsResult{Result: resultOf(c, v), Host: host, Hosts: v.Hosts, Clients: all}, nil
 }
 
-// bridge is Serve for a published volume.
-func (m *Manager) bridge(ctx context.Context, name string, o GatewayOptions, ready func(Served) error) error {
-	b, err := m.begin().Bridge(ctx, name, gateway.ServerOptions{Socket: o.Socket, SocketUser: o.SocketUser, Takeover: o.Takeover, Attached: o.Attached})
+// serveByProxy is Serve for a published volume.
+func (m *Manager) serveByProxy(ctx context.Context, name string, o GatewayOptions, ready func(Served) error) error {
+	b, err := m.begin().LocalProxy(ctx, name, gateway.ServerOptions{Socket: o.Socket, SocketUser: o.SocketUser, Takeover: o.Takeover, Attached: o.Attached})
 	if err != nil {
 		return err
 	}

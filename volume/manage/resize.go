@@ -6,7 +6,7 @@ import (
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/limits"
+	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
@@ -66,7 +66,7 @@ func (c *target) mayShrink(ctx context.Context, to int64, o ResizeOptions) error
 	case w != nil && w.Name == apicall.CommandWriter:
 		return gateway.InCommand(v)
 	case w != nil && v.State == openapi.VolumeServed:
-		return fault.WithHint(gateway.InUsef("volume %s is served by %s since %s, and can't shrink meanwhile", v.Name, words.Writer(w), words.Time(w.Since)),
+		return fault.WithHint(gateway.InUsef("volume %s is served by %s since %s, and can't shrink meanwhile", v.Name, apicall.WriterName(w), words.Time(w.Since)),
 			"shrink the file system in the guest, stop the guest, then that gateway")
 	}
 	if err := c.MayRewrite(v, ""); err != nil || o.Confirm == nil {

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/headroom"
+	"github.com/gravenio/graven/internal/volumes/headroom"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/objects"

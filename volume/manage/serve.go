@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/ports"
+	"github.com/gravenio/graven/internal/network/ports"
 	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/replog"
@@ -81,7 +81,7 @@ func (m *Manager) Serve(ctx context.Context, name string, o GatewayOptions, read
 	defer classify(ctx, &err)
 	s, err := m.start(ctx, name, o, nil)
 	if errors.Is(err, gateway.ErrPublished) {
-		return m.bridge(ctx, name, o, ready)
+		return m.serveByProxy(ctx, name, o, ready)
 	}
 	if err != nil {
 		return err

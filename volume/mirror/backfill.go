@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/internal/headroom"
+	"github.com/gravenio/graven/internal/volumes/headroom"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/reserve"
 )

@@ -71,7 +71,7 @@ func TestCopyVanishesWhileItsHostIsDown(t *testing.T) {
 	o.Every, o.Patience = time.Hour, 200*time.Millisecond
 	s := c.gateway(o, named)
 	awake := func(f func() bool) func() bool {
-		return func() bool { s.wake.send(); return f() }
+		return func() bool { s.wake.Notify(); return f() }
 	}
 	c.until("both have been compared", awake(func() bool {
 		s.registry.mu.Lock()

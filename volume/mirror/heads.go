@@ -47,7 +47,7 @@ func (h *heads) committed(ids []format.ID) {
 	defer h.registry.mu.Unlock()
 	h.named = ids
 	h.registry.set.Named(ids)
-	h.wake.send()
+	h.wake.Notify()
 }
 
 // isOutdated implements [Store.MustName].

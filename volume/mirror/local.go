@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gravenio/graven/internal/aio"
+	"github.com/gravenio/graven/internal/files/aio"
 	"github.com/gravenio/graven/volume/internal/idle"
 	"github.com/gravenio/graven/volume/objects"
 )

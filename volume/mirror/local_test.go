@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/aio/aiotest"
+	"github.com/gravenio/graven/internal/files/aio/aiotest"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"

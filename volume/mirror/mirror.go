@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"slices"
 	"sync/atomic"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // Store is a volume's copies. Make it with New.
@@ -35,19 +37,9 @@ type common struct {
 	log  *slog.Logger
 	ctx  context.Context // ends when the store is closed
 
-	wake    signal      // the reconciler has work
+	wake    wait.Signal // the reconciler has work
 	settled atomic.Bool // the reconciler found no work in its last round
 	sweep   func()      // has the gateway delete the objects that nothing needs
-}
-
-// signal wakes a goroutine. Its capacity is 1.
-type signal chan struct{}
-
-func (s signal) send() {
-	select {
-	case s <- struct{}{}:
-	default:
-	}
 }
 
 // New returns the copies as the control plane has them. Until Begin is called, the store is for reading, or for deleting the objects of a volume that was deleted.
@@ -65,7 +57,7 @@ func New(ctx context.Context, o Options) (*Store, error) {
 
 func newStore(o Options, state *State) *Store {
 	ctx, cancel := context.WithCancel(context.Background())
-	c := &common{opts: o, log: o.Logger, ctx: ctx, wake: make(signal, 1), sweep: func() {}}
+	c := &common{opts: o, log: o.Logger, ctx: ctx, wake: wait.NewSignal(), sweep: func() {}}
 	s, lost := &Store{common: c, cancel: cancel, suspects: newSuspects(c.wake), registry: newRegistry(c, state)}, newLosses()
 	s.heads = &heads{common: c, registry: s.registry, request: func() {}}
 	s.policy = &policy{registry: s.registry}
@@ -76,7 +68,7 @@ func newStore(o Options, state *State) *Store {
 	s.auditor = &auditor{common: c, losses: lost, registry: s.registry, requirements: s.requirements, suspects: s.suspects}
 	s.salvager = &salvager{common: c, losses: lost, reader: s.reader, registry: s.registry, requirements: s.requirements}
 	s.rebuilder = &rebuilder{common: c, auditor: s.auditor, heads: s.heads, losses: lost, registry: s.registry, requirements: s.requirements, salvager: s.salvager}
-	s.reconciler = &reconciler{due: make(signal, 1), common: c, auditor: s.auditor, heads: s.heads, policy: s.policy, rebuilder: s.rebuilder, recovery: s.recovery, registry: s.registry, requirements: s.requirements, suspects: s.suspects}
+	s.reconciler = &reconciler{due: wait.NewSignal(), common: c, auditor: s.auditor, heads: s.heads, policy: s.policy, rebuilder: s.rebuilder, recovery: s.recovery, registry: s.registry, requirements: s.requirements, suspects: s.suspects}
 	return s
 }
 

@@ -48,7 +48,7 @@ func (s *Store) Reload(ctx context.Context) error { return s.registry.reload(ctx
 // Poll has the copy set and the copies checked soon. It does not wait.
 func (s *Store) Poll() {
 	s.settled.Store(false)
-	s.reconciler.due.send()
+	s.reconciler.due.Notify()
 }
 
 // VolumeNeeds returns what the whole volume needs; nil if nobody says that.

@@ -135,7 +135,7 @@ func (r *reader) scheduleRepair(n format.Name, lack map[format.ID]bool, damaged 
 	for id := range lack {
 		if m := r.registry.members[id]; m != nil && m.registered().Complete && r.registry.set.Lack(id, n) == 0 {
 			m.doubted.Store(true)
-			r.wake.send()
+			r.wake.Notify()
 		}
 	}
 }

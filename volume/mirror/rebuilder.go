@@ -89,7 +89,7 @@ func (b *rebuilder) rebuild(ctx context.Context, m *member) error {
 		b.requirements.repaired()
 	}
 	b.heads.requestIfOutdated()
-	b.wake.send()
+	b.wake.Notify()
 	if before && copied > 0 { // the other one may have had what was deleted
 		b.sweep()
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/idle"
 )
@@ -28,7 +29,7 @@ type reconciler struct {
 	requirements *requirements
 	suspects     *suspects
 
-	due     signal // a poll is due
+	due     wait.Signal // a poll is due
 	started sync.Once
 	running sync.WaitGroup
 }
@@ -74,7 +75,7 @@ func (r *reconciler) run() {
 				if err := r.rebuilder.rebuild(r.ctx, m); err != nil && r.ctx.Err() == nil {
 					m.failed.Store(time.Now().UnixNano())
 					r.log.Info("a copy does not get what it lacks; trying again", "copy", m.id, "daemon", m.registered().Daemon, "err", err)
-					r.wake.send() // it may have to be given up
+					r.wake.Notify() // it may have to be given up
 					select {
 					case <-time.After(r.opts.Every):
 					case <-r.ctx.Done():

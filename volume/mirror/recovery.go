@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/copyset"
 	"github.com/gravenio/graven/volume/format"
 )
@@ -43,9 +43,7 @@ func (r *recovery) awaitComplete(ctx context.Context, isNew bool) error {
 		if !told {
 			r.log.Warn("the volume's copies can't be used yet; retrying", "err", err)
 		}
-		select {
-		case <-time.After(slowestPause):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, slowestPause) != nil {
 			return join(err, context.Cause(ctx))
 		}
 	}

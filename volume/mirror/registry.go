@@ -169,5 +169,5 @@ func (r *registry) doubtAll() {
 		m.doubted.Store(true)
 	}
 	r.settled.Store(false)
-	r.wake.send()
+	r.wake.Notify()
 }

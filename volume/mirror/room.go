@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/gravenio/graven/internal/headroom"
+	"github.com/gravenio/graven/internal/volumes/headroom"
 	"github.com/gravenio/graven/volume/internal/reserve"
 )
 

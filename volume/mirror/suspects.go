@@ -3,6 +3,7 @@ package mirror
 import (
 	"sync"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 )
 
@@ -11,13 +12,13 @@ const maxSuspects = 1 << 10
 
 // suspects are the objects that the auditor must check in all copies.
 type suspects struct {
-	added signal
+	added wait.Signal
 
 	mu    sync.Mutex
 	names map[format.Name]bool
 }
 
-func newSuspects(added signal) *suspects {
+func newSuspects(added wait.Signal) *suspects {
 	return &suspects{added: added, names: map[format.Name]bool{}}
 }
 
@@ -27,7 +28,7 @@ func (s *suspects) add(n format.Name) {
 	if len(s.names) < maxSuspects {
 		s.names[n] = true
 	}
-	s.added.send()
+	s.added.Notify()
 }
 
 // next returns any of the objects. The object stays a suspect until it is removed.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/copyset"
 	"github.com/gravenio/graven/volume/format"
@@ -118,9 +119,7 @@ func (p *upload) sendTo(ctx context.Context, m *member) error {
 		if final || !complete || ctx.Err() != nil || max(time.Since(begun), m.silence()) > p.opts.Patience {
 			return err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, pause) != nil {
 			return err
 		}
 	}
@@ -189,7 +188,7 @@ func (p *upload) mark(ctx context.Context, ids []format.ID) error {
 	}
 	if err == nil {
 		p.log.Warn("a copy of the volume does not take what is written, and is incomplete", "copies", ids, "err", p.reason(ids))
-		p.wake.send()
+		p.wake.Notify()
 	}
 	return err
 }

@@ -121,7 +121,7 @@ func (w *writer) makeRoom(ctx context.Context, number uint64, failed error) erro
 			w.log.Debug("no copy is added for the copy on a full disk", "err", err)
 		}
 	}
-	w.wake.send()
+	w.wake.Notify()
 	w.registry.mu.Lock()
 	defer w.registry.mu.Unlock()
 	if w.registry.set.Record().Number != number || w.policy.isMoving() {

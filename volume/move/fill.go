@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/internal/reserve"
@@ -29,7 +30,7 @@ type filling struct {
 	*place
 	cancel   context.CancelFunc
 	done     chan struct{} // closed when nothing is copied any more
-	wake     chan struct{} // capacity 1: it lacks something
+	wake     wait.Signal   // it lacks something
 	compared bool
 	lacks    map[format.Name]int64 // with their sizes
 	late     bool                  // it does not take objects in time, so they are only copied
@@ -70,7 +71,7 @@ func (s *Store) MoveTo(p Place) error {
 // moveTo begins to fill another place. The lock is held.
 func (s *Store) moveTo(p *place) {
 	ctx, cancel := context.WithCancel(s.ctx)
-	f := &filling{place: p, cancel: cancel, done: make(chan struct{}), wake: make(chan struct{}, 1), lacks: map[format.Name]int64{}}
+	f := &filling{place: p, cancel: cancel, done: make(chan struct{}), wake: wait.NewSignal(), lacks: map[format.Name]int64{}}
 	s.target, s.failed = f, nil
 	s.running.Go(func() {
 		defer close(f.done)
@@ -110,12 +111,10 @@ func (s *Store) fill(ctx context.Context, f *filling) {
 			}
 			continue
 		}
-		select {
-		case <-time.After(pause):
-			pause = min(2*pause, slowestPause)
-		case <-ctx.Done():
+		if wait.Sleep(ctx, pause) != nil {
 			return
 		}
+		pause = min(2*pause, slowestPause)
 	}
 }
 

@@ -18,10 +18,7 @@ func (s *Store) Measure(source needs.Source) {
 	s.mu.Lock()
 	places := slices.Clone(s.places)
 	if s.target != nil {
-		select {
-		case s.target.wake <- struct{}{}:
-		default:
-		}
+		s.target.wake.Notify()
 	}
 	s.mu.Unlock()
 	for _, p := range places {

@@ -81,10 +81,7 @@ func (p *putting) next(n format.Name) (current, target *place, must bool) {
 			target = f.place
 		case p.has[now]:
 			f.lacks[n] = int64(len(p.b))
-			select {
-			case f.wake <- struct{}{}:
-			default:
-			}
+			f.wake.Notify()
 		}
 	}
 	if !p.has[now] {

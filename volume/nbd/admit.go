@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/gravenio/graven/internal/rawsock"
+	"github.com/gravenio/graven/internal/network/rawsock"
 )
 
 // Visitor is a client that asks for an export.

@@ -6,7 +6,7 @@ import (
 	"encoding/binary"
 	"testing"
 
-	"github.com/gravenio/graven/internal/burst"
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // bursting is a disk that tells of each write whether another write was announced.
@@ -16,7 +16,7 @@ type bursting struct {
 }
 
 func (b *bursting) Start(ctx context.Context, _ []byte, _ uint64) Ticket {
-	b.more <- burst.HasMore(ctx)
+	b.more <- wait.MoreFollows(ctx)
 	return endedTicket{}
 }
 

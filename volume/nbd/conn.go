@@ -11,7 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/gravenio/graven/internal/rawsock"
+	"github.com/gravenio/graven/internal/network/rawsock"
 	"github.com/gravenio/graven/volume/internal/fastread"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net"
 	"sync"
 
-	"github.com/gravenio/graven/internal/rawsock"
+	"github.com/gravenio/graven/internal/network/rawsock"
 )
 
 // outbox sends replies. Those that are ready at about the same time leave in one write.

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/gravenio/graven/internal/aio/aiotest"
+	"github.com/gravenio/graven/internal/files/aio/aiotest"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/fastread"

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/internal/burst"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/internal/throttle"
 )
 
@@ -125,10 +125,7 @@ func Serve(ctx context.Context, ln net.Listener, disk Disk, o Options) error {
 			return err
 		case err != nil: // such as too many open files
 			o.Logger.Warn("can't accept an NBD client; retrying", "err", err)
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
-			}
+			_ = wait.Sleep(ctx, pause)
 			pause = min(2*pause, time.Second)
 			continue
 		}
@@ -149,7 +146,7 @@ func (s *server) add(ctx context.Context, accepted net.Conn) *conn {
 	c := newConn(s, accepted)
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	c.allowed, c.refuseAll = context.WithCancel(c.ctx)
-	c.inBurst = burst.More(c.allowed)
+	c.inBurst = wait.ForMore(c.allowed)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.accepted++

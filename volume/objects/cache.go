@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/aio"
+	"github.com/gravenio/graven/internal/files/aio"
 )
 
 // How a folder uses the system's cache.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/aio/aiotest"
+	"github.com/gravenio/graven/internal/files/aio/aiotest"
 	"github.com/gravenio/graven/internal/test/disk"
 )
 

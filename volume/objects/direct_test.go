@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/aio/aiotest"
+	"github.com/gravenio/graven/internal/files/aio/aiotest"
 	"github.com/gravenio/graven/volume/internal/direct"
 )
 

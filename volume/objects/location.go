@@ -15,7 +15,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
-	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/internal/files/textfile"
 )
 
 // Location says where a store is: in a folder, or below a prefix in an S3 bucket.

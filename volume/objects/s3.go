@@ -18,6 +18,8 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // patience is how long a request may go on without any progress.
@@ -175,9 +177,7 @@ func (s *S3) readable(ctx context.Context, read func() error) error {
 		if _, other := s.tail(ctx, markerName, 64); other != nil {
 			return err
 		}
-		select {
-		case <-time.After(s.patience / 40):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, s.patience/40) != nil {
 			return err
 		}
 		err = read()

@@ -12,7 +12,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/internal/files/textfile"
 )
 
 const keysAreReadFrom = "S3 keys are read from $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, or from the file ~/.aws/credentials"

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/internal/httplog"
+	"github.com/gravenio/graven/internal/network/httplog"
 )
 
 const (

@@ -95,7 +95,7 @@ func (g *Gateway) admit(ctx context.Context) error {
 				return err
 			}
 		}
-		g.wakeUp()
+		g.wake.Notify()
 		select {
 		case <-r.ended.Done():
 		case err := <-answer:

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // Pauses after errors of the control plane.
@@ -24,7 +26,7 @@ type Gateway struct {
 	o         Options
 	route     atomic.Pointer[route]
 	size      atomic.Uint64 // while the volume is not open
-	wake      chan struct{} // capacity 1
+	wake      wait.Signal
 	clients   clients
 	askers    askers
 	warnings  rate.Sometimes
@@ -48,7 +50,7 @@ func New(o Options) *Gateway {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	g := &Gateway{o: o, wake: make(chan struct{}, 1), starting: true, probeTime: probeTime}
+	g := &Gateway{o: o, wake: wait.NewSignal(), starting: true, probeTime: probeTime}
 	g.clients.init(o.Memory, o.Remember)
 	g.askers.waiting = map[chan error]bool{}
 	g.warnings.Interval = 10 * time.Second
@@ -120,7 +122,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 			due, pause = time.After(pause), min(2*pause, longestPause)
 			continue
 		case again:
-			g.wakeUp()
+			g.wake.Notify()
 		}
 		due, pause = nil, firstPause
 	}
@@ -150,13 +152,6 @@ func (g *Gateway) rest(ctx context.Context, due <-chan time.Time) bool {
 	return ctx.Err() == nil
 }
 
-func (g *Gateway) wakeUp() {
-	select {
-	case g.wake <- struct{}{}:
-	default:
-	}
-}
-
 // watch wakes the gateway when the state changes. It does not pass the state on, which may be older by then than what the gateway has done.
 func (g *Gateway) watch(ctx context.Context) {
 	known := ""
@@ -167,17 +162,14 @@ func (g *Gateway) watch(ctx context.Context) {
 			pause = noListsPause
 		case err != nil, s.Version == known: // a server that stops answers at once
 			if errors.Is(err, ErrGone) {
-				g.wakeUp()
+				g.wake.Notify()
 			}
 			pause, backoff = backoff-time.Since(begun), min(2*backoff, 2*longestPause)
 		default:
 			known, backoff = s.Version, firstPause
-			g.wakeUp()
+			g.wake.Notify()
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
+		_ = wait.Sleep(ctx, pause)
 	}
 }
 

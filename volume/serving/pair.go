@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/relay"
 )
 
@@ -57,9 +58,7 @@ func (g *Gateway) tendPair(ctx context.Context, s *State) error {
 // keepAnnouncing repeats the announcement, also while an open waits.
 func (g *Gateway) keepAnnouncing(ctx context.Context) {
 	for {
-		select {
-		case <-time.After(announceEvery):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, announceEvery) != nil {
 			return
 		}
 		if own := g.pair.own.Load(); own != nil {

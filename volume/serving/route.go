@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/relay"
 )
 
@@ -62,7 +63,7 @@ func hasEnded(v Volume) bool {
 func (g *Gateway) await(ctx context.Context, r *route, waiting *atomic.Int32) error {
 	waiting.Add(1)
 	defer waiting.Add(-1)
-	g.wakeUp()
+	g.wake.Notify()
 	select {
 	case <-r.ended.Done():
 	case <-ctx.Done():
@@ -133,9 +134,6 @@ func (g *Gateway) readOther(ctx context.Context, r *route, do func(context.Conte
 				g.o.Logger.Warn("reads wait for the volume's other gateway", "host", r.host, "address", r.peer.Address, "err", err)
 			})
 		}
-		select {
-		case <-time.After(min(relayPause, time.Millisecond+time.Since(begun))):
-		case <-ctx.Done():
-		}
+		_ = wait.Sleep(ctx, min(relayPause, time.Millisecond+time.Since(begun)))
 	}
 }

@@ -398,7 +398,7 @@ func TestOlderServer(t *testing.T) {
 	a := w.start("a")
 	a.connect(os.Getpid())
 	w.do(func() { w.noLists = false })
-	a.wakeUp() // else it asks again after half a minute
+	a.wake.Notify() // else it asks again after half a minute
 	w.until("it enters its host", func() bool { return w.hosts() == "a" })
 	a.writes(1)
 	var old *fakeVolume

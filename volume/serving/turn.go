@@ -145,7 +145,7 @@ func (g *Gateway) unlessStarting(err error) error {
 	if err == nil || !g.starting {
 		return err
 	}
-	g.wakeUp()
+	g.wake.Notify()
 	return nil
 }
 

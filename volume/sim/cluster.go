@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/spread"
 	"github.com/gravenio/graven/volume/mirror"
@@ -45,7 +46,7 @@ type cluster struct {
 	rotten   map[string]*rot               // files with a damaged object
 	vanished map[string]string             // files that have gone without a word, with their content
 	was      map[format.ID]map[string]bool // what an incomplete copy had that was needed when the gateway learned that it is incomplete
-	changed  chan struct{}
+	changed  wait.Signal
 	broken   string
 	trace    []string // what has happened
 	checked  int      // how much of it the last check has seen

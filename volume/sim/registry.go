@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/mirror"
 )
@@ -130,10 +130,7 @@ func (c *cluster) commit(volume format.ID, s *copySet, removed []copyRecord) {
 	}
 	c.older = append(c.older, c.clone())
 	if c.oneIn(3) {
-		select {
-		case c.changed <- struct{}{}:
-		default: // nobody waits for it
-		}
+		c.changed.Notify()
 	}
 }
 

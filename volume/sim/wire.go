@@ -11,7 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/partid"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/mirror"
 )
@@ -71,12 +72,7 @@ func (w *wire) isCut(host string) bool {
 
 // travel waits while a request or an answer is on its way.
 func (w *wire) travel(ctx context.Context, most time.Duration) error {
-	select {
-	case <-time.After(time.Duration(w.n(int(most)))):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return wait.Sleep(ctx, time.Duration(w.n(int(most))))
 }
 
 // send has something happen at the other end, now, late or never. decides is for [cluster.deciding]. It returns nil if the gateway hears of it.

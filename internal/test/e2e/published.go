@@ -126,8 +126,8 @@ func (h *PublishedSite) Fail(round int) {
 	}
 }
 
-// Bridge starts `volume serve` as a host.
-func (h *PublishedSite) Bridge(host string) (_ *Process, socket string) {
+// LocalProxy starts `volume serve` as a host.
+func (h *PublishedSite) LocalProxy(host string) (_ *Process, socket string) {
 	h.T.Helper()
 	socket = filepath.Join(h.T.TempDir(), "s")
 	p := Start(h.T, nil, "volume", "serve", "v1", "--hostname", host, "--socket", socket, "--api", h.API)

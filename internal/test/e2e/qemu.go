@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/qmp"
+	"github.com/gravenio/graven/internal/network/qmp"
 	"github.com/gravenio/graven/internal/test/await"
 )
 

@@ -1,47 +1,45 @@
 package lint
 
 import (
+	"errors"
 	"os"
 	"regexp"
-	"strings"
+	"slices"
 	"testing"
 )
 
-// TestArchitecture compares the table of folders in ARCHITECTURE.md with Table.
+// TestArchitecture checks that table.go describes each package, and that ARCHITECTURE.md lists only packages of Table.
 func TestArchitecture(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/ARCHITECTURE.md")
-	if err != nil {
+	page, err1 := os.ReadFile("../../../docs/ARCHITECTURE.md")
+	source, err2 := os.ReadFile("table.go")
+	if err := errors.Join(err1, err2); err != nil {
 		t.Fatal(err)
 	}
-	for _, problem := range compareMap(string(page), Table()) {
+	for _, problem := range compareMap(string(page), string(source), Table()) {
 		t.Error(problem)
 	}
-	wrong := "| `a` | … |\n| `c` | … |\n"
-	if got := compareMap(wrong, []Package{{Path: "a"}, {Path: "b"}, {Path: "d", Harness: true}}); len(got) != 3 {
-		t.Errorf("a missing folder, a missing harness and an unknown folder gave %d problems, want 3: %q", len(got), got)
+	table := []Package{{Path: "a"}, {Path: "b"}, {Path: "d", Harness: true}}
+	if got := compareMap("| `a` | … |\n| `c` | … |\n", "// A.\n{Path: \"a\"},\n{Path: \"b\"},", table); len(got) != 3 {
+		t.Errorf("an undescribed package and harness, and an unknown folder, gave %q, want 3 problems", got)
 	}
 }
 
-// compareMap says where a page's table of folders differs from the import table.
-func compareMap(page string, table []Package) (problems []string) {
-	listed := map[string]bool{}
-	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\| .+ \\|$").FindAllStringSubmatch(page, -1) {
-		listed[row[1]] = true
+// compareMap says which rows lack a comment in the table's source, and which of a page's folders have no row.
+func compareMap(page, source string, table []Package) (problems []string) {
+	described := map[string]bool{}
+	for _, row := range regexp.MustCompile(`// .+\s+\{\s*Path: "([^"]+)"`).FindAllStringSubmatch(source, -1) {
+		described[row[1]] = true
 	}
 	for _, row := range table {
-		switch {
-		case row.Harness, row.Forwards:
-			if !strings.Contains(page, "`"+row.Path+"`") {
-				problems = append(problems, "ARCHITECTURE.md does not name "+row.Path)
-			}
-		case !listed[row.Path]:
-			problems = append(problems, "ARCHITECTURE.md has no row for "+row.Path)
+		if !described[row.Path] {
+			problems = append(problems, "table.go has no comment above the row of "+row.Path+": say what it holds")
 		}
-		delete(listed, row.Path)
 	}
-	for name := range listed {
-		problems = append(problems, "ARCHITECTURE.md has a row for "+name+", which Table lacks")
+	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\| .+ \\|$").FindAllStringSubmatch(page, -1) {
+		if !slices.ContainsFunc(table, func(p Package) bool { return p.Path == row[1] }) {
+			problems = append(problems, "ARCHITECTURE.md has a row for "+row[1]+", which Table lacks")
+		}
 	}
 	return problems
 }

@@ -79,6 +79,9 @@ func (c *checker) relative(target string) (string, bool) {
 }
 
 func (row Package) allows(target string, test bool) bool {
+	if !row.Pure && (target == "internal/wait" || target == "internal/words") {
+		return true
+	}
 	if slices.Contains(row.Imports, target) || slices.Contains(row.Imports, Everything) {
 		return true
 	}

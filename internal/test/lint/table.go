@@ -26,234 +26,566 @@ type Package struct {
 // Table is the architecture as a list: each package may import only packages
 // that stand below it. To add a package, put its row as low as its imports
 // allow and name as few imports as it needs; an arrow that would have to point
-// up is a sign that something lives in the wrong place.
+// up is a sign that something lives in the wrong place. Every package that is
+// not pure may import internal/wait and internal/words without naming them.
+//
+// The comment above a row says what the package holds. This is the only full list of packages.
 func Table() []Package {
 	return []Package{
-		{Path: "cmd/graven", Imports: []string{"internal/volumeorder", Everything}},
+		// The program: its command tree, version and shell completion. The commands are in the packages below it.
+		{Path: "cmd/graven", Imports: []string{Everything}},
+		// `graven doctor` and `graven support`.
 		{Path: "cmd/graven/internal/doctorcmd", Imports: []string{
-			"agent", "apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd", "cmd/graven/internal/ui", "identity",
-			"internal/apicall", "internal/fault", "internal/release", "internal/settings", "internal/textfile", "internal/words", "openapi",
-			"pmemlog", "pmemlog/format", "rdmaio", "rdmaio/verbs", "replog", "store", "volume/copies",
+			"agent", "apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/poolcmd",
+			"cmd/graven/internal/servicecmd", "cmd/graven/internal/ui", "identity", "internal/apicall",
+			"internal/fault", "internal/files/textfile", "internal/release", "internal/settings", "openapi", "pmemlog",
+			"pmemlog/format", "rdmaio", "rdmaio/verbs", "replog", "store", "volume/copies",
 		}, Tests: []string{"cmd/graven/internal/authcmd"}},
-		{Path: "cmd/graven/internal/servicecmd", Imports: []string{"agent", "apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui", "csi", "identity", "internal/fault", "internal/limits", "internal/labels", "internal/logopen", "internal/ports", "internal/publisher", "internal/subprocess", "internal/wait", "internal/words", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "server", "store", "volume/format", "volume/kernel", "volume/manage", "volume/objects"}},
+		// The commands that run as services: `server`, `agent`, `dev` and `csi`.
+		{Path: "cmd/graven/internal/servicecmd", Imports: []string{
+			"agent", "apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui",
+			"csi", "identity", "internal/fault", "internal/labels", "internal/logopen", "internal/network/ports",
+			"internal/published/agentside", "internal/subprocess", "internal/volumes/limits", "openapi", "pmemlog",
+			"rdmaio/tcp", "rdmaio/verbs", "server", "store", "volume/format", "volume/kernel", "volume/manage",
+			"volume/objects",
+		}},
+		// `graven ca`, `token` and `key`.
 		{Path: "cmd/graven/internal/authcmd", Imports: []string{
-			"internal/atomicfile", "cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/words", "openapi", "cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/manager", "internal/revocation", "internal/settings", "internal/wait",
+			"cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/manager", "cmd/graven/internal/ui",
+			"identity", "internal/apicall", "internal/fault", "internal/files/atomicfile", "internal/revocation",
+			"internal/settings", "openapi",
 		}},
+		// `graven cluster`, `manager` and `etcd`.
 		{Path: "cmd/graven/internal/hostcmd", Imports: []string{
-			"apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/hosts/jointoken", "cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/manager",
-			"cmd/graven/internal/hosts/seats", "cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/labels", "internal/release",
-			"internal/settings", "internal/textfile", "internal/wait", "internal/words", "openapi",
-		}, Tests: []string{"cmd/graven/internal/authcmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd", "cmd/graven/internal/volumecmd"}},
-		{Path: "cmd/graven/internal/hosts/hosttest", Imports: []string{"cmd/graven/internal/hosts/machine", "internal/subprocess", "internal/wait"}, Harness: true},
+			"apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/hosts/jointoken",
+			"cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/manager", "cmd/graven/internal/hosts/seats",
+			"cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/files/textfile",
+			"internal/labels", "internal/release", "internal/settings", "openapi",
+		}, Tests: []string{
+			"cmd/graven/internal/authcmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd",
+			"cmd/graven/internal/volumecmd",
+		}},
+		// Hosts in a test's process.
+		{Path: "cmd/graven/internal/hosts/hosttest", Harness: true, Imports: []string{
+			"cmd/graven/internal/hosts/machine", "internal/subprocess",
+		}},
+		// Admits hosts, renews their certificates, moves the seats in etcd, and saves and restores etcd.
 		{Path: "cmd/graven/internal/hosts/manager", Imports: []string{
-			"cmd/graven/internal/hosts/jointoken", "cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/seats", "identity", "internal/fault", "internal/wait", "internal/words",
-			"internal/hostreport", "internal/revocation",
+			"cmd/graven/internal/hosts/jointoken", "cmd/graven/internal/hosts/machine",
+			"cmd/graven/internal/hosts/seats", "identity", "internal/fault", "internal/hostreport",
+			"internal/revocation",
 		}},
-		{Path: "cmd/graven/internal/hosts/machine", Imports: []string{"internal/atomicfile", "cmd/graven/internal/ui", "internal/fault", "internal/settings", "internal/textfile", "internal/wait", "internal/words", "pmemlog", "volume/copies"}},
+		// A host's settings files, disks, addresses and services.
+		{Path: "cmd/graven/internal/hosts/machine", Imports: []string{
+			"cmd/graven/internal/ui", "internal/fault", "internal/files/atomicfile", "internal/files/textfile",
+			"internal/labels", "internal/settings", "pmemlog", "volume/copies",
+		}},
+		// Which hosts are members of etcd: decisions without I/O.
 		{Path: "cmd/graven/internal/hosts/seats", Pure: true},
+		// The token with which a host joins.
 		{Path: "cmd/graven/internal/hosts/jointoken", Imports: []string{"internal/fault"}},
-		{Path: "cmd/graven/internal/volumecmd", Imports: []string{"identity", "internal/volumeorder", "openapi/manageops", "apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/limits", "internal/ports", "internal/settings", "internal/socket", "internal/wait", "internal/words", "openapi", "rdmaio/verbs", "replog", "volume", "volume/control", "volume/format", "volume/kernel", "volume/manage", "volume/mirror", "volume/objects"}, Tests: []string{"store", "store/history"}},
+		// `graven volume`, `top` and `quota`.
+		{Path: "cmd/graven/internal/volumecmd", Imports: []string{
+			"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd",
+			"cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/network/ports",
+			"internal/settings", "internal/socket", "internal/volumes/limits", "internal/volumes/volumeorder",
+			"openapi", "openapi/manageops", "rdmaio/verbs", "replog", "volume", "volume/control", "volume/format",
+			"volume/kernel", "volume/manage", "volume/mirror", "volume/objects",
+		}, Tests: []string{"store", "store/history"}},
+		// `graven job`, and how other commands create and follow jobs.
 		{Path: "cmd/graven/internal/jobcmd", Imports: []string{
-			"apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/wait", "internal/words", "openapi", "rdmaio/verbs", "volume/manage",
+			"apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "openapi", "rdmaio/verbs",
+			"volume/manage",
 		}},
+		// `graven log` and `graven place`.
 		{Path: "cmd/graven/internal/logcmd", Imports: []string{
-			".", "cmd/graven/internal/ui", "internal/apicall", "cmd/graven/internal/bench", "internal/fault", "internal/labels", "internal/logopen",
-			"internal/words", "openapi", "pmemlog/format", "rdmaio", "rdmaio/card", "rdmaio/verbs", "replog",
-			"replog/control", "replog/core",
+			".", "cmd/graven/internal/bench", "cmd/graven/internal/ui", "internal/apicall", "internal/fault",
+			"internal/labels", "internal/logopen", "openapi", "pmemlog/format", "rdmaio", "rdmaio/card", "rdmaio/verbs",
+			"replog", "replog/control", "replog/core",
 		}},
+		// `graven status`, `events`, `watch`, `daemon` and `operator`.
 		{Path: "cmd/graven/internal/clustercmd", Imports: []string{
-			"apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/labels", "internal/release", "internal/wait",
-			"internal/headroom", "internal/words", "openapi",
+			"apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/labels",
+			"internal/release", "internal/volumes/headroom", "openapi",
 		}, Tests: []string{"store"}},
-		{Path: "cmd/graven/internal/poolcmd", Imports: []string{"agent", "apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/wait", "internal/words", "openapi", "pmemlog", "pmemlog/format", "volume/copies", "volume/manage"}},
+		// `graven pool` and `graven store`, which work on a pool or a store directly.
+		{Path: "cmd/graven/internal/poolcmd", Imports: []string{
+			"agent", "apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "openapi", "pmemlog",
+			"pmemlog/format", "volume/copies", "volume/manage",
+		}},
+		// `graven bench`.
 		{Path: "cmd/graven/internal/benchcmd", Imports: []string{
-			".", "agent", "cmd/graven/internal/ui", "internal/apicall", "cmd/graven/internal/bench", "internal/fault", "internal/limits",
-			"internal/words", "openapi", "pmemlog", "rdmaio/verbs", "replog", "volume/format",
+			".", "agent", "cmd/graven/internal/bench", "cmd/graven/internal/ui", "internal/apicall", "internal/fault",
+			"internal/volumes/limits", "openapi", "pmemlog", "rdmaio/verbs", "replog", "volume/format",
 		}},
+		// The hook for libvirt, and the commands that tell a guest a new size.
 		{Path: "cmd/graven/internal/hypervisor", Imports: []string{
-			"internal/atomicfile", "internal/qmp", "cmd/graven/internal/ui", "internal/fault", "internal/settings", "internal/socket", "internal/wait", "internal/words", "openapi",
+			"cmd/graven/internal/ui", "internal/fault", "internal/files/atomicfile", "internal/network/qmp",
+			"internal/settings", "internal/socket", "openapi",
 		}},
+		// Starts and stops the gateway and the keeper of a volume that is attached to this host.
 		{Path: "cmd/graven/internal/attach", Imports: []string{
-			"internal/atomicfile", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/socket", "internal/wait", "internal/words", "volume/kernel",
+			"cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/files/atomicfile",
+			"internal/socket", "volume/kernel",
 		}},
-		{Path: "cmd/graven/internal/cmdtest/scene", Imports: []string{"cmd/graven/internal/ui", "server", "store", "volume/control"}, Harness: true},
-		{Path: "cmd/graven/internal/cmdtest", Imports: []string{"cmd/graven/internal/ui", "openapi"}, Harness: true},
-		{Path: "cmd/graven/internal/ui", Imports: []string{".", "agent", "apiclient", "cmd/graven/internal/procs", "identity", "internal/apicall", "internal/fault", "internal/labels", "internal/logopen", "internal/settings", "internal/textfile", "internal/wait", "internal/words", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "replog", "volume/manage"}, Tests: []string{"pmemlog/format"}},
-		{Path: "cmd/graven/internal/procs", Imports: []string{"internal/aio"}},
-		{Path: "internal/test/testcluster", Imports: []string{
-			".", "agent", "internal/publisher", "internal/test/await", "internal/test/controlplane", "internal/test/testport", "internal/wait", "openapi", "rdmaio", "replog", "store", "volume/copies", "volume/manage",
-		}, Harness: true},
+		// A control plane for which the test plays agents and gateways.
+		{Path: "cmd/graven/internal/cmdtest/scene", Harness: true, Imports: []string{
+			"cmd/graven/internal/ui", "server", "store", "volume/control",
+		}},
+		// Runs commands in a test's process.
+		{Path: "cmd/graven/internal/cmdtest", Harness: true, Imports: []string{"cmd/graven/internal/ui", "openapi"}},
+		// What all commands share: streams, global flags, settings, the API client, tables, errors and hints.
+		{Path: "cmd/graven/internal/ui", Imports: []string{
+			".", "agent", "apiclient", "cmd/graven/internal/procs", "identity", "internal/apicall", "internal/fault",
+			"internal/files/textfile", "internal/labels", "internal/logopen", "internal/settings", "openapi", "pmemlog",
+			"rdmaio/tcp", "rdmaio/verbs", "replog", "volume/manage",
+		}, Tests: []string{"pmemlog/format"}},
+		// Gives a gateway or an agent as many of Go's processors as its load needs.
+		{Path: "cmd/graven/internal/procs", Imports: []string{"internal/files/aio"}},
+		// A control plane and agents in a test's process.
+		{Path: "internal/test/testcluster", Harness: true, Imports: []string{
+			".", "agent", "internal/published/agentside", "internal/test/await", "internal/test/controlplane",
+			"internal/test/testport", "openapi", "rdmaio", "replog", "store", "volume/copies", "volume/manage",
+		}},
+		// The Go package for programs that use volumes and logs.
 		{Path: ".", Imports: []string{
-			"apiclient", "identity", "internal/fault", "internal/settings", "internal/textfile", "internal/words", "openapi",
+			"apiclient", "identity", "internal/fault", "internal/files/textfile", "internal/settings", "openapi",
 			"pmemlog/format", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control", "volume/manage",
 		}},
-		{Path: "history", Imports: []string{"store/history"}, Forwards: true},
-		{Path: "hostlist", Imports: []string{"volume/hostlist"}, Forwards: true},
-		{Path: "httplog", Imports: []string{"internal/httplog"}, Forwards: true},
-		{Path: "placement", Imports: []string{"store/placement"}, Forwards: true},
-		{Path: "planner", Imports: []string{"store/planner"}, Forwards: true},
-		{Path: "settings", Imports: []string{"internal/settings"}, Forwards: true},
-		{Path: "textfile", Imports: []string{"internal/textfile"}, Forwards: true},
-		{Path: "cmd/graven/internal/bench", Imports: []string{"internal/subprocess", "internal/wait", "openapi", "pmemlog", "pmemlog/format", "replog", "server", "store", "volume/objects"}},
-		{Path: "internal/test/soak", Imports: []string{
-			"openapi", "pmemlog", "pmemlog/format", "replog", "replog/control", "internal/test/fleet", "apiclient",
-		}, Harness: true},
-		{Path: "agent", Imports: []string{"internal/atomicfile", "apiclient", "grant", "internal/httplog", "internal/release", "openapi", "pmemlog", "pmemlog/format", "pmemlog/media", "rdmaio", "rdmaio/card", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control", "volume/copies", "identity"}, Tests: []string{"server", "store", "store/placement"}},
-		{Path: "csi", Imports: []string{"internal/transfer", "apiclient", "internal/apicall", "internal/fault", "internal/labels", "internal/limits", "internal/release", "internal/wait", "internal/words", "openapi", "volume/manage", "volume/objects"}, Tests: []string{".", "volume/nbd"}},
-		{Path: "volume/manage", Imports: []string{"apiclient", "volume/internal/adoption", "internal/apicall", "internal/description", "internal/fault", "internal/headroom", "internal/imported", "internal/limits", "internal/logopen", "internal/ports", "internal/release", "internal/socket", "internal/transfer", "internal/wait", "internal/words", "openapi", "rdmaio", "replog", "replog/control", "volume", "volume/copies", "volume/format", "volume/internal/feedback", "volume/internal/gateway", "volume/internal/image", "volume/internal/owner", "volume/internal/readcache", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving", "volume/internal/reserve", "identity"}, Tests: []string{".", "pmemlog/format"}},
-		{Path: "volume/internal/adoption", Imports: []string{"internal/description", "internal/partid", "openapi", "volume/copies", "volume/format", "volume/objects"}},
+		// A released import path.
+		{Path: "history", Forwards: true, Imports: []string{"store/history"}},
+		// A released import path.
+		{Path: "hostlist", Forwards: true, Imports: []string{"volume/hostlist"}},
+		// A released import path.
+		{Path: "httplog", Forwards: true, Imports: []string{"internal/network/httplog"}},
+		// A released import path.
+		{Path: "placement", Forwards: true, Imports: []string{"store/placement"}},
+		// A released import path.
+		{Path: "planner", Forwards: true, Imports: []string{"store/planner"}},
+		// A released import path.
+		{Path: "settings", Forwards: true, Imports: []string{"internal/settings"}},
+		// A released import path.
+		{Path: "textfile", Forwards: true, Imports: []string{"internal/files/textfile"}},
+		// What `graven bench` measures.
+		{Path: "cmd/graven/internal/bench", Imports: []string{
+			"internal/subprocess", "openapi", "pmemlog", "pmemlog/format", "replog", "server", "store",
+			"volume/objects",
+		}},
+		// The long test of a cluster whose processes are killed.
+		{Path: "internal/test/soak", Harness: true, Imports: []string{
+			"apiclient", "internal/test/fleet", "openapi", "pmemlog", "pmemlog/format", "replog", "replog/control",
+		}},
+		// The agent: registers its pool, serves the replicas in it, and carries out removals and recoveries.
+		{Path: "agent", Imports: []string{
+			"apiclient", "grant", "identity", "internal/files/atomicfile", "internal/labels",
+			"internal/network/httplog", "internal/release", "openapi", "pmemlog", "pmemlog/format", "pmemlog/media",
+			"rdmaio", "rdmaio/card", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control", "volume/copies",
+		}, Tests: []string{"server", "store", "store/placement"}},
+		// The driver for Kubernetes: controller, node, and the taint for lost nodes.
+		{Path: "csi", Imports: []string{
+			"internal/network/transfer",
+			"apiclient", "internal/apicall", "internal/fault", "internal/labels", "internal/release",
+			"internal/volumes/limits", "openapi", "volume/manage", "volume/objects",
+		}, Tests: []string{".", "volume/nbd"}},
+		// Every operation on volumes, for the commands, the CSI driver, the agents and other programs.
+		{Path: "volume/manage", Imports: []string{
+			"apiclient", "identity", "internal/apicall", "internal/fault", "internal/logopen", "internal/network/ports",
+			"internal/network/transfer", "internal/release", "internal/socket", "internal/volumes/description",
+			"internal/volumes/headroom", "internal/volumes/imported", "internal/volumes/limits", "openapi", "rdmaio",
+			"replog", "replog/control", "volume", "volume/copies", "volume/format", "volume/internal/adoption",
+			"volume/internal/feedback", "volume/internal/gateway", "volume/internal/image", "volume/internal/owner",
+			"volume/internal/readcache", "volume/internal/reserve", "volume/mirror", "volume/move", "volume/nbd",
+			"volume/objects", "volume/rbddiff", "volume/serving",
+		}, Tests: []string{".", "pmemlog/format"}},
+		// Which volumes a store has that the cluster does not know, and in which order they are adopted.
+		{Path: "volume/internal/adoption", Imports: []string{
+			"internal/volumes/description", "internal/volumes/partid", "openapi", "volume/copies", "volume/format",
+			"volume/objects",
+		}},
+		// Copies disks from and to raw images, exports, and the formats of qemu-img.
 		{Path: "volume/internal/image", Imports: []string{
-			"openapi", "volume/internal/diskimage", "internal/fault", "internal/socket", "internal/wait", "internal/words", "volume", "volume/format",
+			"internal/fault", "internal/socket", "openapi", "volume", "volume/format", "volume/internal/diskimage",
 			"volume/internal/feedback", "volume/internal/gateway", "volume/nbd", "volume/rbddiff",
 		}},
-		{Path: "volume/internal/gateway", Imports: []string{"volume/internal/throttle", "apiclient", "internal/apicall", "internal/description", "internal/fault", "volume/internal/idle", "internal/imported", "internal/logopen", "internal/nbdproxy", "internal/partid", "internal/ports", "internal/release", "internal/release", "internal/roster", "internal/socket", "internal/wait", "internal/words", "openapi", "rdmaio", "rdmaio/tcp", "replog", "replog/core", "volume", "volume/control", "volume/copies", "volume/format", "volume/hostlist", "volume/internal/feedback", "volume/internal/gate", "volume/internal/readcache", "volume/internal/spread", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/serving", "volume/internal/pace", "identity"}},
-		{Path: "volume/internal/owner", Imports: []string{"apiclient", "internal/apicall", "internal/fault", "internal/transfer", "internal/wait", "openapi", "volume/internal/feedback"}},
-		{Path: "volume/internal/feedback", Imports: []string{"internal/wait"}},
-		{Path: "internal/socket", Imports: []string{
-			"internal/fault", "internal/wait", "internal/words", "openapi", "volume/kernel", "volume/serving",
+		// Opens a volume's stores, its log and the volume, and connects them to the control plane.
+		{Path: "volume/internal/gateway", Imports: []string{
+			"apiclient", "identity", "internal/apicall", "internal/fault", "internal/logopen", "internal/network/ports",
+			"internal/published/nbdproxy", "internal/published/roster", "internal/release", "internal/socket",
+			"internal/volumes/description", "internal/volumes/imported", "internal/volumes/partid", "openapi", "rdmaio",
+			"rdmaio/tcp", "replog", "replog/core", "volume", "volume/control", "volume/copies", "volume/format",
+			"volume/hostlist", "volume/internal/admission", "volume/internal/feedback", "volume/internal/idle",
+			"volume/internal/pace", "volume/internal/readcache", "volume/internal/spread", "volume/internal/throttle",
+			"volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/serving",
 		}},
+		// Claims jobs, renews the claims, and reports progress and outcome.
+		{Path: "volume/internal/owner", Imports: []string{
+			"apiclient", "internal/apicall", "internal/fault", "internal/network/transfer", "openapi",
+			"volume/internal/feedback",
+		}},
+		// Notices and progress of an operation.
+		{Path: "volume/internal/feedback"},
+		// A gateway's unix socket, and the lock file beside it.
+		{Path: "internal/socket", Imports: []string{"internal/fault", "openapi", "volume/kernel", "volume/serving"}},
+		// Opens a log, and says why the open waits or has failed.
 		{Path: "internal/logopen", Imports: []string{
 			"internal/apicall", "internal/fault", "openapi", "rdmaio", "replog", "replog/control", "replog/core",
 		}, Tests: []string{"apiclient"}},
-		{Path: "internal/publisher", Imports: []string{"apiclient", "identity", "internal/apicall", "internal/hop", "internal/nbdproxy", "internal/roster", "internal/wait", "openapi"}},
-		{Path: "volume/internal/gate", Imports: []string{"volume/internal/direct", "internal/hop", "internal/roster", "internal/wait", "volume/internal/fastread", "volume/nbd", "identity"}},
-		{Path: "internal/nbdproxy", Imports: []string{"identity", "internal/bulktls", "internal/rawsock", "internal/roster", "internal/wait"}},
-		{Path: "internal/hop", Imports: []string{"grant", "internal/bulktls", "internal/roster", "identity"}, Tests: []string{"internal/wait"}},
-		{Path: "internal/limits", Imports: []string{"openapi", "internal/fault", "internal/words", "volume/format"}},
-		{Path: "internal/labels", Imports: []string{"internal/fault", "internal/textfile", "openapi"}},
-		{Path: "internal/ports"},
-		{Path: "volume/kernel", Imports: []string{"internal/atomicfile", "volume/nbd"}},
-		{Path: "volume/control", Imports: []string{"volume/internal/throttle", "apiclient", "volume/internal/idle", "internal/release", "openapi", "volume", "volume/format", "volume/hostlist", "volume/mirror", "volume/serving"}},
-		{Path: "volume/serving", Imports: []string{"volume/internal/throttle", "volume/internal/direct", "volume/hostlist", "volume/internal/fastread", "volume/nbd", "volume/relay"}, Tests: []string{"rdmaio/tcp"}},
-		{Path: "volume/relay", Imports: []string{"grant", "internal/httplog"}, Tests: []string{"rdmaio/tcp"}},
-		{
-			Path: "volume/sim", Imports: []string{"volume/internal/staging", "internal/partid", "pmemlog/format", "volume", "volume/copies", "volume/copyset", "volume/format", "volume/internal/parts", "volume/internal/spread", "volume/mirror", "volume/move", "volume/objects"}, Harness: true,
-		},
-		{Path: "volume", Imports: []string{"volume/internal/staging", "volume/internal/direct", "internal/aio", "pmemlog/format", "replog", "volume/format", "volume/internal/fastread", "volume/internal/gather", "volume/internal/needs", "volume/internal/pace", "volume/internal/readcache", "volume/internal/reserve", "volume/layout", "volume/objects"}, Tests: []string{"volume/internal/scope"}},
-		{Path: "volume/move", Imports: []string{"volume/internal/staging", "volume/internal/direct", "volume/format", "volume/internal/gather", "volume/internal/needs", "volume/internal/reserve", "volume/objects"}},
-		{Path: "volume/internal/spread", Imports: []string{"volume/internal/staging", "volume/internal/direct", "internal/headroom", "internal/partid", "volume/copies", "volume/format", "volume/internal/gather", "volume/internal/needs", "volume/internal/parts", "volume/mirror", "volume/objects"}, Tests: []string{"volume/move"}},
-		{Path: "volume/mirror", Imports: []string{"internal/aio", "volume/internal/staging", "volume/internal/direct", "volume/internal/idle", "volume/copies", "volume/copyset", "volume/format", "volume/internal/gather", "volume/internal/needs", "volume/internal/parts", "volume/internal/reserve", "volume/objects", "internal/headroom", "volume/internal/pace"}},
-		{Path: "volume/copyset", Imports: []string{"volume/format"}, Pure: true},
-		{Path: "volume/copies", Imports: []string{"volume/internal/staging", "volume/internal/direct", "internal/aio", "internal/atomicfile", "grant", "internal/partid", "internal/rawsock", "volume/format", "volume/internal/gather", "volume/internal/needs", "volume/internal/pace", "volume/internal/parts", "volume/internal/reserve", "volume/internal/scope", "volume/objects", "internal/headroom"}, Tests: []string{"volume/layout"}},
-		{Path: "volume/internal/reserve", Imports: []string{"internal/headroom", "volume/format", "volume/objects"}},
+		// An agent's routes to published volumes, and the gateways that it runs.
+		{Path: "internal/published/agentside", Imports: []string{
+			"apiclient", "identity", "internal/apicall", "internal/published/gatewayconn",
+			"internal/published/nbdproxy", "internal/published/roster", "openapi",
+		}},
+		// Admits the clients of a published volume, and discards their late writes.
+		{Path: "volume/internal/admission", Imports: []string{
+			"identity", "internal/published/gatewayconn", "internal/published/roster", "volume/internal/direct",
+			"volume/internal/fastread", "volume/nbd",
+		}},
+		// Negotiates with NBD clients, and forwards each connection to its volume's gateway.
+		{Path: "internal/published/nbdproxy", Imports: []string{
+			"identity", "internal/network/bulktls", "internal/network/rawsock", "internal/published/roster",
+		}},
+		// The connection from a proxy to a gateway.
+		{Path: "internal/published/gatewayconn", Imports: []string{
+			"grant", "identity", "internal/network/bulktls", "internal/published/roster",
+		}},
+		// The bounds and defaults of a new volume, and its limits as users type them.
+		{Path: "internal/volumes/limits", Imports: []string{"internal/fault", "openapi", "volume/format"}},
+		// A range of ports for live migrations, downloads and uploads.
+		{Path: "internal/network/ports"},
+		// A volume as a disk of this host, by ublk or NBD, which outlasts gateways.
+		{Path: "volume/kernel", Imports: []string{"internal/files/atomicfile", "volume/nbd"}},
+		// What a volume's gateway reports to the control plane, what it asks about the volume's hosts, and the
+		// snapshots that it takes for clients.
+		{Path: "volume/control", Imports: []string{
+			"apiclient", "internal/release", "openapi", "volume", "volume/format", "volume/hostlist",
+			"volume/internal/idle", "volume/internal/throttle", "volume/mirror", "volume/serving",
+		}},
+		// Where a gateway's requests go while the volume comes to its host and leaves it.
+		{Path: "volume/serving", Imports: []string{
+			"volume/hostlist", "volume/internal/direct", "volume/internal/fastread", "volume/internal/throttle",
+			"volume/nbd", "volume/relay",
+		}, Tests: []string{"rdmaio/tcp"}},
+		// Reads from the gateway of another host, during a live migration.
+		{Path: "volume/relay", Imports: []string{"grant", "internal/network/httplog"}, Tests: []string{"rdmaio/tcp"}},
+		// Simulates a volume's gateway and its copies.
+		{Path: "volume/sim", Harness: true, Imports: []string{
+			"internal/volumes/partid", "pmemlog/format", "volume", "volume/copies", "volume/copyset", "volume/format",
+			"volume/internal/parts", "volume/internal/spread", "volume/internal/staging", "volume/mirror",
+			"volume/move", "volume/objects",
+		}},
+		// Block volumes: the gateway that keeps a disk in a log and a store.
+		{Path: "volume", Imports: []string{
+			"internal/files/aio", "pmemlog/format", "replog", "volume/format", "volume/internal/direct",
+			"volume/internal/fastread", "volume/internal/gather", "volume/internal/needs", "volume/internal/pace",
+			"volume/internal/readcache", "volume/internal/reserve", "volume/internal/staging", "volume/layout",
+			"volume/objects",
+		}, Tests: []string{"volume/internal/scope"}},
+		// A volume's store, which another one can take over while the volume is used.
+		{Path: "volume/move", Imports: []string{
+			"volume/format", "volume/internal/direct", "volume/internal/gather", "volume/internal/needs",
+			"volume/internal/reserve", "volume/internal/staging", "volume/objects",
+		}},
+		// A volume's parts, as one store that can be larger than a disk.
+		{Path: "volume/internal/spread", Imports: []string{
+			"internal/volumes/headroom", "internal/volumes/partid", "volume/copies", "volume/format",
+			"volume/internal/direct", "volume/internal/gather", "volume/internal/needs", "volume/internal/parts",
+			"volume/internal/staging", "volume/mirror", "volume/objects",
+		}, Tests: []string{"volume/move"}},
+		// A volume's copies on the daemons' disks, as one store that replaces lost copies.
+		{Path: "volume/mirror", Imports: []string{
+			"internal/files/aio", "internal/volumes/headroom", "volume/copies", "volume/copyset", "volume/format",
+			"volume/internal/direct", "volume/internal/gather", "volume/internal/idle", "volume/internal/needs",
+			"volume/internal/pace", "volume/internal/parts", "volume/internal/reserve", "volume/internal/staging",
+			"volume/objects",
+		}},
+		// Which copies count, which one gets an object, and which one can go: decisions without I/O.
+		{Path: "volume/copyset", Pure: true, Imports: []string{"volume/format"}},
+		// An agent's disk with copies of volumes' objects, and its HTTP interface.
+		{Path: "volume/copies", Imports: []string{
+			"grant", "internal/files/aio", "internal/files/atomicfile", "internal/network/rawsock",
+			"internal/volumes/headroom", "internal/volumes/partid", "volume/format", "volume/internal/direct",
+			"volume/internal/gather", "volume/internal/needs", "volume/internal/pace", "volume/internal/parts",
+			"volume/internal/reserve", "volume/internal/scope", "volume/internal/staging", "volume/objects",
+		}, Tests: []string{"volume/layout"}},
+		// How much room objects leave in a store, so that space can be freed.
+		{Path: "volume/internal/reserve", Imports: []string{
+			"internal/volumes/headroom", "volume/format", "volume/objects",
+		}},
+		// Blocks of remote objects, in a file that a host's gateways share.
 		{Path: "volume/internal/readcache", Imports: []string{"volume/format"}},
+		// The rules by which large writes go straight into their future segment.
 		{Path: "volume/internal/staging", Imports: []string{"volume/format"}},
+		// Reads of many ranges of objects in one round trip.
 		{Path: "volume/internal/gather", Imports: []string{"volume/format"}},
+		// What a copy set knows of its volume's other parts.
 		{Path: "volume/internal/parts", Imports: []string{"volume/format", "volume/internal/needs"}},
+		// Which objects a volume needs: what each copy is measured against.
 		{Path: "volume/internal/needs", Imports: []string{"volume/format", "volume/layout", "volume/objects"}},
+		// Which objects of its origin a clone may read.
 		{Path: "volume/internal/scope", Imports: []string{"volume/format", "volume/layout", "volume/objects"}},
-		{Path: "volume/layout", Imports: []string{"volume/format"}, Pure: true},
-		{Path: "volume/format", Imports: []string{"pmemlog/crc32c"}, Pure: true},
-		{Path: "volume/objects", Imports: []string{"volume/internal/direct", "internal/aio", "internal/textfile", "volume/internal/pace"}},
+		// Where each block of a volume is, and what is stored next: decisions without I/O.
+		{Path: "volume/layout", Pure: true, Imports: []string{"volume/format"}},
+		// The bytes of a volume's records and objects.
+		{Path: "volume/format", Pure: true, Imports: []string{"pmemlog/crc32c"}},
+		// The store of a volume's objects.
+		{Path: "volume/objects", Imports: []string{
+			"internal/files/aio", "internal/files/textfile", "volume/internal/direct", "volume/internal/pace",
+		}},
+		// Spreads the write of one object over time.
 		{Path: "volume/internal/pace"},
-		{Path: "volume/nbd", Imports: []string{"volume/internal/throttle", "volume/internal/direct", "internal/burst", "internal/rawsock", "volume/internal/fastread"}},
+		// A disk over the NBD protocol: a server, a client that reads, and one that forwards.
+		{Path: "volume/nbd", Imports: []string{
+			"internal/network/rawsock", "volume/internal/direct", "volume/internal/fastread",
+			"volume/internal/throttle",
+		}},
+		// Holds a volume's clients to its limits on IOPS and bandwidth.
 		{Path: "volume/internal/throttle"},
+		// Shortcuts for the NBD server: queued local reads, batches of remote reads, and loans of what was read
+		// ahead.
 		{Path: "volume/internal/fastread", Imports: []string{"volume/internal/direct"}},
-		{Path: "volume/internal/direct", Imports: []string{"internal/aio"}},
+		// Reads of objects on this host that bypass the page cache, and which reads do.
+		{Path: "volume/internal/direct", Imports: []string{"internal/files/aio"}},
+		// The file format of `rbd export-diff`, for backups of volumes.
 		{Path: "volume/rbddiff", Pure: true},
-		{Path: "replog/control", Imports: []string{"apiclient", "internal/release", "openapi", "pmemlog/format", "replog", "replog/core"}},
-		{
-			Path: "replog", Imports: []string{"internal/burst", "internal/demand", "rdmaio/card", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "pmemlog/format", "replog/core"},
-			Tests: []string{"pmemlog"},
-		},
-		{Path: "replog/sim", Imports: []string{"replog/core", "pmemlog", "pmemlog/format", "pmemlog/pmemtest"}, Harness: true},
-		{Path: "replog/core", Imports: []string{"pmemlog/format"}, Pure: true},
-		{Path: "internal/test/controlplane", Imports: []string{"internal/test/await", "internal/test/testport", "server", "store"}, Harness: true},
-		{Path: "server", Imports: []string{"internal/volumeorder", "openapi/manageops", "identity", "internal/apicall", "internal/description", "internal/hostreport", "internal/httplog", "internal/roster", "internal/textfile", "internal/transfer", "internal/words", "openapi", "openapi/volumeops", "store", "store/history", "store/placement", "volume/hostlist", "web", "internal/revocation"}, Tests: []string{"grant", "internal/wait"}},
-		{Path: "store", Imports: []string{"internal/transfer", "internal/words", "internal/release", "grant", "identity", "internal/headroom", "internal/hostreport", "internal/imported", "internal/partid", "internal/roster", "store/history", "store/internal/balance", "store/internal/etcd", "store/internal/redundancy", "store/internal/scatter", "store/internal/schema", "store/placement", "store/planner", "volume/hostlist", "internal/revocation"}},
+		// How a writer opens a log and renews its lease at the control plane.
+		{Path: "replog/control", Imports: []string{
+			"apiclient", "internal/release", "openapi", "pmemlog/format", "replog", "replog/core",
+		}},
+		// The log's writer (mirror, sessions, lease), and readers that verify replicas.
+		{Path: "replog", Imports: []string{
+			"pmemlog/format", "rdmaio", "rdmaio/card", "rdmaio/tcp", "rdmaio/verbs", "replog/core",
+		}, Tests: []string{"pmemlog"}},
+		// Simulates replicated logs, also with weakened rules.
+		{Path: "replog/sim", Harness: true, Imports: []string{
+			"pmemlog", "pmemlog/format", "pmemlog/pmemtest", "replog/core",
+		}},
+		// The writer's decisions: which replica is fenced, chosen, rewritten or counted. No I/O, clock or
+		// goroutine.
+		{Path: "replog/core", Pure: true, Imports: []string{"pmemlog/format"}},
+		// etcd, a store and a server in a test's process.
+		{Path: "internal/test/controlplane", Harness: true, Imports: []string{
+			"internal/test/await", "internal/test/testport", "server", "store",
+		}},
+		// The HTTP API, as the contract describes it, and the causes of alarms.
+		{Path: "server", Imports: []string{
+			"identity", "internal/apicall", "internal/files/textfile", "internal/hostreport", "internal/labels",
+			"internal/network/httplog", "internal/network/transfer", "internal/published/roster", "internal/revocation",
+			"internal/volumes/description", "internal/volumes/volumeorder", "openapi",
+			"openapi/manageops", "openapi/volumeops", "store", "store/history", "store/placement",
+			"volume/hostlist", "web",
+		}, Tests: []string{"grant"}},
+		// The control state in etcd, and the comparisons that guard each change.
+		{Path: "store", Imports: []string{
+			"internal/network/transfer",
+			"grant", "identity", "internal/hostreport", "internal/labels", "internal/published/roster",
+			"internal/release", "internal/revocation", "internal/volumes/headroom", "internal/volumes/imported",
+			"internal/volumes/partid", "store/history", "store/internal/balance", "store/internal/etcd",
+			"store/internal/redundancy", "store/internal/scatter", "store/internal/schema", "store/placement",
+			"store/planner", "volume/hostlist",
+		}},
+		// Which disks share parts.
 		{Path: "store/internal/scatter", Pure: true},
-		{Path: "store/internal/redundancy", Imports: []string{"store/placement"}, Pure: true},
-		{Path: "store/internal/balance", Imports: []string{"store/planner"}, Pure: true},
+		// How many copies of a part count, and which have to go: decisions without I/O.
+		{Path: "store/internal/redundancy", Pure: true, Imports: []string{"store/placement"}},
+		// Which copies and replicas move, so that disks and pools fill evenly.
+		{Path: "store/internal/balance", Pure: true, Imports: []string{"store/planner"}},
+		// The connection to etcd: dialing, failover between members, retries, leases, and the embedded member.
 		{Path: "store/internal/etcd", Imports: []string{"identity"}},
-		{Path: "store/internal/schema", Imports: []string{"grant", "internal/partid", "internal/roster", "store/planner", "volume/hostlist"}},
-		{Path: "internal/apicall", Imports: []string{"internal/fault", "internal/roster", "internal/wait", "openapi"}},
-		{Path: "internal/wait"},
-		{Path: "internal/fault"},
-		{Path: "internal/transfer", Imports: []string{"grant", "internal/bulktls"}},
-		{Path: "internal/description", Imports: []string{"openapi"}},
+		// The keys in etcd, and the records with their encodings.
+		{Path: "store/internal/schema", Imports: []string{
+			"grant", "internal/published/roster", "internal/volumes/partid", "store/planner", "volume/hostlist",
+		}},
+		// Checks and decodes the API's answers.
+		{Path: "internal/apicall", Imports: []string{"internal/fault", "internal/published/roster", "openapi"}},
+		// The connection that carries a download or an upload between an API server and an agent or a gateway.
+		{Path: "internal/network/transfer", Imports: []string{"grant", "internal/network/bulktls"}},
+		// A volume's name, size and origin, as they are kept beside its objects.
+		{Path: "internal/volumes/description", Imports: []string{"openapi"}},
+		// The guests' requests, the appends, the stores' lag and the space of the last hour, in memory.
 		{Path: "store/history"},
+		// On which host a volume is, and what its gateways do about that: decisions without I/O.
 		{Path: "volume/hostlist", Pure: true},
-		{Path: "store/planner", Imports: []string{"store/placement"}, Pure: true},
+		// Which replicas should be moved, recovered or scrubbed, and which have to wait.
+		{Path: "store/planner", Pure: true, Imports: []string{"store/placement"}},
+		// Which daemons get a log's replicas, or the rule that excludes them.
 		{Path: "store/placement", Pure: true},
-		{Path: "rdmaio/verbs", Imports: []string{"rdmaio", "rdmaio/tcp", "rdmaio/internal/verbs", "rdmaio/card", "pmemlog/format"}},
-		{Path: "rdmaio/tcp", Imports: []string{"internal/demand", "internal/rawsock", "rdmaio", "rdmaio/card", "pmemlog/format", "pmemlog/crc32c"}},
-		{Path: "rdmaio/rdmaiotest", Imports: []string{"rdmaio", "pmemlog/format"}, Harness: true},
+		// Sessions in which a network card writes the replica's ring.
+		{Path: "rdmaio/verbs", Imports: []string{
+			"pmemlog/format", "rdmaio", "rdmaio/card", "rdmaio/internal/verbs", "rdmaio/tcp",
+		}},
+		// Sessions between writers and replicas over TCP, and their wire protocol.
+		{Path: "rdmaio/tcp", Imports: []string{
+			"internal/network/rawsock", "pmemlog/crc32c", "pmemlog/format", "rdmaio", "rdmaio/card",
+		}},
+		// A replica in memory, for tests of sessions.
+		{Path: "rdmaio/rdmaiotest", Harness: true, Imports: []string{"pmemlog/format", "rdmaio"}},
+		// What every session promises, whichever way records travel.
 		{Path: "rdmaio", Imports: []string{"pmemlog/format", "rdmaio/card"}},
+		// This host's network cards, by libibverbs. The only C code.
 		{Path: "rdmaio/internal/verbs", Imports: []string{"rdmaio/card"}},
-		{Path: "internal/test/softcard", Imports: []string{"rdmaio/card"}, Harness: true},
+		// A network card in software.
+		{Path: "internal/test/softcard", Harness: true, Imports: []string{"rdmaio/card"}},
+		// What Graven needs of a network card.
 		{Path: "rdmaio/card"},
-		{Path: "pmemlog/pmemtest", Imports: []string{"pmemlog", "pmemlog/crc32c", "pmemlog/media"}, Harness: true},
-		{Path: "pmemlog", Imports: []string{"internal/demand", "pmemlog/format", "pmemlog/media", "pmemlog/crc32c"}},
-		{Path: "pmemlog/media", Imports: []string{"internal/aio", "pmemlog/format", "pmemlog/persist", "pmemlog/crc32c"}},
+		// Media that lose power.
+		{Path: "pmemlog/pmemtest", Harness: true, Imports: []string{"pmemlog", "pmemlog/crc32c", "pmemlog/media"}},
+		// The pool and its replicas, and what survives a power cut.
+		{Path: "pmemlog", Imports: []string{"pmemlog/crc32c", "pmemlog/format", "pmemlog/media"}},
+		// What a pool can lie on: files, devices, persistent and volatile memory.
+		{Path: "pmemlog/media", Imports: []string{
+			"internal/files/aio", "pmemlog/crc32c", "pmemlog/format", "pmemlog/persist",
+		}},
+		// The CPU instructions that make a store persistent, in Go assembly.
 		{Path: "pmemlog/persist", Imports: []string{"pmemlog/crc32c"}},
-		{Path: "pmemlog/format", Imports: []string{"pmemlog/crc32c"}, Pure: true},
+		// The bytes of records and headers, and what a scan of them proves.
+		{Path: "pmemlog/format", Pure: true, Imports: []string{"pmemlog/crc32c"}},
+		// The checksum, in Go assembly.
 		{Path: "pmemlog/crc32c", Pure: true},
+		// Signed grants, by which a daemon knows that a client may write a log.
 		{Path: "grant"},
-		{Path: "internal/words", Imports: []string{"openapi"}},
-		{Path: "internal/volumeorder", Imports: []string{"openapi"}},
-		{Path: "apiclient", Imports: []string{"openapi/manageops", "openapi", "openapi/volumeops"}},
-		{Path: "identity", Imports: []string{"internal/atomicfile", "internal/textfile", "internal/revocation"}},
-		{Path: "internal/revocation", Imports: []string{"internal/textfile"}},
-		{Path: "internal/httplog"},
-		{Path: "internal/qmp"},
-		{Path: "internal/settings", Imports: []string{"internal/textfile"}},
-		{Path: "internal/atomicfile"},
-		{Path: "internal/textfile", Pure: true},
+		// The orders of a list of volumes.
+		{Path: "internal/volumes/volumeorder", Imports: []string{"openapi"}},
+		// Requests to the API servers, and which requests may be repeated at another server.
+		{Path: "apiclient", Imports: []string{
+			"openapi", "openapi/manageops", "openapi/volumeops",
+		}},
+		// Certificates, tokens and roles of callers, and a certificate authority.
+		{Path: "identity", Imports: []string{
+			"internal/files/atomicfile", "internal/files/textfile", "internal/revocation",
+		}},
+		// The list of revoked certificates and tokens.
+		{Path: "internal/revocation", Imports: []string{"internal/files/textfile"}},
+		// The log of an HTTP server's errors outside of any request.
+		{Path: "internal/network/httplog"},
+		// A client of QEMU's monitor.
+		{Path: "internal/network/qmp"},
+		// Settings from environment variables and YAML files.
+		{Path: "internal/settings", Imports: []string{"internal/files/textfile"}},
+		// Replaces a file durably, and keeps its owner, group and mode.
+		{Path: "internal/files/atomicfile"},
+		// The client and the server interfaces of the operations after release 0.9.0.
 		{Path: "openapi/manageops", Imports: []string{"openapi"}},
+		// The client and the server interfaces for jobs, changed blocks and transfers.
 		{Path: "openapi/volumeops", Imports: []string{"openapi"}},
+		// The API's contract, and the code that is generated from it.
 		{Path: "openapi"},
+		// The dashboard.
 		{Path: "web", Tests: []string{"internal/release"}},
-		{Path: "internal/test/e2e", Imports: []string{Everything}, Harness: true},
+		// Runs the program as users do.
+		{Path: "internal/test/e2e", Harness: true, Imports: []string{Everything}},
+		// etcd and its tools, as programs.
 		{Path: "internal/test/e2e/etcd", Harness: true},
-		{Path: "internal/test/e2e/backups", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/clients", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/clusters", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/commands", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/copies", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/csidriver", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/faults", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/figures", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/hypervisors", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/logs", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/manual", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/publications", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/releases", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/restores", Imports: []string{Everything}, Harness: true},
-		{Path: "internal/test/e2e/volumes", Imports: []string{Everything}, Harness: true},
+		// Tests of whole clusters: exports, imports, jobs.
+		{Path: "internal/test/e2e/backups", Harness: true, Imports: []string{Everything}},
+		// Tests of whole clusters: curl, the TypeScript client, the dashboard.
+		{Path: "internal/test/e2e/clients", Harness: true, Imports: []string{Everything}},
+		// Tests of whole clusters: `graven dev`, certificates, tokens, a full etcd, the soak test.
+		{Path: "internal/test/e2e/clusters", Harness: true, Imports: []string{Everything}},
+		// Tests of whole clusters: scripts of command lines, with their output.
+		{Path: "internal/test/e2e/commands", Harness: true, Imports: []string{Everything}},
+		// Tests of whole clusters: store disks, repair, balance, volumes in parts.
+		{Path: "internal/test/e2e/copies", Harness: true, Imports: []string{Everything}},
+		// Tests of whole clusters: the CSI driver alone.
+		{Path: "internal/test/e2e/csidriver", Harness: true, Imports: []string{Everything}},
+		// Tests of whole clusters: minutes of faults under guests and clients (`make guesttest`).
+		{Path: "internal/test/e2e/faults", Harness: true, Imports: []string{Everything}},
+		// The benchmarks that need a cluster and fio.
+		{Path: "internal/test/e2e/figures", Harness: true, Imports: []string{Everything}},
+		// Tests of whole clusters: QEMU, libvirt, Proxmox VE.
+		{Path: "internal/test/e2e/hypervisors", Harness: true, Imports: []string{Everything}},
+		// Tests of whole clusters: appends, reads, takeovers, lost daemons.
+		{Path: "internal/test/e2e/logs", Harness: true, Imports: []string{Everything}},
+		// Tests of whole clusters: the commands and programs of the manual.
+		{Path: "internal/test/e2e/manual", Harness: true, Imports: []string{Everything}},
+		// Tests of whole clusters: published and shared volumes.
+		{Path: "internal/test/e2e/publications", Harness: true, Imports: []string{Everything}},
+		// Tests of whole clusters: data and command lines of releases, upgrades, downgrades.
+		{Path: "internal/test/e2e/releases", Harness: true, Imports: []string{Everything}},
+		// Tests of whole clusters: a restored or lost etcd, adoption.
+		{Path: "internal/test/e2e/restores", Harness: true, Imports: []string{Everything}},
+		// Tests of whole clusters: gateways, hosts, clones, flattens, moves.
+		{Path: "internal/test/e2e/volumes", Harness: true, Imports: []string{Everything}},
+		// A client that compares every byte of a disk.
 		{Path: "internal/test/nbdload", Harness: true},
-		{Path: "internal/test/e2e/systemd", Tests: []string{"internal/subprocess"}, Harness: true},
-		{Path: "internal/test/e2e/kubernetes", Tests: []string{"internal/release", "internal/subprocess", "openapi"}, Harness: true},
-		{Path: "internal/test/lab", Imports: []string{"internal/subprocess", "internal/test/await"}, Harness: true},
+		// Tests of whole clusters: the package and its units (`make realtest`).
+		{Path: "internal/test/e2e/systemd", Harness: true, Tests: []string{"internal/subprocess"}},
+		// Tests of whole clusters: the CSI driver under Kubernetes' programs (`make realtest`).
+		{Path: "internal/test/e2e/kubernetes", Harness: true, Tests: []string{
+			"internal/release", "internal/subprocess", "openapi",
+		}},
+		// A network namespace, and a guest with systemd.
+		{Path: "internal/test/lab", Harness: true, Imports: []string{"internal/subprocess", "internal/test/await"}},
+		// Tests of attached disks, in a virtual machine.
 		{Path: "internal/test/disktest", Harness: true},
-		{Path: "internal/test/vmtest", Tests: []string{"openapi", "volume/nbd"}, Harness: true},
-		{Path: "internal/test/fleet", Imports: []string{"internal/subprocess"}, Harness: true},
-		{Path: "internal/test/miniotest", Imports: []string{"internal/subprocess", "internal/test/testport"}, Harness: true},
+		// Tests in a virtual machine with an RDMA card and persistent memory.
+		{Path: "internal/test/vmtest", Harness: true, Tests: []string{"openapi", "volume/nbd"}},
+		// Processes that can be killed and restarted.
+		{Path: "internal/test/fleet", Harness: true, Imports: []string{"internal/subprocess"}},
+		// An S3 server.
+		{Path: "internal/test/miniotest", Harness: true, Imports: []string{
+			"internal/subprocess", "internal/test/testport",
+		}},
+		// Child processes that end when their parent does.
 		{Path: "internal/subprocess"},
+		// Waits for a condition.
 		{Path: "internal/test/await", Harness: true},
+		// The rules for this code.
 		{Path: "internal/test/lint", Harness: true},
-		{Path: "internal/test/mutate", Imports: []string{"internal/test/testseed"}, Harness: true},
+		// Runs tests against a weakened source.
+		{Path: "internal/test/mutate", Harness: true, Imports: []string{"internal/test/testseed"}},
+		// Reserved ports.
 		{Path: "internal/test/testport", Harness: true},
+		// Seeds of random tests.
 		{Path: "internal/test/testseed", Harness: true},
-		{Path: "internal/aio/aiotest", Imports: []string{"internal/aio", "internal/test/disk"}, Harness: true},
+		// Direct reads that hang.
+		{Path: "internal/files/aio/aiotest", Harness: true, Imports: []string{
+			"internal/files/aio", "internal/test/disk",
+		}},
+		// Small file systems, and the programs that a test needs.
 		{Path: "internal/test/disk", Harness: true},
+		// Clients of a shared disk.
 		{Path: "internal/test/latewrites", Harness: true},
+		// A TCP proxy that fails on demand.
 		{Path: "internal/test/faultproxy", Harness: true},
+		// Compares output with a file.
 		{Path: "internal/test/golden", Harness: true},
-		{Path: "internal/burst"},
-		{Path: "internal/roster"},
-		{Path: "internal/bulktls", Imports: []string{"internal/rawsock"}},
+		// Which clients may use a published volume: decisions without I/O.
+		{Path: "internal/published/roster"},
+		// TLS with few system calls.
+		{Path: "internal/network/bulktls", Imports: []string{"internal/network/rawsock"}},
+		// What the hosts' managers fail to do, for the API servers' alarms.
 		{Path: "internal/hostreport", Pure: true},
-		{Path: "internal/rawsock"},
-		{Path: "internal/aio"},
-		{Path: "internal/demand"},
+		// Reads and writes of sockets that don't wake the monitor thread of Go's runtime.
+		{Path: "internal/network/rawsock"},
+		// Reads and syncs of files for which no thread waits, and buffers for `O_DIRECT`.
+		{Path: "internal/files/aio"},
+		// Timers that wake an idle process together.
 		{Path: "volume/internal/idle"},
+		// Whether a file is one whole disk, and in which format.
 		{Path: "volume/internal/diskimage"},
-		{Path: "internal/partid"},
-		{Path: "internal/headroom", Pure: true},
-		{Path: "internal/imported"},
+		// The IDs and the size of a volume's parts.
+		{Path: "internal/volumes/partid"},
+		// How much of a store stays free for garbage collection.
+		{Path: "internal/volumes/headroom", Pure: true},
+		// What a snapshot's ID says: where it was exported from, or that an import is unfinished.
+		{Path: "internal/volumes/imported"},
+		// The version of this source, and the commits of earlier releases.
 		{Path: "internal/release"},
+		// Drives a browser.
 		{Path: "internal/test/browser", Harness: true},
-		{Path: "internal/test/passed/passed", Imports: []string{"internal/test/passed"}, Harness: true},
+		// The command that leaves out suites that have passed.
+		{Path: "internal/test/passed/passed", Harness: true, Imports: []string{"internal/test/passed"}},
+		// Which suites have passed with the same inputs.
 		{Path: "internal/test/passed", Harness: true},
+		// The rules for labels, and labels as users type them.
+		{Path: "internal/labels", Imports: []string{"internal/fault", "internal/files/textfile"}},
+		// Pauses, wake-ups, timers, background jobs and pipes.
+		{Path: "internal/wait"},
+		// Kinds of errors, and hints for the command line.
+		{Path: "internal/fault"},
+		// Sizes, durations, times and lists, in messages and as users type them.
+		{Path: "internal/words"},
+		// Text files as editors save them: byte-order marks, UTF-16.
+		{Path: "internal/files/textfile", Pure: true},
 	}
 }

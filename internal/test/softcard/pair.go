@@ -7,6 +7,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/rdmaio/card"
 )
 
@@ -27,7 +28,7 @@ type pair struct {
 	sends, takes   int // maximum number of outstanding sends and receives
 	done           chan struct{}
 	running        sync.WaitGroup
-	wake, complete chan struct{} // signal new requests, and requests whose completion is due
+	wake, complete wait.Signal // signal new requests, and requests whose completion is due
 
 	landing sync.RWMutex // held for reading while the peer's data is written
 
@@ -41,7 +42,7 @@ type pair struct {
 	finished   []request // carried out, but without a completion
 	receives   []card.Slot
 	ready      []card.Completion
-	signal     chan struct{} // signals new completions in ready
+	signal     wait.Signal // signals new completions in ready
 }
 
 // request is a posted request.
@@ -56,7 +57,7 @@ type request struct {
 func (d *domain) Pair(sends, receives int) (card.Pair, error) {
 	p := &pair{
 		domain: d, sends: sends, takes: receives, done: make(chan struct{}),
-		wake: make(chan struct{}, 1), complete: make(chan struct{}, 1), signal: make(chan struct{}, 1),
+		wake: wait.NewSignal(), complete: wait.NewSignal(), signal: wait.NewSignal(),
 	}
 	d.f.mu.Lock()
 	d.f.number++
@@ -106,7 +107,7 @@ func (p *pair) Post(rs []card.Request) error {
 		}
 		p.queue = append(p.queue, q)
 	}
-	signal(p.wake)
+	p.wake.Notify()
 	return nil
 }
 
@@ -207,7 +208,7 @@ func (p *pair) carryOut() {
 			p.failed = p.failed || q.status != 0
 			p.finished = append(p.finished, q)
 			p.mu.Unlock()
-			signal(p.complete)
+			p.complete.Notify()
 		}
 	}
 }
@@ -351,7 +352,7 @@ func (p *pair) take(c card.Completion, message []byte) uint32 {
 
 func (p *pair) readyLocked(c card.Completion) {
 	p.ready = append(p.ready, c)
-	signal(p.signal)
+	p.signal.Notify()
 }
 
 // deliver delivers the completions, some of them late. It also checks that the memory of the
@@ -401,13 +402,6 @@ func (p *pair) check(qs []request) {
 			}
 			release()
 		}
-	}
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }
 

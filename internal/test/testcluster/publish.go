@@ -6,7 +6,7 @@ import (
 	"net"
 
 	"github.com/gravenio/graven"
-	"github.com/gravenio/graven/internal/publisher"
+	"github.com/gravenio/graven/internal/published/agentside"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -32,10 +32,10 @@ func (c *Cluster) publish(ctx context.Context, daemonID string) error {
 	if err != nil {
 		return err
 	}
-	return publisher.Run(ctx, publisher.Options{
+	return agentside.Run(ctx, agentside.Options{
 		API: client.API(), DaemonID: daemonID, Listener: ln, Logger: slog.New(slog.DiscardHandler),
 		Announce: openapi.ProxyAnnouncement{Proxy: openapi.Proxy{Address: ln.Addr().String()}, Gateways: 16},
-		Gateway: func(ctx context.Context, a publisher.Assignment) error {
+		Gateway: func(ctx context.Context, a agentside.Assignment) error {
 			ctx, end := context.WithCancel(ctx)
 			defer end()
 			c.gateways.Store(a.VolumeID, end)

@@ -1,7 +1,7 @@
 package schema
 
 import (
-	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/partid"
 )
 
 // PartRecord is a further part of a volume. It has the settings and the generation of its [CopySetRecord].

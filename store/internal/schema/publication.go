@@ -3,7 +3,7 @@ package schema
 import (
 	"time"
 
-	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/internal/published/roster"
 )
 
 // PublishedVersion is the schema version of a HostsRecord with a publication. It stops servers older than 0.9.0,

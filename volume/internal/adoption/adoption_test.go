@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/description"
+	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"

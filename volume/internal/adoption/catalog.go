@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/internal/description"
+	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"

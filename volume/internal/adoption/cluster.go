@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"

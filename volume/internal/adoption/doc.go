@@ -17,5 +17,5 @@
 //
 // # On media
 //
-// See packages volume/format and internal/description.
+// See packages volume/format and internal/volumes/description.
 package adoption

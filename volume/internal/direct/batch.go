@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/aio"
+	"github.com/gravenio/graven/internal/files/aio"
 )
 
 const (

@@ -43,5 +43,5 @@ func (c *Cluster) WaitsForGateway(ctx context.Context, err error) bool {
 		return false
 	}
 	c.Feedback.Waiting(err.Error())
-	return wait.Sleep(ctx, bridgePause) == nil
+	return wait.Sleep(ctx, proxyPause) == nil
 }

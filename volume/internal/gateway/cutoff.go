@@ -13,7 +13,7 @@ import (
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio"
-	"github.com/gravenio/graven/volume/internal/gate"
+	"github.com/gravenio/graven/volume/internal/admission"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 
 // cutOff knows which daemons the gateway of a published volume can't reach. Make it with newCutOff.
 type cutOff struct {
-	news chan struct{} // gets a token with each failure
+	news wait.Signal // gets a token with each failure
 
 	mu      sync.Mutex
 	failing map[string]failures // by address
@@ -38,7 +38,7 @@ type cutOff struct {
 type failures struct{ first, last time.Time }
 
 func newCutOff() *cutOff {
-	return &cutOff{news: make(chan struct{}, 1), failing: map[string]failures{}}
+	return &cutOff{news: wait.NewSignal(), failing: map[string]failures{}}
 }
 
 // dialed notes the result of a connection. A daemon that has answered with a refusal would refuse any other gateway, too.
@@ -53,10 +53,7 @@ func (c *cutOff) dialed(address string, begun time.Time, err error) {
 		f.first = begun
 	}
 	c.failing[address] = failures{f.first, time.Now()}
-	select {
-	case c.news <- struct{}{}:
-	default:
-	}
+	c.news.Notify()
 }
 
 // describe tells which log the gateway has. stalled says whether its writer lacks a quorum, and is nil before the open.
@@ -80,7 +77,7 @@ func (c *cutOff) trouble() (text string, impending bool) {
 
 // reportCutOff has the control plane consider another agent while the gateway is cut off, until ctx ends. The gateway does not
 // exit: if the replicas are down, no other gateway does better. If the API is cut off, too, it has probably been replaced.
-func (r *hostReporter) reportCutOff(ctx context.Context, g *gate.Gate) {
+func (r *hostReporter) reportCutOff(ctx context.Context, g *admission.Gate) {
 	for reported := false; ctx.Err() == nil; {
 		text, impending := r.cutOff.trouble()
 		if text != "" || reported {

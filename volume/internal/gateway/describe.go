@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/description"
+	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"

@@ -22,5 +22,5 @@
 // # On the medium
 //
 // A volume in a folder or a bucket has a description beside its objects; see package
-// internal/description. Package internal/socket describes the lock file.
+// internal/volumes/description. Package internal/socket describes the lock file.
 package gateway

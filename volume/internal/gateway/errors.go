@@ -48,7 +48,7 @@ func (g *Gateway) inUse(ctx context.Context, err error) error {
 	if v, ferr := g.Find(ctx, g.Record.VolumeID); ferr == nil && v.Log.Writer != nil {
 		switch w := v.Log.Writer; {
 		case w.Name != apicall.CommandWriter:
-			err = InUsef("volume %s is served by %s since %s", v.Name, words.Writer(w), words.Time(w.Since))
+			err = InUsef("volume %s is served by %s since %s", v.Name, apicall.WriterName(w), words.Time(w.Since))
 		case g.o.Mode != serve:
 			return InCommand(&v)
 		default:

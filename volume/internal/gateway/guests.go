@@ -71,7 +71,7 @@ func (g *Gateway) checkRewrite(ctx context.Context) error {
 	if err := g.MayRewrite(v, predecessor); err != nil || !g.servesGuests(v, predecessor) {
 		return err
 	}
-	return g.inUse(ctx, InUsef("volume %s is served by %s", v.Name, words.Writer(v.Log.Writer)))
+	return g.inUse(ctx, InUsef("volume %s is served by %s", v.Name, apicall.WriterName(v.Log.Writer)))
 }
 
 // MayRewrite is NoGuest for a command that changes the disk's contents.

@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/ports"
+	"github.com/gravenio/graven/internal/network/ports"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/volume/control"
-	"github.com/gravenio/graven/volume/internal/gate"
+	"github.com/gravenio/graven/volume/internal/admission"
 	"github.com/gravenio/graven/volume/internal/throttle"
 	"github.com/gravenio/graven/volume/nbd"
 	"github.com/gravenio/graven/volume/serving"
@@ -54,7 +54,7 @@ func (c *Cluster) host(ctx context.Context, r *hostReporter, o ServerOptions) (e
 	}
 	defer func() { err = errors.Join(err, s.at.leave(true)) }()
 	defer wait.Background(ctx, s.followLimits)()
-	var clients atomic.Pointer[gate.Gate]
+	var clients atomic.Pointer[admission.Gate]
 	stop := wait.Background(ctx, r.awaitEnd)
 	v, err := s.openServed(ctx, serving.Opening{Entry: r.EntryID, Takeover: true}, func() {
 		if g := clients.Load(); g != nil {
@@ -83,11 +83,11 @@ func (c *Cluster) host(ctx context.Context, r *hostReporter, o ServerOptions) (e
 	if err != nil {
 		return err
 	}
-	g := gate.New(v, first, r.propose)
+	g := admission.New(v, first, r.propose)
 	clients.Store(g)
 	defer wait.Background(ctx, func(ctx context.Context) { r.follow(ctx, g) }, func(ctx context.Context) { r.reportCutOff(ctx, g) })()
 	export := nbd.Options{Name: s.Name(), Code: NBDCode, Logger: c.Logger, Snapshots: v, Throttle: s.Throttle}
-	return g.Serve(ctx, export, r.gateway.Secret, network, gate.Entrance{Listener: s.at.listener})
+	return g.Serve(ctx, export, r.gateway.Secret, network, admission.Entrance{Listener: s.at.listener})
 }
 
 // followLimits keeps the limits of a published volume up to date, until ctx ends.
@@ -105,7 +105,7 @@ func (s *Server) followLimits(ctx context.Context) {
 }
 
 // listen opens the port for other agents' proxies, which the following reports announce.
-func (r *hostReporter) listen(v *servedVolume) (e gate.Entrance, err error) {
+func (r *hostReporter) listen(v *servedVolume) (e admission.Entrance, err error) {
 	r.gateway = &openapi.HostedGateway{Epoch: int64(v.g.who.Epoch), Secret: rand.Text()}
 	if r.TLS {
 		key, err := tcp.NewKey()

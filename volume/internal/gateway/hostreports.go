@@ -8,10 +8,10 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/gate"
+	"github.com/gravenio/graven/volume/internal/admission"
 )
 
 const (
@@ -89,7 +89,7 @@ func (r *hostReporter) propose(ctx context.Context, known int64, action roster.A
 }
 
 // follow confirms each roster, and waits for the next, until ctx ends.
-func (r *hostReporter) follow(ctx context.Context, g *gate.Gate) {
+func (r *hostReporter) follow(ctx context.Context, g *admission.Gate) {
 	for ctx.Err() == nil {
 		begun := time.Now()
 		changed, err := r.followOnce(ctx, g)
@@ -104,7 +104,7 @@ func (r *hostReporter) follow(ctx context.Context, g *gate.Gate) {
 	}
 }
 
-func (r *hostReporter) followOnce(ctx context.Context, g *gate.Gate) (changed <-chan struct{}, _ error) {
+func (r *hostReporter) followOnce(ctx context.Context, g *admission.Gate) (changed <-chan struct{}, _ error) {
 	draining, cancel := context.WithTimeout(ctx, drainTime)
 	defer cancel()
 	state, undrained := g.Drained(draining)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/imported"
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/serving"

@@ -13,7 +13,7 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/logopen"
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog/core"
@@ -123,7 +123,7 @@ func checkClonesKept(ctx context.Context, g *Gateway, found *volume.Recovery) er
 	if err != nil || len(v.Clones) == 0 {
 		return err
 	}
-	return fault.WithHint(fmt.Errorf("volume %s was not recovered: its newest checkpoint is lost, and with an older one it could delete objects that its clones need: %s", v.Name, words.Clones(&v)),
+	return fault.WithHint(fmt.Errorf("volume %s was not recovered: its newest checkpoint is lost, and with an older one it could delete objects that its clones need: %s", v.Name, apicall.CloneNames(&v)),
 		"put that checkpoint back from the store's backup; or copy these clones to new volumes (`graven volume export`), delete them, and repeat the command")
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/feedback"
 )
@@ -176,7 +177,7 @@ func (c *Claim) report(ctx context.Context, r openapi.JobReport) (*openapi.Job, 
 // NoticeOf returns a notice as a report has it.
 func NoticeOf(n feedback.Notice) openapi.JobNotice {
 	levels := [...]string{feedback.Detail: "detail", feedback.Info: "info", feedback.Note: "note", feedback.Warning: "warning"}
-	return openapi.JobNotice{Level: levels[n.Level], Text: Clip(n.Text, maxText)}
+	return openapi.JobNotice{Level: levels[n.Level], Text: words.Clip(n.Text, maxText)}
 }
 
 // Notify adds a notice to the next reports, unless they have too many.
@@ -190,7 +191,7 @@ func (c *Claim) Notify(n feedback.Notice) {
 
 // Progress sets the progress of the next reports.
 func (c *Claim) Progress(p feedback.Progress) {
-	now := &openapi.JobProgress{Step: string(p.Step), Text: Clip(p.Text, maxLine), Done: max(0, p.Done), Unit: "bytes"}
+	now := &openapi.JobProgress{Step: string(p.Step), Text: words.Clip(p.Text, maxLine), Done: max(0, p.Done), Unit: "bytes"}
 	if p.Left > 0 {
 		now.Total = now.Done + p.Left
 	}

@@ -48,12 +48,12 @@ type Loop struct {
 	mu      sync.Mutex
 	running map[string]int       // by kind
 	skips   map[string]time.Time // by job, until when; at most maxSkips
-	freed   chan struct{}
+	freed   wait.Signal
 }
 
 // Run takes jobs until ctx ends. It then gives its jobs back, and returns when their work has ended.
 func (l *Loop) Run(ctx context.Context) {
-	l.running, l.skips, l.freed = map[string]int{}, map[string]time.Time{}, make(chan struct{}, 1)
+	l.running, l.skips, l.freed = map[string]int{}, map[string]time.Time{}, wait.NewSignal()
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
 	for id := uuid.NewString(); ctx.Err() == nil; { // the ID stays until it has a job: an answer may have been lost
@@ -148,10 +148,7 @@ func (l *Loop) count(job *openapi.Job, n int) {
 	defer l.mu.Unlock()
 	l.running[string(job.Kind)] += n
 	if n < 0 {
-		select {
-		case l.freed <- struct{}{}:
-		default:
-		}
+		l.freed.Notify()
 	}
 }
 

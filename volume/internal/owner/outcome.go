@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -88,7 +89,7 @@ func outcome(ctx context.Context, result *openapi.JobResult, err error) openapi.
 		if result != nil {
 			result.Warnings = result.Warnings[:min(len(result.Warnings), maxWarnings)]
 			for i, text := range result.Warnings {
-				result.Warnings[i] = Clip(text, maxText)
+				result.Warnings[i] = words.Clip(text, maxText)
 			}
 		}
 		return openapi.JobReport{State: openapi.JobDone, Result: result}
@@ -104,15 +105,12 @@ func outcome(ctx context.Context, result *openapi.JobResult, err error) openapi.
 	case !decided:
 		v = &verdict{problem: openapi.ProblemJobFailed}
 	case v.state == openapi.JobWaiting:
-		return openapi.JobReport{State: openapi.JobWaiting, WaitsFor: Clip(err.Error(), maxText), Untouched: v.untouched}
+		return openapi.JobReport{State: openapi.JobWaiting, WaitsFor: words.Clip(err.Error(), maxText), Untouched: v.untouched}
 	}
 	// Clients append the problem's type to its detail.
 	detail := strings.TrimSuffix(err.Error(), " ("+strings.TrimPrefix(string(v.problem), openapi.ProblemPrefix)+")")
 	if hint := fault.Hint(err, func(error) string { return "" }); hint != "" {
 		detail += "; " + hint
 	}
-	return openapi.JobReport{State: openapi.JobFailed, ProblemType: string(v.problem), Detail: Clip(detail, maxDetail)}
+	return openapi.JobReport{State: openapi.JobFailed, ProblemType: string(v.problem), Detail: words.Clip(detail, maxDetail)}
 }
-
-// Clip returns at most n bytes of a text, as valid UTF-8.
-func Clip(text string, n int) string { return strings.ToValidUTF8(text[:min(len(text), n)], "") }

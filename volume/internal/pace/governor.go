@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 const (
@@ -69,12 +71,9 @@ func (g *Governor) Observe(sensor any, took time.Duration, guests bool) {
 
 // Next waits until the next piece of a transfer may be sent, and returns its size, which is at most left.
 func (g *Governor) Next(ctx context.Context, d Direction, left int) (int, error) {
-	n, wait := g.take(time.Now(), d, left)
-	if wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-		}
+	n, pause := g.take(time.Now(), d, left)
+	if pause > 0 {
+		_ = wait.Sleep(ctx, pause)
 	}
 	return n, context.Cause(ctx)
 }

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 )
 
@@ -66,7 +67,7 @@ type Cache struct {
 	claimsFrom atomic.Pointer[time.Time] // no miss is claimed or awaited before this time
 
 	limit  *rate.Limiter
-	wakeup chan struct{} // capacity 1: the queue has runs
+	wakeup wait.Signal // the queue has runs
 	stop   func()
 	closed chan struct{}
 	ended  chan struct{} // closed when the writer has ended
@@ -96,7 +97,7 @@ func Open(o Options) *Cache {
 func newCache() *Cache {
 	c := &Cache{
 		patience: patience, claimTime: claimTime, readNow: (*file).readNow, readLate: (*file).read, limit: rate.NewLimiter(keepRate, keepBurst),
-		wakeup: make(chan struct{}, 1), closed: make(chan struct{}), ended: make(chan struct{}),
+		wakeup: wait.NewSignal(), closed: make(chan struct{}), ended: make(chan struct{}),
 	}
 	c.stop = sync.OnceFunc(func() { close(c.closed) })
 	return c
@@ -213,14 +214,7 @@ func (c *Cache) Keep(r Run) {
 		c.queue, c.queued = append(c.queue, Run{r.Name, r.Ref, bytes.Clone(r.P[:n])}), c.queued+n
 		r.skip(n / block)
 	}
-	c.wake()
-}
-
-func (c *Cache) wake() {
-	select {
-	case c.wakeup <- struct{}{}:
-	default:
-	}
+	c.wakeup.Notify()
 }
 
 // drain calls write with the queued runs, and records its error.

@@ -63,7 +63,7 @@ func (c *Cache) afterQueue(f func()) {
 	waits := c.queued > 0 && len(c.after) < maxQueued/minClaimed
 	if waits {
 		c.after = append(c.after, f)
-		c.wake()
+		c.wakeup.Notify()
 	}
 	if c.mu.Unlock(); !waits {
 		f()

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/gravenio/graven/internal/headroom"
+	"github.com/gravenio/graven/internal/volumes/headroom"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )

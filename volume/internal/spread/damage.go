@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/objects"

@@ -10,7 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/partid"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/mirror"
 )
@@ -114,9 +115,7 @@ func (d *directory) registerKnown(ctx context.Context) error {
 		if err == nil {
 			_, err = d.request(ctx, mirror.Change{Number: state.Number, Parts: d.known()}, false)
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, time.Second) != nil {
 			return errors.Join(errUnlisted, err, context.Cause(ctx))
 		}
 	}
@@ -133,9 +132,7 @@ func (d *directory) discover(ctx context.Context) error {
 		if _, err = d.request(ctx, mirror.Change{Number: state.Number, Discover: true}, false); !errors.Is(err, mirror.ErrChanged) {
 			return err
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, time.Second) != nil {
 			return errors.Join(err, context.Cause(ctx))
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/mirror"
 )

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/atomicfile"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/atomicfile"
 	"github.com/gravenio/graven/volume/kernel"
 )
 

@@ -17,8 +17,8 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/atomicfile"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/atomicfile"
 )
 
 // The names of an authority's files in its folder.

@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -113,9 +114,7 @@ func rotateKeys(ctx context.Context, a *ui.App, noWait bool) error {
 			told = now
 			ui.Note(a.Err, "waiting for %s to store the new key", now)
 		}
-		select {
-		case <-time.After(keyPoll):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, keyPoll) != nil {
 			return fault.WithHint(fmt.Errorf("the new key is not in use yet, %s: %w", waitingText(told), context.Cause(ctx)),
 				"it will be when those daemons have stored it or are down; check with `graven key ls`")
 		}

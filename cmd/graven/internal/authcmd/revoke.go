@@ -17,8 +17,8 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/atomicfile"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/atomicfile"
 	"github.com/gravenio/graven/internal/revocation"
 	"github.com/gravenio/graven/internal/wait"
 )

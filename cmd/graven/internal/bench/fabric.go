@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // fabricReply is the length of an answer in the bare exchange, in bytes.
@@ -23,7 +25,7 @@ type fabric struct {
 	block []byte
 	stop  func() bool
 	ended sync.WaitGroup
-	wake  chan struct{}
+	wake  wait.Signal
 
 	mu      sync.Mutex
 	replies []int // of each connection
@@ -36,7 +38,7 @@ type fabric struct {
 func (b *bench) startFabric(ctx context.Context) (_ *Subject, err error) {
 	f := &fabric{
 		ack: b.Ack, block: bytes.Repeat([]byte{0xa5}, int(b.Block)),
-		wake: make(chan struct{}, 1), replies: make([]int, b.Replicas),
+		wake: wait.NewSignal(), replies: make([]int, b.Replicas),
 	}
 	s := &Subject{name: subjectFabric, pipe: f, pids: []int{os.Getpid()}}
 	var servers []*process
@@ -119,14 +121,7 @@ func (f *fabric) count(i, n int) {
 	slices.Sort(sorted)
 	if done := sorted[len(sorted)-f.ack]; done > f.done {
 		f.done = done
-		f.signal()
-	}
-}
-
-func (f *fabric) signal() {
-	select {
-	case f.wake <- struct{}{}:
-	default:
+		f.wake.Notify()
 	}
 }
 
@@ -169,7 +164,7 @@ func (f *fabric) fail(err error) {
 	for _, c := range f.conns {
 		_ = c.Close()
 	}
-	f.signal()
+	f.wake.Notify()
 }
 
 func (f *fabric) close() {

@@ -13,7 +13,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/headroom"
+	"github.com/gravenio/graven/internal/volumes/headroom"
 	"github.com/gravenio/graven/openapi"
 )
 

@@ -246,7 +246,7 @@ func eventText(e *openapi.Event) string {
 		l := e.Log
 		text := "log " + l.Name + " " + string(l.State) + ", epoch " + strconv.FormatInt(l.Epoch, 10) + ", replicas " + ui.ReplicaText(l.Replicas)
 		if l.Writer != nil {
-			text += ", writer " + words.Writer(l.Writer)
+			text += ", writer " + apicall.WriterName(l.Writer)
 		}
 		return text
 	case e.Volume != nil:

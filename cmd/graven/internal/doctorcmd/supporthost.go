@@ -17,8 +17,8 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/settings"
-	"github.com/gravenio/graven/internal/textfile"
 	"github.com/gravenio/graven/internal/words"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/labels"
-	"github.com/gravenio/graven/internal/textfile"
 	"github.com/gravenio/graven/internal/words"
 )
 

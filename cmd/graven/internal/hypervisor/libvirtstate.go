@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/internal/atomicfile"
+	"github.com/gravenio/graven/internal/files/atomicfile"
 )
 
 // HookState is a folder in which the hook for libvirt notes which domain uses a volume. It is empty

@@ -9,7 +9,7 @@ import (
 	"os/exec"
 	"strings"
 
-	"github.com/gravenio/graven/internal/qmp"
+	"github.com/gravenio/graven/internal/network/qmp"
 )
 
 // DomainMonitor is the monitor of a guest that libvirt runs.

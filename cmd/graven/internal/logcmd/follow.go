@@ -8,6 +8,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
 )
@@ -59,10 +60,7 @@ func (r *reader) follow(ctx context.Context, name string) error {
 			}
 			l, err = replog.Log{}, nil
 		}
-		select {
-		case <-time.After(followEvery):
-		case <-ctx.Done():
-		}
+		_ = wait.Sleep(ctx, followEvery)
 	}
 	return r.ended(ctx, nil)
 }

@@ -113,7 +113,7 @@ func logRows(t *ui.Table, logs []openapi.Log) {
 	for _, l := range logs {
 		writer := ""
 		if l.Writer != nil {
-			writer = words.Writer(l.Writer)
+			writer = apicall.WriterName(l.Writer)
 		}
 		t.Row(l.Name, l.State, words.Size(l.CapacityBytes), ui.ReplicaText(l.Replicas), l.AckQuorum, l.Epoch, writer)
 	}
@@ -151,7 +151,7 @@ func logDetails(t *ui.Table, l *openapi.Log) {
 	t.Row("acknowledged by", fmt.Sprintf("%d of %d", l.AckQuorum, len(apicall.Members(l))))
 	t.Row("epoch", l.Epoch)
 	if l.Writer != nil {
-		t.Row("writer", words.Writer(l.Writer)+", since "+t.Stamp(l.Writer.Since))
+		t.Row("writer", apicall.WriterName(l.Writer)+", since "+t.Stamp(l.Writer.Since))
 	}
 	if l.Owner != "" {
 		t.Row("owner", ui.OwnerText(l))

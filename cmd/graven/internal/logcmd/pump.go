@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/bench"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"
@@ -26,7 +27,7 @@ type pump struct {
 	// framed keeps the boundaries of the input's records, and answers gets their LSNs; see frames.go.
 	framed  bool
 	answers *lsnAnswers
-	wake    chan struct{} // has one element after more was committed
+	wake    wait.Signal // has one element after more was committed
 	steps   trimSteps
 
 	mu      sync.Mutex
@@ -39,7 +40,7 @@ type pump struct {
 }
 
 func newPump(w *replog.Writer, depth, block int, trim bool) *pump {
-	p := &pump{w: w, depth: depth, block: block, trim: trim, wake: make(chan struct{}, 1), started: time.Now(), commit: w.Commit()}
+	p := &pump{w: w, depth: depth, block: block, trim: trim, wake: wait.NewSignal(), started: time.Now(), commit: w.Commit()}
 	p.steps.last = w.TrimLSN()
 	p.steps.mark(w.Commit(), 1)
 	return p
@@ -206,10 +207,7 @@ func (p *pump) count(f flight) {
 	p.commit = commit
 	p.latency.Add(took)
 	p.mu.Unlock()
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	p.wake.Notify()
 }
 
 // makeRoom trims in steps while less than a quarter of the ring is free, or less than the largest

@@ -12,7 +12,6 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -129,11 +128,11 @@ func startedText(l *openapi.Log, learner *openapi.Replica) string {
 func carrier(l *openapi.Log, learner *openapi.Replica) string {
 	switch {
 	case l.Writer != nil && !l.Writer.Recovering:
-		return "the log's writer fills it: " + words.Writer(l.Writer)
+		return "the log's writer fills it: " + apicall.WriterName(l.Writer)
 	case learner.DaemonState == openapi.DaemonDown:
 		return "the log has no writer and " + learner.DaemonID + " is down: it will be filled when one of them returns"
 	case l.Writer != nil:
-		return "the log has no writer; an agent fills it: " + words.Writer(l.Writer)
+		return "the log has no writer; an agent fills it: " + apicall.WriterName(l.Writer)
 	}
 	return "the log has no writer, so the agent of " + learner.DaemonID + " fills it"
 }

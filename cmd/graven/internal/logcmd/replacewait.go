@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
@@ -40,9 +40,7 @@ func (w *replaceWait) run(ctx context.Context) error {
 				return err
 			}
 		}
-		select {
-		case <-time.After(replacePoll):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, replacePoll) != nil {
 			return w.interrupted(ctx)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/aio"
+	"github.com/gravenio/graven/internal/files/aio"
 )
 
 // meter measures the load from one reading to the next.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/ports"
-	"github.com/gravenio/graven/internal/publisher"
+	"github.com/gravenio/graven/internal/network/ports"
+	"github.com/gravenio/graven/internal/published/agentside"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -86,7 +86,7 @@ func (fl *AgentFlags) publisher(a *ui.App, log *slog.Logger) (func(context.Conte
 		return nil, nil //nolint:nilnil // no published volumes
 	}
 	return func(ctx context.Context, daemonID string) (err error) {
-		o := publisher.Options{DaemonID: daemonID, Logger: log}
+		o := agentside.Options{DaemonID: daemonID, Logger: log}
 		if o.API, err = a.Client(); err != nil {
 			return err
 		}
@@ -102,13 +102,13 @@ func (fl *AgentFlags) publisher(a *ui.App, log *slog.Logger) (func(context.Conte
 		o.Announce = openapi.ProxyAnnouncement{
 			Proxy: openapi.Proxy{Address: net.JoinHostPort(fl.nbdHost(), port), TLS: o.TLS != nil}, Gateways: fl.nbd.gateways, Stores: agent.StoreURLs(),
 		}
-		o.Gateway = func(ctx context.Context, as publisher.Assignment) error {
+		o.Gateway = func(ctx context.Context, as agentside.Assignment) error {
 			return runHosted(ctx, a, hostedOrder{Level: fl.level, Spin: fl.spin, NoDeferral: fl.nbd.noDeferral, Options: manage.HostOptions{
 				Agent: agent, VolumeID: as.VolumeID, EntryID: as.EntryID, Socket: as.Socket, Listen: fl.nbd.gatewayListen, TLS: o.TLS != nil,
 				PageCache: fl.Store.pageCache, NoStaging: fl.nbd.noStaging,
 			}})
 		}
 		log.Info("serving published volumes over NBD", "addr", o.Announce.Proxy.Address)
-		return publisher.Run(ctx, o)
+		return agentside.Run(ctx, o)
 	}, fl.checkNBD(a)
 }

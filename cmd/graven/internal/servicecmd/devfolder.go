@@ -16,6 +16,7 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -124,10 +125,7 @@ func (f *devFolder) take(ctx context.Context) error {
 			return fault.WithHint(fmt.Errorf("another graven dev (process %d) uses %s", pid, f.path),
 				"stop it, or choose another folder with --data and another port with --api")
 		}
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
-		}
+		_ = wait.Sleep(ctx, 20*time.Millisecond)
 	}
 	f.lock = lock
 	return errors.Join(lock.Truncate(0), writeAt(lock, strconv.Itoa(os.Getpid())))

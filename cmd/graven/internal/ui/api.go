@@ -8,7 +8,7 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/openapi"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/settings"
-	"github.com/gravenio/graven/internal/textfile"
 	"github.com/gravenio/graven/internal/words"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/settings"
-	"github.com/gravenio/graven/internal/textfile"
 )
 
 // CleanVariables removes line ends and quotes from the variables that libraries read themselves.

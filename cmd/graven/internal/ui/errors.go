@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -77,7 +78,7 @@ func reportDetails(w io.Writer, p *openapi.Problem) {
 		}
 	}
 	if o := p.Writer; o != nil && (o.Host != "" || o.PID != 0) { // a job's lock is no process
-		fmt.Fprintf(w, "  writer: %s, epoch %d, since %s\n", words.Writer(o), o.Epoch, words.Time(o.Since))
+		fmt.Fprintf(w, "  writer: %s, epoch %d, since %s\n", apicall.WriterName(o), o.Epoch, words.Time(o.Since))
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/settings"
-	"github.com/gravenio/graven/internal/textfile"
 )
 
 // SettingKey marks flags that describe where a process runs, and not what one call does. Only these

@@ -3,7 +3,7 @@ package volumecmd
 import (
 	"fmt"
 
-	"github.com/gravenio/graven/internal/limits"
+	"github.com/gravenio/graven/internal/volumes/limits"
 )
 
 // blockSize is the flag --block-size; 0 if it is not given.

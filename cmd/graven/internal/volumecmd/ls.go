@@ -13,7 +13,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/volumeorder"
+	"github.com/gravenio/graven/internal/volumes/volumeorder"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/control"
@@ -113,7 +113,7 @@ func volumeRows(t *ui.Table, volumes []openapi.Volume, now time.Time, by openapi
 		}
 		switch {
 		case v.Log.Writer != nil:
-			gateway = words.Writer(v.Log.Writer) + writesText(v)
+			gateway = apicall.WriterName(v.Log.Writer) + writesText(v)
 		case v.UnfinishedImport != nil:
 			gateway = "none: unfinished import"
 		case v.LostGateway != nil:

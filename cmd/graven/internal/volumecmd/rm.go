@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -125,5 +126,5 @@ func clonesStay(v *openapi.Volume) string {
 	if len(v.Clones) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" Its clones stay: %s.", words.Clones(v))
+	return fmt.Sprintf(" Its clones stay: %s.", apicall.CloneNames(v))
 }

@@ -13,10 +13,10 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/limits"
-	"github.com/gravenio/graven/internal/ports"
+	"github.com/gravenio/graven/internal/network/ports"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/volume/manage"

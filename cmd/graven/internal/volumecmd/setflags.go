@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/limits"
+	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -69,7 +69,7 @@ func volumeDetails(t *ui.Table, v *openapi.Volume) {
 		t.Row("host", listedText(v.Hosts))
 	}
 	if w := v.Log.Writer; w != nil {
-		t.Row("gateway", words.Writer(w)+", since "+t.Stamp(w.Since)+writesText(v))
+		t.Row("gateway", apicall.WriterName(w)+", since "+t.Stamp(w.Since)+writesText(v))
 	}
 	if g := v.LostGateway; g != nil {
 		t.Row("lost gateway", fmt.Sprintf("on %s; start it again there, or run `graven volume release %s` there", g.Host, v.Name))
@@ -81,7 +81,7 @@ func volumeDetails(t *ui.Table, v *openapi.Volume) {
 		t.Row("snapshots", v.SnapshotCount)
 	}
 	if len(v.Clones) > 0 {
-		t.Row("clones", words.Clones(v))
+		t.Row("clones", apicall.CloneNames(v))
 	}
 	if c := v.ClonedFrom; c != nil {
 		text := manage.SnapshotName{Volume: c.Volume, Snapshot: c.Snapshot}.String()

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/internal/qmp"
+	"github.com/gravenio/graven/internal/network/qmp"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/internal/test/testseed"

@@ -85,8 +85,8 @@ func TestVolumeSharedUnderOCFS2(t *testing.T) {
 	h.Graven("volume", "publish", "v1", "--shared")
 	var guests []*guest
 	for i := 1; i <= 2; i++ {
-		bridge, _ := h.Bridge(fmt.Sprint("g", i))
-		guests = append(guests, launch(t, initramfs, e2e.QEMUOptions(bridge.Stdout())+fmt.Sprintf(
+		local, _ := h.LocalProxy(fmt.Sprint("g", i))
+		guests = append(guests, launch(t, initramfs, e2e.QEMUOptions(local.Stdout())+fmt.Sprintf(
 			" -netdev socket,id=n,udp=%s:%d,localaddr=%[1]s:%[3]d -device virtio-net-pci,netdev=n,romfile=,mac=52:54:00:00:00:0%[4]d", h.IP, 7503-i, 7500+i, i)))
 	}
 	for i, g := range guests {

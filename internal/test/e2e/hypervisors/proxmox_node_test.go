@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/qmp"
+	"github.com/gravenio/graven/internal/network/qmp"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/e2e"

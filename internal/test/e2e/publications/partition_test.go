@@ -96,7 +96,7 @@ func TestGatewayWithoutAPIKeepsItsClients(t *testing.T) {
 func TestServeLeavesAFrozenProxy(t *testing.T) {
 	h := e2e.NewPublishedSite(t, e2e.ShortLease)
 	h.Graven("volume", "publish", "v1")
-	_, socket := h.Bridge("h1")
+	_, socket := h.LocalProxy("h1")
 	g, frozen := startGuest(t, atSocket(socket)), h.Agent(h.Served(0).Publication.DaemonID)
 	h.OK(frozen.Pause())
 	defer func() { h.OK(frozen.Resume()) }()

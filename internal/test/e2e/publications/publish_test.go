@@ -134,8 +134,8 @@ func TestPublishedVolumeGrowsUnderQEMU(t *testing.T) {
 	disk.Tool(t, "qemu-system-x86_64")
 	h := e2e.NewPublishedSite(t, e2e.LongLease)
 	printed := h.Graven("volume", "publish", "v1", "--shared")
-	bridge, _ := h.Bridge("h1")
-	for _, options := range []string{e2e.QEMUOptions(printed), e2e.QEMUOptions(bridge.Stdout())} {
+	local, _ := h.LocalProxy("h1")
+	for _, options := range []string{e2e.QEMUOptions(printed), e2e.QEMUOptions(local.Stdout())} {
 		g := e2e.StartIdleGuest(t, strings.ReplaceAll(options, "\\\n", ""))
 		mib := int(h.Volume().SizeBytes>>20) + 4
 		h.Graven("volume", "resize", "v1", fmt.Sprint(mib, "MiB"), "--qmp", g.QMP)

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/nbdproxy"
+	"github.com/gravenio/graven/internal/published/nbdproxy"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"

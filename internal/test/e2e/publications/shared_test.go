@@ -24,8 +24,8 @@ func TestHostsShareAVolumeAndAreFenced(t *testing.T) {
 		h.OK(err)
 		return latewrites.Conn{Conn: link}
 	}
-	first, socket1 := h.Bridge("h1")
-	_, socket2 := h.Bridge("h2")
+	first, socket1 := h.LocalProxy("h1")
+	_, socket2 := h.LocalProxy("h2")
 	h.OK(connect(socket1).Put(0, 1))
 	v := h.Served(0)
 	h.OK(h.Agent(v.Publication.DaemonID).Kill()) // also their first proxy

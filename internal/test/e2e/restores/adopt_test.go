@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/description"
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/manage"

@@ -6,12 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/internal/words"
 )
 
@@ -101,16 +101,10 @@ func (m *Machine) checkPath(flag, path string) error {
 	return nil
 }
 
-// The rules of the API for labels; read-only.
-var (
-	labelKey   = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/-]{0,62}$`)
-	labelValue = regexp.MustCompile(`^[A-Za-z0-9._-]{0,63}$`)
-)
-
-func checkLabels(labels map[string]string) error {
-	for key, value := range labels {
-		if !labelKey.MatchString(key) || !labelValue.MatchString(value) {
-			return fault.Invalidf("--label is %.200q: key and value must have up to 63 letters, digits, '.', '_' and '-'", key+"="+value)
+func checkLabels(all map[string]string) error {
+	for key, value := range all {
+		if !labels.IsKey(key) || !labels.IsValue(value) {
+			return fault.Invalidf("--label is %.200q: %s", key+"="+value, labels.Rule)
 		}
 	}
 	return nil

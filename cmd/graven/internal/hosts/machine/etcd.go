@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gravenio/graven/internal/atomicfile"
+	"github.com/gravenio/graven/internal/files/atomicfile"
 )
 
 // maxLearners lets a cluster of one member grow to five at once.

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gravenio/graven/internal/atomicfile"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/atomicfile"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/volume/copies"

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/settings"
-	"github.com/gravenio/graven/internal/textfile"
 )
 
 // The certificates of a host. Each is a pair of files, with the endings .crt and .key.

@@ -1,0 +1,54 @@
+package agentside
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"testing"
+
+	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/published/nbdproxy"
+	"github.com/gravenio/graven/internal/test/testport"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
+)
+
+// A proxy blames the gateway only if a peer fails, too.
+func TestWhoIsAtFault(t *testing.T) {
+	t.Parallel()
+	closed := testport.Reserve(t)
+	all := []openapi.ProxyRoute{{Volume: "v1", DaemonID: "host", Gateway: &openapi.HostedGateway{Epoch: 1, Address: closed}}}
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	peer := newRoutes("peer", "")
+	peer.set(all, nil)
+	defer wait.Background(t.Context(), func(ctx context.Context) {
+		nbdproxy.Serve(ctx, ln, nbdproxy.Options{Volumes: peer, Logger: slog.New(slog.DiscardHandler)})
+	})()
+	host := openapi.ProxyPeer{DaemonID: "host", Address: closed}
+	for name, c := range map[string]struct {
+		peers                    []openapi.ProxyPeer
+		met, complains, isolated bool
+	}{
+		"a peer answers":  {[]openapi.ProxyPeer{host, {DaemonID: "peer", Address: ln.Addr().String()}}, true, true, false},
+		"no peer answers": {[]openapi.ProxyPeer{host, {DaemonID: "peer", Address: closed}}, true, false, true},
+		"none ever has":   {[]openapi.ProxyPeer{host, {DaemonID: "peer", Address: closed}}, false, false, false},
+		"no third proxy":  {[]openapi.ProxyPeer{host, {DaemonID: "own", Address: closed}}, true, false, false},
+	} {
+		var complained atomic.Bool
+		r := newRoutes("own", "")
+		r.complain = func(_ context.Context, _ *openapi.ProxyRoute, confirmed bool) { complained.Store(confirmed) }
+		if r.set(all, []openapi.ProxyPeer{{DaemonID: "peer", Address: ln.Addr().String()}}); c.met {
+			r.meetPeer(t.Context(), slog.New(slog.DiscardHandler))
+		}
+		r.set(all, c.peers)
+		_, err := target{r, "v1", nbdproxy.Client{Name: "a", Principal: identity.Principal{Via: identity.ViaNothing}}}.detour(t.Context(), "")
+		if err == nil || complained.Load() != c.complains || errors.Is(err, nbdproxy.ErrIsolated) != c.isolated {
+			t.Errorf("%s: complained: %v; %v", name, complained.Load(), err)
+		}
+	}
+}

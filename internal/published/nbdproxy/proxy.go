@@ -1,0 +1,115 @@
+package nbdproxy
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+
+	"golang.org/x/time/rate"
+
+	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/network/rawsock"
+	"github.com/gravenio/graven/internal/wait"
+)
+
+const (
+	maxConnections = 2048
+	maxStrangers   = 128 // connections from one address that have not authenticated
+)
+
+// Client is the peer of a connection.
+type Client struct {
+	Name, Address string
+	Principal     identity.Principal
+	PID           int `json:"-"` // of its process, on a unix socket; otherwise 0
+	// Certificate is that of an NBD client that has connected itself; otherwise nil.
+	Certificate *x509.Certificate `json:"-"`
+	// Relayed says that the client has connected to another agent's proxy, which waits for a quick answer.
+	Relayed bool `json:"-"`
+}
+
+// Refusal is an error that says that a client may not do something. The client gets its text.
+type Refusal string
+
+func (r Refusal) Error() string { return string(r) }
+
+// Volumes are what a proxy offers.
+type Volumes interface {
+	// List returns the volumes that a client may open.
+	List(c Client) []string
+	// Dial connects to a volume's server, and waits for that until ctx ends. The client gets the text of an error.
+	Dial(ctx context.Context, volume string, c Client) (*Upstream, error)
+}
+
+// Options configure a proxy.
+type Options struct {
+	Volumes Volumes
+	Default string // the volume that the empty name means
+	// TLS, unless nil, is required of clients. Identify then says who has connected.
+	TLS      *tls.Config
+	Identify func(*tls.ConnectionState) (identity.Principal, error)
+	// Revocations, unless nil, says when the connection of a certificate has to end.
+	Revocations *identity.TLS
+	Logger      *slog.Logger
+}
+
+type proxy struct {
+	Options
+	warnings *rate.Limiter // anybody can cause them
+
+	mu          sync.Mutex
+	connections int
+	strangers   map[string]int // by address
+}
+
+// Serve serves a listener until ctx ends. It then closes the listener and all connections.
+func Serve(ctx context.Context, ln net.Listener, o Options) {
+	p := &proxy{Options: o, warnings: rate.NewLimiter(1, 20), strangers: map[string]int{}}
+	wait.Accept(ctx, ln, func(conn net.Conn) {
+		defer conn.Close()
+		defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+		address, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+		c := Client{Name: address, Address: address, Principal: identity.Principal{Via: identity.ViaNothing}, PID: rawsock.PeerPID(conn)}
+		known, leave, ok := p.count(address)
+		if !ok {
+			p.warn(c, fmt.Errorf("too many connections: at most %d, and %d unauthenticated ones from one address", maxConnections, maxStrangers))
+			return
+		}
+		defer leave()
+		(&session{proxy: p, conn: conn, client: c, known: known}).serve(ctx)
+	})
+}
+
+// count counts a connection until leave is called, and as a stranger until known is called.
+func (p *proxy) count(address string) (known, leave func(), ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.connections == maxConnections || p.strangers[address] == maxStrangers {
+		return nil, nil, false
+	}
+	p.connections++
+	p.strangers[address]++
+	known = sync.OnceFunc(func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.strangers[address]--; p.strangers[address] == 0 {
+			delete(p.strangers, address)
+		}
+	})
+	return known, func() {
+		known()
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.connections--
+	}, true
+}
+
+func (p *proxy) warn(c Client, why error) {
+	if p.warnings.Allow() {
+		p.Logger.Warn("an NBD client was refused", "client", c.Name, "address", c.Address, "why", why)
+	}
+}

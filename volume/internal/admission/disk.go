@@ -1,0 +1,81 @@
+package admission
+
+import (
+	"context"
+
+	"github.com/gravenio/graven/volume/internal/direct"
+	"github.com/gravenio/graven/volume/internal/fastread"
+	"github.com/gravenio/graven/volume/nbd"
+)
+
+// Write implements nbd.Disk.
+func (s *session) Write(ctx context.Context, p []byte, off uint64) error {
+	return s.change(ctx, func() error { return s.Volume.Write(ctx, p, off) })
+}
+
+// Zero implements nbd.Disk.
+func (s *session) Zero(ctx context.Context, off, n uint64) error {
+	return s.change(ctx, func() error { return s.Volume.Zero(ctx, off, n) })
+}
+
+// Discard implements nbd.Disk.
+func (s *session) Discard(ctx context.Context, off, n uint64) error {
+	return s.change(ctx, func() error { return s.Volume.Discard(ctx, off, n) })
+}
+
+// Start implements nbd.Quick.
+func (s *session) Start(ctx context.Context, p []byte, off uint64) nbd.Ticket {
+	if !s.writes.Load() {
+		return nil
+	}
+	s.noteWrite()
+	return s.Volume.Start(ctx, p, off)
+}
+
+// Read implements nbd.Disk.
+func (s *session) Read(ctx context.Context, p []byte, off uint64) error {
+	if err := s.current(ctx); err != nil {
+		return err
+	}
+	return s.Volume.Read(ctx, p, off)
+}
+
+// Lend implements fastread.Lender.
+func (s *session) Lend(ctx context.Context, p []byte, off uint64) (*fastread.Loan, error) {
+	if err := s.current(ctx); err != nil {
+		return nil, err
+	}
+	return s.Volume.Lend(ctx, p, off)
+}
+
+// Allocation implements nbd.Mapper.
+func (s *session) Allocation(ctx context.Context, off, n uint64, f func(n uint64, hole bool) bool) error {
+	if err := s.current(ctx); err != nil {
+		return err
+	}
+	return s.Volume.Allocation(ctx, off, n, f)
+}
+
+// ReadNow implements nbd.Quick.
+func (s *session) ReadNow(ctx context.Context, p []byte, off uint64) bool {
+	return s.alone.Load() && s.Volume.ReadNow(ctx, p, off)
+}
+
+// Fetch implements nbd.Fetcher.
+func (s *session) Fetch(ctx context.Context, p []byte, off uint64) (done, begun bool) {
+	if !s.alone.Load() {
+		return false, false
+	}
+	return s.Volume.Fetch(ctx, p, off)
+}
+
+// FetchOrQueue implements fastread.Queuer.
+func (s *session) FetchOrQueue(ctx context.Context, p []byte, off uint64, batch *direct.Batch, then func(ok bool)) fastread.State {
+	if q, ok := s.Volume.(fastread.Queuer); ok && s.alone.Load() {
+		return q.FetchOrQueue(ctx, p, off, batch, then)
+	}
+	return fastread.StateOf(s.Fetch(ctx, p, off))
+}
+
+// Batches implements fastread.Batcher.
+func (s *session) Batches() bool { return s.alone.Load() && s.Volume.Batches() }
