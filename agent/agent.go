@@ -17,29 +17,29 @@ import (
 
 // Agent is a replica daemon. Make it with New.
 type Agent struct {
-	opts       Options
-	log        *slog.Logger
-	id         string
-	pool       *pmemlog.Pool
-	watch      *observer
-	metrics    *metrics
-	catalog    *catalog
-	jobs       *jobs
-	wanted     *newReplicas
-	api        *apiclient.Client
-	results    results
-	recoveries *recoveries
-	trust      *trust
-	watermarks *watermarks
-	reach      *reach
-	scrubs     *scrubber
-	store      *storeDisks // nil for none
-	tends      *tends
-	monitor    *monitor
-	forgets    string      // why the pool is lost when the machine restarts; empty if it is not known to be
-	news       wait.Signal // asks for a heartbeat now
-	writersDue atomic.Bool // see writersChanged
-	card       usable      // the RDMA card for writers; Run sets it before the agent registers
+	opts        Options
+	log         *slog.Logger
+	id          string
+	pool        *pmemlog.Pool
+	watch       *observer
+	metrics     *metrics
+	catalog     *catalog
+	poolWorker  *poolWorker
+	wanted      *newReplicas
+	api         *apiclient.Client
+	results     results
+	recoveries  *recoveries
+	trust       *trust
+	watermarks  *watermarks
+	reach       *reach
+	scrubs      *scrubber
+	store       *storeDisks // nil for none
+	copyRepairs *retryQueue[string, string]
+	monitor     *monitor
+	forgets     string      // why the pool is lost when the machine restarts; empty if it is not known to be
+	news        wait.Signal // asks for a heartbeat now
+	writersDue  atomic.Bool // see writersChanged
+	card        usable      // the RDMA card for writers; Run sets it before the agent registers
 
 	incarnation atomic.Uint64
 	stopped     atomic.Bool // no more sessions are admitted
@@ -92,10 +92,10 @@ func (a *Agent) init() error {
 	a.log = a.opts.Logger.With("daemon", a.id)
 	self := a.pool.Identity()
 	a.incarnation.Store(self.Incarnation)
-	a.catalog, a.jobs, a.recoveries = newCatalog(a), newJobs(a), newRecoveries(a)
+	a.catalog, a.poolWorker, a.recoveries = newCatalog(a), newPoolWorker(a), newRecoveries(a)
 	a.wanted = &newReplicas{a: a, wake: wait.NewSignal()}
 	a.scrubs, a.monitor, a.reach = newScrubber(a), newMonitor(a), newReach(a)
-	a.tends = newTends(a)
+	a.copyRepairs = newCopyRepairs()
 	if a.store, err = newStoreDisks(a); err != nil {
 		return err
 	}

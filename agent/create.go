@@ -104,7 +104,7 @@ func (n *newReplicas) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		if !n.a.jobs.binding(ctx) {
+		if !n.a.poolWorker.binding(ctx) {
 			continue
 		}
 		for _, spec := range n.list() {

@@ -292,7 +292,7 @@ func (r *running) end() {
 func (r *running) confirmed() {
 	r.t.Helper()
 	select {
-	case <-r.jobs.bound:
+	case <-r.poolWorker.bound:
 	case <-time.After(30 * time.Second):
 		r.t.Fatal("this start is not confirmed")
 	}

@@ -38,7 +38,7 @@ func (s host) hello(ctx context.Context, h *rdmaio.Hello) (*target, rdmaio.Welco
 	a := s.a
 	self := a.pool.Identity()
 	if self.Cluster.IsZero() {
-		a.jobs.binding(ctx)
+		a.poolWorker.binding(ctx)
 		self = a.pool.Identity()
 	}
 	if self.Cluster.IsZero() {
@@ -97,7 +97,7 @@ func (s host) replica(ctx context.Context, h *rdmaio.Hello) (found *hosted, key 
 		// The pool may have been rolled back or cloned. Registration detects that, and before it
 		// no new writer may rely on the replica. The writer that has fenced it may reconnect: this
 		// needs no control plane.
-		if !s.a.jobs.binding(ctx) {
+		if !s.a.poolWorker.binding(ctx) {
 			return nil, "", false, refuse(rdmaio.ErrBusy, "daemon %s has not registered since its start, and serves no new writer before that", s.a.id)
 		}
 		if err := s.checkFirst(&p); err != nil {

@@ -187,7 +187,7 @@ func (l *lease) otherCluster(mine format.ID, theirs string) error {
 		ErrOtherCluster, mine, l.api.URL(), theirs, newPool)
 }
 
-// accept applies a registration. The background jobs store it.
+// accept applies a registration. The pool's worker stores it.
 func (l *lease) accept(reg *openapi.Registration) error {
 	cluster, err := uuid.Parse(reg.ClusterID)
 	if err != nil {
@@ -204,7 +204,7 @@ func (l *lease) accept(reg *openapi.Registration) error {
 	l.serving, l.silent = true, false
 	l.a.log.Info("registered", "cluster", reg.ClusterID, "incarnation", l.a.Incarnation(),
 		"lease_ttl_seconds", reg.LeaseTTLSeconds, "renew_every", l.every, "api", l.api.URL())
-	l.a.jobs.registered(format.ID(cluster), reg)
+	l.a.poolWorker.registered(format.ID(cluster), reg)
 	return nil
 }
 
@@ -276,7 +276,7 @@ func (l *lease) heartbeat(ctx context.Context) error {
 	if err != nil {
 		l.a.log.Error("the control plane sent invalid grant keys; the known ones stay in use", "err", err)
 	}
-	l.a.jobs.keep(keep, l.a.watermarks.take(r.EtcdMark, false))
+	l.a.poolWorker.keep(keep, l.a.watermarks.take(r.EtcdMark, false))
 	return nil
 }
 

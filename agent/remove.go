@@ -17,14 +17,14 @@ type removal struct {
 }
 
 // remove queues a removal.
-func (c *jobs) remove(r removal) {
+func (c *poolWorker) remove(r removal) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.add(r)
 }
 
 // add queues a removal unless it is queued already. The lock is held.
-func (c *jobs) add(r removal) {
+func (c *poolWorker) add(r removal) {
 	if slices.Contains(c.removals, r) || len(c.removals) >= pmemlog.MaxReplicas {
 		return // the control plane requests it again
 	}
@@ -33,7 +33,7 @@ func (c *jobs) add(r removal) {
 }
 
 // removeNext does one removal, and reports whether there was one.
-func (c *jobs) removeNext() bool {
+func (c *poolWorker) removeNext() bool {
 	c.mu.Lock()
 	if len(c.removals) == 0 {
 		c.mu.Unlock()

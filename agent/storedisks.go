@@ -130,7 +130,9 @@ func (s *storeDisks) answered(d *storeDisk, tasks *openapi.StoreTasks) {
 	for _, one := range s.all {
 		all = append(all, s.repairs[one]...)
 	}
-	s.a.tends.asked(all)
+	if s.a.opts.Tend != nil {
+		s.a.copyRepairs.asked(all)
+	}
 }
 
 // ServeHTTP implements [http.Handler]. A request for an unknown disk may be meant for a disk that can't be opened.

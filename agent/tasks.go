@@ -33,7 +33,7 @@ func (a *Agent) takeTasks(ops []openapi.Operator) {
 		case err != nil:
 			a.result(&op, err)
 		case op.Kind == openapi.OperatorRemoveReplica:
-			a.jobs.remove(removal{
+			a.poolWorker.remove(removal{
 				replica: s.replica, log: s.log, task: op.OperatorID, setVersion: uint64(max(op.SetVersion, 0)),
 			})
 		case op.Kind == openapi.OperatorRecoverLog:

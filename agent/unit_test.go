@@ -33,7 +33,7 @@ func idle(t *testing.T) *Agent {
 	return a
 }
 
-func (c *jobs) all() {
+func (c *poolWorker) all() {
 	for c.removeNext() {
 	}
 }
@@ -54,7 +54,7 @@ func TestOperatorsMayBeRepeated(t *testing.T) {
 	ops := []openapi.Operator{operator("op1", replica, log), operator("op2", newID(), newID())}
 	for range 3 {
 		a.takeTasks(ops)
-		a.jobs.all()
+		a.poolWorker.all()
 	}
 	got := a.results.unreported()
 	if len(got) != 2 || !got[0].Ok || !got[1].Ok {
@@ -89,7 +89,7 @@ func TestOperatorsInError(t *testing.T) {
 	nonsense := operator("op3", replica, log)
 	nonsense.LogID = "x"
 	a.takeTasks([]openapi.Operator{operator("op1", replica, newID()), unknown, nonsense})
-	a.jobs.all()
+	a.poolWorker.all()
 	for _, r := range a.results.unreported() {
 		if r.Ok || r.Error == "" {
 			t.Errorf("%+v, want an error", r)
@@ -122,11 +122,11 @@ func TestVerdicts(t *testing.T) {
 		}
 		reg.Replicas = append(reg.Replicas, openapi.ReplicaVerdict{ReplicaID: ids[i].String(), LogID: log.String(), Action: action})
 	}
-	a.jobs.registered(cluster, reg)
-	if err := a.jobs.writeDown(); err != nil {
+	a.poolWorker.registered(cluster, reg)
+	if err := a.poolWorker.writeDown(); err != nil {
 		t.Fatal(err)
 	}
-	a.jobs.all()
+	a.poolWorker.all()
 	if _, err := a.catalog.find(ids[0]); err != nil {
 		t.Errorf("kept: %v", err)
 	}

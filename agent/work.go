@@ -10,7 +10,7 @@ import (
 	"github.com/gravenio/graven/rdmaio/tcp"
 )
 
-// work runs the parts of an agent, each in its own goroutine: sessions, background jobs, the
+// work runs the parts of an agent, each in its own goroutine: sessions, the pool's worker, the
 // creation of new replicas, recoveries, scrubs, monitoring of the medium, the lease, and metrics.
 type work struct {
 	a        *Agent
@@ -88,14 +88,14 @@ func (w *work) run(ctx context.Context) error {
 	defer stopTelling()
 
 	served := w.start(func() error { return w.listener.Run(serving) })
-	jobs := w.start(func() error { return w.a.jobs.run(serving) })
+	written := w.start(func() error { return w.a.poolWorker.run(serving) })
 	created := w.start(func() error { return w.a.wanted.run(serving) })
 	shrunk := w.start(func() error { return thinner{w.a}.run(serving) })
-	recovered := w.start(func() error { return w.a.recoveries.run(serving) })
+	recovered := w.start(func() error { return w.a.recoveries.run(serving, w.a.recoveries.carryOut) })
 	scrubbed := w.start(func() error { return w.a.scrubs.run(serving) })
 	probed := w.start(func() error { return w.a.monitor.probe(serving) })
 	w.start(func() error { return w.a.monitor.tell(serving) })
-	tended := w.start(func() error { return w.a.tends.run(serving) })
+	repaired := w.start(func() error { return w.a.copyRepairs.run(serving, w.a.repairCopies) })
 	took := w.start(func() error {
 		if take := w.a.opts.TakeJobs; take != nil {
 			if err := take(serving, w.a.id); err != nil {
@@ -134,14 +134,14 @@ func (w *work) run(ctx context.Context) error {
 	stopServing()
 	settled := w.start(func() error {
 		<-served
-		<-jobs
+		<-written
 		<-created
 		<-shrunk
 		<-recovered
 		<-scrubbed
 		<-probed
 		<-reached
-		<-tended
+		<-repaired
 		<-took
 		<-published
 		<-stored

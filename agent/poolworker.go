@@ -17,10 +17,10 @@ import (
 // bindingWait is how long a Hello waits for the pool to be bound to a cluster.
 const bindingWait = 2 * time.Second
 
-// jobs are the background jobs that write to the pool or its folder: storing what a
-// registration has returned, and removing replicas. One worker does them one by one, so
+// poolWorker does the background work that writes to the pool or its folder: storing what a
+// registration has returned, and removing replicas. It does one thing at a time, so
 // that the lease never waits for I/O.
-type jobs struct {
+type poolWorker struct {
 	a    *Agent
 	wake wait.Signal // there is something to do
 
@@ -34,12 +34,12 @@ type jobs struct {
 	removals []removal
 }
 
-func newJobs(a *Agent) *jobs {
-	return &jobs{a: a, wake: wait.NewSignal(), bound: make(chan struct{})}
+func newPoolWorker(a *Agent) *poolWorker {
+	return &poolWorker{a: a, wake: wait.NewSignal(), bound: make(chan struct{})}
 }
 
-// registered queues the jobs that follow from a registration.
-func (c *jobs) registered(cluster format.ID, reg *openapi.Registration) {
+// registered queues the work that follows from a registration.
+func (c *poolWorker) registered(cluster format.ID, reg *openapi.Registration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.cluster, c.keys = cluster, true
@@ -69,7 +69,7 @@ func (c *jobs) registered(cluster format.ID, reg *openapi.Registration) {
 }
 
 // keep queues the storing of the grant keys and of the revision watermark.
-func (c *jobs) keep(keys, mark bool) {
+func (c *poolWorker) keep(keys, mark bool) {
 	if !keys && !mark {
 		return
 	}
@@ -79,9 +79,9 @@ func (c *jobs) keep(keys, mark bool) {
 	c.wake.Notify()
 }
 
-// run does the queued jobs until ctx ends. It returns an error if the pool belongs to
+// run does the queued work until ctx ends. It returns an error if the pool belongs to
 // another cluster or daemon.
-func (c *jobs) run(ctx context.Context) error {
+func (c *poolWorker) run(ctx context.Context) error {
 	for {
 		select {
 		case <-c.wake:
@@ -98,7 +98,7 @@ func (c *jobs) run(ctx context.Context) error {
 
 // binding waits up to bindingWait for the pool to be bound, and reports whether it is. A
 // writer may connect before the first registration is answered and stored.
-func (c *jobs) binding(ctx context.Context) bool {
+func (c *poolWorker) binding(ctx context.Context) bool {
 	t := time.NewTimer(bindingWait)
 	defer t.Stop()
 	select {
@@ -112,7 +112,7 @@ func (c *jobs) binding(ctx context.Context) bool {
 
 // writeDown binds the pool to its cluster and daemon, and stores the grant keys and the
 // revision watermark.
-func (c *jobs) writeDown() error {
+func (c *poolWorker) writeDown() error {
 	c.mu.Lock()
 	cluster, keys, mark := c.cluster, c.keys, c.mark
 	c.cluster, c.keys, c.mark = format.ID{}, false, false
@@ -146,7 +146,7 @@ func (c *jobs) writeDown() error {
 
 // writeKeys stores the grant keys and reports it to the control plane, which signs with a
 // new key only when all daemons have stored it.
-func (c *jobs) writeKeys() {
+func (c *poolWorker) writeKeys() {
 	cluster := c.a.pool.Identity().Cluster
 	if cluster.IsZero() {
 		return // the pool is not bound and serves no writer

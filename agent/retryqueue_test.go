@@ -2,16 +2,11 @@ package agent
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/gravenio/graven/pmemlog/format"
 )
-
-func bareRecoveries() *recoveries {
-	return &recoveries{wake: make(chan struct{}, 1), backoffs: map[format.ID]*retry{}}
-}
 
 // A log that can't be recovered is tried again, though it is asked for all the
 // time, not before a pause that grows; one that is done backoffs, too, and one that
@@ -19,7 +14,7 @@ func bareRecoveries() *recoveries {
 func TestLaneRests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		q := bareRecoveries()
+		q := newRecoveryQueue()
 		s := task{log: newID(), replica: newID()}
 		again := func(err error, long time.Duration) (n int) {
 			for begun := time.Now(); time.Since(begun) < long; time.Sleep(100 * time.Millisecond) {
@@ -56,7 +51,7 @@ func TestLaneRests(t *testing.T) {
 // nothing grows without bound.
 func TestLaneIsBounded(t *testing.T) {
 	t.Parallel()
-	q := bareRecoveries()
+	q := newRecoveryQueue()
 	var steps []task
 	for range 2 * maxBackoffs {
 		steps = append(steps, task{log: newID(), replica: newID()})
@@ -79,5 +74,15 @@ func TestLaneIsBounded(t *testing.T) {
 	}
 	if len(q.backoffs) != maxBackoffs {
 		t.Errorf("%d backoffs, at most %d", len(q.backoffs), maxBackoffs)
+	}
+}
+
+func TestFailingVolumesStarveNoOthers(t *testing.T) {
+	t.Parallel()
+	q := newCopyRepairs()
+	q.backoffs["a"] = retry{until: time.Now().Add(-time.Second)}
+	q.backoffs["b"] = retry{until: time.Now().Add(-time.Minute)}
+	if q.asked([]string{"a", "b", "c"}); !slices.Equal(q.waiting, []string{"c", "b", "a"}) {
+		t.Errorf("the queue is %v", q.waiting)
 	}
 }
