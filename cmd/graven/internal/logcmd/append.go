@@ -178,7 +178,7 @@ func appendLog(ctx context.Context, a *ui.App, name string, fl appendFlags, in i
 	if fl.framed {
 		p.framed, p.answers = true, &lsnAnswers{bufio.NewWriter(a.Out)}
 	}
-	show := newProgress(a.Err, fl.progress, total, p)
+	show := newProgress(a, fl.progress, total, p)
 	err = p.run(ctx, in)
 	show.stop()
 	logopen.Settle(context.WithoutCancel(ctx), w) // also after an interrupt

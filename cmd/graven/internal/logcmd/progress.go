@@ -2,15 +2,12 @@ package logcmd
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"sync"
 	"time"
 
-	"github.com/vbauerster/mpb/v8"
-	"github.com/vbauerster/mpb/v8/decor"
-
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/words"
 )
 
 // Values of --progress.
@@ -32,14 +29,14 @@ type progress struct {
 	done  chan struct{}
 	ended sync.WaitGroup
 
-	mu   sync.Mutex
-	bars *mpb.Progress // while there is a bar
+	mu    sync.Mutex
+	shown ui.Bar
 }
 
-// newProgress begins to show progress on out; stop ends it.
-func newProgress(out io.Writer, how string, total int64, p *pump) *progress {
-	s := &progress{p: p, out: out, total: total, done: make(chan struct{})}
-	if how == ProgressAuto && ui.IsTerminal(out) {
+// newProgress begins to show progress on standard error; stop ends it.
+func newProgress(a *ui.App, how string, total int64, p *pump) *progress {
+	s := &progress{p: p, out: a.Err, shown: ui.Bar{App: a}, total: total, done: make(chan struct{})}
+	if how == ProgressAuto && ui.IsTerminal(a.Err) {
 		how = ProgressBar
 	}
 	switch how {
@@ -57,23 +54,14 @@ func newProgress(out io.Writer, how string, total int64, p *pump) *progress {
 func (s *progress) note(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.bars != nil {
-		_, _ = fmt.Fprintln(s.bars, "note: "+text) // not part of the result
-		return
-	}
-	ui.Note(s.out, "note: %s", text)
-}
-
-func (s *progress) setBars(bars *mpb.Progress) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.bars = bars
+	s.shown.Note("note: " + text)
 }
 
 // stop shows the final state. It returns when all output is written.
 func (s *progress) stop() {
 	close(s.done)
 	s.ended.Wait()
+	s.shown.End()
 }
 
 // ProgressLine is one line of --progress json.
@@ -116,10 +104,6 @@ func (s *progress) bar() {
 	case <-s.done:
 		return
 	}
-	bars := mpb.New(mpb.WithOutput(s.out), mpb.WithWidth(64), mpb.WithAutoRefresh())
-	s.setBars(bars)
-	defer s.setBars(nil)
-	bar := s.add(bars)
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for running := true; running; {
@@ -128,28 +112,17 @@ func (s *progress) bar() {
 		case <-s.done:
 			running = false
 		}
-		_, bytes, _ := s.p.committed()
-		bar.SetCurrent(bytes)
+		s.draw()
 	}
-	_, bytes, _ := s.p.committed()
-	if s.total < 0 || bytes == s.total {
-		bar.SetTotal(bytes, true)
-	} else {
-		bar.Abort(false)
-	}
-	bars.Wait()
 }
 
-func (s *progress) add(bars *mpb.Progress) *mpb.Bar {
-	began := s.p.started
-	speed := decor.NewAverageSpeed(decor.SizeB1024(0), "% .1f", began)
-	if s.total < 0 {
-		return bars.New(0, mpb.NopStyle(),
-			mpb.PrependDecorators(decor.Name("committed "), decor.CurrentKibiByte("% .1f")),
-			mpb.AppendDecorators(decor.Name("  "), speed, decor.Name("  in "), decor.NewElapsed(decor.ET_STYLE_GO, began)))
+func (s *progress) draw() {
+	_, done, _ := s.p.committed()
+	text := "committed " + words.Size(done)
+	if s.total >= 0 {
+		text += " of " + words.Size(s.total)
 	}
-	return bars.AddBar(s.total,
-		mpb.PrependDecorators(decor.Name("committed "), decor.CountersKibiByte("% .1f of % .1f")),
-		mpb.AppendDecorators(decor.Percentage(decor.WCSyncSpace), decor.Name("  "), speed, decor.Name("  "),
-			decor.OnComplete(decor.NewAverageETA(decor.ET_STYLE_GO, began, nil), "done")))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.shown.Bytes(text, done, max(0, s.total-done))
 }

@@ -40,7 +40,10 @@ type pump struct {
 }
 
 func newPump(w *replog.Writer, depth, block int, trim bool) *pump {
-	p := &pump{w: w, depth: depth, block: block, trim: trim, wake: wait.NewSignal(), started: time.Now(), commit: w.Commit()}
+	p := &pump{
+		w: w, depth: depth, block: block, trim: trim, wake: wait.NewSignal(), started: time.Now(),
+		commit: w.Commit(),
+	}
 	p.steps.last = w.TrimLSN()
 	p.steps.mark(w.Commit(), 1)
 	return p

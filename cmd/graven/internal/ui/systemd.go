@@ -3,11 +3,12 @@ package ui
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"strings"
 	"syscall"
+
+	"github.com/coreos/go-systemd/v22/daemon"
 )
 
 // Systemctl runs systemctl for the unit of a volume's gateway.
@@ -29,19 +30,7 @@ func RunSystemctl(ctx context.Context, verb, unit string, flags ...string) error
 
 // NotifyReady tells systemd that a service of Type=notify is ready. Without systemd it does nothing.
 func NotifyReady() {
-	path := os.Getenv("NOTIFY_SOCKET")
-	if path == "" {
-		return
-	}
-	if strings.HasPrefix(path, "@") {
-		path = "\x00" + path[1:] // an abstract socket
-	}
-	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: path, Net: "unixgram"})
-	if err != nil {
-		return // systemd reports the missing notification
-	}
-	defer conn.Close()
-	_, _ = conn.Write([]byte("READY=1"))
+	_, _ = daemon.SdNotify(false, daemon.SdNotifyReady) // systemd reports a missing notification
 }
 
 // IsService reports whether systemd runs this process, so that no user reads its output at a terminal.

@@ -3,8 +3,6 @@ package ui
 import (
 	"io"
 	"os"
-	"sync"
-	"time"
 
 	"golang.org/x/term"
 )
@@ -14,6 +12,9 @@ func IsTerminal(stream any) bool {
 	f, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
+
+// eraseLine takes a terminal's cursor to the start of its line, and clears the line.
+const eraseLine = "\r\x1b[K"
 
 // WaitLine is a line in which a waiting command shows the progress.
 type WaitLine struct {
@@ -28,7 +29,7 @@ func (w *WaitLine) Progress(text string) {
 	}
 	w.shown = text
 	if IsTerminal(w.App.Err) {
-		_, _ = io.WriteString(w.App.Err, "\r\x1b[K"+text) // not part of the result
+		_, _ = io.WriteString(w.App.Err, eraseLine+text) // not part of the result
 		return
 	}
 	Note(w.App.Err, "%s", text)
@@ -40,25 +41,4 @@ func (w *WaitLine) Ended(err error) error {
 		Note(w.App.Err, "")
 	}
 	return err
-}
-
-// ShowWhile shows the progress of a task that takes more than a second, until stop is called.
-func (a *App) ShowWhile(text func() string) (stop func()) {
-	done := make(chan struct{})
-	var ended sync.WaitGroup
-	ended.Go(func() {
-		line := WaitLine{App: a}
-		t := time.NewTicker(time.Second)
-		defer t.Stop()
-		for {
-			select {
-			case <-t.C:
-				line.Progress(text())
-			case <-done:
-				_ = line.Ended(nil)
-				return
-			}
-		}
-	})
-	return func() { close(done); ended.Wait() }
 }
