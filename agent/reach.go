@@ -43,7 +43,10 @@ type reach struct {
 }
 
 func newReach(a *Agent) *reach {
-	return &reach{a: a, tried: make(chan struct{}), wake: wait.NewSignal(), dials: make(chan []openapi.UntriedDaemon, 1)}
+	return &reach{
+		a: a, tried: make(chan struct{}), wake: wait.NewSignal(),
+		dials: make(chan []openapi.UntriedDaemon, 1),
+	}
 }
 
 // run retries until the daemon has received a Hello.

@@ -32,7 +32,10 @@ type audits struct {
 }
 
 func newAudits(log *slog.Logger, disk func() *copies.Disk, news wait.Signal) *audits {
-	return &audits{log: log, disk: disk, news: news, wake: wait.NewSignal(), doubts: rate.NewLimiter(rate.Every(doubtEvery), 3)}
+	return &audits{
+		log: log, disk: disk, news: news, wake: wait.NewSignal(),
+		doubts: rate.NewLimiter(rate.Every(doubtEvery), 3),
+	}
 }
 
 // heard takes the round from the answer to a heartbeat. A new one means that an operator waits for audits.

@@ -97,7 +97,8 @@ func (d *storeDisk) state() openapi.ReportStoreRequest {
 	d.toldFree = s.Free
 	d.mu.Unlock()
 	out := openapi.ReportStoreRequest{
-		Incarnation: int64(d.a.Incarnation()), Address: d.group.address, Dir: words.Clip(d.dir, maxStoreDir), Place: words.Clip(s.Place.Text, maxPlace), Volatile: s.Volatile(),
+		Incarnation: int64(d.a.Incarnation()), Address: d.group.address, Dir: words.Clip(d.dir, maxStoreDir),
+		Place: words.Clip(s.Place.Text, maxPlace), Volatile: s.Volatile(),
 		Untested: d.a.opts.AdvertiseUntried, ClientLevel: release.ClientLevel, Audits: true, Describes: true, SlowBytesPerSecond: int64(s.SlowRate), FewInodes: s.FewInodes, Weight: d.a.opts.StoreWeight,
 		DiskID: cmp.Or(s.Disk, noDisk(d.a.id)), SizeBytes: int64(s.Size), UsedBytes: int64(s.Used), FreeBytes: steady(int64(s.Free)),
 	}

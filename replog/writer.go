@@ -72,7 +72,8 @@ func start(g Grant, c Control, o Options, begun time.Time) (*Writer, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &Writer{
 		grant: g, control: c, opts: o, cancel: cancel, ended: ctx,
-		opened: make(chan struct{}), refusals: make(chan error, 1), changed: make(chan struct{}), record: wait.NewSignal(),
+		opened: make(chan struct{}), refusals: make(chan error, 1), changed: make(chan struct{}),
+		record:  wait.NewSignal(),
 		promote: wait.NewSignal(), renewNow: wait.NewSignal(), recorded: make(chan struct{}),
 		guard: newGuard(),
 	}

@@ -12,7 +12,9 @@ import (
 // maxMaintained limits the daemons in maintenance that a status lists.
 const maxMaintained = 256
 
-func (s manageOps) BeginMaintenance(ctx context.Context, r manageops.BeginMaintenanceRequestObject) (manageops.BeginMaintenanceResponseObject, error) {
+func (s manageOps) BeginMaintenance(
+	ctx context.Context, r manageops.BeginMaintenanceRequestObject,
+) (manageops.BeginMaintenanceResponseObject, error) {
 	d, err := s.store.SetMaintenance(ctx, r.DaemonID, time.Duration(r.Body.Seconds)*time.Second)
 	if err != nil {
 		return nil, err
@@ -20,7 +22,9 @@ func (s manageOps) BeginMaintenance(ctx context.Context, r manageops.BeginMainte
 	return manageops.BeginMaintenance200JSONResponse(daemon(d)), nil
 }
 
-func (s manageOps) EndMaintenance(ctx context.Context, r manageops.EndMaintenanceRequestObject) (manageops.EndMaintenanceResponseObject, error) {
+func (s manageOps) EndMaintenance(
+	ctx context.Context, r manageops.EndMaintenanceRequestObject,
+) (manageops.EndMaintenanceResponseObject, error) {
 	d, err := s.store.SetMaintenance(ctx, r.DaemonID, 0)
 	if err != nil {
 		return nil, err

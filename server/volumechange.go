@@ -65,7 +65,8 @@ func (s manageOps) UpdateVolume(
 		return nil, &notFoundError{"volume", r.Volume}
 	}
 	return manageops.UpdateVolume200JSONResponse{
-		Body: volumeWithClones(view, &now), Headers: manageops.UpdateVolume200ResponseHeaders{ETag: s.etag(now.ModRevision)},
+		Body:    volumeWithClones(view, &now),
+		Headers: manageops.UpdateVolume200ResponseHeaders{ETag: s.etag(now.ModRevision)},
 	}, nil
 }
 

@@ -12,9 +12,13 @@ func TestTimer(t *testing.T) {
 		inLastTick func(timer *DemandTimer, work *int)
 		ticks      int
 	}{
-		"it rests when all is done":        {func(*DemandTimer, *int) {}, 3},
-		"a start at the end is not lost":   {func(timer *DemandTimer, work *int) { *work = 1; timer.Start() }, 4},
-		"a stop holds against a new start": {func(timer *DemandTimer, work *int) { *work = 1; timer.Stop(); timer.Start() }, 3},
+		"it rests when all is done":      {func(*DemandTimer, *int) {}, 3},
+		"a start at the end is not lost": {func(timer *DemandTimer, work *int) { *work = 1; timer.Start() }, 4},
+		"a stop holds against a new start": {func(timer *DemandTimer, work *int) {
+			*work = 1
+			timer.Stop()
+			timer.Start()
+		}, 3},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var timer DemandTimer

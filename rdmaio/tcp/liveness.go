@@ -26,7 +26,10 @@ type liveness struct {
 
 func (l *liveness) init(c *Conn) {
 	l.c = c
-	l.timer.Init(wait.DemandOptions{Period: c.opts.DeadAfter / silentTicks, Tick: l.tick, Due: func() bool { _, owed := l.look(); return owed }})
+	l.timer.Init(wait.DemandOptions{
+		Period: c.opts.DeadAfter / silentTicks, Tick: l.tick,
+		Due: func() bool { _, owed := l.look(); return owed },
+	})
 }
 
 // watch is called when an answer is owed.

@@ -209,7 +209,11 @@ func (c *Client) RecordLoss(ctx context.Context, g replog.Grant, l core.Loss) er
 		Detail: fmt.Sprintf("opened from replica %s on %s, which ends at LSN %d of epoch %d; later records on other replicas are discarded", l.Chosen, daemonOf(g, l.Chosen), l.Last.LSN, l.Last.Epoch),
 	}
 	for _, u := range l.Unknown {
-		body.GivenUp = append(body.GivenUp, openapi.GivenUpReplica{ReplicaID: u.ID.String(), Detail: words.Clip("on "+daemonOf(g, u.ID)+": "+DescribeUnknown(u), maxDetail)})
+		body.GivenUp = append(body.GivenUp,
+			openapi.GivenUpReplica{
+				ReplicaID: u.ID.String(),
+				Detail:    words.Clip("on "+daemonOf(g, u.ID)+": "+DescribeUnknown(u), maxDetail),
+			})
 	}
 	res, err := c.api.RecordLogEventWithResponse(ctx, g.Log.String(), &openapi.RecordLogEventParams{IdempotencyKey: &key}, body)
 	if err != nil {

@@ -65,7 +65,8 @@ func (e *exporter) dial(ctx context.Context, paths []string) (net.Conn, error) {
 		if w.Name == apicall.CommandWriter {
 			return nil, gateway.InCommand(&e.volume)
 		}
-		err := gateway.InUsef("volume %s is served by %s, and has no socket at %s", e.volume.Name, apicall.WriterName(w), paths[0])
+		err := gateway.InUsef("volume %s is served by %s, and has no socket at %s", e.volume.Name,
+			apicall.WriterName(w), paths[0])
 		return nil, fault.WithHint(err, "run the command on that host, or without --socket to read from the store")
 	}
 	return nil, errNoGateway

@@ -101,7 +101,10 @@ func (j *job) check(ctx context.Context) (*openapi.JobResult, error) {
 func checked(r *CheckResult) *openapi.JobResult {
 	var damage []openapi.JobDamage
 	for _, d := range r.Damaged {
-		damage = append(damage, openapi.JobDamage{Object: d.Object, Place: words.Clip(d.Place, 512), Blocks: int64(d.Blocks), Detail: words.Clip(d.Detail, 512)})
+		damage = append(damage, openapi.JobDamage{
+			Object: d.Object, Place: words.Clip(d.Place, 512),
+			Blocks: int64(d.Blocks), Detail: words.Clip(d.Detail, 512),
+		})
 	}
 	for _, d := range r.DamagedCopies {
 		damage = append(damage, openapi.JobDamage{Object: d.Object, DaemonID: d.DaemonID, CopyID: d.CopyID, Detail: d.Detail})

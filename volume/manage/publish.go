@@ -111,7 +111,8 @@ func changeHostAsClient(ctx context.Context, c *gateway.Cluster, v *openapi.Volu
 
 // serveByProxy is Serve for a published volume.
 func (m *Manager) serveByProxy(ctx context.Context, name string, o GatewayOptions, ready func(Served) error) error {
-	b, err := m.begin().LocalProxy(ctx, name, gateway.ServerOptions{Socket: o.Socket, SocketUser: o.SocketUser, Takeover: o.Takeover, Attached: o.Attached})
+	b, err := m.begin().LocalProxy(ctx, name,
+		gateway.ServerOptions{Socket: o.Socket, SocketUser: o.SocketUser, Takeover: o.Takeover, Attached: o.Attached})
 	if err != nil {
 		return err
 	}

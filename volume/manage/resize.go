@@ -66,7 +66,8 @@ func (c *target) mayShrink(ctx context.Context, to int64, o ResizeOptions) error
 	case w != nil && w.Name == apicall.CommandWriter:
 		return gateway.InCommand(v)
 	case w != nil && v.State == openapi.VolumeServed:
-		return fault.WithHint(gateway.InUsef("volume %s is served by %s since %s, and can't shrink meanwhile", v.Name, apicall.WriterName(w), words.Time(w.Since)),
+		return fault.WithHint(gateway.InUsef("volume %s is served by %s since %s, and can't shrink meanwhile", v.Name,
+			apicall.WriterName(w), words.Time(w.Since)),
 			"shrink the file system in the guest, stop the guest, then that gateway")
 	}
 	if err := c.MayRewrite(v, ""); err != nil || o.Confirm == nil {

@@ -61,7 +61,8 @@ func (c *target) mayRollBack() error {
 	if w.Name == apicall.CommandWriter {
 		return gateway.InCommand(&c.volume)
 	}
-	return fault.WithHint(gateway.InUsef("volume %s is served by %s since %s, and can't be rolled back meanwhile", c.volume.Name, apicall.WriterName(w), words.Time(w.Since)),
+	return fault.WithHint(gateway.InUsef("volume %s is served by %s since %s, and can't be rolled back meanwhile",
+		c.volume.Name, apicall.WriterName(w), words.Time(w.Since)),
 		"stop the guest, then that gateway; after the rollback, start the gateway and the guest again")
 }
 

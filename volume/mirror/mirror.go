@@ -68,7 +68,11 @@ func newStore(o Options, state *State) *Store {
 	s.auditor = &auditor{common: c, losses: lost, registry: s.registry, requirements: s.requirements, suspects: s.suspects}
 	s.salvager = &salvager{common: c, losses: lost, reader: s.reader, registry: s.registry, requirements: s.requirements}
 	s.rebuilder = &rebuilder{common: c, auditor: s.auditor, heads: s.heads, losses: lost, registry: s.registry, requirements: s.requirements, salvager: s.salvager}
-	s.reconciler = &reconciler{due: wait.NewSignal(), common: c, auditor: s.auditor, heads: s.heads, policy: s.policy, rebuilder: s.rebuilder, recovery: s.recovery, registry: s.registry, requirements: s.requirements, suspects: s.suspects}
+	s.reconciler = &reconciler{
+		due: wait.NewSignal(), common: c, auditor: s.auditor, heads: s.heads, policy: s.policy,
+		rebuilder: s.rebuilder, recovery: s.recovery, registry: s.registry, requirements: s.requirements,
+		suspects: s.suspects,
+	}
 	return s
 }
 

@@ -71,7 +71,10 @@ func (s *Store) MoveTo(p Place) error {
 // moveTo begins to fill another place. The lock is held.
 func (s *Store) moveTo(p *place) {
 	ctx, cancel := context.WithCancel(s.ctx)
-	f := &filling{place: p, cancel: cancel, done: make(chan struct{}), wake: wait.NewSignal(), lacks: map[format.Name]int64{}}
+	f := &filling{
+		place: p, cancel: cancel, done: make(chan struct{}), wake: wait.NewSignal(),
+		lacks: map[format.Name]int64{},
+	}
 	s.target, s.failed = f, nil
 	s.running.Go(func() {
 		defer close(f.done)

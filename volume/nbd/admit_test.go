@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/gravenio/graven/internal/network/nbdwire"
 )
 
 func TestAdmit(t *testing.T) {
@@ -25,8 +27,8 @@ func TestAdmit(t *testing.T) {
 	})
 	c := dial(t, path)
 	answers <- errors.New("it is on host h1")
-	c.option(optGo, infoRequest(""))
-	if kind, text := c.answer(optGo); kind != repErrPolicy || string(text) != "it is on host h1" {
+	c.option(nbdwire.OptGo, infoRequest(""))
+	if kind, text := c.answer(nbdwire.OptGo); kind != nbdwire.RepErrPolicy || string(text) != "it is on host h1" {
 		t.Errorf("a client that is refused gets %#x, %q", kind, text)
 	}
 	if v := <-visitors; v.PID != os.Getpid() || v.Reconnects || v.Snapshot {
@@ -43,15 +45,15 @@ func TestAdmit(t *testing.T) {
 	answers <- nil
 	c.choose()
 	(<-visitors).Refuse()
-	for _, command := range []uint16{cmdRead, cmdTrim, cmdWriteZeroes} {
+	for _, command := range []uint16{nbdwire.CmdRead, nbdwire.CmdTrim, nbdwire.CmdWriteZeroes} {
 		c.request(0, command, 1, 0, 512, nil)
 		c.wantReply(1, ErrPermission)
 	}
-	c.request(0, cmdWrite, 2, 0, 512, make([]byte, 512))
+	c.request(0, nbdwire.CmdWrite, 2, 0, 512, make([]byte, 512))
 	c.wantReply(2, ErrPermission)
-	c.request(0, cmdFlush, 3, 0, 0, nil)
+	c.request(0, nbdwire.CmdFlush, 3, 0, 0, nil)
 	c.wantReply(3, OK)
-	if c.request(0, cmdDisconnect, 1, 0, 0, nil); !<-left {
+	if c.request(0, nbdwire.CmdDisconnect, 1, 0, 0, nil); !<-left {
 		t.Error("the client has ended the connection, and the server does not say so")
 	}
 }
@@ -116,10 +118,10 @@ func TestServerLingers(t *testing.T) {
 	if _, err := NewLink(ctx, conn, ""); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := conn.Write(appendRequest(nil, cmdFlush, 1, 0, 0)); err != nil {
+	if _, err := conn.Write(appendRequest(nil, nbdwire.CmdFlush, 1, 0, 0)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := io.ReadFull(conn, make([]byte, replySize)); err != nil {
+	if _, err := io.ReadFull(conn, make([]byte, nbdwire.ReplySize)); err != nil {
 		t.Fatal(err)
 	}
 	stop()

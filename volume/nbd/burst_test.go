@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"testing"
 
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/internal/wait"
 )
 
@@ -28,15 +29,16 @@ func TestBursts(t *testing.T) {
 	c.choose()
 	var all bytes.Buffer
 	add := func(command uint16, data ...byte) {
-		for _, part := range []any{uint32(magicRequest), uint16(0), command, uint64(1), uint64(1), uint32(2), data} {
+		parts := []any{uint32(nbdwire.MagicRequest), uint16(0), command, uint64(1), uint64(1), uint32(2), data}
+		for _, part := range parts {
 			_ = binary.Write(&all, binary.BigEndian, part) // into memory
 		}
 	}
-	add(cmdWrite, 1, 2)
-	add(cmdWrite, 1, 2)
-	add(cmdRead)
-	add(cmdWrite, 1, 2)
-	add(cmdWrite, 1) // without its last byte
+	add(nbdwire.CmdWrite, 1, 2)
+	add(nbdwire.CmdWrite, 1, 2)
+	add(nbdwire.CmdRead)
+	add(nbdwire.CmdWrite, 1, 2)
+	add(nbdwire.CmdWrite, 1) // without its last byte
 	c.send(all.Bytes())
 	for i, want := range []bool{true, false, false} {
 		if got := <-disk.more; got != want {

@@ -8,6 +8,8 @@ import (
 	"io"
 	"net"
 	"sync"
+
+	"github.com/gravenio/graven/internal/network/nbdwire"
 )
 
 // Client reads an export of a server. Its methods may be called from many goroutines, whose requests run concurrently. When the context of a
@@ -68,18 +70,18 @@ func (c *Client) Size() uint64 { return c.size }
 
 // Read fills p, which has up to [MaxPayload] bytes, with the export's content from an offset on.
 func (c *Client) Read(ctx context.Context, p []byte, off uint64) error {
-	return c.do(ctx, cmdRead, off, uint32(len(p)), &call{data: p, off: off})
+	return c.do(ctx, nbdwire.CmdRead, off, uint32(len(p)), &call{data: p, off: off})
 }
 
 // Allocation tells which parts of a range hold data: it calls f for one after another, until f returns false. It may end before the range
 // does, but not before the first part.
 func (c *Client) Allocation(ctx context.Context, off, n uint64, f func(n uint64, hole bool) bool) error {
-	return c.states(ctx, contextName, stateZero, off, n, f)
+	return c.states(ctx, contextName, nbdwire.StateZero, off, n, f)
 }
 
 // Changes is like Allocation, and tells which parts may differ from the older snapshot that the client has connected with.
 func (c *Client) Changes(ctx context.Context, older string, off, n uint64, f func(n uint64, changed bool) bool) error {
-	return c.states(ctx, changesContext+older, stateDirty, off, n, f)
+	return c.states(ctx, changesContext+older, nbdwire.StateDirty, off, n, f)
 }
 
 // states calls f for parts in a context, with whether they have a flag.
@@ -90,7 +92,7 @@ func (c *Client) states(ctx context.Context, name string, flag uint32, off, n ui
 	}
 	n = min(n, maxAsked)
 	asked := &call{context: id}
-	if err := c.do(ctx, cmdBlockStatus, off, uint32(n), asked); err != nil {
+	if err := c.do(ctx, nbdwire.CmdBlockStatus, off, uint32(n), asked); err != nil {
 		return err
 	}
 	for b := asked.parts; len(b) > 0 && n > 0; b = b[8:] {
@@ -130,7 +132,7 @@ func (c *Client) do(ctx context.Context, command uint16, off uint64, n uint32, a
 }
 
 func appendRequest(b []byte, command uint16, cookie, off uint64, n uint32) []byte {
-	b = binary.BigEndian.AppendUint32(b, magicRequest)
+	b = binary.BigEndian.AppendUint32(b, nbdwire.MagicRequest)
 	b = binary.BigEndian.AppendUint16(append(b, 0, 0), command)
 	b = binary.BigEndian.AppendUint64(b, cookie)
 	b = binary.BigEndian.AppendUint64(b, off)
@@ -138,7 +140,7 @@ func appendRequest(b []byte, command uint16, cookie, off uint64, n uint32) []byt
 }
 
 func (c *Client) send(command uint16, cookie, off uint64, n uint32) error {
-	b := appendRequest(make([]byte, 0, headerSize), command, cookie, off, n)
+	b := appendRequest(make([]byte, 0, nbdwire.RequestSize), command, cookie, off, n)
 	c.sending.Lock()
 	defer c.sending.Unlock()
 	_, err := c.net.Write(b)

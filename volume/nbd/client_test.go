@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/internal/test/disk"
 )
 
@@ -138,20 +139,23 @@ func TestClientOfQEMU(t *testing.T) {
 func FuzzClient(f *testing.F) {
 	hello := "NBDMAGICIHAVEOPT\x00\x03"
 	reply := func(option, kind uint32, data string) string {
-		return string(appendReply(nil, option, kind, []byte(data)))
+		return string(nbdwire.AppendReply(nil, option, kind, []byte(data)))
 	}
-	chosen := hello + reply(optStructured, repAck, "") + reply(optSetMeta, repMetaContext, "\x00\x00\x00\x01"+contextName) + reply(optSetMeta, repAck, "") +
-		reply(optGo, repInfo, "\x00\x00\x00\x00\x00\x00\x00\x00\x20\x00\x00\x00") + reply(optGo, repAck, "")
+	chosen := hello + reply(nbdwire.OptStructured, nbdwire.RepAck, "") +
+		reply(nbdwire.OptSetMeta, nbdwire.RepMetaContext, "\x00\x00\x00\x01"+contextName) +
+		reply(nbdwire.OptSetMeta, nbdwire.RepAck, "") +
+		reply(nbdwire.OptGo, nbdwire.RepInfo, "\x00\x00\x00\x00\x00\x00\x00\x00\x20\x00\x00\x00") +
+		reply(nbdwire.OptGo, nbdwire.RepAck, "")
 	answer := func(kind uint16, data string) string {
-		b := make([]byte, chunkSize)
-		putChunk(b, chunkDone, kind, 1, len(data))
+		b := make([]byte, nbdwire.ChunkSize)
+		putChunk(b, nbdwire.ChunkDone, kind, 1, len(data))
 		return string(b) + data
 	}
-	f.Add([]byte(hello + reply(optStructured, repErrUnsup, "no")))
-	f.Add([]byte(chosen + answer(chunkData, "\x00\x00\x00\x00\x00\x00\x00\x00abcd")))
-	f.Add([]byte(chosen + answer(chunkHole, "\x00\x00\x00\x00\x00\x00\x00\x00\xff\x00\x00\x00")))
-	f.Add([]byte(chosen + answer(chunkStatus, "\x00\x00\x00\x01\x00\x00\x10\x00\x00\x00\x00\x03")))
-	f.Add([]byte(chosen + answer(chunkError, "\x00\x00\x00\x05\xff\xffbroken")))
+	f.Add([]byte(hello + reply(nbdwire.OptStructured, nbdwire.RepErrUnsup, "no")))
+	f.Add([]byte(chosen + answer(nbdwire.ChunkData, "\x00\x00\x00\x00\x00\x00\x00\x00abcd")))
+	f.Add([]byte(chosen + answer(nbdwire.ChunkHole, "\x00\x00\x00\x00\x00\x00\x00\x00\xff\x00\x00\x00")))
+	f.Add([]byte(chosen + answer(nbdwire.ChunkStatus, "\x00\x00\x00\x01\x00\x00\x10\x00\x00\x00\x00\x03")))
+	f.Add([]byte(chosen + answer(nbdwire.ChunkError, "\x00\x00\x00\x05\xff\xffbroken")))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c, err := Connect(t.Context(), &scriptedServer{in: bytes.NewReader(b)}, "", "")
 		if err != nil {

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/gravenio/graven/internal/network/nbdwire"
 )
 
 // chunks are structured replies as they arrive.
@@ -21,11 +23,11 @@ type chunk struct {
 }
 
 func (in chunks) next() (chunk, error) {
-	var b [chunkSize]byte
+	var b [nbdwire.ChunkSize]byte
 	if _, err := io.ReadFull(in, b[:]); err != nil {
 		return chunk{}, err
 	}
-	if magic := binary.BigEndian.Uint32(b[:]); magic != magicChunk {
+	if magic := binary.BigEndian.Uint32(b[:]); magic != nbdwire.MagicChunk {
 		return chunk{}, fmt.Errorf("the NBD server sends a reply with magic %#x", magic)
 	}
 	return chunk{
@@ -46,12 +48,12 @@ func (c *Client) take(in chunks) error {
 	if asked == nil {
 		return fmt.Errorf("the NBD server answers request %d, which was not sent", head.cookie)
 	}
-	if head.kind == chunkData {
+	if head.kind == nbdwire.ChunkData {
 		err = asked.takeData(in, head.length)
 	} else {
 		err = asked.takeOther(in, head)
 	}
-	if err == nil && head.flags&chunkDone != 0 {
+	if err == nil && head.flags&nbdwire.ChunkDone != 0 {
 		c.mu.Lock()
 		delete(c.running, head.cookie)
 		c.mu.Unlock()
@@ -95,18 +97,18 @@ func (a *call) takeOther(in chunks, head chunk) error {
 		return err
 	}
 	switch {
-	case head.kind == chunkNone && len(b) == 0:
+	case head.kind == nbdwire.ChunkNone && len(b) == 0:
 		return nil
-	case head.kind == chunkHole && len(b) == 12:
+	case head.kind == nbdwire.ChunkHole && len(b) == 12:
 		p, err := a.place(binary.BigEndian.Uint64(b), uint64(binary.BigEndian.Uint32(b[8:])))
 		clear(p)
 		return err
-	case head.kind == chunkStatus && len(b) >= 12 && len(b)%8 == 4:
+	case head.kind == nbdwire.ChunkStatus && len(b) >= 12 && len(b)%8 == 4:
 		if binary.BigEndian.Uint32(b) == a.context {
 			a.parts = b[4:]
 		}
 		return nil
-	case head.kind&chunkIsError != 0 && len(b) >= 6:
+	case head.kind&nbdwire.ChunkIsError != 0 && len(b) >= 6:
 		text := b[6:][:min(len(b)-6, int(binary.BigEndian.Uint16(b[4:])))]
 		a.err = &ServerError{Code(binary.BigEndian.Uint32(b)), string(text)}
 		return nil

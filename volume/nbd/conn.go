@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/internal/network/rawsock"
 	"github.com/gravenio/graven/volume/internal/fastread"
 )
@@ -21,13 +22,13 @@ type conn struct {
 	*export            // what the client has chosen; the disk until then
 	opened     *export // the snapshot that is open, or nil
 	net        net.Conn
-	proxied    proxied            // nil for a client on this machine
-	in         *bufio.Reader      // used by the worker whose turn it is
-	head       [headerSize]byte   // the same; it saves an allocation for each request
-	ctx        context.Context    //nolint:containedctx // the connection's
-	cancel     context.CancelFunc // closes the socket
-	allowed    context.Context    //nolint:containedctx // of requests: it ends with ctx, or by refuseAll
-	inBurst    context.Context    //nolint:containedctx // allowed, for a write that another write follows
+	proxied    proxied                   // nil for a client on this machine
+	in         *bufio.Reader             // used by the worker whose turn it is
+	head       [nbdwire.RequestSize]byte // the same; it saves an allocation for each request
+	ctx        context.Context           //nolint:containedctx // the connection's
+	cancel     context.CancelFunc        // closes the socket
+	allowed    context.Context           //nolint:containedctx // of requests: it ends with ctx, or by refuseAll
+	inBurst    context.Context           //nolint:containedctx // allowed, for a write that another write follows
 	refuseAll  context.CancelFunc
 	running    sync.WaitGroup               // workers
 	number     uint64                       // in the order in which connections were accepted
@@ -225,9 +226,9 @@ func (c *conn) read() (*request, Code, error) {
 		return nil, OK, err
 	}
 	code := c.check(r)
-	if r.command == cmdWrite || r.command == cmdRead && code == OK {
+	if r.command == nbdwire.CmdWrite || r.command == nbdwire.CmdRead && code == OK {
 		memory := c.reads
-		if r.command == cmdWrite {
+		if r.command == nbdwire.CmdWrite {
 			memory = c.writes
 		}
 		if !memory.TryAcquire(int64(r.length)) {
@@ -240,7 +241,7 @@ func (c *conn) read() (*request, Code, error) {
 		r.memory, r.buf = memory, memory.buffer(r.length)
 		r.data = (*r.buf)[:r.length]
 	}
-	if r.command == cmdWrite {
+	if r.command == nbdwire.CmdWrite {
 		if c.in.Buffered() < len(r.data) {
 			c.queued.batch.Submit()
 		}
@@ -257,17 +258,17 @@ func (c *conn) readHeader() (*request, error) {
 	if _, err := io.ReadFull(c.in, head); err != nil {
 		return nil, err
 	}
-	if magic := binary.BigEndian.Uint32(head); magic != magicRequest {
+	if magic := binary.BigEndian.Uint32(head); magic != nbdwire.MagicRequest {
 		return nil, fmt.Errorf("a request with magic %#x", magic)
 	}
 	r := &request{
 		flags: binary.BigEndian.Uint16(head[4:]), command: binary.BigEndian.Uint16(head[6:]),
 		cookie: binary.BigEndian.Uint64(head[8:]), off: binary.BigEndian.Uint64(head[16:]), length: binary.BigEndian.Uint32(head[24:]),
 	}
-	if r.command == cmdDisconnect {
+	if r.command == nbdwire.CmdDisconnect {
 		return nil, errLeaves
 	}
-	if r.command == cmdWrite && r.length > MaxPayload {
+	if r.command == nbdwire.CmdWrite && r.length > MaxPayload {
 		return nil, fmt.Errorf("a WRITE of %d bytes, at most %d", r.length, MaxPayload)
 	}
 	return r, nil
@@ -275,29 +276,30 @@ func (c *conn) readHeader() (*request, error) {
 
 // check returns the answer to a request that can't be done.
 func (c *conn) check(r *request) Code {
-	flags := uint16(cmdFUA) // costs nothing on any command
+	flags := uint16(nbdwire.CmdFUA) // costs nothing on any command
 	switch r.command {
-	case cmdWriteZeroes:
-		flags |= cmdNoHole
-	case cmdBlockStatus:
-		flags |= cmdOne
+	case nbdwire.CmdWriteZeroes:
+		flags |= nbdwire.CmdNoHole
+	case nbdwire.CmdBlockStatus:
+		flags |= nbdwire.CmdOne
 	}
 	size := c.disk.Size()
 	outside := r.off > size || uint64(r.length) > size-r.off
 	switch {
 	case r.flags&^flags != 0:
 		return ErrInvalid
-	case r.command == cmdFlush:
+	case r.command == nbdwire.CmdFlush:
 		return OK
-	case c.snapshot != nil && (r.command == cmdWrite || r.command == cmdTrim || r.command == cmdWriteZeroes):
+	case c.snapshot != nil && (r.command == nbdwire.CmdWrite || r.command == nbdwire.CmdTrim ||
+		r.command == nbdwire.CmdWriteZeroes):
 		return ErrPermission
-	case r.command == cmdRead && (outside || r.length > MaxPayload), r.command == cmdTrim && outside:
+	case r.command == nbdwire.CmdRead && (outside || r.length > MaxPayload), r.command == nbdwire.CmdTrim && outside:
 		return ErrInvalid
-	case r.command == cmdRead, r.command == cmdTrim:
+	case r.command == nbdwire.CmdRead, r.command == nbdwire.CmdTrim:
 		return OK
-	case r.command == cmdBlockStatus && len(c.contexts) > 0 && !outside && r.length > 0:
+	case r.command == nbdwire.CmdBlockStatus && len(c.contexts) > 0 && !outside && r.length > 0:
 		return OK
-	case r.command == cmdWrite || r.command == cmdWriteZeroes:
+	case r.command == nbdwire.CmdWrite || r.command == nbdwire.CmdWriteZeroes:
 		if outside {
 			return ErrNoSpace
 		}
@@ -307,19 +309,19 @@ func (c *conn) check(r *request) Code {
 }
 
 func (c *conn) do(r *request) error {
-	if err := c.allowed.Err(); err != nil && r.command != cmdFlush {
+	if err := c.allowed.Err(); err != nil && r.command != nbdwire.CmdFlush {
 		return err
 	}
 	switch r.command {
-	case cmdRead:
+	case nbdwire.CmdRead:
 		return c.doRead(r)
-	case cmdWrite:
+	case nbdwire.CmdWrite:
 		return c.disk.Write(c.allowed, r.data, r.off)
-	case cmdTrim:
+	case nbdwire.CmdTrim:
 		return c.disk.Discard(c.allowed, r.off, uint64(r.length))
-	case cmdWriteZeroes:
+	case nbdwire.CmdWriteZeroes:
 		return c.disk.Zero(c.allowed, r.off, uint64(r.length))
-	case cmdBlockStatus:
+	case nbdwire.CmdBlockStatus:
 		var err error
 		r.data, err = c.blockStatus(r)
 		return err
@@ -353,14 +355,14 @@ func (c *conn) answer(r *request, code Code, more bool) error {
 }
 
 func (c *conn) sendAnswer(r *request, code Code, more bool) error {
-	if c.structured && (r.command == cmdRead || r.command == cmdBlockStatus) {
+	if c.structured && (r.command == nbdwire.CmdRead || r.command == nbdwire.CmdBlockStatus) {
 		return c.sendChunk(r, code, more)
 	}
-	var head [replySize]byte
-	binary.BigEndian.PutUint32(head[:], magicReply)
+	var head [nbdwire.ReplySize]byte
+	binary.BigEndian.PutUint32(head[:], nbdwire.MagicReply)
 	binary.BigEndian.PutUint32(head[4:], uint32(code))
 	binary.BigEndian.PutUint64(head[8:], r.cookie)
-	if r.command == cmdRead && code == OK {
+	if r.command == nbdwire.CmdRead && code == OK {
 		return c.sendData(head[:], r, more)
 	}
 	return c.out.send(head[:], nil, more)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/gravenio/graven/internal/network/nbdwire"
 )
 
 // A context is something that a client can ask of parts of an export. All have base:allocation. A snapshot has one more for each that is
@@ -33,26 +35,27 @@ func (e *export) allContexts() []string {
 
 // metaContext answers LIST_META_CONTEXT and SET_META_CONTEXT.
 func (c *conn) metaContext(option uint32, data []byte) error {
-	if option == optSetMeta {
+	if option == nbdwire.OptSetMeta {
 		c.contexts = nil // also if this request is refused
 	}
 	name, queries, ok := parseQueries(data)
 	switch {
 	case !ok:
-		return c.reply(option, repErrInvalid, []byte("the option's lengths don't fit"))
+		return c.reply(option, nbdwire.RepErrInvalid, []byte("the option's lengths don't fit"))
 	case !c.structured:
-		return c.reply(option, repErrInvalid, []byte("structured replies have to be negotiated first"))
+		return c.reply(option, nbdwire.RepErrInvalid, []byte("structured replies have to be negotiated first"))
 	}
 	e, err := c.find(name)
 	if err != nil {
 		return c.refuse(option, err)
 	}
-	if option == optListMeta {
+	if option == nbdwire.OptListMeta {
 		return c.sendContexts(option, listed(e.allContexts(), queries))
 	}
 	chosen := selected(e.allContexts(), queries)
 	if len(chosen) > maxContexts {
-		return c.reply(option, repErrTooBig, fmt.Appendf(nil, "%d contexts are too many; choose at most %d", len(chosen), maxContexts))
+		return c.reply(option, nbdwire.RepErrTooBig,
+			fmt.Appendf(nil, "%d contexts are too many; choose at most %d", len(chosen), maxContexts))
 	}
 	c.contexts, c.contextsOf = chosen, e.name
 	return c.sendContexts(option, chosen)
@@ -90,26 +93,20 @@ func (c *conn) sendContexts(option uint32, names []string) error {
 	var b []byte
 	for i, name := range names {
 		id := uint32(0)
-		if option == optSetMeta {
+		if option == nbdwire.OptSetMeta {
 			id = contextID + uint32(i)
 		}
-		b = appendReply(b, option, repMetaContext, append(binary.BigEndian.AppendUint32(nil, id), name...))
+		b = nbdwire.AppendReply(b, option, nbdwire.RepMetaContext,
+			append(binary.BigEndian.AppendUint32(nil, id), name...))
 	}
-	_, err := c.net.Write(appendReply(b, option, repAck, nil))
+	_, err := c.net.Write(nbdwire.AppendReply(b, option, nbdwire.RepAck, nil))
 	return err
 }
 
 // parseQueries returns the export's name and the queries in the data of an option for contexts.
 func parseQueries(data []byte) (name []byte, queries []string, ok bool) {
 	text := func() (b []byte) {
-		if ok = len(data) >= 4; !ok {
-			return nil
-		}
-		n := uint64(binary.BigEndian.Uint32(data))
-		if ok = n <= uint64(len(data)-4); !ok {
-			return nil
-		}
-		b, data = data[4:4+n], data[4+n:]
+		b, data, ok = nbdwire.CutData(data)
 		return b
 	}
 	if name = text(); !ok || len(data) < 4 {

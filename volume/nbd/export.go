@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/volume/internal/fastread"
 )
 
@@ -69,13 +70,13 @@ func (c *conn) refuse(option uint32, err error) error {
 	}
 	if refused, ok := errors.AsType[notAdmitted](err); ok {
 		text := refused.Error()
-		return c.reply(option, repErrPolicy, []byte(text[:min(len(text), maxName)]))
+		return c.reply(option, nbdwire.RepErrPolicy, []byte(text[:min(len(text), nbdwire.MaxString)]))
 	}
 	text := fmt.Sprintf("%v; this server has %s", err, c.opts.Name)
 	if names := c.snapshotNames(); len(names) > 0 {
 		text += fmt.Sprintf(" and %d snapshots, the newest as %s", len(names), names[len(names)-1])
 	}
-	return c.reply(option, repErrUnknown, []byte(text[:min(len(text), maxName)]))
+	return c.reply(option, nbdwire.RepErrUnknown, []byte(text[:min(len(text), nbdwire.MaxString)]))
 }
 
 // choose makes an export the one that the client's requests are for.

@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/binary"
 	"testing"
+
+	"github.com/gravenio/graven/internal/network/nbdwire"
 )
 
 // fetching is a disk that begins all reads and writes. The read at offset 0 waits.
@@ -62,18 +64,18 @@ func wantNoneToWait(t *testing.T, disk Disk, goOn chan struct{}) {
 	c.choose()
 	var all bytes.Buffer
 	add := func(command uint16, off uint64, data ...byte) {
-		for _, part := range []any{uint32(magicRequest), uint16(0), command, off, off, uint32(1), data} {
+		for _, part := range []any{uint32(nbdwire.MagicRequest), uint16(0), command, off, off, uint32(1), data} {
 			_ = binary.Write(&all, binary.BigEndian, part) // into memory
 		}
 	}
-	add(cmdWrite, 200, 1)
+	add(nbdwire.CmdWrite, 200, 1)
 	for i := range uint64(reads) {
-		add(cmdRead, i)
+		add(nbdwire.CmdRead, i)
 	}
 	c.send(all.Bytes())
 	answered := map[uint64]bool{}
 	for range reads {
-		cookie := binary.BigEndian.Uint64(c.read(replySize)[8:])
+		cookie := binary.BigEndian.Uint64(c.read(nbdwire.ReplySize)[8:])
 		if cookie == 0 || answered[cookie] || cookie != 200 && c.read(1)[0] != byte(cookie) {
 			t.Fatalf("a wrong reply to request %d", cookie)
 		}

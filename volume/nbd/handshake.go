@@ -4,7 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
+
+	"github.com/gravenio/graven/internal/network/nbdwire"
 )
 
 // errDone means that the client has left during the handshake.
@@ -12,37 +13,16 @@ var errDone = errors.New("the client has ended the negotiation")
 
 // handshake negotiates until the client has chosen an export.
 func (c *conn) handshake() error {
-	hello := binary.BigEndian.AppendUint64(nil, magicServer)
-	hello = binary.BigEndian.AppendUint64(hello, magicOption)
-	hello = binary.BigEndian.AppendUint16(hello, flagFixedNewstyle|flagNoZeroes)
-	if _, err := c.net.Write(hello); err != nil {
+	client, err := nbdwire.Greet(c.net, c.in)
+	if err != nil {
 		return err
-	}
-	var flags [4]byte
-	if _, err := io.ReadFull(c.in, flags[:]); err != nil {
-		return err
-	}
-	client := binary.BigEndian.Uint32(flags[:])
-	if client&^(flagFixedNewstyle|flagNoZeroes) != 0 {
-		return fmt.Errorf("unknown client flags %#x", client)
 	}
 	for {
-		var head [16]byte
-		if _, err := io.ReadFull(c.in, head[:]); err != nil {
+		option, data, err := nbdwire.ReadOption(c.in)
+		if err != nil {
 			return err
 		}
-		if magic := binary.BigEndian.Uint64(head[:]); magic != magicOption {
-			return fmt.Errorf("option with magic %#x", magic)
-		}
-		option, n := binary.BigEndian.Uint32(head[8:]), binary.BigEndian.Uint32(head[12:])
-		if n > maxOption {
-			return fmt.Errorf("option %d with %d bytes, at most %d", option, n, maxOption)
-		}
-		data := make([]byte, n)
-		if _, err := io.ReadFull(c.in, data); err != nil {
-			return err
-		}
-		chosen, err := c.option(option, data, client&flagNoZeroes != 0)
+		chosen, err := c.option(option, data, client&nbdwire.FlagNoZeroes != 0)
 		if chosen || err != nil {
 			return err
 		}
@@ -52,7 +32,7 @@ func (c *conn) handshake() error {
 // option answers an option, and reports whether the client has chosen an export.
 func (c *conn) option(option uint32, data []byte, noZeroes bool) (chosen bool, err error) {
 	switch option {
-	case optExportName:
+	case nbdwire.OptExportName:
 		e, err := c.enter(data)
 		if err != nil { // the option has no answer for that
 			return false, fmt.Errorf("the client asks for the export %.100q: %w", data, err)
@@ -60,42 +40,42 @@ func (c *conn) option(option uint32, data []byte, noZeroes bool) (chosen bool, e
 		c.choose(e)
 		reply := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, e.disk.Size()), c.flagsOf(e))
 		if !noZeroes {
-			reply = append(reply, make([]byte, 124)...)
+			reply = append(reply, make([]byte, nbdwire.ExportZeroes)...)
 		}
 		_, err = c.net.Write(reply)
 		return true, err
-	case optAbort:
-		return false, errors.Join(errDone, c.reply(option, repAck, nil))
-	case optList:
+	case nbdwire.OptAbort:
+		return false, errors.Join(errDone, c.reply(option, nbdwire.RepAck, nil))
+	case nbdwire.OptList:
 		if len(data) > 0 {
-			return false, c.reply(option, repErrInvalid, []byte("LIST has no data"))
+			return false, c.reply(option, nbdwire.RepErrInvalid, []byte("LIST has no data"))
 		}
 		return false, c.list()
-	case optInfo, optGo:
+	case nbdwire.OptInfo, nbdwire.OptGo:
 		return c.info(option, data)
-	case optStructured:
+	case nbdwire.OptStructured:
 		if len(data) > 0 {
-			return false, c.reply(option, repErrInvalid, []byte("STRUCTURED_REPLY has no data"))
+			return false, c.reply(option, nbdwire.RepErrInvalid, []byte("STRUCTURED_REPLY has no data"))
 		}
 		c.structured = true
-		return false, c.reply(option, repAck, nil)
-	case optListMeta, optSetMeta:
+		return false, c.reply(option, nbdwire.RepAck, nil)
+	case nbdwire.OptListMeta, nbdwire.OptSetMeta:
 		return false, c.metaContext(option, data)
-	case optEcho:
+	case nbdwire.OptEcho:
 		if c.proxied != nil {
-			return false, c.reply(option, repAck, data)
+			return false, c.reply(option, nbdwire.RepAck, data)
 		}
 	}
-	return false, c.reply(option, repErrUnsup, []byte("this server does not support the option"))
+	return false, c.reply(option, nbdwire.RepErrUnsup, []byte("this server does not support the option"))
 }
 
 // list answers LIST.
 func (c *conn) list() error {
 	var b []byte
 	for _, name := range append([]string{c.opts.Name}, c.snapshotNames()...) {
-		b = appendReply(b, optList, repServer, append(binary.BigEndian.AppendUint32(nil, uint32(len(name))), name...))
+		b = nbdwire.AppendReply(b, nbdwire.OptList, nbdwire.RepServer, nbdwire.AppendData(nil, name))
 	}
-	_, err := c.net.Write(appendReply(b, optList, repAck, nil))
+	_, err := c.net.Write(nbdwire.AppendReply(b, nbdwire.OptList, nbdwire.RepAck, nil))
 	return err
 }
 
@@ -103,65 +83,52 @@ func (c *conn) list() error {
 func (c *conn) info(option uint32, data []byte) (chosen bool, err error) {
 	name, asked, ok := parseInfo(data)
 	if !ok {
-		return false, c.reply(option, repErrInvalid, []byte("the option's lengths don't fit"))
+		return false, c.reply(option, nbdwire.RepErrInvalid, []byte("the option's lengths don't fit"))
 	}
-	if len(name) > maxName {
-		return false, c.reply(option, repErrTooBig, []byte("the name is too long"))
+	if len(name) > nbdwire.MaxString {
+		return false, c.reply(option, nbdwire.RepErrTooBig, []byte("the name is too long"))
 	}
 	find := c.find
-	if option == optGo {
+	if option == nbdwire.OptGo {
 		find = c.enter
 	}
 	e, err := find(name)
 	if err != nil {
 		return false, c.refuse(option, err)
 	}
-	if option == optGo {
+	if option == nbdwire.OptGo {
 		c.choose(e)
 	}
-	export := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint16(nil, infoExport), e.disk.Size())
+	export := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint16(nil, nbdwire.InfoExport), e.disk.Size())
 	replies := [][]byte{binary.BigEndian.AppendUint16(export, c.flagsOf(e))}
-	sizes := binary.BigEndian.AppendUint16(nil, infoBlockSize)
+	sizes := binary.BigEndian.AppendUint16(nil, nbdwire.InfoBlockSize)
 	for _, size := range []uint32{minBlock, bestBlock, MaxPayload} {
 		sizes = binary.BigEndian.AppendUint32(sizes, size)
 	}
 	replies = append(replies, sizes)
 	for ; len(asked) > 0; asked = asked[2:] {
-		if binary.BigEndian.Uint16(asked) == infoName {
-			replies = append(replies, append(binary.BigEndian.AppendUint16(nil, infoName), e.name...))
+		if binary.BigEndian.Uint16(asked) == nbdwire.InfoName {
+			replies = append(replies, append(binary.BigEndian.AppendUint16(nil, nbdwire.InfoName), e.name...))
 		}
 	}
 	for _, r := range replies {
-		if err := c.reply(option, repInfo, r); err != nil {
+		if err := c.reply(option, nbdwire.RepInfo, r); err != nil {
 			return false, err
 		}
 	}
-	return option == optGo, c.reply(option, repAck, nil)
+	return option == nbdwire.OptGo, c.reply(option, nbdwire.RepAck, nil)
 }
 
 // parseInfo returns the name in the data of INFO or GO, and the requests, two bytes each.
 func parseInfo(data []byte) (name, asked []byte, ok bool) {
-	if len(data) < 4 {
+	if name, data, ok = nbdwire.CutData(data); !ok || len(data) < 2 {
 		return nil, nil, false
 	}
-	n := uint64(binary.BigEndian.Uint32(data))
-	if data = data[4:]; uint64(len(data)) < n+2 {
-		return nil, nil, false
-	}
-	name, data = data[:n], data[n:]
 	asked = data[2:]
 	return name, asked, len(asked) == 2*int(binary.BigEndian.Uint16(data))
 }
 
 func (c *conn) reply(option, kind uint32, data []byte) error {
-	_, err := c.net.Write(appendReply(nil, option, kind, data))
+	_, err := c.net.Write(nbdwire.AppendReply(nil, option, kind, data))
 	return err
-}
-
-func appendReply(b []byte, option, kind uint32, data []byte) []byte {
-	b = binary.BigEndian.AppendUint64(b, magicOptionReply)
-	b = binary.BigEndian.AppendUint32(b, option)
-	b = binary.BigEndian.AppendUint32(b, kind)
-	b = binary.BigEndian.AppendUint32(b, uint32(len(data)))
-	return append(b, data...)
 }

@@ -1,6 +1,10 @@
 package nbd
 
-import "io"
+import (
+	"io"
+
+	"github.com/gravenio/graven/internal/network/nbdwire"
+)
 
 // A client that disconnects need not wait for its answers: all that it has sent before DISC is done. A client that was killed may have
 // left requests, too, and others may have written since: what was not begun when it went is dropped.
@@ -24,7 +28,9 @@ func (c *conn) unlessGone(err error) error {
 }
 
 // changes reports whether a request matters to others than its client.
-func (r *request) changes() bool { return r.command != cmdRead && r.command != cmdBlockStatus }
+func (r *request) changes() bool {
+	return r.command != nbdwire.CmdRead && r.command != nbdwire.CmdBlockStatus
+}
 
 // finishLeft does what a client that has gone has left, if it has disconnected. It is called instead of reading the next request.
 func (c *conn) finishLeft() error {
@@ -43,7 +49,8 @@ func (c *conn) finishLeft() error {
 		if err != nil {
 			return err
 		}
-		if r.command == cmdWrite { // what has arrived fits into the socket's buffer, so its memory needs no other limit
+		// What has arrived fits into the socket's buffer, so its memory needs no other limit.
+		if r.command == nbdwire.CmdWrite {
 			r.data = make([]byte, r.length)
 			if _, err := io.ReadFull(c.in, r.data); err != nil {
 				return err

@@ -1,14 +1,16 @@
 package nbd
 
+import "github.com/gravenio/graven/internal/network/nbdwire"
+
 // Only the worker whose turn it is waits for the limits, and only with nothing begun. Later requests stay in the
 // socket meanwhile, so those of a killed client are dropped like any others (leaving.go).
 
 // cost returns the bytes that a request counts as, and false if limits don't apply to it.
 func (c *conn) cost(r *request) (bytes int, limited bool) {
 	switch r.command {
-	case cmdRead, cmdWrite:
+	case nbdwire.CmdRead, nbdwire.CmdWrite:
 		return int(r.length), c.snapshot == nil
-	case cmdTrim, cmdWriteZeroes:
+	case nbdwire.CmdTrim, nbdwire.CmdWriteZeroes:
 		return 0, true
 	}
 	return 0, false

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/volume/internal/throttle"
 )
@@ -47,7 +48,8 @@ func piped(t *testing.T, l throttle.Limits) *client {
 // Requests that arrive together are each counted once, and no answer waits for a later request's turn.
 func TestLimitedRequests(t *testing.T) {
 	t.Parallel()
-	const r, w, trim, zero, flush = cmdRead, cmdWrite, cmdTrim, cmdWriteZeroes, cmdFlush
+	const r, w = nbdwire.CmdRead, nbdwire.CmdWrite
+	const trim, zero, flush = nbdwire.CmdTrim, nbdwire.CmdWriteZeroes, nbdwire.CmdFlush
 	for name, c := range map[string]struct {
 		limits   throttle.Limits
 		commands []uint16
@@ -71,14 +73,14 @@ func TestLimitedRequests(t *testing.T) {
 			guest, begun := piped(t, c.limits), time.Now()
 			var all []any
 			for i, command := range c.commands {
-				all = append(all, uint32(magicRequest), uint16(0), command, uint64(i), uint64(0), uint32(4096))
+				all = append(all, uint32(nbdwire.MagicRequest), uint16(0), command, uint64(i), uint64(0), uint32(4096))
 				if command == w {
 					all = append(all, make([]byte, 4096))
 				}
 			}
 			guest.send(all...)
 			for range c.commands {
-				i := binary.BigEndian.Uint64(guest.read(replySize)[8:])
+				i := binary.BigEndian.Uint64(guest.read(nbdwire.ReplySize)[8:])
 				if c.commands[i] == r {
 					guest.read(4096)
 				}
@@ -93,7 +95,7 @@ func TestLimitedRequests(t *testing.T) {
 func TestSnapshotsAreNotLimited(t *testing.T) {
 	t.Parallel()
 	c := &conn{export: &export{snapshot: readOnly{}}}
-	if _, limited := c.cost(&request{command: cmdRead, length: 4096}); limited {
+	if _, limited := c.cost(&request{command: nbdwire.CmdRead, length: 4096}); limited {
 		t.Error("a backup uses up the guest's limits")
 	}
 }
@@ -110,15 +112,15 @@ func TestLimitedWriteOfAClientThatLeaves(t *testing.T) {
 		})
 		first := dial(t, path)
 		first.choose()
-		first.request(0, cmdWrite, 1, 0, 4096, bytes.Repeat([]byte{1}, 4096))
+		first.request(0, nbdwire.CmdWrite, 1, 0, 4096, bytes.Repeat([]byte{1}, 4096))
 		await.Until(t, "the write waits", func() bool { return limits.Waited() > 0 })
 		if disconnects {
-			first.request(0, cmdDisconnect, 2, 0, 0, nil)
+			first.request(0, nbdwire.CmdDisconnect, 2, 0, 0, nil)
 		}
 		_ = first.Close()
 		next := dial(t, path)
 		next.choose()
-		next.request(0, cmdRead, 1, 0, 1, nil)
+		next.request(0, nbdwire.CmdRead, 1, 0, 1, nil)
 		next.wantReply(1, OK)
 		if written := next.read(1)[0] == 1; written != disconnects {
 			t.Errorf("written: %v; disconnected: %v", written, disconnects)

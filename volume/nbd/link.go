@@ -11,6 +11,8 @@ import (
 	"net"
 	"slices"
 	"sync"
+
+	"github.com/gravenio/graven/internal/network/nbdwire"
 )
 
 // Link is a connection to a disk that is ready for requests, which get simple replies. That is what Linux expects.
@@ -35,7 +37,7 @@ func NewLink(ctx context.Context, conn net.Conn, export string) (*Link, error) {
 		_ = conn.Close()
 		return nil, err
 	}
-	l.Size, l.Flags = c.size, l.Flags&^(flagSendFlush|flagSendFUA)
+	l.Size, l.Flags = c.size, l.Flags&^(nbdwire.FlagSendFlush|nbdwire.FlagSendFUA)
 	return l, nil
 }
 
@@ -44,11 +46,11 @@ type Command uint16
 
 // The commands of a [Forwarder].
 const (
-	Read        Command = cmdRead
-	Write       Command = cmdWrite
-	Flush       Command = cmdFlush
-	Trim        Command = cmdTrim
-	WriteZeroes Command = cmdWriteZeroes
+	Read        Command = nbdwire.CmdRead
+	Write       Command = nbdwire.CmdWrite
+	Flush       Command = nbdwire.CmdFlush
+	Trim        Command = nbdwire.CmdTrim
+	WriteZeroes Command = nbdwire.CmdWriteZeroes
 )
 
 // Request is a request for a [Forwarder].
@@ -144,7 +146,7 @@ func (f *Forwarder) use(ctx context.Context, l *Link) {
 
 // take reads one answer.
 func (f *Forwarder) take(in *bufio.Reader) error {
-	head, err := in.Peek(replySize)
+	head, err := in.Peek(nbdwire.ReplySize)
 	if err != nil {
 		return err
 	}
@@ -152,10 +154,10 @@ func (f *Forwarder) take(in *bufio.Reader) error {
 	f.mu.Lock()
 	r, ok := f.pending[binary.BigEndian.Uint64(head[8:])]
 	f.mu.Unlock()
-	if !ok || binary.BigEndian.Uint32(head) != magicReply {
+	if !ok || binary.BigEndian.Uint32(head) != nbdwire.MagicReply {
 		return fmt.Errorf("the NBD server answers with %x", head)
 	}
-	_, err = in.Discard(replySize)
+	_, err = in.Discard(nbdwire.ReplySize)
 	if r.Command == Read && code == OK {
 		_, cut := io.ReadFull(in, r.Data)
 		err = errors.Join(err, cut)
@@ -172,10 +174,10 @@ func (f *Forwarder) take(in *bufio.Reader) error {
 
 // write sends requests. If that fails, it closes the link, so that they are repeated.
 func (l *Link) write(requests []Request) {
-	heads, all := make([]byte, 0, len(requests)*headerSize), make(net.Buffers, 0, 2*len(requests))
+	heads, all := make([]byte, 0, len(requests)*nbdwire.RequestSize), make(net.Buffers, 0, 2*len(requests))
 	for _, r := range requests {
 		heads = appendRequest(heads, uint16(r.Command), r.Tag, r.Off, r.Length)
-		if all = append(all, heads[len(heads)-headerSize:]); r.Command == Write {
+		if all = append(all, heads[len(heads)-nbdwire.RequestSize:]); r.Command == Write {
 			all = append(all, r.Data)
 		}
 	}

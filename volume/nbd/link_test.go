@@ -7,6 +7,8 @@ import (
 	"io"
 	"net"
 	"testing"
+
+	"github.com/gravenio/graven/internal/network/nbdwire"
 )
 
 // A request without a whole answer is repeated at the next server, and fails when there is none.
@@ -28,13 +30,15 @@ func TestForwarderRepeats(t *testing.T) {
 		ended <- f.Run(t.Context(), first, next)
 	}()
 	reply := func(cookie uint64, data string) []byte {
-		return append(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, magicReply<<32), cookie), data...)
+		return append(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, nbdwire.MagicReply<<32),
+			cookie), data...)
 	}
 	for _, answer := range [][]byte{{}, reply(7, "ha"), reply(8, "else"), reply(7, "data")} {
 		near, far := net.Pipe()
 		links <- &Link{Conn: near}
-		got := make([]byte, headerSize)
-		if _, err := io.ReadFull(far, got); err != nil || string(got) != string(appendRequest(nil, cmdRead, 7, 4096, 4)) {
+		got := make([]byte, nbdwire.RequestSize)
+		_, err := io.ReadFull(far, got)
+		if err != nil || string(got) != string(appendRequest(nil, nbdwire.CmdRead, 7, 4096, 4)) {
 			t.Fatalf("the server gets %x, %v", got, err)
 		}
 		_, _ = far.Write(answer)

@@ -18,6 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/internal/test/await"
 )
 
@@ -161,14 +162,14 @@ func (c *client) send(parts ...any) {
 
 func (c *client) option(option uint32, data []byte) {
 	c.t.Helper()
-	c.send(uint64(magicOption), option, uint32(len(data)), data)
+	c.send(uint64(nbdwire.MagicOption), option, uint32(len(data)), data)
 }
 
 // answer reads a reply to an option.
 func (c *client) answer(option uint32) (kind uint32, data []byte) {
 	c.t.Helper()
 	head := c.read(20)
-	if binary.BigEndian.Uint64(head) != magicOptionReply || binary.BigEndian.Uint32(head[8:]) != option {
+	if binary.BigEndian.Uint64(head) != nbdwire.MagicOptionReply || binary.BigEndian.Uint32(head[8:]) != option {
 		c.t.Fatalf("reply %x to option %d", head, option)
 	}
 	return binary.BigEndian.Uint32(head[12:]), c.read(int(binary.BigEndian.Uint32(head[16:])))
@@ -186,11 +187,11 @@ func infoRequest(name string, asked ...uint16) []byte {
 // choose chooses the disk.
 func (c *client) choose() {
 	c.t.Helper()
-	c.option(optGo, infoRequest(""))
+	c.option(nbdwire.OptGo, infoRequest(""))
 	for {
-		switch kind, data := c.answer(optGo); kind {
-		case repInfo:
-		case repAck:
+		switch kind, data := c.answer(nbdwire.OptGo); kind {
+		case nbdwire.RepInfo:
+		case nbdwire.RepAck:
 			return
 		default:
 			c.t.Fatalf("GO is answered with %#x, %q", kind, data)
@@ -200,13 +201,15 @@ func (c *client) choose() {
 
 func (c *client) request(flags, command uint16, cookie, off uint64, n uint32, data []byte) {
 	c.t.Helper()
-	c.send(uint32(magicRequest), flags, command, cookie, off, n, data)
+	c.send(uint32(nbdwire.MagicRequest), flags, command, cookie, off, n, data)
 }
 
 func (c *client) wantReply(cookie uint64, code Code) {
 	c.t.Helper()
-	head := c.read(replySize)
-	if got := Code(binary.BigEndian.Uint32(head[4:])); binary.BigEndian.Uint32(head) != magicReply || got != code || binary.BigEndian.Uint64(head[8:]) != cookie {
+	head := c.read(nbdwire.ReplySize)
+	got := Code(binary.BigEndian.Uint32(head[4:]))
+	if binary.BigEndian.Uint32(head) != nbdwire.MagicReply || got != code ||
+		binary.BigEndian.Uint64(head[8:]) != cookie {
 		c.t.Fatalf("reply %x, want code %d to request %d", head, code, cookie)
 	}
 }
@@ -223,58 +226,58 @@ func TestNegotiation(t *testing.T) {
 	path := served(t, &memory{b: make([]byte, 1<<20)})
 	c := dial(t, path)
 	c.option(77, []byte("x"))
-	if kind, _ := c.answer(77); kind != repErrUnsup {
+	if kind, _ := c.answer(77); kind != nbdwire.RepErrUnsup {
 		t.Errorf("an unknown option: %#x", kind)
 	}
-	c.option(optList, nil)
-	if kind, data := c.answer(optList); kind != repServer || string(data) != "\x00\x00\x00\x02v1" {
+	c.option(nbdwire.OptList, nil)
+	if kind, data := c.answer(nbdwire.OptList); kind != nbdwire.RepServer || string(data) != "\x00\x00\x00\x02v1" {
 		t.Errorf("LIST: %#x, %q", kind, data)
 	}
-	if kind, _ := c.answer(optList); kind != repAck {
+	if kind, _ := c.answer(nbdwire.OptList); kind != nbdwire.RepAck {
 		t.Errorf("LIST ends with %#x", kind)
 	}
 	for _, bad := range [][]byte{nil, infoRequest("v1")[:5], append(infoRequest("v1"), 0), {255, 255, 255, 255, 0, 0}} {
-		c.option(optInfo, bad)
-		if kind, _ := c.answer(optInfo); kind != repErrInvalid {
+		c.option(nbdwire.OptInfo, bad)
+		if kind, _ := c.answer(nbdwire.OptInfo); kind != nbdwire.RepErrInvalid {
 			t.Errorf("INFO with %x: %#x", bad, kind)
 		}
 	}
-	c.option(optInfo, infoRequest("v2"))
-	if kind, _ := c.answer(optInfo); kind != repErrUnknown {
+	c.option(nbdwire.OptInfo, infoRequest("v2"))
+	if kind, _ := c.answer(nbdwire.OptInfo); kind != nbdwire.RepErrUnknown {
 		t.Errorf("another export: %#x", kind)
 	}
-	c.option(optGo, infoRequest("v1", infoName))
+	c.option(nbdwire.OptGo, infoRequest("v1", nbdwire.InfoName))
 	want := [][]byte{
-		{0, infoExport, 0, 0, 0, 0, 0, 0x10, 0, 0, 1, 0x6d},
-		{0, infoBlockSize, 0, 0, 0, 1, 0, 0, 0x10, 0, 2, 0, 0, 0},
-		{0, infoName, 'v', '1'},
+		{0, nbdwire.InfoExport, 0, 0, 0, 0, 0, 0x10, 0, 0, 1, 0x6d},
+		{0, nbdwire.InfoBlockSize, 0, 0, 0, 1, 0, 0, 0x10, 0, 2, 0, 0, 0},
+		{0, nbdwire.InfoName, 'v', '1'},
 	}
 	for _, w := range want {
-		if kind, data := c.answer(optGo); kind != repInfo || !bytes.Equal(data, w) {
+		if kind, data := c.answer(nbdwire.OptGo); kind != nbdwire.RepInfo || !bytes.Equal(data, w) {
 			t.Errorf("GO: %#x, %x; want %x", kind, data, w)
 		}
 	}
-	if kind, _ := c.answer(optGo); kind != repAck {
+	if kind, _ := c.answer(nbdwire.OptGo); kind != nbdwire.RepAck {
 		t.Errorf("GO ends with %#x", kind)
 	}
-	c.request(0, cmdFlush, 1, 0, 0, nil)
+	c.request(0, nbdwire.CmdFlush, 1, 0, 0, nil)
 	c.wantReply(1, OK)
 
 	old := dial(t, path)
-	old.option(optExportName, []byte("v1"))
+	old.option(nbdwire.OptExportName, []byte("v1"))
 	if b := old.read(10); binary.BigEndian.Uint64(b) != 1<<20 || binary.BigEndian.Uint16(b[8:]) != exportFlags {
 		t.Errorf("EXPORT_NAME: %x", b)
 	}
-	old.request(0, cmdFlush, 1, 0, 0, nil)
+	old.request(0, nbdwire.CmdFlush, 1, 0, 0, nil)
 	old.wantReply(1, OK)
 
 	stranger := dial(t, path)
-	stranger.option(optExportName, []byte("v2"))
+	stranger.option(nbdwire.OptExportName, []byte("v2"))
 	stranger.wantEnd()
 
 	leaving := dial(t, path)
-	leaving.option(optAbort, nil)
-	if kind, _ := leaving.answer(optAbort); kind != repAck {
+	leaving.option(nbdwire.OptAbort, nil)
+	if kind, _ := leaving.answer(nbdwire.OptAbort); kind != nbdwire.RepAck {
 		t.Errorf("ABORT: %#x", kind)
 	}
 	leaving.wantEnd()
@@ -285,16 +288,16 @@ func TestRequests(t *testing.T) {
 	disk := &memory{b: make([]byte, 1<<20)}
 	c := dial(t, served(t, disk))
 	c.choose()
-	c.request(cmdFUA, cmdWrite, 1, 1000, 5, []byte("hello"))
+	c.request(nbdwire.CmdFUA, nbdwire.CmdWrite, 1, 1000, 5, []byte("hello"))
 	c.wantReply(1, OK)
-	c.request(0, cmdRead, 2, 999, 7, nil)
+	c.request(0, nbdwire.CmdRead, 2, 999, 7, nil)
 	c.wantReply(2, OK)
 	if got := c.read(7); string(got) != "\x00hello\x00" {
 		t.Errorf("read %q", got)
 	}
-	c.request(cmdNoHole, cmdWriteZeroes, 3, 1001, 1, nil)
+	c.request(nbdwire.CmdNoHole, nbdwire.CmdWriteZeroes, 3, 1001, 1, nil)
 	c.wantReply(3, OK)
-	c.request(0, cmdTrim, 4, 1003, 1, nil)
+	c.request(0, nbdwire.CmdTrim, 4, 1003, 1, nil)
 	c.wantReply(4, OK)
 	if got := string(disk.b[1000:1005]); got != "h\x00l\x00o" {
 		t.Errorf("the disk has %q", got)
@@ -305,25 +308,25 @@ func TestRequests(t *testing.T) {
 		n              uint32
 		want           Code
 	}{
-		{0, cmdRead, 1<<20 - 1, 2, ErrInvalid},
-		{0, cmdRead, math.MaxUint64, 2, ErrInvalid},
-		{0, cmdRead, 0, MaxPayload + 1, ErrInvalid},
-		{0, cmdWriteZeroes, 1 << 20, 1, ErrNoSpace},
-		{0, cmdTrim, 0, math.MaxUint32, ErrInvalid},
+		{0, nbdwire.CmdRead, 1<<20 - 1, 2, ErrInvalid},
+		{0, nbdwire.CmdRead, math.MaxUint64, 2, ErrInvalid},
+		{0, nbdwire.CmdRead, 0, MaxPayload + 1, ErrInvalid},
+		{0, nbdwire.CmdWriteZeroes, 1 << 20, 1, ErrNoSpace},
+		{0, nbdwire.CmdTrim, 0, math.MaxUint32, ErrInvalid},
 		{0, 99, 0, 0, ErrInvalid},
-		{1 << 4, cmdWriteZeroes, 0, 1, ErrInvalid},
-		{cmdNoHole, cmdTrim, 0, 1, ErrInvalid},
+		{1 << 4, nbdwire.CmdWriteZeroes, 0, 1, ErrInvalid},
+		{nbdwire.CmdNoHole, nbdwire.CmdTrim, 0, 1, ErrInvalid},
 	} {
 		c.request(r.flags, r.command, uint64(i), r.off, r.n, nil)
 		c.wantReply(uint64(i), r.want)
 	}
-	c.request(0, cmdWrite, 5, 1<<20-1, 2, []byte("xx")) // its data must not be taken for a request
+	c.request(0, nbdwire.CmdWrite, 5, 1<<20-1, 2, []byte("xx")) // its data must not be taken for a request
 	c.wantReply(5, ErrNoSpace)
 	disk.fail(errBroken)
-	c.request(0, cmdRead, 6, 0, 10, nil)
+	c.request(0, nbdwire.CmdRead, 6, 0, 10, nil)
 	c.wantReply(6, ErrIO)
 	disk.fail(errFenced)
-	c.request(0, cmdRead, 7, 0, 10, nil)
+	c.request(0, nbdwire.CmdRead, 7, 0, 10, nil)
 	c.wantEnd()
 }
 
@@ -358,7 +361,7 @@ func TestRequestsTogether(t *testing.T) {
 	for round := range 20 {
 		var all []byte
 		add := func(command uint16, cookie int, off uint64, length uint32, data []byte) {
-			for _, v := range []any{uint32(magicRequest), uint16(0), command, uint64(cookie), off, length} {
+			for _, v := range []any{uint32(nbdwire.MagicRequest), uint16(0), command, uint64(cookie), off, length} {
 				all, _ = binary.Append(all, binary.BigEndian, v)
 			}
 			all = append(all, data...)
@@ -368,25 +371,25 @@ func TestRequestsTogether(t *testing.T) {
 		for i := range n {
 			switch (i + round) % 4 {
 			case 0:
-				commands[uint64(i)] = cmdRead
-				add(cmdRead, i, place(i), 8, nil)
+				commands[uint64(i)] = nbdwire.CmdRead
+				add(nbdwire.CmdRead, i, place(i), 8, nil)
 			case 1:
-				commands[uint64(i)] = cmdFlush
-				add(cmdFlush, i, 0, 0, nil)
+				commands[uint64(i)] = nbdwire.CmdFlush
+				add(nbdwire.CmdFlush, i, 0, 0, nil)
 			default:
-				commands[uint64(i)] = cmdWrite
-				add(cmdWrite, i, place(i), 8, binary.BigEndian.AppendUint64(nil, uint64(round*n+i)))
+				commands[uint64(i)] = nbdwire.CmdWrite
+				add(nbdwire.CmdWrite, i, place(i), 8, binary.BigEndian.AppendUint64(nil, uint64(round*n+i)))
 			}
 		}
 		go func() { _, _ = c.Write(all) }() // if it fails, replies are missing
 		for range n {
-			head := c.read(replySize)
+			head := c.read(nbdwire.ReplySize)
 			cookie := binary.BigEndian.Uint64(head[8:])
 			command, ok := commands[cookie]
 			if delete(commands, cookie); !ok || binary.BigEndian.Uint32(head[4:]) != 0 {
 				t.Fatalf("reply %x", head)
 			}
-			if command == cmdRead {
+			if command == nbdwire.CmdRead {
 				if got := binary.BigEndian.Uint64(c.read(8)); got != 0 && got%n != cookie {
 					t.Fatalf("place %d has %d", cookie, got)
 				}
@@ -395,13 +398,13 @@ func TestRequestsTogether(t *testing.T) {
 	}
 	disk.fail(errBroken)
 	for _, off := range []uint64{0, size - 8} {
-		c.request(0, cmdWrite, 1, off, 8, make([]byte, 8))
+		c.request(0, nbdwire.CmdWrite, 1, off, 8, make([]byte, 8))
 		c.wantReply(1, ErrIO)
-		c.request(0, cmdRead, 2, off, 8, nil)
+		c.request(0, nbdwire.CmdRead, 2, off, 8, nil)
 		c.wantReply(2, ErrIO)
 	}
 	disk.fail(errFenced)
-	c.request(0, cmdWrite, 1, 0, 8, make([]byte, 8))
+	c.request(0, nbdwire.CmdWrite, 1, 0, 8, make([]byte, 8))
 	c.wantEnd()
 }
 
@@ -417,8 +420,9 @@ func TestReplyDoesNotWaitForNextRequest(t *testing.T) {
 	}
 	c := dial(t, served(t, disk))
 	c.choose()
-	c.send(uint32(magicRequest), uint16(0), uint16(cmdRead), uint64(1), uint64(0), uint32(8),
-		uint32(magicRequest), uint16(0), uint16(cmdWrite), uint64(2), uint64(1<<20-8), uint32(8), make([]byte, 8))
+	c.send(uint32(nbdwire.MagicRequest), uint16(0), uint16(nbdwire.CmdRead), uint64(1), uint64(0), uint32(8),
+		uint32(nbdwire.MagicRequest), uint16(0), uint16(nbdwire.CmdWrite), uint64(2), uint64(1<<20-8), uint32(8),
+		make([]byte, 8))
 	c.wantReply(1, OK)
 	c.read(8)
 	close(answered)
@@ -432,23 +436,31 @@ func TestGarbage(t *testing.T) {
 	good := dial(t, path)
 	good.choose()
 	for name, send := range map[string]func(c *client){
-		"no option":      func(c *client) { c.send(uint64(1), uint64(2)) },
-		"a huge option":  func(c *client) { c.send(uint64(magicOption), uint32(optGo), uint32(math.MaxUint32)) },
-		"no request":     func(c *client) { c.choose(); c.send(make([]byte, headerSize)) },
-		"a huge write":   func(c *client) { c.choose(); c.request(0, cmdWrite, 1, 0, math.MaxUint32, nil) },
-		"half a request": func(c *client) { c.choose(); c.send(uint32(magicRequest)); _ = c.Conn.(*net.UnixConn).CloseWrite() },
-		"half its data": func(c *client) {
+		"no option": func(c *client) { c.send(uint64(1), uint64(2)) },
+		"a huge option": func(c *client) {
+			c.send(uint64(nbdwire.MagicOption), uint32(nbdwire.OptGo), uint32(math.MaxUint32))
+		},
+		"no request":   func(c *client) { c.choose(); c.send(make([]byte, nbdwire.RequestSize)) },
+		"a huge write": func(c *client) { c.choose(); c.request(0, nbdwire.CmdWrite, 1, 0, math.MaxUint32, nil) },
+		"half a request": func(c *client) {
 			c.choose()
-			c.request(0, cmdWrite, 1, 0, 9, []byte("x"))
+			c.send(uint32(nbdwire.MagicRequest))
 			_ = c.Conn.(*net.UnixConn).CloseWrite()
 		},
-		"it disconnects":  func(c *client) { c.choose(); c.request(0, cmdDisconnect, 1, 0, 0, nil) },
-		"unknown clients": func(c *client) { c.send(uint64(magicOption), uint32(optExportName), uint32(2), []byte("v2")) },
+		"half its data": func(c *client) {
+			c.choose()
+			c.request(0, nbdwire.CmdWrite, 1, 0, 9, []byte("x"))
+			_ = c.Conn.(*net.UnixConn).CloseWrite()
+		},
+		"it disconnects": func(c *client) { c.choose(); c.request(0, nbdwire.CmdDisconnect, 1, 0, 0, nil) },
+		"unknown clients": func(c *client) {
+			c.send(uint64(nbdwire.MagicOption), uint32(nbdwire.OptExportName), uint32(2), []byte("v2"))
+		},
 	} {
 		c := dial(t, path)
 		send(c)
 		c.wantEnd()
-		good.request(0, cmdRead, 1, 0, 1, nil)
+		good.request(0, nbdwire.CmdRead, 1, 0, 1, nil)
 		good.wantReply(1, OK)
 		if b := good.read(1); b[0] != 0 {
 			t.Errorf("%s: it has written", name)
@@ -471,15 +483,15 @@ func TestOldWritesEndBeforeNewOnes(t *testing.T) {
 	path := served(t, disk)
 	old := dial(t, path)
 	old.choose()
-	old.request(0, cmdWrite, 1, 0, 3, []byte("old"))
+	old.request(0, nbdwire.CmdWrite, 1, 0, 3, []byte("old"))
 	await.Until(t, "the write is held", func() bool { return len(held) > 0 })
-	old.request(0, cmdWrite, 2, 0, 3, []byte("old"))
+	old.request(0, nbdwire.CmdWrite, 2, 0, 3, []byte("old"))
 	_ = old.Close()
 	c := dial(t, path)
 	c.choose()
-	c.request(0, cmdWrite, 3, 0, 3, []byte("new"))
+	c.request(0, nbdwire.CmdWrite, 3, 0, 3, []byte("new"))
 	c.wantReply(3, OK)
-	c.request(0, cmdRead, 4, 0, 3, nil)
+	c.request(0, nbdwire.CmdRead, 4, 0, 3, nil)
 	c.wantReply(4, OK)
 	if got := c.read(3); string(got) != "new" {
 		t.Errorf("the disk has %q", got)
@@ -514,12 +526,12 @@ func TestWritesLeftBehindAreSettled(t *testing.T) {
 	path := served(t, disk)
 	old := dial(t, path)
 	old.choose()
-	old.request(0, cmdWrite, 1, 0, 4, []byte("late"))
+	old.request(0, nbdwire.CmdWrite, 1, 0, 4, []byte("late"))
 	await.Until(t, "the write has begun", func() bool { return len(disk.late) > 0 })
 	_ = old.Close()
 	c := dial(t, path)
 	c.choose()
-	c.request(0, cmdRead, 2, 0, 4, nil)
+	c.request(0, nbdwire.CmdRead, 2, 0, 4, nil)
 	c.wantReply(2, OK)
 	if got := c.read(4); string(got) != "late" {
 		t.Errorf("the next connection reads %q", got)
@@ -547,12 +559,12 @@ func TestHangingReadLocksNobodyOut(t *testing.T) {
 	t.Cleanup(func() { close(disk.reads) })
 	old := dial(t, path)
 	old.choose()
-	old.request(0, cmdRead, 1, 0, 4, nil)
+	old.request(0, nbdwire.CmdRead, 1, 0, 4, nil)
 	<-disk.begun
 	_ = old.Close()
 	c := dial(t, path)
 	c.choose()
-	c.request(0, cmdWriteZeroes, 2, 0, 4, nil)
+	c.request(0, nbdwire.CmdWriteZeroes, 2, 0, 4, nil)
 	c.wantReply(2, OK)
 }
 
@@ -564,13 +576,13 @@ func TestHangingReadBeforeDisconnect(t *testing.T) {
 	t.Cleanup(func() { close(disk.reads) })
 	old := dial(t, path)
 	old.choose()
-	old.request(0, cmdRead, 1, 0, 4, nil)
+	old.request(0, nbdwire.CmdRead, 1, 0, 4, nil)
 	<-disk.begun
-	old.request(0, cmdDisconnect, 2, 0, 0, nil)
+	old.request(0, nbdwire.CmdDisconnect, 2, 0, 0, nil)
 	_ = old.Close()
 	c := dial(t, path)
 	c.choose()
-	c.request(0, cmdWriteZeroes, 3, 0, 4, nil)
+	c.request(0, nbdwire.CmdWriteZeroes, 3, 0, 4, nil)
 	c.wantReply(3, OK)
 }
 
@@ -584,13 +596,13 @@ func TestRequestsBeforeDisconnect(t *testing.T) {
 		old := dial(t, path)
 		old.choose()
 		for i := range uint64(80) {
-			old.request(0, cmdWrite, i, i, 1, []byte{1})
+			old.request(0, nbdwire.CmdWrite, i, i, 1, []byte{1})
 		}
-		old.request(0, cmdDisconnect, 99, 0, 0, nil)
+		old.request(0, nbdwire.CmdDisconnect, 99, 0, 0, nil)
 		_ = old.Close()
 		c := dial(t, path)
 		c.choose()
-		c.request(0, cmdRead, 1, 0, 80, nil)
+		c.request(0, nbdwire.CmdRead, 1, 0, 80, nil)
 		c.wantReply(1, OK)
 		if got := c.read(80); !bytes.Equal(got, bytes.Repeat([]byte{1}, 80)) {
 			t.Errorf("round %d: the next connection reads %v", round, got)
@@ -614,17 +626,17 @@ func TestRequestsThatWaitedInTheSocket(t *testing.T) {
 	killed.choose()
 	other.choose()
 	for i := range uint64(inFlight) {
-		killed.request(0, cmdWrite, i, 8, 1, []byte{1})
+		killed.request(0, nbdwire.CmdWrite, i, 8, 1, []byte{1})
 	}
-	killed.request(0, cmdWrite, inFlight, 0, 3, []byte("old"))
+	killed.request(0, nbdwire.CmdWrite, inFlight, 0, 3, []byte("old"))
 	await.Until(t, "all writes have begun", func() bool { return begun.Load() >= inFlight })
 	_ = killed.Close()
-	other.request(0, cmdWrite, 1, 0, 3, []byte("new"))
+	other.request(0, nbdwire.CmdWrite, 1, 0, 3, []byte("new"))
 	other.wantReply(1, OK)
 	close(goOn)
 	next := dial(t, path) // which waits for the killed client's requests
 	next.choose()
-	next.request(0, cmdRead, 1, 0, 3, nil)
+	next.request(0, nbdwire.CmdRead, 1, 0, 3, nil)
 	next.wantReply(1, OK)
 	if got := next.read(3); string(got) != "new" {
 		t.Errorf("the disk has %q", got)
@@ -637,8 +649,8 @@ func TestAnswersBeforeDisconnect(t *testing.T) {
 	c := dial(t, served(t, &quickMemory{memory{b: make([]byte, 4096)}}))
 	c.choose()
 	var b bytes.Buffer
-	for _, command := range []uint16{cmdRead, cmdDisconnect} {
-		_ = binary.Write(&b, binary.BigEndian, []uint32{magicRequest})
+	for _, command := range []uint16{nbdwire.CmdRead, nbdwire.CmdDisconnect} {
+		_ = binary.Write(&b, binary.BigEndian, []uint32{nbdwire.MagicRequest})
 		_ = binary.Write(&b, binary.BigEndian, []uint16{0, command})
 		_ = binary.Write(&b, binary.BigEndian, []uint64{7, 0})
 		_ = binary.Write(&b, binary.BigEndian, []uint32{3})
@@ -680,10 +692,14 @@ func TestWritesThatWaitForSpace(t *testing.T) {
 	linux, other := dial(t, path), dial(t, path)
 	linux.choose()
 	other.choose()
-	linux.request(0, cmdWrite, 1, 0, MaxPayload, make([]byte, MaxPayload))
+	linux.request(0, nbdwire.CmdWrite, 1, 0, MaxPayload, make([]byte, MaxPayload))
 	await.Until(t, "the disk is asked twice", func() bool { return disk.asked.Load() >= 2 })
 	var second bytes.Buffer
-	for _, part := range []any{uint32(magicRequest), uint16(0), uint16(cmdWrite), uint64(2), uint64(0), uint32(MaxPayload), make([]byte, MaxPayload)} {
+	parts := []any{
+		uint32(nbdwire.MagicRequest), uint16(0), uint16(nbdwire.CmdWrite), uint64(2), uint64(0),
+		uint32(MaxPayload), make([]byte, MaxPayload),
+	}
+	for _, part := range parts {
 		_ = binary.Write(&second, binary.BigEndian, part)
 	}
 	written := make(chan struct{})
@@ -691,14 +707,14 @@ func TestWritesThatWaitForSpace(t *testing.T) {
 		defer close(written)
 		_, _ = linux.Write(second.Bytes())
 	}()
-	other.request(0, cmdRead, 1, 0, 1, nil)
+	other.request(0, nbdwire.CmdRead, 1, 0, 1, nil)
 	other.wantReply(1, OK)
 	other.read(1)
 	_ = linux.Close()
 	<-written
 	next := dial(t, path)
 	next.choose()
-	next.request(0, cmdRead, 1, 0, 1, nil)
+	next.request(0, nbdwire.CmdRead, 1, 0, 1, nil)
 	next.wantReply(1, OK)
 }
 
@@ -746,16 +762,16 @@ func TestOldWritesOfAnUnservedConnection(t *testing.T) {
 	path := servedBy(t, disk, func(ln net.Listener, _ *Options) net.Listener { slow.Listener = ln; return slow })
 	old := dial(t, path)
 	old.choose()
-	old.request(0, cmdWrite, 1, 0, 3, []byte("old"))
+	old.request(0, nbdwire.CmdWrite, 1, 0, 3, []byte("old"))
 	<-slow.negotiated
 	_ = old.Close()
 	c := dial(t, path)
 	c.choose()
-	c.request(0, cmdWrite, 2, 0, 3, []byte("new"))
+	c.request(0, nbdwire.CmdWrite, 2, 0, 3, []byte("new"))
 	close(slow.goOn)
 	<-slow.closed
 	c.wantReply(2, OK)
-	c.request(0, cmdRead, 3, 0, 3, nil)
+	c.request(0, nbdwire.CmdRead, 3, 0, 3, nil)
 	c.wantReply(3, OK)
 	if got := c.read(3); string(got) != "new" {
 		t.Errorf("the disk has %q", got)
@@ -768,8 +784,10 @@ func FuzzHandshake(f *testing.F) {
 	f.Add(append([]byte{0, 0, 0, 1}, "IHAVEOPT\x00\x00\x00\x01\x00\x00\x00\x02v1"...))
 	meta := queries("v1", contextName)
 	f.Add(append(append([]byte{0, 0, 0, 3}, "IHAVEOPT\x00\x00\x00\x08\x00\x00\x00\x00IHAVEOPT\x00\x00\x00\x0a\x00\x00\x00"+string(rune(len(meta)))...), meta...))
-	f.Add(options(option(optStructured, nil), option(optList, nil), option(optSetMeta, queries("v1@monday", contextName, changesContext+"sunday")),
-		option(optListMeta, queries("v1@sunday")), option(optInfo, infoRequest("v1@friday")), option(optGo, infoRequest("v1@monday", infoName))))
+	f.Add(options(option(nbdwire.OptStructured, nil), option(nbdwire.OptList, nil),
+		option(nbdwire.OptSetMeta, queries("v1@monday", contextName, changesContext+"sunday")),
+		option(nbdwire.OptListMeta, queries("v1@sunday")), option(nbdwire.OptInfo, infoRequest("v1@friday")),
+		option(nbdwire.OptGo, infoRequest("v1@monday", nbdwire.InfoName))))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		all := week()
 		s := newServer(&mappedMemory{memory{b: make([]byte, 4096)}}, Options{Name: "v1", Code: codeOf, Snapshots: all})
@@ -798,7 +816,7 @@ func (*scripted) SetReadDeadline(time.Time) error { return nil }
 func options(each ...[]byte) []byte { return append([]byte{0, 0, 0, 3}, bytes.Join(each, nil)...) }
 
 func option(option uint32, data []byte) []byte {
-	b := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, magicOption), option)
+	b := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, nbdwire.MagicOption), option)
 	return append(binary.BigEndian.AppendUint32(b, uint32(len(data))), data...)
 }
 
@@ -813,12 +831,12 @@ func TestNoSpace(t *testing.T) {
 	})
 	disk.fail(errors.New("full"))
 	other := dial(t, path)
-	other.option(optStructured, nil)
-	if kind, _ := other.answer(optStructured); kind != repAck {
+	other.option(nbdwire.OptStructured, nil)
+	if kind, _ := other.answer(nbdwire.OptStructured); kind != nbdwire.RepAck {
 		t.Errorf("structured replies: %#x", kind)
 	}
 	other.choose()
-	other.request(0, cmdWrite, 1, 0, 1, []byte("a"))
+	other.request(0, nbdwire.CmdWrite, 1, 0, 1, []byte("a"))
 	other.wantReply(1, ErrNoSpace)
 
 	disk.hold = func(context.Context) {
@@ -828,11 +846,11 @@ func TestNoSpace(t *testing.T) {
 	}
 	linux := dial(t, path)
 	linux.choose()
-	linux.request(0, cmdWrite, 1, 0, 1, []byte("b"))
+	linux.request(0, nbdwire.CmdWrite, 1, 0, 1, []byte("b"))
 	linux.wantReply(1, OK)
 	if attempts != 3 {
 		t.Errorf("the disk was asked %d times", attempts)
 	}
-	linux.request(0, cmdWrite, 2, 1<<20, 1, []byte("b")) // there will never be space
+	linux.request(0, nbdwire.CmdWrite, 2, 1<<20, 1, []byte("b")) // there will never be space
 	linux.wantReply(2, ErrNoSpace)
 }

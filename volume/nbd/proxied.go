@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net"
+
+	"github.com/gravenio/graven/internal/network/nbdwire"
 )
 
 // proxied is an accepted connection of a client on another machine. Such a client has one connection to the disk, and a view of the disk of its own.
@@ -18,7 +20,7 @@ type proxied interface {
 // flagsOf returns an export's flags for this client.
 func (c *conn) flagsOf(e *export) uint16 {
 	if c.proxied != nil && e.snapshot == nil {
-		return e.flags &^ flagCanMultiConn
+		return e.flags &^ nbdwire.FlagCanMultiConn
 	}
 	return e.flags
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/files/aio/aiotest"
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/fastread"
@@ -66,7 +67,11 @@ func (q *queuing) FetchOrQueue(ctx context.Context, p []byte, off uint64, b *dir
 func blockReads(n uint64) []byte {
 	var all bytes.Buffer
 	for i := range n {
-		for _, part := range []any{uint32(magicRequest), uint16(0), uint16(cmdRead), i, i % queuedBlocks * queuedSize, uint32(queuedSize)} {
+		parts := []any{
+			uint32(nbdwire.MagicRequest), uint16(0), uint16(nbdwire.CmdRead), i,
+			i % queuedBlocks * queuedSize, uint32(queuedSize),
+		}
+		for _, part := range parts {
 			_ = binary.Write(&all, binary.BigEndian, part) // into memory
 		}
 	}
@@ -78,7 +83,7 @@ func (c *client) wantBlocks(n uint64) {
 	c.t.Helper()
 	answered := map[uint64]bool{}
 	for range n {
-		head := c.read(replySize)
+		head := c.read(nbdwire.ReplySize)
 		cookie := binary.BigEndian.Uint64(head[8:])
 		if binary.BigEndian.Uint32(head[4:]) != 0 || answered[cookie] || bytes.Count(c.read(queuedSize), []byte{byte(cookie % queuedBlocks)}) != queuedSize {
 			c.t.Fatalf("a wrong reply to request %d", cookie)
@@ -100,7 +105,7 @@ func TestQueuedReadsAreAnsweredBeforeDisconnect(t *testing.T) {
 	disk := newQueuing(t)
 	c := chosen(t, served(t, disk))
 	c.send(blockReads(maxQueued))
-	c.request(0, cmdDisconnect, 0, 0, 0, nil)
+	c.request(0, nbdwire.CmdDisconnect, 0, 0, 0, nil)
 	c.wantBlocks(maxQueued)
 	c.wantEnd()
 	if n := disk.queued.Load(); n != maxQueued {
@@ -112,7 +117,7 @@ func TestQueuedReadDoesNotWaitForTheDataOfAWrite(t *testing.T) {
 	t.Parallel()
 	c := chosen(t, served(t, newQueuing(t)))
 	write := blockReads(1)
-	binary.BigEndian.PutUint16(write[6:], cmdWrite)
+	binary.BigEndian.PutUint16(write[6:], nbdwire.CmdWrite)
 	c.send(append(blockReads(1), write...))
 	c.wantBlocks(1)
 }
@@ -121,12 +126,12 @@ func TestQueuedReadDoesNotWaitForTheDataOfAWrite(t *testing.T) {
 func TestQueuedReadHangs(t *testing.T) {
 	c := chosen(t, served(t, newQueuing(t)))
 	aiotest.Stall(t)
-	quick := blockReads(2)[headerSize:]
+	quick := blockReads(2)[nbdwire.RequestSize:]
 	binary.BigEndian.PutUint32(quick[24:], 1)
 	c.send(append(quick, blockReads(1)...))
 	c.wantReply(1, OK)
 	c.read(1)
-	c.request(0, cmdFlush, 2, 0, 0, nil)
+	c.request(0, nbdwire.CmdFlush, 2, 0, 0, nil)
 	c.wantReply(2, OK)
 	c.wantBlocks(1)
 }
@@ -151,7 +156,7 @@ func TestClientThatTakesNoRepliesDelaysNoOther(t *testing.T) {
 	path := served(t, disk)
 	stalled, other := chosen(t, path), chosen(t, path)
 	for i := int64(1); i <= reads && disk.fetched.Load() == 0; i++ {
-		stalled.send(blockReads(uint64(i))[(i-1)*headerSize:])
+		stalled.send(blockReads(uint64(i))[(i-1)*nbdwire.RequestSize:])
 		await.Until(t, "the read has begun", func() bool { return disk.queued.Load()+disk.fetched.Load() == i })
 		aiotest.Stall(t)() // so the completing goroutine is not blocked
 	}

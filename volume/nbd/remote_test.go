@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/volume/internal/fastread"
 )
 
@@ -56,22 +57,22 @@ func TestLoansAreSentAndReturned(t *testing.T) {
 	path := served(t, disk)
 	c := dial(t, path)
 	c.choose()
-	c.request(0, cmdRead, 1, 5, n, nil)
+	c.request(0, nbdwire.CmdRead, 1, 5, n, nil)
 	if c.wantReply(1, OK); !bytes.Equal(c.read(n), disk.b[5:][:n]) {
 		t.Error("wrong bytes")
 	}
 	<-disk.returned
 
 	c = dial(t, path)
-	c.option(optStructured, nil)
-	c.answer(optStructured)
+	c.option(nbdwire.OptStructured, nil)
+	c.answer(nbdwire.OptStructured)
 	c.choose()
-	c.request(0, cmdRead, 2, 7, n, nil)
-	c.wantChunk(2, chunkData, append(binary.BigEndian.AppendUint64(nil, 7), disk.b[7:][:n]...))
+	c.request(0, nbdwire.CmdRead, 2, 7, n, nil)
+	c.wantChunk(2, nbdwire.ChunkData, append(binary.BigEndian.AppendUint64(nil, 7), disk.b[7:][:n]...))
 	<-disk.returned
 
-	c.request(0, cmdRead, 3, 0, n, nil)
-	c.read(chunkSize)
+	c.request(0, nbdwire.CmdRead, 3, 0, n, nil)
+	c.read(nbdwire.ChunkSize)
 	_ = c.Close() // within the reply
 	<-disk.returned
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/internal/test/await"
 )
 
@@ -102,14 +103,14 @@ func servedWith(t *testing.T, disk Disk, s *snapshots) string {
 // chooses chooses an export, and returns its size and flags.
 func (c *client) chooses(name string) (size uint64, flags uint16) {
 	c.t.Helper()
-	c.option(optGo, infoRequest(name))
+	c.option(nbdwire.OptGo, infoRequest(name))
 	for {
-		switch kind, data := c.answer(optGo); {
-		case kind == repAck:
+		switch kind, data := c.answer(nbdwire.OptGo); {
+		case kind == nbdwire.RepAck:
 			return size, flags
-		case kind != repInfo:
+		case kind != nbdwire.RepInfo:
 			c.t.Fatalf("GO with %s is answered with %#x, %q", name, kind, data)
-		case binary.BigEndian.Uint16(data) == infoExport:
+		case binary.BigEndian.Uint16(data) == nbdwire.InfoExport:
 			size, flags = binary.BigEndian.Uint64(data[2:]), binary.BigEndian.Uint16(data[10:])
 		}
 	}
@@ -120,7 +121,7 @@ func (c *client) answers(option uint32) (all []string, last uint32) {
 	c.t.Helper()
 	for {
 		kind, data := c.answer(option)
-		if kind != repServer && kind != repMetaContext {
+		if kind != nbdwire.RepServer && kind != nbdwire.RepMetaContext {
 			return all, kind
 		}
 		all = append(all, string(data[4:]))
@@ -132,46 +133,52 @@ func TestSnapshotIsReadOnly(t *testing.T) {
 	disk, all := &memory{b: make([]byte, 4096)}, week()
 	path := servedWith(t, disk, all)
 	c := dial(t, path)
-	c.option(optList, nil)
-	if names, last := c.answers(optList); !slices.Equal(names, []string{"v1", "v1@sunday", "v1@monday", "v1@tuesday"}) || last != repAck {
+	c.option(nbdwire.OptList, nil)
+	names, last := c.answers(nbdwire.OptList)
+	if !slices.Equal(names, []string{"v1", "v1@sunday", "v1@monday", "v1@tuesday"}) || last != nbdwire.RepAck {
 		t.Errorf("LIST: %v, %#x", names, last)
 	}
 	for _, name := range []string{"v1@friday", "v2", "v2@monday", "@monday", "monday"} {
-		c.option(optInfo, infoRequest(name))
-		if kind, text := c.answer(optInfo); kind != repErrUnknown || !strings.Contains(string(text), "v1@tuesday") {
+		c.option(nbdwire.OptInfo, infoRequest(name))
+		kind, text := c.answer(nbdwire.OptInfo)
+		if kind != nbdwire.RepErrUnknown || !strings.Contains(string(text), "v1@tuesday") {
 			t.Errorf("INFO with %s: %#x, %s", name, kind, text)
 		}
 	}
-	if size, flags := c.chooses("v1@monday"); size != 8192 || flags != flagHasFlags|flagReadOnly|flagCanMultiConn {
+	size, flags := c.chooses("v1@monday")
+	if size != 8192 || flags != nbdwire.FlagHasFlags|nbdwire.FlagReadOnly|nbdwire.FlagCanMultiConn {
 		t.Errorf("%d bytes, flags %#x", size, flags)
 	}
-	c.request(0, cmdWrite, 1, 0, 5, []byte("hello"))
+	c.request(0, nbdwire.CmdWrite, 1, 0, 5, []byte("hello"))
 	c.wantReply(1, ErrPermission)
-	c.request(0, cmdTrim, 2, 0, 5, nil)
+	c.request(0, nbdwire.CmdTrim, 2, 0, 5, nil)
 	c.wantReply(2, ErrPermission)
-	c.request(0, cmdWriteZeroes, 3, 0, 5, nil)
+	c.request(0, nbdwire.CmdWriteZeroes, 3, 0, 5, nil)
 	c.wantReply(3, ErrPermission)
-	c.request(0, cmdFlush, 4, 0, 0, nil)
+	c.request(0, nbdwire.CmdFlush, 4, 0, 0, nil)
 	c.wantReply(4, OK)
-	c.request(0, cmdRead, 5, 8190, 2, nil)
+	c.request(0, nbdwire.CmdRead, 5, 8190, 2, nil)
 	c.wantReply(5, OK)
 	if got := c.read(2); string(got) != "mm" {
 		t.Errorf("read %q", got)
 	}
-	c.request(0, cmdRead, 6, 8190, 3, nil)
+	c.request(0, nbdwire.CmdRead, 6, 8190, 3, nil)
 	c.wantReply(6, ErrInvalid)
 
 	old := dial(t, path)
-	old.option(optExportName, []byte("v1@tuesday"))
+	old.option(nbdwire.OptExportName, []byte("v1@tuesday"))
 	if b := old.read(10); binary.BigEndian.Uint64(b) != 8192 || binary.BigEndian.Uint16(b[8:]) != snapshotFlags {
 		t.Errorf("EXPORT_NAME: %x", b)
 	}
-	old.request(0, cmdRead, 1, 0, 1, nil)
+	old.request(0, nbdwire.CmdRead, 1, 0, 1, nil)
 	old.wantReply(1, OK)
 	if got := old.read(1); string(got) != "t" {
 		t.Errorf("read %q", got)
 	}
-	for _, request := range [][]byte{option(optExportName, []byte("v1@friday")), option(optGo, infoRequest("v1@fenced"))} {
+	for _, request := range [][]byte{
+		option(nbdwire.OptExportName, []byte("v1@friday")),
+		option(nbdwire.OptGo, infoRequest("v1@fenced")),
+	} {
 		stranger := dial(t, path)
 		stranger.send(request)
 		stranger.wantEnd()
@@ -182,9 +189,9 @@ func TestSnapshotIsReadOnly(t *testing.T) {
 func TestSnapshotIsClosed(t *testing.T) {
 	t.Parallel()
 	info := func(c *client, name string) {
-		c.option(optInfo, infoRequest(name))
-		for kind := uint32(repInfo); kind == repInfo; {
-			kind, _ = c.answer(optInfo)
+		c.option(nbdwire.OptInfo, infoRequest(name))
+		for kind := uint32(nbdwire.RepInfo); kind == nbdwire.RepInfo; {
+			kind, _ = c.answer(nbdwire.OptInfo)
 		}
 	}
 	for name, test := range map[string]struct {
@@ -192,15 +199,29 @@ func TestSnapshotIsClosed(t *testing.T) {
 		do     func(c *client)
 	}{
 		"it leaves during the negotiation": {1, func(c *client) { info(c, "v1@monday"); _ = c.Close() }},
-		"it aborts":                        {1, func(c *client) { info(c, "v1@monday"); c.option(optAbort, nil) }},
-		"it breaks the protocol":           {1, func(c *client) { info(c, "v1@monday"); c.send(make([]byte, 16)) }},
-		"it chooses the disk":              {1, func(c *client) { info(c, "v1@monday"); c.chooses("v1") }},
-		"it chooses the disk without GO":   {1, func(c *client) { info(c, "v1@monday"); c.option(optExportName, nil); c.read(10) }},
+		"it aborts": {1, func(c *client) {
+			info(c, "v1@monday")
+			c.option(nbdwire.OptAbort, nil)
+		}},
+		"it breaks the protocol": {1, func(c *client) { info(c, "v1@monday"); c.send(make([]byte, 16)) }},
+		"it chooses the disk":    {1, func(c *client) { info(c, "v1@monday"); c.chooses("v1") }},
+		"it chooses the disk without GO": {1, func(c *client) {
+			info(c, "v1@monday")
+			c.option(nbdwire.OptExportName, nil)
+			c.read(10)
+		}},
 		"it asks for one that isn't there": {1, func(c *client) { info(c, "v1@monday"); info(c, "v1@friday") }},
 		"it asks for each":                 {3, func(c *client) { info(c, "v1@monday"); info(c, "v1@sunday"); c.chooses("v1@tuesday"); _ = c.Close() }},
 		"it asks for the same":             {1, func(c *client) { info(c, "v1@monday"); info(c, "v1"); c.chooses("v1@monday"); _ = c.Close() }},
-		"it disconnects":                   {1, func(c *client) { c.chooses("v1@monday"); c.request(0, cmdDisconnect, 1, 0, 0, nil) }},
-		"it leaves while it reads":         {1, func(c *client) { c.chooses("v1@monday"); c.request(0, cmdRead, 1, 0, 1, nil); _ = c.Close() }},
+		"it disconnects": {1, func(c *client) {
+			c.chooses("v1@monday")
+			c.request(0, nbdwire.CmdDisconnect, 1, 0, 0, nil)
+		}},
+		"it leaves while it reads": {1, func(c *client) {
+			c.chooses("v1@monday")
+			c.request(0, nbdwire.CmdRead, 1, 0, 1, nil)
+			_ = c.Close()
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -255,15 +276,15 @@ func TestOpeningHasNoDeadline(t *testing.T) {
 		return l
 	})
 	c := dial(t, path)
-	c.option(optInfo, infoRequest("v1@monday"))
-	for kind := uint32(repInfo); kind == repInfo; {
-		kind, _ = c.answer(optInfo)
+	c.option(nbdwire.OptInfo, infoRequest("v1@monday"))
+	for kind := uint32(nbdwire.RepInfo); kind == nbdwire.RepInfo; {
+		kind, _ = c.answer(nbdwire.OptInfo)
 	}
 	if at := l.until.Load(); time.Until(*at) <= 0 {
 		t.Errorf("afterwards the client has until %v", at)
 	}
 	c.chooses("v1@monday")
-	c.request(0, cmdRead, 1, 0, 1, nil)
+	c.request(0, nbdwire.CmdRead, 1, 0, 1, nil)
 	c.wantReply(1, OK)
 }
 
@@ -278,14 +299,14 @@ func TestClientLeavesWhileSnapshotIsOpened(t *testing.T) {
 	}
 	path := servedWith(t, &memory{b: make([]byte, 4096)}, all)
 	c := dial(t, path)
-	c.option(optGo, infoRequest("v1@monday"))
+	c.option(nbdwire.OptGo, infoRequest("v1@monday"))
 	<-begun
-	c.option(optGo, infoRequest("v1"))
+	c.option(nbdwire.OptGo, infoRequest("v1"))
 	_ = c.Close()
 	<-ended
 	next := dial(t, path)
 	next.choose()
-	next.request(0, cmdFlush, 1, 0, 0, nil)
+	next.request(0, nbdwire.CmdFlush, 1, 0, 0, nil)
 	next.wantReply(1, OK)
 }
 
@@ -304,20 +325,20 @@ func TestSnapshotAndDiskDoNotWaitForEachOther(t *testing.T) {
 
 	backup := dial(t, path)
 	backup.chooses("v1@monday")
-	backup.request(0, cmdRead, 1, 0, 1, nil)
+	backup.request(0, nbdwire.CmdRead, 1, 0, 1, nil)
 	<-begun
-	backup.request(0, cmdDisconnect, 2, 0, 0, nil)
+	backup.request(0, nbdwire.CmdDisconnect, 2, 0, 0, nil)
 	_ = backup.Close()
 
 	guest := dial(t, path)
 	guest.choose()
-	guest.request(0, cmdWrite, 1, 0, 1, []byte{1})
+	guest.request(0, nbdwire.CmdWrite, 1, 0, 1, []byte{1})
 	<-begun
 	_ = guest.Close()
 
 	next := dial(t, path)
 	next.chooses("v1@monday")
-	next.request(0, cmdFlush, 1, 0, 0, nil)
+	next.request(0, nbdwire.CmdFlush, 1, 0, 0, nil)
 	next.wantReply(1, OK)
 }
 
@@ -341,7 +362,7 @@ func TestMemoryOfSnapshots(t *testing.T) {
 	for _, name := range []string{"v1@monday", "v1@tuesday"} {
 		c := dial(t, path)
 		c.chooses(name)
-		c.request(0, cmdRead, 1, 0, MaxPayload, nil)
+		c.request(0, nbdwire.CmdRead, 1, 0, MaxPayload, nil)
 		backups = append(backups, c)
 		if len(backups) == 1 { // it gets the memory first, since its reply is read first
 			<-begun
@@ -349,7 +370,7 @@ func TestMemoryOfSnapshots(t *testing.T) {
 	}
 	guest := dial(t, path)
 	guest.choose()
-	guest.request(0, cmdRead, 1, 0, MaxPayload, nil)
+	guest.request(0, nbdwire.CmdRead, 1, 0, MaxPayload, nil)
 	guest.wantReply(1, OK)
 	guest.read(MaxPayload)
 	close(goOn)
@@ -363,51 +384,57 @@ func TestContextsOfSnapshot(t *testing.T) {
 	t.Parallel()
 	path := servedWith(t, &mappedMemory{memory{b: make([]byte, 8192)}}, week())
 	c := dial(t, path)
-	c.option(optStructured, nil)
-	c.answer(optStructured)
+	c.option(nbdwire.OptStructured, nil)
+	c.answer(nbdwire.OptStructured)
 	const sunday, monday = changesContext + "sunday", changesContext + "monday"
 	for _, test := range []struct {
 		option uint32
 		data   []byte
 		want   []string
 	}{
-		{optListMeta, queries("v1@tuesday"), []string{contextName, sunday, monday}},
-		{optListMeta, queries("v1@monday"), []string{contextName, sunday}},
-		{optListMeta, queries("v1"), []string{contextName}},
-		{optListMeta, queries("v1@tuesday", "base:"), []string{contextName}},
-		{optListMeta, queries("v1@tuesday", "qemu:"), []string{sunday, monday}},
-		{optListMeta, queries("v1@tuesday", changesContext, "x:"), []string{sunday, monday}},
-		{optListMeta, queries("v1@tuesday", monday), []string{monday}},
-		{optSetMeta, queries("v1@tuesday"), nil},
-		{optSetMeta, queries("v1@tuesday", "base:", "qemu:", changesContext, changesContext+"tuesday"), nil},
-		{optSetMeta, queries("v1@tuesday", monday, sunday, monday, contextName), []string{contextName, sunday, monday}},
+		{nbdwire.OptListMeta, queries("v1@tuesday"), []string{contextName, sunday, monday}},
+		{nbdwire.OptListMeta, queries("v1@monday"), []string{contextName, sunday}},
+		{nbdwire.OptListMeta, queries("v1"), []string{contextName}},
+		{nbdwire.OptListMeta, queries("v1@tuesday", "base:"), []string{contextName}},
+		{nbdwire.OptListMeta, queries("v1@tuesday", "qemu:"), []string{sunday, monday}},
+		{nbdwire.OptListMeta, queries("v1@tuesday", changesContext, "x:"), []string{sunday, monday}},
+		{nbdwire.OptListMeta, queries("v1@tuesday", monday), []string{monday}},
+		{nbdwire.OptSetMeta, queries("v1@tuesday"), nil},
+		{nbdwire.OptSetMeta, queries("v1@tuesday", "base:", "qemu:", changesContext, changesContext+"tuesday"), nil},
+		{
+			nbdwire.OptSetMeta, queries("v1@tuesday", monday, sunday, monday, contextName),
+			[]string{contextName, sunday, monday},
+		},
 	} {
 		c.option(test.option, test.data)
-		if got, last := c.answers(test.option); !slices.Equal(got, test.want) || last != repAck {
+		if got, last := c.answers(test.option); !slices.Equal(got, test.want) || last != nbdwire.RepAck {
 			t.Errorf("option %d with %q: %q, %#x; want %q", test.option, test.data, got, last, test.want)
 		}
 	}
-	c.option(optInfo, infoRequest("v1@monday")) // which closes the other one
-	for kind := uint32(repInfo); kind == repInfo; {
-		kind, _ = c.answer(optInfo)
+	c.option(nbdwire.OptInfo, infoRequest("v1@monday")) // which closes the other one
+	for kind := uint32(nbdwire.RepInfo); kind == nbdwire.RepInfo; {
+		kind, _ = c.answer(nbdwire.OptInfo)
 	}
 	c.chooses("v1@tuesday")
-	c.request(0, cmdBlockStatus, 1, 1024, 4096, nil)
-	c.wantChunks(1, words(contextID, 1024, stateHole|stateZero, 1024, 0, 1024, stateHole|stateZero, 1024, 0),
-		words(contextID+1, 1024, stateDirty, 2048, 0, 1024, stateDirty), words(contextID+2, 4096, stateDirty))
-	c.request(cmdOne, cmdBlockStatus, 2, 1024, 4096, nil)
-	c.wantChunks(2, words(contextID, 1024, stateHole|stateZero), words(contextID+1, 1024, stateDirty), words(contextID+2, 4096, stateDirty))
-	c.request(0, cmdBlockStatus, 3, 8192, 1, nil)
-	c.wantChunk(3, chunkError, append(words(uint32(ErrInvalid)), 0, 0))
+	c.request(0, nbdwire.CmdBlockStatus, 1, 1024, 4096, nil)
+	c.wantChunks(1, words(contextID, 1024, nbdwire.StateHole|nbdwire.StateZero, 1024, 0, 1024,
+		nbdwire.StateHole|nbdwire.StateZero, 1024, 0),
+		words(contextID+1, 1024, nbdwire.StateDirty, 2048, 0, 1024, nbdwire.StateDirty),
+		words(contextID+2, 4096, nbdwire.StateDirty))
+	c.request(nbdwire.CmdOne, nbdwire.CmdBlockStatus, 2, 1024, 4096, nil)
+	c.wantChunks(2, words(contextID, 1024, nbdwire.StateHole|nbdwire.StateZero),
+		words(contextID+1, 1024, nbdwire.StateDirty), words(contextID+2, 4096, nbdwire.StateDirty))
+	c.request(0, nbdwire.CmdBlockStatus, 3, 8192, 1, nil)
+	c.wantChunk(3, nbdwire.ChunkError, append(words(uint32(ErrInvalid)), 0, 0))
 
 	other := dial(t, path) // it has chosen contexts, but not of what it uses
-	other.option(optStructured, nil)
-	other.answer(optStructured)
-	other.option(optSetMeta, queries("v1@tuesday", contextName, monday))
-	other.answers(optSetMeta)
+	other.option(nbdwire.OptStructured, nil)
+	other.answer(nbdwire.OptStructured)
+	other.option(nbdwire.OptSetMeta, queries("v1@tuesday", contextName, monday))
+	other.answers(nbdwire.OptSetMeta)
 	other.chooses("v1")
-	other.request(0, cmdBlockStatus, 1, 0, 1024, nil)
-	other.wantChunk(1, chunkError, append(words(uint32(ErrInvalid)), 0, 0))
+	other.request(0, nbdwire.CmdBlockStatus, 1, 0, 1024, nil)
+	other.wantChunk(1, nbdwire.ChunkError, append(words(uint32(ErrInvalid)), 0, 0))
 }
 
 // wantChunks reads an answer to a BLOCK_STATUS.
@@ -416,11 +443,11 @@ func (c *client) wantChunks(cookie uint64, payloads ...[]byte) {
 	for i, want := range payloads {
 		flags := uint16(0)
 		if i == len(payloads)-1 {
-			flags = chunkDone
+			flags = nbdwire.ChunkDone
 		}
-		head := make([]byte, chunkSize)
-		putChunk(head, flags, chunkStatus, cookie, len(want))
-		if got := c.read(chunkSize + len(want)); !bytes.Equal(got, append(head, want...)) {
+		head := make([]byte, nbdwire.ChunkSize)
+		putChunk(head, flags, nbdwire.ChunkStatus, cookie, len(want))
+		if got := c.read(nbdwire.ChunkSize + len(want)); !bytes.Equal(got, append(head, want...)) {
 			c.t.Fatalf("chunk %d is %x, want %x%x", i, got, head, want)
 		}
 	}
@@ -434,37 +461,38 @@ func TestManySnapshots(t *testing.T) {
 		all.names = append(all.names, fmt.Sprint(i))
 	}
 	c := dial(t, servedWith(t, &memory{b: make([]byte, 4096)}, all))
-	c.option(optList, nil)
-	if names, _ := c.answers(optList); len(names) != 1+maxListed || names[1] != "v1@2" {
+	c.option(nbdwire.OptList, nil)
+	if names, _ := c.answers(nbdwire.OptList); len(names) != 1+maxListed || names[1] != "v1@2" {
 		t.Errorf("LIST has %d exports, the second is %s", len(names), names[1])
 	}
-	c.option(optStructured, nil)
-	c.answer(optStructured)
+	c.option(nbdwire.OptStructured, nil)
+	c.answer(nbdwire.OptStructured)
 	last := fmt.Sprint("v1@", maxListed+1)
-	c.option(optListMeta, queries(last))
-	if names, _ := c.answers(optListMeta); len(names) != 1+maxListed || names[1] != changesContext+"1" {
+	c.option(nbdwire.OptListMeta, queries(last))
+	if names, _ := c.answers(nbdwire.OptListMeta); len(names) != 1+maxListed || names[1] != changesContext+"1" {
 		t.Errorf("LIST_META_CONTEXT has %d contexts, the second is %s", len(names), names[1])
 	}
 	chosen := []string{contextName}
 	for i := range maxContexts {
 		chosen = append(chosen, fmt.Sprint(changesContext, 100+i))
 	}
-	c.option(optSetMeta, queries(last, chosen...))
-	if kind, text := c.answer(optSetMeta); kind != repErrTooBig || !strings.Contains(string(text), "at most 16") {
+	c.option(nbdwire.OptSetMeta, queries(last, chosen...))
+	kind, text := c.answer(nbdwire.OptSetMeta)
+	if kind != nbdwire.RepErrTooBig || !strings.Contains(string(text), "at most 16") {
 		t.Errorf("%d contexts: %#x, %s", len(chosen), kind, text)
 	}
-	c.option(optSetMeta, queries(last, chosen[:maxContexts]...))
-	if got, _ := c.answers(optSetMeta); !slices.Equal(got, chosen[:maxContexts]) {
+	c.option(nbdwire.OptSetMeta, queries(last, chosen[:maxContexts]...))
+	if got, _ := c.answers(nbdwire.OptSetMeta); !slices.Equal(got, chosen[:maxContexts]) {
 		t.Errorf("the contexts are %q", got)
 	}
 	c.chooses(last)
-	c.request(0, cmdBlockStatus, 1, 0, uint32(all.size), nil)
+	c.request(0, nbdwire.CmdBlockStatus, 1, 0, uint32(all.size), nil)
 	payloads := [][]byte{words(contextID)}
 	for i := range uint32(maxParts / maxContexts) {
-		payloads[0] = append(payloads[0], words(1024, i%2*(stateHole|stateZero))...)
+		payloads[0] = append(payloads[0], words(1024, i%2*(nbdwire.StateHole|nbdwire.StateZero))...)
 	}
 	for i := range uint32(maxContexts - 1) {
-		payloads = append(payloads, words(contextID+1+i, uint32(all.size), stateDirty))
+		payloads = append(payloads, words(contextID+1+i, uint32(all.size), nbdwire.StateDirty))
 	}
 	c.wantChunks(1, payloads...)
 }

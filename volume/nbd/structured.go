@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 	"strings"
+
+	"github.com/gravenio/graven/internal/network/nbdwire"
 )
 
 // A client that negotiates structured replies can ask for the state of parts, in the contexts that it has chosen. So a copy of a disk leaves
@@ -20,22 +22,22 @@ const maxParts = 4096 // in an answer, of all contexts together
 // blockStatus returns the answer to a BLOCK_STATUS: a chunk for each context.
 func (c *conn) blockStatus(r *request) ([]byte, error) {
 	most := maxParts / len(c.contexts)
-	if r.flags&cmdOne != 0 {
+	if r.flags&nbdwire.CmdOne != 0 {
 		most = 1
 	}
 	var b []byte
 	for i, name := range c.contexts {
 		head := len(b)
-		b = binary.BigEndian.AppendUint32(append(b, make([]byte, chunkSize)...), contextID+uint32(i))
+		b = binary.BigEndian.AppendUint32(append(b, make([]byte, nbdwire.ChunkSize)...), contextID+uint32(i))
 		var err error
 		if b, err = c.appendParts(b, name, r, most); err != nil {
 			return nil, err
 		}
 		flags := uint16(0)
 		if i == len(c.contexts)-1 {
-			flags = chunkDone
+			flags = nbdwire.ChunkDone
 		}
-		putChunk(b[head:], flags, chunkStatus, r.cookie, len(b)-head-chunkSize)
+		putChunk(b[head:], flags, nbdwire.ChunkStatus, r.cookie, len(b)-head-nbdwire.ChunkSize)
 	}
 	return b, nil
 }
@@ -43,9 +45,9 @@ func (c *conn) blockStatus(r *request) ([]byte, error) {
 // appendParts appends the parts of a range in a context.
 func (c *conn) appendParts(b []byte, name string, r *request, most int) ([]byte, error) {
 	var err error
-	p := parts{b: b, left: most, marked: stateHole | stateZero}
+	p := parts{b: b, left: most, marked: nbdwire.StateHole | nbdwire.StateZero}
 	if older, ok := strings.CutPrefix(name, changesContext); ok {
-		p.marked = stateDirty
+		p.marked = nbdwire.StateDirty
 		err = c.snapshot.Changes(c.ctx, older, r.off, uint64(r.length), p.visit)
 	} else {
 		err = c.mapper.Allocation(c.allowed, r.off, uint64(r.length), p.visit)
@@ -89,29 +91,29 @@ func (p *parts) add() {
 
 // sendChunk answers a READ or BLOCK_STATUS. All but the second have one chunk.
 func (c *conn) sendChunk(r *request, code Code, more bool) error {
-	if r.command == cmdBlockStatus && code == OK {
-		return c.out.send(r.data[:chunkSize], r.data[chunkSize:], more)
+	if r.command == nbdwire.CmdBlockStatus && code == OK {
+		return c.out.send(r.data[:nbdwire.ChunkSize], r.data[nbdwire.ChunkSize:], more)
 	}
-	var head [chunkSize + 8]byte
-	kind, own, data := uint16(chunkNone), 0, r.data // own is how many bytes of the payload are in head
+	var head [nbdwire.ChunkSize + 8]byte
+	kind, own, data := uint16(nbdwire.ChunkNone), 0, r.data // own is how many bytes of the payload are in head
 	switch {
 	case code != OK:
-		kind, own, data = chunkError, 6, nil
-		binary.BigEndian.PutUint32(head[chunkSize:], uint32(code))
+		kind, own, data = nbdwire.ChunkError, 6, nil
+		binary.BigEndian.PutUint32(head[nbdwire.ChunkSize:], uint32(code))
 	case len(data) > 0:
-		kind, own = chunkData, 8
-		binary.BigEndian.PutUint64(head[chunkSize:], r.off)
+		kind, own = nbdwire.ChunkData, 8
+		binary.BigEndian.PutUint64(head[nbdwire.ChunkSize:], r.off)
 	}
-	putChunk(head[:], chunkDone, kind, r.cookie, own+len(data))
-	if kind == chunkData {
+	putChunk(head[:], nbdwire.ChunkDone, kind, r.cookie, own+len(data))
+	if kind == nbdwire.ChunkData {
 		return c.sendData(head[:], r, more)
 	}
-	return c.out.send(head[:chunkSize+own], nil, more)
+	return c.out.send(head[:nbdwire.ChunkSize+own], nil, more)
 }
 
 // putChunk writes the head of a chunk.
 func putChunk(head []byte, flags, kind uint16, cookie uint64, length int) {
-	binary.BigEndian.PutUint32(head, magicChunk)
+	binary.BigEndian.PutUint32(head, nbdwire.MagicChunk)
 	binary.BigEndian.PutUint16(head[4:], flags)
 	binary.BigEndian.PutUint16(head[6:], kind)
 	binary.BigEndian.PutUint64(head[8:], cookie)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"sync"
 
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/volume/internal/fastread"
 )
 
@@ -65,7 +66,7 @@ func (w *worker) take() (*request, Code, error) {
 func (w *worker) begin(r *request) (taken bool, err error) {
 	c := w.conn
 	switch {
-	case r.command == cmdRead && r.length <= maxCopied:
+	case r.command == nbdwire.CmdRead && r.length <= maxCopied:
 		switch c.queued.fetch(r) {
 		case fastread.Done:
 			defer r.release()
@@ -80,7 +81,7 @@ func (w *worker) begin(r *request) (taken bool, err error) {
 			w.remote = append(w.remote, r)
 			return true, nil
 		}
-	case r.command == cmdWrite:
+	case r.command == nbdwire.CmdWrite:
 		ctx := c.allowed
 		if w.pending()+1 < maxBegun && c.writeFollows() {
 			ctx = c.inBurst
@@ -106,15 +107,16 @@ func (c *conn) fetch(r *request) fastread.State {
 func (w *worker) pending() int { return len(w.begun) + len(w.fetched) + len(w.remote) }
 
 // more reports whether another request has arrived.
-func (c *conn) more() bool { return c.in.Buffered() >= headerSize }
+func (c *conn) more() bool { return c.in.Buffered() >= nbdwire.RequestSize }
 
 // writeFollows reports whether the next request is a write that has arrived with all its data.
 func (c *conn) writeFollows() bool {
 	if !c.more() {
 		return false
 	}
-	head, _ := c.in.Peek(headerSize) // it is buffered
-	return binary.BigEndian.Uint16(head[6:]) == cmdWrite && uint64(binary.BigEndian.Uint32(head[24:])) <= uint64(c.in.Buffered()-headerSize)
+	head, _ := c.in.Peek(nbdwire.RequestSize) // it is buffered
+	return binary.BigEndian.Uint16(head[6:]) == nbdwire.CmdWrite &&
+		uint64(binary.BigEndian.Uint32(head[24:])) <= uint64(c.in.Buffered()-nbdwire.RequestSize)
 }
 
 // leave returns a request that takes time. If others have begun, it is left to the next worker.

@@ -3,12 +3,13 @@ package relay
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"strings"
+
+	"github.com/gravenio/graven/internal/network/pinnedtls"
 )
 
 const maxIdle = 64 // connections that wait for the next read
@@ -21,16 +22,7 @@ type Client struct {
 
 // NewClient returns a client of the server that has a key, at HOST:PORT.
 func NewClient(address, key string, own tls.Certificate) *Client {
-	config := &tls.Config{
-		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own},
-		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection compares the key
-		VerifyConnection: func(c tls.ConnectionState) error {
-			if !hasKey(&c, key) {
-				return errors.New("another program than the volume's gateway listens there")
-			}
-			return nil
-		},
-	}
+	config := pinnedtls.Config(key, "another program than the volume's gateway listens there", own)
 	return &Client{url: "https://" + address, transport: &http.Transport{
 		DialContext: (&net.Dialer{Timeout: dialTime}).DialContext, TLSClientConfig: config, TLSHandshakeTimeout: dialTime,
 		DisableCompression: true, MaxIdleConnsPerHost: maxIdle, MaxConnsPerHost: maxIdle, IdleConnTimeout: idleTime,

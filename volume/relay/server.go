@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/internal/network/httplog"
+	"github.com/gravenio/graven/internal/network/pinnedtls"
 )
 
 const (
@@ -56,10 +56,7 @@ func ServeDisk(ln net.Listener, own tls.Certificate, peer func() string, read fu
 		mux.HandleFunc("GET "+allocationPath, s.getAllocation)
 	}
 	s.http = &http.Server{Handler: mux, ReadHeaderTimeout: dialTime, IdleTimeout: 2 * idleTime, MaxHeaderBytes: 4 << 10, ErrorLog: httplog.New(log)}
-	config := &tls.Config{
-		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own}, ClientAuth: tls.RequireAnyClientCert,
-		SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true,
-	}
+	config := pinnedtls.AnyClient(own)
 	go func() {
 		defer close(s.done)
 		_ = s.http.Serve(tls.NewListener(ln, config)) // it ends with Close
@@ -75,7 +72,7 @@ func (s *Server) Close() {
 
 // admit returns the range of a request, or refuses it.
 func (s *Server) admit(w http.ResponseWriter, r *http.Request, most uint64) (off uint64, n int64, ok bool) {
-	if !hasKey(r.TLS, s.peer()) {
+	if !pinnedtls.HasKey(r.TLS, s.peer()) {
 		http.Error(w, "the control plane has not named this key for the volume's other host", http.StatusForbidden)
 		return 0, 0, false
 	}
@@ -127,8 +124,4 @@ func parseRange(header string, most uint64) (off uint64, n int64, ok bool) {
 		return 0, 0, false
 	}
 	return first, int64(last-first) + 1, true
-}
-
-func hasKey(c *tls.ConnectionState, key string) bool {
-	return c != nil && len(c.PeerCertificates) > 0 && grant.ClientKey(c.PeerCertificates[0]) == key
 }

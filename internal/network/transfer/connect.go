@@ -6,13 +6,13 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"net"
 	"sync"
 	"time"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/network/pinnedtls"
 )
 
 // connectTime limits a connection's setup with its handshake.
@@ -43,17 +43,7 @@ func NewKey() (*Key, error) {
 }
 
 func (k *Key) config(peer string) *tls.Config {
-	return &tls.Config{
-		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{k.cert}, ClientAuth: tls.RequireAnyClientCert,
-		SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true,
-		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection compares the key
-		VerifyConnection: func(c tls.ConnectionState) error {
-			if len(c.PeerCertificates) == 0 || grant.ClientKey(c.PeerCertificates[0]) != peer {
-				return errors.New("the peer has another key than the control plane has named")
-			}
-			return nil
-		},
-	}
+	return pinnedtls.Config(peer, "the peer has another key than the control plane has named", k.cert)
 }
 
 // Dial connects to the owner that has the key peer. The stream is closed when ctx ends.

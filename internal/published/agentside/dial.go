@@ -158,7 +158,8 @@ func (t target) dialGateway(ctx context.Context, route *openapi.ProxyRoute) (*nb
 	if route.DaemonID == t.daemonID {
 		network, address, key = "unix", t.socketOf(route.EntryID), ""
 	}
-	conn, err := gatewayconn.Dial(ctx, network, address, key, t.tls, gatewayconn.Hello{Secret: route.Gateway.Secret, Client: t.client.Name, Address: t.client.Address})
+	conn, err := gatewayconn.Dial(ctx, network, address, key, t.tls,
+		gatewayconn.Hello{Secret: route.Gateway.Secret, Client: t.client.Name, Address: t.client.Address})
 	if err != nil {
 		return nil, err
 	}

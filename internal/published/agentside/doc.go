@@ -1,4 +1,5 @@
-// Package agentside is an agent's part in published volumes: it is a proxy for all of them, and runs the gateways that are assigned to it.
+// Package agentside is an agent's part in published volumes: it is a proxy for all of them, and runs
+// the gateways that are assigned to it.
 //
 // # What it promises
 //

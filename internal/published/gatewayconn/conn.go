@@ -13,9 +13,9 @@ import (
 	"net"
 	"time"
 
-	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/network/bulktls"
+	"github.com/gravenio/graven/internal/network/pinnedtls"
 	"github.com/gravenio/graven/internal/published/roster"
 )
 
@@ -44,7 +44,7 @@ func Dial(ctx context.Context, network, address, key string, own *identity.TLS, 
 		return nil, err
 	}
 	if key != "" {
-		config := pinned(key)
+		config := pinnedtls.Config(key, "another process than the volume's gateway answers")
 		if own != nil {
 			config.GetClientCertificate = own.CurrentClient().GetClientCertificate
 		}
@@ -61,29 +61,15 @@ func Dial(ctx context.Context, network, address, key string, own *identity.TLS, 
 	return conn, nil
 }
 
-func pinned(key string) *tls.Config {
-	return &tls.Config{
-		MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true,
-		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection compares the key
-		VerifyConnection: func(c tls.ConnectionState) error {
-			if len(c.PeerCertificates) == 0 || grant.ClientKey(c.PeerCertificates[0]) != key {
-				return errors.New("another process than the volume's gateway answers")
-			}
-			return nil
-		},
-	}
-}
-
 // Greet is the gateway's side of Dial. cert is nil for no TLS. Unless revocations is nil, the connection ends
 // when the proxy's certificate is revoked. The caller closes the returned connection, also after an error.
 func Greet(raw net.Conn, cert *tls.Certificate, revocations *identity.TLS, secret string) (net.Conn, Hello, error) {
 	conn := raw
 	_ = conn.SetDeadline(time.Now().Add(setupTime)) // if that fails, so does the read
 	if cert != nil {
-		conn = bulktls.New(conn, tls.Server, &tls.Config{
-			MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{*cert}, SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true,
-			ClientAuth: tls.RequestClientCert, // a proxy of 0.9.0 sends none
-		})
+		config := pinnedtls.AnyClient(*cert)
+		config.ClientAuth = tls.RequestClientCert // a proxy of 0.9.0 sends none
+		conn = bulktls.New(conn, tls.Server, config)
 	}
 	hello, err := readHello(conn, secret)
 	if secured, ok := conn.(*bulktls.Conn); ok && err == nil && revocations != nil {

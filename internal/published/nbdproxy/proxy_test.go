@@ -18,6 +18,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/internal/wait"
 )
 
@@ -43,14 +44,14 @@ func (s *servers) Dial(_ context.Context, volume string, _ Client) (*Upstream, e
 	s.running.Go(func() {
 		defer far.Close()
 		for {
-			m, err := readMessage(far, magicOption)
+			m, err := readOption(far)
 			if err != nil {
 				return
 			}
-			if s.note(volume, m.option); m.option == optExportName {
-				_, _ = far.Write(make([]byte, exportSize))
+			if s.note(volume, m.option); m.option == nbdwire.OptExportName {
+				_, _ = far.Write(make([]byte, nbdwire.ExportSize))
 			} else {
-				_, _ = far.Write(message{m.option, repAck, nil}.asReply())
+				_, _ = far.Write(message{m.option, nbdwire.RepAck, nil}.asReply())
 			}
 		}
 	})
@@ -85,7 +86,7 @@ func play(t *testing.T, config *tls.Config, sent []byte) (atServers string, atCl
 }
 
 func options(all ...message) []byte {
-	b := []byte{0, 0, 0, flagFixedNewstyle}
+	b := []byte{0, 0, 0, nbdwire.FlagFixedNewstyle}
 	for _, m := range all {
 		b = append(b, m.asOption()...)
 	}
@@ -93,25 +94,28 @@ func options(all ...message) []byte {
 }
 
 func about(option uint32, export string) message {
-	return message{option: option, data: append(appendData(nil, []byte(export)), 0, 0)}
+	return message{option: option, data: append(nbdwire.AppendData(nil, []byte(export)), 0, 0)}
 }
 
 func TestChoicesFollowTheClientToItsServer(t *testing.T) {
 	t.Parallel()
-	got, _ := play(t, nil, options(message{option: optStructured}, about(optSetMeta, "a@s"), about(optInfo, ""), about(optGo, "a@s"), about(optInfo, "never")))
+	got, _ := play(t, nil, options(message{option: nbdwire.OptStructured}, about(nbdwire.OptSetMeta, "a@s"),
+		about(nbdwire.OptInfo, ""), about(nbdwire.OptGo, "a@s"), about(nbdwire.OptInfo, "never")))
 	if want := "a8 a10 d8 d6 a8 a10 a7"; got != want {
 		t.Errorf("the servers got %s, want %s", got, want)
 	}
-	if got, answer := play(t, nil, options(message{option: optExportName, data: []byte("a")})); got != "a1" || len(answer) != len(greeting)+exportSize+exportZeroes {
+	got, answer := play(t, nil, options(message{option: nbdwire.OptExportName, data: []byte("a")}))
+	if got != "a1" || len(answer) != len(nbdwire.Greeting)+nbdwire.ExportSize+nbdwire.ExportZeroes {
 		t.Errorf("an old client: %s, %d bytes", got, len(answer))
 	}
 }
 
 func FuzzHandshake(f *testing.F) {
-	f.Add(options(message{option: optStructured}, message{option: optList}, message{option: optHost, data: []byte("h")}, about(optSetMeta, "a"), about(optGo, "")))
-	f.Add(options(message{option: optStartTLS}, about(optGo, "a@s")))
-	f.Add(options(message{option: optExportName}))
-	f.Add(options(message{option: optRelay, data: []byte(`{"Name": "h"}`)}, about(optEcho, "a")))
+	f.Add(options(message{option: nbdwire.OptStructured}, message{option: nbdwire.OptList},
+		message{option: nbdwire.OptHost, data: []byte("h")}, about(nbdwire.OptSetMeta, "a"), about(nbdwire.OptGo, "")))
+	f.Add(options(message{option: nbdwire.OptStartTLS}, about(nbdwire.OptGo, "a@s")))
+	f.Add(options(message{option: nbdwire.OptExportName}))
+	f.Add(options(message{option: nbdwire.OptRelay, data: []byte(`{"Name": "h"}`)}, about(nbdwire.OptEcho, "a")))
 	f.Fuzz(func(t *testing.T, sent []byte) {
 		play(t, nil, sent)
 		if got, _ := play(t, &tls.Config{MinVersion: tls.VersionTLS13}, sent); got != "" {
@@ -144,7 +148,7 @@ func (p pipes) greeted(n int, host func(int) byte) (count int) {
 	for i := range n {
 		near, far := net.Pipe()
 		p <- peer{far, host(i)}
-		if _, err := io.ReadFull(near, make([]byte, len(greeting))); err == nil {
+		if _, err := io.ReadFull(near, make([]byte, len(nbdwire.Greeting))); err == nil {
 			count++
 		}
 	}
@@ -172,7 +176,8 @@ func TestOnlyAgentsConnectForOthers(t *testing.T) {
 	for role, want := range map[identity.Role]string{identity.RoleClient: "self", identity.RoleDaemon: "other"} {
 		s := &session{proxy: &proxy{Options: quiet(&servers{}), warnings: rate.NewLimiter(0, 0)}, conn: &script{}, known: func() {}}
 		s.client = Client{Name: "self", Principal: identity.Principal{Roles: []identity.Role{role}}}
-		if _, err := s.option(t.Context(), message{option: optRelay, data: []byte(`{"Name": "other"}`)}); err != nil || s.client.Name != want {
+		_, err := s.option(t.Context(), message{option: nbdwire.OptRelay, data: []byte(`{"Name": "other"}`)})
+		if err != nil || s.client.Name != want {
 			t.Errorf("a %s counts as %+v: %v", role, s.client, err)
 		}
 	}

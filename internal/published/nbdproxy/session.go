@@ -3,7 +3,6 @@ package nbdproxy
 import (
 	"context"
 	"crypto/tls"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,8 +14,10 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/network/bulktls"
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/words"
 )
 
 const (
@@ -77,18 +78,12 @@ func allow(conn net.Conn, d time.Duration) {
 // negotiate returns nil when the client has chosen an export.
 func (s *session) negotiate(ctx context.Context) error {
 	allow(s.conn, optionTime)
-	if _, err := io.WriteString(s.conn, greeting); err != nil {
+	flags, err := nbdwire.Greet(s.conn, s.conn)
+	if err != nil {
 		return err
 	}
-	var flags uint32
-	if err := binary.Read(s.conn, binary.BigEndian, &flags); err != nil {
-		return err
-	}
-	if flags&^(flagFixedNewstyle|flagNoZeroes) != 0 {
-		return fmt.Errorf("unknown client flags %#x", flags)
-	}
-	for s.zeroes = flags&flagNoZeroes == 0; ; {
-		m, err := readMessage(s.conn, magicOption)
+	for s.zeroes = flags&nbdwire.FlagNoZeroes == 0; ; {
+		m, err := readOption(s.conn)
 		if err != nil {
 			return err
 		}
@@ -98,36 +93,43 @@ func (s *session) negotiate(ctx context.Context) error {
 	}
 }
 
+// knownOptions are those that a proxy answers or forwards once it knows its client; read-only.
+var knownOptions = []uint32{
+	nbdwire.OptExportName, nbdwire.OptList, nbdwire.OptInfo, nbdwire.OptGo,
+	nbdwire.OptListMeta, nbdwire.OptSetMeta, nbdwire.OptHost, nbdwire.OptEcho, nbdwire.OptRelay,
+}
+
 func (s *session) option(ctx context.Context, m message) (chosen bool, _ error) {
 	switch {
-	case m.option == optAbort:
-		_ = s.reply(m, repAck, "") // the client need not wait for it
+	case m.option == nbdwire.OptAbort:
+		_ = s.reply(m, nbdwire.RepAck, "") // the client need not wait for it
 		return false, io.EOF
-	case m.option == optStartTLS:
+	case m.option == nbdwire.OptStartTLS:
 		return false, s.startTLS(ctx, m)
 	case s.TLS != nil && !s.secured:
-		return false, s.refuse(m, repErrTLSRequired, errors.New("this cluster requires TLS with a client certificate: use nbds://, or tls-creds in QEMU"))
-	case m.option == optStructured && len(m.data) == 0:
+		return false, s.refuse(m, nbdwire.RepErrTLSRequired,
+			errors.New("this cluster requires TLS with a client certificate: use nbds://, or tls-creds in QEMU"))
+	case m.option == nbdwire.OptStructured && len(m.data) == 0:
 		s.structured = true
 		s.dropServer()
-		return false, s.reply(m, repAck, "")
-	case !slices.Contains([]uint32{optExportName, optList, optInfo, optGo, optListMeta, optSetMeta, optHost, optEcho, optRelay}, m.option):
-		return false, s.reply(m, repErrUnsup, "this server does not support the option")
+		return false, s.reply(m, nbdwire.RepAck, "")
+	case !slices.Contains(knownOptions, m.option):
+		return false, s.reply(m, nbdwire.RepErrUnsup, "this server does not support the option")
 	case s.stranger != nil:
-		return false, s.refuse(m, repErrPolicy, s.stranger)
+		return false, s.refuse(m, nbdwire.RepErrPolicy, s.stranger)
 	}
 	s.known()
 	switch m.option {
-	case optHost:
+	case nbdwire.OptHost:
 		if !roster.IsName(string(m.data)) {
-			return false, s.reply(m, repErrInvalid, "that is no name of a host")
+			return false, s.reply(m, nbdwire.RepErrInvalid, "that is no name of a host")
 		}
 		s.client.Name, s.client.Certificate = string(m.data), nil // Graven reads a renewed file
 		s.dropServer()
-		return false, s.reply(m, repAck, "")
-	case optRelay:
+		return false, s.reply(m, nbdwire.RepAck, "")
+	case nbdwire.OptRelay:
 		return false, s.relayFor(m)
-	case optList:
+	case nbdwire.OptList:
 		return false, s.list(ctx, m)
 	}
 	return s.forward(ctx, m)
@@ -138,13 +140,14 @@ func (s *session) relayFor(m message) error {
 	c := Client{Relayed: true}
 	switch {
 	case !s.client.Principal.Is(identity.RoleDaemon):
-		return s.refuse(m, repErrPolicy, fmt.Errorf("%s is no agent, so it can't connect for another client", s.client.Principal))
+		return s.refuse(m, nbdwire.RepErrPolicy,
+			fmt.Errorf("%s is no agent, so it can't connect for another client", s.client.Principal))
 	case json.Unmarshal(m.data, &c) != nil || !roster.IsName(c.Name):
-		return s.reply(m, repErrInvalid, "that describes no client")
+		return s.reply(m, nbdwire.RepErrInvalid, "that describes no client")
 	}
 	s.client = c
 	s.dropServer()
-	return s.reply(m, repAck, "")
+	return s.reply(m, nbdwire.RepAck, "")
 }
 
 func (s *session) send(b []byte) error {
@@ -156,11 +159,11 @@ func (s *session) send(b []byte) error {
 }
 
 func (s *session) reply(to message, kind uint32, text string) error {
-	return s.send(message{to.option, kind, []byte(text[:min(len(text), maxText)])}.asReply())
+	return s.send(message{to.option, kind, []byte(words.Clip(text, nbdwire.MaxString))}.asReply())
 }
 
 func (s *session) refuse(m message, kind uint32, why error) error {
-	if m.option == optExportName { // it has no such answer
+	if m.option == nbdwire.OptExportName { // it has no such answer
 		return why
 	}
 	s.warn(s.client, why)
@@ -171,11 +174,11 @@ func (s *session) refuse(m message, kind uint32, why error) error {
 func (s *session) startTLS(ctx context.Context, m message) error {
 	switch {
 	case s.TLS == nil:
-		return s.reply(m, repErrPolicy, "this server has no TLS: connect without it")
+		return s.reply(m, nbdwire.RepErrPolicy, "this server has no TLS: connect without it")
 	case s.secured || len(m.data) > 0:
-		return s.reply(m, repErrInvalid, "STARTTLS comes once, and has no data")
+		return s.reply(m, nbdwire.RepErrInvalid, "STARTTLS comes once, and has no data")
 	}
-	if err := s.reply(m, repAck, ""); err != nil {
+	if err := s.reply(m, nbdwire.RepAck, ""); err != nil {
 		return err
 	}
 	secured := bulktls.New(s.conn, tls.Server, s.TLS)
@@ -212,7 +215,7 @@ func (s *session) connect(ctx context.Context, volume string, patience time.Dura
 	s.server, s.volume, s.traffic = server, volume, newTraffic(s.structured)
 	s.unwatch = wait.Background(context.WithoutCancel(ctx), watch{server, s.traffic, s.Logger.With("client", s.client.Name, "volume", volume)}.run)
 	if s.structured {
-		err = server.setUp(ctx, func() error { return server.tell(message{option: optStructured}) })
+		err = server.setUp(ctx, func() error { return server.tell(message{option: nbdwire.OptStructured}) })
 	}
 	if s.contexts != nil && err == nil {
 		if of, _ := s.contexts.export(); strings.HasPrefix(of+"@", volume+"@") {
@@ -227,7 +230,7 @@ func (s *session) connect(ctx context.Context, volume string, patience time.Dura
 
 // forward has the volume's server answer an option that names an export.
 func (s *session) forward(ctx context.Context, m message) (chosen bool, err error) {
-	if m.option == optSetMeta {
+	if m.option == nbdwire.OptSetMeta {
 		s.contexts = nil
 	}
 	m = m.orNamed(s.Default)
@@ -235,36 +238,36 @@ func (s *session) forward(ctx context.Context, m message) (chosen bool, err erro
 	volume, _, snapshot := strings.Cut(export, "@")
 	s.snapshot = snapshot
 	if !ok {
-		return false, s.reply(m, repErrInvalid, "the option's lengths don't fit")
+		return false, s.reply(m, nbdwire.RepErrInvalid, "the option's lengths don't fit")
 	}
 	patience := serverTime
-	if m.option == optEcho {
+	if m.option == nbdwire.OptEcho {
 		patience = echoTime
 	}
 	if err := s.connect(ctx, volume, patience); errors.As(err, new(Refusal)) {
-		return false, s.refuse(m, repErrPolicy, err)
+		return false, s.refuse(m, nbdwire.RepErrPolicy, err)
 	} else if err != nil {
-		return false, s.refuse(m, repErrUnknown, err)
+		return false, s.refuse(m, nbdwire.RepErrUnknown, err)
 	}
 	server := s.server
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	s.traffic.expect(1)
 	defer s.traffic.answered(1)
-	if allow(server, 2*serverTime); m.option == optExportName { // the server may be a proxy
+	if allow(server, 2*serverTime); m.option == nbdwire.OptExportName { // the server may be a proxy
 		return true, s.chooseByName(m)
 	}
 	last, err := server.ask(m, func(reply message) error { return s.send(reply.asReply()) })
-	if m.option == optSetMeta && last.kind == repAck {
+	if m.option == nbdwire.OptSetMeta && last.kind == nbdwire.RepAck {
 		s.contexts = &m
 	}
-	return m.option == optGo && last.kind == repAck, err
+	return m.option == nbdwire.OptGo && last.kind == nbdwire.RepAck, err
 }
 
 func (s *session) chooseByName(m message) error {
 	if _, err := s.server.Write(m.asOption()); err != nil {
 		return err
 	}
-	answer := make([]byte, exportSize, exportSize+exportZeroes)
+	answer := make([]byte, nbdwire.ExportSize, nbdwire.ExportSize+nbdwire.ExportZeroes)
 	if _, err := io.ReadFull(s.server, answer); err != nil {
 		return err
 	}
@@ -279,7 +282,7 @@ func (s *session) list(ctx context.Context, m message) error {
 	ctx, cancel := context.WithTimeout(ctx, listTime)
 	defer cancel()
 	for _, volume := range s.Volumes.List(s.client) {
-		replies := message{optList, repServer, appendData(nil, []byte(volume))}.asReply()
+		replies := message{nbdwire.OptList, nbdwire.RepServer, nbdwire.AppendData(nil, []byte(volume))}.asReply()
 		if ctx.Err() == nil && s.connect(ctx, volume, listTime) == nil {
 			replies = append(replies, s.snapshots(ctx)...)
 		}
@@ -287,14 +290,14 @@ func (s *session) list(ctx context.Context, m message) error {
 			return err
 		}
 	}
-	return s.reply(m, repAck, "")
+	return s.reply(m, nbdwire.RepAck, "")
 }
 
 func (s *session) snapshots(ctx context.Context) (replies []byte) {
 	defer s.dropServer()
 	_ = s.server.setUp(ctx, func() error { // see list
-		_, err := s.server.ask(message{option: optList}, func(reply message) error {
-			if name, _ := reply.export(); reply.kind == repServer && strings.HasPrefix(name, s.volume+"@") {
+		_, err := s.server.ask(message{option: nbdwire.OptList}, func(reply message) error {
+			if name, _ := reply.export(); reply.kind == nbdwire.RepServer && strings.HasPrefix(name, s.volume+"@") {
 				replies = append(replies, reply.asReply()...)
 			}
 			return nil

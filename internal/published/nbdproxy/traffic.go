@@ -4,14 +4,8 @@ import (
 	"encoding/binary"
 	"sync/atomic"
 
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/internal/wait"
-)
-
-// Numbers of the transmission.
-const (
-	requestSize, replySize, chunkSize = 28, 16, 20
-	magicChunk, chunkDone             = 0x668e33ef, 1
-	cmdRead, cmdWrite, cmdDisconnect  = 0, 1, 2
 )
 
 // traffic follows the messages of one connection, to know whether the client waits for an answer.
@@ -45,18 +39,18 @@ func (t *traffic) answered(n int64) {
 // sent takes the next bytes from the client.
 func (t *traffic) sent(p []byte) {
 	for {
-		head := t.requests.next(&p, requestSize)
+		head := t.requests.next(&p, nbdwire.RequestSize)
 		if head == nil {
 			return
 		}
-		length, reply := int64(binary.BigEndian.Uint32(head[24:])), int64(replySize)
+		length, reply := int64(binary.BigEndian.Uint32(head[24:])), int64(nbdwire.ReplySize)
 		switch t.requests.end(0); binary.BigEndian.Uint16(head[6:]) {
-		case cmdDisconnect:
+		case nbdwire.CmdDisconnect:
 			t.disconnected = true
 			continue
-		case cmdWrite:
+		case nbdwire.CmdWrite:
 			t.requests.end(length)
-		case cmdRead:
+		case nbdwire.CmdRead:
 			reply += length
 		}
 		if t.structured {
@@ -74,27 +68,27 @@ func (t *traffic) received(p []byte) {
 	}
 	t.arrived.Add(1)
 	for r := &t.replies; ; {
-		head := r.next(&p, replySize)
+		head := r.next(&p, nbdwire.ReplySize)
 		if r.last && r.payload == 0 { // the client has all of it
 			r.last = false
 			t.owed.Add(-1)
 		}
-		if head != nil && binary.BigEndian.Uint32(head) != magicChunk {
+		if head != nil && binary.BigEndian.Uint32(head) != nbdwire.MagicChunk {
 			r.end(0)
 			r.last = true
 			continue
 		}
-		if head = r.next(&p, chunkSize); head == nil {
+		if head = r.next(&p, nbdwire.ChunkSize); head == nil {
 			return
 		}
 		r.end(int64(binary.BigEndian.Uint32(head[16:])))
-		r.last = binary.BigEndian.Uint16(head[4:])&chunkDone != 0
+		r.last = binary.BigEndian.Uint16(head[4:])&nbdwire.ChunkDone != 0
 	}
 }
 
 // stream finds the headers in a sequence of messages.
 type stream struct {
-	head    [requestSize]byte
+	head    [nbdwire.RequestSize]byte
 	have    int   // bytes of head
 	payload int64 // bytes that precede the next header
 	last    bool  // that payload ends a reply

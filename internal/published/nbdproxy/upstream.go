@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/network/bulktls"
+	"github.com/gravenio/graven/internal/network/nbdwire"
 )
 
 // answerTime is how long a server may take for an answer that needs no gateway's decision.
@@ -39,20 +40,20 @@ type Upstream struct {
 func Greet(ctx context.Context, conn net.Conn) (*Upstream, error) {
 	u := &Upstream{Conn: conn}
 	return u, u.setUp(ctx, func() error {
-		got := make([]byte, len(greeting))
+		got := make([]byte, len(nbdwire.Greeting))
 		if _, err := io.ReadFull(conn, got); err != nil {
 			return err
 		}
-		if string(got) != greeting {
+		if string(got) != nbdwire.Greeting {
 			return fmt.Errorf("the server begins with %q, unlike Graven's", got)
 		}
-		return binary.Write(conn, binary.BigEndian, uint32(flagFixedNewstyle|flagNoZeroes))
+		return binary.Write(conn, binary.BigEndian, uint32(nbdwire.FlagFixedNewstyle|nbdwire.FlagNoZeroes))
 	})
 }
 
 // Introduce tells another proxy for which host this connection is, after STARTTLS unless config is nil. It closes the connection if it fails.
 func (u *Upstream) Introduce(ctx context.Context, config *tls.Config, host string) error {
-	return u.introduce(ctx, config, message{option: optHost, data: []byte(host)})
+	return u.introduce(ctx, config, message{option: nbdwire.OptHost, data: []byte(host)})
 }
 
 // Relay is Introduce for a client of this agent's proxy.
@@ -61,17 +62,20 @@ func (u *Upstream) Relay(ctx context.Context, config *tls.Config, c Client) erro
 	if err != nil {
 		return errors.Join(err, u.Close())
 	}
-	return u.introduce(ctx, config, message{option: optRelay, data: text})
+	return u.introduce(ctx, config, message{option: nbdwire.OptRelay, data: text})
 }
 
 // Reach tests whether the volume's gateway answers, also with large packets. It closes the connection if it fails.
 func (u *Upstream) Reach(ctx context.Context, volume string) error {
 	return u.within(ctx, echoTime+answerTime, func() error {
-		echo := message{option: optEcho, data: append(appendData(nil, []byte(volume)), make([]byte, echoSize)...)}
+		echo := message{
+			option: nbdwire.OptEcho,
+			data:   append(nbdwire.AppendData(nil, []byte(volume)), make([]byte, echoSize)...),
+		}
 		switch reply, err := u.ask(echo, func(message) error { return nil }); {
-		case err != nil, reply.kind == repAck, reply.kind == repErrUnsup: // 0.9.0 knows no echo
+		case err != nil, reply.kind == nbdwire.RepAck, reply.kind == nbdwire.RepErrUnsup: // 0.9.0 knows no echo
 			return err
-		case reply.kind == repErrPolicy:
+		case reply.kind == nbdwire.RepErrPolicy:
 			return Refusal(reply.data)
 		default:
 			return fmt.Errorf("%w: %s", ErrUnreached, reply.data)
@@ -82,7 +86,7 @@ func (u *Upstream) Reach(ctx context.Context, volume string) error {
 func (u *Upstream) introduce(ctx context.Context, config *tls.Config, who message) error {
 	return u.setUp(ctx, func() error {
 		if config != nil {
-			if err := u.tell(message{option: optStartTLS}); err != nil {
+			if err := u.tell(message{option: nbdwire.OptStartTLS}); err != nil {
 				return err
 			}
 			secured := bulktls.New(u.Conn, tls.Client, config)
@@ -117,7 +121,8 @@ func (u *Upstream) within(ctx context.Context, limit time.Duration, f func() err
 // ask sends an option, calls f for each reply, and returns the last reply.
 func (u *Upstream) ask(option message, f func(message) error) (reply message, err error) {
 	for _, err = u.Write(option.asOption()); err == nil && !reply.isLast(); {
-		if reply, err = readMessage(u, magicReply); err == nil {
+		reply.option = option.option
+		if reply.kind, reply.data, err = nbdwire.ReadReply(u, option.option); err == nil {
 			err = f(reply)
 		}
 	}
@@ -127,7 +132,7 @@ func (u *Upstream) ask(option message, f func(message) error) (reply message, er
 // tell sends an option that has to succeed.
 func (u *Upstream) tell(option message) error {
 	reply, err := u.ask(option, func(message) error { return nil })
-	if err == nil && reply.kind != repAck {
+	if err == nil && reply.kind != nbdwire.RepAck {
 		return Refusal(reply.data)
 	}
 	return err

@@ -13,21 +13,22 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/internal/wait"
 )
 
 func request(command uint16, length uint32) []byte {
-	b := make([]byte, requestSize)
+	b := make([]byte, nbdwire.RequestSize)
 	binary.BigEndian.PutUint16(b[6:], command)
-	if binary.BigEndian.PutUint32(b[24:], length); command == cmdWrite {
+	if binary.BigEndian.PutUint32(b[24:], length); command == nbdwire.CmdWrite {
 		b = append(b, make([]byte, length)...)
 	}
 	return b
 }
 
 func chunk(flags uint16, length uint32) []byte {
-	b := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint32(nil, magicChunk), flags)
+	b := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint32(nil, nbdwire.MagicChunk), flags)
 	return append(binary.BigEndian.AppendUint32(append(b, make([]byte, 10)...), length), make([]byte, length)...)
 }
 
@@ -38,17 +39,17 @@ func TestClientWaitsUntilTheLastByte(t *testing.T) {
 		tr := newTraffic(run%2 == 0)
 		var requests, replies []byte
 		for range 1 + rng.IntN(5) {
-			command, length := []uint16{cmdRead, cmdWrite, 4}[rng.IntN(3)], rng.Uint32N(50)
+			command, length := []uint16{nbdwire.CmdRead, nbdwire.CmdWrite, 4}[rng.IntN(3)], rng.Uint32N(50)
 			switch requests = append(requests, request(command, length)...); {
-			case command != cmdRead:
-				replies = append(replies, make([]byte, replySize)...)
+			case command != nbdwire.CmdRead:
+				replies = append(replies, make([]byte, nbdwire.ReplySize)...)
 			case tr.structured:
-				replies = slices.Concat(replies, chunk(0, length), chunk(chunkDone, length/2))
+				replies = slices.Concat(replies, chunk(0, length), chunk(nbdwire.ChunkDone, length/2))
 			default:
-				replies = append(replies, make([]byte, replySize+length)...)
+				replies = append(replies, make([]byte, nbdwire.ReplySize+length)...)
 			}
 		}
-		for p := range slices.Chunk(append(requests, request(cmdDisconnect, 0)...), 1+rng.IntN(70)) {
+		for p := range slices.Chunk(append(requests, request(nbdwire.CmdDisconnect, 0)...), 1+rng.IntN(70)) {
 			tr.sent(p)
 		}
 		for p := range slices.Chunk(replies, 1+rng.IntN(70)) {
@@ -64,7 +65,8 @@ func TestClientWaitsUntilTheLastByte(t *testing.T) {
 }
 
 func FuzzTraffic(f *testing.F) {
-	f.Add(slices.Concat(request(cmdWrite, 3), request(cmdRead, 9)), slices.Concat(make([]byte, replySize), chunk(chunkDone, 9)), uint8(5))
+	f.Add(slices.Concat(request(nbdwire.CmdWrite, 3), request(nbdwire.CmdRead, 9)),
+		slices.Concat(make([]byte, nbdwire.ReplySize), chunk(nbdwire.ChunkDone, 9)), uint8(5))
 	f.Fuzz(func(t *testing.T, requests, replies []byte, piece uint8) {
 		whole, split := newTraffic(true), newTraffic(true)
 		whole.sent(requests)
@@ -119,9 +121,9 @@ func TestWhichSilentConnectionsEnd(t *testing.T) {
 				}
 				defer wait.Background(t.Context(), watch{server, tr, slog.New(slog.DiscardHandler)}.run)()
 				if !c.idle {
-					tr.sent(request(cmdWrite, 1))
+					tr.sent(request(nbdwire.CmdWrite, 1))
 				}
-				defer time.AfterFunc(c.answered, func() { tr.received(make([]byte, replySize)) }).Stop()
+				defer time.AfterFunc(c.answered, func() { tr.received(make([]byte, nbdwire.ReplySize)) }).Stop()
 				if time.Sleep(time.Minute); conn.closed.Load() != c.ends {
 					t.Errorf("closed: %v", conn.closed.Load())
 				}

@@ -242,10 +242,12 @@ func Table() []Package {
 		}},
 		// Negotiates with NBD clients, and forwards each connection to its volume's gateway.
 		{Path: "internal/published/nbdproxy", Imports: []string{
+			"internal/network/nbdwire",
 			"identity", "internal/network/bulktls", "internal/network/rawsock", "internal/published/roster",
 		}},
 		// The connection from a proxy to a gateway.
 		{Path: "internal/published/gatewayconn", Imports: []string{
+			"internal/network/pinnedtls",
 			"grant", "identity", "internal/network/bulktls", "internal/published/roster",
 		}},
 		// The bounds and defaults of a new volume, and its limits as users type them.
@@ -266,7 +268,10 @@ func Table() []Package {
 			"volume/nbd", "volume/relay",
 		}, Tests: []string{"rdmaio/tcp"}},
 		// Reads from the gateway of another host, during a live migration.
-		{Path: "volume/relay", Imports: []string{"grant", "internal/network/httplog"}, Tests: []string{"rdmaio/tcp"}},
+		{Path: "volume/relay", Imports: []string{
+			"internal/network/pinnedtls",
+			"grant", "internal/network/httplog",
+		}, Tests: []string{"rdmaio/tcp"}},
 		// Simulates a volume's gateway and its copies.
 		{Path: "volume/sim", Harness: true, Imports: []string{
 			"internal/volumes/partid", "pmemlog/format", "volume", "volume/copies", "volume/copyset", "volume/format",
@@ -335,6 +340,7 @@ func Table() []Package {
 		{Path: "volume/internal/pace"},
 		// A disk over the NBD protocol: a server, a client that reads, and one that forwards.
 		{Path: "volume/nbd", Imports: []string{
+			"internal/network/nbdwire",
 			"internal/network/rawsock", "volume/internal/direct", "volume/internal/fastread",
 			"volume/internal/throttle",
 		}},
@@ -398,7 +404,10 @@ func Table() []Package {
 		// Checks and decodes the API's answers.
 		{Path: "internal/apicall", Imports: []string{"internal/fault", "internal/published/roster", "openapi"}},
 		// The connection that carries a download or an upload between an API server and an agent or a gateway.
-		{Path: "internal/network/transfer", Imports: []string{"grant", "internal/network/bulktls"}},
+		{Path: "internal/network/transfer", Imports: []string{
+			"internal/network/pinnedtls",
+			"grant", "internal/network/bulktls",
+		}},
 		// A volume's name, size and origin, as they are kept beside its objects.
 		{Path: "internal/volumes/description", Imports: []string{"openapi"}},
 		// The guests' requests, the appends, the stores' lag and the space of the last hour, in memory.
@@ -441,6 +450,10 @@ func Table() []Package {
 		{Path: "pmemlog/format", Pure: true, Imports: []string{"pmemlog/crc32c"}},
 		// The checksum, in Go assembly.
 		{Path: "pmemlog/crc32c", Pure: true},
+		// TLS between peers that know each other's keys.
+		{Path: "internal/network/pinnedtls", Imports: []string{"grant"}},
+		// The numbers of NBD, and the framing of its negotiation.
+		{Path: "internal/network/nbdwire", Pure: true},
 		// Signed grants, by which a daemon knows that a client may write a log.
 		{Path: "grant"},
 		// The orders of a list of volumes.

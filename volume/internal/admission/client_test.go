@@ -14,7 +14,8 @@ import (
 // guest connects as a client that may reconnect.
 func (w *world) guest(client string) latewrites.Conn {
 	w.t.Helper()
-	conn, err := gatewayconn.Dial(w.t.Context(), "tcp", w.newest().address, "", nil, gatewayconn.Hello{Secret: "secret", Client: client})
+	conn, err := gatewayconn.Dial(w.t.Context(), "tcp", w.newest().address, "", nil,
+		gatewayconn.Hello{Secret: "secret", Client: client})
 	w.ok(err)
 	c, err := latewrites.Open(conn, "v1")
 	w.ok(err)

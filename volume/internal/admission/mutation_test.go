@@ -8,7 +8,8 @@ import (
 )
 
 func without(rule, file, old, weak string) mutate.Mutation {
-	return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{{File: "volume/internal/admission/" + file, Old: old, New: weak}}}
+	patch := mutate.Patch{File: "volume/internal/admission/" + file, Old: old, New: weak}
+	return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{patch}}
 }
 
 // lateWrites lists the rules without which a shared disk is not linearizable.

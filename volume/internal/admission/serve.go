@@ -39,7 +39,8 @@ func (g *Gate) Serve(ctx context.Context, o nbd.Options, secret string, entrance
 					return
 				}
 				defer greetings.Release(1)
-				if conn, hello, err := gatewayconn.Greet(raw, e.Cert, e.Revocations, secret); err != nil || !l.offer(&proxied{conn, g, hello, &o}) {
+				conn, hello, err := gatewayconn.Greet(raw, e.Cert, e.Revocations, secret)
+				if err != nil || !l.offer(&proxied{conn, g, hello, &o}) {
 					_ = conn.Close()
 				}
 			})

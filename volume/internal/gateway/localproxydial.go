@@ -68,7 +68,11 @@ func (b *LocalProxy) dial(ctx context.Context, p openapi.Proxy, c nbdproxy.Clien
 		config = d.ClientTLS(host)
 	}
 	// A lost proxy closes no connection, so the kernel has to give up on it soon.
-	dialer := net.Dialer{Timeout: proxyAskTime, KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: proxyPoll, Interval: time.Second, Count: 5}, Control: limitSilence}
+	dialer := net.Dialer{
+		Timeout:         proxyAskTime,
+		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: proxyPoll, Interval: time.Second, Count: 5},
+		Control:         limitSilence,
+	}
 	conn, err := dialer.DialContext(ctx, "tcp", p.Address)
 	if err != nil {
 		return nil, err

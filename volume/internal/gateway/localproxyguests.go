@@ -16,7 +16,8 @@ import (
 	"github.com/gravenio/graven/volume/serving"
 )
 
-// The roster knows only this host. A local proxy sees the guests' processes, and keeps them in the lock file as a local gateway does.
+// The roster knows only this host. A local proxy sees the guests' processes, and keeps them in the
+// lock file as a local gateway does.
 // So a guest that has lost the volume stays refused after its host was admitted, and under a later gateway on the socket.
 
 // enter remembers a process that has chosen the disk, until it ends its last connection itself.

@@ -123,7 +123,8 @@ func checkClonesKept(ctx context.Context, g *Gateway, found *volume.Recovery) er
 	if err != nil || len(v.Clones) == 0 {
 		return err
 	}
-	return fault.WithHint(fmt.Errorf("volume %s was not recovered: its newest checkpoint is lost, and with an older one it could delete objects that its clones need: %s", v.Name, apicall.CloneNames(&v)),
+	return fault.WithHint(fmt.Errorf("volume %s was not recovered: its newest checkpoint is lost, "+
+		"and with an older one it could delete objects that its clones need: %s", v.Name, apicall.CloneNames(&v)),
 		"put that checkpoint back from the store's backup; or copy these clones to new volumes (`graven volume export`), delete them, and repeat the command")
 }
 

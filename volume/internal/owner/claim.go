@@ -191,7 +191,10 @@ func (c *Claim) Notify(n feedback.Notice) {
 
 // Progress sets the progress of the next reports.
 func (c *Claim) Progress(p feedback.Progress) {
-	now := &openapi.JobProgress{Step: string(p.Step), Text: words.Clip(p.Text, maxLine), Done: max(0, p.Done), Unit: "bytes"}
+	now := &openapi.JobProgress{
+		Step: string(p.Step), Text: words.Clip(p.Text, maxLine), Done: max(0, p.Done),
+		Unit: "bytes",
+	}
 	if p.Left > 0 {
 		now.Total = now.Done + p.Left
 	}

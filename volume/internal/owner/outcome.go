@@ -105,12 +105,18 @@ func outcome(ctx context.Context, result *openapi.JobResult, err error) openapi.
 	case !decided:
 		v = &verdict{problem: openapi.ProblemJobFailed}
 	case v.state == openapi.JobWaiting:
-		return openapi.JobReport{State: openapi.JobWaiting, WaitsFor: words.Clip(err.Error(), maxText), Untouched: v.untouched}
+		return openapi.JobReport{
+			State: openapi.JobWaiting, WaitsFor: words.Clip(err.Error(), maxText),
+			Untouched: v.untouched,
+		}
 	}
 	// Clients append the problem's type to its detail.
 	detail := strings.TrimSuffix(err.Error(), " ("+strings.TrimPrefix(string(v.problem), openapi.ProblemPrefix)+")")
 	if hint := fault.Hint(err, func(error) string { return "" }); hint != "" {
 		detail += "; " + hint
 	}
-	return openapi.JobReport{State: openapi.JobFailed, ProblemType: string(v.problem), Detail: words.Clip(detail, maxDetail)}
+	return openapi.JobReport{
+		State: openapi.JobFailed, ProblemType: string(v.problem),
+		Detail: words.Clip(detail, maxDetail),
+	}
 }
