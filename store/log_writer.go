@@ -289,8 +289,9 @@ func (o *opening) next(l *logEntries) (schema.LogRecord, schema.WriterRecord, er
 	rand.Read(nonce) // never fails
 	rec.Nonce = hex.EncodeToString(nonce)
 	w := Writer{
-		WriterID: uuid.NewString(), Name: o.req.Name, Host: o.req.Host, PID: o.req.PID, Role: o.req.Role, Identity: o.who,
-		Epoch: rec.Epoch, Recovering: o.req.Recovering, Since: time.Now().UTC(),
+		WriterID: uuid.NewString(), Name: o.req.Name, Host: o.req.Host, PID: o.req.PID, Role: o.req.Role,
+		Identity: o.who,
+		Epoch:    rec.Epoch, Recovering: o.req.Recovering, Since: time.Now().UTC(),
 	}
 	rec.ClientKey, rec.LostGateway, rec.Rewritten, rec.Unserved = o.req.ClientKey, nil, false, rec.Unserved && o.host == nil
 	if rec.TakesJobs = o.req.TakesJobs; o.host == nil {
