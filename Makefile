@@ -126,21 +126,26 @@ clean: ## remove what was built; graven-data and .tools stay
 ##### Check
 
 .PHONY: check
-check: fmt-check build-cgo build-nocgo vet lint test ## the quick loop before a commit
+check: fmt-check build-cgo rdmaio-nocgo vet lint test ## the quick loop before a commit
 
-CHECKS := check-prereqs generate-check fmt-check build-cgo build-nocgo lint script-lint tools-check spec-lint workflow-lint client compat-check
+CHECKS := check-prereqs generate-check fmt-check build-cgo rdmaio-nocgo lint script-lint tools-check spec-lint workflow-lint client compat-check
 
 # $(call gotest,NAME,VARIABLES,FLAGS,PACKAGES,FLAGS OF THIS RUN ONLY) is go test, and leaves its results for tools/stages. lint runs vet.
 gotest = mkdir -p $(TEST_RESULTS); echo "$(strip $(2) go test -count=1 %s $(3))" >$(TEST_RESULTS)/$(1).repeat; \
 	$(2) $(GOTESTSUM) --format $(TEST_FORMAT) --hide-summary skipped --jsonfile $(TEST_RESULTS)/$(1).json -- -vet=off $(5) $(4) $(3)
 TEST_FORMAT := pkgname
 
+# Tests wait more than they compute, so more packages run than there are CPUs. The slowest packages begin, so that
+# none of them runs alone at the end.
+SLOWEST := ./store ./volume/manage ./server ./agent ./volume/sim ./volume/mirror ./volume
+SIDE_BY_SIDE = -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel $(PARALLEL)
+
 .PHONY: test
 test: ## the tests that need only Go; a few minutes
 ifdef STAGE_RESULTS
-	@$(call gotest,test,,-short,./...)
+	@$(call gotest,test,,-short,$(SLOWEST) ./...,$(SIDE_BY_SIDE))
 else
-	go test -short -vet=off -timeout 20m ./...
+	go test -short -vet=off $(SIDE_BY_SIDE) $(SLOWEST) ./...
 	@echo
 	@echo 'All short tests have passed. .ci/run adds lint and compatibility with the last release. make test-all has the'
 	@echo 'race detector, long searches and mutations, more clusters, browsers, packages and virtual machines.'
@@ -171,11 +176,11 @@ stress: ## repeat the tests changed SINCE a commit, or those in RUN and PKG, wit
 # services the CPU share of a whole stage. Two virtual machines at a time take longer than one after the other.
 .PHONY: test-all
 test-all: ## the checks and all tests, unless the same inputs have passed on this machine; as root on Debian
-	@tools/stages prereqs tools $(CHECKS) unit installations-unless-passed long $(addsuffix -unless-passed,vmtest guesttest disktest realtest)
+	@tools/stages prereqs tools $(CHECKS) build-nocgo unit installations-unless-passed long $(addsuffix -unless-passed,vmtest guesttest disktest realtest)
 
 .PHONY: test-full
 test-full: ## everything, nothing from Go's cache, fresh seeds, long fuzzing, make soak: nightly and before a release
-	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 MIGRATIONS=100 FAILOVERS=50 DISKFLAGS='-kills=25 -whole' tools/stages prereqs tools $(CHECKS) unit-full installations fuzz sim vmtest guesttest disktest realtest kubelettest soak
+	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 MIGRATIONS=100 FAILOVERS=50 DISKFLAGS='-kills=25 -whole' tools/stages prereqs tools $(CHECKS) build-nocgo unit-full installations fuzz sim vmtest guesttest disktest realtest kubelettest soak
 
 .PHONY: check-prereqs
 check-prereqs: ## find (as root: install) what .ci/run needs
@@ -210,6 +215,11 @@ build-cgo: ## compile everything, with C
 build-nocgo: ## compile everything, without C
 	$(HASTY) CGO_ENABLED=0 go build ./...
 
+# No other package can import the C code, and all of build-nocgo takes more than a minute.
+.PHONY: rdmaio-nocgo
+rdmaio-nocgo: ## compile the packages that differ without C
+	$(HASTY) CGO_ENABLED=0 go build ./rdmaio/...
+
 .PHONY: vet
 vet: ## go vet
 	go vet ./...
@@ -243,9 +253,9 @@ spec-lint: $(REDOCLY) ## lint the contract
 .PHONY: client
 client: $(TSC) ## build the TypeScript client, and check the types of its tests and of the dashboard
 	rm -rf $(CLIENT)/dist
-	$(TSC) -p $(CLIENT)
-	$(TSC) -p $(CLIENT)/test
-	$(TSC) -p web
+	$(TSC) --skipDefaultLibCheck -p $(CLIENT)
+	$(TSC) --skipDefaultLibCheck -p $(CLIENT)/test
+	$(TSC) --skipDefaultLibCheck -p web
 
 .PHONY: workflow-lint
 workflow-lint: ## lint the workflows for GitHub

@@ -269,6 +269,9 @@ func (s *slow) Sync() error {
 // A medium that hangs stops no renewal: the daemon stays up and says that it is
 // degraded.
 func TestRenewalsGoOnWhileTheMediumHangs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for several leases")
+	}
 	t.Parallel()
 	c := newCluster(t)
 	o := c.options("d1")

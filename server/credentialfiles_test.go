@@ -21,6 +21,9 @@ import (
 
 // A server that can't read its tokens can't know which are revoked. They then only show the alarm.
 func TestUnreadableTokens(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for several readings of the file")
+	}
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "tokens")
 	root := identity.Principal{Name: "root", Roles: []identity.Role{identity.RoleAdmin}}

@@ -146,6 +146,9 @@ func (zeroes) Read(p []byte) (int, error) { clear(p); return len(p), nil }
 
 // The test is not parallel, because it counts the allocations of the whole process.
 func TestUploadIsNotKeptInMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("sends a large upload")
+	}
 	const size = 256 << 20
 	c := start(t, setup{server: server.Options{GatewayTimeout: time.Minute}})
 	c.idleVolumeV1(c)

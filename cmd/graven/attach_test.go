@@ -17,6 +17,9 @@ import (
 
 // A program that was ended because the time was up has nothing to say about the cause.
 func TestTimeoutOfAttachNamesItsCause(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for a time-out")
+	}
 	disk.Tool(t, "sh")
 	dir := t.TempDir()
 	for _, name := range []string{"systemctl", "graven"} {

@@ -20,7 +20,7 @@ type search struct {
 	left  budget
 	lanes int // that many daemons lend their rings
 	depth int // choices from there on
-	hasty int // the same under -short
+	hasty int // the same with the race detector; -short looks one choice less ahead
 }
 
 // The first states. Replicas are present and empty at first; the daemons are n0 to n2.
@@ -75,7 +75,9 @@ func TestExhaustive(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			depth := s.depth
-			if testing.Short() || raced {
+			if testing.Short() {
+				depth = s.hasty - 1
+			} else if raced {
 				depth = s.hasty
 			}
 			e, st := s.start(t)

@@ -132,6 +132,9 @@ func fromVirtualBox(t *testing.T, data []byte, subformat string) []byte {
 }
 
 func TestVHDImages(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	t.Parallel()
 	data := randomBytes(1, 4<<20)
 	fixed, dynamic := fromVirtualBox(t, data, "fixed"), filepath.Join(t.TempDir(), "a,b=c.vhd")

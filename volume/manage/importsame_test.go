@@ -11,6 +11,9 @@ import (
 
 // A backup volume gets a full export whenever its source has deleted their last common snapshot.
 func TestFullImportSharesWithSnapshots(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	t.Parallel()
 	const size = 16 << 20
 	o, first := inFolder(t, size), randomBytes(1, size)
@@ -47,6 +50,9 @@ func TestFullImportSharesWithSnapshots(t *testing.T) {
 // The second of two increments from one base rolls the backup volume back. docs/volumes/space.md
 // says what that costs, and when the space returns.
 func TestSpaceOfTwoIncrementsFromOneBase(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	t.Parallel()
 	const size = 8 << 20
 	o := inFolder(t, size)

@@ -238,6 +238,9 @@ func TestHalfAGroupRollbackKeepsItsLocks(t *testing.T) {
 }
 
 func TestFailingGroupRollbackPausesAndSaysWhy(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	t.Parallel()
 	a, b, id, hide := rollbackOfTwo(t)
 	for range 9 {

@@ -22,11 +22,11 @@ import (
 // operator changes the roster, the name and the contents. A guest that has lost the volume gets errors, and a guest that nobody
 // has disturbed is served.
 func TestRandomStaleClients(t *testing.T) {
-	t.Parallel()
-	steps := 3000
 	if testing.Short() {
-		steps = 400
+		t.Skip("takes thousands of steps; TestStaleGuestNeverWrites is the short test of the rule")
 	}
+	t.Parallel()
+	const steps = 3000
 	r := &randomClients{disk: newDisk(t, small(1<<20)), rng: rand.New(rand.NewPCG(testseed.New(t), 0)), seen: map[string]int{}}
 	for i := range 3 {
 		r.machines = append(r.machines, &machine{name: fmt.Sprint("127.0.1.", i+1)})

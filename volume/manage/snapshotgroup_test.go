@@ -87,6 +87,9 @@ func TestSnapshotGroupHasNoDependentWriteAlone(t *testing.T) {
 
 // The pause ends, a write follows, and a delayed copy of the request for the pause arrives.
 func TestSnapshotGroupFailsWholeAfterItsPause(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	t.Parallel()
 	for _, cause := range []string{"time", "restart"} {
 		t.Run(cause, func(t *testing.T) {

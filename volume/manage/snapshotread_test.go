@@ -20,6 +20,9 @@ func changesOf(t *testing.T, s *manage.Snapshot, older string) (all []manage.Ext
 
 // Another host reads snapshots while the volume is open and changes.
 func TestSnapshotsOnAnotherHost(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	t.Parallel()
 	d, ctx := newDisk(t, small(1<<30)), t.Context()
 	v := d.open(manage.GatewayOptions{})

@@ -25,6 +25,9 @@ func TestSimSpread(t *testing.T) { play(t, worlds(1, 50), copied) }
 
 // TestSimParts is TestSimSpread with volumes and clones that grow several parts.
 func TestSimParts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("one world takes seconds")
+	}
 	s := copied
 	s.partBytes = 128 << 10
 	play(t, worlds(1, 50), s)

@@ -9,6 +9,9 @@ import (
 
 // Each run lacks its rule and no other, and only a change outside of functions takes a build of its own.
 func TestProgram(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds tests")
+	}
 	t.Chdir("testdata/subject")
 	put, add := Patch{"subject.go", "items...)", "items[1:]...)"}, Patch{"subject.go", "total += more", "total -= more"}
 	p := Build(t, ".", []Mutation{

@@ -8,6 +8,9 @@ import (
 )
 
 func TestBenchAPIEndToEnd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a benchmark")
+	}
 	t.Parallel()
 	dir := t.TempDir()
 	out := mustBench(t, "api", "--daemons", "12", "--logs", "5", "--calls", "3", "--dir", dir, "-o", "json")

@@ -162,6 +162,9 @@ func benchLane(b *testing.B, s *bench.Subject, depth int) {
 }
 
 func TestBenchFailoverEndToEnd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a benchmark")
+	}
 	t.Parallel()
 	dir := t.TempDir()
 	out := mustBench(t, "failover", "--capacity", "4MiB", "--media", "volatile", "--rounds", "2", "--dir", dir, "-o", "json")

@@ -28,6 +28,9 @@ func fakeLibPMem(t *testing.T, script string) string {
 }
 
 func TestBenchPMemEndToEnd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a benchmark")
+	}
 	t.Parallel()
 	dir, pmemDir := t.TempDir(), t.TempDir()
 	out := mustBench(t, "pmem", "--ring", "4MiB", "--open-ring", "4MiB", "--appenders", "3", "--duration", "5ms", "--rounds", "2",
@@ -95,6 +98,9 @@ func TestBenchPMemBaselineFails(t *testing.T) {
 }
 
 func TestBenchPMemInterrupted(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a benchmark")
+	}
 	t.Parallel()
 	dir, pmemDir := t.TempDir(), t.TempDir()
 	p := e2e.Start(t, nil, "bench", "pmem", "--ring", "4MiB", "--open-ring", "4MiB", "--appenders", "2", "--duration", "1ms", "--rounds", "1000", "--dir", dir, "--pmem-dir", pmemDir)

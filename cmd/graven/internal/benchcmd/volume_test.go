@@ -14,6 +14,9 @@ import (
 )
 
 func TestBenchVolumeEndToEnd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a benchmark")
+	}
 	t.Parallel()
 	benchVolumeIn(t, bench.StoreFolder)
 }

@@ -10,6 +10,9 @@ import (
 
 // The last records are shown, of a closed log and of one that goes on.
 func TestLogTail(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a cluster of processes")
+	}
 	t.Parallel()
 	c := e2e.StartDev(t, t.TempDir(), "--pool-size", "16MiB")
 	add := func(text string) {

@@ -103,6 +103,9 @@ func (s source) history() (versions []string) {
 
 // dpkg and rpm refuse, or warn of, a package that they take for an older one.
 func TestPackagesSortAsCommits(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs the scripts that build packages")
+	}
 	t.Parallel()
 	dpkg, rpm := disk.Tool(t, "dpkg"), disk.Tool(t, "rpm")
 	s := source{t, t.TempDir()}
@@ -128,6 +131,9 @@ func TestPackagesSortAsCommits(t *testing.T) {
 
 // Without the whole history, a package has the version of its source.
 func TestPackageVersionWithoutHistory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs the scripts that build packages")
+	}
 	t.Parallel()
 	whole, shallow := source{t, t.TempDir()}, source{t, t.TempDir()}
 	whole.history()

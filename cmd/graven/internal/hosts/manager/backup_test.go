@@ -117,6 +117,9 @@ func TestEtcdThatStaysFullGetsAHigherQuota(t *testing.T) {
 }
 
 func TestFailingBackupsAreReported(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for several reports")
+	}
 	s := newSite(t)
 	h1, h2 := s.cluster(1, Policy{})[0], s.machine("h2")
 	must(t, h2.Machine.MakeDir(machine.ManagerDir, machine.OnlyRoot))

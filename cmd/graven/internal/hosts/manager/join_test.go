@@ -182,6 +182,9 @@ func TestClosedPortIsNamedWithBothEnds(t *testing.T) {
 }
 
 func TestJoinsAtOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts several members of etcd")
+	}
 	s := newSite(t)
 	h1 := s.cluster(1, Policy{})[0]
 	shared := h1.token("h2")

@@ -145,6 +145,9 @@ func TestOnlyAHostThatIsDownIsReplaced(t *testing.T) {
 }
 
 func TestHostsLearnOtherPortsOfEtcd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts several members of etcd")
+	}
 	s := newSite(t)
 	h := []*testHost{s.machine("h1"), s.machine("h2"), s.machine("h3"), s.machine("h4")}
 	usual := h[0].Machine.Ports
