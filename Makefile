@@ -300,9 +300,13 @@ fuzz: ## every fuzz function for FUZZTIME; go test runs their seeds
 # $(call unless-passed,TARGET,FLAGS) makes a target unless its inputs have passed. Without FLAGS, these are all files.
 unless-passed = mkdir -p $(TEST_RESULTS); $(PASSED) suite $(2) $(1) $(MAKE) --no-print-directory $(1)
 
+# The pages whose commands the suites run, or that a package names.
+INSTALLED_PAGES := README.md docs/operate docs/volumes docs/integrate/proxmox.md
+REAL_PAGES := docs/integrate/kubernetes.md docs/reference/releases.md docs/volumes/attach.md
+
 .PHONY: installations-unless-passed
 installations-unless-passed: $(PASSED)
-	@$(call unless-passed,installations)
+	@$(call unless-passed,installations,-programs ./cmd/graven -pages '$(INSTALLED_PAGES)')
 
 .PHONY: vmtest-unless-passed
 vmtest-unless-passed: prereqs $(LINUX) $(PASSED)
@@ -348,8 +352,10 @@ disktest: prereqs build $(LINUX) ## attached volumes and the CSI node in a virtu
 disktest-unless-passed: prereqs $(LINUX) $(PASSED)
 	@$(call unless-passed,disktest,-programs ./cmd/graven -tests ./internal/test/disktest)
 
+REAL_TESTS := $(E2E)/systemd $(E2E)/kubernetes
+
 # $(call labtest,NAME,FLAGS) runs tests of real hosts, one after the other: an emulated guest needs a core.
-labtest = $(call gotest,$(1),$(REQUIRE),-timeout 0 -tools $(TOOLS) -bin $(BIN),$(addprefix $(E2E)/,systemd kubernetes),-count=1 -p 1 $(2))
+labtest = $(call gotest,$(1),$(REQUIRE),-timeout 0 -tools $(TOOLS) -bin $(BIN),$(REAL_TESTS),-count=1 -p 1 $(2))
 
 .PHONY: realtest
 realtest kubelettest: TEST_FORMAT := standard-verbose
@@ -358,7 +364,7 @@ realtest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) ## the deb under 
 
 .PHONY: realtest-unless-passed
 realtest-unless-passed: $(PASSED)
-	@$(call unless-passed,realtest)
+	@$(call unless-passed,realtest,-programs ./cmd/graven -tests '$(REAL_TESTS)' -pages '$(REAL_PAGES)')
 
 .PHONY: kubelettest
 kubelettest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) ## pods on volumes under kubelet and containerd, in a virtual machine

@@ -90,14 +90,14 @@ func TestABlockDeviceOfSomethingElse(t *testing.T) {
 	dev := loopDevice(t, 16<<20)
 	mkfs, err := exec.LookPath("mkfs.ext4")
 	if err != nil {
-		t.Skip("no mkfs.ext4 here: e2fsprogs is not installed, or not on the PATH")
+		disk.Lacks(t, "no mkfs.ext4 here: e2fsprogs is not installed, or not on the PATH")
 	}
 	if out, err := exec.Command(mkfs, "-q", "-F", dev).CombinedOutput(); err != nil {
 		t.Fatalf("mkfs.ext4: %v: %s", err, out)
 	}
 	folder := t.TempDir()
 	if err := unix.Mount(dev, folder, "ext4", 0, ""); err != nil {
-		t.Skipf("nothing can be mounted here: %v", err)
+		disk.Lacks(t, "nothing can be mounted here: %v", err)
 	}
 	overwrite := fileOptions(0)
 	overwrite.Overwrite = true

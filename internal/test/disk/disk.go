@@ -73,17 +73,17 @@ func Loop(t *testing.T, path string, size int64) string {
 	}
 	ctl, err := os.OpenFile("/dev/loop-control", os.O_RDWR, 0)
 	if err != nil {
-		t.Skipf("loop devices are not available: %v", err)
+		Lacks(t, "loop devices are not available: %v", err)
 	}
 	defer ctl.Close()
 	for range 20 { // another process may take the free device first
 		n, err := unix.IoctlRetInt(int(ctl.Fd()), unix.LOOP_CTL_GET_FREE)
 		if err != nil {
-			t.Skipf("no loop device is available: %v", err)
+			Lacks(t, "no loop device is available: %v", err)
 		}
 		dev, err := os.OpenFile(fmt.Sprintf("/dev/loop%d", n), os.O_RDWR, 0)
 		if err != nil {
-			t.Skipf("no loop device is available: %v", err)
+			Lacks(t, "no loop device is available: %v", err)
 		}
 		config := unix.LoopConfig{Fd: uint32(back.Fd()), Info: unix.LoopInfo64{Flags: unix.LO_FLAGS_AUTOCLEAR}}
 		if err = unix.IoctlLoopConfigure(int(dev.Fd()), &config); err == nil {
@@ -92,10 +92,10 @@ func Loop(t *testing.T, path string, size int64) string {
 		}
 		_ = dev.Close() // another process uses it
 		if !errors.Is(err, unix.EBUSY) {
-			t.Skipf("can't configure a loop device: %v", err)
+			Lacks(t, "can't configure a loop device: %v", err)
 		}
 	}
-	t.Skip("other processes keep taking the free loop devices")
+	Lacks(t, "other processes keep taking the free loop devices")
 	return ""
 }
 
@@ -104,7 +104,7 @@ func mount(t *testing.T, kind string, options map[string]string) string {
 	t.Helper()
 	fs, err := unix.Fsopen(kind, unix.FSOPEN_CLOEXEC)
 	if err != nil {
-		t.Skipf("can't mount %s: %v", kind, err)
+		Lacks(t, "can't mount %s: %v", kind, err)
 	}
 	defer func() { _ = unix.Close(fs) }()
 	for key, value := range options {
@@ -113,11 +113,11 @@ func mount(t *testing.T, kind string, options map[string]string) string {
 		}
 	}
 	if err := unix.FsconfigCreate(fs); err != nil {
-		t.Skipf("can't mount %s: %v", kind, err)
+		Lacks(t, "can't mount %s: %v", kind, err)
 	}
 	at, err := unix.Fsmount(fs, unix.FSMOUNT_CLOEXEC, 0)
 	if err != nil {
-		t.Skipf("can't mount %s: %v", kind, err)
+		Lacks(t, "can't mount %s: %v", kind, err)
 	}
 	t.Cleanup(func() { _ = unix.Close(at) })
 	return fmt.Sprintf("/proc/%d/fd/%d/", os.Getpid(), at)

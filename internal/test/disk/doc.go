@@ -5,7 +5,7 @@
 // The file systems are not mounted at any path of the machine. The test reaches them
 // through a file descriptor of its own process, so they vanish when the process ends,
 // even after a crash. A test is skipped if the user may not mount file systems or a
-// tool is not installed; under GRAVEN_REQUIRE=all, a missing tool fails the test.
+// tool is not installed; under GRAVEN_REQUIRE=all, it fails instead.
 //
 // # What it assumes
 //

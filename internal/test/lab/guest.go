@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/subprocess"
+	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // Guest is the Debian of tools/vm/debian, with the host name h1 or h2. It has the lab's folder share as /share.
@@ -65,7 +66,8 @@ func (g *Guest) Start() {
 	g.Check(err)
 	defer shell.Close()
 	// The journal goes to the console, too, so that it has what happens at the end of a shutdown.
-	g.qemu = l.Start(g.console(), `qemu-system-x86_64 -accel tcg,thread=multi,tb-size=1024 -cpu Nehalem -smp 2 -m 4G -nodefaults -display none -no-reboot \
+	g.qemu = l.Start(g.console(), `qemu-system-x86_64 `+disk.TryKVM()+` \
+		-accel tcg,thread=multi,tb-size=1024 -cpu Nehalem -smp 2 -m 4G -nodefaults -display none -no-reboot \
 		-kernel "`+l.Tools+`/debian-12/vmlinuz" -initrd "`+l.Tools+`/debian-12/initramfs" \
 		-append 'console=hvc0 panic=-1 mitigations=off nokaslr init_on_alloc=0 net.ifnames=0 loglevel=5 systemd.show_status=0 systemd.journald.forward_to_console=1 tsc=reliable' \
 		-drive file=root`+g.index+`.qcow2,if=virtio -device virtio-rng-pci \

@@ -8,6 +8,7 @@
 //   - the files of the packages that `go list -deps -test` names, with the tests and the test data of the tested packages;
 //   - every file that belongs to no package and is no page of the manual: the Makefile, go.mod, scripts, manifests;
 //   - every other file or folder of the repository that a test binary has opened, such as a page whose commands it runs;
+//   - the pages of the manual that the caller names;
 //   - the command line, and the environment variables of Go and of Graven;
 //   - the machine: kernel, CPU, user, Go's version and settings, the programs on the PATH, Debian's list of packages, and the tools that the caller names.
 //

@@ -31,6 +31,8 @@ type Suite struct {
 	Command []string
 	// Tests and Programs are the packages whose tests it runs, and those that it builds. Without any, every file of the repository is an input.
 	Tests, Programs []string
+	// Pages are files or folders of the manual that it reads, by their paths in the repository.
+	Pages []string
 	// Binary says that the command is a test binary, which can tell what it opens.
 	Binary bool
 
@@ -85,7 +87,7 @@ func (s *Suite) key(t *tree, dir string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		files = t.sum(from.has)
+		files = t.sum(func(name string) bool { return from.has(name) || s.reads(name) })
 	}
 	words := slices.Clone(s.Command)
 	if s.Binary {
@@ -97,6 +99,11 @@ func (s *Suite) key(t *tree, dir string) (string, error) {
 		}
 	}
 	return hash(s.Name, files, s.State.Machine, strings.ReplaceAll(fmt.Sprintf("%q %q", dir, words), t.root, ".")), nil
+}
+
+// reads reports whether a file is among the suite's pages.
+func (s *Suite) reads(name string) bool {
+	return slices.ContainsFunc(s.Pages, func(page string) bool { return strings.HasPrefix(name+"/", page+"/") })
 }
 
 // execute runs the command, and returns what it is known to have opened.

@@ -75,13 +75,14 @@ func TestWhatCountsAsAChange(t *testing.T) {
 	t.Parallel()
 	r := newRepository(t)
 	s := Suite{Command: []string{"true"}, Tests: []string{"./top"}, Programs: []string{"./program"}}
+	s.Pages = []string{"docs/listed", "docs/read.md"}
 	r.want(s, false, "without a record")
 	r.want(s, true, "with the same inputs")
 	for name, counts := range map[string]bool{
 		"top/top.go": true, "top/top_test.go": true, "top/testdata/story.md": true, "low/low.go": true, "low/help.md": true, "low/assets/page.js": true,
 		"program/main.go": true, "Makefile": true, "go.mod": true, "tools/vm/init": true,
 		"README.md": false, "docs/picture.svg": false, "low/low_test.go": false, "low/testdata/a": false, "program/main_test.go": false, "other/other.go": false,
-		"bin/program": false,
+		"bin/program": false, "docs/read.md": true, "docs/listed/new.md": true, "docs/listed.md": false,
 	} {
 		r.add(name, "\n")
 		r.want(s, !counts, "after a change of "+name)

@@ -10,21 +10,22 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // TestPoolFormatOnADevice: what is on a device is overwritten only when that is
 // asked for, and a pool never.
 func TestPoolFormatOnADevice(t *testing.T) {
 	t.Parallel()
-	disk := filepath.Join(t.TempDir(), "disk")
+	image := filepath.Join(t.TempDir(), "disk")
 	content := make([]byte, 16<<20)
 	copy(content[1080:], "\x53\xef") // the mark of ext4
-	if err := os.WriteFile(disk, content, 0o600); err != nil {
+	if err := os.WriteFile(image, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.Command("losetup", "--find", "--show", disk).Output()
+	out, err := exec.Command("losetup", "--find", "--show", image).Output()
 	if err != nil {
-		t.Skipf("no loop device can be made here: %v", err)
+		disk.Lacks(t, "no loop device can be made here: %v", err)
 	}
 	dev := strings.TrimSpace(string(out))
 	t.Cleanup(func() {

@@ -85,7 +85,7 @@ func ofSnapshot(action string) step {
 
 // The buttons that move data, with a token. Each result is downloaded and compared.
 func TestDashboardMovesData(t *testing.T) {
-	o := newOperator(t, "--tls", "--media", "volatile") // the page can't ask for small logs
+	o := newOperator(t, "--tls")
 	printed := e2e.Must(t, "token", "new", "alice", "--role", "client", "--file", filepath.Join(o.Data, "tls", "tokens"))
 	o.look("signed-in", browser.Shows("#link", "not signed in"),
 		signInWith(regexp.MustCompile(`graven_\S+`).FindString(printed)))

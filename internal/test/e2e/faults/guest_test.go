@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/internal/test/miniotest"
 	"github.com/gravenio/graven/internal/test/testseed"
@@ -75,10 +76,10 @@ func launch(t *testing.T, initramfs, options string, through ...string) *guest {
 	defer r.Close()
 	t.Cleanup(func() { _ = in.Close() })
 	return &guest{t: t, in: in, qemu: e2e.StartProgram(t, r, "sh", "-c", fmt.Sprintf(`exec %s qemu-system-x86_64 \
-		-accel tcg,thread=multi -cpu max -m 256M -nodefaults -display none -no-reboot \
+		%s -accel tcg,thread=multi -cpu max -m 256M -nodefaults -display none -no-reboot \
 		-kernel %s/vmlinuz -initrd %s -append "panic=-1 mitigations=off tsc=unstable" \
 		-device virtio-serial-pci -chardev stdio,id=commands,signal=off -device virtserialport,chardev=commands \
-		%s`, strings.Join(through, " "), words.Shell(*guestKernel), words.Shell(initramfs), options))}
+		%s`, strings.Join(through, " "), disk.TryKVM(), words.Shell(*guestKernel), words.Shell(initramfs), options))}
 }
 
 func (g *guest) send(command string) {
