@@ -11,16 +11,6 @@ import (
 	"github.com/gravenio/graven/internal/test/await"
 )
 
-// IOPS measures an NBD export for 2 s.
-func IOPS(t *testing.T, uri, pattern, size string, depth int) float64 {
-	t.Helper()
-	out := Output(t, "fio", "--name=speed", "--ioengine=nbd", "--uri="+uri, "--rw="+pattern, "--bs="+size, fmt.Sprint("--iodepth=", depth), "--time_based", "--runtime=2", "--output-format=json")
-	job := Decoded[struct {
-		Jobs []struct{ Read, Write struct{ IOPS float64 } }
-	}](t, out[max(0, strings.Index(out, "{")):]).Jobs[0]
-	return job.Read.IOPS + job.Write.IOPS
-}
-
 // QEMUOptions returns QEMU's options for a disk from the output of a command.
 func QEMUOptions(printed string) string {
 	return regexp.MustCompile(`(?s)-blockdev .*?werror=stop`).FindString(printed)

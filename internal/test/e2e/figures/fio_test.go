@@ -1,6 +1,7 @@
 package figures
 
 import (
+	"fmt"
 	"strings"
 	"syscall"
 
@@ -61,4 +62,19 @@ func (g gateway) result(out string) load {
 		g.b.Fatalf("fio has failed, or has sent no request:\n%s\n%s", out, g.Stderr())
 	}
 	return jobs[0]
+}
+
+// pattern is a kind of requests, in fio's words.
+type pattern struct {
+	rw, size string
+	depth    int
+}
+
+func (p pattern) String() string { return fmt.Sprintf("%s %s at depth %d", p.rw, p.size, p.depth) }
+
+// iops measures a pattern for 2 s.
+func (g gateway) iops(p pattern) float64 {
+	g.b.Helper()
+	l := g.fio(fmt.Sprintf("--rw=%s --bs=%s --iodepth=%d --time_based --runtime=2", p.rw, p.size, p.depth))
+	return l.Read.IOPS + l.Write.IOPS
 }
