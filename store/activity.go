@@ -7,8 +7,6 @@ import (
 	"sync"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/history"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -111,14 +109,9 @@ func (s *Store) shareActivity(ctx context.Context) error {
 const activityTTL = 10 * time.Minute
 
 func (s *Store) writeActivity(ctx context.Context, rec schema.ActivityRecord) error {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	lease, err := s.activityLease.ID(ctx)
-	if err != nil {
-		return err
-	}
-	_, _, err = s.commit(ctx, nil, []clientv3.Op{put(schema.PrefixActivity+s.opts.ServerName, rec, clientv3.WithLease(lease))})
-	return err
+	tx := s.db.Begin()
+	tx.PutShared(schema.PrefixActivity+s.opts.ServerName, rec, s.activityLease)
+	return tx.Commit(ctx)
 }
 
 // addActivity adds a record from a watch event. A record that is read during a rebuild of the view

@@ -3,11 +3,13 @@ package store
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/gravenio/graven/store/internal/balance"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -48,7 +50,9 @@ func (l *leader) rebalance(ctx context.Context, repairs *planner.Plan) {
 	}
 	l.carryOut(ctx, &planner.View{}, &plan)
 	for _, m := range copies {
-		if _, err := l.s.startCopyMove(ctx, m, append(l.term.holds(), l.asPlanned(copyMoveID(m.Item)))); err != nil {
+		tx := l.begin()
+		tx.If(l.asPlanned(copyMoveID(m.Item)))
+		if _, err := l.s.startCopyMove(ctx, tx, m); err != nil && !errors.Is(err, txn.ErrAgain) {
 			l.s.log.Debug("the move of a copy could not begin; the next plan retries", "copy", m.Item, "error", err)
 		}
 	}

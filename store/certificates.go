@@ -8,6 +8,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // certificatesTTL is how long the certificates of a server that has stopped stay in etcd at least.
@@ -36,7 +37,7 @@ type CredentialReport struct {
 
 // ShareCredentialReport is [Store.ShareCertificates] for a whole report.
 func (s *Store) ShareCredentialReport(ctx context.Context, own CredentialReport) (others CredentialReport, err error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	all, err := s.client.Get(ctx, schema.PrefixCertificates, clientv3.WithPrefix())
 	if err != nil {
@@ -46,7 +47,7 @@ func (s *Store) ShareCredentialReport(ctx context.Context, own CredentialReport)
 	for _, kv := range all.Kvs {
 		if e := etcd.EntryOf(kv); e.Key == published.Key {
 			published = e
-		} else if rec, err := decodeEntry[schema.CertificatesRecord](e); err == nil {
+		} else if rec, err := txn.Decode[schema.CertificatesRecord](e); err == nil {
 			others.Expiring = append(others.Expiring, rec.Expiring...)
 			others.Unusable = append(others.Unusable, rec.Unusable...)
 		}
@@ -55,17 +56,16 @@ func (s *Store) ShareCredentialReport(ctx context.Context, own CredentialReport)
 }
 
 func (s *Store) publishCertificates(ctx context.Context, published etcd.Entry, own CredentialReport) error {
-	op := clientv3.OpDelete(published.Key)
+	tx := s.db.Begin()
 	if len(own.Expiring)+len(own.Unusable) > 0 {
 		rec := schema.CertificatesRecord{Header: schema.NewHeader(), Expiring: own.Expiring, Unusable: own.Unusable}
 		lease, err := s.certificatesLease.ID(ctx)
 		if err != nil || lease == published.Lease && schema.Encode(rec) == string(published.Value) {
 			return err
 		}
-		op = put(published.Key, rec, clientv3.WithLease(lease))
-	} else if !published.Exists() {
-		return nil
+		tx.Put(published.Key, rec, clientv3.WithLease(lease))
+	} else if published.Exists() {
+		tx.Delete(published.Key)
 	}
-	_, _, err := s.commit(ctx, nil, []clientv3.Op{op})
-	return err
+	return tx.Commit(ctx)
 }

@@ -4,6 +4,8 @@ import (
 	"regexp"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/words"
 )
 
 var (
@@ -53,10 +55,4 @@ func checkLogName(name string) error {
 }
 
 // clip shortens received text for an error message.
-func clip(s string) string {
-	const most = 80
-	if len(s) > most {
-		return s[:most] + "…"
-	}
-	return s
-}
+func clip(s string) string { return words.Abridge(s, 80+len("…")) }

@@ -7,11 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/balance"
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/placement"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -28,26 +26,25 @@ func copyMoveID(copyID string) string { return string(planner.MoveCopy) + "-" + 
 // Errors: ErrInvalid; ErrNotFound; ErrConflict if the volume's copies are not all healthy, or the target is unsuitable;
 // NoDiskError; ErrOlderServers; ErrUnavailable.
 func (s *Store) MoveCopy(ctx context.Context, idOrName, from, to string) (*Operator, error) {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
 	var task *Operator
-	err := etcd.Retry(ctx, fmt.Errorf("copies of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	err := s.db.Run(ctx, "copies of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
-			return false, err
+			return err
 		}
-		_, seen, err := s.read(ctx, schema.PrefixCopies+v.id)
+		_, seen, err := s.db.Read(ctx, schema.PrefixCopies+v.id)
 		if err == nil {
 			err = s.view.WaitRevision(ctx, seen)
 		}
 		if err != nil {
-			return false, err
+			return err
 		}
 		var m balance.Move
 		if m, task, err = s.view.requestedMove(v, from, to); task == nil && err == nil {
-			task, err = s.startCopyMove(ctx, m, []clientv3.Cmp{nothingNewer(schema.PrefixTasks+copyMoveID(""), seen)})
+			tx.If(txn.NothingNewer(schema.PrefixTasks+copyMoveID(""), seen))
+			task, err = s.startCopyMove(ctx, tx, m)
 		}
-		return task != nil, err
+		return err
 	})
 	return task, err
 }
@@ -197,25 +194,22 @@ func copyMoveTask(m balance.Move, volume string) schema.TaskRecord {
 	}}
 }
 
-// startCopyMove records the task of a move if the comparisons hold, and otherwise returns nil.
-func (s *Store) startCopyMove(ctx context.Context, m balance.Move, cmps []clientv3.Cmp) (*Operator, error) {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
+// startCopyMove records the task of a move.
+func (s *Store) startCopyMove(ctx context.Context, tx *txn.Txn, m balance.Move) (*Operator, error) {
 	rec := copyMoveTask(m, s.view.nameOfVolume(m.Owner))
-	es, _, err := s.read(ctx, schema.PrefixTasks+rec.OperatorID)
-	if err != nil {
+	task := txn.Raw(schema.PrefixTasks + rec.OperatorID)
+	if _, err := s.db.Load(ctx, task); err != nil {
 		return nil, err
 	}
-	if err := beginTask(&rec, es[0]); err != nil {
+	if err := beginTask(&rec, task.Entry); err != nil {
 		return nil, err
 	}
-	entry, err := s.journalOp(ctx, signed(ctx, JournalEntry{
+	tx.Journal(JournalEntry{
 		Kind: JournalVolumeCopies, Volume: rec.Volume, DaemonID: daemonOfDisk(m.From), Detail: fmt.Sprintf("moving (%s): from %s (copy %.8s) to %s", m.Reason, m.From, m.Item, m.To),
-	}))
-	if err != nil {
-		return nil, err
-	}
-	if _, ok, err := s.commit(ctx, append(cmps, es[0].Unchanged()), []clientv3.Op{put(es[0].Key, rec), entry}); err != nil || !ok {
+	})
+	tx.If(task.Unchanged())
+	tx.Put(task.Key, rec)
+	if err := tx.Commit(ctx); err != nil {
 		return nil, err
 	}
 	return &rec.Operator, nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // resultsPerTxn keeps a transaction below etcd's limit on operations.
@@ -27,8 +28,8 @@ func (s *Store) takeResults(ctx context.Context, daemonID string, results []Step
 		}
 	}
 	for chunk := range slices.Chunk(done, resultsPerTxn) {
-		err := etcd.Retry(ctx, fmt.Errorf("results of %s: %w", daemonID, ErrConflict), func() (bool, error) {
-			return s.release(ctx, daemonID, chunk)
+		err := s.db.Run(ctx, "results of "+daemonID, func(ctx context.Context, tx *txn.Txn) error {
+			return s.freeCondemned(ctx, tx, daemonID, chunk)
 		})
 		if err != nil {
 			return err
@@ -37,50 +38,47 @@ func (s *Store) takeResults(ctx context.Context, daemonID string, results []Step
 	return s.takeTasks(ctx, daemonID, results)
 }
 
-func (s *Store) release(ctx context.Context, daemonID string, replicaIDs []string) (bool, error) {
+func (s *Store) freeCondemned(ctx context.Context, tx *txn.Txn, daemonID string, replicaIDs []string) error {
 	keys := []string{schema.PrefixSpace + daemonID}
 	for _, id := range replicaIDs {
 		keys = append(keys, schema.CondemnedKey(daemonID, id))
 	}
-	es, _, err := s.read(ctx, keys...)
+	es, _, err := s.db.Read(ctx, keys...)
 	if err != nil {
-		return false, err
+		return err
 	}
 	space := es[0]
-	cmps := []clientv3.Cmp{space.Unchanged()}
-	var ops []clientv3.Op
+	tx.If(space.Unchanged())
 	var bytes int64
 	for _, e := range es[1:] {
 		if !e.Exists() {
 			continue
 		}
-		rec, err := decodeEntry[schema.CondemnedRecord](e)
+		rec, err := txn.Decode[schema.CondemnedRecord](e)
 		if err != nil {
-			return false, err
+			return err
 		}
 		bytes += rec.Bytes
-		cmps = append(cmps, e.Unchanged())
-		ops = append(ops, clientv3.OpDelete(e.Key))
+		tx.If(e.Unchanged())
+		tx.Delete(e.Key)
 	}
-	if len(ops) == 0 {
-		return true, nil
+	if tx.IsEmpty() {
+		return nil
 	}
-	op, err := s.credit(space, bytes)
-	if err != nil {
-		return false, err
+	if err := s.credit(tx, space, bytes); err != nil {
+		return err
 	}
-	_, ok, err := s.commit(ctx, cmps, append(ops, op))
-	return ok, err
+	return tx.Commit(ctx)
 }
 
 // credit releases reserved bytes of a daemon. If more are released than are reserved, that is
 // logged, and 0 remain.
-func (s *Store) credit(space etcd.Entry, bytes int64) (clientv3.Op, error) {
+func (s *Store) credit(tx *txn.Txn, space etcd.Entry, bytes int64) error {
 	rec := schema.SpaceRecord{Header: schema.NewHeader()}
 	if space.Exists() {
 		var err error
-		if rec, err = decodeEntry[schema.SpaceRecord](space); err != nil {
-			return clientv3.Op{}, err
+		if rec, err = txn.Decode[schema.SpaceRecord](space); err != nil {
+			return err
 		}
 	}
 	if rec.ReservedBytes < bytes {
@@ -88,7 +86,8 @@ func (s *Store) credit(space etcd.Entry, bytes int64) (clientv3.Op, error) {
 			"key", space.Key, "reserved", rec.ReservedBytes, "released", bytes)
 	}
 	rec.ReservedBytes = max(0, rec.ReservedBytes-bytes)
-	return put(space.Key, rec), nil
+	tx.Put(space.Key, rec)
+	return nil
 }
 
 // Leave marks the daemon as down at once, as if its lease had expired. It returns nil if the lease
@@ -97,25 +96,21 @@ func (s *Store) Leave(ctx context.Context, daemonID string, incarnation uint64) 
 	if err := checkID("daemon_id", daemonID); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	err := etcd.Retry(ctx, fmt.Errorf("leave %s: %w", daemonID, ErrConflict), func() (bool, error) {
+	err := s.db.Run(ctx, "leave "+daemonID, func(ctx context.Context, tx *txn.Txn) error {
 		live, err := s.readLive(ctx, daemonID, incarnation)
 		if err != nil {
-			return false, err
+			return err
 		}
-		stopped, err := s.stoppedOp(ctx, daemonID, incarnation)
-		if err != nil {
-			return false, err
-		}
+		s.putStopped(tx, daemonID, incarnation)
 		key := schema.PrefixLive + daemonID
-		_, ok, err := s.commit(ctx,
-			[]clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", live.mod)},
-			append(releaseAddresses(live.rec.Addresses, nil), stopped, clientv3.OpDelete(key)))
-		if ok {
-			s.etcd.RevokeLease(ctx, live.lease)
+		tx.If(txn.HasRevision(key, live.mod))
+		tx.Do(releaseAddresses(live.rec.Addresses, nil)...)
+		tx.Delete(key)
+		if err := tx.Commit(ctx); err != nil {
+			return err
 		}
-		return ok, err
+		s.etcd.RevokeLease(ctx, live.lease)
+		return nil
 	})
 	if errors.Is(err, ErrLeaseExpired) {
 		return nil
@@ -130,66 +125,64 @@ func (s *Store) SetDraining(ctx context.Context, daemonID string, draining bool,
 	if err := checkID("daemon_id", daemonID); err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	var is daemonEntries
-	err := etcd.Retry(ctx, fmt.Errorf("drain %s: %w", daemonID, ErrConflict), func() (bool, error) {
-		es, _, err := s.read(ctx, schema.PrefixDaemons+daemonID, schema.PrefixLive+daemonID, schema.PrefixSpace+daemonID)
-		if err != nil {
-			return false, err
+	var is *daemonEntries
+	err := s.db.Run(ctx, "drain "+daemonID, func(ctx context.Context, tx *txn.Txn) (err error) {
+		if is, err = s.readDaemon(ctx, daemonID, ifMatch); err != nil || is.daemon.Rec.Draining == draining {
+			return err
 		}
-		rec, err := existing(daemonID, es, ifMatch)
-		if err != nil {
-			return false, err
-		}
-		is = daemonEntries{id: daemonID, rec: rec, mod: es[0].ModRevision, live: es[1], space: es[2]}
-		if rec.Draining == draining {
-			return true, nil
-		}
-		rec.Draining = draining
+		is.daemon.Rec.Draining = draining
 		kind, text := JournalDaemonUndrained, "it can receive new replicas again"
 		if draining {
 			kind, text = JournalDaemonDraining, "it receives no new replicas, and its replicas are moved to other daemons"
 		}
-		journalOp, err := s.daemonJournalOp(ctx, kind, daemonID, "%s", text)
-		if err != nil {
-			return false, err
-		}
-		rev, ok, err := s.commit(ctx, []clientv3.Cmp{es[0].Unchanged()}, []clientv3.Op{put(es[0].Key, rec), journalOp})
-		is.rec, is.mod = rec, rev
-		return ok, err
+		tx.Journal(JournalEntry{Kind: kind, DaemonID: daemonID, Detail: text})
+		tx.If(is.daemon.Unchanged())
+		tx.Put(is.daemon.Key, is.daemon.Rec)
+		err = tx.Commit(ctx)
+		is.daemon.ModRevision = tx.Revision()
+		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return s.view.publicDaemon(&is)
+	return s.view.publicDaemon(is)
 }
 
 // daemonEntries holds a daemon's records as read from etcd.
 type daemonEntries struct {
-	id          string
-	rec         schema.DaemonRecord
-	mod         int64 // of the record
-	live, space etcd.Entry
+	id     string
+	daemon *txn.Row[schema.DaemonRecord]
+	live   *txn.RawRow // a whole inventory is slow to decode
+	space  *txn.Row[schema.SpaceRecord]
+	asOf   txn.Point // set by readDaemon
+}
+
+// daemonAt returns a daemon's entries. They have yet to be read.
+func daemonAt(id string) *daemonEntries {
+	return &daemonEntries{
+		id: id, daemon: txn.At[schema.DaemonRecord](schema.PrefixDaemons + id),
+		live: txn.Raw(schema.PrefixLive + id), space: txn.At[schema.SpaceRecord](schema.PrefixSpace + id),
+	}
+}
+
+// slots returns the slots for a read of the daemon, and more slots.
+func (d *daemonEntries) slots(more ...txn.Slot) []txn.Slot {
+	return append(more, d.daemon, d.live, d.space)
 }
 
 // publicDaemon returns a daemon in its public form from records that may be newer than the view.
 // Only the view knows when the daemon was last heard from and when it went down.
 func (v *View) publicDaemon(is *daemonEntries) (*Daemon, error) {
-	d := &daemonRow{rec: &is.rec, recMod: is.mod, spaceMod: is.space.ModRevision}
-	if is.space.Exists() {
-		space, err := decodeEntry[schema.SpaceRecord](is.space)
-		if err != nil {
-			return nil, err
-		}
-		d.reserved = space.ReservedBytes
+	d := &daemonRow{
+		rec: &is.daemon.Rec, recMod: is.daemon.ModRevision,
+		reserved: is.space.Rec.ReservedBytes, spaceMod: is.space.ModRevision,
 	}
 	if is.live.Exists() {
-		live, err := decodeEntry[schema.LiveRecord](is.live)
+		live, err := txn.Decode[schema.LiveRecord](is.live.Entry)
 		if err != nil {
 			return nil, err
 		}
-		d.live = newLiveRow(&live, is.live, time.Now())
+		d.live = newLiveRow(&live, is.live.Entry, time.Now())
 	}
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -200,15 +193,20 @@ func (v *View) publicDaemon(is *daemonEntries) (*Daemon, error) {
 	return &out, nil
 }
 
-// existing decodes the daemon's record, the first of these entries, and checks ifMatch.
-func existing(daemonID string, es []etcd.Entry, ifMatch int64) (schema.DaemonRecord, error) {
-	if !es[0].Exists() {
-		return schema.DaemonRecord{}, &DaemonError{DaemonID: daemonID, Detail: "no such daemon", Err: ErrNotFound}
+// readDaemon reads a daemon that exists, with more keys at the same revision. ifMatch is the ModRevision that it
+// must have, or 0.
+func (s *Store) readDaemon(ctx context.Context, id string, ifMatch int64, more ...txn.Slot) (*daemonEntries, error) {
+	d := daemonAt(id)
+	at, err := s.db.Load(ctx, d.slots(more...)...)
+	switch d.asOf = at; {
+	case err != nil:
+		return nil, err
+	case !d.daemon.Exists():
+		return nil, &DaemonError{DaemonID: id, Detail: "no such daemon", Err: ErrNotFound}
+	case ifMatch != 0 && ifMatch != max(d.daemon.ModRevision, d.live.ModRevision, d.space.ModRevision):
+		return nil, fmt.Errorf("daemon %s was changed: %w", id, ErrPrecondition)
 	}
-	if newest := max(es[0].ModRevision, es[1].ModRevision, es[2].ModRevision); ifMatch != 0 && ifMatch != newest {
-		return schema.DaemonRecord{}, fmt.Errorf("daemon %s was changed: %w", daemonID, ErrPrecondition)
-	}
-	return decodeEntry[schema.DaemonRecord](es[0])
+	return d, nil
 }
 
 // DeleteDaemon deletes a daemon that is down and has no reserved or condemned bytes. ifMatch is the
@@ -226,60 +224,39 @@ func (s *Store) DeleteDaemon(ctx context.Context, daemonID string, lost bool, if
 	if lost {
 		return s.GiveUpDaemon(ctx, daemonID, GiveUp{IfMatch: ifMatch, Wait: s.opts.CallTimeout})
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("delete daemon %s: %w", daemonID, ErrConflict), func() (bool, error) {
-		return s.tryDeleteDaemon(ctx, daemonID, ifMatch)
+	return s.db.Run(ctx, "delete daemon "+daemonID, func(ctx context.Context, tx *txn.Txn) error {
+		return s.tryDeleteDaemon(ctx, tx, daemonID, ifMatch)
 	})
 }
 
-func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (bool, error) {
-	es, rev, err := s.read(ctx, schema.PrefixDaemons+id, schema.PrefixLive+id, schema.PrefixSpace+id)
+func (s *Store) tryDeleteDaemon(ctx context.Context, tx *txn.Txn, id string, ifMatch int64) error {
+	d, err := s.readDaemon(ctx, id, ifMatch)
 	if err != nil {
-		return false, err
+		return err
 	}
-	rec, err := existing(id, es, ifMatch)
-	if err != nil {
-		return false, err
-	}
-	daemon, live, space := es[0], es[1], es[2]
+	daemon, live, space, rec := d.daemon, d.live, d.space, &d.daemon.Rec
 	busy := func(format string, args ...any) error {
 		return &DaemonError{DaemonID: id, Detail: fmt.Sprintf(format, args...), Err: ErrDaemonBusy}
 	}
 	if live.Exists() {
-		return false, busy("it is up; stop it first")
+		return busy("it is up; stop it first")
 	}
-	if space.Exists() {
-		reserved, err := decodeEntry[schema.SpaceRecord](space)
-		if err != nil {
-			return false, err
-		}
-		if n := reserved.ReservedBytes; n != 0 {
-			return false, busy("%d bytes are reserved on it for replicas or for regions that it has yet to remove", n)
-		}
+	if n := space.Rec.ReservedBytes; n != 0 {
+		return busy("%d bytes are reserved on it for replicas or for regions that it has yet to remove", n)
 	}
-	unused, noDisk, err := s.deleteDisk(ctx, id, nil, rev)
-	if err != nil {
-		return false, err
+	if err := s.deleteDisk(ctx, tx, id, nil, d.asOf.Revision); err != nil {
+		return err
 	}
-	lease, err := s.idemLease.ID(ctx)
-	if err != nil {
-		return false, err
-	}
-	journalOp, err := s.daemonJournalOp(ctx, JournalDaemonDeleted, id, "its pool was %s, in incarnation %d", rec.PoolID, rec.Incarnation)
-	if err != nil {
-		return false, err
-	}
+	tx.Journal(JournalEntry{
+		Kind: JournalDaemonDeleted, DaemonID: id,
+		Detail: fmt.Sprintf("its pool was %s, in incarnation %d", rec.PoolID, rec.Incarnation),
+	})
 	condemned := schema.PrefixCondemned + id + "/"
-	_, ok, err := s.commit(ctx,
-		append(unused,
-			daemon.Unchanged(), live.Unchanged(), space.Unchanged(),
-			clientv3.Compare(clientv3.CreateRevision(condemned).WithPrefix(), "=", 0),
-		),
-		append(noDisk,
-			clientv3.OpDelete(daemon.Key), clientv3.OpDelete(space.Key), clientv3.OpDelete(schema.PrefixMaintenance+id),
-			clientv3.OpDelete(schema.PrefixPools+rec.PoolID), journalOp,
-			put(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC()}, clientv3.WithLease(lease)),
-		))
-	return ok, err
+	tx.If(daemon.Unchanged(), live.Unchanged(), space.Unchanged(), clientv3.Compare(clientv3.CreateRevision(condemned).WithPrefix(), "=", 0))
+	tx.Delete(daemon.Key)
+	tx.Delete(space.Key)
+	tx.Delete(schema.PrefixMaintenance + id)
+	tx.Delete(schema.PrefixPools + rec.PoolID)
+	tx.PutShared(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC()}, s.idemLease)
+	return tx.Commit(ctx)
 }

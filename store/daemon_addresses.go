@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 func checkAddresses(a Addresses) error {
@@ -85,14 +86,13 @@ func (c claim) free(e etcd.Entry, daemonID string) error {
 		"%s and its port are %s, which daemon %s uses; choose another address, or stop that daemon", c.field, c.at, owner)}
 }
 
-// claimAddresses returns the comparisons and writes that reserve the addresses of these keys for
-// the daemon while its lease is valid.
-func claimAddresses(es []etcd.Entry, daemonID string, lease clientv3.LeaseID) (cmps []clientv3.Cmp, ops []clientv3.Op) {
+// claimAddresses adds the comparisons and writes that reserve the addresses of these keys for the
+// daemon while its lease is valid.
+func claimAddresses(tx *txn.Txn, es []etcd.Entry, daemonID string, lease clientv3.LeaseID) {
 	for _, e := range es {
-		cmps = append(cmps, e.Unchanged())
-		ops = append(ops, put(e.Key, schema.OwnerRecord{Header: schema.NewHeader(), DaemonID: daemonID}, clientv3.WithLease(lease)))
+		tx.If(e.Unchanged())
+		tx.Put(e.Key, schema.OwnerRecord{Header: schema.NewHeader(), DaemonID: daemonID}, clientv3.WithLease(lease))
 	}
-	return cmps, ops
 }
 
 // releaseAddresses returns the deletions of address keys that are not among the kept claims.

@@ -3,12 +3,11 @@ package store
 import (
 	"regexp"
 	"slices"
+
+	"github.com/gravenio/graven/internal/labels"
 )
 
-var (
-	hostPattern  = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9.:%_-]{0,252})$`)
-	labelPattern = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._/-]{0,62})$`)
-)
+var hostPattern = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9.:%_-]{0,252})$`)
 
 // Limits on what a daemon may report.
 const (
@@ -124,12 +123,12 @@ func checkNames(field string, names []string) error {
 	return nil
 }
 
-func checkLabels(labels map[string]string) error {
-	if len(labels) > maxLabels {
-		return invalid("labels", "must be at most %d, not %d", maxLabels, len(labels))
+func checkLabels(all map[string]string) error {
+	if len(all) > maxLabels {
+		return invalid("labels", "must be at most %d, not %d", maxLabels, len(all))
 	}
-	for k, v := range labels {
-		if !labelPattern.MatchString(k) {
+	for k, v := range all {
+		if !labels.IsKey(k) {
 			return invalid("labels", "name %q must be 1 to 63 of A-Z a-z 0-9 . _ / -", clip(k))
 		}
 		if len(v) > maxLabelValue {

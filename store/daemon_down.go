@@ -8,11 +8,10 @@ import (
 	"strings"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // markDown stores down_since in the records of daemons whose lease has expired, so that it survives
@@ -53,17 +52,12 @@ func (v *View) unmarked() []downMark {
 }
 
 func (l *leader) mark(ctx context.Context, m downMark) error {
-	ctx, cancel := l.s.call(ctx)
-	defer cancel()
+	tx := l.begin()
 	key := schema.PrefixDaemons + m.id
 	m.rec.DownSince, m.rec.LastSeen = m.since, m.lastSeen
-	_, err := l.commit(ctx,
-		[]clientv3.Cmp{
-			clientv3.Compare(clientv3.ModRevision(key), "=", m.mod),
-			clientv3.Compare(clientv3.CreateRevision(schema.PrefixLive+m.id), "=", 0),
-		},
-		[]clientv3.Op{put(key, m.rec)})
-	return err
+	tx.If(txn.HasRevision(key, m.mod), txn.Absent(schema.PrefixLive+m.id))
+	tx.Put(key, m.rec)
+	return tx.Try(ctx)
 }
 
 // maxNamed limits how many logs a message names.
@@ -73,44 +67,34 @@ const maxNamed = 5
 // unknown, until they are replaced: no log is opened on the assumption that they are lost. Its
 // reserved and condemned bytes are forgotten. A record remains, which refuses the daemon if it
 // returns after all.
-func (s *Store) tryGiveUp(ctx context.Context, id string, g *GiveUp) (bool, error) {
-	es, rev, err := s.read(ctx, schema.PrefixDaemons+id, schema.PrefixLive+id, schema.PrefixSpace+id)
+func (s *Store) tryGiveUp(ctx context.Context, tx *txn.Txn, id string, g *GiveUp) error {
+	d, err := s.readDaemon(ctx, id, g.IfMatch)
 	if err != nil {
-		return false, err
+		return err
 	}
-	rec, err := existing(id, es, g.IfMatch)
-	if err != nil {
-		return false, err
+	if d.live.Exists() {
+		return &DaemonError{DaemonID: id, Detail: "it is up, so it is not lost; drain it, or stop it first", Err: ErrDaemonBusy}
 	}
-	if es[1].Exists() {
-		return false, &DaemonError{DaemonID: id, Detail: "it is up, so it is not lost; drain it, or stop it first", Err: ErrDaemonBusy}
-	}
-	unused, noDisk, err := s.deleteDisk(ctx, id, g, rev)
-	if err != nil {
-		return false, err
+	if err := s.deleteDisk(ctx, tx, id, g, d.asOf.Revision); err != nil {
+		return err
 	}
 	logs, last := s.view.logsAffectedBy(id)
 	if len(last) > 0 {
-		return false, &DaemonError{DaemonID: id, Err: ErrLastCopies, Detail: fmt.Sprintf(
+		return &DaemonError{DaemonID: id, Err: ErrLastCopies, Detail: fmt.Sprintf(
 			"without it, too few complete replicas remain of %s; start other daemons again, or first delete these, or recover them "+
 				"(`graven volume recover NAME`, `graven log recover NAME`)", listNames(last))}
 	}
-	entry, err := s.journalOp(ctx, signed(ctx, JournalEntry{
+	tx.Journal(JournalEntry{
 		Kind: JournalDaemonLost, DaemonID: id,
-		Detail: fmt.Sprintf("daemon %s with pool %s was removed as lost, with its replicas of %s: %s", id, rec.PoolID, words.Count(uint64(len(logs)), "log"), listNames(logs)),
-	}))
-	if err != nil {
-		return false, err
-	}
-	_, ok, err := s.commit(ctx,
-		append(unused, es[0].Unchanged(), es[1].Unchanged()),
-		append(noDisk,
-			clientv3.OpDelete(es[0].Key), clientv3.OpDelete(es[2].Key), clientv3.OpDelete(schema.PrefixMaintenance+id),
-			clientv3.OpDelete(schema.PrefixCondemned+id+"/", clientv3.WithPrefix()),
-			put(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC(), PoolID: rec.PoolID, Lost: true}),
-			entry,
-		))
-	return ok, err
+		Detail: fmt.Sprintf("daemon %s with pool %s was removed as lost, with its replicas of %s: %s", id, d.daemon.Rec.PoolID, words.Count(uint64(len(logs)), "log"), listNames(logs)),
+	})
+	tx.If(d.daemon.Unchanged(), d.live.Unchanged())
+	tx.Delete(d.daemon.Key)
+	tx.Delete(d.space.Key)
+	tx.Delete(schema.PrefixMaintenance + id)
+	tx.DeleteBelow(schema.PrefixCondemned + id + "/")
+	tx.Put(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC(), PoolID: d.daemon.Rec.PoolID, Lost: true})
+	return tx.Commit(ctx)
 }
 
 // logsAffectedBy returns the names of the logs that have a replica on the daemon, and of the logs or
@@ -157,7 +141,7 @@ func (s *Store) refuseLostDaemon(gone etcd.Entry, r *RegisterRequest) error {
 	if !gone.Exists() {
 		return nil
 	}
-	rec, err := decodeEntry[schema.GoneRecord](gone)
+	rec, err := txn.Decode[schema.GoneRecord](gone)
 	if err != nil || !rec.Lost {
 		return err
 	}

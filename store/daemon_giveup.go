@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // auditValidity is how long audits remain valid after the request that started them has stopped
@@ -58,17 +56,17 @@ func (s *Store) GiveUpDaemon(ctx context.Context, daemonID string, g GiveUp) err
 // giveUpOrAudit deletes the daemon. If the error is errUnaudited, it has requested the audits, and
 // the view shows the request once it is past the returned revision.
 func (s *Store) giveUpOrAudit(ctx context.Context, daemonID string, g *GiveUp) (seen int64, err error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	conflict := fmt.Errorf("delete daemon %s: %w", daemonID, ErrConflict)
-	verdict := etcd.Retry(ctx, conflict, func() (bool, error) { return s.tryGiveUp(ctx, daemonID, g) })
+	what := "delete daemon " + daemonID
+	verdict := s.db.Run(ctx, what, func(ctx context.Context, tx *txn.Txn) error { return s.tryGiveUp(ctx, tx, daemonID, g) })
 	ask := errors.Is(verdict, errUnaudited)
 	if !ask && !errors.Is(verdict, ErrLastCopies) {
 		return 0, verdict
 	}
-	err = etcd.Retry(ctx, conflict, func() (done bool, err error) { // after a refusal, the next request starts new audits
-		seen, done, err = s.tryRequestAudits(ctx, daemonID, ask)
-		return done, err
+	err = s.db.Run(ctx, what, func(ctx context.Context, tx *txn.Txn) (err error) { // after a refusal, the next request starts new audits
+		seen, err = s.tryRequestAudits(ctx, tx, daemonID, ask)
+		return err
 	})
 	if err != nil {
 		return 0, err
@@ -79,24 +77,27 @@ func (s *Store) giveUpOrAudit(ctx context.Context, daemonID string, g *GiveUp) (
 // tryRequestAudits starts a round of audits in the daemon's disk record, unless a round is still
 // valid. If ask is false, it ends the round. The daemon is down, so it does not write that record
 // itself.
-func (s *Store) tryRequestAudits(ctx context.Context, daemonID string, ask bool) (seen int64, done bool, err error) {
-	es, _, err := s.read(ctx, schema.PrefixDisks+s.view.firstDisk(daemonID), schema.PrefixLive+daemonID)
-	if err != nil || !es[0].Exists() || es[1].Exists() {
-		return 0, true, err
+func (s *Store) tryRequestAudits(ctx context.Context, tx *txn.Txn, daemonID string, ask bool) (seen int64, err error) {
+	disk := txn.At[schema.DiskRecord](schema.PrefixDisks + s.view.firstDisk(daemonID))
+	live := txn.Raw(schema.PrefixLive + daemonID)
+	_, err = s.db.Load(ctx, disk, live)
+	if err != nil || !disk.Exists() || live.Exists() {
+		return 0, err
 	}
-	rec, err := decodeEntry[schema.DiskRecord](es[0])
+	rec := disk.Rec
 	switch {
-	case err != nil, !ask && rec.AuditRound == 0:
-		return 0, true, err
+	case !ask && rec.AuditRound == 0:
+		return 0, nil
 	case ask && auditSatisfies(rec.AuditRound, rec.AuditRound):
-		return es[0].ModRevision - 1, true, nil
+		return disk.ModRevision - 1, nil
 	case ask:
 		rec.AuditRound = s.view.nextAuditRound()
 	default:
 		rec.AuditRound = 0
 	}
-	_, done, err = s.commit(ctx, []clientv3.Cmp{es[0].Unchanged(), es[1].Unchanged()}, []clientv3.Op{put(es[0].Key, rec)})
-	return es[0].ModRevision, done, err
+	tx.If(disk.Unchanged(), live.Unchanged())
+	tx.Put(disk.Key, rec)
+	return disk.ModRevision, tx.Commit(ctx)
 }
 
 // nextAuditRound returns a round that is later than every reported audit, even if the clocks of

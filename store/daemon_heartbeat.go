@@ -1,15 +1,17 @@
 package store
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Heartbeat renews the daemon's lease, records what has changed, accepts the results of steps and
@@ -22,7 +24,7 @@ func (s *Store) Heartbeat(ctx context.Context, r HeartbeatRequest) (*HeartbeatAn
 		return nil, err
 	}
 	r.Replicas = cutDamage(r.Replicas)
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	live, ttl, err := s.renewDaemon(ctx, r.DaemonID, r.Incarnation)
 	if err != nil {
@@ -116,21 +118,19 @@ func (v *View) live(id string) *liveRow {
 
 // readLive reads the live record of this incarnation from etcd, or returns why there is none.
 func (s *Store) readLive(ctx context.Context, id string, incarnation uint64) (*liveRow, error) {
-	es, _, err := s.read(ctx, schema.PrefixDaemons+id, schema.PrefixLive+id, schema.PrefixGone+id)
-	if err != nil {
+	daemon := txn.At[schema.DaemonRecord](schema.PrefixDaemons + id)
+	live := txn.At[schema.LiveRecord](schema.PrefixLive + id)
+	gone := txn.Raw(schema.PrefixGone + id)
+	if _, err := s.db.Load(ctx, daemon, live, gone); err != nil {
 		return nil, err
 	}
-	daemon, live, gone := es[0], es[1], es[2]
 	if !daemon.Exists() {
 		if gone.Exists() {
 			return nil, &DaemonError{DaemonID: id, Detail: "stop the daemon", Err: ErrGone}
 		}
 		return nil, &DaemonError{DaemonID: id, Detail: "it is not registered; register", Err: ErrLeaseExpired}
 	}
-	rec, err := decodeEntry[schema.DaemonRecord](daemon)
-	if err != nil {
-		return nil, err
-	}
+	rec := daemon.Rec
 	if err := checkDaemonCaller(ctx, &rec, id); err != nil {
 		return nil, err
 	}
@@ -143,20 +143,16 @@ func (s *Store) readLive(ctx context.Context, id string, incarnation uint64) (*l
 	case incarnation > rec.Incarnation, !live.Exists():
 		return nil, &DaemonError{DaemonID: id, Detail: "register again", Err: ErrLeaseExpired}
 	}
-	liveRec, err := decodeEntry[schema.LiveRecord](live)
-	if err != nil {
-		return nil, err
-	}
-	if s.isFromEarlierGeneration(&liveRec) {
+	if s.isFromEarlierGeneration(&live.Rec) {
 		return nil, &DaemonError{
 			DaemonID: id, Err: ErrLeaseExpired,
 			Detail: "etcd was restored from a backup since the daemon registered; register again with the pool's inventory",
 		}
 	}
-	if liveRec.Outdated {
+	if live.Rec.Outdated {
 		return nil, &DaemonError{DaemonID: id, Detail: "a quarantined replica in its pool belongs to a log again; register again", Err: ErrLeaseExpired}
 	}
-	return newLiveRow(&liveRec, live, time.Now()), nil
+	return newLiveRow(&live.Rec, live.Entry, time.Now()), nil
 }
 
 // isFromEarlierGeneration says whether the daemon registered before etcd was rolled back. Then its
@@ -168,42 +164,40 @@ func (s *Store) isFromEarlierGeneration(live *schema.LiveRecord) bool {
 
 // rewriteLive updates the live record if it has changed enough.
 func (s *Store) rewriteLive(ctx context.Context, r HeartbeatRequest, live *liveRow) error {
-	return etcd.Retry(ctx, fmt.Errorf("heartbeat of %s: %w", r.DaemonID, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "heartbeat of "+r.DaemonID, func(ctx context.Context, tx *txn.Txn) error {
 		next, changed := s.nextLive(r, live)
 		if !changed {
-			return true, nil
+			return nil
 		}
-		done, err := s.writeLive(ctx, r.DaemonID, live, next)
-		if done || err != nil {
-			return done, err
+		err := s.writeLive(ctx, tx, r.DaemonID, live, next)
+		if !errors.Is(err, txn.ErrAgain) {
+			return err
 		}
 		live, err = s.readLive(ctx, r.DaemonID, r.Incarnation)
-		return false, err
+		return cmp.Or(err, txn.ErrAgain)
 	})
 }
 
 // writeLive replaces the live record and, if the addresses have changed, their claims.
-func (s *Store) writeLive(ctx context.Context, id string, old *liveRow, next schema.LiveRecord) (bool, error) {
+func (s *Store) writeLive(ctx context.Context, tx *txn.Txn, id string, old *liveRow, next schema.LiveRecord) error {
 	key := schema.PrefixLive + id
 	next.PackEarly = len(s.view.OlderServers()) == 0 // etcd keeps each version for an hour
-	cmps := []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", old.mod)}
-	ops := []clientv3.Op{put(key, next, clientv3.WithLease(old.lease))}
+	tx.If(txn.HasRevision(key, old.mod))
+	tx.Put(key, next, clientv3.WithLease(old.lease))
 	if fresh := subtractClaims(addressClaims(next.Addresses), addressClaims(old.rec.Addresses)); len(fresh) > 0 {
-		es, _, err := s.read(ctx, keysOf(fresh)...)
+		es, _, err := s.db.Read(ctx, keysOf(fresh)...)
 		if err != nil {
-			return false, err
+			return err
 		}
 		for i, c := range fresh {
 			if err := c.free(es[i], id); err != nil {
-				return false, err
+				return err
 			}
 		}
-		claimIf, claimOps := claimAddresses(es, id, old.lease)
-		cmps, ops = append(cmps, claimIf...), append(ops, claimOps...)
+		claimAddresses(tx, es, id, old.lease)
 	}
-	ops = append(ops, releaseAddresses(old.rec.Addresses, addressClaims(next.Addresses))...)
-	_, ok, err := s.commit(ctx, cmps, ops)
-	return ok, err
+	tx.Do(releaseAddresses(old.rec.Addresses, addressClaims(next.Addresses))...)
+	return tx.Commit(ctx)
 }
 
 // nextLive returns the live record after this heartbeat, and whether it differs enough from the old

@@ -2,7 +2,8 @@ package store
 
 import (
 	"slices"
-	"strings"
+
+	"github.com/gravenio/graven/internal/words"
 )
 
 // A daemon may report up to MaxInventory replicas, each with a description of its damage. An etcd
@@ -28,7 +29,7 @@ func cutDamage(replicas []ReplicaSummary) []ReplicaSummary {
 	replicas = slices.Clone(replicas)
 	for i := range replicas {
 		if text := &replicas[i].Damage; len(*text) > most {
-			*text = strings.ToValidUTF8((*text)[:most-len("…")], "") + "…"
+			*text = words.Abridge(*text, most)
 		}
 	}
 	return replicas

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // A daemon is in maintenance while its key exists. The key has a lease, which ends the maintenance whatever
@@ -39,29 +39,22 @@ func (s *Store) SetMaintenance(ctx context.Context, daemonID string, lasts time.
 	if err := s.view.requireLevel(maintenanceLevel); err != nil && lasts > 0 {
 		return nil, err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
 	var until time.Time
 	if lasts > 0 {
 		until = time.Now().Add(lasts).UTC()
 	}
-	var is daemonEntries
-	err := etcd.Retry(ctx, fmt.Errorf("maintenance of %s: %w", daemonID, ErrConflict), func() (bool, error) {
-		es, _, err := s.read(ctx, schema.PrefixDaemons+daemonID, schema.PrefixLive+daemonID, schema.PrefixSpace+daemonID, schema.PrefixMaintenance+daemonID)
-		if err != nil {
-			return false, err
+	var is *daemonEntries
+	err := s.db.Run(ctx, "maintenance of "+daemonID, func(ctx context.Context, tx *txn.Txn) (err error) {
+		before := txn.Raw(schema.PrefixMaintenance + daemonID)
+		if is, err = s.readDaemon(ctx, daemonID, 0, before); err != nil {
+			return err
 		}
-		rec, err := existing(daemonID, es, 0)
-		if err != nil {
-			return false, err
-		}
-		is = daemonEntries{id: daemonID, rec: rec, mod: es[0].ModRevision, live: es[1], space: es[2]}
-		return s.writeMaintenance(ctx, daemonID, es[0], es[3], until)
+		return s.writeMaintenance(ctx, tx, daemonID, is.daemon.Entry, before.Entry, until)
 	})
 	if err != nil {
 		return nil, err
 	}
-	d, err := s.view.publicDaemon(&is)
+	d, err := s.view.publicDaemon(is)
 	if err == nil {
 		d.MaintenanceUntil = until
 	}
@@ -69,27 +62,27 @@ func (s *Store) SetMaintenance(ctx context.Context, daemonID string, lasts time.
 }
 
 // writeMaintenance replaces the daemon's maintenance; until is zero for none.
-func (s *Store) writeMaintenance(ctx context.Context, daemonID string, daemon, before etcd.Entry, until time.Time) (done bool, err error) {
+func (s *Store) writeMaintenance(ctx context.Context, tx *txn.Txn, daemonID string, daemon, before etcd.Entry, until time.Time) error {
 	if until.IsZero() && !before.Exists() {
-		return true, nil
+		return nil
 	}
 	op, kind, text := clientv3.OpDelete(before.Key), JournalMaintenanceEnded, "an operator has ended the maintenance"
 	if !until.IsZero() {
 		lease, _, err := s.etcd.GrantLease(ctx, time.Until(until)+maintenanceSlack)
 		if err != nil {
-			return false, err
+			return err
 		}
-		op = put(before.Key, schema.MaintenanceRecord{Header: schema.NewHeader(), Until: until}, clientv3.WithLease(lease))
+		op = txn.Put(before.Key, schema.MaintenanceRecord{Header: schema.NewHeader(), Until: until}, clientv3.WithLease(lease))
 		kind, text = JournalMaintenanceBegun, "published gateways move to other agents, and rebuilds wait until "+until.Format(time.RFC3339)
 	}
-	entry, err := s.daemonJournalOp(ctx, kind, daemonID, "%s", text)
-	if err != nil {
-		return false, err
+	tx.Journal(JournalEntry{Kind: kind, DaemonID: daemonID, Detail: text})
+	tx.If(daemon.NotRecreated())
+	tx.Do(op)
+	if err := tx.Commit(ctx); err != nil {
+		return err
 	}
-	if _, done, err = s.commit(ctx, []clientv3.Cmp{daemon.NotRecreated()}, []clientv3.Op{op, entry}); done {
-		s.etcd.RevokeLease(ctx, before.Lease)
-	}
-	return done, err
+	s.etcd.RevokeLease(ctx, before.Lease)
+	return nil
 }
 
 // endMaintenances ends those whose time has passed.
@@ -109,13 +102,13 @@ func (l *leader) endMaintenances(ctx context.Context) {
 }
 
 func (l *leader) endMaintenance(ctx context.Context, daemonID string, mod int64) error {
-	ctx, cancel := l.s.call(ctx)
-	defer cancel()
-	entry, err := l.s.daemonJournalOp(ctx, JournalMaintenanceEnded, daemonID, "the time of the maintenance has passed")
-	if err != nil {
-		return err
-	}
+	tx := l.begin()
+	tx.Journal(JournalEntry{
+		Kind: JournalMaintenanceEnded, DaemonID: daemonID,
+		Detail: "the time of the maintenance has passed",
+	})
 	key := schema.PrefixMaintenance + daemonID
-	_, err = l.commit(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", mod)}, []clientv3.Op{clientv3.OpDelete(key), entry})
-	return err
+	tx.If(txn.HasRevision(key, mod))
+	tx.Delete(key)
+	return tx.Try(ctx)
 }

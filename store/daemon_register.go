@@ -1,16 +1,17 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Register registers a new daemon, or a new incarnation of a known one, and returns what to do with
@@ -31,16 +32,16 @@ func (s *Store) Register(ctx context.Context, r RegisterRequest) (*Registration,
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	lease, ttl, err := s.etcd.GrantLease(ctx, r.LeaseTTL)
 	if err != nil {
 		return nil, err
 	}
 	var reg *Registration
-	err = etcd.Retry(ctx, fmt.Errorf("register %s: %w", r.DaemonID, ErrConflict), func() (done bool, err error) {
-		reg, err = s.tryRegister(ctx, r, lease, ttl)
-		return reg != nil, err
+	err = s.db.Run(ctx, "register "+r.DaemonID, func(ctx context.Context, tx *txn.Txn) (err error) {
+		reg, err = s.tryRegister(ctx, tx, r, lease, ttl)
+		return err
 	})
 	if err != nil {
 		s.noteRefusal(ctx, r.DaemonID, err)
@@ -67,7 +68,7 @@ type registering struct {
 	liveRec                         *schema.LiveRecord
 }
 
-func (s *Store) tryRegister(ctx context.Context, r RegisterRequest, lease clientv3.LeaseID, ttl time.Duration) (*Registration, error) {
+func (s *Store) tryRegister(ctx context.Context, tx *txn.Txn, r RegisterRequest, lease clientv3.LeaseID, ttl time.Duration) (*Registration, error) {
 	g, rev, err := s.readRegistering(ctx, r)
 	if err != nil {
 		return nil, err
@@ -91,38 +92,31 @@ func (s *Store) tryRegister(ctx context.Context, r RegisterRequest, lease client
 		return nil, err
 	}
 	if proved, err := s.detectRollback(ctx, r.DaemonID, r.Mark, ident, rev); proved || err != nil {
-		return nil, err // the next attempt reads again, in the new generation
+		return nil, cmp.Or(err, txn.ErrAgain) // the next attempt reads again, in the new generation
 	}
-	cmps := []clientv3.Cmp{g.daemon.Unchanged(), g.live.Unchanged(), g.pool.Unchanged(), g.gone.Unchanged()}
+	tx.If(g.daemon.Unchanged(), g.live.Unchanged(), g.pool.Unchanged(), g.gone.Unchanged())
 	rec := g.newRecord(name, found.verdicts)
-	journalOp, err := s.recordRegistration(ctx, g, &rec)
-	if err != nil {
-		return nil, err
-	}
-	ops := []clientv3.Op{
-		put(g.daemon.Key, rec),
-		put(g.live.Key, g.newLive(found, ttl, ident.generation), clientv3.WithLease(lease)),
-		put(g.pool.Key, schema.OwnerRecord{Header: schema.NewHeader(), DaemonID: r.DaemonID}),
-		clientv3.OpDelete(schema.PrefixGone + r.DaemonID),
-	}
-	claimIf, claimOps := claimAddresses(g.addresses, r.DaemonID, lease)
-	cmps, ops = append(cmps, claimIf...), slices.Concat(ops, claimOps, journalOp)
+	s.recordRegistration(tx, g, &rec)
+	tx.Put(g.daemon.Key, rec)
+	tx.Put(g.live.Key, g.newLive(found, ttl, ident.generation), clientv3.WithLease(lease))
+	tx.Put(g.pool.Key, schema.OwnerRecord{Header: schema.NewHeader(), DaemonID: r.DaemonID})
+	tx.Delete(schema.PrefixGone + r.DaemonID)
+	claimAddresses(tx, g.addresses, r.DaemonID, lease)
 	if !g.space.Exists() {
-		cmps = append(cmps, g.space.Unchanged())
-		ops = append(ops, put(g.space.Key, schema.SpaceRecord{Header: schema.NewHeader()}))
+		tx.If(g.space.Unchanged())
+		tx.Put(g.space.Key, schema.SpaceRecord{Header: schema.NewHeader()})
 	}
-	rev, ok, err := s.commit(ctx, cmps, ops)
-	if err != nil || !ok {
+	if err := tx.Commit(ctx); err != nil {
 		return nil, err
 	}
 	s.etcd.RevokeLease(ctx, g.live.Lease)
 	return &Registration{
-		LeaseTTL: ttl, RenewEvery: ttl / 3, Replicas: found.verdicts, Missing: found.missing, Revision: rev,
+		LeaseTTL: ttl, RenewEvery: ttl / 3, Replicas: found.verdicts, Missing: found.missing, Revision: tx.Revision(),
 	}, nil
 }
 
 func (s *Store) readRegistering(ctx context.Context, r RegisterRequest) (*registering, int64, error) {
-	es, rev, err := s.read(ctx, append(keysOf(addressClaims(r.Addresses)),
+	es, rev, err := s.db.Read(ctx, append(keysOf(addressClaims(r.Addresses)),
 		schema.PrefixDaemons+r.DaemonID, schema.PrefixLive+r.DaemonID, schema.PrefixSpace+r.DaemonID, schema.PrefixPools+r.PoolID, schema.PrefixGone+r.DaemonID)...)
 	if err != nil {
 		return nil, 0, err
@@ -132,12 +126,12 @@ func (s *Store) readRegistering(ctx context.Context, r RegisterRequest) (*regist
 		req: r, addresses: es[:n], daemon: es[n], live: es[n+1], space: es[n+2], pool: es[n+3], gone: es[n+4],
 	}
 	if g.daemon.Exists() {
-		if g.rec, err = decodeEntry[schema.DaemonRecord](g.daemon); err != nil {
+		if g.rec, err = txn.Decode[schema.DaemonRecord](g.daemon); err != nil {
 			return nil, 0, err
 		}
 	}
 	if g.live.Exists() {
-		rec, err := decodeEntry[schema.LiveRecord](g.live)
+		rec, err := txn.Decode[schema.LiveRecord](g.live)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -202,7 +196,7 @@ func ownerOf(e etcd.Entry) (string, error) {
 	if !e.Exists() {
 		return "", nil
 	}
-	rec, err := decodeEntry[schema.OwnerRecord](e)
+	rec, err := txn.Decode[schema.OwnerRecord](e)
 	return rec.DaemonID, err
 }
 

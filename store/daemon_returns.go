@@ -1,13 +1,12 @@
 package store
 
 import (
-	"context"
+	"fmt"
 	"slices"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // A daemon is flapping if it has returned FlapReturns times within FlapWindow without a clean
@@ -24,10 +23,9 @@ func flapping(returns []time.Time, now time.Time) bool {
 	return len(returns) >= FlapReturns && now.Sub(returns[len(returns)-FlapReturns]) < FlapWindow
 }
 
-// stoppedOp returns the write of a schema.StoppedRecord, which lasts as long as journal entries do.
-func (s *Store) stoppedOp(ctx context.Context, id string, incarnation uint64) (clientv3.Op, error) {
-	lease, err := s.journalLease.ID(ctx)
-	return put(schema.PrefixStopped+id, schema.StoppedRecord{Header: schema.NewHeader(), Incarnation: incarnation}, clientv3.WithLease(lease)), err
+// putStopped adds the write of a schema.StoppedRecord, which lasts as long as journal entries do.
+func (s *Store) putStopped(tx *txn.Txn, id string, incarnation uint64) {
+	tx.PutShared(schema.PrefixStopped+id, schema.StoppedRecord{Header: schema.NewHeader(), Incarnation: incarnation}, s.journalLease)
 }
 
 func (t *tables) wasStopped(id string, rec *schema.DaemonRecord) bool {
@@ -35,31 +33,35 @@ func (t *tables) wasStopped(id string, rec *schema.DaemonRecord) bool {
 	return ok && incarnation == rec.Incarnation
 }
 
-// recordRegistration records a return in the daemon's next record, and returns the writes of the
-// journal entries about a registration. The leader writes the entry for a daemon that returns after
-// its lease has expired.
-func (s *Store) recordRegistration(ctx context.Context, g *registering, next *schema.DaemonRecord) ([]clientv3.Op, error) {
+// recordRegistration records a return in the daemon's next record, and adds the writes of the journal
+// entries about a registration. The leader writes the entry for a daemon that returns after its lease
+// has expired.
+func (s *Store) recordRegistration(tx *txn.Txn, g *registering, next *schema.DaemonRecord) {
 	r := &g.req
 	if !g.daemon.Exists() {
-		journalOp, err := s.daemonJournalOp(ctx, JournalDaemonRegistered, r.DaemonID,
-			"for the first time, with pool %s of %d bytes on %s at %s", r.PoolID, r.Capacity, r.Media, hostPort(r.Addresses))
-		return []clientv3.Op{journalOp}, err
+		tx.Journal(JournalEntry{
+			Kind: JournalDaemonRegistered, DaemonID: r.DaemonID,
+			Detail: fmt.Sprintf("for the first time, with pool %s of %d bytes on %s at %s", r.PoolID, r.Capacity, r.Media, hostPort(r.Addresses)),
+		})
+		return
 	}
 	next.Returns = g.rec.Returns
 	s.view.mu.RLock()
 	stopped := s.view.t.wasStopped(r.DaemonID, &g.rec)
 	s.view.mu.RUnlock()
 	if stopped || g.live.Exists() && r.Incarnation == g.rec.Incarnation {
-		return nil, nil
+		return
 	}
 	next.Returns = append(slices.Clone(g.rec.Returns[max(0, len(g.rec.Returns)-FlapReturns+1):]), next.RegisteredAt)
 	if !g.live.Exists() || flapping(g.rec.Returns, next.RegisteredAt) {
-		return nil, nil
+		return
 	}
 	text := "its agent ended without being stopped, and is back"
 	if flapping(next.Returns, next.RegisteredAt) {
 		text += "; while it is flapping, its next restarts get no entry"
 	}
-	journalOp, err := s.daemonJournalOp(ctx, JournalDaemonRestarted, r.DaemonID, "%s", text)
-	return []clientv3.Op{journalOp}, err
+	tx.Journal(JournalEntry{
+		Kind: JournalDaemonRestarted, DaemonID: r.DaemonID,
+		Detail: text,
+	})
 }

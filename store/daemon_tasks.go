@@ -2,16 +2,13 @@ package store
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -97,8 +94,8 @@ func (s *Store) takeTasks(ctx context.Context, daemonID string, results []TaskRe
 		if !s.view.worksOn(daemonID, r.OperatorID) {
 			continue
 		}
-		err := etcd.Retry(ctx, fmt.Errorf("result of task %s: %w", r.OperatorID, ErrConflict), func() (bool, error) {
-			return s.takeTask(ctx, daemonID, r)
+		err := s.db.Run(ctx, "result of task "+r.OperatorID, func(ctx context.Context, tx *txn.Txn) error {
+			return s.takeTask(ctx, tx, daemonID, r)
 		})
 		if err != nil {
 			return err
@@ -114,36 +111,26 @@ func (v *View) worksOn(daemonID, taskID string) bool {
 	return o != nil && o.rec.RunsOn(daemonID)
 }
 
-func (s *Store) takeTask(ctx context.Context, daemonID string, r TaskResult) (bool, error) {
-	es, _, err := s.read(ctx, schema.PrefixTasks+r.OperatorID)
-	if err != nil || !es[0].Exists() {
-		return err == nil, err
+func (s *Store) takeTask(ctx context.Context, tx *txn.Txn, daemonID string, r TaskResult) error {
+	task, err := txn.Get[schema.TaskRecord](ctx, s.db, schema.PrefixTasks+r.OperatorID)
+	if err != nil || !task.Exists() || !task.Rec.RunsOn(daemonID) {
+		return err
 	}
-	rec, err := decodeEntry[schema.TaskRecord](es[0])
-	if err != nil || !rec.RunsOn(daemonID) {
-		return err == nil, err
-	}
-	op, changed, err := s.applyTaskResult(ctx, es[0].Key, &rec, r)
-	if err != nil || !changed {
-		return err == nil, err
-	}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{es[0].Unchanged()}, []clientv3.Op{op})
-	return ok, err
+	tx.If(task.Unchanged())
+	s.applyTaskResult(tx, task.Key, &task.Rec, r)
+	return tx.Commit(ctx)
 }
 
-// applyTaskResult returns the write that a result causes. A replacement ends when its log's record
+// applyTaskResult adds the write that a result causes. A replacement ends when its log's record
 // changes, so only its error is recorded here.
-func (s *Store) applyTaskResult(ctx context.Context, key string, rec *schema.TaskRecord, r TaskResult) (clientv3.Op, bool, error) {
+func (s *Store) applyTaskResult(tx *txn.Txn, key string, rec *schema.TaskRecord, r TaskResult) {
 	switch {
 	case !rec.IsReplacement() && r.Done:
-		op, err := s.putEnded(ctx, key, rec, planner.Done, "")
-		return op, true, err
+		s.putEnded(tx, key, rec, planner.Done, "")
 	case !rec.IsReplacement():
-		op, err := s.putEnded(ctx, key, rec, planner.Failed, r.Error)
-		return op, true, err
-	case r.Done || rec.Error == clipText(r.Error):
-		return clientv3.Op{}, false, nil
+		s.putEnded(tx, key, rec, planner.Failed, r.Error)
+	case !r.Done && rec.Error != clipText(r.Error):
+		rec.Error = clipText(r.Error)
+		tx.Put(key, *rec)
 	}
-	rec.Error = clipText(r.Error)
-	return put(key, *rec), true, nil
 }

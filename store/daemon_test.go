@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 func TestDownSinceOutlivesTheServer(t *testing.T) {
@@ -21,11 +22,11 @@ func TestDownSinceOutlivesTheServer(t *testing.T) {
 	r := daemon(t, s)
 	expire(t, s, schema.PrefixLive+r.DaemonID)
 	await.Until(t, "down_since is in the record", func() bool {
-		es, _, err := s.read(t.Context(), schema.PrefixDaemons+r.DaemonID)
+		es, _, err := s.db.Read(t.Context(), schema.PrefixDaemons+r.DaemonID)
 		if err != nil {
 			t.Fatal(err)
 		}
-		rec, err := decodeEntry[schema.DaemonRecord](es[0])
+		rec, err := txn.Decode[schema.DaemonRecord](es[0])
 		return err == nil && !rec.DownSince.IsZero()
 	})
 	rev := etcdRevision(t, s)
@@ -67,7 +68,7 @@ func TestMarkDownLosesAgainstARegistration(t *testing.T) {
 	if d, _ := s.View().Daemon(r.DaemonID); d.ModRevision != mark.mod && !d.DownSince.IsZero() {
 		t.Error("a live daemon was marked down")
 	}
-	es, _, err := s.read(t.Context(), schema.PrefixDaemons+r.DaemonID)
+	es, _, err := s.db.Read(t.Context(), schema.PrefixDaemons+r.DaemonID)
 	if err != nil || es[0].ModRevision != mark.mod {
 		t.Errorf("the record of a live daemon was written: %v", err)
 	}

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // auditedVolume is an idle volume whose two daemons audit their copies.
@@ -102,7 +102,7 @@ func TestAudits(t *testing.T) {
 		a := newAuditedVolume(t, s, last)
 		rec, _ := recordIn[schema.VolumeRecord](t, s, schema.PrefixVolumes+a.v.VolumeID)
 		rec.Stores = append(rec.Stores, VolumeStore{StoreID: uuid.NewString(), URL: "file:///mnt/store"})
-		if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixVolumes+a.v.VolumeID, rec)}); err != nil || !ok {
+		if _, err := plant(t.Context(), s, txn.Put(schema.PrefixVolumes+a.v.VolumeID, rec)); err != nil {
 			t.Fatal(err)
 		}
 		expire(t, s, schema.PrefixLive+a.ds[1].DaemonID)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // A disk's last report is a base and the changes since; see schema.DiskChangesRecord.
@@ -57,13 +58,13 @@ func (v *View) decodeReport(name string, base, changes etcd.Entry) (storedReport
 	r := v.t.reports[name]
 	v.mu.RUnlock()
 	if r.base == nil || r.baseMod != base.ModRevision {
-		rec, err := decodeIf[schema.DiskRecord](base)
+		rec, err := txn.DecodeIf[schema.DiskRecord](base)
 		if err != nil {
 			return r, err
 		}
 		r.base, r.baseMod = &rec, base.ModRevision
 	}
-	rec, err := decodeIf[schema.DiskChangesRecord](changes)
+	rec, err := txn.DecodeIf[schema.DiskChangesRecord](changes)
 	r.changes, r.changesMod = &rec, changes.ModRevision
 	return r, err
 }
@@ -83,11 +84,11 @@ func (r *storedReport) write(base, changes etcd.Entry, next *schema.DiskRecord, 
 			c.Written = r.changes.Written + len(changes.Value)
 		}
 		if ok && c.Written < changesPerBase*len(base.Value) && len(c.Added) < len(next.Copies)/2 {
-			return []clientv3.Op{put(changes.Key, c)}
+			return []clientv3.Op{txn.Put(changes.Key, c)}
 		}
 	}
 	if changes.Exists() {
-		return []clientv3.Op{put(base.Key, *next), clientv3.OpDelete(changes.Key)}
+		return []clientv3.Op{txn.Put(base.Key, *next), clientv3.OpDelete(changes.Key)}
 	}
-	return []clientv3.Op{put(base.Key, *next)}
+	return []clientv3.Op{txn.Put(base.Key, *next)}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // crowdedDisks returns a server with an etcd of its own, and the reports of disks with so many copies each.
@@ -85,7 +86,7 @@ func TestReportsStoreOnlyChanges(t *testing.T) {
 
 	// A server of 0.9.0 starts, and then takes a report.
 	old := schema.ServerRecord{Header: schema.NewHeader(), Level: diskChangesLevel - 1}
-	if _, err := e.Client.Do(t.Context(), put(schema.PrefixServers+"1", old)); err != nil {
+	if _, err := e.Client.Do(t.Context(), txn.Put(schema.PrefixServers+"1", old)); err != nil {
 		t.Fatal(err)
 	}
 	await.Until(t, "the older server is seen", func() bool { return !s.view.allReadDiskChanges() })
@@ -101,7 +102,7 @@ func TestReportsStoreOnlyChanges(t *testing.T) {
 	await.Until(t, "the older server has gone", s.view.allReadDiskChanges)
 	grow()
 	d.Copies, d.UsedBytes = base().Copies[:50], 1
-	if _, err := e.Client.Do(t.Context(), put(schema.PrefixDisks+d.DaemonID, d.record(base()))); err != nil {
+	if _, err := e.Client.Do(t.Context(), txn.Put(schema.PrefixDisks+d.DaemonID, d.record(base()))); err != nil {
 		t.Fatal(err)
 	}
 	wantReport(t, s, d)

@@ -5,44 +5,43 @@ import (
 	"fmt"
 	"slices"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
-// deleteDisk returns the change that deletes the records of a daemon's disks. The error is a
-// DaemonError if a volume needs the disk: if the volume has a copy there, or, for a lost daemon, if
-// the volume has no other copy that is complete, intact and available. rev is the revision at which
-// the daemon was read. giveUp is nil unless the daemon is lost.
-func (s *Store) deleteDisk(ctx context.Context, daemonID string, giveUp *GiveUp, rev int64) ([]clientv3.Cmp, []clientv3.Op, error) {
+// deleteDisk deletes the records of a daemon's disks. The error is a DaemonError if a volume needs the
+// disk: if the volume has a copy there, or, for a lost daemon, if the volume has no other copy that is
+// complete, intact and available. rev is the revision at which the daemon was read. giveUp is nil
+// unless the daemon is lost.
+func (s *Store) deleteDisk(ctx context.Context, tx *txn.Txn, daemonID string, giveUp *GiveUp, rev int64) error {
 	if err := s.view.WaitRevision(ctx, rev); err != nil {
-		return nil, nil, err
+		return err
 	}
 	on, lost := s.view.volumesOn(daemonID), giveUp != nil
 	switch {
 	case lost && len(on.last) > 0:
-		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
+		return &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
 			"no other complete copy of %s can be read now; start this daemon again, or one with another copy, or mount the disk on another host and let an agent there have it (`graven store release`); or delete the volumes first", listNames(on.last))}
 	case lost && !giveUp.AcceptLoss && len(on.unaudited) > 0:
-		return nil, nil, errUnaudited
+		return errUnaudited
 	case lost && !giveUp.AcceptLoss && len(on.damaged) > 0:
-		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
+		return &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
 			"the remaining copy of %s has damaged or missing objects, which this disk may have intact; start this daemon again, or let another agent have the disk (`graven store release`); if the disk is permanently lost, add --accept-data-loss", listNames(on.damaged))}
 	case lost && len(on.unknown) > 0:
-		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
+		return &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
 			"its disk may have the only complete copy of %s: since etcd was restored, it is not known which copies are complete. The other agents with copies find out: start them, wait until `graven volume show` lists a complete copy, and repeat this; "+
 				"if a volume's log has lost its quorum permanently, first run `graven volume recover NAME`; or delete the volumes", listNames(on.unknown))}
 	case !lost && len(on.all) > 0:
-		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrDaemonBusy, Detail: fmt.Sprintf(
+		return &DaemonError{DaemonID: daemonID, Err: ErrDaemonBusy, Detail: fmt.Sprintf(
 			"its disk has copies of %s; drain it while it is up, until they are on other disks, or delete it as lost", listNames(on.all))}
 	}
-	return []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixCopies).WithPrefix(), "<", on.seen+1)},
-		[]clientv3.Op{
-			clientv3.OpDelete(schema.PrefixDisks + daemonID), clientv3.OpDelete(schema.PrefixDisks+daemonID+":", clientv3.WithPrefix()),
-			clientv3.OpDelete(schema.PrefixDiskChanges + daemonID),
-			clientv3.OpDelete(schema.PrefixDiskChanges+daemonID+":", clientv3.WithPrefix()),
-			clientv3.OpDelete(schema.UnneededKey(daemonID, ""), clientv3.WithPrefix()),
-		}, nil
+	tx.If(txn.NothingNewer(schema.PrefixCopies, on.seen))
+	tx.Delete(schema.PrefixDisks + daemonID)
+	tx.DeleteBelow(schema.PrefixDisks + daemonID + ":")
+	tx.Delete(schema.PrefixDiskChanges + daemonID)
+	tx.DeleteBelow(schema.PrefixDiskChanges + daemonID + ":")
+	tx.DeleteBelow(schema.UnneededKey(daemonID, ""))
+	return nil
 }
 
 // diskVolumes are the names of volumes with a copy on a disk.

@@ -7,8 +7,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // DrainDisk moves all copies off one store disk of a daemon, or with drain false ends that. It is idempotent.
@@ -22,7 +22,7 @@ func (s *Store) DrainDisk(ctx context.Context, daemonID string, number int, drai
 		if rec.Draining, what = drain, "draining"; !drain {
 			what = "no longer draining"
 		}
-		return []clientv3.Op{put(key, rec)}, what, nil
+		return []clientv3.Op{txn.Put(key, rec)}, what, nil
 	})
 }
 
@@ -51,37 +51,32 @@ func (s *Store) changeDisk(ctx context.Context, daemonID string, number int, cha
 	if err := checkID("daemon_id", daemonID); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
 	title := fmt.Sprintf("store disk %s:%d", daemonID, number)
-	return etcd.Retry(ctx, fmt.Errorf("%s: %w", title, ErrConflict), func() (bool, error) {
-		es, seen, err := s.read(ctx, schema.PrefixDisks+diskName(daemonID, number))
+	return s.db.Run(ctx, title, func(ctx context.Context, tx *txn.Txn) error {
+		disk := txn.At[schema.DiskRecord](schema.PrefixDisks + diskName(daemonID, number))
+		at, err := s.db.Load(ctx, disk)
 		if err != nil {
-			return false, err
+			return err
 		}
-		if !es[0].Exists() || number < 1 {
-			return false, &messageError{ErrNotFound, fmt.Sprintf("there is no %s; `graven df` lists the disks", title)}
+		if !disk.Exists() || number < 1 {
+			return &messageError{ErrNotFound, fmt.Sprintf("there is no %s; `graven df` lists the disks", title)}
 		}
-		rec, err := decodeEntry[schema.DiskRecord](es[0])
-		if err = cmp.Or(err, s.view.WaitRevision(ctx, seen)); err != nil {
-			return false, err
+		if err := s.view.WaitRevision(ctx, at.Revision); err != nil {
+			return err
 		}
 		s.view.mu.RLock()
-		ops, what, err := change(s.view.t, es[0].Key, &rec)
+		ops, what, err := change(s.view.t, disk.Key, &disk.Rec)
 		err = cmp.Or(err, s.view.t.requireSpreadLevel())
 		s.view.mu.RUnlock()
 		if err != nil || ops == nil {
-			return true, err
+			return err
 		}
-		entry, err := s.journalOp(ctx, signed(ctx, JournalEntry{Kind: JournalVolumeCopies, DaemonID: daemonID, Detail: title + " is " + what}))
-		if err != nil {
-			return false, err
-		}
-		cmps := []clientv3.Cmp{es[0].Unchanged()}
+		tx.Journal(JournalEntry{Kind: JournalVolumeCopies, DaemonID: daemonID, Detail: title + " is " + what})
+		tx.If(disk.Unchanged())
 		if ops[0].IsDelete() {
-			cmps = append(cmps, nothingNewer(schema.PrefixCopies, seen))
+			tx.If(txn.NothingNewer(schema.PrefixCopies, at.Revision))
 		}
-		_, ok, err := s.commit(ctx, cmps, append(ops, entry))
-		return ok, err
+		tx.Do(ops...)
+		return tx.Commit(ctx)
 	})
 }

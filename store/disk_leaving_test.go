@@ -1,13 +1,13 @@
 package store
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // fillingDisks is a cluster of its own, whose disks report the copies that are on record.
@@ -161,9 +161,10 @@ func TestPlacementCountsCopiesOnTheirWay(t *testing.T) {
 	if got := changed(t, f.s, volumes[3], requests[3]); got.NoDisk == "" {
 		t.Errorf("a fourth copy: %+v", got.Copies)
 	}
-	cmps, ops := early.add(nil, []clientv3.Op{})
-	if _, ok, err := f.s.commit(t.Context(), cmps, ops); ok || err != nil {
-		t.Errorf("a placement from before the others: %v, %v", ok, err)
+	tx := f.s.db.Begin()
+	early.add(tx)
+	if err := tx.Commit(t.Context()); !errors.Is(err, txn.ErrAgain) {
+		t.Errorf("a placement from before the others: %v", err)
 	}
 }
 
@@ -179,7 +180,7 @@ func TestDeletedVolumeIsAuditedAgain(t *testing.T) {
 	}
 	left, _ := recordIn[schema.RetiredRecord](t, s, schema.PrefixRetired+v.VolumeID)
 	left.DeletedAt = time.UnixMilli(ds[0].Copies[0].Audited + 1).Add(-pruneAfter)
-	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixRetired+v.VolumeID, left)}); err != nil || !ok {
+	if _, err := plant(t.Context(), s, txn.Put(schema.PrefixRetired+v.VolumeID, left)); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(time.Until(left.DeletedAt.Add(pruneAfter))) // 2 ms at most: rounds are wall-clock milliseconds
@@ -187,7 +188,7 @@ func TestDeletedVolumeIsAuditedAgain(t *testing.T) {
 		t.Errorf("afterwards: %+v", tasks.Audit)
 	}
 	left.AllClones, ds[0].Copies[0].Audited = false, 0
-	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixRetired+v.VolumeID, left)}); err != nil || !ok {
+	if _, err := plant(t.Context(), s, txn.Put(schema.PrefixRetired+v.VolumeID, left)); err != nil {
 		t.Fatal(err)
 	}
 	if tasks := report(t, s, ds[0]); len(tasks.Audit) != 1 || tasks.Audit[0].Prune {

@@ -10,10 +10,8 @@ import (
 	"strings"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // ReportDiskRequest is a daemon's report about its disk.
@@ -62,14 +60,12 @@ func (s *Store) ReportDisk(ctx context.Context, r ReportDiskRequest) (*DiskTasks
 		return nil, err
 	}
 	r.Copies = slices.SortedFunc(slices.Values(r.Copies), func(a, b StoredCopy) int { return strings.Compare(a.CopyID, b.CopyID) })
-	ctx, cancel := s.call(ctx)
-	defer cancel()
 	var name string
-	err := etcd.Retry(ctx, fmt.Errorf("disk of %s: %w", r.DaemonID, ErrConflict), func() (done bool, err error) {
+	err := s.db.Run(ctx, "disk of "+r.DaemonID, func(ctx context.Context, tx *txn.Txn) (err error) {
 		if name, err = s.view.nameFor(&r); err != nil {
-			return false, err
+			return err
 		}
-		return s.tryReportDisk(ctx, name, &r)
+		return s.tryReportDisk(ctx, tx, name, &r)
 	})
 	if err != nil {
 		return nil, err
@@ -77,29 +73,31 @@ func (s *Store) ReportDisk(ctx context.Context, r ReportDiskRequest) (*DiskTasks
 	return s.view.diskTasks(name, s.opts), nil
 }
 
-func (s *Store) tryReportDisk(ctx context.Context, name string, r *ReportDiskRequest) (bool, error) {
+func (s *Store) tryReportDisk(ctx context.Context, tx *txn.Txn, name string, r *ReportDiskRequest) error {
 	live, err := s.readLive(ctx, r.DaemonID, r.Incarnation)
 	if err != nil {
-		return false, err
+		return err
 	}
 	if other := s.view.otherHolder(r.DiskID, r.DaemonID); other != "" {
-		return false, &DaemonError{DaemonID: r.DaemonID, Err: ErrConflict, Detail: fmt.Sprintf("daemon %s, which is up, has the disk %s, too: give each daemon a folder of its own", other, r.DiskID)}
+		return &DaemonError{DaemonID: r.DaemonID, Err: ErrConflict, Detail: fmt.Sprintf("daemon %s, which is up, has the disk %s, too: give each daemon a folder of its own", other, r.DiskID)}
 	}
-	es, seen, err := s.read(ctx, schema.PrefixDisks+name, schema.PrefixDiskChanges+name)
+	disk := txn.Raw(schema.PrefixDisks + name)
+	changes := txn.Raw(schema.PrefixDiskChanges + name)
+	at, err := s.db.Load(ctx, disk, changes)
 	if err != nil {
-		return false, err
+		return err
 	}
-	stored, err := s.view.decodeReport(name, es[0], es[1])
+	stored, err := s.view.decodeReport(name, disk.Entry, changes.Entry)
 	if err != nil {
-		return false, err
+		return err
 	}
 	before, last := stored.last()
 	if before.DiskID != r.DiskID { // the view may have lacked another disk of the daemon
-		if err := s.view.WaitRevision(ctx, seen); err != nil {
-			return false, err
+		if err := s.view.WaitRevision(ctx, at.Revision); err != nil {
+			return err
 		}
 		if now, err := s.view.nameFor(r); now != name {
-			return false, err
+			return cmp.Or(err, txn.ErrAgain)
 		}
 	}
 	gone, unsure := s.view.removedCopies(r, last)
@@ -109,17 +107,17 @@ func (s *Store) tryReportDisk(ctx context.Context, name string, r *ReportDiskReq
 	}
 	next.Leaving = s.view.copiesToEvict(r, before.Leaving)
 	whole := !s.view.allReadDiskChanges()
-	due := unsure || len(gone) > 0 || whole && es[1].Exists() || s.view.predatesRestore(last)
+	due := unsure || len(gone) > 0 || whole && changes.Exists() || s.view.predatesRestore(last)
 	if next.SameReport(before) && !due {
-		return true, nil
+		return nil
 	}
-	ops := stored.write(es[0], es[1], &next, whole)
+	tx.Do(stored.write(disk.Entry, changes.Entry, &next, whole)...)
 	for _, id := range gone {
-		ops = append(ops, clientv3.OpDelete(schema.UnneededKey(r.DaemonID, id)))
+		tx.Delete(schema.UnneededKey(r.DaemonID, id))
 	}
-	isLive := clientv3.Compare(clientv3.ModRevision(schema.PrefixLive+r.DaemonID), "=", live.mod)
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{isLive, es[0].Unchanged()}, ops)
-	return ok, err
+	isLive := txn.HasRevision(schema.PrefixLive+r.DaemonID, live.mod)
+	tx.If(isLive, disk.Unchanged())
+	return tx.Commit(ctx)
 }
 
 func (r *ReportDiskRequest) record(before *schema.DiskRecord) schema.DiskRecord {

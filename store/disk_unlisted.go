@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // unlisted returns the copies on a daemon's disk that no volume lists and that are not marked for
@@ -38,38 +38,34 @@ func (s *Store) RemoveCopy(ctx context.Context, daemonID, copyID string) error {
 	if err := checkUUID("copy_id", copyID); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("remove copy %s: %w", copyID, ErrConflict), func() (bool, error) { return s.tryRemoveCopy(ctx, daemonID, copyID) })
+	return s.db.Run(ctx, "remove copy "+copyID, func(ctx context.Context, tx *txn.Txn) error { return s.tryRemoveCopy(ctx, tx, daemonID, copyID) })
 }
 
-func (s *Store) tryRemoveCopy(ctx context.Context, daemonID, copyID string) (bool, error) {
+func (s *Store) tryRemoveCopy(ctx context.Context, tx *txn.Txn, daemonID, copyID string) error {
 	c, diskID := s.view.storedCopy(daemonID, copyID)
 	if c == nil {
-		return false, fmt.Errorf("daemon %s has no copy %s on its disk: %w", daemonID, copyID, ErrNotFound)
+		return fmt.Errorf("daemon %s has no copy %s on its disk: %w", daemonID, copyID, ErrNotFound)
 	}
-	es, rev, err := s.read(ctx, schema.PrefixDaemons+daemonID, schema.PrefixCopies+c.VolumeID)
+	daemon := txn.Raw(schema.PrefixDaemons + daemonID)
+	stored := txn.Raw(schema.PrefixCopies + c.VolumeID)
+	at, err := s.db.Load(ctx, daemon, stored)
 	if err != nil {
-		return false, err
+		return err
 	}
-	if err := s.view.WaitRevision(ctx, rev); err != nil {
-		return false, err
+	if err := s.view.WaitRevision(ctx, at.Revision); err != nil {
+		return err
 	}
 	if removing, err := s.view.mayRemove(daemonID, c); removing || err != nil {
-		return removing, err
+		return err
 	}
-	cmps, ops, err := s.discard(ctx, c.VolumeID, []schema.CopyRecord{{CopyID: copyID, DaemonID: daemonID, DiskID: diskID}})
-	if err != nil {
-		return false, err
+	if err := s.discard(ctx, tx, c.VolumeID, []schema.CopyRecord{{CopyID: copyID, DaemonID: daemonID, DiskID: diskID}}); err != nil {
+		return err
 	}
-	journalOp, err := s.journalOp(ctx, signed(ctx, JournalEntry{
+	tx.Journal(JournalEntry{
 		Kind: JournalVolumeCopies, DaemonID: daemonID, Detail: fmt.Sprintf("removed: %s on %s, which no volume lists; it was one of volume %s", copyID, daemonID, c.VolumeID),
-	}))
-	if err != nil {
-		return false, err
-	}
-	_, ok, err := s.commit(ctx, append(cmps, es[0].Unchanged(), es[1].Unchanged()), append(ops, journalOp))
-	return ok, err
+	})
+	tx.If(daemon.Unchanged(), stored.Unchanged())
+	return tx.Commit(ctx)
 }
 
 func (v *View) storedCopy(daemonID, copyID string) (c *StoredCopy, diskID string) {

@@ -33,7 +33,8 @@
 //
 // Package store/internal/etcd talks to etcd: it dials, fails over between members, retries and
 // renews leases. Package store/internal/schema defines the keys and the records, and lists them.
-// Neither package imports the other. This package has the transactions and the view. The
+// Neither package imports the other. Package store/internal/txn is the transaction type.
+// This package has the transactions and the view. The
 // transactions stay in one package because they span daemons, logs and volumes: CreateVolume
 // reserves space on daemons, creates a log and places copies, all in one transaction.
 //
@@ -46,7 +47,6 @@
 //
 //	store.go, options.go     Store, its goroutines and its options
 //	etcd.go, health.go       dialing and embedding etcd; etcd's alarms
-//	txn.go                   the read and the commit on which every transaction is built
 //	idempotency.go           stored responses to repeated requests
 //	model*.go, errors.go     what callers pass and receive
 //	check.go                 validation of IDs and names
@@ -76,7 +76,7 @@
 //	quota*.go                quotas, and how transactions keep within them
 //
 // To see how a transaction is written, read RenameVolume in volume_rename.go: it reads, decides,
-// and commits with comparisons, inside a retry loop.
+// and commits with comparisons, inside txn.DB.Run.
 //
 // # Guards
 //

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // plan is what happens at the edges of one call's transactions. It travels in
@@ -282,7 +283,7 @@ func lagging(t *testing.T, o Options) (*Store, *gate) {
 // byHand writes a key past all guards, as a program of another version or
 // a person might.
 func byHand(ctx context.Context, key string, rec any) error {
-	return handed(shared.store.client.Do(ctx, put(key, rec)))
+	return handed(shared.store.client.Do(ctx, txn.Put(key, rec)))
 }
 
 // gone removes a key past all guards.
@@ -301,7 +302,7 @@ func recordOf[T schema.Record](t *testing.T, key string) (*T, etcd.Entry) {
 // recordIn is recordOf for a store on another etcd than the shared one.
 func recordIn[T schema.Record](t *testing.T, s *Store, key string) (*T, etcd.Entry) {
 	t.Helper()
-	es, _, err := s.read(context.WithoutCancel(t.Context()), key)
+	es, _, err := s.db.Read(context.WithoutCancel(t.Context()), key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -347,4 +348,12 @@ func equal[T comparable](what string, got, want T) error {
 		return nil
 	}
 	return fmt.Errorf("%s: %v, want %v", what, got, want)
+}
+
+// plant writes records past the rules of the store, and returns the revision.
+func plant(ctx context.Context, s *Store, ops ...clientv3.Op) (int64, error) {
+	tx := s.db.Begin()
+	tx.Do(ops...)
+	err := tx.Commit(ctx)
+	return tx.Revision(), err
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Kinds of errors; test with errors.Is. The typed errors below unwrap to one of them.
@@ -21,7 +22,7 @@ var (
 	ErrNotFound = errors.New("store: not found")
 	// ErrConflict: a concurrent change; read or place again and retry. An UnfitError names the
 	// daemon.
-	ErrConflict = errors.New("store: conflict")
+	ErrConflict = txn.ErrConflict
 	// ErrPrecondition: the caller's revision (If-Match) is not the current one.
 	ErrPrecondition = errors.New("store: revision does not match")
 	// ErrNameTaken: another log, or another volume, has this name.

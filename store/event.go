@@ -113,7 +113,7 @@ func (s *Store) Events(ctx context.Context, after int64) (*Subscription, error) 
 
 // checkHistory returns an error if etcd no longer has the changes after the revision.
 func (s *Store) checkHistory(ctx context.Context, after int64) error {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	_, err := s.etcd.Get(ctx, schema.KeyCluster, clientv3.WithRev(after), clientv3.WithKeysOnly())
 	return etcd.WrapError(ctx, fmt.Sprintf("events after revision %d", after), err)

@@ -146,7 +146,7 @@ func (s *Store) sendWithEffects(ctx context.Context, ev *Event, c chan<- Event) 
 
 // reach waits until the view shows the revision.
 func (s *Store) reach(ctx context.Context, rev int64) error {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	return s.view.WaitRevision(ctx, rev)
 }

@@ -12,8 +12,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // stream sends events to a subscriber until the stream ends. It reads the watch concurrently, to
@@ -66,7 +68,7 @@ func (s *Store) pump(ctx context.Context, after int64, c chan<- Event, ended <-c
 			timeout = stallAfter
 		case !errors.Is(err, rpctypes.ErrNoLeader):
 			return err
-		case etcd.Sleep(ctx, etcd.FailoverPause(watch)) != nil:
+		case wait.Sleep(ctx, etcd.FailoverPause(watch)) != nil:
 			return context.Cause(ctx)
 		}
 		s.log.Info("an event stream's watch of etcd has stopped and is restarted", "revision", after+1, "error", err)
@@ -88,7 +90,7 @@ func (s *Store) pumpWatch(ctx context.Context, timeout time.Duration, after *int
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-ended:
-			return fmt.Errorf("events: %w: %w", ErrCompacted, errRolledBack)
+			return fmt.Errorf("events: %w: %w", ErrCompacted, txn.ErrRolledBack)
 		case <-check.C:
 			was := behind
 			if behind = s.view.lastChange() > *after; was && behind {

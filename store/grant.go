@@ -6,12 +6,12 @@ import (
 	"math/rand/v2"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/internal/revocation"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // GrantRules are the rules by which a daemon checks grants; see package grant.
@@ -32,11 +32,12 @@ type periodRow struct {
 
 // rules returns the rules for a daemon that registers, read from etcd.
 func (s *Store) rules(ctx context.Context) (GrantRules, error) {
-	es, _, err := s.read(ctx, schema.KeyGrantKeys, schema.KeyPeriod)
-	if err != nil {
+	ring := txn.Raw(schema.KeyGrantKeys)
+	period := txn.Raw(schema.KeyPeriod)
+	if _, err := s.db.Load(ctx, ring, period); err != nil {
 		return GrantRules{}, err
 	}
-	g, err := grantsOf(es[0], es[1])
+	g, err := grantsOf(ring.Entry, period.Entry)
 	if err != nil {
 		return GrantRules{}, err
 	}
@@ -58,7 +59,7 @@ func grantsOf(ring, period etcd.Entry) (*granting, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := decodeEntry[schema.PeriodRecord](period)
+	p, err := txn.Decode[schema.PeriodRecord](period)
 	return &granting{&r, p.Period}, err
 }
 
@@ -153,16 +154,17 @@ func (s *Store) GrantRead(ctx context.Context, log, key string) (*ReadGrant, err
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	l, err := s.readLog(ctx, log, schema.KeyGrantKeys, schema.KeyPeriod)
+	ring, period := txn.Raw(schema.KeyGrantKeys), txn.Raw(schema.KeyPeriod)
+	l, err := s.readLog(ctx, log, ring, period)
 	if err != nil {
 		return nil, err
 	}
 	if err := l.mayOwn(ctx); err != nil {
 		return nil, err
 	}
-	g, err := grantsOf(l.extra[0], l.extra[1])
+	g, err := grantsOf(ring.Entry, period.Entry)
 	if err != nil {
 		return nil, err
 	}
@@ -184,11 +186,11 @@ func checkClientKey(key string) error {
 // server's monotonic clock. All servers do so, and a transaction lets one succeed.
 func (s *Store) advancePeriods(ctx context.Context) error {
 	for {
-		wait, err := s.advancePeriod(ctx)
+		pause, err := s.advancePeriod(ctx)
 		if err != nil && ctx.Err() == nil {
 			s.log.Debug("could not start the next period of grants; retrying", "error", err)
 		}
-		if err := etcd.Sleep(ctx, wait); err != nil {
+		if err := wait.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}
@@ -205,12 +207,10 @@ func (s *Store) advancePeriod(ctx context.Context) (time.Duration, error) {
 	if left := length - time.Since(p.at); left > 0 {
 		return left + rand.N(again), nil
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	_, _, err := s.commit(ctx,
-		[]clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.KeyPeriod), "=", p.mod)},
-		[]clientv3.Op{put(schema.KeyPeriod, schema.PeriodRecord{Header: schema.NewHeader(), Period: p.n + 1})})
-	return again, err
+	tx := s.db.Begin()
+	tx.If(txn.HasRevision(schema.KeyPeriod, p.mod))
+	tx.Put(schema.KeyPeriod, schema.PeriodRecord{Header: schema.NewHeader(), Period: p.n + 1})
+	return again, tx.Try(ctx)
 }
 
 func (v *View) period() (periodRow, bool) {

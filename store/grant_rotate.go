@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Key is the public half of a grant key.
@@ -34,7 +35,7 @@ type KeyRing struct {
 //
 // Errors: ErrUnavailable.
 func (s *Store) KeyRing(ctx context.Context) (*KeyRing, error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	r, err := s.readRing(ctx)
 	if err != nil {
@@ -51,15 +52,16 @@ type ringEntry struct {
 }
 
 func (s *Store) readRing(ctx context.Context) (*ringEntry, error) {
-	es, rev, err := s.read(ctx, schema.KeyGrantKeys)
+	row := txn.Raw(schema.KeyGrantKeys)
+	at, err := s.db.Load(ctx, row)
 	if err != nil {
 		return nil, err
 	}
-	if !es[0].Exists() {
+	if !row.Exists() {
 		return nil, fmt.Errorf("%w: the grant keys have not been read yet", ErrUnavailable)
 	}
-	ring, err := schema.DecodeKeyRing(es[0].Key, es[0].Value)
-	return &ringEntry{ring, es[0], rev}, err
+	ring, err := schema.DecodeKeyRing(row.Key, row.Value)
+	return &ringEntry{ring, row.Entry, at.Revision}, err
 }
 
 func (s *Store) describe(ctx context.Context, r *ringEntry) (*KeyRing, error) {
@@ -104,7 +106,7 @@ func (v *View) withoutKeys(keysVersion uint64) ([]string, int64) {
 // Errors: ErrKeyInUse (there are MaxKeys keys and none is retired), ErrConflict (retry),
 // ErrUnavailable.
 func (s *Store) RotateKeys(ctx context.Context) (*KeyRing, error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	if err := s.changeRing(ctx, func(r *schema.KeyRingRecord, generation uint64) (bool, error) {
 		if r.Newest(KeyPublished) != nil {
@@ -129,7 +131,7 @@ func (s *Store) RotateKeys(ctx context.Context) (*KeyRing, error) {
 // Errors: ErrNotFound, ErrKeyInUse as a KeyError (it signs or will sign), ErrConflict (retry),
 // ErrUnavailable.
 func (s *Store) RetireKey(ctx context.Context, id string) (*KeyRing, error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	if err := s.changeRing(ctx, func(r *schema.KeyRingRecord, generation uint64) (bool, error) { return retireKey(r, id, generation) }); err != nil {
 		return nil, err
@@ -143,25 +145,23 @@ func (s *Store) RetireKey(ctx context.Context, id string) (*KeyRing, error) {
 
 // changeRing applies a change to the key ring, if the cluster generation is still the same.
 func (s *Store) changeRing(ctx context.Context, change func(r *schema.KeyRingRecord, generation uint64) (bool, error)) error {
-	return etcd.Retry(ctx, fmt.Errorf("change the grant keys: %w", ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "change the grant keys", func(ctx context.Context, tx *txn.Txn) error {
 		r, err := s.readRing(ctx)
 		if err != nil {
-			return false, err
+			return err
 		}
 		ident, err := s.requireIdentity() // as of that read
 		if err != nil {
-			return false, err
+			return err
 		}
 		next := r.Clone()
 		if changed, err := change(&next, ident.generation); err != nil || !changed {
-			return err == nil, err
+			return err
 		}
-		journalOp, err := s.keyRingJournalOp(ctx, &r.KeyRingRecord, &next)
-		if err != nil {
-			return false, err
-		}
-		_, ok, err := s.commit(ctx, []clientv3.Cmp{r.entry.Unchanged()}, []clientv3.Op{put(schema.KeyGrantKeys, next), journalOp})
-		return ok, err
+		journalKeyRing(tx, &r.KeyRingRecord, &next)
+		tx.If(r.entry.Unchanged())
+		tx.Put(schema.KeyGrantKeys, next)
+		return tx.Commit(ctx)
 	})
 }
 
@@ -169,37 +169,36 @@ func (s *Store) changeRing(ctx context.Context, change func(r *schema.KeyRingRec
 // it. The transaction compares the key ring, and that no daemon has registered or changed since the
 // view's revision. A daemon that registers later gets the key then.
 func (s *Store) promoteKey(ctx context.Context) error {
-	return etcd.Retry(ctx, fmt.Errorf("promote the published key: %w", ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "promote the published key", func(ctx context.Context, tx *txn.Txn) error {
 		r, err := s.readRing(ctx)
 		if err != nil {
-			return false, err
+			return err
 		}
 		p := r.Newest(KeyPublished)
 		if p == nil {
-			return true, nil
+			return nil
 		}
 		if err := s.view.WaitRevision(ctx, r.rev); err != nil {
-			return false, err
+			return err
 		}
 		waiting, seen := s.view.withoutKeys(p.Since)
 		if len(waiting) > 0 {
-			return true, nil
+			return nil
 		}
 		ident, err := s.requireIdentity()
 		if err != nil {
-			return false, err
+			return err
 		}
 		next := r.Clone()
 		promotePublishedKey(&next, ident.generation)
-		journalOp, err := s.keyRingJournalOp(ctx, &r.KeyRingRecord, &next)
-		if err != nil {
-			return false, err
+		journalKeyRing(tx, &r.KeyRingRecord, &next)
+		tx.If(r.promotion(seen)...)
+		tx.Put(schema.KeyGrantKeys, next)
+		if err := tx.Commit(ctx); err != nil {
+			return err
 		}
-		_, ok, err := s.commit(ctx, r.promotion(seen), []clientv3.Op{put(schema.KeyGrantKeys, next), journalOp})
-		if ok {
-			s.log.Info("grants are signed with a new key", "key", p.ID, "keys_version", next.KeysVersion)
-		}
-		return ok, err
+		s.log.Info("grants are signed with a new key", "key", p.ID, "keys_version", next.KeysVersion)
+		return nil
 	})
 }
 
@@ -208,7 +207,7 @@ func (s *Store) promoteKey(ctx context.Context) error {
 func (r *ringEntry) promotion(seen int64) []clientv3.Cmp {
 	return []clientv3.Cmp{
 		r.entry.Unchanged(),
-		clientv3.Compare(clientv3.ModRevision(schema.PrefixLive), "<", seen+1).WithPrefix(),
+		txn.NothingNewer(schema.PrefixLive, seen),
 	}
 }
 

@@ -222,7 +222,7 @@ func TestTheOnlyKeyIsCarriedOver(t *testing.T) {
 	if r, err = s.RotateKeys(t.Context()); err != nil || !slices.Equal(states(r), []KeyState{KeyVerifying, KeySigning}) {
 		t.Fatalf("without a daemon to wait for: %+v, %v", r, err)
 	}
-	es, _, err := s.read(t.Context(), schema.KeyGrantKeys)
+	es, _, err := s.db.Read(t.Context(), schema.KeyGrantKeys)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 //
 // Errors: ErrUnavailable.
 func (s *Store) ManagersReport(ctx context.Context) (value []byte, revision int64, _ error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	got, err := s.client.Get(ctx, hostreport.Key)
 	if err != nil {

@@ -7,10 +7,9 @@ import (
 	"encoding/json"
 	"fmt"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // requestHash distinguishes a repeated request from a different request, or a different caller,
@@ -30,7 +29,7 @@ func replay[T any](e etcd.Entry, hash string) (*T, error) {
 	if !e.Exists() {
 		return nil, nil
 	}
-	rec, err := decodeEntry[schema.IdempotencyRecord](e)
+	rec, err := txn.Decode[schema.IdempotencyRecord](e)
 	if err != nil {
 		return nil, err
 	}
@@ -48,44 +47,47 @@ func replay[T any](e etcd.Entry, hash string) (*T, error) {
 // of a key takes the shared place, where servers of 0.9.0 look for a repetition, too. Each other caller
 // takes a place of its own.
 type idempotency struct {
-	mine, other etcd.Entry // the caller's response is, or will be, in mine
+	caller      string
+	shared, own *txn.Row[schema.IdempotencyRecord] // nil for a request without a key
 }
 
-// idempotencyPlaces returns the etcd keys whose entries recall takes.
-func idempotencyPlaces(ctx context.Context, key string) []string {
-	return []string{schema.PrefixIdem + key, schema.PrefixIdem + key + "/of/" + callerName(ctx)}
-}
-
-// recall chooses the caller's place. It returns the zero value for a request without a key.
-func recall(ctx context.Context, places []etcd.Entry) idempotency {
-	shared, own := places[0], places[1]
-	if shared.Key == schema.PrefixIdem {
+// idempotencyOf returns the places of a key. They have yet to be read.
+func idempotencyOf(ctx context.Context, key string) idempotency {
+	if key == "" {
 		return idempotency{}
 	}
-	rec, _ := decodeIf[schema.IdempotencyRecord](shared) // replay reports a damaged record
-	if own.Exists() || rec.Caller != "" && rec.Caller != callerName(ctx) {
-		return idempotency{own, shared}
-	}
-	return idempotency{shared, own}
+	at, name := txn.At[schema.IdempotencyRecord], callerName(ctx)
+	return idempotency{name, at(schema.PrefixIdem + key), at(schema.PrefixIdem + key + "/of/" + name)}
 }
 
-// remember returns the comparisons and the write that store a response under an idempotency key;
-// nothing without a key.
-func (s *Store) remember(
-	ctx context.Context, at idempotency, hash string, answer any,
-) ([]clientv3.Cmp, []clientv3.Op, error) {
-	if at.mine.Key == "" {
-		return nil, nil, nil
+// places returns the slots for a read of the key, and more slots.
+func (i idempotency) places(more ...txn.Slot) []txn.Slot {
+	if i.shared == nil {
+		return more
 	}
-	lease, err := s.idemLease.ID(ctx)
-	if err != nil {
-		return nil, nil, err
+	return append(more, i.shared, i.own)
+}
+
+// mine returns the place that has, or will have, the caller's response.
+func (i idempotency) mine() etcd.Entry {
+	switch {
+	case i.shared == nil:
+		return etcd.Entry{}
+	case i.own.Exists(), i.shared.Rec.Caller != "" && i.shared.Rec.Caller != i.caller:
+		return i.own.Entry
 	}
-	rec := schema.IdempotencyRecord{
-		Header: schema.NewHeader(), Hash: hash, Answer: json.RawMessage(schema.Encode(answer)), Caller: callerName(ctx),
+	return i.shared.Entry
+}
+
+// remember stores a response under an idempotency key, if the request has one.
+func (s *Store) remember(tx *txn.Txn, at idempotency, hash string, answer any) {
+	if at.shared == nil {
+		return
 	}
-	return []clientv3.Cmp{at.mine.Unchanged(), at.other.Unchanged()},
-		[]clientv3.Op{put(at.mine.Key, rec, clientv3.WithLease(lease))}, nil
+	tx.If(at.shared.Unchanged(), at.own.Unchanged())
+	tx.PutShared(at.mine().Key, schema.IdempotencyRecord{
+		Header: schema.NewHeader(), Hash: hash, Answer: json.RawMessage(schema.Encode(answer)), Caller: at.caller,
+	}, s.idemLease)
 }
 
 // NoteOnce stores a note under the caller's idempotency key, unless the key has a note, and returns the key's
@@ -96,39 +98,33 @@ func (s *Store) NoteOnce(ctx context.Context, key, hash, note string) (string, e
 	if err := checkIdempotencyKey(key); err != nil {
 		return "", err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
 	hash = requestHash(ctx, "note", hash)
-	err := etcd.Retry(ctx, fmt.Errorf("idempotency key %s: %w", key, ErrConflict), func() (bool, error) {
-		es, _, err := s.read(ctx, idempotencyPlaces(ctx, key)...)
-		if err != nil {
-			return false, err
+	err := s.db.Run(ctx, "idempotency key "+key, func(ctx context.Context, tx *txn.Txn) error {
+		at := idempotencyOf(ctx, key)
+		if _, err := s.db.Load(ctx, at.places()...); err != nil {
+			return err
 		}
-		at := recall(ctx, es)
-		if first, err := replay[string](at.mine, hash); first != nil {
+		if first, err := replay[string](at.mine(), hash); first != nil {
 			note = *first
-			return true, nil
+			return nil
 		} else if err != nil || note == "" {
-			return true, err
+			return err
 		}
-		cmps, ops, err := s.remember(ctx, at, hash, note)
-		if err != nil {
-			return false, err
-		}
-		_, ok, err := s.commit(ctx, cmps, ops)
-		return ok, err
+		s.remember(tx, at, hash, note)
+		return tx.Commit(ctx)
 	})
 	return note, err
 }
 
-// unlessOvertaken returns a refusal, or nil if a repetition of the request has stored its response meanwhile.
+// unlessOvertaken returns a refusal, or txn.ErrAgain if a repetition of the request has stored its response meanwhile.
 // That repetition may be what has caused the refusal.
 func (s *Store) unlessOvertaken(ctx context.Context, at idempotency, refusal error) error {
-	if at.mine.Key == "" {
+	if at.mine().Key == "" {
 		return refusal
 	}
-	if es, _, err := s.read(ctx, at.mine.Key); err == nil && es[0].ModRevision != at.mine.ModRevision {
-		return nil
+	now := txn.Raw(at.mine().Key)
+	if _, err := s.db.Load(ctx, now); err == nil && now.ModRevision != at.mine().ModRevision {
+		return txn.ErrAgain
 	}
 	return refusal
 }
@@ -142,13 +138,13 @@ func (s *Store) CreatedLog(ctx context.Context, key, hash string) (*Log, error) 
 	if err := checkIdempotencyKey(key); err != nil || key == "" {
 		return nil, err
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	es, _, err := s.read(ctx, idempotencyPlaces(ctx, key)...)
-	if err != nil {
+	at := idempotencyOf(ctx, key)
+	if _, err := s.db.Load(ctx, at.places()...); err != nil {
 		return nil, err
 	}
-	l, err := replayLog(recall(ctx, es).mine, CreateLogRequest{RequestHash: hash}.hash(ctx))
+	l, err := replayLog(at.mine(), CreateLogRequest{RequestHash: hash}.hash(ctx))
 	return s.unlessDeleted(ctx, l, err)
 }
 

@@ -55,7 +55,9 @@ func (s *Store) announceAgent(ctx context.Context, r *ClaimJobRequest) (ready bo
 	if known.lease == lease && slices.Equal(next.Kinds, known.rec.Kinds) && slices.Equal(next.Stores, known.rec.Stores) {
 		return ready, nil
 	}
-	_, _, err = s.commit(ctx, nil, []clientv3.Op{put(schema.PrefixJobAgents+r.DaemonID, next, clientv3.WithLease(lease))})
+	tx := s.db.Begin()
+	tx.Put(schema.PrefixJobAgents+r.DaemonID, next, clientv3.WithLease(lease))
+	err = tx.Commit(ctx)
 	if errors.Is(err, etcd.ErrLeaseLost) {
 		return false, nil
 	}

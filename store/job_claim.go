@@ -9,6 +9,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -68,10 +69,10 @@ func (r *ClaimJobRequest) role() string {
 }
 
 // ClaimJob makes the caller the owner of a job. It looks at least once, and waits for a job until
-// wait is closed or ctx ends; then it returns nil.
+// until is closed or ctx ends; then it returns nil.
 //
 // Errors: ErrInvalid; ErrNotFound, for JobID; ErrForeignLog; ErrForeignDaemon; ErrUnavailable.
-func (s *Store) ClaimJob(ctx context.Context, r ClaimJobRequest, wait <-chan struct{}) (*JobClaim, error) {
+func (s *Store) ClaimJob(ctx context.Context, r ClaimJobRequest, until <-chan struct{}) (*JobClaim, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
@@ -92,7 +93,7 @@ func (s *Store) ClaimJob(ctx context.Context, r ClaimJobRequest, wait <-chan str
 		var poll <-chan time.Time
 		if !idle {
 			poll = time.After(claimPoll)
-			if err := etcd.Sleep(ctx, min(maxClaimPause, 20*time.Since(begun))); err != nil {
+			if err := wait.Sleep(ctx, min(maxClaimPause, 20*time.Since(begun))); err != nil {
 				return nil, err
 			}
 		}
@@ -101,7 +102,7 @@ func (s *Store) ClaimJob(ctx context.Context, r ClaimJobRequest, wait <-chan str
 		case <-poll:
 		case <-ctx.Done():
 			return nil, nil //nolint:nilnil // there is no job
-		case <-wait:
+		case <-until:
 			return nil, nil //nolint:nilnil // there is no job
 		}
 	}
@@ -109,7 +110,7 @@ func (s *Store) ClaimJob(ctx context.Context, r ClaimJobRequest, wait <-chan str
 
 // admitClaimant checks the caller's rights. It returns the subject whose changes may bring a job.
 func (s *Store) admitClaimant(ctx context.Context, r *ClaimJobRequest) (string, error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	switch {
 	case r.DaemonID != "":
@@ -122,7 +123,7 @@ func (s *Store) admitClaimant(ctx context.Context, r *ClaimJobRequest) (string, 
 	if err != nil {
 		return "", err
 	}
-	if err := s.view.WaitRevision(ctx, j.asOf.revision); err != nil {
+	if err := s.view.WaitRevision(ctx, j.asOf.Revision); err != nil {
 		return "", err
 	}
 	return j.rec.Volumes[0].VolumeID, s.view.mayControl(ctx, j.id, &j.rec)
@@ -131,7 +132,7 @@ func (s *Store) admitClaimant(ctx context.Context, r *ClaimJobRequest) (string, 
 // claimAny tries the jobs that the view offers to the caller.
 func (s *Store) claimAny(ctx context.Context, r *ClaimJobRequest) (*JobClaim, error) {
 	// A claim that etcd grants after the caller has left must be in the view when the caller asks again.
-	ctx, cancel := s.call(context.WithoutCancel(ctx))
+	ctx, cancel := s.db.Deadline(context.WithoutCancel(ctx))
 	defer cancel()
 	defer s.jobTurns.take(ctx, r.ClaimID)()
 	if r.DaemonID != "" {
@@ -182,10 +183,11 @@ func (s *Store) tryClaim(ctx context.Context, id string, r *ClaimJobRequest) (*J
 	next.Claimed, next.Owner, next.WaitsFor, next.Progress = true, r.Owner, "", nil
 	next.OwnerRole, next.OwnerHost, next.OwnerPID = r.role(), r.Host, r.PID
 	claim := schema.JobOwnerRecord{Header: schema.NewHeader(), ClaimID: r.ClaimID, Caller: callerName(ctx), Agent: r.DaemonID != ""}
-	_, ok, err := s.commit(ctx, // each claim rewrites the job, so the job's comparison stands for the claim's
-		[]clientv3.Cmp{j.job.Unchanged()},
-		[]clientv3.Op{put(j.job.Key, next), put(j.owner.Key, claim, clientv3.WithLease(lease))})
-	if err != nil || !ok {
+	tx := s.db.Begin()
+	tx.If(j.job.Unchanged()) // each claim rewrites the job, so this stands for the claim's comparison
+	tx.Put(j.job.Key, next)
+	tx.Put(j.owner.Key, claim, clientv3.WithLease(lease))
+	if err := tx.Try(ctx); tx.Revision() == 0 {
 		return nil, err // the lease expires
 	}
 	return s.claimOf(ctx, j)

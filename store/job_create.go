@@ -14,6 +14,7 @@ import (
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // CreateJobRequest creates a job.
@@ -63,15 +64,16 @@ func (s *Store) CreateJob(ctx context.Context, r CreateJobRequest) (*Job, error)
 	if err := checkIdempotencyKey(r.IdempotencyKey); err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	c := &jobCreation{s: s, req: r, kind: kind, hash: requestHash(ctx, "job", r.RequestHash)}
 	c.req.Volumes = slices.Clone(r.Volumes)
 	defer s.jobTurns.take(ctx, r.Volumes[0])()
 	var job *Job
-	err := etcd.Retry(ctx, fmt.Errorf("create a job for volume %s: %w", clip(r.Volumes[0]), ErrConflict), func() (_ bool, err error) {
+	err := s.db.Run(ctx, "create a job for volume "+clip(r.Volumes[0]), func(ctx context.Context, tx *txn.Txn) (err error) {
+		c.tx = tx
 		job, err = c.try(ctx)
-		return job != nil, err
+		return err
 	})
 	return job, err
 }
@@ -84,21 +86,19 @@ type jobCreation struct {
 	hash string
 
 	// Of the present attempt.
-	id   string
-	rec  schema.JobRecord
-	cmps []clientv3.Cmp
-	ops  []clientv3.Op
+	id  string
+	rec schema.JobRecord
+	tx  *txn.Txn
 }
 
-// try returns nil if etcd has to be read again.
 func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 	s, r := c.s, &c.req
-	es, at, err := s.readAt(ctx, append(idempotencyPlaces(ctx, r.IdempotencyKey), schema.KeyRestored)...)
+	idem, restored := idempotencyOf(ctx, r.IdempotencyKey), txn.Raw(schema.KeyRestored)
+	at, err := s.db.Load(ctx, idem.places(restored)...)
 	if err != nil {
 		return nil, err
 	}
-	idem := recall(ctx, es)
-	if id, err := replay[string](idem.mine, c.hash); err != nil {
+	if id, err := replay[string](idem.mine(), c.hash); err != nil {
 		return nil, err
 	} else if id != nil {
 		first, err := s.ReadJob(ctx, *id)
@@ -109,7 +109,7 @@ func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 			return first, nil
 		}
 	}
-	if err := c.begin(ctx, at, es[2].Exists()); err != nil {
+	if err := c.begin(ctx, at, restored.Exists()); err != nil {
 		return nil, err
 	}
 	add := c.addVolumes
@@ -130,27 +130,24 @@ func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 	if err := c.addDeadline(ctx); err != nil {
 		return nil, err
 	}
-	rememberIf, rememberOp, err := s.remember(ctx, idem, c.hash, c.id)
-	if err != nil {
-		return nil, err
-	}
-	rev, ok, err := s.commit(ctx, append(c.cmps, rememberIf...), slices.Concat(c.ops, rememberOp, []clientv3.Op{put(schema.PrefixJobs+c.id, c.rec)}))
-	if err != nil || !ok {
+	s.remember(c.tx, idem, c.hash, c.id)
+	c.tx.Put(schema.PrefixJobs+c.id, c.rec)
+	if err := c.tx.Commit(ctx); err != nil {
 		return nil, err
 	}
 	job := s.jobAfter(c.id, &c.rec, false)
-	job.created = rev
+	job.created = c.tx.Revision()
 	return job, nil
 }
 
 // begin starts an attempt, unless the cluster takes no such job now.
-func (c *jobCreation) begin(ctx context.Context, at readPoint, restored bool) error {
+func (c *jobCreation) begin(ctx context.Context, at txn.Point, restored bool) error {
 	s, r := c.s, &c.req
 	ident, err := s.identityIn(ctx, at)
 	if err != nil {
 		return err
 	}
-	if err := s.view.WaitRevision(ctx, at.revision); err != nil {
+	if err := s.view.WaitRevision(ctx, at.Revision); err != nil {
 		return err
 	}
 	seen, err := s.view.mayCreateJob(callerName(ctx))
@@ -158,7 +155,7 @@ func (c *jobCreation) begin(ctx context.Context, at readPoint, restored bool) er
 		return err
 	}
 	p, _ := caller.In(ctx)
-	c.id, c.cmps, c.ops = uuid.Must(uuid.NewV7()).String(), nil, nil
+	c.id = uuid.Must(uuid.NewV7()).String()
 	c.rec = schema.JobRecord{
 		Header: schema.NewHeader(), Kind: r.Kind, Creates: r.Creates, Store: r.Store, Request: r.Request, ByCaller: r.ByCaller,
 		Creator:    schema.JobCreator{Name: p.Name, Groups: p.Groups, Admin: p.Is(caller.RoleAdmin)},
@@ -170,8 +167,7 @@ func (c *jobCreation) begin(ctx context.Context, at readPoint, restored bool) er
 	if restored {
 		return &messageError{ErrJobsUnavailable, "etcd was restored less than a minute ago, so it may not know all guests yet: repeat the request in a minute"}
 	}
-	c.cmps, c.ops, err = lockOutOlderServers(at.cluster, seen)
-	return err
+	return lockOutOlderServers(c.tx, at.Cluster, seen)
 }
 
 // addNewVolume adds a volume that does not exist yet.
@@ -195,8 +191,9 @@ func (c *jobCreation) addNewVolume(ctx context.Context) error {
 	if err := c.enqueue(ctx); err != nil { // first, since a job that has just ended has created its volume
 		return err
 	}
-	es, _, err := s.read(ctx, schema.PrefixVolumeNames+name)
-	if err == nil && es[0].Exists() {
+	named := txn.Raw(schema.PrefixVolumeNames + name)
+	_, err := s.db.Load(ctx, named)
+	if err == nil && named.Exists() {
 		err = s.view.nameTaken(name)
 	}
 	return err
@@ -210,7 +207,7 @@ func (c *jobCreation) addOrigin(ctx context.Context) error {
 	if err := v.log.checkNotServed(); err != nil {
 		return err
 	}
-	if _, err := c.s.checkNotFlattening(ctx, v); err != nil { // the creation of the volume checks again
+	if err := c.s.checkNotFlattening(ctx, txn.Unguarded(), v); err != nil { // the creation of the volume checks again
 		return err
 	}
 	c.rec.Origin = &JobVolume{VolumeID: v.id, Name: v.rec.Name}
@@ -241,7 +238,7 @@ func (c *jobCreation) addVolumes(ctx context.Context) error {
 		case i == 0 && r.IfMatch != 0 && r.IfMatch != v.volume.ModRevision:
 			return fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
 		case i == 0 && r.IfMatch != 0:
-			c.cmps = append(c.cmps, v.volume.Unchanged())
+			c.tx.If(v.volume.Unchanged())
 		}
 		r.Volumes[i], volumes[i] = v.id, v // only once: another volume may take the name before a retry
 		c.rec.Volumes = append(c.rec.Volumes, JobVolume{VolumeID: v.id, Name: v.rec.Name, SizeBytes: v.rec.SizeBytes})
@@ -263,21 +260,17 @@ func (c *jobCreation) addVolumes(ctx context.Context) error {
 
 func (c *jobCreation) admit(ctx context.Context, v *snapshotVolume, to *JobVolume) error {
 	if c.kind.exclusive {
-		unused, err := c.s.checkUnused(ctx, v, c.rec.Generation)
-		if err != nil {
+		if err := c.s.checkUnused(ctx, c.tx, v, c.rec.Generation); err != nil {
 			return err
 		}
-		c.cmps = append(c.cmps, unused...)
 	}
 	if c.req.Kind == kindFlatten && v.rec.Origin != nil {
-		noClones, err := c.s.checkFlattenable(ctx, v.volumeEntries, v.log)
-		if err != nil {
+		if err := c.s.checkFlattenable(ctx, c.tx, v.volumeEntries, v.log); err != nil {
 			return err
 		}
-		c.cmps = append(c.cmps, noClones)
 	}
 	if c.req.Kind == "move" && c.req.Store != v.rec.Stores[0].URL {
-		if _, err := c.s.checkMovable(ctx, v.volumeEntries, v.log); err != nil { // the move checks again
+		if err := c.s.checkMovable(ctx, txn.Unguarded(), v.volumeEntries, v.log); err != nil { // the move checks again
 			return err
 		}
 	}
@@ -304,8 +297,8 @@ func (c *jobCreation) enqueue(ctx context.Context) error {
 		if len(q.rec.Jobs) >= MaxVolumeJobs {
 			return &messageError{ErrTooManyJobs, fmt.Sprintf("volume %s has %d unfinished jobs, which is the limit: repeat the request when some have ended", name, MaxVolumeJobs)}
 		}
-		c.cmps = append(c.cmps, q.entry.Unchanged())
-		c.ops = append(c.ops, put(q.entry.Key, schema.JobQueueRecord{Header: schema.NewHeader(), Jobs: append(q.rec.Jobs, mine)}))
+		c.tx.If(q.entry.Unchanged())
+		c.tx.Put(q.entry.Key, schema.JobQueueRecord{Header: schema.NewHeader(), Jobs: append(q.rec.Jobs, mine)})
 	}
 	return nil
 }
@@ -315,7 +308,7 @@ func (c *jobCreation) addDeadline(ctx context.Context) error {
 		return nil
 	}
 	lease, _, err := c.s.etcd.GrantLease(ctx, c.req.Deadline) // if it is not used, it expires
-	c.ops = append(c.ops, put(schema.PrefixJobDeadlines+c.id, schema.NewHeader(), clientv3.WithLease(lease)))
+	c.tx.Put(schema.PrefixJobDeadlines+c.id, schema.NewHeader(), clientv3.WithLease(lease))
 	return err
 }
 

@@ -9,8 +9,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 const (
@@ -30,36 +31,32 @@ func endCancelled() *jobEnd {
 }
 
 // endJob records the outcome, and removes the job's claim and its entries in the queues, and so its locks.
-func (s *Store) endJob(ctx context.Context, j *jobEntries, end *jobEnd) (bool, error) {
+func (s *Store) endJob(ctx context.Context, tx *txn.Txn, j *jobEntries, end *jobEnd) error {
 	queues, err := s.readQueues(ctx, j.rec.QueueIDs())
 	if err != nil {
-		return false, err
-	}
-	lease, err := s.jobLease.ID(ctx)
-	if err != nil {
-		return false, err
+		return err
 	}
 	rec := &j.rec
 	rec.Outcome, rec.Problem, rec.Detail, rec.EndedAt = string(end.state), end.problem, end.detail, time.Now().UTC()
 	rec.Progress, rec.WaitsFor = nil, ""
-	cmps := []clientv3.Cmp{j.job.Unchanged()}
-	ops := []clientv3.Op{put(j.job.Key, rec, clientv3.WithLease(lease)), clientv3.OpDelete(j.owner.Key), clientv3.OpDelete(j.deadline.Key)}
+	tx.If(j.job.Unchanged())
+	tx.PutShared(j.job.Key, rec, s.jobLease)
+	tx.Delete(j.owner.Key)
+	tx.Delete(j.deadline.Key)
 	for _, q := range queues {
 		op := clientv3.OpDelete(q.entry.Key)
 		if q.rec.Jobs = slices.DeleteFunc(q.rec.Jobs, func(one schema.QueuedJobRecord) bool { return one.JobID == j.id }); len(q.rec.Jobs) > 0 {
-			op = put(q.entry.Key, q.rec)
+			op = txn.Put(q.entry.Key, q.rec)
 		}
-		cmps, ops = append(cmps, q.entry.Unchanged()), append(ops, op)
+		tx.If(q.entry.Unchanged())
+		tx.Do(op)
 	}
 	if j.kind.once && end.state == JobDone {
-		change, err := s.touchVolume(ctx, rec.Volumes[0].VolumeID)
-		if err != nil {
-			return false, err
+		if err := s.touchVolume(ctx, tx, rec.Volumes[0].VolumeID); err != nil {
+			return err
 		}
-		cmps, ops = append(cmps, change.cmps...), append(ops, change.ops...)
 	}
-	_, ok, err := s.commit(ctx, cmps, ops)
-	return ok, err // the leases of the claim and the deadline expire
+	return tx.Commit(ctx) // the leases of the claim and the deadline expire
 }
 
 // CancelJob cancels a job that has not begun, and asks the owner of a job that can stop at any point
@@ -68,19 +65,17 @@ func (s *Store) endJob(ctx context.Context, j *jobEntries, end *jobEnd) (bool, e
 // Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrConflict if the job has begun, or has ended in
 // another way; ErrUnavailable.
 func (s *Store) CancelJob(ctx context.Context, id string, abandon bool) (job *Job, err error) {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	err = etcd.Retry(ctx, fmt.Errorf("cancel job %s: %w", id, ErrConflict), func() (bool, error) {
+	err = s.db.Run(ctx, "cancel job "+id, func(ctx context.Context, tx *txn.Txn) error {
 		j, err := s.readJob(ctx, id)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := s.view.mayControl(ctx, id, &j.rec); err != nil {
-			return false, err
+			return err
 		}
-		ok, err := s.tryCancelJob(ctx, j, abandon)
+		err = s.tryCancelJob(ctx, tx, j, abandon)
 		job = s.jobAfter(id, &j.rec, j.owner.Exists())
-		return ok, err
+		return err
 	})
 	if err != nil {
 		return nil, err
@@ -88,28 +83,29 @@ func (s *Store) CancelJob(ctx context.Context, id string, abandon bool) (job *Jo
 	return job, nil
 }
 
-func (s *Store) tryCancelJob(ctx context.Context, j *jobEntries, abandon bool) (bool, error) {
+func (s *Store) tryCancelJob(ctx context.Context, tx *txn.Txn, j *jobEntries, abandon bool) error {
 	switch rec := &j.rec; {
 	case rec.Outcome == string(JobCancelled), abandon && rec.Problem == problemUnknown:
-		return true, nil
+		return nil
 	case rec.Outcome != "":
-		return false, &messageError{ErrConflict, fmt.Sprintf("job %s has ended: its state is %s", j.id, rec.Outcome)}
+		return &messageError{ErrConflict, fmt.Sprintf("job %s has ended: its state is %s", j.id, rec.Outcome)}
 	case j.outdated:
-		return s.endJob(ctx, j, j.dueEnd())
+		return s.endJob(ctx, tx, j, j.dueEnd())
 	case rec.Attempts == 0, j.kind.stoppable && !j.owner.Exists():
-		return s.endJob(ctx, j, endCancelled())
+		return s.endJob(ctx, tx, j, endCancelled())
 	case abandon && j.kind.long: // the request does not say why
-		return s.endJob(ctx, j, &jobEnd{JobFailed, problemUnknown, "a client has ended the job, or is deleting its volume, so its work may be done wholly, partly or not at all"})
+		return s.endJob(ctx, tx, j, &jobEnd{JobFailed, problemUnknown, "a client has ended the job, or is deleting its volume, so its work may be done wholly, partly or not at all"})
 	case abandon:
-		return s.endJob(ctx, j, &jobEnd{JobFailed, problemUnknown, "a client has abandoned the job, so its work may be done wholly, partly or not at all: look at the volume"})
+		return s.endJob(ctx, tx, j, &jobEnd{JobFailed, problemUnknown, "a client has abandoned the job, so its work may be done wholly, partly or not at all: look at the volume"})
 	case !j.kind.stoppable:
-		return false, &messageError{ErrConflict, fmt.Sprintf("job %s (%s) has begun, and may have changed volume %s: wait for its end, or abandon it", j.id, rec.Kind, rec.Volumes[0].Name)}
+		return &messageError{ErrConflict, fmt.Sprintf("job %s (%s) has begun, and may have changed volume %s: wait for its end, or abandon it", j.id, rec.Kind, rec.Volumes[0].Name)}
 	case rec.Cancelling:
-		return true, nil
+		return nil
 	}
 	j.rec.Cancelling = true
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{j.job.Unchanged()}, []clientv3.Op{put(j.job.Key, j.rec)})
-	return ok, err
+	tx.If(j.job.Unchanged())
+	tx.Put(j.job.Key, j.rec)
+	return tx.Commit(ctx)
 }
 
 // dueEnd returns how the job must end without a report, or nil.
@@ -145,7 +141,7 @@ func (j *jobEntries) endWithoutOwner() *jobEnd {
 // sweepJobs ends the jobs that must end without a report, and removes the oldest finished jobs above
 // the limit, until ctx ends. All servers do so, since the leader may be of another release.
 func (s *Store) sweepJobs(ctx context.Context) error {
-	for etcd.Sleep(ctx, sweepEvery) == nil {
+	for wait.Sleep(ctx, sweepEvery) == nil {
 		if err := s.sweepOnce(ctx); err != nil && ctx.Err() == nil {
 			s.log.Debug("could not end or remove a job; retrying", "error", err)
 		}
@@ -154,7 +150,7 @@ func (s *Store) sweepJobs(ctx context.Context) error {
 }
 
 func (s *Store) sweepOnce(ctx context.Context) error {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	due, orphans, surplus := s.view.jobsToSweep()
 	for _, id := range due {
@@ -162,20 +158,20 @@ func (s *Store) sweepOnce(ctx context.Context) error {
 		switch {
 		case err != nil:
 		case j.dueEnd() != nil:
-			_, err = s.endJob(ctx, j, j.dueEnd())
+			err = s.endJob(ctx, s.db.Begin(), j, j.dueEnd())
 		case j.job.ModRevision == orphans[id]:
-			_, err = s.endJob(ctx, j, endOfOrphan(&j.rec))
+			err = s.endJob(ctx, s.db.Begin(), j, endOfOrphan(&j.rec))
 		}
-		if err != nil && !errors.Is(err, ErrNotFound) {
+		if err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, txn.ErrAgain) {
 			return err
 		}
 	}
 	for ids := range slices.Chunk(surplus, sweepBatch) {
-		ops := make([]clientv3.Op, len(ids))
-		for i, id := range ids {
-			ops[i] = clientv3.OpDelete(schema.PrefixJobs + id) // a finished job never changes
+		tx := s.db.Begin()
+		for _, id := range ids {
+			tx.Delete(schema.PrefixJobs + id) // a finished job never changes
 		}
-		if _, _, err := s.commit(ctx, nil, ops); err != nil {
+		if err := tx.Commit(ctx); err != nil {
 			return err
 		}
 	}

@@ -4,10 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -25,88 +24,83 @@ func (s *Store) readQueues(ctx context.Context, ids []string) ([]queueEntry, err
 	for i, id := range ids {
 		keys[i] = schema.PrefixJobQueues + id
 	}
-	es, _, err := s.read(ctx, keys...)
+	es, _, err := s.db.Read(ctx, keys...)
 	if err != nil {
 		return nil, err
 	}
 	queues := make([]queueEntry, len(es))
 	for i, e := range es {
 		queues[i].entry = e
-		if queues[i].rec, err = decodeIf[schema.JobQueueRecord](e); err != nil {
+		if queues[i].rec, err = txn.DecodeIf[schema.JobQueueRecord](e); err != nil {
 			return nil, err
 		}
 	}
 	return queues, nil
 }
 
-// checkUnused returns an error if a gateway or a command has the volume open, or a guest may wait
-// for its gateway. Otherwise it returns the comparisons that guard this.
-func (s *Store) checkUnused(ctx context.Context, v *snapshotVolume, generation uint64) ([]clientv3.Cmp, error) {
+// checkUnused returns an error if a gateway or a command has the volume open, or a guest may wait for
+// its gateway. Otherwise it adds the comparisons that guard this.
+func (s *Store) checkUnused(ctx context.Context, tx *txn.Txn, v *snapshotVolume, generation uint64) error {
 	l := v.log
-	es, _, err := s.read(ctx, schema.PrefixHosts+v.id)
+	hosts, err := txn.Get[schema.HostsRecord](ctx, s.db, schema.PrefixHosts+v.id)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	hosts, err := decodeIf[schema.HostsRecord](es[0])
-	if err != nil {
-		return nil, err
-	}
-	if hosts.Publication != nil {
-		return nil, &messageError{ErrOtherHost, publishedText(v.rec.Name)}
+	if hosts.Rec.Publication != nil {
+		return &messageError{ErrOtherHost, publishedText(v.rec.Name)}
 	}
 	if w := l.writerRec; w != nil && !w.Recovering {
-		return nil, &JobError{Err: &InUseError{LogID: l.id, Writer: w.Writer}, Text: fmt.Sprintf(
+		return &JobError{Err: &InUseError{LogID: l.id, Writer: w.Writer}, Text: fmt.Sprintf(
 			"volume %s is in use by %q, process %d on host %s: stop its guest and that process, and repeat the request", v.rec.Name, w.Name, w.PID, w.Host)}
 	}
 	var crashed string
 	if host := unclosedGateway(&l.rec); host != nil {
 		crashed = *host
 	}
-	host, use := hosts.InGeneration(generation).User(crashed, func(hostlist.Entry) hostlist.Sight { return hostlist.Unseen })
+	host, use := hosts.Rec.InGeneration(generation).User(crashed, func(hostlist.Entry) hostlist.Sight { return hostlist.Unseen })
 	if use != hostlist.Unused && v.rec.DeletingSince.IsZero() {
-		return nil, &messageError{ErrOtherHost, fmt.Sprintf("a guest on host %s may be using volume %s: stop the guest and its gateway, "+
+		return &messageError{ErrOtherHost, fmt.Sprintf("a guest on host %s may be using volume %s: stop the guest and its gateway, "+
 			"then run `graven volume release %[2]s --hostname %[1]s`", host, v.rec.Name)}
 	}
-	return []clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged(), es[0].Unchanged()}, nil
+	tx.If(l.log.Unchanged(), l.writer.Unchanged(), hosts.Unchanged())
+	return nil
 }
 
-// lockOutOlderServers returns the change that stops servers that would ignore a lock. seen is the
-// revision at which no such server was announced.
-func lockOutOlderServers(cluster etcd.Entry, seen int64) ([]clientv3.Cmp, []clientv3.Op, error) {
-	rec, err := decodeEntry[schema.ClusterRecord](cluster)
-	cmps := []clientv3.Cmp{cluster.Unchanged()}
+// lockOutOlderServers stops servers that would ignore a lock. seen is the revision at which no such
+// server was announced.
+func lockOutOlderServers(tx *txn.Txn, cluster etcd.Entry, seen int64) error {
+	rec, err := txn.Decode[schema.ClusterRecord](cluster)
+	tx.If(cluster.Unchanged())
 	if err != nil || rec.V == schema.LockedVersion {
-		return cmps, nil, err
+		return err
 	}
 	rec.V = schema.LockedVersion
-	return append(cmps, nothingNewer(schema.PrefixServers, seen)), []clientv3.Op{put(cluster.Key, rec)}, nil
-}
-
-// nothingNewer compares that no key with a prefix was written after a revision.
-func nothingNewer(prefix string, seen int64) clientv3.Cmp {
-	return clientv3.Compare(clientv3.ModRevision(prefix), "<", seen+1).WithPrefix()
+	tx.If(txn.NothingNewer(schema.PrefixServers, seen))
+	tx.Put(cluster.Key, rec)
+	return nil
 }
 
 // checkLock returns the job that keeps the caller from becoming the writer of a volume's log, or else
-// the comparison that guards this. A recovering writer may always open the log: it does not change
-// the disk, and gives way to the job's owner.
-func (s *Store) checkLock(ctx context.Context, l *logEntries, recovering bool) (*schema.QueuedJobRecord, []clientv3.Cmp, error) {
+// adds the comparison that guards this. A recovering writer may always open the log: it does not
+// change the disk, and gives way to the job's owner.
+func (s *Store) checkLock(ctx context.Context, tx *txn.Txn, l *logEntries, recovering bool) (*schema.QueuedJobRecord, error) {
 	id := volumeOfLogName(l.rec.Name)
 	if id == "" || recovering {
-		return nil, nil, nil
+		return nil, nil
 	}
 	queues, err := s.readQueues(ctx, []string{id})
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if lock, c := queues[0].rec.Lock(), claimIn(ctx); lock != nil && (c == nil || c.jobID != lock.JobID) {
-		return lock, nil, nil
+		return lock, nil
 	}
-	return nil, []clientv3.Cmp{queues[0].entry.Unchanged()}, nil
+	tx.If(queues[0].entry.Unchanged())
+	return nil, nil
 }
 
 // passLock is checkLock for an open.
-func (s *Store) passLock(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) (err error) {
+func (s *Store) passLock(ctx context.Context, tx *txn.Txn, o *opening, l *logEntries, v *volumeEntries) (err error) {
 	if c := claimIn(ctx); c != nil && c.rec.Generation != o.ident.generation {
 		return lostClaim(c.jobID)
 	}
@@ -116,8 +110,8 @@ func (s *Store) passLock(ctx context.Context, o *opening, l *logEntries, v *volu
 	if err := s.spareGateway(ctx, o, l); err != nil {
 		return err
 	}
-	var lock *schema.QueuedJobRecord
-	if lock, o.lockIf, err = s.checkLock(ctx, l, o.req.Recovering); lock == nil {
+	lock, err := s.checkLock(ctx, tx, l, o.req.Recovering)
+	if lock == nil {
 		return err
 	}
 	return lockedError(lock, v, l)
@@ -145,7 +139,7 @@ func (s *Store) spareGateway(ctx context.Context, o *opening, l *logEntries) err
 	if !o.req.Recovering || l.writerRec != nil {
 		return nil
 	}
-	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil {
+	if err := s.view.WaitRevision(ctx, l.asOf.Revision); err != nil {
 		return err
 	}
 	s.view.mu.RLock()
@@ -157,20 +151,21 @@ func (s *Store) spareGateway(ctx context.Context, o *opening, l *logEntries) err
 }
 
 // checkNoOtherJob returns an error if a volume that the caller wants to delete has an unfinished job,
-// unless the caller owns a job of the volume. Otherwise it returns the comparison that guards this.
-func (s *Store) checkNoOtherJob(ctx context.Context, v *volumeEntries, l *logEntries) ([]clientv3.Cmp, error) {
+// unless the caller owns a job of the volume. Otherwise it adds the comparison that guards this.
+func (s *Store) checkNoOtherJob(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries) error {
 	queues, err := s.readQueues(ctx, []string{v.id})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	q, c := queues[0], claimIn(ctx)
 	switch {
 	case len(q.rec.Jobs) == 0, c != nil && c.Changes(v.id):
-		return []clientv3.Cmp{q.entry.Unchanged()}, nil
+		tx.If(q.entry.Unchanged())
+		return nil
 	case q.rec.Lock() != nil:
-		return nil, lockedError(q.rec.Lock(), v, l)
+		return lockedError(q.rec.Lock(), v, l)
 	}
-	return nil, conflictError(&q.rec.Jobs[0], v.rec.Name)
+	return conflictError(&q.rec.Jobs[0], v.rec.Name)
 }
 
 func conflictError(other *schema.QueuedJobRecord, volume string) error {
@@ -178,12 +173,12 @@ func conflictError(other *schema.QueuedJobRecord, volume string) error {
 	return &JobError{other.JobID, fmt.Sprintf(text, other.JobID, other.Kind, volume), ErrJobConflict}
 }
 
-// checkUnlocked returns an error if another job has locked a volume, and otherwise the comparison
+// checkUnlocked returns an error if another job has locked a volume, and otherwise adds the comparison
 // that guards this.
-func (s *Store) checkUnlocked(ctx context.Context, v *volumeEntries, l *logEntries) ([]clientv3.Cmp, error) {
-	lock, cmps, err := s.checkLock(ctx, l, false)
+func (s *Store) checkUnlocked(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries) error {
+	lock, err := s.checkLock(ctx, tx, l, false)
 	if lock != nil {
-		return nil, lockedError(lock, v, l)
+		return lockedError(lock, v, l)
 	}
-	return cmps, err
+	return err
 }

@@ -25,7 +25,7 @@ func jobMutations() []mutate.Mutation {
 		never("no job begins beside an older server", "job_create.go", "len(older) > 0 || v.downgrade || v.t.lowestLevel() < jobsLevel"),
 		never("no agent fences a gateway", "job_lock.go", "c.agent && isGateway(l.writerRec)"),
 		never("a gateway has time to renew its lease", "job_lock.go", "s.view.t.awaitsGateway(row)"),
-		one("a former owner changes nothing", "txn.go", "append(slices.Clip(cmps), claim.held)", "slices.Clip(cmps)"),
+		one("a former owner changes nothing", "internal/txn/txn.go", "tx.If(held.Unchanged())", "tx.If()"),
 		never("a former owner reports nothing", "job_report.go", "!j.isOwnedBy(ctx, r.ClaimID)"),
 		one("a job that has begun is not cancelled", "job_end.go", "case rec.Attempts == 0, j.kind", "case !j.owner.Exists(), j.kind"),
 		never("no job survives a restore", "job_read.go", "j.rec.Generation != ident.generation"),
@@ -34,7 +34,7 @@ func jobMutations() []mutate.Mutation {
 		never("an upload is not repeated", "job_failed.go", "kind.once && rec.Attempts > 0"),
 		never("an upload has one cleanup", "job_end.go", "rec.Attempts > 1 && j.kind.once"),
 		never("origins stay until a checkpoint without them is registered", "volume_flatten.go", "!isCheckpointSince(report.Checkpoint, checkpoint)"),
-		one("a volume with clones is not flattened", "volume_flatten.go", "return noClones, err", "_ = noClones; return v.volume.Unchanged(), nil"),
+		one("a volume with clones is not flattened", "volume_flatten.go", "s.checkNoClones(ctx, tx, v, l)", "error(nil)"),
 		never("a volume is not cloned during its flatten", "volume_flatten.go", "job.Kind == kindFlatten"),
 	}
 }

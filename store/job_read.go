@@ -9,6 +9,7 @@ import (
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // jobEntries holds a job's records, as read from etcd.
@@ -19,32 +20,32 @@ type jobEntries struct {
 	claim                schema.JobOwnerRecord // empty without an owner
 	kind                 jobKind
 	outdated             bool // the job is of an earlier cluster generation
-	asOf                 readPoint
+	asOf                 txn.Point
 }
 
 func (s *Store) readJob(ctx context.Context, id string) (*jobEntries, error) {
 	if err := checkUUID("job_id", id); err != nil {
 		return nil, err
 	}
-	es, at, err := s.readAt(ctx, schema.PrefixJobs+id, schema.PrefixJobOwners+id, schema.PrefixJobDeadlines+id)
+	job := txn.At[schema.JobRecord](schema.PrefixJobs + id)
+	owner := txn.At[schema.JobOwnerRecord](schema.PrefixJobOwners + id)
+	deadline := txn.Raw(schema.PrefixJobDeadlines + id)
+	at, err := s.db.Load(ctx, job, owner, deadline)
 	if err != nil {
 		return nil, err
 	}
-	if !es[0].Exists() {
+	if !job.Exists() {
 		return nil, fmt.Errorf("job %s: %w", id, ErrNotFound)
 	}
 	ident, err := s.identityIn(ctx, at)
 	if err != nil {
 		return nil, err
 	}
-	j := &jobEntries{id: id, job: es[0], owner: es[1], deadline: es[2], asOf: at}
-	if j.rec, err = decodeEntry[schema.JobRecord](j.job); err != nil {
-		return nil, err
-	}
+	j := &jobEntries{id: id, job: job.Entry, owner: owner.Entry, deadline: deadline.Entry, asOf: at}
+	j.rec, j.claim = job.Rec, owner.Rec
 	j.kind, _ = jobKindOf(j.rec.Kind)
 	j.outdated = j.rec.Generation != ident.generation
-	j.claim, err = decodeIf[schema.JobOwnerRecord](j.owner)
-	return j, err
+	return j, nil
 }
 
 // readOwnJob reads a job that the caller owns by this claim.
@@ -62,13 +63,13 @@ func (j *jobEntries) isOwnedBy(ctx context.Context, claimID string) bool {
 
 // ReadJob returns a job as etcd has it now. Errors: ErrInvalid; ErrNotFound; ErrUnavailable.
 func (s *Store) ReadJob(ctx context.Context, id string) (*Job, error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	j, err := s.readJob(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.view.WaitRevision(ctx, j.asOf.revision); err != nil {
+	if err := s.view.WaitRevision(ctx, j.asOf.Revision); err != nil {
 		return nil, err
 	}
 	return s.jobAfter(id, &j.rec, j.owner.Exists()), nil

@@ -6,11 +6,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // JobReport is what an owner says about its job.
@@ -32,27 +29,25 @@ type JobReport struct {
 //
 // Errors: ErrInvalid; ErrJobLost; ErrConflict; ErrUnavailable.
 func (s *Store) ReportJob(ctx context.Context, id string, r JobReport) (job *Job, err error) {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	err = etcd.Retry(ctx, fmt.Errorf("report job %s: %w", id, ErrConflict), func() (bool, error) {
+	err = s.db.Run(ctx, "report job "+id, func(ctx context.Context, tx *txn.Txn) error {
 		j, err := s.readJob(ctx, id)
 		switch {
 		case errors.Is(err, ErrNotFound):
-			return false, lostClaim(id)
+			return lostClaim(id)
 		case err != nil:
-			return false, err
+			return err
 		case j.rec.Outcome != "" && j.rec.EndedBy == r.ClaimID && r.State != JobRunning:
 			job = s.jobAfter(id, &j.rec, false)
-			return true, nil
+			return nil
 		case !j.isOwnedBy(ctx, r.ClaimID):
-			return false, lostClaim(id)
+			return lostClaim(id)
 		}
-		ok, err := s.applyReport(ctx, j, &r)
+		err = s.applyReport(ctx, tx, j, &r)
 		job = s.jobAfter(id, &j.rec, r.State == JobRunning)
 		if job.State == JobRunning && j.claim.Agent && !j.kind.once {
 			job.WaitsFor = s.view.unavailableFor(&j.rec)
 		}
-		return ok, err
+		return err
 	})
 	if err != nil {
 		return nil, err
@@ -60,7 +55,7 @@ func (s *Store) ReportJob(ctx context.Context, id string, r JobReport) (job *Job
 	return job, nil
 }
 
-func (s *Store) applyReport(ctx context.Context, j *jobEntries, r *JobReport) (bool, error) {
+func (s *Store) applyReport(ctx context.Context, tx *txn.Txn, j *jobEntries, r *JobReport) error {
 	same := bytes.Equal(j.rec.Progress, r.Progress) && bytes.Equal(j.rec.Notices, r.Notices)
 	if j.kind.long && j.rec.Progress != nil && !bytes.Equal(j.rec.Progress, r.Progress) {
 		j.rec.Lost = 0 // a long job meets many outages, and continues where it was
@@ -69,44 +64,47 @@ func (s *Store) applyReport(ctx context.Context, j *jobEntries, r *JobReport) (b
 	end := &jobEnd{state: r.State, problem: cmp.Or(r.Problem, problemFailed), detail: r.Detail}
 	switch r.State {
 	case JobRunning:
-		return s.renewClaim(ctx, j, same)
+		return s.renewClaim(ctx, tx, j, same)
 	case JobWaiting:
 		if r.Untouched && (!j.kind.once || j.rec.Attempts == 1) { // the cleanup of an upload has one attempt
 			j.rec.Attempts--
 		}
 		j.rec.Claimed, j.rec.WaitsFor, j.rec.Progress = false, r.WaitsFor, nil
 		if end = j.endWithoutOwner(); end == nil {
-			return s.giveBack(ctx, j)
+			return s.giveBack(ctx, tx, j)
 		}
 	case JobCancelled:
 		if !j.rec.Cancelling {
-			return false, invalid("state", "must not be cancelled: no client has cancelled job %s", j.id)
+			return invalid("state", "must not be cancelled: no client has cancelled job %s", j.id)
 		}
 		end = endCancelled()
 	case JobDone:
 		j.rec.Result, end.problem, end.detail = r.Result, "", ""
 	case JobFailed:
 	default:
-		return false, invalid("state", "%q is no state of a job", clip(string(r.State)))
+		return invalid("state", "%q is no state of a job", clip(string(r.State)))
 	}
 	j.rec.EndedBy = r.ClaimID
-	return s.endJob(ctx, j, end)
+	return s.endJob(ctx, tx, j, end)
 }
 
-func (s *Store) renewClaim(ctx context.Context, j *jobEntries, same bool) (bool, error) {
+func (s *Store) renewClaim(ctx context.Context, tx *txn.Txn, j *jobEntries, same bool) error {
 	switch ttl, err := s.etcd.RenewLease(ctx, j.owner.Lease); {
 	case err != nil:
-		return false, err
+		return err
 	case ttl == 0:
-		return false, lostClaim(j.id)
+		return lostClaim(j.id)
 	case same:
-		return true, nil
+		return nil
 	}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{j.job.Unchanged()}, []clientv3.Op{put(j.job.Key, j.rec)})
-	return ok, err
+	tx.If(j.job.Unchanged())
+	tx.Put(j.job.Key, j.rec)
+	return tx.Commit(ctx)
 }
 
-func (s *Store) giveBack(ctx context.Context, j *jobEntries) (bool, error) {
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{j.job.Unchanged()}, []clientv3.Op{put(j.job.Key, j.rec), clientv3.OpDelete(j.owner.Key)})
-	return ok, err // the claim's lease expires
+func (s *Store) giveBack(ctx context.Context, tx *txn.Txn, j *jobEntries) error {
+	tx.If(j.job.Unchanged())
+	tx.Put(j.job.Key, j.rec)
+	tx.Delete(j.owner.Key)
+	return tx.Commit(ctx) // the claim's lease expires
 }

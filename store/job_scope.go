@@ -5,17 +5,17 @@ import (
 	"fmt"
 	"slices"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // JobScope is a claim that was valid when a request named it.
 type JobScope struct {
 	jobID string
 	rec   *schema.JobRecord
-	held  clientv3.Cmp
+	held  etcd.Entry
 	agent bool
 }
 
@@ -23,16 +23,16 @@ type JobScope struct {
 //
 // Errors: ErrInvalid; ErrJobLost; ErrUnavailable.
 func (s *Store) JobScope(ctx context.Context, jobID, claimID string) (*JobScope, error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	j, err := s.readOwnJob(ctx, jobID, claimID)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.view.WaitRevision(ctx, j.asOf.revision); err != nil { // the view must have what the owner has done so far
+	if err := s.view.WaitRevision(ctx, j.asOf.Revision); err != nil { // the view must have what the owner has done so far
 		return nil, err
 	}
-	return &JobScope{jobID: jobID, rec: &j.rec, held: j.owner.Unchanged(), agent: j.claim.Agent}, nil
+	return &JobScope{jobID: jobID, rec: &j.rec, held: j.owner, agent: j.claim.Agent}, nil
 }
 
 // Includes reports whether the job needs the volume with this ID: as one of its volumes, or as an origin of one.
@@ -70,7 +70,7 @@ type claimKey struct{}
 // unless the claim still holds. They pass the job's lock, and the volume and the snapshots that they
 // create get the job's IDs.
 func (c *JobScope) Within(ctx context.Context) context.Context {
-	return context.WithValue(ctx, claimKey{}, c)
+	return context.WithValue(txn.While(ctx, c.held, lostClaim(c.jobID)), claimKey{}, c)
 }
 
 func claimIn(ctx context.Context) *JobScope {
@@ -80,15 +80,6 @@ func claimIn(ctx context.Context) *JobScope {
 
 func lostClaim(jobID string) error {
 	return &messageError{ErrJobLost, fmt.Sprintf("job %s has ended, or has another owner: stop working on it", jobID)}
-}
-
-// checkClaim returns ErrJobLost if the claim has ended.
-func (s *Store) checkClaim(ctx context.Context, c *JobScope) error {
-	es, _, err := s.read(ctx, schema.PrefixJobOwners+c.jobID)
-	if err == nil && es[0].ModRevision != c.held.GetCompare().GetModRevision() {
-		return lostClaim(c.jobID)
-	}
-	return err
 }
 
 // newVolumeID returns the ID for a volume that a job's owner creates, or "" outside a job.

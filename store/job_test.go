@@ -15,6 +15,7 @@ import (
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // jobStore runs a store on an etcd of its own, because exclusive jobs rewrite the cluster's record.
@@ -461,7 +462,7 @@ func TestJobsNeedNewServers(t *testing.T) {
 	s := jobStore(t)
 	v := idleWithSnapshot(t, s)
 	job := makeJob(t, s, jobReq("rollback", v))
-	putAll(t, s, put(schema.PrefixServers+"older", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}))
+	putAll(t, s, txn.Put(schema.PrefixServers+"older", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}))
 	check(t, answered(posted(s.CreateJob(t.Context(), jobReq("snapshot", makeVolume(t, s)))), ErrJobsUnavailable))
 	check(t, s.changeSchema(t.Context()), equal("schema version under a lock", recordedCluster(t, s).V, schema.LockedVersion))
 	finish(t, s, job)
@@ -472,7 +473,7 @@ func TestLimitsOfJobs(t *testing.T) {
 	t.Parallel()
 	s := jobStore(t)
 	v := makeVolume(t, s)
-	putAll(t, s, put(schema.PrefixJobQueues+v.VolumeID, schema.JobQueueRecord{Header: schema.NewHeader(), Jobs: make([]schema.QueuedJobRecord, MaxVolumeJobs-1)}))
+	putAll(t, s, txn.Put(schema.PrefixJobQueues+v.VolumeID, schema.JobQueueRecord{Header: schema.NewHeader(), Jobs: make([]schema.QueuedJobRecord, MaxVolumeJobs-1)}))
 	makeJob(t, s, jobReq("grow", v))
 	check(t, answered(posted(s.CreateJob(t.Context(), jobReq("grow", v))), ErrTooManyJobs))
 

@@ -6,10 +6,8 @@ import (
 	"slices"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // VolumeVersion is what the precondition of a job can ask of a volume.
@@ -30,33 +28,35 @@ func (c *jobCreation) checkPrecondition(ctx context.Context, v *snapshotVolume) 
 	if !c.req.Precondition(&VolumeVersion{v.volume.ModRevision, modified}) {
 		return fmt.Errorf("volume %s does not meet the request's conditions: %w", v.rec.Name, ErrPrecondition)
 	}
-	c.cmps = append(c.cmps, v.volume.Unchanged(), v.log.log.Unchanged())
+	c.tx.If(v.volume.Unchanged(), v.log.log.Unchanged())
 	return nil
 }
 
 // lastModified returns when the volume's last writer has stopped, or the present time if that is
 // not known. A writer reports once more before it closes the log.
 func (s *Store) lastModified(ctx context.Context, v *snapshotVolume) (time.Time, error) {
-	es, _, err := s.read(ctx, schema.PrefixVolumeReports+v.id)
+	report, err := txn.Get[schema.VolumeReportRecord](ctx, s.db, schema.PrefixVolumeReports+v.id)
 	if err != nil {
 		return time.Time{}, err
 	}
-	report, err := decodeIf[schema.VolumeReportRecord](es[0])
-	times := []time.Time{v.rec.CreatedAt, v.log.rec.CreatedAt, report.At}
-	if l := &v.log.rec; l.Writer != nil && (l.ClosedEpoch != l.Epoch || report.At.Before(l.Writer.Since)) {
+	times := []time.Time{v.rec.CreatedAt, v.log.rec.CreatedAt, report.Rec.At}
+	if l := &v.log.rec; l.Writer != nil && (l.ClosedEpoch != l.Epoch || report.Rec.At.Before(l.Writer.Since)) {
 		times = append(times, time.Now())
 	}
 	return slices.MaxFunc(times, time.Time.Compare), err
 }
 
-// touchVolume returns the change that gives a volume a new version, so that a client that has not
-// seen an upload can't overwrite it under If-Match.
-func (s *Store) touchVolume(ctx context.Context, id string) (setChange, error) {
-	es, _, err := s.read(ctx, schema.PrefixVolumes+id)
-	if err != nil || !es[0].Exists() {
-		return setChange{}, err
+// touchVolume gives a volume a new version, so that a client that has not seen an upload can't
+// overwrite it under If-Match.
+func (s *Store) touchVolume(ctx context.Context, tx *txn.Txn, id string) error {
+	volume := txn.Raw(schema.PrefixVolumes + id)
+	_, err := s.db.Load(ctx, volume)
+	if err != nil || !volume.Exists() {
+		return err
 	}
-	return setChange{[]clientv3.Cmp{es[0].Unchanged()}, []clientv3.Op{clientv3.OpPut(es[0].Key, string(es[0].Value))}}, nil
+	tx.If(volume.Unchanged())
+	tx.Touch(volume.Entry)
+	return nil
 }
 
 // uploadKey is no client's idempotency key, because those have no slash.
@@ -67,26 +67,18 @@ func uploadKey(jobID string) string { return "upload/" + jobID }
 //
 // Errors: ErrUnavailable.
 func (s *Store) NoteUpload(ctx context.Context, jobID, digest string) error {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	absent := etcd.Entry{Key: schema.PrefixIdem + uploadKey(jobID)}
-	cmps, ops, err := s.remember(ctx, idempotency{absent, absent}, digest, struct{}{})
-	if err == nil {
-		_, _, err = s.commit(ctx, cmps, ops)
-	}
-	return err
+	tx := s.db.Begin()
+	s.remember(tx, idempotencyOf(ctx, uploadKey(jobID)), digest, struct{}{}) // unless it is there
+	return tx.Try(ctx)
 }
 
 // UploadDigest returns what NoteUpload has recorded, or "".
 //
 // Errors: ErrUnavailable.
 func (s *Store) UploadDigest(ctx context.Context, jobID string) (string, error) {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	es, _, err := s.read(ctx, schema.PrefixIdem+uploadKey(jobID))
+	idem, err := txn.Get[schema.IdempotencyRecord](ctx, s.db, schema.PrefixIdem+uploadKey(jobID))
 	if err != nil {
 		return "", err
 	}
-	rec, err := decodeIf[schema.IdempotencyRecord](es[0])
-	return rec.Hash, err
+	return idem.Rec.Hash, nil
 }

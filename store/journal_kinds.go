@@ -5,9 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // JournalKind is the kind of a journal entry.
@@ -139,7 +138,7 @@ func (o *opening) journalEntry(ctx context.Context, l *logEntries, rec *schema.L
 	if o.req.MinEpoch > l.rec.Epoch+1 {
 		e.Detail += fmt.Sprintf("; replicas had a higher epoch than the record's %d: the client requested at least %d", l.rec.Epoch, o.req.MinEpoch)
 	}
-	e.Detail = clipDetail(e.Detail)
+	e.Detail = txn.ClipDetail(e.Detail)
 	return e
 }
 
@@ -152,13 +151,13 @@ func describeWriter(w *Writer) string {
 	return fmt.Sprintf("%s (process %d on %s)", name, w.PID, w.Host)
 }
 
-// keyRingJournalOp returns the write of the entry about a change of the grant keys.
-func (s *Store) keyRingJournalOp(ctx context.Context, before, after *schema.KeyRingRecord) (clientv3.Op, error) {
+// journalKeyRing adds the write of the entry about a change of the grant keys.
+func journalKeyRing(tx *txn.Txn, before, after *schema.KeyRingRecord) {
 	var texts []string
 	for _, k := range after.Keys {
 		if old := before.Find(k.ID); old == nil || old.State != k.State {
 			texts = append(texts, fmt.Sprintf("key %s is now %s", k.ID, k.State))
 		}
 	}
-	return s.journalOp(ctx, signed(ctx, JournalEntry{Kind: JournalGrantKeyRotated, Detail: clipDetail(strings.Join(texts, ", "))}))
+	tx.Journal(JournalEntry{Kind: JournalGrantKeyRotated, Detail: strings.Join(texts, ", ")})
 }

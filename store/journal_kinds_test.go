@@ -13,6 +13,7 @@ import (
 
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -155,7 +156,7 @@ func tellingsOfTheCluster() []telling {
 		}},
 		{kind: JournalOperatorCancelled, stage: func(t *testing.T, s *Store) (acts, string) {
 			o := recovery(makeLog(t, s), planner.Running)
-			if err := handed(s.client.Do(t.Context(), put(schema.PrefixTasks+o.OperatorID, schema.TaskRecord{Header: schema.NewHeader(), Operator: o}))); err != nil {
+			if err := handed(s.client.Do(t.Context(), txn.Put(schema.PrefixTasks+o.OperatorID, schema.TaskRecord{Header: schema.NewHeader(), Operator: o}))); err != nil {
 				t.Fatal(err)
 			}
 			return func(ctx context.Context) error { return s.CancelOperator(ctx, o.OperatorID) }, o.LogID

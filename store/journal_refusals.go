@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Limits of the remembered refusals. A host that is refused again and again causes one journal
@@ -23,7 +23,7 @@ const (
 // rights can't fill the journal. It is safe for concurrent use.
 type refusals struct {
 	window time.Duration
-	wake   chan struct{} // an entry waits to be written; capacity 1
+	wake   wait.Signal // an entry waits to be written
 
 	mu        sync.Mutex
 	open      map[refusalKey]*refusal
@@ -43,7 +43,7 @@ type refusal struct {
 
 func newRefusals(window time.Duration) *refusals {
 	return &refusals{
-		window: window, wake: make(chan struct{}, 1),
+		window: window, wake: wait.NewSignal(),
 		open: make(map[refusalKey]*refusal), hosts: make(map[string]int),
 	}
 }
@@ -62,10 +62,7 @@ func (r *refusals) add(host string, e JournalEntry, now time.Time) {
 	r.open[key] = &refusal{last: e, since: now}
 	r.hosts[key.host]++
 	r.waiting = append(r.waiting, e)
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	r.wake.Notify()
 }
 
 // key returns the key under which the refusal is counted. The caller holds the lock.
@@ -113,7 +110,7 @@ func (r *refusals) due(now time.Time) []JournalEntry {
 		if f.count > 1 {
 			e.Count = f.count
 		}
-		e.Detail = clipDetail(fmt.Sprintf("%s in %v; the last one: %s", words.Count(uint64(f.count), "more time"), now.Sub(f.since).Round(time.Second), e.Detail))
+		e.Detail = txn.ClipDetail(fmt.Sprintf("%s in %v; the last one: %s", words.Count(uint64(f.count), "more time"), now.Sub(f.since).Round(time.Second), e.Detail))
 		out = append(out, e)
 		f.count, f.since = 0, now
 	}
@@ -131,14 +128,9 @@ func (s *Store) writeRefusals(ctx context.Context, es []JournalEntry) {
 }
 
 func (s *Store) writeEntry(ctx context.Context, e JournalEntry) error {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	op, err := s.journalOp(ctx, e)
-	if err != nil {
-		return err
-	}
-	_, _, err = s.commit(ctx, nil, []clientv3.Op{op})
-	return err
+	tx := s.db.Begin()
+	tx.Journal(e)
+	return tx.Commit(ctx)
 }
 
 // noteRefusal records that a daemon was refused because of its pool or its process.
@@ -157,8 +149,8 @@ func (s *Store) noteRefusal(ctx context.Context, daemonID string, err error) {
 		{ErrGone, "daemon-gone"},
 	} {
 		if errors.Is(err, k.err) {
-			e := signed(ctx, JournalEntry{Kind: JournalDaemonRefused, DaemonID: daemonID, Problem: k.problem, Detail: clipDetail(err.Error())})
-			s.refusals.add(originOf(ctx).host(), e, time.Now())
+			e := txn.Signed(ctx, JournalEntry{Kind: JournalDaemonRefused, DaemonID: daemonID, Problem: k.problem, Detail: txn.ClipDetail(err.Error())})
+			s.refusals.add(txn.HostIn(ctx), e, time.Now())
 			return
 		}
 	}

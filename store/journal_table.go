@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // journalTable is the journal in the view, by entry ID.
@@ -30,7 +31,7 @@ type journalSum struct{ entries, bytes int }
 // set adds an entry. Entries with another schema version are skipped, so that the view continues to
 // work.
 func (t *journalTable) set(id string, e etcd.Entry) {
-	rec, err := decodeEntry[schema.JournalRecord](e)
+	rec, err := txn.Decode[schema.JournalRecord](e)
 	if err != nil {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -26,7 +26,7 @@ func (s *Store) maintainJournal(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-s.view.grown:
-			if err := etcd.Sleep(ctx, rand.N(trimJitter)); err != nil {
+			if err := wait.Sleep(ctx, rand.N(trimJitter)); err != nil {
 				return err
 			}
 			s.trimJournal(ctx)
@@ -62,11 +62,11 @@ func (s *Store) excess(c journalClass) []string {
 // removeEntries deletes entries, unless another server has deleted the first one and so is trimming
 // the journal.
 func (s *Store) removeEntries(ctx context.Context, ids []string) error {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
+	tx := s.db.Begin()
 	here := clientv3.Compare(clientv3.CreateRevision(schema.PrefixJournal+ids[0]), ">", 0)
-	_, _, err := s.commit(ctx, []clientv3.Cmp{here}, trimOp(ids))
-	return err
+	tx.If(here)
+	tx.Do(trimOp(ids)...)
+	return tx.Try(ctx)
 }
 
 // noteGrowth wakes maintainJournal if a class is well above its limits. The caller holds the view's
@@ -78,10 +78,7 @@ func (v *View) noteGrowth() {
 	for c := range classes {
 		entries, bytes := v.bounds(c)
 		if sum := v.t.journal.sums[c]; sum.entries > entries+entries/8 || sum.bytes > bytes+bytes/8 {
-			select {
-			case v.grown <- struct{}{}:
-			default: // it was woken already
-			}
+			v.grown.Notify()
 			return
 		}
 	}

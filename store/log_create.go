@@ -8,10 +8,9 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -30,13 +29,12 @@ func (s *Store) createLog(ctx context.Context, c creation) (*Log, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
 	c.hash, c.id = r.hash(ctx), uuid.NewString()
 	var log *Log
-	err := etcd.Retry(ctx, &UnfitError{DaemonID: r.Daemons[0], Rule: "contention"}, func() (done bool, err error) {
-		log, err = s.tryCreate(ctx, &c)
-		return log != nil, err
+	contention := &UnfitError{DaemonID: r.Daemons[0], Rule: "contention"}
+	err := s.db.RunOr(ctx, contention, func(ctx context.Context, tx *txn.Txn) (err error) {
+		log, err = s.tryCreate(ctx, tx, &c)
+		return err
 	})
 	if err != nil {
 		return nil, err
@@ -109,33 +107,28 @@ type creation struct {
 
 // creationEntries holds the keys on which the creation of a log is based.
 type creationEntries struct {
-	idem       idempotency
-	name       etcd.Entry
-	volumeName etcd.Entry   // only with a volume
-	daemons    []etcd.Entry // for each daemon: its daemon, live and space records
+	idem             idempotency
+	name, volumeName *txn.RawRow
+	daemons          []*daemonEntries
 }
 
-func (s *Store) readCreation(ctx context.Context, c *creation) (read creationEntries, at readPoint, err error) {
-	keys := append(idempotencyPlaces(ctx, c.req.IdempotencyKey), schema.PrefixLogNames+c.req.Name)
+func (s *Store) readCreation(ctx context.Context, c *creation) (read creationEntries, at txn.Point, err error) {
+	read = creationEntries{idem: idempotencyOf(ctx, c.req.IdempotencyKey)}
+	read.name = txn.Raw(schema.PrefixLogNames + c.req.Name)
+	slots := read.idem.places(read.name)
 	for _, id := range c.req.Daemons {
-		keys = append(keys, schema.PrefixDaemons+id, schema.PrefixLive+id, schema.PrefixSpace+id)
+		d := daemonAt(id)
+		read.daemons, slots = append(read.daemons, d), d.slots(slots...)
 	}
-	ofLog := len(keys)
 	if c.volume != nil {
-		keys = append(keys, schema.PrefixVolumeNames+c.volume.rec.Name)
+		read.volumeName = txn.Raw(schema.PrefixVolumeNames + c.volume.rec.Name)
+		slots = append(slots, read.volumeName)
 	}
-	es, at, err := s.readAt(ctx, keys...)
-	if err != nil {
-		return read, at, err
-	}
-	read = creationEntries{idem: recall(ctx, es), name: es[2], daemons: es[3:ofLog]}
-	if c.volume != nil {
-		read.volumeName = es[ofLog]
-	}
-	return read, at, nil
+	at, err = s.db.Load(ctx, slots...)
+	return read, at, err
 }
 
-func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
+func (s *Store) tryCreate(ctx context.Context, tx *txn.Txn, c *creation) (*Log, error) {
 	read, at, err := s.readCreation(ctx, c)
 	if err != nil {
 		return nil, err
@@ -145,49 +138,38 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 		return nil, err
 	}
 	c.generation = ident.generation
-	if answer, err := replayLog(read.idem.mine, c.hash); answer != nil || err != nil {
+	if answer, err := replayLog(read.idem.mine(), c.hash); answer != nil || err != nil {
 		return s.unlessDeleted(ctx, answer, err)
 	}
-	rec, change := c.record(ctx), &setChange{}
+	rec := c.record(ctx)
 	switch {
 	case c.replaces != nil:
-		change, err = c.replaces.add(ctx, s, c.id, &rec)
+		err = c.replaces.replaceLog(ctx, tx, s, c.id, &rec)
 	case read.name.Exists():
 		err = fmt.Errorf("log %s: %w", c.req.Name, ErrNameTaken)
 	}
-	if change == nil || err != nil {
-		return nil, err
-	}
-	cmps, ops, err := reserve(c.req.Daemons, read.daemons, rec.ReplicaBytes)
 	if err != nil {
 		return nil, err
 	}
-	cmps, ops = append(cmps, change.cmps...), append(ops, change.ops...)
+	if err := reserve(tx, rec.ReplicaBytes, read.daemons...); err != nil {
+		return nil, err
+	}
 	answer := publicLog(c.id, &rec)
-	rememberIf, rememberOp, err := s.remember(ctx, read.idem, c.hash, answer)
-	if err != nil {
-		return nil, err
-	}
+	s.remember(tx, read.idem, c.hash, answer)
 	if c.volume != nil {
 		c.volume.prefer = c.req.Daemons
-		moreCmps, moreOps, err := c.volume.add(ctx, s, c.id, c.generation, read.volumeName)
-		if err != nil {
+		if err := c.volume.addToLog(ctx, tx, s, c.id, c.generation, read.volumeName.Entry); err != nil {
 			return nil, err
 		}
-		cmps, ops = append(cmps, moreCmps...), append(ops, moreOps...)
 	}
-	journalOp, err := s.logJournalOp(ctx, &logEntries{id: c.id, rec: rec}, c.entry(&rec))
-	if err != nil {
+	tx.Journal(s.entryOfLog(&logEntries{id: c.id, rec: rec}, c.entry(&rec)))
+	tx.If(read.name.Unchanged(), at.Cluster.Unchanged())
+	tx.Put(schema.PrefixLogs+c.id, rec)
+	tx.Put(read.name.Key, schema.LogNameRecord{Header: schema.NewHeader(), LogID: c.id})
+	if err := tx.Commit(ctx); err != nil {
 		return nil, err
 	}
-	cmps = append(append(cmps, read.name.Unchanged(), at.cluster.Unchanged()), rememberIf...)
-	ops = append(append(ops, put(schema.PrefixLogs+c.id, rec),
-		put(read.name.Key, schema.LogNameRecord{Header: schema.NewHeader(), LogID: c.id}), journalOp), rememberOp...)
-	rev, ok, err := s.commit(ctx, cmps, ops)
-	if err != nil || !ok {
-		return nil, err
-	}
-	answer.ModRevision = rev
+	answer.ModRevision = tx.Revision()
 	if seen, ok := s.view.Log(c.id); ok {
 		return &seen, nil
 	}
@@ -224,41 +206,30 @@ func (c *creation) record(ctx context.Context) schema.LogRecord {
 	return rec
 }
 
-// reserve returns the writes that reserve bytes on each daemon, and the comparisons that guard
-// them. es has three entries for each daemon: its record, live record and space record.
-func reserve(daemons []string, es []etcd.Entry, bytes int64) ([]clientv3.Cmp, []clientv3.Op, error) {
-	var cmps []clientv3.Cmp
-	var ops []clientv3.Op
-	for i, id := range daemons {
-		daemon, live, space := es[3*i], es[3*i+1], es[3*i+2]
-		next, err := fit(id, daemon, live, space, bytes)
+// reserve reserves bytes on each daemon.
+func reserve(tx *txn.Txn, bytes int64, daemons ...*daemonEntries) error {
+	for _, d := range daemons {
+		next, err := d.fit(bytes)
 		if err != nil {
-			return nil, nil, err
+			return err
 		}
-		cmps = append(cmps, daemon.Unchanged(), live.Unchanged(), space.Unchanged())
-		ops = append(ops, put(space.Key, next))
+		tx.If(d.daemon.Unchanged(), d.live.Unchanged(), d.space.Unchanged())
+		tx.Put(d.space.Key, next)
 	}
-	return cmps, ops, nil
+	return nil
 }
 
 // fit returns the daemon's space record with the bytes reserved, or an UnfitError.
-func fit(id string, daemon, live, space etcd.Entry, bytes int64) (schema.SpaceRecord, error) {
+func (d *daemonEntries) fit(bytes int64) (schema.SpaceRecord, error) {
+	id, rec, reservation := d.id, d.daemon.Rec, d.space.Rec
 	unfit := func(rule string) error { return &UnfitError{DaemonID: id, Rule: rule} }
-	if !daemon.Exists() || !space.Exists() {
+	if !d.daemon.Exists() || !d.space.Exists() {
 		return schema.SpaceRecord{}, unfit("unknown")
 	}
-	if !live.Exists() {
+	if !d.live.Exists() {
 		return schema.SpaceRecord{}, unfit("down")
 	}
-	rec, err := decodeEntry[schema.DaemonRecord](daemon)
-	if err != nil {
-		return schema.SpaceRecord{}, err
-	}
-	liveRec, err := decodeEntry[schema.LiveState](live)
-	if err != nil {
-		return schema.SpaceRecord{}, err
-	}
-	reservation, err := decodeEntry[schema.SpaceRecord](space)
+	liveRec, err := txn.Decode[schema.LiveState](d.live.Entry)
 	if err != nil {
 		return schema.SpaceRecord{}, err
 	}
@@ -295,8 +266,9 @@ func (s *Store) unlessDeleted(ctx context.Context, l *Log, err error) (*Log, err
 	if l == nil || err != nil {
 		return nil, err
 	}
-	es, _, err := s.read(ctx, schema.PrefixLogs+l.LogID)
-	if err == nil && !es[0].Exists() {
+	log := txn.Raw(schema.PrefixLogs + l.LogID)
+	_, err = s.db.Load(ctx, log)
+	if err == nil && !log.Exists() {
 		err = fmt.Errorf("%w: log %s, which was created with this key, has been deleted; use a new key for a new log", ErrIdempotencyMismatch, l.Name)
 	}
 	if err != nil {

@@ -14,15 +14,16 @@ import (
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 func reserved(t *testing.T, s *Store, id string) int64 {
 	t.Helper()
-	es, _, err := s.read(t.Context(), schema.PrefixSpace+id)
+	es, _, err := s.db.Read(t.Context(), schema.PrefixSpace+id)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rec, err := decodeEntry[schema.SpaceRecord](es[0])
+	rec, err := txn.Decode[schema.SpaceRecord](es[0])
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -20,103 +19,94 @@ import (
 // Errors: ErrNotFound; ErrVolumeLog, as a VolumeLogError, for a volume's log; ErrLogInUse, as an
 // InUseError, while a writer's lease is valid; ErrPrecondition; ErrConflict; ErrUnavailable.
 func (s *Store) DeleteLog(ctx context.Context, idOrName string, ifMatch int64) error {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	// Resolve the name only once: by the second attempt, another log may have it.
 	id, err := s.resolve(ctx, idOrName)
 	if err != nil {
 		return err
 	}
-	return etcd.Retry(ctx, fmt.Errorf("delete log %s: %w", idOrName, ErrConflict), func() (bool, error) {
-		return s.tryDeleteLog(ctx, id, ifMatch, nil)
+	return s.db.Run(ctx, "delete log "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
+		return s.tryDeleteLog(ctx, tx, id, ifMatch, nil)
 	})
 }
 
 // tryDeleteLog deletes a log, with the volume that it belongs to unless that is nil.
-func (s *Store) tryDeleteLog(ctx context.Context, id string, ifMatch int64, v *volumeDeletion) (bool, error) {
+func (s *Store) tryDeleteLog(ctx context.Context, tx *txn.Txn, id string, ifMatch int64, v *volumeDeletion) error {
 	l, err := s.readLog(ctx, id)
 	if err != nil {
-		return false, err
+		return err
 	}
 	if err := l.mayOwn(ctx); err != nil {
-		return false, err
+		return err
 	}
 	if v == nil {
 		owner, err := s.ownerVolume(ctx, l)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if owner != nil {
-			return false, owner.logError(l)
+			return owner.logError(l)
 		}
 	}
 	switch {
 	case ifMatch != 0 && ifMatch != l.log.ModRevision:
-		return false, fmt.Errorf("log %s was changed: %w", l.id, ErrPrecondition)
+		return fmt.Errorf("log %s was changed: %w", l.id, ErrPrecondition)
 	case l.writerRec != nil:
-		return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
+		return &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	}
-	end, err := s.deleteLogChange(ctx, l)
-	if end == nil || err != nil {
-		return false, err
+	if err := s.deleteLogRecord(ctx, tx, l); err != nil {
+		return err
 	}
 	entry := JournalEntry{Kind: JournalLogDeleted, Detail: describeLog(&l.rec)}
 	if v != nil {
-		end.cmps, end.ops = append(end.cmps, v.cmps...), append(end.ops, v.ops...)
 		entry = JournalEntry{Kind: JournalVolumeDeleted, Volume: v.rec.Name, Detail: describeVolume(&v.rec) + v.detail + "; its log: " + describeLog(&l.rec)}
 	}
-	journalOp, err := s.logJournalOp(ctx, l, entry)
-	if err != nil {
-		return false, err
-	}
-	_, ok, err := s.commit(ctx, end.cmps, append(end.ops, journalOp, clientv3.OpDelete(schema.PrefixLogNames+l.rec.Name)))
-	return ok, err
+	tx.Journal(s.entryOfLog(l, entry))
+	tx.Delete(schema.PrefixLogNames + l.rec.Name)
+	return tx.Commit(ctx)
 }
 
-// deleteLogChange returns the change that deletes a log's record and condemns its replicas, or nil
-// if the log has to be read again.
-func (s *Store) deleteLogChange(ctx context.Context, l *logEntries) (*setChange, error) {
+// deleteLogRecord deletes a log's record and condemns its replicas.
+func (s *Store) deleteLogRecord(ctx context.Context, tx *txn.Txn, l *logEntries) error {
 	if err := s.checkNoUnknownWriter(ctx, l); err != nil {
-		return nil, err
+		return err
 	}
 	// All replicas are condemned, including those of a newer set. Replicas that can't be found stay
 	// in their pools, where an operator can remove them.
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil && !errors.Is(err, ErrSetBehind) {
-		return nil, unlessConflict(err)
+		return againAfter(err)
 	}
-	cmps, ops, err := s.condemn(ctx, l, l.rec.Replicas...)
-	if err != nil {
-		return nil, err
+	if err := s.condemn(ctx, tx, l, l.rec.Replicas...); err != nil {
+		return err
 	}
 	if learner := l.rec.Learner(); learner != nil {
-		settled, err := s.settle(ctx, *learner, outcome{planner.Cancelled, "the log was deleted"})
-		if err != nil {
-			return nil, err
+		if err := s.endLearnerTask(ctx, tx, *learner, outcome{planner.Cancelled, "the log was deleted"}); err != nil {
+			return err
 		}
-		ops = append(ops, settled...)
 	}
-	return &setChange{append(cmps, l.log.Unchanged(), l.writer.Unchanged()), append(ops, clientv3.OpDelete(l.log.Key))}, nil
+	tx.If(l.log.Unchanged(), l.writer.Unchanged())
+	tx.Delete(l.log.Key)
+	return nil
 }
 
-// condemn returns the writes that keep the bytes reserved until each daemon has removed its
-// replica. Daemons that were deleted have no reservations any more.
-func (s *Store) condemn(ctx context.Context, l *logEntries, gone ...schema.ReplicaRecord) ([]clientv3.Cmp, []clientv3.Op, error) {
+// condemn adds the writes that keep the bytes reserved until each daemon has removed its replica.
+// Daemons that were deleted have no reservations any more.
+func (s *Store) condemn(ctx context.Context, tx *txn.Txn, l *logEntries, gone ...schema.ReplicaRecord) error {
 	daemons, err := s.daemonsOf(ctx, gone)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	var cmps []clientv3.Cmp
-	var ops []clientv3.Op
 	for i, r := range gone {
-		cmps = append(cmps, daemons[i].NotRecreated())
+		tx.If(daemons[i].NotRecreated())
 		if !daemons[i].Exists() {
 			continue
 		}
-		ops = append(ops, put(schema.CondemnedKey(r.DaemonID, r.ReplicaID), schema.CondemnedRecord{
+		tx.Put(schema.CondemnedKey(r.DaemonID, r.ReplicaID), schema.CondemnedRecord{
 			Header: schema.NewHeader(), LogID: l.id, Bytes: l.rec.ReplicaBytes, Since: time.Now().UTC(), SetVersion: l.rec.SetVersion,
-		}))
+		})
 	}
-	return cmps, ops, nil
+	return nil
 }
 
 // daemonsOf reads the records of the replicas' daemons.
@@ -125,6 +115,6 @@ func (s *Store) daemonsOf(ctx context.Context, replicas []schema.ReplicaRecord) 
 	for i, r := range replicas {
 		keys[i] = schema.PrefixDaemons + r.DaemonID
 	}
-	es, _, err := s.read(ctx, keys...)
+	es, _, err := s.db.Read(ctx, keys...)
 	return es, err
 }

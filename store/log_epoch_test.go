@@ -4,9 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // A number that a client sends can't use up a log's epochs: neither one that is out
@@ -42,7 +41,7 @@ func atTheEnd(t *testing.T, s *Store, logID string, epoch uint64) {
 	t.Helper()
 	rec, _ := recordIn[schema.LogRecord](t, s, schema.PrefixLogs+logID)
 	rec.Epoch = epoch
-	if _, _, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixLogs+logID, rec)}); err != nil {
+	if _, err := plant(t.Context(), s, txn.Put(schema.PrefixLogs+logID, rec)); err != nil {
 		t.Fatal(err)
 	}
 }

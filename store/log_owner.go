@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	caller "github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Ownership is a log's owner and groups.
@@ -47,37 +47,37 @@ func (s *Store) SetLogOwner(ctx context.Context, idOrName string, to Ownership, 
 	if err := to.check(); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	id, err := s.resolve(ctx, idOrName) // only once: another log may take the name before a retry
 	if err != nil {
 		return err
 	}
-	return etcd.Retry(ctx, fmt.Errorf("change the owner of log %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "change the owner of log "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		l, err := s.readLog(ctx, id)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := l.mayChangeOwner(ctx); err != nil {
-			return false, err
+			return err
 		}
 		if ifMatch != 0 && ifMatch != l.log.ModRevision {
-			return false, fmt.Errorf("log %s was changed: %w", l.rec.Name, ErrPrecondition)
+			return fmt.Errorf("log %s was changed: %w", l.rec.Name, ErrPrecondition)
 		}
-		return s.trySetLogOwner(ctx, l, to)
+		return s.trySetLogOwner(ctx, tx, l, to)
 	})
 }
 
-func (s *Store) trySetLogOwner(ctx context.Context, l *logEntries, to Ownership) (bool, error) {
+func (s *Store) trySetLogOwner(ctx context.Context, tx *txn.Txn, l *logEntries, to Ownership) error {
 	v, err := s.ownerVolume(ctx, l)
 	if err != nil {
-		return false, err
+		return err
 	}
 	stored, err := s.readReconciliation(ctx, v)
 	if err != nil {
-		return false, err
+		return err
 	}
-	settled := stored.settle(func(r *schema.ReconciledRecord) { r.Owners = "" })
+	stored.settle(tx, func(r *schema.ReconciledRecord) { r.Owners = "" })
 	next := l.rec
 	if to.Owner != "" {
 		next.Owner = to.Owner
@@ -86,26 +86,22 @@ func (s *Store) trySetLogOwner(ctx context.Context, l *logEntries, to Ownership)
 		next.Groups = slices.Compact(slices.Sorted(slices.Values(to.Groups)))
 	}
 	if next.Owner == l.rec.Owner && slices.Equal(next.Groups, l.rec.Groups) {
-		return s.commitIfAny(ctx, settled)
+		return tx.Commit(ctx)
 	}
 	if l.writerRec != nil && !next.KeepsRightsOf(&l.rec) { // the writer would continue, but could not renew its lease
 		inUse := &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 		if v != nil && s.view.route(v.id).VolumeID != "" {
-			return false, &messageError{inUse, "rights can't be taken away while " + publishedText(v.rec.Name)}
+			return &messageError{inUse, "rights can't be taken away while " + publishedText(v.rec.Name)}
 		}
-		return false, inUse
+		return inUse
 	}
-	quotas, err := s.chargeNewHolders(ctx, v, &l.rec, &next)
-	if err != nil {
-		return false, err
+	if err := s.chargeNewHolders(ctx, tx, v, &l.rec, &next); err != nil {
+		return err
 	}
-	cmps, ops := append(settled.cmps, quotas.cmps...), append(settled.ops, quotas.ops...)
-	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalLogOwnerChanged, Detail: clipDetail(fmt.Sprintf("to %s; before: %s", describeOwnership(&next), describeOwnership(&l.rec)))})
-	if err != nil {
-		return false, err
-	}
-	_, ok, err := s.commit(ctx, append(cmps, l.log.Unchanged(), l.writer.Unchanged()), append(ops, put(l.log.Key, next), journalOp))
-	return ok, err
+	tx.Journal(s.entryOfLog(l, JournalEntry{Kind: JournalLogOwnerChanged, Detail: fmt.Sprintf("to %s; before: %s", describeOwnership(&next), describeOwnership(&l.rec))}))
+	tx.If(l.log.Unchanged(), l.writer.Unchanged())
+	tx.Put(l.log.Key, next)
+	return tx.Commit(ctx)
 }
 
 // describeOwnership describes the log's owner and groups.

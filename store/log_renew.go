@@ -9,8 +9,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Renew renews a writer's lease and returns the present addresses of the replicas. If the lease has
@@ -23,7 +23,7 @@ func (s *Store) Renew(ctx context.Context, w WriterRef) (*RenewAnswer, error) {
 	if err := checkClientKey(w.ClientKey); err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	ttl, read, err := s.renewWriter(ctx, w)
 	if err != nil {
@@ -41,19 +41,20 @@ func (s *Store) recordCopies(ctx context.Context, w WriterRef) error {
 	if !s.view.reportsChange(&w) {
 		return nil
 	}
-	return etcd.Retry(ctx, fmt.Errorf("copies of log %s: %w", w.Log, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "copies of log "+w.Log, func(ctx context.Context, tx *txn.Txn) error {
 		l, err := s.readLog(ctx, w.Log)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := l.checkWriter(w); err != nil {
-			return false, err
+			return err
 		}
 		if !applyCopyReport(&l.rec, &w) {
-			return true, nil
+			return nil
 		}
-		_, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged()}, []clientv3.Op{put(l.log.Key, l.rec)})
-		return ok, err
+		tx.If(l.log.Unchanged())
+		tx.Put(l.log.Key, l.rec)
+		return tx.Commit(ctx)
 	})
 }
 
@@ -132,22 +133,25 @@ func (s *Store) renewWriter(ctx context.Context, w WriterRef) (ttl time.Duration
 			return ttl, nil, err
 		}
 	}
-	err = etcd.Retry(ctx, fmt.Errorf("renew log %s: %w", w.Log, ErrConflict), func() (bool, error) {
+	err = s.db.Run(ctx, "renew log "+w.Log, func(ctx context.Context, tx *txn.Txn) error {
 		if l, err = s.readLog(ctx, w.Log); err != nil {
-			return false, err
+			return err
 		}
 		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
-			return false, err
+			return err
 		}
 		if err := l.checkWriter(w); err != nil {
-			return false, err
+			return err
 		}
 		if l.writerRec == nil {
-			ttl, err = s.restoreWriter(ctx, l)
+			ttl, err = s.restoreWriter(ctx, tx, l)
 		} else {
 			ttl, err = s.etcd.RenewLease(ctx, l.writer.Lease)
 		}
-		return ttl > 0, err
+		if ttl == 0 {
+			return cmp.Or(err, txn.ErrAgain)
+		}
+		return err
 	})
 	return ttl, l, err
 }
@@ -177,10 +181,10 @@ func (l *logEntries) checkWriter(w WriterRef) error {
 	return nil
 }
 
-// restoreWriter gives the newest writer a new lease. It returns zero if the log has changed
-// meanwhile. A job that has locked the volume since has superseded the writer.
-func (s *Store) restoreWriter(ctx context.Context, l *logEntries) (time.Duration, error) {
-	lock, lockIf, err := s.checkLock(ctx, l, l.rec.IsRecovering())
+// restoreWriter gives the newest writer a new lease. A job that has locked the volume since
+// has superseded the writer.
+func (s *Store) restoreWriter(ctx context.Context, tx *txn.Txn, l *logEntries) (time.Duration, error) {
+	lock, err := s.checkLock(ctx, tx, l, l.rec.IsRecovering())
 	if lock != nil {
 		err = &JobError{lock.JobID, fmt.Sprintf("the writer has lost its lease, and job %s (%s) has locked the volume since", lock.JobID, lock.Kind), &SupersededError{LogID: l.id, Epoch: l.rec.Epoch}}
 	}
@@ -192,10 +196,9 @@ func (s *Store) restoreWriter(ctx context.Context, l *logEntries) (time.Duration
 		return 0, err
 	}
 	writer := schema.WriterRecord{Header: schema.NewHeader(), Writer: *l.rec.Writer, TTLSeconds: l.rec.TTLSeconds}
-	_, ok, err := s.commit(ctx,
-		append(lockIf, l.log.Unchanged(), l.writer.Unchanged()),
-		[]clientv3.Op{put(l.writer.Key, writer, clientv3.WithLease(lease))})
-	if !ok {
+	tx.If(l.log.Unchanged(), l.writer.Unchanged())
+	tx.Put(l.writer.Key, writer, clientv3.WithLease(lease))
+	if err := tx.Commit(ctx); err != nil {
 		s.etcd.RevokeLease(ctx, lease)
 		return 0, err
 	}
@@ -205,31 +208,30 @@ func (s *Store) restoreWriter(ctx context.Context, l *logEntries) (time.Duration
 // CloseLog releases the writer's lease on the log. Closing twice is not an error. Errors:
 // ErrNotFound, ErrSuperseded, ErrEpochAhead, ErrConflict, ErrUnavailable.
 func (s *Store) CloseLog(ctx context.Context, w WriterRef) error {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("close log %s: %w", w.Log, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "close log "+w.Log, func(ctx context.Context, tx *txn.Txn) error {
 		l, err := s.readLog(ctx, w.Log)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
-			return false, err
+			return err
 		}
 		switch err := l.checkWriter(w); {
 		case errors.Is(err, ErrWriterClosed):
-			return true, nil
+			return nil
 		case err != nil:
-			return false, err
+			return err
 		}
 		applyCopyReport(&l.rec, &w) // must come first, because it reads ClosedEpoch
 		l.rec.ClosedEpoch = w.Epoch
-		_, ok, err := s.commit(ctx,
-			[]clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged()},
-			[]clientv3.Op{put(l.log.Key, l.rec), clientv3.OpDelete(l.writer.Key)})
-		if ok {
-			s.noteActivity(&w)
-			s.etcd.RevokeLease(ctx, l.writer.Lease)
+		tx.If(l.log.Unchanged(), l.writer.Unchanged())
+		tx.Put(l.log.Key, l.rec)
+		tx.Delete(l.writer.Key)
+		if err := tx.Commit(ctx); err != nil {
+			return err
 		}
-		return ok, err
+		s.noteActivity(&w)
+		s.etcd.RevokeLease(ctx, l.writer.Lease)
+		return nil
 	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/placement"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -27,7 +28,7 @@ func (s *Store) StartReplacement(ctx context.Context, r StartReplacementRequest)
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	return s.start(ctx, &starting{req: r, hash: requestHash(ctx, "replace", r), id: uuid.NewString(), reason: ReasonRequested})
 }
@@ -43,12 +44,12 @@ func (s *Store) start(ctx context.Context, st *starting) (*Log, error) {
 		return nil, err
 	}
 	st.req.Log = id
-	err = etcd.Retry(ctx, fmt.Errorf("replace %s of log %s: %w", r.Replica, r.Log, ErrConflict), func() (done bool, err error) {
-		log, err = s.tryStart(ctx, st)
+	err = s.db.Run(ctx, fmt.Sprintf("replace %s of log %s", r.Replica, r.Log), func(ctx context.Context, tx *txn.Txn) (err error) {
+		log, err = s.tryStart(ctx, tx, st)
 		if errors.As(err, &unfit) {
-			return false, nil // the view was outdated: place again
+			return txn.ErrAgain // the view was outdated: place again
 		}
-		return log != nil, err
+		return err
 	})
 	if errors.Is(err, ErrConflict) && unfit != nil {
 		return nil, unfit // the error names the daemon and the reason
@@ -79,20 +80,20 @@ type starting struct {
 	planned []clientv3.Cmp // what the plan was based on, if the planner starts it
 }
 
-func (s *Store) tryStart(ctx context.Context, st *starting) (*Log, error) {
-	l, err := s.readLog(ctx, st.req.Log, idempotencyPlaces(ctx, st.req.IdempotencyKey)...)
+func (s *Store) tryStart(ctx context.Context, tx *txn.Txn, st *starting) (*Log, error) {
+	st.idem = idempotencyOf(ctx, st.req.IdempotencyKey)
+	l, err := s.readLog(ctx, st.req.Log, st.idem.places()...)
 	if err != nil {
 		return nil, err
 	}
 	if err := l.mayOwn(ctx); err != nil {
 		return nil, err
 	}
-	st.idem = recall(ctx, l.extra)
-	if answer, err := replayLog(st.idem.mine, st.hash); answer != nil || err != nil {
+	if answer, err := replayLog(st.idem.mine(), st.hash); answer != nil || err != nil {
 		return answer, err
 	}
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
-		return nil, unlessConflict(err)
+		return nil, againAfter(err)
 	}
 	old := l.rec.Member(st.req.Replica)
 	if old == nil {
@@ -109,15 +110,13 @@ func (s *Store) tryStart(ctx context.Context, st *starting) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := s.addLearner(ctx, l, st, *old, to)
-	if err != nil {
+	if err := s.addLearner(ctx, tx, l, st, *old, to); err != nil {
 		return nil, err
 	}
-	rev, ok, err := s.commit(ctx, c.cmps, c.ops)
-	if err != nil || !ok {
+	if err := tx.Commit(ctx); err != nil {
 		return nil, err
 	}
-	return s.logAtRevision(ctx, l, rev), nil
+	return s.logAtRevision(ctx, l, tx.Revision()), nil
 }
 
 func (l *logEntries) replacing(learner *schema.ReplicaRecord) error {
@@ -161,36 +160,30 @@ func learnerRequest(rec *schema.LogRecord, old *schema.ReplicaRecord) placement.
 	return r
 }
 
-// addLearner returns the change that reserves the learner's bytes and adds it to the log's record.
-func (s *Store) addLearner(ctx context.Context, l *logEntries, st *starting, old schema.ReplicaRecord, to string) (*setChange, error) {
+// addLearner reserves the learner's bytes and adds it to the log's record.
+func (s *Store) addLearner(ctx context.Context, tx *txn.Txn, l *logEntries, st *starting, old schema.ReplicaRecord, to string) error {
 	opID := replacingTask(st.reason, old.ReplicaID)
-	es, _, err := s.read(ctx, schema.PrefixDaemons+to, schema.PrefixLive+to, schema.PrefixSpace+to, schema.PrefixTasks+opID)
-	if err != nil {
-		return nil, err
+	d, task := daemonAt(to), txn.Raw(schema.PrefixTasks+opID)
+	if _, err := s.db.Load(ctx, d.slots(task)...); err != nil {
+		return err
 	}
-	cmps, ops, err := reserve([]string{to}, es[:3], l.rec.ReplicaBytes)
-	if err != nil {
-		return nil, err
+	if err := reserve(tx, l.rec.ReplicaBytes, d); err != nil {
+		return err
 	}
 	learner := schema.ReplicaRecord{ReplicaID: st.id, DaemonID: to, State: ReplicaLearner, Replaces: old.ReplicaID, Operator: opID}
-	operator, err := l.began(es[3], st, &old, &learner)
-	if err != nil {
-		return nil, err
+	if err := l.began(tx, task.Entry, st, &old, &learner); err != nil {
+		return err
 	}
 	l.rec.Replicas = append(l.rec.Replicas, learner)
-	entry, err := s.learnerJournalOp(ctx, l, JournalReplacementStarted, learner,
-		fmt.Sprintf("a replica on %s is to take the place of the one on %s", to, old.DaemonID))
-	if err != nil {
-		return nil, err
-	}
-	rememberIf, rememberOp, err := s.remember(ctx, st.idem, st.hash, publicLog(l.id, &l.rec))
-	if err != nil {
-		return nil, err
-	}
-	return &setChange{
-		cmps: append(append(append(cmps, l.log.Unchanged()), rememberIf...), st.planned...),
-		ops:  append(append(ops, put(l.log.Key, l.rec), entry, operator), rememberOp...),
-	}, nil
+	tx.Journal(s.entryOfLog(l, JournalEntry{
+		Kind: JournalReplacementStarted, DaemonID: learner.DaemonID, ReplicaID: learner.ReplicaID,
+		Detail: fmt.Sprintf("a replica on %s is to take the place of the one on %s", to, old.DaemonID),
+	}))
+	s.remember(tx, st.idem, st.hash, publicLog(l.id, &l.rec))
+	tx.If(st.planned...)
+	tx.If(l.log.Unchanged())
+	tx.Put(l.log.Key, l.rec)
+	return nil
 }
 
 // replacingTask returns the ID of the task that replaces a replica.
@@ -201,8 +194,8 @@ func replacingTask(reason planner.Reason, replicaID string) string {
 	return string(planner.Replace) + "-" + replicaID
 }
 
-// began returns the write of the task's record when its learner is added.
-func (l *logEntries) began(e etcd.Entry, st *starting, old, learner *schema.ReplicaRecord) (clientv3.Op, error) {
+// began adds the write of the task's record when its learner is added.
+func (l *logEntries) began(tx *txn.Txn, e etcd.Entry, st *starting, old, learner *schema.ReplicaRecord) error {
 	rec := schema.TaskRecord{Header: schema.NewHeader(), Operator: Operator{
 		OperatorID: learner.Operator, Kind: planner.Replace, Reason: st.reason, State: planner.Running, LogID: l.id, LogName: l.rec.Name,
 		ReplicaID: old.ReplicaID, DaemonID: old.DaemonID, LearnerID: learner.ReplicaID, To: learner.DaemonID,
@@ -211,9 +204,10 @@ func (l *logEntries) began(e etcd.Entry, st *starting, old, learner *schema.Repl
 		rec.Kind = planner.Drain
 	}
 	if err := beginTask(&rec, e); err != nil {
-		return clientv3.Op{}, err
+		return err
 	}
-	return put(e.Key, rec), nil
+	tx.Put(e.Key, rec)
+	return nil
 }
 
 // AbandonReplacement removes the learner from the log, at an operator's request. ifMatch is the
@@ -221,86 +215,74 @@ func (l *logEntries) began(e etcd.Entry, st *starting, old, learner *schema.Repl
 //
 // Errors: ErrNotFound (no such log, or no learner); ErrPrecondition; ErrConflict; ErrUnavailable.
 func (s *Store) AbandonReplacement(ctx context.Context, idOrName string, ifMatch int64) error {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	id, err := s.resolve(ctx, idOrName)
 	if err != nil {
 		return err
 	}
-	err = etcd.Retry(ctx, fmt.Errorf("abandon the replacement of log %s: %w", idOrName, ErrConflict), func() (bool, error) {
-		return s.tryAbandon(ctx, id, ifMatch)
+	return s.db.Run(ctx, "abandon the replacement of log "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
+		return s.tryAbandon(ctx, tx, id, ifMatch)
 	})
-	return err
 }
 
-func (s *Store) tryAbandon(ctx context.Context, id string, ifMatch int64) (bool, error) {
+func (s *Store) tryAbandon(ctx context.Context, tx *txn.Txn, id string, ifMatch int64) error {
 	l, err := s.readLog(ctx, id)
 	if err != nil {
-		return false, err
+		return err
 	}
 	if err := l.mayOwn(ctx); err != nil {
-		return false, err
+		return err
 	}
 	if ifMatch != 0 && ifMatch != l.log.ModRevision {
-		return false, fmt.Errorf("log %s was changed: %w", l.id, ErrPrecondition)
+		return fmt.Errorf("log %s was changed: %w", l.id, ErrPrecondition)
 	}
 	learner := l.rec.Learner()
 	if learner == nil {
-		return false, fmt.Errorf("log %s has no replacement under way: %w", l.rec.Name, ErrNotFound)
+		return fmt.Errorf("log %s has no replacement under way: %w", l.rec.Name, ErrNotFound)
 	}
-	c, err := s.abandon(ctx, l, learner.ReplicaID, outcome{planner.Cancelled, "a user abandoned the replacement"})
-	if err != nil {
-		return false, err
+	if err := s.abandon(ctx, tx, l, learner.ReplicaID, outcome{planner.Cancelled, "a user abandoned the replacement"}); err != nil {
+		return err
 	}
-	_, ok, err := s.commit(ctx, c.cmps, c.ops)
-	return ok, err
+	return tx.Commit(ctx)
 }
 
-// setChange is a change of a log's replicas, made in one transaction.
-type setChange struct {
-	cmps []clientv3.Cmp
-	ops  []clientv3.Op
-}
-
-// abandon returns the change that removes the learner from the log.
-func (s *Store) abandon(ctx context.Context, l *logEntries, learnerID string, how outcome) (*setChange, error) {
+// abandon removes the learner from the log.
+func (s *Store) abandon(ctx context.Context, tx *txn.Txn, l *logEntries, learnerID string, how outcome) error {
 	learner := l.rec.RemoveReplica(learnerID)
-	return s.retire(ctx, l, learner, JournalReplacementAbandoned, learner, how,
+	return s.retire(ctx, tx, l, learner, JournalReplacementAbandoned, learner, how,
 		fmt.Sprintf("the replica on %s leaves without having counted: %s", learner.DaemonID, how.why))
 }
 
-// promote returns the change that replaces a replica with its learner.
-func (s *Store) promote(ctx context.Context, l *logEntries, learner *schema.ReplicaRecord) (*setChange, error) {
+// promote replaces a replica with its learner.
+func (s *Store) promote(ctx context.Context, tx *txn.Txn, l *logEntries, learner *schema.ReplicaRecord) error {
 	l.rec.SetVersion++
 	replaces := learner.Replaces
 	promoted := *learner // including its task's ID
 	learner.State, learner.Replaces, learner.Operator, learner.JoinedSet = ReplicaPresent, "", "", l.rec.SetVersion
 	old := l.rec.RemoveReplica(replaces)
 	if old.ReplicaID == "" {
-		return nil, fmt.Errorf("store: log %s: learner %s replaces %s, which is not in the record",
+		return fmt.Errorf("store: log %s: learner %s replaces %s, which is not in the record",
 			l.id, promoted.ReplicaID, replaces)
 	}
-	return s.retire(ctx, l, old, JournalReplacementDone, promoted, outcome{state: planner.Done},
+	return s.retire(ctx, tx, l, old, JournalReplacementDone, promoted, outcome{state: planner.Done},
 		fmt.Sprintf("the replica on %s has taken the place of the one on %s", promoted.DaemonID, old.DaemonID))
 }
 
-// retire returns the writes for a log that has lost a replica: its record, the condemned replica,
-// and the journal entry about the learner.
-func (s *Store) retire(ctx context.Context, l *logEntries, gone schema.ReplicaRecord, kind JournalKind, learner schema.ReplicaRecord, how outcome, detail string) (*setChange, error) {
-	entry, err := s.learnerJournalOp(ctx, l, kind, learner, detail)
-	if err != nil {
-		return nil, err
+// retire adds the writes for a log that has lost a replica: its record, the condemned replica, and the
+// journal entry about the learner.
+func (s *Store) retire(ctx context.Context, tx *txn.Txn, l *logEntries, gone schema.ReplicaRecord, kind JournalKind, learner schema.ReplicaRecord, how outcome, detail string) error {
+	tx.Journal(s.entryOfLog(l, JournalEntry{
+		Kind: kind, DaemonID: learner.DaemonID, ReplicaID: learner.ReplicaID,
+		Detail: detail,
+	}))
+	if err := s.condemn(ctx, tx, l, gone); err != nil {
+		return err
 	}
-	cmps, ops, err := s.condemn(ctx, l, gone)
-	if err != nil {
-		return nil, err
+	if err := s.endLearnerTask(ctx, tx, learner, how); err != nil {
+		return err
 	}
-	settled, err := s.settle(ctx, learner, how)
-	if err != nil {
-		return nil, err
-	}
-	return &setChange{
-		cmps: append(cmps, l.log.Unchanged()),
-		ops:  append(append(ops, put(l.log.Key, l.rec), entry), settled...),
-	}, nil
+	tx.If(l.log.Unchanged())
+	tx.Put(l.log.Key, l.rec)
+	return nil
 }

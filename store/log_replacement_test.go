@@ -15,6 +15,7 @@ import (
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -504,13 +505,13 @@ func TestReplacementRacesAtTheTransaction(t *testing.T) {
 	request := func(w *world) StartReplacementRequest {
 		return StartReplacementRequest{Log: w.p.Name, Replica: w.p.Replicas[0].DaemonID, To: w.p.spare[0]}
 	}
-	start := func(t *testing.T, w *world) (*setChange, error) {
+	start := func(t *testing.T, w *world, tx *txn.Txn) error {
 		l := read(t, w)
-		return s.addLearner(t.Context(), l, &starting{req: request(w), id: uuid.NewString()}, l.rec.Replicas[0], w.p.spare[0])
+		return s.addLearner(t.Context(), tx, l, &starting{req: request(w), id: uuid.NewString()}, l.rec.Replicas[0], w.p.spare[0])
 	}
-	decided := func(of func(*OpenAnswer, string) SetReplicasRequest) func(t *testing.T, w *world) (*setChange, error) {
-		return func(t *testing.T, w *world) (*setChange, error) {
-			return s.decide(t.Context(), read(t, w), of(w.a, learner(t, w)))
+	decided := func(of func(*OpenAnswer, string) SetReplicasRequest) func(t *testing.T, w *world, tx *txn.Txn) error {
+		return func(t *testing.T, w *world, tx *txn.Txn) error {
+			return s.decideReplicas(t.Context(), tx, read(t, w), of(w.a, learner(t, w)))
 		}
 	}
 	abandon := func(t *testing.T, w *world) error { return s.AbandonReplacement(t.Context(), w.p.Name, 0) }
@@ -528,7 +529,7 @@ func TestReplacementRacesAtTheTransaction(t *testing.T) {
 	for _, tc := range []struct {
 		name    string
 		learner bool // there is one already
-		decide  func(t *testing.T, w *world) (*setChange, error)
+		decide  func(t *testing.T, w *world, tx *txn.Txn) error
 		happens func(t *testing.T, w *world) error
 	}{
 		{"promote, abandoned", true, decided(promoteOf), abandon},
@@ -560,16 +561,16 @@ func TestReplacementRacesAtTheTransaction(t *testing.T) {
 			if tc.learner {
 				w.p.start(t, "")
 			}
-			c, err := tc.decide(t, w)
-			if err != nil {
+			tx := s.db.Begin()
+			if err := tc.decide(t, w, tx); err != nil {
 				t.Fatal(err)
 			}
 			if err := tc.happens(t, w); err != nil {
 				t.Fatal(err)
 			}
 			before := reserved(t, s, w.p.spare[0])
-			if _, ok, err := s.commit(t.Context(), c.cmps, c.ops); ok || err != nil {
-				t.Errorf("committed %v, %v", ok, err)
+			if err := tx.Commit(t.Context()); !errors.Is(err, txn.ErrAgain) {
+				t.Errorf("committed: %v", err)
 			}
 			if got := reserved(t, s, w.p.spare[0]); got != before {
 				t.Errorf("a transaction that lost reserved %d bytes", got-before)

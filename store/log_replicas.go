@@ -1,13 +1,12 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -31,12 +30,10 @@ func (s *Store) SetReplicas(ctx context.Context, r SetReplicasRequest) (*Log, er
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
 	var log *Log
-	err := etcd.Retry(ctx, fmt.Errorf("set replicas of %s: %w", r.Log, ErrConflict), func() (done bool, err error) {
-		log, err = s.trySetReplicas(ctx, r)
-		return log != nil, err
+	err := s.db.Run(ctx, "set replicas of "+r.Log, func(ctx context.Context, tx *txn.Txn) (err error) {
+		log, err = s.trySetReplicas(ctx, tx, r)
+		return err
 	})
 	return log, err
 }
@@ -54,7 +51,7 @@ func (r *SetReplicasRequest) check() error {
 	return nil
 }
 
-func (s *Store) trySetReplicas(ctx context.Context, r SetReplicasRequest) (*Log, error) {
+func (s *Store) trySetReplicas(ctx context.Context, tx *txn.Txn, r SetReplicasRequest) (*Log, error) {
 	l, err := s.readLog(ctx, r.Log)
 	if err != nil {
 		return nil, err
@@ -62,37 +59,32 @@ func (s *Store) trySetReplicas(ctx context.Context, r SetReplicasRequest) (*Log,
 	if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
 		return nil, err
 	}
-	c, err := s.decide(ctx, l, r)
-	if err != nil {
+	if err := s.decideReplicas(ctx, tx, l, r); err != nil {
 		return nil, err
 	}
-	rev := l.log.ModRevision
-	if c != nil {
-		var ok bool
-		if rev, ok, err = s.commit(ctx, c.cmps, c.ops); err != nil || !ok {
-			return nil, err
-		}
+	if err := tx.Commit(ctx); err != nil {
+		return nil, err
 	}
-	return s.logAtRevision(ctx, l, rev), nil
+	return s.logAtRevision(ctx, l, cmp.Or(tx.Revision(), l.log.ModRevision)), nil
 }
 
-// decide returns the change for the request, or nil if nothing has to change, and updates l.rec.
-func (s *Store) decide(ctx context.Context, l *logEntries, r SetReplicasRequest) (*setChange, error) {
+// decideReplicas adds the change for the request, if anything has to change, and updates l.rec.
+func (s *Store) decideReplicas(ctx context.Context, tx *txn.Txn, l *logEntries, r SetReplicasRequest) error {
 	switch {
 	case r.Epoch > l.rec.Epoch:
-		return nil, fmt.Errorf("log %s is in epoch %d, not %d: %w", l.id, l.rec.Epoch, r.Epoch, ErrEpochAhead)
+		return fmt.Errorf("log %s is in epoch %d, not %d: %w", l.id, l.rec.Epoch, r.Epoch, ErrEpochAhead)
 	case r.Epoch < l.rec.Epoch || r.Nonce != l.rec.Nonce:
-		return nil, &SupersededError{LogID: l.id, Epoch: l.rec.Epoch}
+		return &SupersededError{LogID: l.id, Epoch: l.rec.Epoch}
 	case isRepeatedPromotion(&l.rec, r):
-		return nil, nil
+		return nil
 	case r.SetVersion != l.rec.SetVersion:
-		return nil, fmt.Errorf("log %s has set version %d, not %d: %w", l.id, l.rec.SetVersion, r.SetVersion, ErrConflict)
+		return fmt.Errorf("log %s has set version %d, not %d: %w", l.id, l.rec.SetVersion, r.SetVersion, ErrConflict)
 	case len(r.Condemned) > 0:
-		return s.condemnLearner(ctx, l, r.Condemned[0])
+		return s.condemnLearner(ctx, tx, l, r.Condemned[0])
 	case len(r.Present) == 1:
-		return s.makeOnePresent(ctx, l, r.Present[0])
+		return s.makeOnePresent(ctx, tx, l, r.Present[0])
 	}
-	return l.makePresent(r.Present)
+	return l.makePresent(tx, r.Present)
 }
 
 // isRepeatedPromotion says whether the request is the repetition of a promotion that succeeded.
@@ -105,57 +97,56 @@ func isRepeatedPromotion(l *schema.LogRecord, r SetReplicasRequest) bool {
 	return rep != nil && rep.State == ReplicaPresent && rep.JoinedSet == l.SetVersion
 }
 
-func (s *Store) makeOnePresent(ctx context.Context, l *logEntries, id string) (*setChange, error) {
+func (s *Store) makeOnePresent(ctx context.Context, tx *txn.Txn, l *logEntries, id string) error {
 	rep := l.rec.Replica(id)
 	switch {
 	case rep == nil:
-		return nil, fmt.Errorf("log %s, replica %q: %w", l.id, clip(id), ErrAbandoned)
+		return fmt.Errorf("log %s, replica %q: %w", l.id, clip(id), ErrAbandoned)
 	case rep.State == ReplicaLearner:
-		return s.promote(ctx, l, rep)
+		return s.promote(ctx, tx, l, rep)
 	}
-	return l.makePresent([]string{id})
+	return l.makePresent(tx, []string{id})
 }
 
-func (s *Store) condemnLearner(ctx context.Context, l *logEntries, id string) (*setChange, error) {
+func (s *Store) condemnLearner(ctx context.Context, tx *txn.Txn, l *logEntries, id string) error {
 	rep := l.rec.Replica(id)
 	switch {
 	case rep == nil:
-		return nil, nil // it was removed already
+		return nil // it was removed already
 	case rep.State == ReplicaLearner:
-		return s.abandon(ctx, l, id, outcome{planner.Failed, "its writer abandoned the new replica"})
+		return s.abandon(ctx, tx, l, id, outcome{planner.Failed, "its writer abandoned the new replica"})
 	case rep.JoinedSet == l.rec.SetVersion:
-		return nil, fmt.Errorf("replica %s of log %s was promoted in set version %d: %w", id, l.id, rep.JoinedSet, ErrConflict)
+		return fmt.Errorf("replica %s of log %s was promoted in set version %d: %w", id, l.id, rep.JoinedSet, ErrConflict)
 	}
-	return nil, invalid("replicas", "replica %s is %s; only a learner can be condemned", id, rep.State)
+	return invalid("replicas", "replica %s is %s; only a learner can be condemned", id, rep.State)
 }
 
-// makePresent returns the change that marks allocated replicas as present.
-func (l *logEntries) makePresent(ids []string) (*setChange, error) {
+// makePresent marks allocated replicas as present.
+func (l *logEntries) makePresent(tx *txn.Txn, ids []string) error {
 	changed := false
 	for _, id := range ids {
 		rep := l.rec.Replica(id)
 		switch {
 		case rep == nil:
-			return nil, invalid("replicas", "log %s has no replica %q", l.id, clip(id))
+			return invalid("replicas", "log %s has no replica %q", l.id, clip(id))
 		case rep.State == ReplicaLearner:
-			return nil, invalid("replicas", "replica %s is a learner; promote it with a separate request", id)
+			return invalid("replicas", "replica %s is a learner; promote it with a separate request", id)
 		case rep.State == ReplicaAllocated:
 			rep.State, changed = ReplicaPresent, true
 		}
 	}
 	if !changed {
-		return nil, nil
+		return nil
 	}
-	return &setChange{
-		cmps: []clientv3.Cmp{l.log.Unchanged()},
-		ops:  []clientv3.Op{put(l.log.Key, l.rec)},
-	}, nil
+	tx.If(l.log.Unchanged())
+	tx.Put(l.log.Key, l.rec)
+	return nil
 }
 
 // logAtRevision returns the log from the view, or from its record alone if the view does not reach
 // the revision in time.
 func (s *Store) logAtRevision(ctx context.Context, l *logEntries, rev int64) *Log {
-	ctx, cancel := context.WithTimeout(ctx, viewTimeout)
+	ctx, cancel := context.WithTimeout(ctx, txn.ViewTimeout)
 	defer cancel()
 	if s.view.WaitRevision(ctx, rev) == nil {
 		if seen, ok := s.view.Log(l.id); ok {

@@ -7,6 +7,7 @@ import (
 
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // The caller's identity is in the context. The server adds it to each authenticated request; a call
@@ -71,7 +72,7 @@ func (s *Store) mayWrite(ctx context.Context, l *logEntries, recovering bool) er
 	for _, id := range s.view.copyHolders(l.id, &l.rec, p.Name) {
 		keys = append(keys, schema.PrefixDaemons+id)
 	}
-	es, _, err := s.read(ctx, keys...)
+	es, _, err := s.db.Read(ctx, keys...)
 	if err != nil {
 		return err
 	}
@@ -79,7 +80,7 @@ func (s *Store) mayWrite(ctx context.Context, l *logEntries, recovering bool) er
 		if !e.Exists() {
 			continue
 		}
-		rec, err := decodeEntry[schema.DaemonRecord](e)
+		rec, err := txn.Decode[schema.DaemonRecord](e)
 		if err != nil {
 			return err
 		}

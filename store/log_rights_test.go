@@ -107,7 +107,7 @@ func TestLogsBelongToTheirMakers(t *testing.T) {
 
 func logRevision(t *testing.T, s *Store, id string) int64 {
 	t.Helper()
-	es, _, err := s.read(t.Context(), schema.PrefixLogs+id)
+	es, _, err := s.db.Read(t.Context(), schema.PrefixLogs+id)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,7 +199,7 @@ func TestDaemonIDsAreBoundToNames(t *testing.T) {
 				t.Errorf("%s, %s: got %v, want ErrForeignDaemon", name, what, err)
 			}
 		}
-		es, _, err := s.read(t.Context(), schema.PrefixDaemons+r.DaemonID, schema.PrefixLive+r.DaemonID)
+		es, _, err := s.db.Read(t.Context(), schema.PrefixDaemons+r.DaemonID, schema.PrefixLive+r.DaemonID)
 		if err != nil || es[0].ModRevision > before || es[1].ModRevision > before {
 			t.Errorf("%s: the daemon has changed, %v", name, err)
 		}

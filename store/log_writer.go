@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -16,6 +15,7 @@ import (
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -23,36 +23,29 @@ import (
 type logEntries struct {
 	id          string
 	log, writer etcd.Entry
-	extra       []etcd.Entry
 	rec         schema.LogRecord
 	writerRec   *schema.WriterRecord // nil if no writer has a valid lease
 	unleased    *Writer              // a gateway that serves without a lease, or nil
-	asOf        readPoint
+	asOf        txn.Point
 }
 
 // readLog reads a log by ID or name, with more keys at the same revision.
-func (s *Store) readLog(ctx context.Context, idOrName string, more ...string) (*logEntries, error) {
+func (s *Store) readLog(ctx context.Context, idOrName string, more ...txn.Slot) (*logEntries, error) {
 	id, err := s.resolve(ctx, idOrName)
 	if err != nil {
 		return nil, err
 	}
-	es, at, err := s.readAt(ctx, append([]string{schema.PrefixLogs + id, schema.PrefixWriters + id}, more...)...)
+	log, writer := txn.At[schema.LogRecord](schema.PrefixLogs+id), txn.At[schema.WriterRecord](schema.PrefixWriters+id)
+	at, err := s.db.Load(ctx, append(more, log, writer)...)
 	if err != nil {
 		return nil, err
 	}
-	l := &logEntries{id: id, log: es[0], writer: es[1], extra: es[2:], asOf: at}
-	if !l.log.Exists() {
+	if !log.Exists() {
 		return nil, fmt.Errorf("log %s: %w", clip(idOrName), ErrNotFound)
 	}
-	if l.rec, err = decodeEntry[schema.LogRecord](l.log); err != nil {
-		return nil, err
-	}
-	if l.writer.Exists() {
-		w, err := decodeEntry[schema.WriterRecord](l.writer)
-		if err != nil {
-			return nil, err
-		}
-		l.writerRec = &w
+	l := &logEntries{id: id, log: log.Entry, writer: writer.Entry, rec: log.Rec, asOf: at}
+	if writer.Exists() {
+		l.writerRec = &writer.Rec
 	} else {
 		l.unleased = s.view.connectedGateway(&l.rec)
 	}
@@ -66,15 +59,14 @@ func (s *Store) resolve(ctx context.Context, idOrName string) (string, error) {
 	if err := checkID("log", idOrName); err != nil {
 		return "", err
 	}
-	es, _, err := s.read(ctx, schema.PrefixLogNames+idOrName)
+	named, err := txn.Get[schema.LogNameRecord](ctx, s.db, schema.PrefixLogNames+idOrName)
 	if err != nil {
 		return "", err
 	}
-	if !es[0].Exists() {
+	if !named.Exists() {
 		return "", fmt.Errorf("log %s: %w", idOrName, ErrNotFound)
 	}
-	rec, err := decodeEntry[schema.LogNameRecord](es[0])
-	return rec.LogID, err
+	return named.Rec.LogID, nil
 }
 
 // OpenLog assigns the log's next epoch to the caller, with a nonce and a grant.
@@ -91,13 +83,13 @@ func (s *Store) OpenLog(ctx context.Context, r OpenLogRequest) (*OpenAnswer, err
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	o := opening{req: r, hash: requestHash(ctx, "open", r), who: callerName(ctx)}
 	var answer *OpenAnswer
-	err := etcd.Retry(ctx, fmt.Errorf("open log %s: %w", r.Log, ErrConflict), func() (done bool, err error) {
-		answer, err = s.tryOpen(ctx, &o)
-		return answer != nil, err
+	err := s.db.Run(ctx, "open log "+r.Log, func(ctx context.Context, tx *txn.Txn) (err error) {
+		answer, err = s.tryOpen(ctx, tx, &o)
+		return err
 	})
 	// The open may have succeeded although its answer was lost. With an idempotency key, a
 	// repetition finds the answer and continues with this lease. Without one, a repetition is
@@ -150,35 +142,35 @@ type opening struct {
 	host       *hostOpen       // nil unless a gateway opens the log
 	tenure     hostlist.Tenure // before the open
 
-	keepsClones bool           // see protectWaitingClones
-	clonesIf    []clientv3.Cmp // see protectWaitingClones
-	lockIf      []clientv3.Cmp // see passLock
-	copiesIf    []clientv3.Cmp // see protectCopies
+	keepsClones  bool // see protectWaitingClones
+	idem         idempotency
+	ring, period *txn.RawRow // for the grant
 }
 
-func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
-	keys := append(idempotencyPlaces(ctx, o.req.IdempotencyKey), schema.KeyGrantKeys, schema.KeyPeriod)
-	l, err := s.readLog(ctx, o.req.Log, keys...)
+func (s *Store) tryOpen(ctx context.Context, tx *txn.Txn, o *opening) (*OpenAnswer, error) {
+	o.idem = idempotencyOf(ctx, o.req.IdempotencyKey)
+	o.ring, o.period = txn.Raw(schema.KeyGrantKeys), txn.Raw(schema.KeyPeriod)
+	l, err := s.readLog(ctx, o.req.Log, o.idem.places(o.ring, o.period)...)
 	if err != nil {
 		return nil, err
 	}
 	if err := s.mayWrite(ctx, l, o.req.Recovering && !o.req.Takeover); err != nil {
 		return nil, err
 	}
-	if answer, err := replay[OpenAnswer](recall(ctx, l.extra).mine, o.hash); answer != nil || err != nil {
+	if answer, err := replay[OpenAnswer](o.idem.mine(), o.hash); answer != nil || err != nil {
 		return answer, err
 	}
 	owner, err := s.ownerVolume(ctx, l)
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(o.req.mayOpen(l, owner), s.protectCopies(ctx, o, owner)); err != nil {
+	if err := cmp.Or(o.req.mayOpen(l, owner), s.protectCopies(ctx, tx, o, owner)); err != nil {
 		return nil, err
 	}
 	if o.ident, err = s.identityIn(ctx, l.asOf); err != nil {
 		return nil, err
 	}
-	if err := s.passLock(ctx, o, l, owner); err != nil {
+	if err := s.passLock(ctx, tx, o, l, owner); err != nil {
 		return nil, err
 	}
 	if o.host, err = s.openAsHost(ctx, o, l, owner); err != nil {
@@ -190,10 +182,10 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 	if err := s.spareUnknownWriter(ctx, o, l); err != nil {
 		return nil, err
 	}
-	if err := s.protectWaitingClones(ctx, o, l, owner); err != nil {
+	if err := s.protectWaitingClones(ctx, tx, o, l, owner); err != nil {
 		return nil, err
 	}
-	if err := s.protectFlatten(ctx, o, l, owner); err != nil {
+	if err := s.protectFlatten(ctx, tx, o, l, owner); err != nil {
 		return nil, err
 	}
 	if err := s.protectMigration(ctx, o, owner); err != nil {
@@ -203,7 +195,7 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 		return nil, err
 	}
 	if adopted, err := s.adoptSet(ctx, l, o.mayRewrite()); adopted || err != nil {
-		return nil, unlessConflict(err)
+		return nil, againAfter(err)
 	}
 	if err := s.checkTenure(o, l, owner); err != nil {
 		return nil, err
@@ -217,7 +209,7 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 			return nil, err
 		}
 	}
-	return s.commitOpen(ctx, o, l, owner)
+	return s.commitOpen(ctx, tx, o, l, owner)
 }
 
 // mayFence reports whether the open may fence a writer whose lease is valid.
@@ -225,14 +217,13 @@ func (o *opening) mayFence(w *schema.WriterRecord) bool {
 	return o.req.Takeover || w.WriterID == o.req.TakeoverFrom || w.Recovering && !o.req.Recovering || o.host != nil && o.host.fences
 }
 
-// commitOpen returns nil if the log has to be read again.
-func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner *volumeEntries) (*OpenAnswer, error) {
+func (s *Store) commitOpen(ctx context.Context, tx *txn.Txn, o *opening, l *logEntries, owner *volumeEntries) (*OpenAnswer, error) {
 	rec, writer, err := o.next(l)
 	if err != nil {
 		return nil, err
 	}
 	s.view.carryOverBehind(l.id, &rec)
-	g, err := grantsOf(l.extra[2], l.extra[3])
+	g, err := grantsOf(o.ring.Entry, o.period.Entry)
 	if err != nil {
 		return nil, err
 	}
@@ -241,27 +232,21 @@ func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner
 		return nil, err
 	}
 	answer.AfterClose = l.rec.Epoch > 0 && l.rec.ClosedEpoch == l.rec.Epoch
-	rememberIf, rememberOp, err := s.remember(ctx, recall(ctx, l.extra), o.hash, answer)
-	if err != nil {
-		return nil, err
-	}
+	s.remember(tx, o.idem, o.hash, answer)
 	opened := &logEntries{id: l.id, rec: rec}
-	journalOp, err := s.logJournalOp(ctx, opened, o.journalEntry(ctx, l, &rec))
-	if err != nil {
-		return nil, err
-	}
-	hostsIf, hostsOps, err := o.host.change(ctx, s, owner, opened, o.ident.generation)
-	if err != nil {
-		return nil, err
-	}
-	_, ok, err := s.commit(ctx,
-		slices.Concat(o.unchanged(l), owner.unchanged(), hostsIf, o.clonesIf, o.lockIf, o.copiesIf, rememberIf),
-		slices.Concat([]clientv3.Op{journalOp, put(l.log.Key, rec), put(l.writer.Key, writer, clientv3.WithLease(o.lease))}, hostsOps, s.raiseFormat(o, l, owner), rememberOp))
+	tx.Journal(s.entryOfLog(opened, o.journalEntry(ctx, l, &rec)))
+	o.host.writeHosts(tx, s, owner, opened, o.ident.generation)
+	tx.If(o.unchanged(l)...)
+	tx.If(owner.unchanged()...)
+	tx.Put(l.log.Key, rec)
+	tx.Put(l.writer.Key, writer, clientv3.WithLease(o.lease))
+	tx.Do(s.raiseFormat(o, l, owner)...)
+	err = tx.Commit(ctx)
 	if errors.Is(err, etcd.ErrLeaseLost) {
 		s.etcd.RevokeLease(ctx, o.lease) // it may be the lost one
 		o.lease = 0
 	}
-	if err != nil || !ok {
+	if err != nil {
 		return nil, err
 	}
 	o.leaseTaken = true
@@ -271,8 +256,8 @@ func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner
 
 // unchanged compares all that the open is based on: the log, its writer, the grant keys and the
 // cluster's record.
-func (*opening) unchanged(l *logEntries) []clientv3.Cmp {
-	return []clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged(), l.extra[2].Unchanged(), l.asOf.cluster.Unchanged()}
+func (o *opening) unchanged(l *logEntries) []clientv3.Cmp {
+	return []clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged(), o.ring.Unchanged(), l.asOf.Cluster.Unchanged()}
 }
 
 // next returns the log's record in the new epoch, and its writer's. Each cluster generation has its

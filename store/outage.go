@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 const (
@@ -162,17 +162,18 @@ func (c *outageTracker) due(before time.Time) (gone, back []*outage) {
 // recordOutageStarts records the start of outages and writes their journal entries, unless an
 // outage record is newer than the view.
 func (l *leader) recordOutageStarts(ctx context.Context, gone []*outage, rev int64) error {
-	var ops []clientv3.Op
+	tx := l.begin()
 	for _, same := range byKind(gone) {
 		for some := range slices.Chunk(same, recordSubjects) {
 			rec := schema.OutageRecord{Header: schema.NewHeader(), Kind: same[0].kind, Since: make(map[string]int64, len(some))}
 			for _, a := range some {
 				rec.Since[a.id] = a.since.UnixMilli()
 			}
-			ops = append(ops, put(schema.PrefixOutages+uuid.NewString(), rec))
+			tx.Put(schema.PrefixOutages+uuid.NewString(), rec)
 		}
 	}
-	return l.commitOutages(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixOutages), "<", rev+1).WithPrefix()}, ops, gone, outageStartEntry)
+	tx.If(txn.NothingNewer(schema.PrefixOutages, rev))
+	return commitOutages(ctx, tx, gone, outageStartEntry)
 }
 
 // recordOutageEnds removes ended outages from their records and writes their journal entries.
@@ -182,8 +183,7 @@ func (l *leader) recordOutageEnds(ctx context.Context, back []*outage, rows map[
 	for _, a := range back {
 		ended[a.resource] = a
 	}
-	var cmps []clientv3.Cmp
-	var ops []clientv3.Op
+	tx, changed := l.begin(), 0
 	var journaled []*outage
 	for key, row := range rows {
 		rec := schema.OutageRecord{Header: schema.NewHeader(), Kind: row.rec.Kind, Since: make(map[string]int64)}
@@ -198,30 +198,24 @@ func (l *leader) recordOutageEnds(ctx context.Context, back []*outage, rows map[
 		case len(row.rec.Since):
 			continue
 		case 0:
-			ops = append(ops, clientv3.OpDelete(key))
+			tx.Delete(key)
 		default:
-			ops = append(ops, put(key, rec))
+			tx.Put(key, rec)
 		}
-		if cmps = append(cmps, clientv3.Compare(clientv3.ModRevision(key), "=", row.mod)); len(cmps) == maxOutageRecords {
+		tx.If(txn.HasRevision(key, row.mod))
+		if changed++; changed == maxOutageRecords {
 			break
 		}
 	}
 	slices.SortFunc(journaled, compareOutages)
-	return l.commitOutages(ctx, cmps, ops, journaled, outageEndEntry)
+	return commitOutages(ctx, tx, journaled, outageEndEntry)
 }
 
 // commitOutages commits changes of the outage records, with one journal entry for each kind of
 // outage.
-func (l *leader) commitOutages(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op, outages []*outage, entry func([]*outage) JournalEntry) error {
-	ctx, cancel := l.s.call(ctx)
-	defer cancel()
+func commitOutages(ctx context.Context, tx *txn.Txn, outages []*outage, entry func([]*outage) JournalEntry) error {
 	for _, same := range byKind(outages) {
-		op, err := l.s.journalOp(ctx, entry(same))
-		if err != nil {
-			return err
-		}
-		ops = append(ops, op)
+		tx.Journal(entry(same))
 	}
-	_, err := l.commit(ctx, cmps, ops)
-	return err
+	return tx.Try(ctx)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // maxSubjects is how many daemons, volumes and logs an entry lists, each.
@@ -113,7 +114,7 @@ func outageStartEntry(same []*outage) JournalEntry {
 	for _, a := range same {
 		e.At = latest(e.At, a.since.UTC())
 	}
-	e.Detail = clipDetail(who + " " + text.goneText[min(len(same), 2)-1] + reasons(same, func(a *outage) string { return a.why }))
+	e.Detail = txn.ClipDetail(who + " " + text.goneText[min(len(same), 2)-1] + reasons(same, func(a *outage) string { return a.why }))
 	return e
 }
 
@@ -129,7 +130,7 @@ func outageEndEntry(same []*outage) JournalEntry {
 	if longest := slices.Max(took).String(); longest != after {
 		after += " to " + longest
 	}
-	e.Detail = clipDetail(who + " " + text.backText[min(len(same), 2)-1] + " after " + after + reasons(same, func(a *outage) string { return a.after.why }))
+	e.Detail = txn.ClipDetail(who + " " + text.backText[min(len(same), 2)-1] + " after " + after + reasons(same, func(a *outage) string { return a.after.why }))
 	return e
 }
 

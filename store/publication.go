@@ -9,11 +9,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/internal/published/roster"
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -62,12 +61,11 @@ func publishedText(volume string) string {
 
 // checkNotPublished is guarded by the caller's comparison of the volume, whose record each new publication rewrites.
 func (s *Store) checkNotPublished(ctx context.Context, v *volumeEntries) error {
-	es, _, err := s.read(ctx, schema.PrefixHosts+v.id)
+	hosts, err := txn.Get[schema.HostsRecord](ctx, s.db, schema.PrefixHosts+v.id)
 	if err != nil {
 		return err
 	}
-	rec, err := decodeIf[schema.HostsRecord](es[0])
-	if rec.Publication != nil {
+	if hosts.Rec.Publication != nil {
 		return &messageError{ErrConflict, publishedText(v.rec.Name)}
 	}
 	return err
@@ -77,34 +75,31 @@ func (s *Store) checkNotPublished(ctx context.Context, v *volumeEntries) error {
 type publicationChange struct {
 	*schema.Publication // nil ends it
 	roster              roster.Roster
-	cmps                []clientv3.Cmp
-	ops                 []clientv3.Op
+	tx                  *txn.Txn
 	kind                JournalKind
 	detail              string // for the journal, or ""
 }
 
 // changePublication calls change with the present state, and stores what it makes of that. It returns the entries after the change.
 func (s *Store) changePublication(ctx context.Context, idOrName string, change func(context.Context, *hostEntries, *publicationChange) error) (h *hostEntries, err error) {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	err = etcd.Retry(ctx, fmt.Errorf("publication of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	err = s.db.Run(ctx, "publication of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		if h, err = s.readHosts(ctx, idOrName); err != nil {
-			return false, err
+			return err
 		}
 		idOrName = h.id // only once: another volume may take the name before a retry
-		c := publicationChange{Publication: h.publication(), roster: h.record.Roster, kind: JournalVolumePublication}
+		c := publicationChange{Publication: h.publication(), roster: h.record.Roster, tx: tx, kind: JournalVolumePublication}
 		if err := change(ctx, h, &c); err != nil {
-			return false, err
+			return err
 		}
 		if c.roster.Number == h.record.Roster.Number && schema.Encode(c.Publication) == schema.Encode(h.publication()) {
-			return true, nil
+			return nil
 		}
-		return s.commitPublication(ctx, h, &c)
+		return s.commitPublication(ctx, tx, h, &c)
 	})
 	return h, err
 }
 
-func (s *Store) commitPublication(ctx context.Context, h *hostEntries, c *publicationChange) (bool, error) {
+func (s *Store) commitPublication(ctx context.Context, tx *txn.Txn, h *hostEntries, c *publicationChange) error {
 	list := h.list
 	switch {
 	case c.Publication != nil && list.IndexOfID(c.EntryID) < 0:
@@ -113,27 +108,24 @@ func (s *Store) commitPublication(ctx context.Context, h *hostEntries, c *public
 		list.Entries, c.roster.Disk = nil, h.disk()
 	}
 	next := hostsRecord(h.generation, list, c.Publication, c.roster)
-	cmps, ops := append(c.cmps, h.hosts.Unchanged()), append(c.ops, put(h.hosts.Key, next))
+	tx.If(h.hosts.Unchanged())
+	tx.Put(h.hosts.Key, next)
 	if h.record.Publication == nil {
-		cmps, ops = append(cmps, h.volume.Unchanged()), append(ops, put(h.volume.Key, h.rec))
+		tx.If(h.volume.Unchanged())
+		tx.Put(h.volume.Key, h.rec)
 	}
 	if c.detail != "" {
-		journalOp, err := s.logJournalOp(ctx, h.log, JournalEntry{Kind: c.kind, Volume: h.rec.Name, Detail: clipDetail(c.detail)})
-		if err != nil {
-			return false, err
-		}
-		ops = append(ops, journalOp)
+		tx.Journal(s.entryOfLog(h.log, JournalEntry{Kind: c.kind, Volume: h.rec.Name, Detail: c.detail}))
 	}
-	_, ok, err := s.commit(ctx, cmps, ops)
 	h.record, h.list = next, list
-	return ok, err
+	return tx.Commit(ctx)
 }
 
 // awaitHosts reads a volume's entries after each change, until done returns true or wait is closed.
 func (s *Store) awaitHosts(ctx context.Context, volumeID string, wait <-chan struct{}, done func(*hostEntries) bool) (*hostEntries, bool, error) {
 	for {
 		changed := s.view.checkOrSubscribe(volumeID, func(_ *tables, row *volumeRow) bool { return row == nil })
-		call, cancel := s.call(ctx)
+		call, cancel := s.db.Deadline(ctx)
 		h, err := s.readHosts(call, volumeID)
 		if cancel(); err != nil || done(h) {
 			return h, err == nil, err
@@ -182,7 +174,7 @@ func (s *Store) Publish(ctx context.Context, idOrName string, shared *bool, wait
 		h, _, err = s.awaitHosts(ctx, h.id, wait, func(h *hostEntries) bool { p := h.publication(); return p == nil || p.Gateway.Epoch > 0 })
 	}
 	if err == nil {
-		err = s.view.WaitRevision(ctx, h.log.asOf.revision)
+		err = s.view.WaitRevision(ctx, h.log.asOf.Revision)
 	}
 	if err != nil {
 		return nil, err
@@ -210,12 +202,12 @@ func (s *Store) beginPublication(ctx context.Context, h *hostEntries, c *publica
 	case slices.ContainsFunc(h.list.Entries, func(e hostlist.Entry) bool { return e.Pinned }):
 		return &messageError{ErrOtherHost, fmt.Sprintf("volume %s is pinned to host %s: stop its guest and its gateway, then run `graven volume release %[1]s` there", h.rec.Name, h.list.Entries[0].Host)}
 	}
-	unused, err := s.checkUnused(ctx, &snapshotVolume{volumeEntries: h.volumeEntries, log: h.log}, h.generation)
+	err := s.checkUnused(ctx, c.tx, &snapshotVolume{volumeEntries: h.volumeEntries, log: h.log}, h.generation)
 	if err = cmp.Or(err, h.log.checkNotServed(), s.checkNoUnknownWriter(ctx, h.log)); err != nil {
 		return err
 	}
-	unlocked, err := s.checkUnlocked(ctx, h.volumeEntries, h.log)
-	if err = cmp.Or(err, s.view.WaitRevision(ctx, h.log.asOf.revision)); err != nil {
+	err = s.checkUnlocked(ctx, c.tx, h.volumeEntries, h.log)
+	if err = cmp.Or(err, s.view.WaitRevision(ctx, h.log.asOf.Revision)); err != nil {
 		return err
 	}
 	daemonID, err := s.view.firstGatewayHost(h.id)
@@ -223,7 +215,7 @@ func (s *Store) beginPublication(ctx context.Context, h *hostEntries, c *publica
 		return err
 	}
 	c.roster = c.roster.Resume(h.disk())
-	c.Publication, c.cmps = &schema.Publication{Since: time.Now().UTC(), DaemonID: daemonID, EntryID: uuid.NewString()}, append(unused, unlocked...)
+	c.Publication = &schema.Publication{Since: time.Now().UTC(), DaemonID: daemonID, EntryID: uuid.NewString()}
 	c.detail = fmt.Sprintf("published on agent %s; shared: %v", daemonID, c.roster.Shared)
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Clients lists the clients of a published volume.
@@ -28,13 +29,13 @@ func (h *hostEntries) clients() *Clients {
 
 // Clients reads a volume's clients from etcd. Errors: ErrInvalid; ErrNotFound; ErrUnavailable.
 func (s *Store) Clients(ctx context.Context, idOrName string) (*Clients, error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	h, err := s.readHosts(ctx, idOrName)
 	if err != nil {
 		return nil, err
 	}
-	c := publicationChange{roster: h.record.Roster}
+	c := publicationChange{roster: h.record.Roster, tx: txn.Unguarded()}
 	err = s.inheritClients(ctx, h, &c)
 	h.record.Roster = c.roster
 	return h.clients(), err

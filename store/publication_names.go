@@ -1,39 +1,38 @@
 package store
 
 import (
-	"cmp"
 	"context"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // maxFormerNames bounds the names whose former clients are remembered. The oldest name makes room.
 const maxFormerNames = 4096
 
-// leaveName returns the writes for a volume that gives up its name. They are guarded by the caller's
+// leaveName adds the writes for a volume that gives up its name. They are guarded by the caller's
 // comparison of the volume, whose record is rewritten with each change of an unpublished roster.
-func (s *Store) leaveName(ctx context.Context, v *volumeEntries) ([]clientv3.Op, error) {
+func (s *Store) leaveName(ctx context.Context, tx *txn.Txn, v *volumeEntries) error {
 	key := schema.PrefixFormerClients + v.rec.Name
-	es, _, err := s.read(ctx, schema.PrefixHosts+v.id, key)
-	if err != nil {
-		return nil, err
+	hosts := txn.At[schema.HostsRecord](schema.PrefixHosts + v.id)
+	row := txn.At[schema.FormerClientsRecord](key)
+	if _, err := s.db.Load(ctx, hosts, row); err != nil {
+		return err
 	}
-	hosts, hostsErr := decodeIf[schema.HostsRecord](es[0])
-	former, err := decodeIf[schema.FormerClientsRecord](es[1])
-	if err = cmp.Or(hostsErr, err); err != nil || hosts.Roster.Len() == 0 {
-		return nil, err
+	if hosts.Rec.Roster.Len() == 0 {
+		return nil
 	}
-	ops := []clientv3.Op{put(key, schema.FormerClientsRecord{Header: schema.NewHeader(), Roster: hosts.Roster.Inherit(former.Roster)})}
-	if es[1].Exists() {
-		return ops, nil
+	tx.Put(key, schema.FormerClientsRecord{Header: schema.NewHeader(), Roster: hosts.Rec.Roster.Inherit(row.Rec.Roster)})
+	if row.Exists() {
+		return nil
 	}
 	oldest, err := s.etcd.Get(ctx, schema.PrefixFormerClients, append(clientv3.WithFirstCreate(), clientv3.WithKeysOnly())...)
 	if err == nil && oldest.Count >= maxFormerNames {
-		ops = append(ops, clientv3.OpDelete(string(oldest.Kvs[0].Key)))
+		tx.Delete(string(oldest.Kvs[0].Key))
 	}
-	return ops, err
+	return err
 }
 
 // inheritClients has an unpublished volume refuse the clients of the volumes that had its name.
@@ -41,11 +40,11 @@ func (s *Store) inheritClients(ctx context.Context, h *hostEntries, c *publicati
 	if h.record.Publication != nil {
 		return nil
 	}
-	es, _, err := s.read(ctx, schema.PrefixFormerClients+h.rec.Name)
-	if err != nil || !es[0].Exists() {
+	former, err := txn.Get[schema.FormerClientsRecord](ctx, s.db, schema.PrefixFormerClients+h.rec.Name)
+	if err != nil || !former.Exists() {
 		return err
 	}
-	former, err := decodeEntry[schema.FormerClientsRecord](es[0])
-	c.roster, c.ops = c.roster.Inherit(former.Roster), append(c.ops, clientv3.OpDelete(es[0].Key))
-	return err
+	c.roster = c.roster.Inherit(former.Rec.Roster)
+	c.tx.Delete(former.Key)
+	return nil
 }

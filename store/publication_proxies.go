@@ -62,9 +62,9 @@ func (s *Store) recordProxy(ctx context.Context, daemonID string, p Proxy) (leas
 	if lease == 0 || row.lease == lease && schema.Encode(row.Proxy) == schema.Encode(p) {
 		return lease, nil
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	_, _, err = s.commit(ctx, nil, []clientv3.Op{put(schema.PrefixProxies+daemonID, schema.ProxyRecord{Header: schema.NewHeader(), Proxy: p}, clientv3.WithLease(lease))})
+	tx := s.db.Begin()
+	tx.Put(schema.PrefixProxies+daemonID, schema.ProxyRecord{Header: schema.NewHeader(), Proxy: p}, clientv3.WithLease(lease))
+	err = tx.Commit(ctx)
 	if errors.Is(err, etcd.ErrLeaseLost) {
 		return 0, nil
 	}

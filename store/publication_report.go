@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // HostedGateway says how proxies reach the gateway of a published volume.
@@ -100,7 +101,7 @@ func (s *Store) ReportPublication(ctx context.Context, idOrName string, r Public
 // takeComplaint ignores a complaint about a gateway that already has a successor.
 func (c *publicationChange) takeComplaint(h *hostEntries, r *PublicationReport) {
 	if c.Publication != nil && c.EntryID == r.EntryID && r.Gateway.Epoch > 0 && c.Gateway == r.Gateway && r.Gateway.Epoch == h.log.rec.Epoch {
-		c.Missed, c.Trouble = true, cmp.Or(c.Trouble, clipDetail(r.Error))
+		c.Missed, c.Trouble = true, cmp.Or(c.Trouble, txn.ClipDetail(r.Error))
 	}
 }
 
@@ -125,16 +126,16 @@ func (c *publicationChange) takeReport(h *hostEntries, r *PublicationReport) err
 		c.Publication = nil
 		return nil
 	case r.Exited && r.Error != "":
-		c.Error, c.Trouble, c.Gateway, c.Failed = clipDetail(r.Error), "", HostedGateway{}, withFailed(c.Failed, r.DaemonID)
+		c.Error, c.Trouble, c.Gateway, c.Failed = txn.ClipDetail(r.Error), "", HostedGateway{}, withFailed(c.Failed, r.DaemonID)
 		return nil
 	case r.Gateway.Epoch == 0:
-		c.Trouble = clipDetail(r.Error)
+		c.Trouble = txn.ClipDetail(r.Error)
 		return nil
 	case r.Gateway.Epoch < h.log.rec.Epoch:
 		return errNotHosted(h.rec.Name)
 	}
-	c.cmps = append(c.cmps, h.log.log.Unchanged()) // only the log's writer confirms
-	c.Gateway, c.Failed, c.Error, c.Trouble, c.Missed = r.Gateway, nil, "", clipDetail(r.Error), false
+	c.tx.If(h.log.log.Unchanged()) // only the log's writer confirms
+	c.Gateway, c.Failed, c.Error, c.Trouble, c.Missed = r.Gateway, nil, "", txn.ClipDetail(r.Error), false
 	if r.Clients != nil {
 		c.Confirmed, c.Connections = max(c.Confirmed, min(r.Clients.Number, c.roster.Number)), stamped(r.Clients.Connections, c.Connections)
 		if r.Clients.Number == c.roster.Number && len(r.Clients.Dormant) == 0 { // a gateway of 0.9.0 would not report the next write
@@ -171,7 +172,8 @@ func (s *Store) reinstate(h *hostEntries, c *publicationChange, r *PublicationRe
 	if r.Clients.Number >= c.roster.Number {
 		c.roster = r.Clients.Roster
 	}
-	c.cmps, c.detail = append(c.cmps, h.log.log.Unchanged()), fmt.Sprintf("still published on agent %s, after etcd was restored", r.DaemonID)
+	c.tx.If(h.log.log.Unchanged())
+	c.detail = fmt.Sprintf("still published on agent %s, after etcd was restored", r.DaemonID)
 	return nil
 }
 

@@ -24,9 +24,9 @@ func HostingIn(ctx context.Context) Hosting {
 func (s *Store) EnterHosting(ctx context.Context, h Hosting) (context.Context, error) {
 	route := s.view.route(h.VolumeID)
 	if route.EntryID != h.EntryID { // the view may lag
-		call, cancel := s.call(ctx)
+		call, cancel := s.db.Deadline(ctx)
 		defer cancel()
-		_, rev, err := s.read(call)
+		_, rev, err := s.db.Read(call)
 		if err = cmp.Or(err, s.view.WaitRevision(call, rev)); err != nil {
 			return ctx, err
 		}

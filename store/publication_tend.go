@@ -8,7 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // A lease also ends when only the path to the control plane fails. If that hits all daemons, their
@@ -81,7 +81,7 @@ func (s *Store) leaseAges(ctx context.Context) func(clientv3.LeaseID) leaseAge {
 	return func(id clientv3.LeaseID) leaseAge {
 		l, ok := known[id]
 		if !ok {
-			ctx, cancel := s.call(ctx)
+			ctx, cancel := s.db.Deadline(ctx)
 			defer cancel()
 			l.age, l.ttl, _ = s.etcd.LeaseAge(ctx, id) // then the daemon is not heard
 			known[id] = l
@@ -99,7 +99,7 @@ func (s *Store) tendPublications(ctx context.Context) error {
 			ids = slices.Collect(maps.Keys(t.routes))
 			return len(ids) > 0
 		})
-		if err := etcd.Sleep(ctx, tendPublicationsEvery); err != nil {
+		if err := wait.Sleep(ctx, tendPublicationsEvery); err != nil {
 			return err
 		}
 		if max(s.view.Lag(), time.Since(last)) > s.opts.MaxLag || s.markOnly { // etcd or this server has stalled

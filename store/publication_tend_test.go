@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 func TestWhenAGatewayMoves(t *testing.T) {
@@ -103,7 +104,7 @@ func TestOldestNameForgetsItsClients(t *testing.T) {
 	for batch := range maxFormerNames / 64 {
 		var ops []clientv3.Op
 		for i := range 64 {
-			ops = append(ops, put(fmt.Sprint(schema.PrefixFormerClients, "n", batch*64+i), schema.FormerClientsRecord{Header: schema.NewHeader()}))
+			ops = append(ops, txn.Put(fmt.Sprint(schema.PrefixFormerClients, "n", batch*64+i), schema.FormerClientsRecord{Header: schema.NewHeader()}))
 		}
 		_, err := s.client.Txn(ctx).Then(ops...).Commit()
 		check(t, err)

@@ -13,8 +13,8 @@ import (
 
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/words"
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // ErrQuotaExceeded means that an owner or a group would get more than its quota allows.
@@ -109,32 +109,24 @@ func (s *Store) changeQuota(ctx context.Context, h QuotaHolder, most QuotaAmount
 	if err := h.check(); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("quota of %s: %w", h, ErrConflict), func() (bool, error) {
-		es, _, err := s.read(ctx, h.key())
+	return s.db.Run(ctx, fmt.Sprintf("quota of %s", h), func(ctx context.Context, tx *txn.Txn) error {
+		row, err := txn.Get[schema.QuotaRecord](ctx, s.db, h.key())
 		if err != nil {
-			return false, err
+			return err
 		}
-		write := put(h.key(), schema.QuotaRecord{Header: schema.NewHeader(), QuotaAmount: most})
-		before, err := decodeIf[schema.QuotaRecord](es[0])
+		write := txn.Put(h.key(), schema.QuotaRecord{Header: schema.NewHeader(), QuotaAmount: most})
 		switch removes := most == (QuotaAmount{}); {
-		case err != nil:
-			return false, err
-		case removes && !es[0].Exists():
-			return false, fmt.Errorf("quota of %s: %w", h, ErrNotFound)
+		case removes && !row.Exists():
+			return fmt.Errorf("quota of %s: %w", h, ErrNotFound)
 		case removes:
 			write = clientv3.OpDelete(h.key())
-		case most == before.QuotaAmount:
-			return true, nil
+		case most == row.Rec.QuotaAmount:
+			return nil
 		}
-		detail := fmt.Sprintf("%s: %s; before: %s", h, describeQuota(most), describeQuota(before.QuotaAmount))
-		journalOp, err := s.journalOp(ctx, signed(ctx, JournalEntry{Kind: JournalQuotaChanged, Detail: detail}))
-		if err != nil {
-			return false, err
-		}
-		_, ok, err := s.commit(ctx, nil, []clientv3.Op{write, journalOp})
-		return ok, err
+		detail := fmt.Sprintf("%s: %s; before: %s", h, describeQuota(most), describeQuota(row.Rec.QuotaAmount))
+		tx.Journal(JournalEntry{Kind: JournalQuotaChanged, Detail: detail})
+		tx.Do(write)
+		return tx.Commit(ctx)
 	})
 }
 

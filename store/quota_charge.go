@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Quotas have no counters that could drift. A transaction that adds to a holder's use reads the quota's key, waits
@@ -28,37 +29,39 @@ func growthTo(volumeID string, bytes int64) demand {
 	return func(t *tables) QuotaAmount { return QuotaAmount{SizeBytes: bytes - t.chargedSize(volumeID)} }
 }
 
-// charge returns ErrQuotaExceeded, or the part of a transaction that keeps it within the holders' quotas.
-func (s *Store) charge(ctx context.Context, holders []QuotaHolder, more demand) (c setChange, _ error) {
+// charge returns ErrQuotaExceeded, or adds the part of a transaction that keeps it within the holders'
+// quotas.
+func (s *Store) charge(ctx context.Context, tx *txn.Txn, holders []QuotaHolder, more demand) error {
 	es, rev, err := s.readQuotas(ctx, holders)
 	if err != nil {
-		return c, err
+		return err
 	}
 	bounds := map[QuotaHolder]QuotaAmount{}
 	for i, e := range es {
-		if c.cmps = append(c.cmps, e.Unchanged()); !e.Exists() {
+		if tx.If(e.Unchanged()); !e.Exists() {
 			continue
 		}
-		rec, err := decodeEntry[schema.QuotaRecord](e)
+		rec, err := txn.Decode[schema.QuotaRecord](e)
 		if err != nil {
-			return c, err
+			return err
 		}
-		bounds[holders[i]], c.ops = rec.QuotaAmount, append(c.ops, clientv3.OpPut(e.Key, string(e.Value)))
+		bounds[holders[i]] = rec.QuotaAmount
+		tx.Touch(e)
 	}
 	if len(bounds) == 0 {
-		return c, nil
+		return nil
 	}
 	if err := s.view.WaitRevision(ctx, rev); err != nil {
-		return c, err
+		return err
 	}
 	s.view.mu.RLock()
 	defer s.view.mu.RUnlock()
 	for _, q := range s.view.t.withUse(bounds) {
 		if err := q.admit(more(s.view.t)); err != nil {
-			return c, err
+			return err
 		}
 	}
-	return c, nil
+	return nil
 }
 
 func (s *Store) readQuotas(ctx context.Context, holders []QuotaHolder) ([]etcd.Entry, int64, error) {
@@ -69,7 +72,7 @@ func (s *Store) readQuotas(ctx context.Context, holders []QuotaHolder) ([]etcd.E
 	for i, h := range holders {
 		keys[i] = h.key()
 	}
-	return s.read(ctx, keys...)
+	return s.db.Read(ctx, keys...)
 }
 
 // admit checks only the bounds to which a change adds.
@@ -88,25 +91,25 @@ func (q *Quota) admit(more QuotaAmount) error {
 }
 
 // chargeNewHolders is charge for a volume whose log gets another owner or other groups. v is nil for a plain log.
-func (s *Store) chargeNewHolders(ctx context.Context, v *volumeEntries, from, to *schema.LogRecord) (setChange, error) {
+func (s *Store) chargeNewHolders(ctx context.Context, tx *txn.Txn, v *volumeEntries, from, to *schema.LogRecord) error {
 	if v == nil {
-		return setChange{}, nil
+		return nil
 	}
 	before, after := holdersOf(from.Owner, from.Groups), holdersOf(to.Owner, to.Groups)
 	if p, ok := caller.In(ctx); ok && !p.Is(caller.RoleAdmin) && isOwnedBy(to, p) {
 		if err := s.checkNoEvasion(ctx, v, holdersExcept(before, after)); err != nil {
-			return setChange{}, err
+			return err
 		}
 	}
-	growth, _, err := s.read(ctx, schema.PrefixGrowth+v.id)
-	if err != nil {
-		return setChange{}, err
+	growth := txn.Raw(schema.PrefixGrowth + v.id)
+	if _, err := s.db.Load(ctx, growth); err != nil {
+		return err
 	}
-	c, err := s.charge(ctx, holdersExcept(after, before), func(t *tables) QuotaAmount {
+	err := s.charge(ctx, tx, holdersExcept(after, before), func(t *tables) QuotaAmount {
 		return QuotaAmount{SizeBytes: t.chargedSize(v.id), Volumes: 1}
 	})
-	c.cmps = append(c.cmps, growth[0].Unchanged(), v.volume.Unchanged())
-	return c, err
+	tx.If(growth.Unchanged(), v.volume.Unchanged())
+	return err
 }
 
 func holdersExcept(all, others []QuotaHolder) []QuotaHolder {
@@ -129,10 +132,10 @@ func (s *Store) checkNoEvasion(ctx context.Context, v *volumeEntries, leaving []
 // It reserves nothing.
 func (s *Store) checkQuotasOfJob(ctx context.Context, r *CreateJobRequest) (err error) {
 	if r.Creates {
-		_, err = s.charge(ctx, holdersOf(ownerOfNew(ctx)), newVolumeOf(r.SizeBytes))
+		err = s.charge(ctx, txn.Unguarded(), holdersOf(ownerOfNew(ctx)), newVolumeOf(r.SizeBytes))
 	} else if r.Kind == "grow" {
 		v, _ := s.view.Volume(r.Volumes[0])
-		_, err = s.charge(ctx, holdersOf(v.Log.Owner, v.Log.Groups), growthTo(v.VolumeID, r.SizeBytes))
+		err = s.charge(ctx, txn.Unguarded(), holdersOf(v.Log.Owner, v.Log.Groups), growthTo(v.VolumeID, r.SizeBytes))
 	}
 	return err
 }
@@ -150,31 +153,31 @@ func (s *Store) ReserveGrowth(ctx context.Context, idOrName string, bytes int64)
 
 // reserveGrowth attaches the reservation to a shared lease, or for nil to the writer's lease.
 func (s *Store) reserveGrowth(ctx context.Context, idOrName string, bytes int64, shared *etcd.SharedLease) error {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("grow volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "grow volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
-			return false, err
+			return err
 		}
 		idOrName = v.id // only once: another volume may take the name before a retry
-		l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixGrowth+v.id)
+		growth := txn.Raw(schema.PrefixGrowth + v.id)
+		l, err := s.readLog(ctx, v.rec.LogID, growth)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := l.mayOwn(ctx); err != nil {
-			return false, err
+			return err
 		}
-		c, err := s.charge(ctx, holdersOf(l.rec.Owner, l.rec.Groups), growthTo(v.id, bytes))
+		err = s.charge(ctx, tx, holdersOf(l.rec.Owner, l.rec.Groups), growthTo(v.id, bytes))
 		if err != nil || l.writerRec == nil {
-			return err == nil, err
+			return err
 		}
-		write, err := l.putGrowth(ctx, l.extra[0], bytes, shared)
+		write, err := l.putGrowth(ctx, growth.Entry, bytes, shared)
 		if err != nil {
-			return false, err
+			return err
 		}
-		_, ok, err := s.commit(ctx, append(c.cmps, l.log.Unchanged(), l.extra[0].Unchanged()), append(c.ops, write))
-		return ok, err
+		tx.If(l.log.Unchanged(), growth.Unchanged())
+		tx.Do(write)
+		return tx.Commit(ctx)
 	})
 }
 
@@ -182,7 +185,7 @@ func (s *Store) reserveGrowth(ctx context.Context, idOrName string, bytes int64,
 func (l *logEntries) putGrowth(
 	ctx context.Context, growth etcd.Entry, bytes int64, shared *etcd.SharedLease,
 ) (clientv3.Op, error) {
-	before, err := decodeIf[schema.GrowthRecord](growth)
+	before, err := txn.DecodeIf[schema.GrowthRecord](growth)
 	if before.Epoch == l.rec.Epoch {
 		bytes = max(bytes, before.SizeBytes)
 	}
@@ -191,5 +194,5 @@ func (l *logEntries) putGrowth(
 		lease, err = shared.ID(ctx)
 	}
 	rec := schema.GrowthRecord{Header: schema.NewHeader(), SizeBytes: bytes, Epoch: l.rec.Epoch}
-	return put(growth.Key, rec, clientv3.WithLease(lease)), err
+	return txn.Put(growth.Key, rec, clientv3.WithLease(lease)), err
 }

@@ -98,7 +98,7 @@ func keyRaces() []race {
 			if _, err := edgeOf(t, s, Options{GrantPeriod: 1}).advancePeriod(p.in(t.Context())); err != nil {
 				return err
 			}
-			es, _, err := s.read(t.Context(), schema.KeyPeriod)
+			es, _, err := s.db.Read(t.Context(), schema.KeyPeriod)
 			if err != nil {
 				t.Fatal(err)
 			}

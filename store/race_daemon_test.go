@@ -9,6 +9,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 func daemonRaces() []race {
@@ -423,7 +424,7 @@ func freshPair(t *testing.T) (edge, other *Store) {
 func ofAnotherEtcd(t *testing.T, s *Store) {
 	t.Helper()
 	old := schema.ClusterRecord{Header: schema.NewHeader(), ClusterID: uuid.NewString(), EtcdID: "1"}
-	if err := handed(s.client.Do(t.Context(), put(schema.KeyCluster, old))); err != nil {
+	if err := handed(s.client.Do(t.Context(), txn.Put(schema.KeyCluster, old))); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // jobPair runs two servers on an etcd of their own. The calls of edge follow their plans.
@@ -104,7 +105,7 @@ func jobCreationRaces() []race {
 		}),
 		jobRace("CreateJob", "an older server starts", schema.TableServers, func(x *jobScene) error {
 			return x.post(jobReq("rollback", x.v), func() error {
-				return handed(x.s.client.Do(x.Context(), put(schema.PrefixServers+"older", schema.ServerRecord{Header: schema.NewHeader(), Level: jobsLevel - 1})))
+				return handed(x.s.client.Do(x.Context(), txn.Put(schema.PrefixServers+"older", schema.ServerRecord{Header: schema.NewHeader(), Level: jobsLevel - 1})))
 			}, ErrJobsUnavailable)
 		}),
 		jobRace("CreateJob", "its repetition is done first", schema.TableIdem, func(x *jobScene) error {
@@ -177,7 +178,7 @@ func jobRaces() []race {
 			rewriteCluster(t, other, func(r *schema.ClusterRecord) { r.V = schema.LockedVersion })
 			_, err := edge.fillView(t.Context(), nil)
 			p.before = func() error {
-				return handed(other.client.Do(t.Context(), put(schema.PrefixJobQueues+"v", schema.JobQueueRecord{Header: schema.NewHeader(), Jobs: []schema.QueuedJobRecord{{Locks: true}}})))
+				return handed(other.client.Do(t.Context(), txn.Put(schema.PrefixJobQueues+"v", schema.JobQueueRecord{Header: schema.NewHeader(), Jobs: []schema.QueuedJobRecord{{Locks: true}}})))
 			}
 			return errors.Join(err, edge.changeSchema(p.in(t.Context())), equal("version", recordedCluster(t, other).V, schema.LockedVersion))
 		}},

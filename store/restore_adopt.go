@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -219,25 +220,27 @@ func (s *Store) adoptSet(ctx context.Context, l *logEntries, giveUp bool) (bool,
 	if n == nil || err != nil && (!giveUp || !n.hasQuorum) {
 		return false, err
 	}
-	c := &adoption{logEntries: l, newerSet: n, had: l.rec.SetVersion}
-	for _, f := range []func(context.Context, *Store) error{c.take, c.leave, c.addJournalEntry} {
+	c := &adoption{logEntries: l, newerSet: n, tx: s.db.Begin(), had: l.rec.SetVersion}
+	for _, f := range []func(context.Context, *Store) error{c.take, c.leave} {
 		if err := f(ctx, s); err != nil {
 			return false, err
 		}
 	}
-	_, ok, err := s.commit(ctx, append(c.cmps, l.log.Unchanged(), l.asOf.cluster.Unchanged()), append(c.ops, put(l.log.Key, l.rec)))
-	if err == nil && !ok {
+	c.addJournalEntry(s)
+	c.tx.If(l.log.Unchanged(), l.asOf.Cluster.Unchanged())
+	c.tx.Put(l.log.Key, l.rec)
+	err = c.tx.Commit(ctx)
+	if errors.Is(err, txn.ErrAgain) {
 		err = fmt.Errorf("log %s: adopt set version %d from its replicas: %w", l.rec.Name, n.version, ErrConflict)
 	}
-	return ok, err
+	return err == nil, err
 }
 
 // adoption is the transaction that adopts a set.
 type adoption struct {
 	*logEntries
 	*newerSet
-	setChange
-
+	tx   *txn.Txn
 	had  uint64 // the record's previous set version
 	gone []schema.ReplicaRecord
 }
@@ -255,11 +258,9 @@ func (c *adoption) take(ctx context.Context, s *Store) error {
 		r := schema.ReplicaRecord{ReplicaID: id, DaemonID: c.at[id], State: ReplicaPresent, JoinedSet: c.version}
 		if learner := c.rec.Replica(id); learner != nil {
 			r.DaemonID = learner.DaemonID // its bytes are reserved already
-			ops, err := s.settle(ctx, *learner, outcome{state: planner.Done})
-			if err != nil {
+			if err := s.endLearnerTask(ctx, c.tx, *learner, outcome{state: planner.Done}); err != nil {
 				return err
 			}
-			c.ops = append(c.ops, ops...)
 		} else if err := c.reserve(ctx, s, id, r.DaemonID); err != nil {
 			return err
 		}
@@ -284,32 +285,30 @@ func (c *adoption) reserve(ctx context.Context, s *Store, replicaID, daemonID st
 	if slices.Contains(c.missing, replicaID) {
 		return nil
 	}
-	es, _, err := s.read(ctx, schema.PrefixDaemons+daemonID, schema.PrefixLive+daemonID, schema.PrefixSpace+daemonID, schema.CondemnedKey(daemonID, replicaID))
-	if err != nil {
+	daemon := txn.Raw(schema.PrefixDaemons + daemonID)
+	live := txn.Raw(schema.PrefixLive + daemonID)
+	space := txn.At[schema.SpaceRecord](schema.PrefixSpace + daemonID)
+	condemned := txn.Raw(schema.CondemnedKey(daemonID, replicaID))
+	if _, err := s.db.Load(ctx, daemon, live, space, condemned); err != nil {
 		return err
 	}
-	daemon, live, space, condemned := es[0], es[1], es[2], es[3]
 	if !daemon.Exists() || !live.Exists() || !space.Exists() {
 		return fmt.Errorf("log %s: daemon %s with replica %s went down meanwhile: %w", c.rec.Name, daemonID, replicaID, ErrConflict)
 	}
-	c.cmps = append(c.cmps, daemon.Unchanged(), live.Unchanged(), space.Unchanged())
+	c.tx.If(daemon.Unchanged(), live.Unchanged(), space.Unchanged())
 	if condemned.Exists() {
-		c.ops = append(c.ops, clientv3.OpDelete(condemned.Key))
+		c.tx.Delete(condemned.Key)
 	} else {
-		reservation, err := decodeEntry[schema.SpaceRecord](space)
-		if err != nil {
-			return err
-		}
-		reservation.ReservedBytes += c.rec.ReplicaBytes
-		c.ops = append(c.ops, put(space.Key, reservation))
+		space.Rec.ReservedBytes += c.rec.ReplicaBytes
+		c.tx.Put(space.Key, space.Rec)
 	}
-	return c.release(daemon, live, replicaID)
+	return c.release(daemon.Entry, live.Entry, replicaID)
 }
 
 // release removes a replica from quarantine: in the records at once, and on the daemon when it
 // registers again.
 func (c *adoption) release(daemon, live etcd.Entry, replicaID string) error {
-	rec, err := decodeEntry[schema.DaemonRecord](daemon)
+	rec, err := txn.Decode[schema.DaemonRecord](daemon)
 	if err != nil {
 		return err
 	}
@@ -317,7 +316,7 @@ func (c *adoption) release(daemon, live etcd.Entry, replicaID string) error {
 		rec.Quarantined = slices.Delete(rec.Quarantined, i, i+1)
 		rec.QuarantinedBytes = max(0, rec.QuarantinedBytes-c.rec.ReplicaBytes)
 	}
-	liveRec, err := decodeEntry[schema.LiveRecord](live)
+	liveRec, err := txn.Decode[schema.LiveRecord](live)
 	if err != nil {
 		return err
 	}
@@ -328,29 +327,26 @@ func (c *adoption) release(daemon, live etcd.Entry, replicaID string) error {
 		return fmt.Errorf("log %s: replica %s is no longer on its daemon: %w", c.rec.Name, replicaID, ErrConflict)
 	}
 	liveRec.Outdated = true
-	c.ops = append(c.ops, put(daemon.Key, rec), put(live.Key, liveRec, clientv3.WithLease(live.Lease)))
+	c.tx.Put(daemon.Key, rec)
+	c.tx.Put(live.Key, liveRec, clientv3.WithLease(live.Lease))
 	return nil
 }
 
 // leave condemns the replicas that are not in the newer set.
 func (c *adoption) leave(ctx context.Context, s *Store) error {
-	cmps, ops, err := s.condemn(ctx, c.logEntries, c.gone...)
-	if err != nil {
+	if err := s.condemn(ctx, c.tx, c.logEntries, c.gone...); err != nil {
 		return err
 	}
-	c.cmps, c.ops = append(c.cmps, cmps...), append(c.ops, ops...)
 	for _, r := range c.gone {
-		ops, err := s.settle(ctx, r, outcome{planner.Cancelled, "the replica that it was to replace is not in the log's newer set"})
-		if err != nil {
+		if err := s.endLearnerTask(ctx, c.tx, r, outcome{planner.Cancelled, "the replica that it was to replace is not in the log's newer set"}); err != nil {
 			return err
 		}
-		c.ops = append(c.ops, ops...)
 	}
 	return nil
 }
 
 // addJournalEntry adds the journal entry.
-func (c *adoption) addJournalEntry(ctx context.Context, s *Store) error {
+func (c *adoption) addJournalEntry(s *Store) {
 	var came, went []string
 	for _, id := range slices.Sorted(slices.Values(c.members)) {
 		if d := c.at[id]; d != "" {
@@ -360,17 +356,16 @@ func (c *adoption) addJournalEntry(ctx context.Context, s *Store) error {
 	for _, r := range c.gone {
 		went = append(went, r.ReplicaID+" on "+r.DaemonID)
 	}
-	entry, err := s.logJournalOp(ctx, c.logEntries, JournalEntry{Kind: JournalSetAdopted, Detail: clipDetail(fmt.Sprintf(
+	c.tx.Journal(s.entryOfLog(c.logEntries, JournalEntry{Kind: JournalSetAdopted, Detail: fmt.Sprintf(
 		"the record had set version %d, but the replicas' seals name version %d; added: %s; removed: %s",
-		c.had, c.version, listNames(came), listNames(went)))})
-	c.ops = append(c.ops, entry)
-	return err
+		c.had, c.version, listNames(came), listNames(went))}))
 }
 
-// unlessConflict returns the error after an adoption: nil makes the caller retry with new reads.
-func unlessConflict(err error) error {
-	if errors.Is(err, ErrConflict) {
-		return nil
+// againAfter returns the error after an adoption. Unless the adoption has failed for good, the
+// caller has to read again.
+func againAfter(err error) error {
+	if err == nil || errors.Is(err, ErrConflict) {
+		return txn.ErrAgain
 	}
 	return err
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -80,13 +80,15 @@ func (b *behind) record(t *testing.T) *schema.LogRecord {
 
 // adopts calls it as the store's calls do.
 func (b *behind) adopts(ctx context.Context, s *Store) error {
-	return etcd.Retry(ctx, ErrConflict, func() (bool, error) {
+	return s.db.Run(ctx, "adopt", func(ctx context.Context, _ *txn.Txn) error {
 		l, err := s.readLog(ctx, b.LogID)
 		if err != nil {
-			return false, err
+			return err
 		}
-		_, err = s.adopt(ctx, l)
-		return err == nil, unlessConflict(err)
+		if _, err := s.adopt(ctx, l); err != nil {
+			return againAfter(err)
+		}
+		return nil
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // A clone that etcd has forgotten gets a clone record under its origin, but no volume record. So
@@ -22,7 +23,7 @@ type Hold struct {
 
 // registerWithRetired has the deleted origins of an adopted volume kept for their other clones too,
 // which may be adopted much later.
-func (s *Store) registerWithRetired(ctx context.Context, holds []Hold) (bool, error) {
+func (s *Store) registerWithRetired(ctx context.Context, holds []Hold) error {
 	clones := map[string][]string{}
 	for _, h := range holds {
 		if h.OriginID != "" {
@@ -32,37 +33,42 @@ func (s *Store) registerWithRetired(ctx context.Context, holds []Hold) (bool, er
 	for id, more := range clones {
 		rec, entry, err := s.readRetired(ctx, id)
 		if err = cmp.Or(mayAdopt(ctx), err); err != nil {
-			return false, err
+			return err
 		}
 		if rec == nil || rec.AllClones {
 			continue
 		}
 		rec.Clones = slices.Compact(slices.Sorted(slices.Values(append(more, rec.Clones...))))
-		if _, ok, err := s.commit(ctx, []clientv3.Cmp{entry.Unchanged()}, []clientv3.Op{put(entry.Key, rec)}); !ok {
-			return false, err
+		tx := s.db.Begin()
+		tx.If(entry.Unchanged())
+		tx.Put(entry.Key, rec)
+		if err := tx.Commit(ctx); err != nil {
+			return err
 		}
 	}
-	return true, nil
+	return nil
 }
 
 // registerHolds makes the records of a volume's unknown clones match its holds.
-func (s *Store) registerHolds(ctx context.Context, v *volumeEntries, l *logEntries, holds []Hold) (bool, error) {
-	if ok, err := s.registerWithRetired(ctx, holds); !ok {
-		return false, err
+func (s *Store) registerHolds(ctx context.Context, v *volumeEntries, l *logEntries, holds []Hold) error {
+	if err := s.registerWithRetired(ctx, holds); err != nil {
+		return err
 	}
-	for rev := l.asOf.revision; ; {
+	for rev := l.asOf.Revision; ; {
 		if err := s.view.WaitRevision(ctx, rev); err != nil {
-			return false, err
+			return err
 		}
 		ops, seen := s.view.holdChanges(v.id, holds)
 		if len(ops) == 0 {
-			return true, nil
+			return nil
 		}
-		made, ok, err := s.commit(ctx, []clientv3.Cmp{v.volume.Unchanged(), noNewerClone(v.id, seen)}, ops[:min(len(ops), resultsPerTxn)])
-		if !ok {
-			return false, err
+		tx := s.db.Begin()
+		tx.If(v.volume.Unchanged(), noNewerClone(v.id, seen))
+		tx.Do(ops[:min(len(ops), resultsPerTxn)]...)
+		if err := tx.Commit(ctx); err != nil {
+			return err
 		}
-		rev = made
+		rev = tx.Revision()
 	}
 }
 
@@ -82,7 +88,7 @@ func (v *View) holdChanges(volumeID string, holds []Hold) (ops []clientv3.Op, se
 		held[h.CloneID] = true
 		if c := row.clones[h.CloneID]; c == nil && !known || c != nil && c.AwaitsHold() {
 			o := &VolumeOrigin{SnapshotID: h.SnapshotID, Snapshot: h.Snapshot}
-			ops = append(ops, put(schema.CloneKey(volumeID, h.CloneID), newCloneRecord(o, v.t.volumeName(h.CloneID, "volume-"+h.CloneID[:8]), schema.CloneHeld)))
+			ops = append(ops, txn.Put(schema.CloneKey(volumeID, h.CloneID), newCloneRecord(o, v.t.volumeName(h.CloneID, "volume-"+h.CloneID[:8]), schema.CloneHeld)))
 		}
 	}
 	for _, id := range v.t.unknownClones(row) {

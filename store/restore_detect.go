@@ -2,12 +2,12 @@ package store
 
 import (
 	"context"
-	"fmt"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // etcd's revision only grows, and a linearizable read never returns a lower revision than a read
@@ -34,12 +34,19 @@ func (s *Store) priorState() priorState {
 	return p
 }
 
-// errRolledBack says that an answer must not be used, because a new cluster generation has started
-// since the request.
-var errRolledBack = fmt.Errorf("%w: etcd was restored from a backup or rolled back; try again", ErrUnavailable)
+// expect returns the check for the answer to a request that is about to be sent.
+func (s *Store) expect() txn.Check {
+	before := s.priorState()
+	return func(ctx context.Context, h *pb.ResponseHeader, cluster etcd.Entry) error {
+		if err := s.checkRevision(ctx, before, h); err != nil {
+			return err
+		}
+		return s.checkClusterRecord(ctx, before, cluster)
+	}
+}
 
 // checkRevision compares an answer's header with the state before the request. If etcd was rolled
-// back or replaced, it starts a new cluster generation and returns errRolledBack, or another error
+// back or replaced, it starts a new cluster generation and returns txn.ErrRolledBack, or another error
 // if that failed.
 func (s *Store) checkRevision(ctx context.Context, before priorState, h *pb.ResponseHeader) error {
 	id := before.ident
@@ -55,7 +62,7 @@ func (s *Store) checkRevision(ctx context.Context, before priorState, h *pb.Resp
 	if _, err := s.reloadIdentity(ctx, newGeneration{least: id.generation + 1}); err != nil {
 		return err
 	}
-	return errRolledBack
+	return txn.ErrRolledBack
 }
 
 // checkClusterRecord is called after checkRevision if the answer contains the cluster's record. It
@@ -66,7 +73,7 @@ func (s *Store) checkClusterRecord(ctx context.Context, before priorState, recor
 	if id == nil || !record.Exists() || record.ModRevision == id.mod {
 		return nil
 	}
-	rec, err := decodeEntry[schema.ClusterRecord](record)
+	rec, err := txn.Decode[schema.ClusterRecord](record)
 	if err != nil {
 		return err
 	}

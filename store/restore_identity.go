@@ -9,8 +9,10 @@ import (
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // establish reads the cluster's identity, or creates it if there is none. It retries until it
@@ -29,7 +31,7 @@ func (s *Store) establish(ctx context.Context) error {
 			return ctx.Err()
 		}
 		s.log.Warn("the cluster's identity could not be read from etcd; retrying", "error", err)
-		if err := etcd.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
+		if err := wait.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
 			return err
 		}
 	}
@@ -46,7 +48,7 @@ type newGeneration struct {
 
 // loadIdentity reads the identity. It starts a new generation first if one is due.
 func (s *Store) loadIdentity(ctx context.Context, due newGeneration) (*identity, error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	cluster, id, err := s.loadCluster(ctx, due)
 	if err != nil {
@@ -76,41 +78,36 @@ const generationShift = 40
 // cases a new generation starts: one server writes it, and all others read it.
 func (s *Store) loadCluster(ctx context.Context, due newGeneration) (rec schema.ClusterRecord, id *identity, err error) {
 	id = &identity{}
-	err = etcd.Retry(ctx, fmt.Errorf("record etcd's ID: %w", ErrConflict), func() (bool, error) {
+	err = s.db.Unchecked().Run(ctx, "record etcd's ID", func(ctx context.Context, tx *txn.Txn) error {
 		var e etcd.Entry
 		rec, e, id.etcdID, err = readOrMake(ctx, s, schema.KeyCluster, func() schema.ClusterRecord {
 			return schema.ClusterRecord{Header: schema.NewHeader(), ClusterID: uuid.NewString(), CreatedAt: time.Now().UTC()}
 		}, schema.Decode[schema.ClusterRecord])
 		id.mod = e.ModRevision
 		if err != nil || rec.EtcdID == etcdName(id.etcdID) && rec.Generation >= due.least {
-			return true, err
+			return err
 		}
-		var ops []clientv3.Op
 		if rec.EtcdID != "" {
-			journalOp, err := s.startGeneration(ctx, &rec, id.etcdID, due)
-			if err != nil {
-				return false, err
-			}
+			s.startGeneration(ctx, tx, &rec, id.etcdID, due)
 			lease, _, err := s.etcd.GrantLease(ctx, restoredTTL)
 			if err != nil {
-				return false, err
+				return err
 			}
-			ops = append(ops, journalOp, put(schema.KeyRestored, schema.NewHeader(), clientv3.WithLease(lease)), put(schema.KeyLastRestore, schema.NewHeader()))
+			tx.Put(schema.KeyRestored, schema.NewHeader(), clientv3.WithLease(lease))
+			tx.Put(schema.KeyLastRestore, schema.NewHeader())
 		}
 		rec.EtcdID = etcdName(id.etcdID)
-		_, made, err := s.etcd.WriteOnce(ctx, []clientv3.Cmp{e.Unchanged()}, append(ops, put(schema.KeyCluster, rec)))
-		if err != nil {
-			return false, s.etcd.WriteFailed(ctx, "write "+schema.KeyCluster, err)
-		}
-		id.mod = made
-		return made > 0, nil
+		tx.If(e.Unchanged())
+		tx.Put(schema.KeyCluster, rec)
+		err := tx.Commit(ctx)
+		id.mod = tx.Revision()
+		return err
 	})
 	return rec, id, err
 }
 
-// startGeneration advances the record to the next generation, and returns the write of the journal
-// entry.
-func (s *Store) startGeneration(ctx context.Context, rec *schema.ClusterRecord, etcdID uint64, due newGeneration) (clientv3.Op, error) {
+// startGeneration advances the record to the next generation, and adds the write of the journal entry.
+func (s *Store) startGeneration(ctx context.Context, tx *txn.Txn, rec *schema.ClusterRecord, etcdID uint64, due newGeneration) {
 	how := fmt.Sprintf("etcd %s has replaced etcd %s: it was restored from a backup", etcdName(etcdID), rec.EtcdID)
 	if due.proof != "" && rec.EtcdID == etcdName(etcdID) {
 		how = due.proof
@@ -123,18 +120,18 @@ func (s *Store) startGeneration(ctx context.Context, rec *schema.ClusterRecord, 
 	e := JournalEntry{At: time.Now().UTC(), Kind: JournalEtcdRestored, DaemonID: due.daemonID, Detail: fmt.Sprintf(
 		"%s; cluster generation %d starts, with epochs from %d", how, rec.Generation, rec.Generation<<generationShift)}
 	if due.daemonID != "" {
-		e = signed(ctx, e)
+		e = txn.Signed(ctx, e)
 	} // otherwise the caller whose request revealed it is not the cause
-	return s.journalOp(ctx, e)
+	tx.Journal(e)
 }
 
 func etcdName(id uint64) string { return fmt.Sprintf("%016x", id) }
 
 // identityIn returns the identity for a decision that is based on a read of etcd. It reloads the
 // identity if etcd was replaced.
-func (s *Store) identityIn(ctx context.Context, at readPoint) (*identity, error) {
+func (s *Store) identityIn(ctx context.Context, at txn.Point) (*identity, error) {
 	known, err := s.requireIdentity()
-	if err != nil || known.etcdID == at.etcdID {
+	if err != nil || known.etcdID == at.EtcdID {
 		return known, err
 	}
 	return s.reloadIdentity(ctx, newGeneration{least: known.generation + 1})
@@ -177,8 +174,8 @@ func (s *Store) setIdentity(id *identity) *identity {
 func readOrMake[T any](ctx context.Context, s *Store, key string, fresh func() T, decode func(string, []byte) (T, error)) (T, etcd.Entry, uint64, error) {
 	resp, err := etcd.OnAnyMember(ctx, s.etcd, func(ctx context.Context) (*clientv3.TxnResponse, error) {
 		return s.client.Txn(ctx).
-			If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).
-			Then(put(key, fresh()), clientv3.OpGet(key)).
+			If(txn.Absent(key)).
+			Then(txn.Put(key, fresh()), clientv3.OpGet(key)).
 			Else(clientv3.OpGet(key)).
 			Commit()
 	})

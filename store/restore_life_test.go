@@ -6,6 +6,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // rewriteCluster changes the recorded identity, as a backup would.
@@ -20,11 +21,11 @@ func rewriteCluster(t *testing.T, s *Store, edit func(*schema.ClusterRecord)) {
 
 func recordedCluster(t *testing.T, s *Store) schema.ClusterRecord {
 	t.Helper()
-	es, _, err := s.read(t.Context(), schema.KeyCluster)
+	es, _, err := s.db.Read(t.Context(), schema.KeyCluster)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rec, err := decodeEntry[schema.ClusterRecord](es[0])
+	rec, err := txn.Decode[schema.ClusterRecord](es[0])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +152,7 @@ func TestAllocatedIsNotBelievedOfAnEarlierLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, r := range unopened.Replicas {
-		es, _, err := s.read(t.Context(), schema.CondemnedKey(r.DaemonID, r.ReplicaID))
+		es, _, err := s.db.Read(t.Context(), schema.CondemnedKey(r.DaemonID, r.ReplicaID))
 		if err != nil || !es[0].Exists() {
 			t.Errorf("the replica on %s was released unasked: %v", r.DaemonID, err)
 		}

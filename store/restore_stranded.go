@@ -9,7 +9,7 @@ import (
 // fails, the next plan tries again.
 func (l *leader) adoptStranded(ctx context.Context) {
 	for _, id := range l.s.view.strandedLogs() {
-		ctx, cancel := l.s.call(ctx)
+		ctx, cancel := l.s.db.Deadline(ctx)
 		log, err := l.s.readLog(ctx, id)
 		if err == nil {
 			_, err = l.s.adopt(ctx, log)

@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // StoredVolume is what a client has found about a volume in the volume's object store.
@@ -76,33 +75,25 @@ func (s *Store) readReconciliation(ctx context.Context, v *volumeEntries) (recon
 	if v == nil || id == nil || id.generation == 0 {
 		return reconciliation{}, nil
 	}
-	es, _, err := s.read(ctx, schema.KeyLastRestore, schema.PrefixReconciled+v.id)
-	if err != nil || v.volume.CreateRevision >= es[0].ModRevision {
+	lastRestore := txn.Raw(schema.KeyLastRestore)
+	reconciled := txn.At[schema.ReconciledRecord](schema.PrefixReconciled + v.id)
+	_, err := s.db.Load(ctx, lastRestore, reconciled)
+	if err != nil || v.volume.CreateRevision >= lastRestore.ModRevision {
 		return reconciliation{}, err
 	}
-	rec, err := decodeIf[schema.ReconciledRecord](es[1])
-	r := reconciliationOf(&v.rec, &rec, id.generation)
-	r.entry = es[1]
+	r := reconciliationOf(&v.rec, &reconciled.Rec, id.generation)
+	r.entry = reconciled.Entry
 	return r, err
 }
 
-// settle returns the change that ends a difference, because a user has set the value. The change is
-// empty if forget removes nothing.
-func (r *reconciliation) settle(forget func(*schema.ReconciledRecord)) setChange {
+// settle ends a difference, because a user has set the value. It writes nothing if forget removes nothing.
+func (r *reconciliation) settle(tx *txn.Txn, forget func(*schema.ReconciledRecord)) {
 	next := r.ReconciledRecord
 	if forget(&next); next == r.ReconciledRecord {
-		return setChange{}
+		return
 	}
-	return setChange{[]clientv3.Cmp{r.entry.Unchanged()}, []clientv3.Op{put(r.entry.Key, next)}}
-}
-
-// commitIfAny commits a change unless it is empty.
-func (s *Store) commitIfAny(ctx context.Context, c setChange) (bool, error) {
-	if len(c.ops) == 0 {
-		return true, nil
-	}
-	_, ok, err := s.commit(ctx, c.cmps, c.ops)
-	return ok, err
+	tx.If(r.entry.Unchanged())
+	tx.Put(r.entry.Key, next)
 }
 
 // checkName returns ErrConflict if the store has another name for the volume: the client may mean
@@ -157,59 +148,55 @@ func (s *Store) ReconcileVolume(ctx context.Context, idOrName string, found Stor
 	if err := found.check(); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("reconcile volume %s: %w", clip(idOrName), ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "reconcile volume "+clip(idOrName), func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
-			return false, err
+			return err
 		}
-		l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixVolumeReports+v.id)
+		report := txn.At[schema.VolumeReportRecord](schema.PrefixVolumeReports + v.id)
+		l, err := s.readLog(ctx, v.rec.LogID, report)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := s.mayWrite(ctx, l, true); err != nil {
-			return false, err
+			return err
 		}
 		if !found.Moved {
-			if ok, err := s.registerHolds(ctx, v, l, found.Holds); !ok {
-				return false, err
+			if err := s.registerHolds(ctx, v, l, found.Holds); err != nil {
+				return err
 			}
 		}
-		return s.tryReconcile(ctx, v, l, &found)
+		return s.tryReconcile(ctx, tx, v, l, report, &found)
 	})
 }
 
-// tryReconcile records the differences. l has the volume's report as its extra entry.
-func (s *Store) tryReconcile(ctx context.Context, v *volumeEntries, l *logEntries, found *StoredVolume) (bool, error) {
+// tryReconcile records the differences.
+func (s *Store) tryReconcile(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, report *txn.Row[schema.VolumeReportRecord], found *StoredVolume) error {
 	r, err := s.readReconciliation(ctx, v)
 	if err != nil || !r.due {
-		return err == nil, err
+		return err
 	}
 	id, err := s.identityIn(ctx, l.asOf)
 	if err != nil {
-		return false, err
+		return err
 	}
 	blockSize, err := s.readBlockSize(ctx, v.id)
 	if err != nil {
-		return false, err
+		return err
 	}
 	rec := found.compare(&v.rec, &l.rec, blockSize)
 	rec.Generation = id.generation
-	c, err := s.restoreCopyCount(ctx, v, found.Copies)
-	if err != nil {
-		return false, err
+	if err := s.restoreCopyCount(ctx, tx, v, found.Copies); err != nil {
+		return err
 	}
-	c.cmps, c.ops = append(c.cmps, v.volume.Unchanged(), r.entry.Unchanged()), append(c.ops, put(r.entry.Key, rec))
+	tx.If(v.volume.Unchanged(), r.entry.Unchanged())
+	tx.Put(r.entry.Key, rec)
 	if found.Checkpoint != "" && !found.Moved && l.writerRec == nil {
-		report, err := decodeIf[schema.VolumeReportRecord](l.extra[0])
-		if err != nil {
-			return false, err
-		}
-		report.Header, report.Checkpoint, report.LastSegment = schema.NewHeader(), found.Checkpoint, ""
-		c.cmps, c.ops = append(c.cmps, l.log.Unchanged()), append(c.ops, put(l.extra[0].Key, report))
+		report.Rec.Header, report.Rec.Checkpoint, report.Rec.LastSegment = schema.NewHeader(), found.Checkpoint, ""
+		tx.If(l.log.Unchanged())
+		tx.Put(report.Key, report.Rec)
 	}
-	return s.commitIfAny(ctx, c)
+	return tx.Commit(ctx)
 }
 
 func (f *StoredVolume) compare(v *schema.VolumeRecord, l *schema.LogRecord, blockSize int) schema.ReconciledRecord {

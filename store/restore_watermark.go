@@ -121,14 +121,14 @@ func (s *Store) checkWatermark(ctx context.Context, daemonID string, incarnation
 	if id == nil || m == (EtcdMark{}) || !m.beyond(id, id.highestRevision.Load()) || !id.verifies(&m) {
 		return nil
 	}
-	_, at, err := s.readAt(ctx) // another server may have been ahead, rather than etcd
+	at, err := s.db.Load(ctx) // another server may have been ahead, rather than etcd
 	if err != nil {
 		return err
 	}
 	if id, err = s.requireIdentity(); err != nil {
 		return err
 	}
-	proved, err := s.detectRollback(ctx, daemonID, m, id, at.revision)
+	proved, err := s.detectRollback(ctx, daemonID, m, id, at.Revision)
 	if !proved || err != nil {
 		return err
 	}

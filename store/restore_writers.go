@@ -9,10 +9,9 @@ import (
 	"strings"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // A restored etcd does not know the writers that opened their logs after the backup. These writers
@@ -116,7 +115,7 @@ func (s *Store) refuseUnknownWriter(ctx context.Context, rev int64, search func(
 		switch {
 		case f.isClear():
 			return nil
-		case (len(f.Daemons) == 0 || time.Since(begun) < disconnectTime) && etcd.Sleep(ctx, searchPoll) == nil:
+		case (len(f.Daemons) == 0 || time.Since(begun) < disconnectTime) && wait.Sleep(ctx, searchPoll) == nil:
 		case len(f.Daemons) > 0:
 			return f.inUse(explain(f.UnknownWriter))
 		default:
@@ -136,7 +135,7 @@ func (s *Store) checkNoUnknownWriter(ctx context.Context, l *logEntries) error {
 	if id := s.knownIdentity(); id == nil || l.rec.Generation >= id.generation {
 		return nil
 	}
-	return s.refuseUnknownWriter(ctx, l.asOf.revision, func(t *tables) writerSearch { return t.unknownWriter(&l.rec) }, func(w UnknownWriter) string {
+	return s.refuseUnknownWriter(ctx, l.asOf.Revision, func(t *tables) writerSearch { return t.unknownWriter(&l.rec) }, func(w UnknownWriter) string {
 		return fmt.Sprintf("%s is in use by a writer that the restored etcd does not know, and that is connected to %s: stop that gateway or program",
 			s.nameOf(l), strings.Join(w.Daemons, ", "))
 	})
@@ -173,9 +172,9 @@ func (v *View) hasNoReplicas(rec *schema.LogRecord) bool {
 // checkNoUnknownLogInUse must pass before a volume gets a new log in place of a log that etcd has
 // forgotten. A replica does not name its volume, so any such log may be the volume's.
 func (s *Store) checkNoUnknownLogInUse(ctx context.Context, volume string) error {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	_, rev, err := s.read(ctx)
+	_, rev, err := s.db.Read(ctx)
 	if err != nil {
 		return err
 	}
@@ -196,31 +195,29 @@ func (s *Store) RegisterWriter(ctx context.Context, w WriterRef, r OpenLogReques
 	if err := cmp.Or(r.check(), checkUUID("writer_id", w.WriterID)); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("register the writer of log %s: %w", w.Log, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "register the writer of log "+w.Log, func(ctx context.Context, tx *txn.Txn) error {
 		l, err := s.readLog(ctx, w.Log)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := s.mayWrite(ctx, l, r.Recovering); err != nil || w.Epoch <= l.rec.LastEpoch() {
-			return err == nil, err
+			return err
 		}
-		return s.tryRegisterWriter(ctx, l, &w, &r)
+		return s.tryRegisterWriter(ctx, tx, l, &w, &r)
 	})
 }
 
-func (s *Store) tryRegisterWriter(ctx context.Context, l *logEntries, w *WriterRef, r *OpenLogRequest) (bool, error) {
+func (s *Store) tryRegisterWriter(ctx context.Context, tx *txn.Txn, l *logEntries, w *WriterRef, r *OpenLogRequest) error {
 	id, err := s.identityIn(ctx, l.asOf)
 	if err != nil {
-		return false, err
+		return err
 	}
 	// A later writer has fenced an open quorum, so one of the daemons that have reported knows of it.
 	if p := s.view.promises(&l.rec, id.generation); p.epoch != w.Epoch || len(p.silent) >= l.rec.OpenQuorum() {
-		return false, l.checkWriter(*w)
+		return l.checkWriter(*w)
 	}
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
-		return false, unlessConflict(err)
+		return againAfter(err)
 	}
 	rec := l.rec
 	rec.EnterGeneration(id.generation)
@@ -229,12 +226,11 @@ func (s *Store) tryRegisterWriter(ctx context.Context, l *logEntries, w *WriterR
 	rec.Writer.Role = r.Role
 	rec.Epoch, rec.Nonce, rec.TTLSeconds, rec.ClientKey, rec.TakesJobs = w.Epoch, w.Nonce, int64(r.LeaseTTL/time.Second), r.ClientKey, r.TakesJobs
 	rec.LostGateway, rec.Rewritten = nil, r.Rewrites
-	journalOp, err := s.logJournalOp(ctx, &logEntries{id: l.id, rec: rec}, JournalEntry{
-		Kind: JournalLogOpened, Detail: clipDetail(fmt.Sprintf("before etcd was restored, by %q, process %d on %s", r.Name, r.PID, r.Host)),
-	})
-	if err != nil {
-		return false, err
-	}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged()}, []clientv3.Op{put(l.log.Key, rec), clientv3.OpDelete(l.writer.Key), journalOp})
-	return ok, err
+	tx.Journal(s.entryOfLog(&logEntries{id: l.id, rec: rec}, JournalEntry{
+		Kind: JournalLogOpened, Detail: fmt.Sprintf("before etcd was restored, by %q, process %d on %s", r.Name, r.PID, r.Host),
+	}))
+	tx.If(l.log.Unchanged())
+	tx.Put(l.log.Key, rec)
+	tx.Delete(l.writer.Key)
+	return tx.Commit(ctx)
 }

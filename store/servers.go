@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // The server level rises with each release that protects data that older servers don't protect.
@@ -36,7 +37,7 @@ func (s *Store) announce(ctx context.Context, lease clientv3.LeaseID) error {
 	if s.opts.AllowDowngrade { // so that the other servers keep etcd readable, too
 		rec.Level = clonesLevel
 	}
-	_, err := s.client.Do(ctx, put(fmt.Sprintf("%s%x", schema.PrefixServers, int64(lease)), rec, clientv3.WithLease(lease)))
+	_, err := s.client.Do(ctx, txn.Put(fmt.Sprintf("%s%x", schema.PrefixServers, int64(lease)), rec, clientv3.WithLease(lease)))
 	return err
 }
 

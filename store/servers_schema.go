@@ -6,10 +6,9 @@ import (
 	"slices"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // schemaRow is what decides the schema version of the cluster's record.
@@ -82,10 +81,7 @@ func (v *View) staysGuarded(cluster etcd.Entry) bool {
 // noteSchema wakes keepSchema if it has work. The caller holds the view's lock.
 func (v *View) noteSchema() {
 	if v.dueSchema() != 0 {
-		select {
-		case v.schemaDue <- struct{}{}:
-		default: // it was woken already
-		}
+		v.schemaDue.Notify()
 	}
 }
 
@@ -133,20 +129,17 @@ func (s *Store) changeSchema(ctx context.Context) error {
 	}
 	next := *row.cluster
 	next.V = due
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	cmps := []clientv3.Cmp{
-		etcd.Entry{Key: schema.KeyCluster, ModRevision: row.mod}.Unchanged(),
-		nothingNewer(schema.PrefixServers, seen),
-	}
+	tx := s.db.Begin()
+	tx.If(txn.HasRevision(schema.KeyCluster, row.mod), txn.NothingNewer(schema.PrefixServers, seen))
 	if unlocks {
-		cmps = append(cmps, nothingNewer(schema.PrefixJobQueues, seen))
+		tx.If(txn.NothingNewer(schema.PrefixJobQueues, seen))
 	}
 	if due == schema.Version {
-		cmps = append(cmps, nothingNewer(schema.PrefixSnapshotChanges, seen))
+		tx.If(txn.NothingNewer(schema.PrefixSnapshotChanges, seen))
 	}
-	_, ok, err := s.commit(ctx, cmps, []clientv3.Op{put(schema.KeyCluster, next)})
-	switch {
+	tx.Put(schema.KeyCluster, next)
+	err := tx.Try(ctx)
+	switch ok := tx.Revision() > 0; {
 	case unlocks && due == schema.GuardedVersion: // after most exclusive jobs
 	case ok && due == schema.GuardedVersion:
 		s.log.Info("API servers older than 0.7.0 are refused from now on; see docs/operate/upgrade.md", "schema_version", due)

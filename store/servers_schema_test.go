@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -75,14 +76,14 @@ func TestSchemaFollowsServers(t *testing.T) {
 		t.Cleanup(stop)
 		return s, stop
 	}
-	do(put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()})) // by the previous release
+	do(txn.Put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()})) // by the previous release
 	s, _ := run(Options{})
 	becomes := func(when string, want int) {
 		t.Helper()
 		await.Until(t, when, func() bool { return recordedCluster(t, s).V == want })
 	}
 	becomes("after the upgrade", schema.GuardedVersion)
-	do(put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}))
+	do(txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}))
 	becomes("beside the previous release", schema.Version)
 	do(clientv3.OpPut(schema.KeyElection+"/older", "h2:4711"))
 	becomes("beside that and one without clones", schema.GuardedVersion)
@@ -110,7 +111,7 @@ func dueGuard(t *testing.T) (edge, other *Store) {
 	t.Helper()
 	edge, other = freshPair(t)
 	err := errors.Join(loaded(other.loadIdentity(t.Context(), newGeneration{})),
-		handed(other.client.Do(t.Context(), put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()}))))
+		handed(other.client.Do(t.Context(), txn.Put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()}))))
 	for _, s := range []*Store{edge, other} {
 		_, failed := s.fillView(t.Context(), nil)
 		err = errors.Join(err, failed)
@@ -131,7 +132,7 @@ func schemaRaces() []race {
 		{"change schema", "a server of the previous release starts", schema.TableServers, func(t *testing.T, p *plan) error {
 			edge, other := dueGuard(t)
 			p.before = func() error {
-				return handed(other.client.Do(t.Context(), put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel})))
+				return handed(other.client.Do(t.Context(), txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel})))
 			}
 			return errors.Join(edge.changeSchema(p.in(t.Context())), equal("version", recordedCluster(t, other).V, schema.Version))
 		}},

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gravenio/graven/store/history"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -22,6 +23,7 @@ import (
 // running.
 type Store struct {
 	etcd   *etcd.Client
+	db     *txn.DB
 	client *clientv3.Client // for watches and the election
 	opts   Options
 	log    *slog.Logger
@@ -62,8 +64,8 @@ func New(client *clientv3.Client, o Options) (*Store, error) {
 		o.Lease = pb.NewLeaseClient(conn)
 	}
 	s := &Store{client: client, opts: o, log: o.Logger}
-	s.connect(o.etcdOptions())
 	s.view = newView(o.MaxLag)
+	s.connect(o.etcdOptions())
 	s.view.bounds, s.view.downgrade = s.journalBounds, o.AllowDowngrade
 	s.view.t.history = history.NewTable(o.HistoryStep, time.Now())
 	s.plans.changes, s.outages = s.view.Changes(), s.view.Changes()
@@ -76,6 +78,7 @@ func (s *Store) connect(o etcd.Options) {
 	s.etcd = etcd.NewClient(s.client, o)
 	s.idemLease = s.etcd.NewSharedLease(s.opts.IdempotencyTTL)
 	s.journalLease = s.etcd.NewSharedLease(s.opts.JournalTTL)
+	s.db = txn.NewDB(s.etcd, s.journalLease, txn.Observers{Expect: s.expect, Await: s.view.WaitRevision})
 	s.taskLease = s.etcd.NewSharedLease(s.opts.OperatorTTL)
 	s.snapshotLease = s.etcd.NewSharedLease(snapshotTaskTTL)
 	s.certificatesLease = s.etcd.NewSharedLease(certificatesTTL)

@@ -7,8 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -42,7 +44,7 @@ func beginTask(o *schema.TaskRecord, e etcd.Entry) error {
 	if !e.Exists() {
 		return nil
 	}
-	before, err := decodeEntry[schema.TaskRecord](e)
+	before, err := txn.Decode[schema.TaskRecord](e)
 	o.Attempts += before.Attempts
 	if before.State == planner.Planned {
 		o.CreatedAt = before.CreatedAt
@@ -60,7 +62,7 @@ func endTask(o *schema.TaskRecord, state planner.State, why string) {
 
 // clipText shortens a text to its limit.
 func clipText(text string) string {
-	return strings.ToValidUTF8(text[:min(len(text), maxText)], "")
+	return words.Clip(text, maxText)
 }
 
 func (t *tables) setTask(id string, rec *schema.TaskRecord, mod int64) {

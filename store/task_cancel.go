@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"strings"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -23,72 +22,59 @@ func (s *Store) CancelOperator(ctx context.Context, id string) error {
 	if !taskPattern.MatchString(id) {
 		return invalid("operator_id", "must match %s, not %q", taskPattern, clip(id))
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	err := etcd.Retry(ctx, fmt.Errorf("cancel task %s: %w", id, ErrConflict), func() (bool, error) {
-		return s.tryCancel(ctx, id)
+	return s.db.Run(ctx, "cancel task "+id, func(ctx context.Context, tx *txn.Txn) error {
+		return s.tryCancel(ctx, tx, id)
 	})
-	return err
 }
 
-func (s *Store) tryCancel(ctx context.Context, id string) (bool, error) {
-	es, _, err := s.read(ctx, schema.PrefixTasks+id)
+func (s *Store) tryCancel(ctx context.Context, tx *txn.Txn, id string) error {
+	task, err := txn.Get[schema.TaskRecord](ctx, s.db, schema.PrefixTasks+id)
 	if err != nil {
-		return false, err
+		return err
 	}
-	if !es[0].Exists() {
+	if !task.Exists() {
 		if strings.HasPrefix(id, StepRemoveReplica+"-") {
 			if _, there := s.view.Operator(id); there {
-				return false, fmt.Errorf("task %s: the replica is no longer part of a log, and its removal can't be cancelled: %w", id, ErrOperatorEnded)
+				return fmt.Errorf("task %s: the replica is no longer part of a log, and its removal can't be cancelled: %w", id, ErrOperatorEnded)
 			}
 		}
-		return false, fmt.Errorf("task %s: %w", id, ErrNotFound)
+		return fmt.Errorf("task %s: %w", id, ErrNotFound)
 	}
-	rec, err := decodeEntry[schema.TaskRecord](es[0])
+	rec := task.Rec
 	switch {
-	case err != nil:
-		return false, err
 	case rec.State == planner.Cancelled:
-		return true, nil
+		return nil
 	case rec.State.Ended():
-		return false, fmt.Errorf("task %s is %s: %w", id, rec.State, ErrOperatorEnded)
+		return fmt.Errorf("task %s is %s: %w", id, rec.State, ErrOperatorEnded)
 	}
-	c, err := s.ending(ctx, es[0], &rec, planner.Cancelled, "a user cancelled the task")
-	if err != nil {
-		return false, err
+	if err := s.endRunning(ctx, tx, task.Entry, &rec, planner.Cancelled, "a user cancelled the task"); err != nil {
+		return err
 	}
-	entry, err := s.journalOp(ctx, signed(ctx, JournalEntry{
+	tx.Journal(JournalEntry{
 		Kind: JournalOperatorCancelled, LogID: rec.LogID, LogName: rec.LogName, Volume: rec.Volume, DaemonID: rec.DaemonID, ReplicaID: rec.ReplicaID,
 		Detail: fmt.Sprintf("task %s was cancelled", id),
-	}))
-	if err != nil {
-		return false, err
-	}
-	_, ok, err := s.commit(ctx, c.cmps, append(c.ops, entry))
-	return ok, err
+	})
+	return tx.Commit(ctx)
 }
 
-// ending returns the change that ends a running task and removes its learner from the log. If the
-// learner was promoted or abandoned meanwhile, that transaction has ended the task, and the
-// comparisons fail.
-func (s *Store) ending(ctx context.Context, op etcd.Entry, rec *schema.TaskRecord, state planner.State, why string) (*setChange, error) {
+// endRunning ends a running task and removes its learner from the log. If the learner was promoted or
+// abandoned meanwhile, that transaction has ended the task, and the comparisons fail.
+func (s *Store) endRunning(ctx context.Context, tx *txn.Txn, op etcd.Entry, rec *schema.TaskRecord, state planner.State, why string) error {
 	if rec.State == planner.Running && rec.LearnerID != "" {
 		l, err := s.readLog(ctx, rec.LogID)
 		switch {
 		case errors.Is(err, ErrNotFound): // only the task is left
 		case err != nil:
-			return nil, err
+			return err
 		default:
 			if learner := l.rec.Learner(); learner != nil && learner.ReplicaID == rec.LearnerID {
-				return s.abandon(ctx, l, learner.ReplicaID, outcome{state, why})
+				return s.abandon(ctx, tx, l, learner.ReplicaID, outcome{state, why})
 			}
 		}
 	}
-	put, err := s.putEnded(ctx, op.Key, rec, state, why)
-	if err != nil {
-		return nil, err
-	}
-	return &setChange{cmps: []clientv3.Cmp{op.Unchanged()}, ops: []clientv3.Op{put}}, nil
+	s.putEnded(tx, op.Key, rec, state, why)
+	tx.If(op.Unchanged())
+	return nil
 }
 
 // outcome is the final state of a task, and why.
@@ -97,33 +83,22 @@ type outcome struct {
 	why   string
 }
 
-// putEnded returns the write of an ended task's record, which is kept for a while.
-func (s *Store) putEnded(ctx context.Context, key string, rec *schema.TaskRecord, state planner.State, why string) (clientv3.Op, error) {
-	lease, err := s.taskLease.ID(ctx)
-	if err != nil {
-		return clientv3.Op{}, err
-	}
+// putEnded adds the write of an ended task's record, which is kept for a while.
+func (s *Store) putEnded(tx *txn.Txn, key string, rec *schema.TaskRecord, state planner.State, why string) {
 	endTask(rec, state, why)
-	return put(key, *rec, clientv3.WithLease(lease)), nil
+	tx.PutShared(key, *rec, s.taskLease)
 }
 
-// settle returns the writes that end a learner's task, for the transaction that promotes or removes
-// the learner. The log's record guards them: while it has the learner, the task runs.
-func (s *Store) settle(ctx context.Context, learner schema.ReplicaRecord, how outcome) ([]clientv3.Op, error) {
+// endLearnerTask adds the writes that end a learner's task, for the transaction that promotes or
+// removes the learner. The log's record guards them: while it has the learner, the task runs.
+func (s *Store) endLearnerTask(ctx context.Context, tx *txn.Txn, learner schema.ReplicaRecord, how outcome) error {
 	if learner.Operator == "" {
-		return nil, nil
+		return nil
 	}
-	es, _, err := s.read(ctx, schema.PrefixTasks+learner.Operator)
-	if err != nil || !es[0].Exists() {
-		return nil, err
+	task, err := txn.Get[schema.TaskRecord](ctx, s.db, schema.PrefixTasks+learner.Operator)
+	if err != nil || !task.Exists() || task.Rec.State != planner.Running || task.Rec.LearnerID != learner.ReplicaID {
+		return err
 	}
-	rec, err := decodeEntry[schema.TaskRecord](es[0])
-	if err != nil || rec.State != planner.Running || rec.LearnerID != learner.ReplicaID {
-		return nil, err
-	}
-	put, err := s.putEnded(ctx, es[0].Key, &rec, how.state, how.why)
-	if err != nil {
-		return nil, err
-	}
-	return []clientv3.Op{put}, nil
+	s.putEnded(tx, task.Key, &task.Rec, how.state, how.why)
+	return nil
 }

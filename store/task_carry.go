@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/placement"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -24,7 +24,7 @@ func (l *leader) carryOut(ctx context.Context, v *planner.View, plan *planner.Pl
 		if ctx.Err() != nil {
 			return
 		}
-		ctx, cancel := l.s.call(ctx)
+		ctx, cancel := l.s.db.Deadline(ctx)
 		defer cancel()
 		err := do(ctx)
 		if err != nil && ctx.Err() == nil {
@@ -48,21 +48,21 @@ func (l *leader) carryOut(ctx context.Context, v *planner.View, plan *planner.Pl
 // asPlanned compares that the task's record is as it was when the plan was made. An operator may
 // have cancelled it since.
 func (l *leader) asPlanned(id string) clientv3.Cmp {
-	return clientv3.Compare(clientv3.ModRevision(schema.PrefixTasks+id), "=", l.mods[id])
+	return txn.HasRevision(schema.PrefixTasks+id, l.mods[id])
 }
 
 // end ends a running task and removes its learner.
 func (l *leader) end(ctx context.Context, e planner.End) error {
-	return etcd.Retry(ctx, l.conflict(e.ID), func() (bool, error) {
+	return l.s.db.Run(ctx, "task "+e.ID, func(ctx context.Context, tx *txn.Txn) error {
 		op, rec, err := l.read(ctx, e.ID)
 		if err != nil || rec == nil || rec.State != planner.Running {
-			return err == nil, err
+			return err
 		}
-		c, err := l.s.ending(ctx, op, rec, e.State, e.Why)
-		if err != nil {
-			return false, err
+		if err := l.s.endRunning(ctx, tx, op, rec, e.State, e.Why); err != nil {
+			return err
 		}
-		return l.commit(ctx, c.cmps, c.ops)
+		tx.If(l.term.holds()...)
+		return tx.Commit(ctx)
 	})
 }
 
@@ -90,35 +90,25 @@ func refused(err error) bool {
 // assign starts a task that a daemon carries out. The daemon, and the log if there is one, must
 // still exist.
 func (l *leader) assign(ctx context.Context, step planner.Step) error {
-	keys := []string{schema.PrefixTasks + step.ID, schema.PrefixDaemons + step.DaemonID}
-	if step.LogID != "" {
-		keys = append(keys, schema.PrefixLogs+step.LogID)
-	}
-	es, _, err := l.s.read(ctx, keys...)
-	if err != nil {
+	task, daemon := txn.Raw(schema.PrefixTasks+step.ID), txn.Raw(schema.PrefixDaemons+step.DaemonID)
+	log := txn.At[schema.LogRecord](schema.PrefixLogs + step.LogID)
+	_, err := l.s.db.Load(ctx, task, daemon, log)
+	if err != nil || !daemon.Exists() || step.LogID != "" && !log.Exists() {
 		return err
 	}
 	rec := taskOfAssignment(step)
 	rec.State = planner.Running
-	var cmps []clientv3.Cmp
-	for _, e := range es[1:] {
-		if !e.Exists() {
-			return nil
-		}
-		cmps = append(cmps, e.NotRecreated())
-	}
+	tx := l.begin()
 	if step.LogID != "" {
-		log, err := decodeEntry[schema.LogRecord](es[2])
-		if err != nil {
-			return err
-		}
-		rec.LogName = log.Name
+		rec.LogName = log.Rec.Name
+		tx.If(log.NotRecreated())
 	}
-	if err := beginTask(&rec, es[0]); err != nil {
+	if err := beginTask(&rec, task.Entry); err != nil {
 		return err
 	}
-	_, err = l.commit(ctx, append(cmps, l.asPlanned(step.ID)), []clientv3.Op{put(es[0].Key, rec)})
-	return err
+	tx.If(daemon.NotRecreated(), l.asPlanned(step.ID))
+	tx.Put(task.Key, rec)
+	return tx.Try(ctx)
 }
 
 func taskOfAssignment(s planner.Step) schema.TaskRecord {
@@ -151,14 +141,18 @@ func (l *leader) queue(ctx context.Context, v *planner.View, s planner.Step) err
 			rec.CreatedAt = before.CreatedAt
 		}
 	}
-	_, err = l.commit(ctx, []clientv3.Cmp{l.asPlanned(s.ID)}, []clientv3.Op{put(op.Key, rec)})
-	return err
+	tx := l.begin()
+	tx.If(l.asPlanned(s.ID))
+	tx.Put(op.Key, rec)
+	return tx.Try(ctx)
 }
 
 // drop deletes the record of a planned task that is no longer needed, or of an old one.
 func (l *leader) drop(ctx context.Context, id string) error {
-	_, err := l.commit(ctx, []clientv3.Cmp{l.asPlanned(id)}, []clientv3.Op{clientv3.OpDelete(schema.PrefixTasks + id)})
-	return err
+	tx := l.begin()
+	tx.If(l.asPlanned(id))
+	tx.Delete(schema.PrefixTasks + id)
+	return tx.Try(ctx)
 }
 
 // tooMany returns the IDs of the oldest ended tasks beyond maxEnded. Their age is determined by
@@ -180,20 +174,16 @@ func tooMany(v *View) []string {
 
 // read returns a task's key and record; the record is nil if there is none.
 func (l *leader) read(ctx context.Context, id string) (etcd.Entry, *schema.TaskRecord, error) {
-	es, _, err := l.s.read(ctx, schema.PrefixTasks+id)
-	if err != nil || !es[0].Exists() {
+	task, err := txn.Get[schema.TaskRecord](ctx, l.s.db, schema.PrefixTasks+id)
+	if err != nil || !task.Exists() {
 		return etcd.Entry{Key: schema.PrefixTasks + id}, nil, err
 	}
-	rec, err := decodeEntry[schema.TaskRecord](es[0])
-	return es[0], &rec, err
+	return task.Entry, &task.Rec, nil
 }
 
-// commit makes a change if this server is still the leader.
-func (l *leader) commit(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op) (bool, error) {
-	_, ok, err := l.s.commit(ctx, append(cmps, l.term.holds()...), ops)
-	return ok, err
-}
-
-func (l *leader) conflict(id string) error {
-	return fmt.Errorf("task %s: %w", id, ErrConflict)
+// begin starts a transaction that succeeds only while this server is the leader.
+func (l *leader) begin() *txn.Txn {
+	tx := l.s.db.Begin()
+	tx.If(l.term.holds()...)
+	return tx
 }

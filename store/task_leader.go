@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
@@ -36,7 +37,7 @@ func (s *Store) lead(ctx context.Context) error {
 			attempt = 1
 		}
 		s.log.Warn("the leader election failed or ended; standing for election again", "error", err)
-		if err := etcd.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
+		if err := wait.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -409,11 +410,11 @@ func TestOneLeads(t *testing.T) {
 	r := daemon(t, stores[1])
 	expire(t, stores[1], schema.PrefixLive+r.DaemonID)
 	await.Until(t, "it marks a daemon that is down", func() bool {
-		es, _, err := stores[1].read(context.WithoutCancel(t.Context()), schema.PrefixDaemons+r.DaemonID)
+		es, _, err := stores[1].db.Read(context.WithoutCancel(t.Context()), schema.PrefixDaemons+r.DaemonID)
 		if err != nil {
 			return false
 		}
-		rec, err := decodeEntry[schema.DaemonRecord](es[0])
+		rec, err := txn.Decode[schema.DaemonRecord](es[0])
 		return err == nil && !rec.DownSince.IsZero()
 	})
 }

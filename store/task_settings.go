@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -130,34 +128,31 @@ func (s *Store) SetOperatorLimits(ctx context.Context, l OperatorLimits, ifMatch
 
 // setPlanner changes the settings' record, or creates it.
 func (s *Store) setPlanner(ctx context.Context, ifMatch *int64, kind JournalKind, detail string, change func(*schema.PlannerRecord) bool) (out OperatorSettings, err error) {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	err = etcd.Retry(ctx, fmt.Errorf("change the task settings: %w", ErrConflict), func() (bool, error) {
-		es, _, err := s.read(ctx, schema.KeyPlanner)
-		if err != nil {
-			return false, err
+	err = s.db.Run(ctx, "change the task settings", func(ctx context.Context, tx *txn.Txn) error {
+		settings := txn.Raw(schema.KeyPlanner)
+		if _, err := s.db.Load(ctx, settings); err != nil {
+			return err
 		}
 		rec := *newPlannerRecord()
-		if es[0].Exists() {
-			if rec, err = decodeEntry[schema.PlannerRecord](es[0]); err != nil {
-				return false, err
+		if settings.Exists() {
+			if rec, err = txn.Decode[schema.PlannerRecord](settings.Entry); err != nil {
+				return err
 			}
 		}
-		if ifMatch != nil && *ifMatch != es[0].ModRevision {
-			return false, fmt.Errorf("the task settings were changed: %w", ErrPrecondition)
+		if ifMatch != nil && *ifMatch != settings.ModRevision {
+			return fmt.Errorf("the task settings were changed: %w", ErrPrecondition)
 		}
 		changed := change(&rec)
-		out = OperatorSettings{Paused: rec.Paused, Limits: rec.Limits, ModRevision: es[0].ModRevision}
+		out = OperatorSettings{Paused: rec.Paused, Limits: rec.Limits, ModRevision: settings.ModRevision}
 		if !changed {
-			return true, nil
+			return nil
 		}
-		entry, err := s.journalOp(ctx, signed(ctx, JournalEntry{Kind: kind, Detail: detail}))
-		if err != nil {
-			return false, err
-		}
-		rev, ok, err := s.commit(ctx, []clientv3.Cmp{es[0].Unchanged()}, []clientv3.Op{put(schema.KeyPlanner, rec), entry})
-		out.ModRevision = rev
-		return ok, err
+		tx.Journal(JournalEntry{Kind: kind, Detail: detail})
+		tx.If(settings.Unchanged())
+		tx.Put(schema.KeyPlanner, rec)
+		err = tx.Commit(ctx)
+		out.ModRevision = tx.Revision()
+		return err
 	})
 	return out, err
 }

@@ -2,14 +2,13 @@ package store
 
 import (
 	"context"
-	"fmt"
 	"net/netip"
 
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Transfer is a download or an upload that needs an owner.
@@ -51,19 +50,17 @@ func (s *Store) OfferTransfer(ctx context.Context, t Transfer) (owner *TransferO
 
 // putTransfer waits for etcd even if the client gives up, because only then can the record be removed again.
 func (s *Store) putTransfer(ctx context.Context, key string, rec *schema.TransferRecord) error {
-	ctx, cancel := s.call(context.WithoutCancel(ctx))
+	ctx, cancel := s.db.Deadline(context.WithoutCancel(ctx))
 	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("a transfer of volume %s: %w", rec.VolumeID, ErrConflict), func() (bool, error) {
-		lease, err := s.snapshotLease.ID(ctx)
-		if err == nil {
-			_, _, err = s.commit(ctx, []clientv3.Cmp{etcd.Entry{Key: key}.Unchanged()}, []clientv3.Op{put(key, rec, clientv3.WithLease(lease))})
-		}
-		return err == nil, err
+	return s.db.Run(ctx, "a transfer of volume "+rec.VolumeID, func(ctx context.Context, tx *txn.Txn) error {
+		tx.If(txn.HasRevision(key, 0))
+		tx.PutShared(key, rec, s.snapshotLease)
+		return tx.Try(ctx)
 	})
 }
 
 func (s *Store) dropTransfer(ctx context.Context, id string) {
-	ctx, cancel := s.call(context.WithoutCancel(ctx))
+	ctx, cancel := s.db.Deadline(context.WithoutCancel(ctx))
 	defer cancel()
 	if _, err := s.client.Delete(ctx, schema.PrefixTransfers+id); err != nil {
 		s.log.Debug("could not remove the offer of a transfer; it will expire", "transfer", id, "error", err)
@@ -78,16 +75,13 @@ func (s *Store) AcceptTransfer(ctx context.Context, by TransferTaker, transferID
 	if at, err := netip.ParseAddrPort(address); err != nil || at.Addr().IsUnspecified() {
 		return nil, invalid("accept.address", "must be IP:PORT, not %q", clip(address))
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	entries, _, err := s.read(ctx, schema.PrefixTransfers+transferID)
-	if err != nil || !entries[0].Exists() {
+	row, err := txn.Get[schema.TransferRecord](ctx, s.db, schema.PrefixTransfers+transferID)
+	if err != nil || !row.Exists() {
 		return nil, err
 	}
-	rec, err := decodeEntry[schema.TransferRecord](entries[0])
-	if err != nil {
-		return nil, err
-	}
+	rec := row.Rec
 	offer := &TransferOffer{TransferID: transferID, Key: rec.Key}
 	if rec.Owner != nil && rec.Owner.Key == key { // the request is repeated
 		return offer, nil
@@ -99,8 +93,10 @@ func (s *Store) AcceptTransfer(ctx context.Context, by TransferTaker, transferID
 		return nil, nil
 	}
 	rec.Owner = &TransferOwner{Name: name, Address: address, Key: key}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{entries[0].Unchanged()}, []clientv3.Op{put(entries[0].Key, &rec, clientv3.WithLease(entries[0].Lease))})
-	if !ok {
+	tx := s.db.Begin()
+	tx.If(row.Unchanged())
+	tx.Put(row.Key, &rec, clientv3.WithLease(row.Lease))
+	if err := tx.Try(ctx); tx.Revision() == 0 {
 		return nil, err
 	}
 	return offer, nil

@@ -14,8 +14,9 @@ import (
 
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/network/transfer"
-	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // The download of a volume's present disk reads a snapshot of its own. The server that sends it holds a
@@ -44,22 +45,23 @@ func downloadKey(snapshot string) string { return schema.PrefixIdem + "download/
 // Errors: ErrUnavailable.
 func (s *Store) HoldDownload(ctx context.Context, volumeID string) (snapshot string, release func(), _ error) {
 	snapshot = downloadName(volumeID, uuid.NewString()[:8])
-	call, cancel := s.call(ctx)
+	call, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	lease, _, err := s.etcd.GrantLease(call, downloadTTL) // if it is not used, it expires
 	if err != nil {
 		return "", nil, err
 	}
-	hold := put(downloadKey(snapshot), schema.NewHeader(), clientv3.WithLease(lease))
-	if _, _, err := s.commit(call, nil, []clientv3.Op{hold}); err != nil {
+	tx := s.db.Begin()
+	tx.Put(downloadKey(snapshot), schema.NewHeader(), clientv3.WithLease(lease))
+	if err := tx.Commit(call); err != nil {
 		return "", nil, err
 	}
 	held, stop := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for etcd.Sleep(held, downloadTTL/6) == nil {
-			call, cancel := s.call(held)
+		for wait.Sleep(held, downloadTTL/6) == nil {
+			call, cancel := s.db.Deadline(held)
 			_, _ = s.etcd.RenewLease(call, lease) // a download that loses its snapshot breaks
 			cancel()
 		}
@@ -70,7 +72,7 @@ func (s *Store) HoldDownload(ctx context.Context, volumeID string) (snapshot str
 
 // sweepDownloads deletes the snapshots that downloads have left, until ctx ends.
 func (s *Store) sweepDownloads(ctx context.Context) error {
-	for etcd.Sleep(ctx, downloadTTL/2) == nil {
+	for wait.Sleep(ctx, downloadTTL/2) == nil {
 		if err := s.sweepDownloadsOnce(ctx); err != nil && ctx.Err() == nil {
 			s.log.Debug("could not delete the snapshot of a download; retrying", "error", err)
 		}
@@ -87,10 +89,11 @@ func (s *Store) sweepDownloadsOnce(ctx context.Context) (all error) {
 
 // dropDownload creates the job that deletes a snapshot, unless a server holds the snapshot.
 func (s *Store) dropDownload(ctx context.Context, of SnapshotOf) error {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	es, _, err := s.read(ctx, downloadKey(of.Snapshot))
-	if err != nil || es[0].Exists() {
+	row := txn.Raw(downloadKey(of.Snapshot))
+	_, err := s.db.Load(ctx, row)
+	if err != nil || row.Exists() {
 		return err
 	}
 	const kind = "delete_snapshot"

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -15,13 +16,13 @@ import (
 // state, and Lag grows.
 type View struct {
 	maxLag         time.Duration
-	progressWanted chan struct{} // a caller waits for a revision; capacity 1
-	grown          chan struct{} // the journal exceeds its limits; capacity 1
-	stalled        chan struct{} // the watch lags behind etcd; capacity 1
+	progressWanted wait.Signal // a caller waits for a revision
+	grown          wait.Signal // the journal exceeds its limits
+	stalled        wait.Signal // the watch lags behind etcd
 	bounds         func(journalClass) (entries, bytes int)
 
-	schemaDue chan struct{} // the cluster's record needs another schema version; capacity 1
-	downgrade bool          // Options.AllowDowngrade
+	schemaDue wait.Signal // the cluster's record needs another schema version
+	downgrade bool        // Options.AllowDowngrade
 
 	mu        sync.RWMutex
 	t         *tables
@@ -39,10 +40,10 @@ type View struct {
 func newView(maxLag time.Duration) *View {
 	return &View{
 		maxLag:         maxLag,
-		progressWanted: make(chan struct{}, 1),
-		grown:          make(chan struct{}, 1),
-		stalled:        make(chan struct{}, 1),
-		schemaDue:      make(chan struct{}, 1),
+		progressWanted: wait.NewSignal(),
+		grown:          wait.NewSignal(),
+		stalled:        wait.NewSignal(),
+		schemaDue:      wait.NewSignal(),
 		t:              newTables(),
 		advanced:       make(chan struct{}),
 		ended:          make(chan struct{}),
@@ -119,10 +120,7 @@ func (v *View) WaitRevision(ctx context.Context, rev int64) error {
 		if advanced == nil {
 			return nil
 		}
-		select {
-		case v.progressWanted <- struct{}{}:
-		default:
-		}
+		v.progressWanted.Notify()
 		select {
 		case <-advanced:
 		case <-ctx.Done():
@@ -162,10 +160,7 @@ func (v *View) end() <-chan struct{} {
 
 // stall makes the watch restart.
 func (v *View) stall() {
-	select {
-	case v.stalled <- struct{}{}:
-	default:
-	}
+	v.stalled.Notify()
 }
 
 // lastChange returns the revision of the newest change that is known to have happened, or 0.

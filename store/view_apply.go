@@ -8,6 +8,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -180,7 +181,7 @@ func (t *tables) setGranting(e etcd.Entry, now time.Time) error {
 }
 
 func load[T schema.Record](e etcd.Entry, use func(*T)) error {
-	rec, err := decodeEntry[T](e)
+	rec, err := txn.Decode[T](e)
 	if err != nil {
 		return err
 	}

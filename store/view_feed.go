@@ -13,8 +13,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 const (
@@ -41,7 +43,7 @@ func (s *Store) feedView(ctx context.Context) error {
 		}
 		s.view.setLastError(err)
 		s.log.Warn("the view lost its connection to etcd and will be rebuilt", "error", err)
-		if err := etcd.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
+		if err := wait.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
 			return err
 		}
 	}
@@ -70,13 +72,13 @@ func (s *Store) fillView(ctx context.Context, ended <-chan struct{}) (int64, err
 		more = resp.More
 	}
 	if !s.view.replace(t, rev, ended) {
-		return 0, errRolledBack
+		return 0, txn.ErrRolledBack
 	}
 	return rev, nil
 }
 
 func (s *Store) page(ctx context.Context, start, end string, rev int64) (*clientv3.GetResponse, error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	return s.etcd.Get(ctx, start, clientv3.WithRange(end), clientv3.WithRev(rev),
 		clientv3.WithLimit(pageSize), clientv3.WithSort(clientv3.SortByKey, clientv3.SortAscend))
@@ -137,7 +139,7 @@ func (s *Store) follow(ctx context.Context, from int64, ended <-chan struct{}) e
 	wg.Go(func() {
 		select {
 		case <-ended:
-			cancel(errRolledBack)
+			cancel(txn.ErrRolledBack)
 		case <-s.view.stalled:
 			cancel(errStalled)
 		case <-ctx.Done():
@@ -200,7 +202,7 @@ func (s *Store) requestProgress(ctx context.Context) {
 		case <-s.view.progressWanted:
 		}
 		// Usually an event arrives first, so wait a moment.
-		if etcd.Sleep(ctx, 5*time.Millisecond) != nil {
+		if wait.Sleep(ctx, 5*time.Millisecond) != nil {
 			return
 		}
 		if !s.view.behind() {
@@ -228,7 +230,7 @@ func (s *Store) probeView(ctx context.Context) error {
 }
 
 func (s *Store) probe(ctx context.Context) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	then, before := time.Now(), s.priorState()
 	resp, err := s.etcd.Get(ctx, schema.KeyCluster)

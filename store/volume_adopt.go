@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Adoption describes a volume whose objects are in a store, and that the cluster does not know:
@@ -118,7 +118,7 @@ func (s *Store) beginAdoption(ctx context.Context, v *volumeCreation, a *Adoptio
 	if len(a.Origins) > 0 {
 		v.rec.Origin = &a.Origins[0].VolumeOrigin
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	_, err := s.readUnknown(ctx, v.id) // otherwise the error would only say that its log's name is taken
 	return err
@@ -135,43 +135,48 @@ func (a *Adoption) complete(rec *schema.LogRecord) {
 // readUnknown returns an error if the volume is registered, and otherwise the revision at which
 // it was not.
 func (s *Store) readUnknown(ctx context.Context, id string) (int64, error) {
-	es, rev, err := s.read(ctx, schema.PrefixVolumes+id, schema.PrefixRetired+id)
+	volume := txn.Raw(schema.PrefixVolumes + id)
+	retired := txn.Raw(schema.PrefixRetired + id)
+	at, err := s.db.Load(ctx, volume, retired)
 	if err == nil {
-		err = s.view.WaitRevision(ctx, rev) // the view must have the disks' reports
+		err = s.view.WaitRevision(ctx, at.Revision) // the view must have the disks' reports
 	}
 	switch {
 	case err != nil:
 		return 0, err
-	case es[0].Exists() || es[1].Exists():
+	case volume.Exists() || retired.Exists():
 		return 0, &messageError{ErrConflict, fmt.Sprintf("the cluster knows volume %s, so it can't be adopted", id)}
 	}
-	return rev, nil
+	return at.Revision, nil
 }
 
-// addAdopted returns the comparisons and writes for the copies of an adopted volume, and for its
-// origins.
-func (s *Store) addAdopted(ctx context.Context, v *volumeCreation, generation uint64) ([]clientv3.Cmp, []clientv3.Op, error) {
+// addAdopted adds the comparisons and writes for the copies of an adopted volume, and for its origins.
+func (s *Store) addAdopted(ctx context.Context, tx *txn.Txn, v *volumeCreation, generation uint64) error {
 	if err := s.view.noOlderServers(); err != nil {
-		return nil, nil, err
+		return err
 	}
 	rev, err := s.readUnknown(ctx, v.id)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	var c adoptionChange
+	c := adoptionChange{tx: tx}
 	if err := s.adoptObjects(ctx, &c, v, v.id, v.copies.InGeneration(generation)); err != nil {
-		return nil, nil, err
+		return err
 	}
 	if err := s.adoptOrigins(ctx, &c, v, generation); err != nil {
-		return nil, nil, err
+		return err
 	}
-	return append(c.cmps, c.stillAbsent(rev)...), nested(c.ops), nil
+	tx.If(c.stillAbsent(rev)...)
+	tx.Do(nested(c.ops)...)
+	return nil
 }
 
 // adoptionChange is an adoption's part of a transaction.
 type adoptionChange struct {
-	setChange
-	absent []string // keys that would register its volumes, or give up their copies
+	tx      *txn.Txn
+	ops     []clientv3.Op // too many for one transaction, unless they are nested
+	daemons []string      // that are compared
+	absent  []string      // keys that would register its volumes, or give up their copies
 }
 
 // stillAbsent compares that the absent keys were not created after a revision. If they are too
@@ -221,7 +226,7 @@ func (s *Store) adoptOrigins(ctx context.Context, c *adoptionChange, v *volumeCr
 		if err := s.adoptObjects(ctx, c, v, o.VolumeID, set); err != nil {
 			return err
 		}
-		c.ops = append(c.ops, put(schema.PrefixRetired+o.VolumeID, retired))
+		c.ops = append(c.ops, txn.Put(schema.PrefixRetired+o.VolumeID, retired))
 		clone, name = o.VolumeID, o.Volume
 	}
 	return nil
@@ -242,7 +247,8 @@ func (s *Store) adoptObjects(ctx context.Context, c *adoptionChange, v *volumeCr
 	if err := s.view.checkServersFor(&set); err != nil {
 		return err
 	}
-	daemons, found, err := s.remaining(ctx, set.Copies)
+	daemons := txn.Unguarded()
+	found, err := s.remaining(ctx, daemons, set.Copies)
 	switch {
 	case err != nil:
 		return err
@@ -252,16 +258,17 @@ func (s *Store) adoptObjects(ctx context.Context, c *adoptionChange, v *volumeCr
 		return &messageError{ErrConflict, fmt.Sprintf("volume %s has %d copies, %s, and can be adopted with %d at most: remove the oldest with `graven store remove`",
 			id, len(found), describeCopies(found), set.Most())}
 	}
-	for _, d := range daemons { // origins share daemons
-		if len(c.cmps) < maxComparedDaemons && !slices.ContainsFunc(c.cmps, func(have clientv3.Cmp) bool { return bytes.Equal(have.KeyBytes(), d.KeyBytes()) }) {
-			c.cmps = append(c.cmps, d)
+	for _, d := range daemons.Comparisons() { // origins share daemons
+		if key := string(d.KeyBytes()); len(c.daemons) < maxComparedDaemons && !slices.Contains(c.daemons, key) {
+			c.daemons = append(c.daemons, key)
+			c.tx.If(d)
 		}
 	}
 	for _, one := range found {
 		c.absent = append(c.absent, schema.UnneededKey(one.DaemonID, one.CopyID))
 	}
 	set.Number, set.Copies = 1, found
-	c.ops = append(c.ops, put(schema.PrefixCopies+id, set))
+	c.ops = append(c.ops, txn.Put(schema.PrefixCopies+id, set))
 	return nil
 }
 
@@ -269,29 +276,30 @@ func (s *Store) adoptObjects(ctx context.Context, c *adoptionChange, v *volumeCr
 // Unless the origin was deleted, its gateway must confirm that it holds the snapshot, as for a new
 // clone.
 func (s *Store) joinOrigin(ctx context.Context, c *adoptionChange, v *volumeCreation, o *VolumeOrigin, clone, name string) (known bool, err error) {
-	es, _, err := s.read(ctx, schema.PrefixVolumes+o.VolumeID, schema.PrefixRetired+o.VolumeID)
+	volume := txn.At[schema.VolumeRecord](schema.PrefixVolumes + o.VolumeID)
+	retired := txn.At[schema.RetiredRecord](schema.PrefixRetired + o.VolumeID)
+	_, err = s.db.Load(ctx, volume, retired)
 	switch {
 	case err != nil:
 		return false, err
-	case es[1].Exists():
-		retired, err := decodeEntry[schema.RetiredRecord](es[1])
-		if !slices.Contains(retired.Clones, clone) {
-			retired.Clones = append(retired.Clones, clone)
+	case retired.Exists():
+		if !slices.Contains(retired.Rec.Clones, clone) {
+			retired.Rec.Clones = append(retired.Rec.Clones, clone)
 		}
-		c.cmps, c.ops = append(c.cmps, es[1].Unchanged()), append(c.ops, put(es[1].Key, retired))
+		c.tx.If(retired.Unchanged())
+		c.ops = append(c.ops, txn.Put(retired.Key, retired.Rec))
 		return true, err
-	case !es[0].Exists():
+	case !volume.Exists():
 		return false, nil
 	}
-	origin, err := decodeEntry[schema.VolumeRecord](es[0])
+	origin := volume.Rec
 	switch {
-	case err != nil:
-		return true, err
 	case !origin.DeletingSince.IsZero() || origin.IsMoving():
 		return true, &messageError{ErrConflict, fmt.Sprintf("volume %s, from which %s was cloned, is being deleted or moved", origin.Name, name)}
 	case origin.UsesStoreDisks() != v.rec.UsesStoreDisks() || !origin.UsesStoreDisks() && origin.Stores[0].StoreID != v.rec.Stores[0].StoreID:
 		return true, &messageError{ErrConflict, fmt.Sprintf("volume %s, from which %s was cloned, is in another store: %s", origin.Name, name, origin.Stores[0].URL)}
 	}
-	c.cmps, c.ops = append(c.cmps, es[0].Unchanged()), append(c.ops, put(schema.CloneKey(o.VolumeID, clone), newCloneRecord(o, name, schema.CloneWanted)))
+	c.tx.If(volume.Unchanged())
+	c.ops = append(c.ops, txn.Put(schema.CloneKey(o.VolumeID, clone), newCloneRecord(o, name, schema.CloneWanted)))
 	return true, nil
 }

@@ -47,7 +47,7 @@ func TestTooLargeTransactionIsNoOutage(t *testing.T) {
 	for range 129 {
 		ops = append(ops, clientv3.OpDelete(uuid.NewString()))
 	}
-	if _, _, err := shared.store.commit(t.Context(), nil, ops); err == nil || errors.Is(err, ErrUnavailable) {
+	if _, err := plant(t.Context(), shared.store, ops...); err == nil || errors.Is(err, ErrUnavailable) {
 		t.Errorf("%v, want another error than ErrUnavailable", err)
 	}
 }

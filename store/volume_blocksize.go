@@ -9,8 +9,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 const (
@@ -22,16 +22,15 @@ const (
 )
 
 func putBlockSize(volumeID string, bytes int) clientv3.Op {
-	return put(schema.PrefixBlockSizes+volumeID, schema.BlockSizeRecord{Header: schema.NewHeader(), Bytes: bytes})
+	return txn.Put(schema.PrefixBlockSizes+volumeID, schema.BlockSizeRecord{Header: schema.NewHeader(), Bytes: bytes})
 }
 
 func (s *Store) readBlockSize(ctx context.Context, volumeID string) (int, error) {
-	es, _, err := s.read(ctx, schema.PrefixBlockSizes+volumeID)
+	size, err := txn.Get[schema.BlockSizeRecord](ctx, s.db, schema.PrefixBlockSizes+volumeID)
 	if err != nil {
 		return 0, err
 	}
-	rec, err := decodeIf[schema.BlockSizeRecord](es[0])
-	return cmp.Or(rec.Bytes, VolumeBlock), err
+	return cmp.Or(size.Rec.Bytes, VolumeBlock), nil
 }
 
 // checkBlockSize refuses an invalid size, and any size that some running API server would not pass
@@ -79,53 +78,48 @@ func (s *Store) SetBlockSize(ctx context.Context, idOrName string, bytes int) er
 	if err := s.view.checkBlockSize(bytes); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("set the block size of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "set the block size of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
-			return false, err
+			return err
 		}
 		idOrName = v.id
 		l, err := s.readLog(ctx, v.rec.LogID)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := cmp.Or(l.mayOwn(ctx), s.checkNotPublished(ctx, v)); err != nil {
-			return false, err
+			return err
 		}
 		stored, err := s.readReconciliation(ctx, v)
 		if err != nil {
-			return false, err
+			return err
 		}
-		settled := stored.settle(func(r *schema.ReconciledRecord) { r.BlockSize = 0 })
+		stored.settle(tx, func(r *schema.ReconciledRecord) { r.BlockSize = 0 })
 		switch now, err := s.readBlockSize(ctx, v.id); {
 		case err != nil:
-			return false, err
+			return err
 		case now == bytes:
-			return s.commitIfAny(ctx, settled)
+			return tx.Commit(ctx)
 		case !v.rec.DeletingSince.IsZero():
-			return false, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+			return fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
 		case bytes == stored.BlockSize: // a gateway has that size already
 		case l.unleased != nil:
-			return false, l.checkNotServed()
+			return l.checkNotServed()
 		case l.writerRec != nil && !l.writerRec.Recovering:
-			return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
+			return &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 		}
-		return s.trySetBlockSize(ctx, v, l, bytes, settled)
+		return s.trySetBlockSize(ctx, tx, v, l, bytes)
 	})
 }
 
-func (s *Store) trySetBlockSize(ctx context.Context, v *volumeEntries, l *logEntries, bytes int, settled setChange) (bool, error) {
+func (s *Store) trySetBlockSize(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, bytes int) error {
 	if err := s.checkNoMigration(ctx, v); err != nil {
-		return false, err
+		return err
 	}
-	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeResized, Detail: fmt.Sprintf("to logical blocks of %d bytes", bytes)})
-	if err != nil {
-		return false, err
-	}
-	_, ok, err := s.commit(ctx,
-		append(settled.cmps, v.volume.Unchanged(), l.writer.Unchanged()),
-		append(settled.ops, put(v.volume.Key, v.rec), putBlockSize(v.id, bytes), journalOp))
-	return ok, err
+	tx.Journal(s.entryOfLog(l, JournalEntry{Kind: JournalVolumeResized, Detail: fmt.Sprintf("to logical blocks of %d bytes", bytes)}))
+	tx.If(v.volume.Unchanged(), l.writer.Unchanged())
+	tx.Put(v.volume.Key, v.rec)
+	tx.Do(putBlockSize(v.id, bytes))
+	return tx.Commit(ctx)
 }

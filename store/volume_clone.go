@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // SnapshotOf names a snapshot of a volume, each by its ID or name.
@@ -42,56 +43,57 @@ func newCloneRecord(o *VolumeOrigin, name string, state schema.CloneState) schem
 	return schema.CloneRecord{Header: schema.NewHeader(), Name: name, SnapshotID: o.SnapshotID, Snapshot: o.Snapshot, State: state}
 }
 
-// addClone completes the record of a clone, and returns the comparisons and writes that keep its
-// origin from being deleted.
-func (s *Store) addClone(ctx context.Context, v *volumeCreation) ([]clientv3.Cmp, []clientv3.Op, error) {
+// addClone completes the record of a clone, and adds the comparisons and writes that keep its origin
+// from being deleted.
+func (s *Store) addClone(ctx context.Context, tx *txn.Txn, v *volumeCreation) error {
 	if err := s.view.noOlderServers(); err != nil {
-		return nil, nil, err
+		return err
 	}
 	parent, err := s.readForSnapshot(ctx, v.from.Volume)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	if parent.rec.IsMoving() {
-		return nil, nil, fmt.Errorf("volume %s is being moved to another store: clone it when that is done: %w", parent.rec.Name, ErrConflict)
+		return fmt.Errorf("volume %s is being moved to another store: clone it when that is done: %w", parent.rec.Name, ErrConflict)
 	}
-	noFlatten, err := s.checkNotFlattening(ctx, parent)
-	if err != nil {
-		return nil, nil, err
+	if err := s.checkNotFlattening(ctx, tx, parent); err != nil {
+		return err
 	}
 	from, err := parent.snapshot(v.from.Snapshot)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	cmps, err := s.mayClone(ctx, parent, from)
-	if err != nil {
-		return nil, nil, err
+	if err := s.mayClone(ctx, tx, parent, from); err != nil {
+		return err
 	}
 	v.rec.SizeBytes, v.rec.Stores = from.SizeBytes, parent.rec.Stores
 	v.rec.SetFormat(max(v.rec.InitialFormat, parent.rec.InitialFormat)) // it shares the origin's objects
 	v.rec.Origin = &VolumeOrigin{VolumeID: parent.id, SnapshotID: from.SnapshotID, Volume: parent.rec.Name, Snapshot: from.Name}
-	return append(append(cmps, noFlatten...), parent.volume.Unchanged()), []clientv3.Op{put(schema.CloneKey(parent.id, v.id), newCloneRecord(v.rec.Origin, v.rec.Name, schema.CloneWanted))}, nil
+	tx.If(parent.volume.Unchanged())
+	tx.Put(schema.CloneKey(parent.id, v.id), newCloneRecord(v.rec.Origin, v.rec.Name, schema.CloneWanted))
+	return nil
 }
 
-// checkNoClones returns an error if the volume has clones, and otherwise the comparison that no
+// checkNoClones returns an error if the volume has clones, and otherwise adds the comparison that no
 // clone is created concurrently. l is the volume's log.
-func (s *Store) checkNoClones(ctx context.Context, v *volumeEntries, l *logEntries) (clientv3.Cmp, error) {
-	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil { // otherwise the view may show deleted clones
-		return clientv3.Cmp{}, err
+func (s *Store) checkNoClones(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries) error {
+	if err := s.view.WaitRevision(ctx, l.asOf.Revision); err != nil { // otherwise the view may show deleted clones
+		return err
 	}
 	clones, seen := s.view.Clones(v.id)
 	clones = slices.DeleteFunc(clones, func(c Clone) bool { return !c.Held && c.Error != "" }) // the snapshot was never held for them
 	if len(clones) > 0 {
-		return clientv3.Cmp{}, fmt.Errorf("volume %s has %s, such as %s, and clones need its objects: "+
+		return fmt.Errorf("volume %s has %s, such as %s, and clones need its objects: "+
 			"delete it with with_snapshots=true, or retire it; both keep the clones: %w",
 			v.rec.Name, words.Count(uint64(len(clones)), "clone"), clones[0].Name, ErrConflict)
 	}
-	return noNewerClone(v.id, seen), nil
+	tx.If(noNewerClone(v.id, seen))
+	return nil
 }
 
 // noNewerClone compares that no clone of a volume has changed since a revision.
 func noNewerClone(volumeID string, seen int64) clientv3.Cmp {
-	return clientv3.Compare(clientv3.ModRevision(schema.CloneKey(volumeID, "")), "<", seen+1).WithPrefix()
+	return txn.NothingNewer(schema.CloneKey(volumeID, ""), seen)
 }
 
 // applyCloneResult returns the write that records the result of a hold or a release, and false if
@@ -107,7 +109,7 @@ func applyCloneResult(c schema.CloneRecord, key string, r *SnapshotTaskResult) (
 	default:
 		return clientv3.Op{}, false
 	}
-	return put(key, c), true
+	return txn.Put(key, c), true
 }
 
 // taskForClone returns the hold or release that the origin's gateway must carry out for a clone, or

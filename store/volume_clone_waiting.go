@@ -8,6 +8,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // A new clone waits until the writer of its origin's log holds the snapshot for it. This file keeps
@@ -38,10 +39,10 @@ func (v *volumeRow) urgentHold() *SnapshotTask {
 }
 
 // mayClone returns an error if the snapshot could be deleted before it is held for a new clone, and
-// otherwise the comparisons that guard this decision.
-func (s *Store) mayClone(ctx context.Context, v *snapshotVolume, from *Snapshot) ([]clientv3.Cmp, error) {
-	if err := s.view.WaitRevision(ctx, v.log.asOf.revision); err != nil {
-		return nil, err
+// otherwise adds the comparisons that guard this decision.
+func (s *Store) mayClone(ctx context.Context, tx *txn.Txn, v *snapshotVolume, from *Snapshot) error {
+	if err := s.view.WaitRevision(ctx, v.log.asOf.Revision); err != nil {
+		return err
 	}
 	s.view.mu.RLock()
 	row, seen := s.view.t.volumes[v.id], s.view.revision
@@ -49,25 +50,27 @@ func (s *Store) mayClone(ctx context.Context, v *snapshotVolume, from *Snapshot)
 	s.view.mu.RUnlock()
 	switch w := v.log.writerRec; {
 	case deleting:
-		return nil, &messageError{ErrConflict, fmt.Sprintf("snapshot %s of volume %s is being deleted; if its deletion was interrupted, repeat it", from.Name, v.rec.Name)}
+		return &messageError{ErrConflict, fmt.Sprintf("snapshot %s of volume %s is being deleted; if its deletion was interrupted, repeat it", from.Name, v.rec.Name)}
 	case w != nil && w.Name == commandName && !w.KeepsClones && w.Epoch != v.takesTasks:
-		return nil, &messageError{ErrConflict, fmt.Sprintf("a command older than 0.7.0 on host %s has volume %s open, and could delete the snapshot: "+
+		return &messageError{ErrConflict, fmt.Sprintf("a command older than 0.7.0 on host %s has volume %s open, and could delete the snapshot: "+
 			"repeat the request when that command has ended", w.Host, v.rec.Name)}
 	}
 	noNewerTask := clientv3.Compare(clientv3.CreateRevision(schema.SnapshotTaskKey(v.id, "")), "<", seen+1).WithPrefix()
-	return append(v.list.unchanged(), v.log.writer.Unchanged(), noNewerTask), nil
+	tx.If(v.list.unchanged()...)
+	tx.If(v.log.writer.Unchanged(), noNewerTask)
+	return nil
 }
 
 // protectWaitingClones refuses a command older than 0.7.0 while a clone of the volume awaits its
 // hold, because such a command deletes snapshots regardless of waiting clones and does not say why
 // it opens the volume. The exception is a process that has a clone of the volume open: it opens the
 // origin to hold the snapshot for that clone.
-func (s *Store) protectWaitingClones(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) error {
-	o.keepsClones, o.clonesIf = o.req.KeepsClones, nil
+func (s *Store) protectWaitingClones(ctx context.Context, tx *txn.Txn, o *opening, l *logEntries, v *volumeEntries) error {
+	o.keepsClones = o.req.KeepsClones
 	if v == nil || o.req.Name != commandName || o.keepsClones {
 		return nil
 	}
-	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil {
+	if err := s.view.WaitRevision(ctx, l.asOf.Revision); err != nil {
 		return err
 	}
 	s.view.mu.RLock()
@@ -80,7 +83,7 @@ func (s *Store) protectWaitingClones(ctx context.Context, o *opening, l *logEntr
 		return &messageError{ErrConflict, fmt.Sprintf("volume %s does not keep the snapshot for its clone %s yet, and this command is older than 0.7.0, which could delete it: "+
 			"upgrade the command, or run `graven volume serve %[2]s` once", v.rec.Name, waiting)}
 	}
-	o.clonesIf = []clientv3.Cmp{noNewerClone(v.id, s.view.revision)}
+	tx.If(noNewerClone(v.id, s.view.revision))
 	return nil
 }
 

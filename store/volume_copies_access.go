@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/internal/revocation"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // CopySet answers ChangeCopies. Except for Parts and NoDisk, it describes the first parts of the volume and of its origins.
@@ -43,21 +44,19 @@ func (s *Store) ChangeCopies(ctx context.Context, idOrName string, r ChangeCopie
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
 	use := copyUse{key: r.Writer.ClientKey, holder: revocation.HolderIn(ctx)}
 	var c *copyChange
-	err := etcd.Retry(ctx, fmt.Errorf("copies of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	err := s.db.Run(ctx, "copies of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, idOrName)
 		switch {
 		case errors.Is(err, ErrNotFound) && isUUID(idOrName):
-			if c, err = s.retiredCopiesFor(ctx, idOrName, &r, &use); errors.Is(err, ErrNotFound) && r.Unlisted && !r.changes() {
+			if c, err = s.retiredCopiesFor(ctx, tx, idOrName, &r, &use); errors.Is(err, ErrNotFound) && r.Unlisted && !r.changes() {
 				c, err = s.unlistedCopiesFor(ctx, idOrName, &use)
 			}
 		case err == nil:
-			c, err = s.copiesFor(ctx, v, &r, &use)
+			c, err = s.copiesFor(ctx, tx, v, &r, &use)
 		}
-		return c != nil, err
+		return err
 	})
 	if err != nil {
 		return nil, err
@@ -91,8 +90,8 @@ func (u *copyUse) ownersAt(record etcd.Entry, owner string, groups []string) gra
 }
 
 // copiesFor checks the client's rights, and changes the copies of a volume if the request has a
-// change. It returns nil if the change must be retried.
-func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopiesRequest, use *copyUse) (*copyChange, error) {
+// change.
+func (s *Store) copiesFor(ctx context.Context, tx *txn.Txn, v *volumeEntries, r *ChangeCopiesRequest, use *copyUse) (*copyChange, error) {
 	if !v.rec.UsesStoreDisks() {
 		return nil, fmt.Errorf("volume %s has no copies on the cluster's own disks, its store is elsewhere: %w", v.rec.Name, ErrNotFound)
 	}
@@ -103,7 +102,9 @@ func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopies
 	if r.changes() && !gateway {
 		return nil, invalid("writer_id", "is required for a change: only the volume's gateway may change its copies")
 	}
-	l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixCopies+v.id)
+	// There is no record if a server of an older release has cloned the volume.
+	stored := txn.At[schema.CopySetRecord](schema.PrefixCopies + v.id)
+	l, err := s.readLog(ctx, v.rec.LogID, stored)
 	if err != nil {
 		return nil, err
 	}
@@ -120,20 +121,17 @@ func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopies
 	}
 	use.volumeID, use.logID, use.origin, use.write = v.id, v.rec.LogID, v.rec.Origin, gateway || !v.rec.DeletingSince.IsZero()
 	if use.origin != nil { // a clone takes an object for absent if no part in the answer has it
-		if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil {
+		if err := s.view.WaitRevision(ctx, l.asOf.Revision); err != nil {
 			return nil, err
 		}
 	}
 	use.owners = use.ownersAt(l.log, l.rec.Owner, l.rec.Groups)
-	rec, err := decodeIf[schema.CopySetRecord](l.extra[0]) // there is none if a server of an older release has cloned the volume
-	if err != nil {
-		return nil, err
-	}
-	set := rec.InGeneration(use.ident.generation)
+	tx.If(l.log.Unchanged(), stored.Unchanged())
+	set := stored.Rec.InGeneration(use.ident.generation)
 	if !r.changes() {
 		return &copyChange{record: &set}, nil
 	}
-	return s.tryChangeCopies(ctx, v, l, &set, r)
+	return s.tryChangeCopies(ctx, tx, v, l, &set, r)
 }
 
 // copySet returns the answer for a client with these rights.

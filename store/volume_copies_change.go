@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // ChangeCopiesRequest changes a volume's copies on behalf of its gateway. Without a change it only
@@ -111,8 +112,8 @@ func (c *copyChange) apply(r *ChangeCopiesRequest, adopted []schema.CopyRecord) 
 	return nil
 }
 
-// tryChangeCopies makes the change, and returns nil if it has to be tried again.
-func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEntries, rec *schema.CopySetRecord, r *ChangeCopiesRequest) (*copyChange, error) {
+// tryChangeCopies makes the change. The transaction compares the log and the set already.
+func (s *Store) tryChangeCopies(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, rec *schema.CopySetRecord, r *ChangeCopiesRequest) (*copyChange, error) {
 	if err := checkClientLevel(r.ClientLevel, v.rec.Name, rec); err != nil {
 		return nil, err
 	}
@@ -120,39 +121,39 @@ func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEnt
 	if !r.Create && (r.Number != c.set.Number || r.Part != partid.First && rec.FindPart(r.Part) == nil) {
 		return nil, fmt.Errorf("the list of copies of volume %s has the number %d now, not %d: %w", v.rec.Name, c.set.Number, r.Number, ErrConflict)
 	}
-	err, done := c.keepParts(s.view, v.id, r), true
+	err := c.keepParts(s.view, v.id, r)
 	switch {
 	case err != nil:
 	case r.Create:
-		if err = s.view.WaitRevision(ctx, l.asOf.revision); err == nil {
+		if err = s.view.WaitRevision(ctx, l.asOf.Revision); err == nil {
 			err = c.createPart(s.view, v.id, r)
 		}
 	case r.Abandon:
 		c.abandonPart(c.set)
 	default:
-		done, err = s.changeSet(ctx, v, l, c, r)
+		err = s.changeSet(ctx, tx, v, l, c, r)
 	}
 	switch {
-	case err != nil || !done:
+	case err != nil:
 		return nil, err
 	case len(c.details) == 0 && len(r.Incomplete) == 0:
 		return c, nil
 	}
-	return s.commitCopies(ctx, v, l, c)
+	return s.commitCopies(ctx, tx, v, l, c)
 }
 
-// changeSet changes the copies of one part. Without an error, false means that the change must be retried.
-func (s *Store) changeSet(ctx context.Context, v *volumeEntries, l *logEntries, c *copyChange, r *ChangeCopiesRequest) (bool, error) {
+// changeSet changes the copies of one part.
+func (s *Store) changeSet(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, c *copyChange, r *ChangeCopiesRequest) error {
 	c.added = s.view.findCopies(v.id, c.set, r.Adopt)
 	if r.Discover && r.Part == partid.First && len(r.Adopt)+len(r.Complete) == 0 && c.set.CompleteCopies() == 0 {
 		c.added = s.view.laterCopies(v.id, c.set)
 	}
 	if err := c.apply(r, c.added); err != nil {
-		return false, err
+		return err
 	}
 	if len(c.removed) > 0 && len(r.Complete) == 0 { // a recovery abandons unreadable copies
-		if done, err := s.auditBeforeRemoval(ctx, v, l, c.record, c.set); err != nil || !done {
-			return false, err
+		if err := s.auditBeforeRemoval(ctx, tx, v, l, c.record, c.set); err != nil {
+			return err
 		}
 	}
 	err := c.add(s.view, r, l)
@@ -160,29 +161,23 @@ func (s *Store) changeSet(ctx context.Context, v *volumeEntries, l *logEntries, 
 		c.set.Number++
 		c.record.SetPart(c.set)
 	}
-	return true, err
+	return err
 }
 
-// commitCopies returns nil if the change has to be tried again.
-func (s *Store) commitCopies(ctx context.Context, v *volumeEntries, l *logEntries, c *copyChange) (*copyChange, error) {
-	cmps, exist, err := s.remaining(ctx, c.added)
+func (s *Store) commitCopies(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, c *copyChange) (*copyChange, error) {
+	exist, err := s.remaining(ctx, tx, c.added)
 	if err != nil || len(exist) < len(c.added) { // the view still shows a daemon that was deleted
+		return nil, cmp.Or(err, txn.ErrAgain)
+	}
+	if err := s.discard(ctx, tx, v.id, c.removed); err != nil {
 		return nil, err
 	}
-	moreCmps, ops, err := s.discard(ctx, v.id, c.removed)
-	if err != nil {
-		return nil, err
-	}
-	cmps, ops = append(append(cmps, moreCmps...), l.log.Unchanged(), l.extra[0].Unchanged()), append(ops, put(schema.PrefixCopies+v.id, c.record))
-	cmps, ops = c.guard.add(cmps, ops)
+	tx.Put(schema.PrefixCopies+v.id, c.record)
+	c.guard.add(tx)
 	if len(c.details) > 0 {
-		journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeCopies, Volume: v.rec.Name, Detail: clipDetail(strings.Join(c.details, "; "))})
-		if err != nil {
-			return nil, err
-		}
-		ops = append(ops, journalOp)
+		tx.Journal(s.entryOfLog(l, JournalEntry{Kind: JournalVolumeCopies, Volume: v.rec.Name, Detail: strings.Join(c.details, "; ")}))
 	}
-	if _, ok, err := s.commit(ctx, cmps, ops); err != nil || !ok {
+	if err := tx.Commit(ctx); err != nil {
 		return nil, err
 	}
 	return c, nil

@@ -8,35 +8,32 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
-// discard returns the change that marks copies for removal by their daemons.
-func (s *Store) discard(ctx context.Context, volumeID string, copies []schema.CopyRecord) ([]clientv3.Cmp, []clientv3.Op, error) {
-	cmps, exist, err := s.remaining(ctx, s.view.located(copies))
+// discard marks copies for removal by their daemons.
+func (s *Store) discard(ctx context.Context, tx *txn.Txn, volumeID string, copies []schema.CopyRecord) error {
+	exist, err := s.remaining(ctx, tx, s.view.located(copies))
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	var ops []clientv3.Op
 	for _, c := range exist {
-		ops = append(ops, putUnneeded(volumeID, c))
+		tx.Do(putUnneeded(volumeID, c))
 	}
-	return cmps, ops, nil
+	return nil
 }
 
-// discardAll returns the change that deletes a volume's copy set and marks all its copies for
-// removal.
-func (s *Store) discardAll(ctx context.Context, volumeID string) ([]clientv3.Cmp, []clientv3.Op, error) {
-	es, _, err := s.read(ctx, schema.PrefixCopies+volumeID)
-	if err != nil || !es[0].Exists() {
-		return nil, nil, err
+// discardAll deletes a volume's copy set and marks all its copies for removal.
+func (s *Store) discardAll(ctx context.Context, tx *txn.Txn, volumeID string) error {
+	stored, err := txn.Get[schema.CopySetRecord](ctx, s.db, schema.PrefixCopies+volumeID)
+	if err != nil || !stored.Exists() {
+		return err
 	}
-	set, err := decodeEntry[schema.CopySetRecord](es[0])
-	if err != nil {
-		return nil, nil, err
-	}
-	cmps, ops, err := s.discard(ctx, volumeID, set.Copies)
-	ops = append(ops, discardMany(volumeID, s.view.located(set.AllCopies()[len(set.Copies):]))...)
-	return append(cmps, es[0].Unchanged()), append(ops, clientv3.OpDelete(es[0].Key)), err
+	err = s.discard(ctx, tx, volumeID, stored.Rec.Copies)
+	tx.Do(discardMany(volumeID, s.view.located(stored.Rec.AllCopies()[len(stored.Rec.Copies):]))...)
+	tx.If(stored.Unchanged())
+	tx.Delete(stored.Key)
+	return err
 }
 
 // discardMany is discard for the copies of all further parts. etcd allows 128 operations along each path of nested transactions.
@@ -54,7 +51,7 @@ func discardMany(volumeID string, copies []schema.CopyRecord) (ops []clientv3.Op
 }
 
 func putUnneeded(volumeID string, c schema.CopyRecord) clientv3.Op {
-	return put(schema.UnneededKey(c.DaemonID, c.CopyID), schema.UnneededRecord{Header: schema.NewHeader(), VolumeID: volumeID, DiskID: c.DiskID, Since: time.Now().UTC()})
+	return txn.Put(schema.UnneededKey(c.DaemonID, c.CopyID), schema.UnneededRecord{Header: schema.NewHeader(), VolumeID: volumeID, DiskID: c.DiskID, Since: time.Now().UTC()})
 }
 
 // located returns the copies with the daemons that offer their disks now.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Releases before 0.9.0 take a third copy for a spare, and remove it. So their clients may read such a volume, but may
@@ -52,24 +53,19 @@ func (v *View) checkOriginsLevel(volumeID string, level int) error {
 }
 
 // protectCopies refuses the open of a volume by such a client, before that client fences the running gateway.
-func (s *Store) protectCopies(ctx context.Context, o *opening, v *volumeEntries) error {
-	o.copiesIf = nil
+func (s *Store) protectCopies(ctx context.Context, tx *txn.Txn, o *opening, v *volumeEntries) error {
 	if v == nil || !o.req.Volume {
 		return nil
 	}
 	if err := checkFormatLevel(o.req.ClientLevel, v.rec.Name, v.rec.InitialFormat); err != nil || !v.rec.UsesStoreDisks() || o.req.ClientLevel >= schema.SpreadLevel {
 		return err
 	}
-	es, _, err := s.read(ctx, schema.PrefixCopies+v.id)
+	stored, err := txn.Get[schema.CopySetRecord](ctx, s.db, schema.PrefixCopies+v.id)
 	if err != nil {
 		return err
 	}
-	set, err := decodeIf[schema.CopySetRecord](es[0])
-	if err != nil {
-		return err
-	}
-	o.copiesIf = append(o.copiesIf, es[0].Unchanged())
-	return cmp.Or(checkClientLevel(o.req.ClientLevel, v.rec.Name, &set), s.view.checkOriginsLevel(v.id, o.req.ClientLevel))
+	tx.If(stored.Unchanged())
+	return cmp.Or(checkClientLevel(o.req.ClientLevel, v.rec.Name, &stored.Rec), s.view.checkOriginsLevel(v.id, o.req.ClientLevel))
 }
 
 // checkWriterLevel returns an error if the volume's writer, which may have lost its lease, can't maintain the set.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/redundancy"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -135,11 +136,11 @@ type placeGuard struct {
 	seen int64 // the view's revision; 0 if there is nothing to guard
 }
 
-func (g placeGuard) add(cmps []clientv3.Cmp, ops []clientv3.Op) ([]clientv3.Cmp, []clientv3.Op) {
-	if g.seen == 0 {
-		return cmps, ops
+func (g placeGuard) add(tx *txn.Txn) {
+	if g.seen != 0 {
+		tx.If(clientv3.Compare(clientv3.ModRevision(schema.KeyPlaced), "<", g.seen+1))
+		tx.Put(schema.KeyPlaced, schema.NewHeader())
 	}
-	return append(cmps, clientv3.Compare(clientv3.ModRevision(schema.KeyPlaced), "<", g.seen+1)), append(ops, put(schema.KeyPlaced, schema.NewHeader()))
 }
 
 // place returns disks that can take n more copies, if possible without becoming nearly
@@ -214,29 +215,29 @@ func (v *View) HasDisks() bool {
 	return err == nil
 }
 
-// remaining returns the comparisons that no daemon of these copies is deleted concurrently, and the
-// copies whose daemons exist.
-func (s *Store) remaining(ctx context.Context, copies []schema.CopyRecord) (cmps []clientv3.Cmp, exist []schema.CopyRecord, err error) {
+// remaining adds the comparisons that no daemon of these copies is deleted concurrently, and returns
+// the copies whose daemons exist.
+func (s *Store) remaining(ctx context.Context, tx *txn.Txn, copies []schema.CopyRecord) (exist []schema.CopyRecord, err error) {
 	keys := make([]string, len(copies))
 	for i, c := range copies {
 		keys[i] = schema.PrefixDaemons + c.DaemonID
 	}
-	es, _, err := s.read(ctx, keys...)
+	es, _, err := s.db.Read(ctx, keys...)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	for i, e := range es {
-		if cmps = append(cmps, e.NotRecreated()); e.Exists() {
+		if tx.If(e.NotRecreated()); e.Exists() {
 			exist = append(exist, copies[i])
 		}
 	}
-	return cmps, exist, nil
+	return exist, nil
 }
 
-// firstCopies returns the change that gives a new volume copies of its own.
-func (s *Store) firstCopies(ctx context.Context, v *volumeCreation, generation uint64) ([]clientv3.Cmp, clientv3.Op, error) {
+// firstCopies gives a new volume copies of its own.
+func (s *Store) firstCopies(ctx context.Context, tx *txn.Txn, v *volumeCreation, generation uint64) error {
 	if err := s.view.noOlderServers(); err != nil {
-		return nil, clientv3.Op{}, err
+		return err
 	}
 	usual, set := schema.CopySetRecord{MinCopies: 1, WantedCopies: s.DefaultCopies()}, v.copies
 	if v.rec.Origin != nil {
@@ -245,18 +246,19 @@ func (s *Store) firstCopies(ctx context.Context, v *volumeCreation, generation u
 	set.MinCopies, set.WantedCopies = cmp.Or(set.MinCopies, usual.MinCopies), cmp.Or(set.WantedCopies, usual.WantedCopies)
 	set = set.InGeneration(generation)
 	if err := cmp.Or(s.view.checkServersFor(&set), s.view.checkOrigins(v.rec.Origin, &set)); err != nil {
-		return nil, clientv3.Op{}, err
+		return err
 	}
 	added, _, err := s.view.placeCopies(&set, set.Wanted(), v.placementHints) // they are empty
 	if err != nil {
-		return nil, clientv3.Op{}, err
+		return err
 	}
-	cmps, exist, err := s.remaining(ctx, added)
+	exist, err := s.remaining(ctx, tx, added)
 	if err == nil && len(exist) < len(added) {
 		err = fmt.Errorf("a daemon was deleted meanwhile: %w", ErrConflict) // the caller tries again
 	}
 	set.Number = 1
-	return cmps, put(schema.PrefixCopies+v.id, set), err
+	tx.Put(schema.PrefixCopies+v.id, set)
+	return err
 }
 
 func (v *View) copySetOf(volumeID string) schema.CopySetRecord {

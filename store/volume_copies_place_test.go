@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Copies are placed by the rules that the volume was created with: labels hold for good, and excluded daemons get none at first.
@@ -69,7 +69,7 @@ func TestChainOfClones(t *testing.T) {
 			}
 			left := schema.RetiredRecord{Header: schema.NewHeader(), Name: "old", Origin: rec.Origin}
 			rec.Origin = &VolumeOrigin{VolumeID: id, SnapshotID: uuid.NewString(), Volume: "old", Snapshot: "monday"}
-			rev, _, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixRetired+id, left), put(schema.PrefixCopies+id, set), put(schema.PrefixVolumes+v.VolumeID, rec)})
+			rev, err := plant(t.Context(), s, txn.Put(schema.PrefixRetired+id, left), txn.Put(schema.PrefixCopies+id, set), txn.Put(schema.PrefixVolumes+v.VolumeID, rec))
 			if err == nil {
 				err = s.View().WaitRevision(t.Context(), rev)
 			}

@@ -5,10 +5,8 @@ import (
 	"context"
 	"fmt"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // checkCopyCount accepts 0 for the default.
@@ -37,55 +35,48 @@ func (s *Store) SetCopyPolicy(ctx context.Context, idOrName string, p CopyPolicy
 	if err := checkCopyCount("copies", p.Copies); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("copies of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "copies of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
-			return false, err
+			return err
 		}
-		l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixCopies+v.id)
+		stored := txn.At[schema.CopySetRecord](schema.PrefixCopies + v.id)
+		l, err := s.readLog(ctx, v.rec.LogID, stored)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := l.mayOwn(ctx); err != nil {
-			return false, err
+			return err
 		}
-		if !l.extra[0].Exists() {
-			return false, invalid("volume", "must have the store %s: %s has no copies on the cluster's own disks", ClusterStore, v.rec.Name)
+		if !stored.Exists() {
+			return invalid("volume", "must have the store %s: %s has no copies on the cluster's own disks", ClusterStore, v.rec.Name)
 		}
-		return s.trySetCopyPolicy(ctx, v, l, p)
+		return s.trySetCopyPolicy(ctx, tx, v, l, stored, p)
 	})
 }
 
-func (s *Store) trySetCopyPolicy(ctx context.Context, v *volumeEntries, l *logEntries, p CopyPolicy) (bool, error) {
-	set, err := decodeEntry[schema.CopySetRecord](l.extra[0])
-	if err != nil {
-		return false, err
-	}
-	before := set
+func (s *Store) trySetCopyPolicy(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, stored *txn.Row[schema.CopySetRecord], p CopyPolicy) error {
+	set, before := stored.Rec, stored.Rec
 	if set.Want(cmp.Or(p.Copies, set.Wanted())); p.Locality != nil {
 		set.NoLocality = !*p.Locality
 	}
 	if set.Wanted() == before.Wanted() && set.NoLocality == before.NoLocality {
-		return true, nil
+		return nil
 	}
 	set.Renumber() // a removal that was decided for the former count must fail
 	if set.Wanted() > before.Wanted() {
 		if err := cmp.Or(s.view.checkServersFor(&set), l.checkWriterLevel(v, &set), s.checkNoTarget(ctx, v), s.view.checkOrigins(v.rec.Origin, &set), s.view.checkRoomFor(&set)); err != nil {
-			return false, err
+			return err
 		}
 	}
 	detail := fmt.Sprintf("wanted: %d copies", set.Wanted())
 	if set.NoLocality {
 		detail += ", without locality"
 	}
-	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeCopies, Volume: v.rec.Name, Detail: detail})
-	if err != nil {
-		return false, err
-	}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged(), l.extra[0].Unchanged()}, []clientv3.Op{put(l.extra[0].Key, set), journalOp})
-	return ok, err
+	tx.Journal(s.entryOfLog(l, JournalEntry{Kind: JournalVolumeCopies, Volume: v.rec.Name, Detail: detail}))
+	tx.If(l.log.Unchanged(), stored.Unchanged())
+	tx.Put(stored.Key, set)
+	return tx.Commit(ctx)
 }
 
 // checkRoomFor returns a NoDiskError if the copies that a set lacks can't be placed.
@@ -98,18 +89,20 @@ func (v *View) checkRoomFor(set *schema.CopySetRecord) (err error) {
 	return err
 }
 
-// restoreCopyCount returns the change that raises a volume's number of copies to the number in its description. A
-// restored etcd may have forgotten that the volume got a third copy.
-func (s *Store) restoreCopyCount(ctx context.Context, v *volumeEntries, described int) (setChange, error) {
-	es, _, err := s.read(ctx, schema.PrefixCopies+v.id)
-	if err != nil || !es[0].Exists() {
-		return setChange{}, err
+// restoreCopyCount raises a volume's number of copies to the number in its description. A restored
+// etcd may have forgotten that the volume got a third copy.
+func (s *Store) restoreCopyCount(ctx context.Context, tx *txn.Txn, v *volumeEntries, described int) error {
+	stored, err := txn.Get[schema.CopySetRecord](ctx, s.db, schema.PrefixCopies+v.id)
+	if err != nil || !stored.Exists() {
+		return err
 	}
-	set, err := decodeEntry[schema.CopySetRecord](es[0])
-	if err != nil || described <= set.Wanted() {
-		return setChange{}, err
+	set := stored.Rec
+	if described <= set.Wanted() {
+		return nil
 	}
 	set.Want(described)
 	set.Renumber()
-	return setChange{[]clientv3.Cmp{es[0].Unchanged()}, []clientv3.Op{put(es[0].Key, set)}}, s.view.checkServersFor(&set)
+	tx.If(stored.Unchanged())
+	tx.Put(stored.Key, set)
+	return s.view.checkServersFor(&set)
 }

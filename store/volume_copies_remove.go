@@ -4,32 +4,32 @@ import (
 	"context"
 	"fmt"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // auditBeforeRemoval prevents an older gateway from removing a copy before the daemons have audited
 // the remaining copies, which are in next. Such a gateway does not detect missing objects itself,
 // but it repairs the objects that a daemon reports, and repeats its request. Until then the error
-// is ErrConflict. Without an error, false means that the change must be retried.
-func (s *Store) auditBeforeRemoval(ctx context.Context, v *volumeEntries, l *logEntries, rec, next *schema.CopySetRecord) (bool, error) {
+// is ErrConflict.
+func (s *Store) auditBeforeRemoval(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, rec, next *schema.CopySetRecord) error {
 	set := rec.Part(next.PartID)
 	if l.rec.WriterLevel >= schema.SpreadLevel && s.view.mayWantMore(v.id, set) {
-		return false, fmt.Errorf("volume %s keeps its third copy until it has been compared with its store: %w", v.rec.Name, ErrConflict)
+		return fmt.Errorf("volume %s keeps its third copy until it has been compared with its store: %w", v.rec.Name, ErrConflict)
 	}
 	if !s.view.removalWaits(v.id, next) {
 		next.AuditRound = 0
-		return true, nil
+		return nil
 	}
 	if !auditSatisfies(set.AuditRound, set.AuditRound) {
 		set.AuditRound = s.view.nextAuditRound()
 		rec.SetPart(set)
-		if _, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged(), l.extra[0].Unchanged()}, []clientv3.Op{put(schema.PrefixCopies+v.id, rec)}); err != nil || !ok {
-			return false, err
+		tx.Put(schema.PrefixCopies+v.id, rec)
+		if err := tx.Commit(ctx); err != nil {
+			return err
 		}
 	}
-	return false, fmt.Errorf("no copy of volume %s is removed before the daemons have found the remaining copies complete: %w", v.rec.Name, ErrConflict)
+	return fmt.Errorf("no copy of volume %s is removed before the daemons have found the remaining copies complete: %w", v.rec.Name, ErrConflict)
 }
 
 // removalWaits reports whether the remaining copies of a volume must be audited or repaired before

@@ -9,39 +9,34 @@ import (
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // retiredCopiesFor is copiesFor for a volume that was deleted before its clones. Such a volume has
 // no gateway, so its copies are changed without a writer, or by the writer of a clone.
 // mayRepairRetired checks the caller's rights.
-func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopiesRequest, use *copyUse) (*copyChange, error) {
-	es, at, err := s.readAt(ctx, schema.PrefixRetired+id, schema.PrefixCopies+id)
+func (s *Store) retiredCopiesFor(ctx context.Context, tx *txn.Txn, id string, r *ChangeCopiesRequest, use *copyUse) (*copyChange, error) {
+	retired := txn.At[schema.RetiredRecord](schema.PrefixRetired + id)
+	stored := txn.At[schema.CopySetRecord](schema.PrefixCopies + id)
+	at, err := s.db.Load(ctx, retired, stored)
 	if err != nil {
 		return nil, err
 	}
-	if !es[0].Exists() || !es[1].Exists() {
+	if !retired.Exists() || !stored.Exists() {
 		return nil, fmt.Errorf("volume %s: %w", id, ErrNotFound)
-	}
-	retired, err := decodeEntry[schema.RetiredRecord](es[0])
-	if err != nil {
-		return nil, err
-	}
-	rec, err := decodeEntry[schema.CopySetRecord](es[1])
-	if err != nil {
-		return nil, err
 	}
 	if use.ident, err = s.identityIn(ctx, at); err != nil {
 		return nil, err
 	}
-	use.volumeID, use.origin, use.write = id, retired.Origin, true
-	use.owners = use.ownersAt(es[0], rec.Owner, rec.Groups)
-	set := rec.InGeneration(use.ident.generation)
+	use.volumeID, use.origin, use.write = id, retired.Rec.Origin, true
+	use.owners = use.ownersAt(retired.Entry, stored.Rec.Owner, stored.Rec.Groups)
+	set := stored.Rec.InGeneration(use.ident.generation)
 	// Without a clone's log, the transaction compares the retired record instead of a log record.
-	l := &logEntries{log: es[0]}
+	l := &logEntries{log: retired.Entry}
 	if r.Writer.WriterID == "" {
-		err = s.mayRepairRetired(ctx, id, &retired, &set, false)
-	} else if l, err = s.cloneLogOf(ctx, id, &retired, r.Writer); err == nil {
-		err = s.mayRepairRetired(ctx, id, &retired, &set, l.rec.IsRecovering())
+		err = s.mayRepairRetired(ctx, id, &retired.Rec, &set, false)
+	} else if l, err = s.cloneLogOf(ctx, id, &retired.Rec, r.Writer); err == nil {
+		err = s.mayRepairRetired(ctx, id, &retired.Rec, &set, l.rec.IsRecovering())
 	}
 	if err != nil {
 		return nil, err
@@ -54,8 +49,8 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 		first := slices.DeleteFunc(found, func(id string) bool { return partid.Of(id) != partid.First || set.CompleteCopies() > 0 })
 		r = &ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Adopt: first[:min(len(first), set.Most())], Discover: true, ClientLevel: set.ClientLevel()}
 	}
-	l.extra = es[1:]
-	return s.tryChangeCopies(ctx, &volumeEntries{id: id, rec: schema.VolumeRecord{Name: retired.Name}}, l, &set, r)
+	tx.If(l.log.Unchanged(), stored.Unchanged())
+	return s.tryChangeCopies(ctx, tx, &volumeEntries{id: id, rec: schema.VolumeRecord{Name: retired.Rec.Name}}, l, &set, r)
 }
 
 // movedCopies returns the reported copies of a deleted volume that are not in its copy set, if no

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // disk returns the report of a daemon's new disk.
@@ -80,7 +80,7 @@ func diskVolume(t *testing.T, s *Store, ds ...ReportDiskRequest) (*Volume, Chang
 	for _, d := range ds {
 		set.Copies = append(set.Copies, schema.CopyRecord{CopyID: uuid.NewString(), DaemonID: d.DaemonID, DiskID: d.DiskID, Complete: true})
 	}
-	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixCopies+v.VolumeID, set)}); err != nil || !ok {
+	if _, err := plant(t.Context(), s, txn.Put(schema.PrefixCopies+v.VolumeID, set)); err != nil {
 		t.Fatal(err)
 	}
 	w := ref(open(t, s, v.Log.LogID, asGateway))

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // CreateVolumeRequest creates a volume.
@@ -136,42 +136,41 @@ type volumeCreation struct {
 	blockSize int // 0 for the default
 }
 
-// add returns the comparisons and writes for the log's transaction. name is the entry of the
+// addToLog adds the comparisons and writes for the log's transaction. name is the entry of the
 // volume's name.
-func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, generation uint64, name etcd.Entry) (cmps []clientv3.Cmp, ops []clientv3.Op, err error) {
+func (v *volumeCreation) addToLog(ctx context.Context, tx *txn.Txn, s *Store, logID string, generation uint64, name etcd.Entry) (err error) {
 	if name.Exists() {
-		return nil, nil, s.view.nameTaken(v.rec.Name)
+		return s.view.nameTaken(v.rec.Name)
 	}
 	if v.from != nil {
-		if cmps, ops, err = s.addClone(ctx, v); err != nil {
-			return nil, nil, err
+		if err = s.addClone(ctx, tx, v); err != nil {
+			return err
 		}
 	}
 	if v.adopt != nil {
-		if cmps, ops, err = s.addAdopted(ctx, v, generation); err != nil {
-			return nil, nil, err
+		if err = s.addAdopted(ctx, tx, v, generation); err != nil {
+			return err
 		}
 	} else if v.rec.UsesStoreDisks() {
-		moreCmps, moreOps, err := s.firstCopies(ctx, v, generation)
-		if err != nil {
-			return nil, nil, err
+		if err := s.firstCopies(ctx, tx, v, generation); err != nil {
+			return err
 		}
-		cmps, ops = append(cmps, moreCmps...), append(ops, moreOps)
 	}
 	if v.adopt == nil {
-		quotas, err := s.charge(ctx, holdersOf(ownerOfNew(ctx)), newVolumeOf(v.rec.SizeBytes))
-		if err != nil {
-			return nil, nil, err
+		if err := s.charge(ctx, tx, holdersOf(ownerOfNew(ctx)), newVolumeOf(v.rec.SizeBytes)); err != nil {
+			return err
 		}
-		cmps, ops = append(cmps, quotas.cmps...), append(ops, quotas.ops...)
 	}
 	blockSize, err := s.firstBlockSize(ctx, v)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	v.rec.LogID, ops = logID, append(ops, putBlockSize(v.id, blockSize))
-	return append(cmps, name.Unchanged()),
-		append(ops, put(schema.PrefixVolumes+v.id, v.rec), put(name.Key, schema.VolumeNameRecord{Header: schema.NewHeader(), VolumeID: v.id})), nil
+	v.rec.LogID = logID
+	tx.Do(putBlockSize(v.id, blockSize))
+	tx.If(name.Unchanged())
+	tx.Put(schema.PrefixVolumes+v.id, v.rec)
+	tx.Put(name.Key, schema.VolumeNameRecord{Header: schema.NewHeader(), VolumeID: v.id})
+	return nil
 }
 
 // CreatedVolume returns the volume that CreateVolume made under this idempotency key and request
@@ -181,7 +180,7 @@ func (s *Store) CreatedVolume(ctx context.Context, key, hash string) (*Volume, e
 	if log == nil || err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	return s.volumeOf(ctx, log)
 }
@@ -238,28 +237,23 @@ func (s *Store) readVolume(ctx context.Context, idOrName string) (*volumeEntries
 		if err := checkID("volume", id); err != nil {
 			return nil, err
 		}
-		es, _, err := s.read(ctx, schema.PrefixVolumeNames+id)
+		named, err := txn.Get[schema.VolumeNameRecord](ctx, s.db, schema.PrefixVolumeNames+id)
 		if err != nil {
 			return nil, err
 		}
-		if !es[0].Exists() {
+		if !named.Exists() {
 			return nil, fmt.Errorf("volume %s: %w", idOrName, ErrNotFound)
 		}
-		rec, err := decodeEntry[schema.VolumeNameRecord](es[0])
-		if err != nil {
-			return nil, err
-		}
-		id = rec.VolumeID
+		id = named.Rec.VolumeID
 	}
-	es, _, err := s.read(ctx, schema.PrefixVolumes+id)
+	row, err := txn.Get[schema.VolumeRecord](ctx, s.db, schema.PrefixVolumes+id)
 	if err != nil {
 		return nil, err
 	}
-	if !es[0].Exists() {
+	if !row.Exists() {
 		return nil, fmt.Errorf("volume %s: %w", clip(idOrName), ErrNotFound)
 	}
-	rec, err := decodeEntry[schema.VolumeRecord](es[0])
-	return &volumeEntries{id: id, volume: es[0], rec: rec}, err
+	return &volumeEntries{id: id, volume: row.Entry, rec: row.Rec}, nil
 }
 
 // ownerVolume returns the volume that a log belongs to, or nil.
@@ -268,13 +262,9 @@ func (s *Store) ownerVolume(ctx context.Context, l *logEntries) (*volumeEntries,
 	if id == "" {
 		return nil, nil
 	}
-	es, _, err := s.read(ctx, schema.PrefixVolumes+id)
-	if err != nil || !es[0].Exists() {
+	volume, err := txn.Get[schema.VolumeRecord](ctx, s.db, schema.PrefixVolumes+id)
+	if err != nil || !volume.Exists() || volume.Rec.LogID != l.id {
 		return nil, err
 	}
-	rec, err := decodeEntry[schema.VolumeRecord](es[0])
-	if err != nil || rec.LogID != l.id {
-		return nil, err
-	}
-	return &volumeEntries{id: id, volume: es[0], rec: rec}, nil
+	return &volumeEntries{id: id, volume: volume.Entry, rec: volume.Rec}, nil
 }

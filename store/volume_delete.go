@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // DeleteVolume begins the deletion of a volume: no gateway can open it any more. After its objects
@@ -22,97 +21,87 @@ import (
 // being migrated, and for emptied if the deletion has not begun, or if it is the last clone of a
 // deleted volume, whose objects have to be removed, too (see [Store.DropOrigin]).
 func (s *Store) DeleteVolume(ctx context.Context, idOrName string, ifMatch int64, emptied bool) error {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	v, err := s.readVolume(ctx, idOrName)
 	if err != nil {
 		return err
 	}
 	id := v.id // only once: another volume may take the name before a retry
-	return etcd.Retry(ctx, fmt.Errorf("delete volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "delete volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, id)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if ifMatch != 0 && ifMatch != v.volume.ModRevision {
-			return false, fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
+			return fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
 		}
 		if emptied {
-			return s.tryDeleteVolume(ctx, v)
+			return s.tryDeleteVolume(ctx, tx, v)
 		}
-		return s.tryBeginDeletion(ctx, v)
+		return s.tryBeginDeletion(ctx, tx, v)
 	})
 }
 
-func (s *Store) tryBeginDeletion(ctx context.Context, v *volumeEntries) (bool, error) {
+func (s *Store) tryBeginDeletion(ctx context.Context, tx *txn.Txn, v *volumeEntries) error {
 	l, err := s.readLog(ctx, v.rec.LogID)
 	if err != nil {
-		return false, err
+		return err
 	}
 	if err := cmp.Or(l.mayOwn(ctx), s.checkNotPublished(ctx, v)); err != nil {
-		return false, err
+		return err
 	}
 	switch {
 	case l.unleased != nil:
-		return false, l.checkNotServed()
+		return l.checkNotServed()
 	case l.writerRec != nil && !l.writerRec.Recovering:
-		return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
+		return &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	case !v.rec.DeletingSince.IsZero():
-		return true, nil
+		return nil
 	}
 	if err := s.checkNoUnknownWriter(ctx, l); err != nil {
-		return false, err
+		return err
 	}
 	if err := s.checkReconciled(ctx, v); err != nil {
-		return false, err
+		return err
 	}
 	if err := s.checkNoMigration(ctx, v); err != nil {
-		return false, err
+		return err
 	}
-	unlocked, err := s.checkNoOtherJob(ctx, v, l)
-	if err != nil {
-		return false, err
+	if err := s.checkNoOtherJob(ctx, tx, v, l); err != nil {
+		return err
 	}
-	noClones, err := s.checkNoClones(ctx, v, l)
-	if err != nil {
-		return false, err
+	if err := s.checkNoClones(ctx, tx, v, l); err != nil {
+		return err
 	}
 	next := v.rec
 	next.DeletingSince = time.Now().UTC()
-	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeDeleting, Volume: v.rec.Name, Detail: describeVolume(&v.rec)})
-	if err != nil {
-		return false, err
-	}
-	_, ok, err := s.commit(ctx,
-		append(unlocked, v.volume.Unchanged(), l.writer.Unchanged(), noClones),
-		[]clientv3.Op{put(v.volume.Key, next), journalOp})
-	return ok, err
+	tx.Journal(s.entryOfLog(l, JournalEntry{Kind: JournalVolumeDeleting, Volume: v.rec.Name, Detail: describeVolume(&v.rec)}))
+	tx.If(v.volume.Unchanged(), l.writer.Unchanged())
+	tx.Put(v.volume.Key, next)
+	return tx.Commit(ctx)
 }
 
-func (s *Store) tryDeleteVolume(ctx context.Context, v *volumeEntries) (bool, error) {
+func (s *Store) tryDeleteVolume(ctx context.Context, tx *txn.Txn, v *volumeEntries) error {
 	if v.rec.DeletingSince.IsZero() {
-		return false, fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove its objects: %w", v.rec.Name, ErrConflict)
+		return fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove its objects: %w", v.rec.Name, ErrConflict)
 	}
-	cmps, ops, err := s.releaseOrigin(ctx, v.volume, v.rec.Origin, v.id, v.rec.Name)
-	if err != nil {
-		return false, unlessReadAgain(err)
+	if err := s.releaseOrigin(ctx, tx, v.volume, v.rec.Origin, v.id, v.rec.Name); err != nil {
+		return err
 	}
-	moreCmps, discarded, err := s.discardAll(ctx, v.id)
-	if err != nil {
-		return false, err
+	if err := s.discardAll(ctx, tx, v.id); err != nil {
+		return err
 	}
-	left, err := s.leaveName(ctx, v)
-	if err != nil {
-		return false, err
+	if err := s.leaveName(ctx, tx, v); err != nil {
+		return err
 	}
-	return s.tryDeleteLog(ctx, v.rec.LogID, 0, &volumeDeletion{v, append(cmps, moreCmps...), slices.Concat(ops, discarded, left, v.records()), ""})
+	tx.Do(v.records()...)
+	return s.tryDeleteLog(ctx, tx, v.rec.LogID, 0, &volumeDeletion{volumeEntries: v})
 }
 
-// volumeDeletion is the change that deletes a volume, except for its log.
+// volumeDeletion is a volume that is deleted together with its log.
 type volumeDeletion struct {
 	*volumeEntries
-	cmps   []clientv3.Cmp
-	ops    []clientv3.Op
 	detail string // for the journal
 }
 
@@ -140,7 +129,7 @@ func describeVolume(v *schema.VolumeRecord) string {
 	for _, st := range v.Stores {
 		text += ", store " + st.URL
 	}
-	return clipDetail(text)
+	return txn.ClipDetail(text)
 }
 
 // mayOpen returns an error unless the log may be opened by this request. owner is the volume that

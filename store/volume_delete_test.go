@@ -3,9 +3,8 @@ package store
 import (
 	"testing"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 func TestStalledDeletionIsNotable(t *testing.T) {
@@ -21,7 +20,7 @@ func TestStalledDeletionIsNotable(t *testing.T) {
 		t.Fatal(err)
 	}
 	read.rec.DeletingSince = read.rec.DeletingSince.Add(-deletionTime)
-	_, _, err = s.commit(ctx, nil, []clientv3.Op{put(read.volume.Key, read.rec)})
+	_, err = plant(ctx, s, txn.Put(read.volume.Key, read.rec))
 	check(t, err)
 	await.Until(t, "the deletion stalls", stalls)
 	job := makeJob(t, s, jobReq(kindDelete, v))

@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 const (
@@ -21,35 +19,34 @@ const (
 // protectFlatten refuses a writer that would flatten a volume with clones. It must follow
 // protectWaitingClones. ReleaseOrigins checks again, because older servers know neither this rule
 // nor checkNotFlattening.
-func (s *Store) protectFlatten(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) error {
+func (s *Store) protectFlatten(ctx context.Context, tx *txn.Txn, o *opening, l *logEntries, v *volumeEntries) error {
 	if v == nil || o.req.Name != flattenName || v.rec.Origin == nil {
 		return nil
 	}
-	noClones, err := s.checkFlattenable(ctx, v, l)
-	o.clonesIf = append(o.clonesIf, noClones)
-	return err
+	return s.checkFlattenable(ctx, tx, v, l)
 }
 
 // checkNotFlattening returns an error if the volume can't be cloned, because a job or its writer
-// flattens it. Otherwise it returns the comparison that no such job is created concurrently. The
-// caller compares that the volume and its writer are unchanged.
-func (s *Store) checkNotFlattening(ctx context.Context, v *snapshotVolume) ([]clientv3.Cmp, error) {
+// flattens it. Otherwise it adds the comparison that no such job is created concurrently. The caller
+// compares that the volume and its writer are unchanged.
+func (s *Store) checkNotFlattening(ctx context.Context, tx *txn.Txn, v *snapshotVolume) error {
 	if v.rec.Origin == nil {
-		return nil, nil
+		return nil
 	}
 	queues, err := s.readQueues(ctx, []string{v.id})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, job := range queues[0].rec.Jobs {
 		if job.Kind == kindFlatten {
-			return nil, &messageError{ErrConflict, fmt.Sprintf("job %s flattens volume %s: clone the volume when the job has ended, or cancel the job", job.JobID, v.rec.Name)}
+			return &messageError{ErrConflict, fmt.Sprintf("job %s flattens volume %s: clone the volume when the job has ended, or cancel the job", job.JobID, v.rec.Name)}
 		}
 	}
 	if w := v.log.writerRec; w != nil && w.Name == flattenName {
-		return nil, &messageError{ErrConflict, fmt.Sprintf("volume %s is being flattened: clone it when that is done", v.rec.Name)}
+		return &messageError{ErrConflict, fmt.Sprintf("volume %s is being flattened: clone it when that is done", v.rec.Name)}
 	}
-	return []clientv3.Cmp{queues[0].entry.Unchanged()}, nil
+	tx.If(queues[0].entry.Unchanged())
+	return nil
 }
 
 // ReleaseOrigins makes a flattened clone an ordinary volume, and lets its origins free what they
@@ -72,28 +69,28 @@ func (s *Store) ReleaseOrigins(ctx context.Context, idOrName string, w WriterRef
 			return "", err
 		}
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	conflict := fmt.Errorf("release the origins of volume %s: %w", clip(idOrName), ErrConflict)
-	try := func(change func(v *volumeEntries, guards []clientv3.Cmp) (bool, error)) error {
-		return etcd.Retry(ctx, conflict, func() (bool, error) {
-			v, guards, err := s.readFlattened(ctx, idOrName, w, checkpoint)
+	what := "release the origins of volume " + clip(idOrName)
+	try := func(change func(tx *txn.Txn, v *volumeEntries) error) error {
+		return s.db.Run(ctx, what, func(ctx context.Context, tx *txn.Txn) error {
+			v, err := s.readFlattened(ctx, tx, idOrName, w, checkpoint)
 			if err != nil || v.rec.Origin == nil {
-				return err == nil, err
+				return err
 			}
-			return change(v, guards)
+			return change(tx, v)
 		})
 	}
 	if emptied != "" {
-		err := try(func(v *volumeEntries, guards []clientv3.Cmp) (bool, error) {
-			return s.tryDropOrigin(ctx, v, emptied, guards...)
+		err := try(func(tx *txn.Txn, v *volumeEntries) error {
+			return s.tryDropOrigin(ctx, tx, v, emptied)
 		})
 		if err != nil {
 			return "", err
 		}
 	}
-	err = try(func(v *volumeEntries, guards []clientv3.Cmp) (bool, error) {
-		return s.tryReleaseOrigins(ctx, v, guards)
+	err = try(func(tx *txn.Txn, v *volumeEntries) error {
+		return s.tryReleaseOrigins(ctx, tx, v)
 	})
 	if last, ok := errors.AsType[*lastCloneError](err); ok {
 		return last.id, nil
@@ -102,32 +99,29 @@ func (s *Store) ReleaseOrigins(ctx context.Context, idOrName string, w WriterRef
 }
 
 // readFlattened reads a volume whose origins a writer wants to release. It returns an error unless
-// that is safe, and otherwise the comparisons that guard this decision.
-func (s *Store) readFlattened(ctx context.Context, idOrName string, w WriterRef, checkpoint string) (*volumeEntries, []clientv3.Cmp, error) {
+// that is safe, and otherwise adds the comparisons that guard this decision.
+func (s *Store) readFlattened(ctx context.Context, tx *txn.Txn, idOrName string, w WriterRef, checkpoint string) (*volumeEntries, error) {
 	v, err := s.readVolume(ctx, idOrName)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixVolumeReports+v.id)
+	report := txn.At[schema.VolumeReportRecord](schema.PrefixVolumeReports + v.id)
+	l, err := s.readLog(ctx, v.rec.LogID, report)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if err := l.checkWriter(w); err != nil || v.rec.Origin == nil {
-		return v, nil, err
+		return v, err
 	}
-	report, err := decodeIf[schema.VolumeReportRecord](l.extra[0])
-	if err != nil {
-		return nil, nil, err
+	if !isCheckpointSince(report.Rec.Checkpoint, checkpoint) {
+		return nil, fmt.Errorf("volume %s: the registered checkpoint is %q, which may need the origins: report checkpoint %s first: %w",
+			v.rec.Name, report.Rec.Checkpoint, clip(checkpoint), ErrConflict)
 	}
-	if !isCheckpointSince(report.Checkpoint, checkpoint) {
-		return nil, nil, fmt.Errorf("volume %s: the registered checkpoint is %q, which may need the origins: report checkpoint %s first: %w",
-			v.rec.Name, report.Checkpoint, clip(checkpoint), ErrConflict)
-	}
-	noClones, err := s.checkFlattenable(ctx, v, l)
-	return v, []clientv3.Cmp{l.log.Unchanged(), noClones}, err
+	tx.If(l.log.Unchanged())
+	return v, s.checkFlattenable(ctx, tx, v, l)
 }
 
 // isCheckpointSince reports whether a checkpoint is another one, or follows it. A name begins with
@@ -139,22 +133,22 @@ func isCheckpointSince(name, other string) bool {
 }
 
 // checkFlattenable returns an error if the volume has clones, whose tables name the objects of its
-// origins. Otherwise it returns the comparison that no clone is created concurrently.
-func (s *Store) checkFlattenable(ctx context.Context, v *volumeEntries, l *logEntries) (clientv3.Cmp, error) {
-	noClones, err := s.checkNoClones(ctx, v, l)
+// origins. Otherwise it adds the comparison that no clone is created concurrently.
+func (s *Store) checkFlattenable(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries) error {
+	err := s.checkNoClones(ctx, tx, v, l)
 	if errors.Is(err, ErrConflict) {
 		err = fmt.Errorf("volume %s can't be flattened, because it has clones, which read the objects of its origins: flatten or delete them first: %w", v.rec.Name, ErrConflict)
 	}
-	return noClones, err
+	return err
 }
 
-func (s *Store) tryReleaseOrigins(ctx context.Context, v *volumeEntries, guards []clientv3.Cmp) (bool, error) {
-	cmps, ops, err := s.releaseOrigin(ctx, v.volume, v.rec.Origin, v.id, v.rec.Name)
-	if err != nil {
-		return false, unlessReadAgain(err)
+func (s *Store) tryReleaseOrigins(ctx context.Context, tx *txn.Txn, v *volumeEntries) error {
+	if err := s.releaseOrigin(ctx, tx, v.volume, v.rec.Origin, v.id, v.rec.Name); err != nil {
+		return err
 	}
 	next := v.rec
 	next.Origin = nil
-	_, ok, err := s.commit(ctx, append(append(cmps, guards...), v.volume.Unchanged()), append(ops, put(v.volume.Key, next)))
-	return ok, err
+	tx.If(v.volume.Unchanged())
+	tx.Put(v.volume.Key, next)
+	return tx.Commit(ctx)
 }

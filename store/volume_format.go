@@ -8,6 +8,7 @@ import (
 
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Releases before 0.10.0 can't read volumes of format 3. A volume gets that format in the transaction that
@@ -28,7 +29,7 @@ func (s *Store) raiseFormat(o *opening, l *logEntries, v *volumeEntries) []clien
 	}
 	rec := v.rec
 	rec.SetFormat(schema.StagedFormat)
-	return []clientv3.Op{put(v.volume.Key, rec)}
+	return []clientv3.Op{txn.Put(v.volume.Key, rec)}
 }
 
 // allReadStaged reports whether all servers and agents can use volumes of format 3.

@@ -8,11 +8,10 @@ import (
 	"time"
 	"unicode"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -66,7 +65,9 @@ func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, e
 	if err != nil {
 		return nil, err
 	}
-	l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixHosts+v.id, schema.PrefixLimits+v.id)
+	hosts := txn.At[schema.HostsRecord](schema.PrefixHosts + v.id)
+	limits := txn.At[schema.LimitsRecord](schema.PrefixLimits + v.id)
+	l, err := s.readLog(ctx, v.rec.LogID, hosts, limits)
 	if err != nil {
 		return nil, err
 	}
@@ -74,19 +75,15 @@ func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, e
 	if err != nil {
 		return nil, err
 	}
-	limits, err := decodeIf[schema.LimitsRecord](l.extra[1])
-	if err != nil {
-		return nil, err
-	}
-	rec, err := decodeIf[schema.HostsRecord](l.extra[0])
-	h := &hostEntries{volumeEntries: v, log: l, hosts: l.extra[0], record: rec, generation: ident.generation, list: rec.InGeneration(ident.generation)}
-	h.limits = limits.VolumeLimits
+	rec := hosts.Rec
+	h := &hostEntries{volumeEntries: v, log: l, hosts: hosts.Entry, record: rec, generation: ident.generation, list: rec.InGeneration(ident.generation)}
+	h.limits = limits.Rec.VolumeLimits
 	h.tenure, _ = s.view.tenure(l, ident.generation) // while it is unknown, the open is refused
 	if rec.Generation < ident.generation {
 		h.former = rec.List
 	}
-	if err == nil && len(h.list.Entries) > 1 {
-		h.gateways, _, err = s.read(ctx, schema.GatewayKey(v.id, h.list.Entries[0].ID), schema.GatewayKey(v.id, h.list.Entries[1].ID))
+	if len(h.list.Entries) > 1 {
+		h.gateways, _, err = s.db.Read(ctx, schema.GatewayKey(v.id, h.list.Entries[0].ID), schema.GatewayKey(v.id, h.list.Entries[1].ID))
 	}
 	return h, err
 }
@@ -119,7 +116,7 @@ func (s *Store) ListHost(ctx context.Context, idOrName string, r ListHostRequest
 			return nil, err
 		}
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	e := hostlist.Entry{ID: r.EntryID, Host: r.Host, Pinned: r.Pin, Tenure: hostlist.Tenure{Holder: r.EntryID}}
 	return s.changeHosts(ctx, idOrName, func(h *hostEntries) (hostlist.List, error) {
@@ -158,7 +155,7 @@ func (s *Store) ReleaseHost(ctx context.Context, idOrName, entryID string) error
 	if err := checkUUID("entry_id", entryID); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	_, err := s.changeHosts(ctx, idOrName, func(h *hostEntries) (hostlist.List, error) { return h.list.Release(entryID), nil })
 	return err
@@ -166,59 +163,52 @@ func (s *Store) ReleaseHost(ctx context.Context, idOrName, entryID string) error
 
 // changeHosts writes the list that change returns.
 func (s *Store) changeHosts(ctx context.Context, idOrName string, change func(*hostEntries) (hostlist.List, error)) (out *VolumeHosts, err error) {
-	err = etcd.Retry(ctx, fmt.Errorf("hosts of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	err = s.db.Run(ctx, "hosts of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		h, err := s.readHosts(ctx, idOrName)
 		if err != nil {
-			return false, err
+			return err
 		}
 		idOrName = h.id // only once: another volume may take the name before a retry
 		if err := h.log.mayOwn(ctx); err != nil {
-			return false, err
+			return err
 		}
 		if h.publication() != nil {
-			return false, &messageError{ErrOtherHost, publishedText(h.rec.Name)}
+			return &messageError{ErrOtherHost, publishedText(h.rec.Name)}
 		}
 		next, err := change(h)
 		if err != nil {
-			return false, hostsError(h.rec.Name, err)
+			return hostsError(h.rec.Name, err)
 		}
-		ok := next.Equal(h.list)
-		if !ok {
-			ok, err = s.commitHosts(ctx, h, next)
+		if !next.Equal(h.list) {
+			err = s.commitHosts(ctx, tx, h, next)
 		}
 		h.list, h.gateways = next, nil
 		out = h.public()
-		return ok, err
+		return err
 	})
 	return out, err
 }
 
-func (s *Store) commitHosts(ctx context.Context, h *hostEntries, next hostlist.List) (bool, error) {
-	ops, err := s.hostsOps(ctx, h.volumeEntries, h.log, h.list, hostsRecord(h.generation, next, nil, h.record.Roster.SuspendAll()))
-	if err != nil {
-		return false, err
-	}
+func (s *Store) commitHosts(ctx context.Context, tx *txn.Txn, h *hostEntries, next hostlist.List) error {
+	s.putHosts(tx, h.volumeEntries, h.log, h.list, hostsRecord(h.generation, next, nil, h.record.Roster.SuspendAll()))
 	if len(next.Entries) > 1 && h.list.IndexOfID(next.Entries[1].ID) < 0 { // its gateway has yet to start
-		heard, err := s.announceOp(ctx, h.id, next.Entries[1].ID, HostGateway{})
-		if err != nil {
-			return false, err
+		if err := s.putGateway(ctx, tx, h.id, next.Entries[1].ID, HostGateway{}); err != nil {
+			return err
 		}
-		ops = append(ops, heard)
 	}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{h.hosts.Unchanged(), h.volume.Unchanged(), h.log.writer.Unchanged()}, ops)
-	return ok, err
+	tx.If(h.hosts.Unchanged(), h.volume.Unchanged(), h.log.writer.Unchanged())
+	return tx.Commit(ctx)
 }
 
-// hostsOps returns the write of a list, and of a journal entry if hosts were added or removed.
-func (s *Store) hostsOps(ctx context.Context, v *volumeEntries, l *logEntries, before hostlist.List, next schema.HostsRecord) ([]clientv3.Op, error) {
-	ops := []clientv3.Op{put(schema.PrefixHosts+v.id, next)}
+// putHosts adds the write of a list, and of a journal entry if hosts were added or removed.
+func (s *Store) putHosts(tx *txn.Txn, v *volumeEntries, l *logEntries, before hostlist.List, next schema.HostsRecord) {
+	tx.Put(schema.PrefixHosts+v.id, next)
 	e, ok := hostsJournalEntry(before, next.List)
 	if !ok {
-		return ops, nil
+		return
 	}
-	e.Volume, e.Detail = v.rec.Name, clipDetail(e.Detail)
-	journalOp, err := s.logJournalOp(ctx, l, e)
-	return append(ops, journalOp), err
+	e.Volume = v.rec.Name
+	tx.Journal(s.entryOfLog(l, e))
 }
 
 // hostsJournalEntry returns the journal entry for a change of a list of hosts.

@@ -3,10 +3,9 @@ package store
 import (
 	"context"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -27,18 +26,15 @@ func (s *Store) openAsHost(ctx context.Context, o *opening, l *logEntries, v *vo
 	if v == nil || r.Recovering || r.HostEntry == "" && r.Name != gatewayName {
 		return nil, nil //nolint:nilnil // there is nothing to do
 	}
-	es, _, err := s.read(ctx, schema.PrefixHosts+v.id)
+	hosts, err := txn.Get[schema.HostsRecord](ctx, s.db, schema.PrefixHosts+v.id)
 	if err != nil {
 		return nil, err
 	}
-	rec, err := decodeIf[schema.HostsRecord](es[0])
-	if err != nil {
-		return nil, err
-	}
+	rec := hosts.Rec
 	if p := rec.Publication; p != nil && (rec.Generation < o.ident.generation || p.EntryID != HostingIn(ctx).EntryID) {
 		return nil, &messageError{ErrOtherHost, publishedText(v.rec.Name)}
 	}
-	h := &hostOpen{hosts: es[0], record: rec, before: rec.InGeneration(o.ident.generation)}
+	h := &hostOpen{hosts: hosts.Entry, record: rec, before: rec.InGeneration(o.ident.generation)}
 	if r.HostEntry == "" {
 		h.next, err = h.before.OpenUnlisted(r.Host, r.Takeover)
 	} else {
@@ -53,15 +49,15 @@ func (s *Store) openAsHost(ctx context.Context, o *opening, l *logEntries, v *vo
 	return h, nil
 }
 
-// change returns the comparisons and writes for the open's transaction. l is the log after it.
-func (h *hostOpen) change(ctx context.Context, s *Store, v *volumeEntries, l *logEntries, generation uint64) (cmps []clientv3.Cmp, ops []clientv3.Op, err error) {
+// writeHosts adds the comparisons and writes for the open's transaction. l is the log after it.
+func (h *hostOpen) writeHosts(tx *txn.Txn, s *Store, v *volumeEntries, l *logEntries, generation uint64) {
 	if h == nil {
-		return nil, nil, nil
+		return
 	}
 	if !h.next.Equal(h.before) {
-		ops, err = s.hostsOps(ctx, v, l, h.before, hostsRecord(generation, h.next, h.record.Publication, h.record.Roster))
+		s.putHosts(tx, v, l, h.before, hostsRecord(generation, h.next, h.record.Publication, h.record.Roster))
 	}
-	return []clientv3.Cmp{h.hosts.Unchanged()}, ops, err
+	tx.If(h.hosts.Unchanged())
 }
 
 // migrates reports whether the open is a step of a live migration, and so no takeover.

@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -39,7 +40,7 @@ type VolumeHosts struct {
 func (h *hostEntries) public() *VolumeHosts {
 	out := &VolumeHosts{Generation: h.generation, List: h.list, Tenure: h.tenure, SizeBytes: h.rec.SizeBytes, Rewritten: h.log.rec.RewrittenIn(h.generation), Gateways: map[string]HostGateway{}}
 	for i, e := range h.gateways {
-		if rec, err := decodeIf[schema.GatewayRecord](e); err == nil && rec.Key != "" { // the gateway rewrites a damaged record
+		if rec, err := txn.DecodeIf[schema.GatewayRecord](e); err == nil && rec.Key != "" { // the gateway rewrites a damaged record
 			out.Gateways[h.list.Entries[i].ID] = rec.HostGateway
 		}
 	}
@@ -70,7 +71,7 @@ func (h *VolumeHosts) digest() string {
 func (s *Store) VolumeHosts(ctx context.Context, idOrName, known string, wait <-chan struct{}) (*VolumeHosts, error) {
 	for {
 		changed := s.view.checkOrSubscribe(idOrName, func(_ *tables, row *volumeRow) bool { return row == nil }) // before the read, so that no change is missed
-		call, cancel := s.call(ctx)
+		call, cancel := s.db.Deadline(ctx)
 		h, err := s.readHosts(call, idOrName)
 		cancel()
 		if err != nil {
@@ -104,7 +105,7 @@ func (s *Store) AnnounceGateway(ctx context.Context, idOrName, entryID string, g
 	if err := checkClientKey(g.Key); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	var volumeID string
 	_, err := s.changeHosts(ctx, idOrName, func(h *hostEntries) (hostlist.List, error) {
@@ -120,15 +121,16 @@ func (s *Store) AnnounceGateway(ctx context.Context, idOrName, entryID string, g
 	if err != nil || ending {
 		return err
 	}
-	heard, err := s.announceOp(ctx, volumeID, entryID, g)
-	if err == nil {
-		_, _, err = s.commit(ctx, nil, []clientv3.Op{heard}) // if the entry was removed meanwhile, the record is ignored and expires
+	tx := s.db.Begin()
+	if err := s.putGateway(ctx, tx, volumeID, entryID, g); err != nil {
+		return err
 	}
-	return err
+	return tx.Commit(ctx) // if the entry was removed meanwhile, the record is ignored and expires
 }
 
-// announceOp returns the write that announces an entry's gateway for joinedTTL.
-func (s *Store) announceOp(ctx context.Context, volumeID, entryID string, g HostGateway) (clientv3.Op, error) {
+// putGateway adds the write that announces an entry's gateway for joinedTTL.
+func (s *Store) putGateway(ctx context.Context, tx *txn.Txn, volumeID, entryID string, g HostGateway) error {
 	lease, _, err := s.etcd.GrantLease(ctx, joinedTTL)
-	return put(schema.GatewayKey(volumeID, entryID), schema.GatewayRecord{Header: schema.NewHeader(), HostGateway: g}, clientv3.WithLease(lease)), err
+	tx.Put(schema.GatewayKey(volumeID, entryID), schema.GatewayRecord{Header: schema.NewHeader(), HostGateway: g}, clientv3.WithLease(lease))
+	return err
 }

@@ -48,7 +48,7 @@ func (s *Store) protectImport(ctx context.Context, o *opening, l *logEntries, v 
 	if v == nil || o.req.Name != gatewayName || o.req.Recovering || o.req.Socket != "" {
 		return nil
 	}
-	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil {
+	if err := s.view.WaitRevision(ctx, l.asOf.Revision); err != nil {
 		return err
 	}
 	now, _ := s.view.Volume(v.id)

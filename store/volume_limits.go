@@ -4,11 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/internal/words"
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // throttlingLevel is the first client level whose gateways obey limits.
@@ -28,30 +26,25 @@ func (s *Store) SetLimits(ctx context.Context, idOrName string, to VolumeLimits)
 	case to.BurstSeconds > 0 && to.IOPS == 0 && to.BytesPerSecond == 0:
 		return invalid("burst_seconds", "needs a limit: add iops or bytes_per_second")
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("limits of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "limits of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		h, err := s.readHosts(ctx, idOrName)
 		if err != nil {
-			return false, err
+			return err
 		}
 		idOrName = h.id // only once: another volume may take the name before a retry
 		if err := h.log.mayOwn(ctx); err != nil || h.limits == to {
-			return err == nil, err
+			return err
 		}
 		if err := s.checkLimitsHold(h); err != nil && to != (VolumeLimits{}) {
-			return false, err
+			return err
 		}
-		journalOp, err := s.logJournalOp(ctx, h.log, JournalEntry{
+		tx.Journal(s.entryOfLog(h.log, JournalEntry{
 			Kind: JournalVolumeLimits, Volume: h.rec.Name,
 			Detail: fmt.Sprintf("to %s; before: %s", describeLimits(to), describeLimits(h.limits)),
-		})
-		if err != nil {
-			return false, err
-		}
-		write := put(schema.PrefixLimits+h.id, schema.LimitsRecord{Header: schema.NewHeader(), VolumeLimits: to})
-		_, ok, err := s.commit(ctx, h.unchanged(), []clientv3.Op{write, journalOp})
-		return ok, err
+		}))
+		tx.Put(schema.PrefixLimits+h.id, schema.LimitsRecord{Header: schema.NewHeader(), VolumeLimits: to})
+		tx.If(h.unchanged()...)
+		return tx.Commit(ctx)
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // ReplaceVolumeLog gives a volume a new, empty log in place of the log with the ID old, all of
@@ -20,7 +21,7 @@ func (s *Store) ReplaceVolumeLog(ctx context.Context, idOrName, old string, log 
 	if err := log.checkForVolume(); err != nil {
 		return nil, err
 	}
-	call, cancel := s.call(ctx)
+	call, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	v, err := s.readVolume(call, idOrName)
 	if err != nil {
@@ -41,56 +42,56 @@ type logReplacement struct {
 	old             *logEntries    // as last read
 }
 
-// add returns the change of the volume and its old log, and completes the record of the new log. It
-// returns nil if the old log must be read again.
-func (r *logReplacement) add(ctx context.Context, s *Store, newID string, rec *schema.LogRecord) (*setChange, error) {
+// replaceLog adds the change of the volume and its old log, and completes the record of the new log.
+func (r *logReplacement) replaceLog(ctx context.Context, tx *txn.Txn, s *Store, newID string, rec *schema.LogRecord) error {
 	if err := s.view.noOlderServers(); err != nil {
-		return nil, err
+		return err
 	}
 	v, err := s.readVolume(ctx, r.volumeID)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	l, err := s.readLog(ctx, v.rec.LogID)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := cmp.Or(l.mayOwn(ctx), s.checkNotPublished(ctx, v)); err != nil {
-		return nil, err
+		return err
 	}
 	switch {
 	case l.id != r.logID:
-		return nil, fmt.Errorf("volume %s has the log %s, not %s: %w", v.rec.Name, l.id, clip(r.logID), ErrPrecondition)
+		return fmt.Errorf("volume %s has the log %s, not %s: %w", v.rec.Name, l.id, clip(r.logID), ErrPrecondition)
 	case !v.rec.DeletingSince.IsZero():
-		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+		return fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
 	case l.unleased != nil:
-		return nil, l.checkNotServed()
+		return l.checkNotServed()
 	case l.writerRec != nil:
-		return nil, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
+		return &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	}
 	restored, err := s.readReconciliation(ctx, v)
 	if restored.due && err == nil { // the volume may have got a new log after the backup
 		err = s.checkNoUnknownLogInUse(ctx, v.rec.Name)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	r.volume, r.old = v, l
 	rec.Owner, rec.Groups, rec.EpochsFrom = l.rec.Owner, l.rec.Groups, l.rec.LastEpoch()
-	change, err := s.deleteLogChange(ctx, l)
-	if change == nil || err != nil {
-		return nil, err
+	if err := s.deleteLogRecord(ctx, tx, l); err != nil {
+		return err
 	}
 	next := v.rec
 	next.LogID = newID
-	return &setChange{append(change.cmps, v.volume.Unchanged()), append(change.ops, put(v.volume.Key, next))}, nil
+	tx.If(v.volume.Unchanged())
+	tx.Put(v.volume.Key, next)
+	return nil
 }
 
 // entry returns the journal entry.
 func (r *logReplacement) entry(rec *schema.LogRecord) JournalEntry {
 	return JournalEntry{
 		Kind: JournalVolumeLogReplaced, Volume: r.volume.rec.Name,
-		Detail: clipDetail(fmt.Sprintf("%s; the old log %s, up to epoch %d: %s", describeLog(rec), r.old.id, r.old.rec.LastEpoch(), describeLog(&r.old.rec))),
+		Detail: txn.ClipDetail(fmt.Sprintf("%s; the old log %s, up to epoch %d: %s", describeLog(rec), r.old.id, r.old.rec.LastEpoch(), describeLog(&r.old.rec))),
 	}
 }
 

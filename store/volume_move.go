@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // MoveVolumeStore records the current location of a volume's object store. The store's ID may
@@ -18,61 +18,57 @@ func (s *Store) MoveVolumeStore(ctx context.Context, idOrName string, to VolumeS
 	if err := checkVolumeStore(&to, ""); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("move the store of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "move the store of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
-			return false, err
+			return err
 		}
 		l, err := s.readLog(ctx, v.rec.LogID)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := l.mayOwn(ctx); err != nil {
-			return false, err
+			return err
 		}
 		if ifMatch != 0 && ifMatch != v.volume.ModRevision {
-			return false, fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
+			return fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
 		}
-		return s.tryMoveVolumeStore(ctx, v, l, to)
+		return s.tryMoveVolumeStore(ctx, tx, v, l, to)
 	})
 }
 
-func (s *Store) tryMoveVolumeStore(ctx context.Context, v *volumeEntries, l *logEntries, to VolumeStore) (bool, error) {
+func (s *Store) tryMoveVolumeStore(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, to VolumeStore) error {
 	next := v.rec
 	next.Stores = slices.Clone(v.rec.Stores)
 	i := slices.IndexFunc(next.Stores, func(st VolumeStore) bool { return st.StoreID == to.StoreID })
 	switch {
 	case i < 0 && v.rec.IsMoving():
-		return false, invalid("store_id", "must be that of one of the volume's stores while it is being moved, not %s", to.StoreID)
+		return invalid("store_id", "must be that of one of the volume's stores while it is being moved, not %s", to.StoreID)
 	case i < 0:
 		i = 0
 	}
 	from := next.Stores[i]
 	switch {
 	case from == to:
-		return true, nil
+		return nil
 	case from.StoreID == to.StoreID && (from.URL == ClusterStore || to.URL == ClusterStore):
-		return false, invalid("url", "must not change from %s to %s: `graven volume move` copies the objects", clip(from.URL), clip(to.URL))
+		return invalid("url", "must not change from %s to %s: `graven volume move` copies the objects", clip(from.URL), clip(to.URL))
 	case !v.rec.DeletingSince.IsZero() && from.StoreID != to.StoreID:
-		return false, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+		return fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
 	}
 	next.Stores[i] = to
 	change := &storeChange{former: v.rec.Former}
 	if from.StoreID != to.StoreID {
 		var err error
-		if change, err = s.correctStore(ctx, v, l, to); err != nil {
-			return false, err
+		if change, err = s.correctStore(ctx, tx, v, l, to); err != nil {
+			return err
 		}
 	}
 	next.Former = change.former
-	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: clipDetail(fmt.Sprintf("from %s to %s", from.URL, to.URL))})
-	if err != nil {
-		return false, err
-	}
-	_, ok, err := s.commit(ctx, append(change.cmps, v.volume.Unchanged()), append(change.ops, put(v.volume.Key, next), journalOp))
-	return ok, err
+	tx.Journal(s.entryOfLog(l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: fmt.Sprintf("from %s to %s", from.URL, to.URL)}))
+	tx.If(v.volume.Unchanged())
+	tx.Put(v.volume.Key, next)
+	return tx.Commit(ctx)
 }
 
 func checkVolumeStore(v *VolumeStore, in string) error {

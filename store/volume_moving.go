@@ -7,10 +7,9 @@ import (
 	"slices"
 
 	"github.com/google/uuid"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // maxFormer is how many of its former stores a volume remembers.
@@ -37,8 +36,8 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 		return err
 	}
 	var before, made []VolumeStore
-	err = s.changeStores(ctx, v.id, func(v *volumeEntries, l *logEntries) (*storeChange, error) {
-		change, err := s.beginMove(ctx, v, l, to)
+	err = s.changeStores(ctx, v.id, func(tx *txn.Txn, v *volumeEntries, l *logEntries) (*storeChange, error) {
+		change, err := s.beginMove(ctx, tx, v, l, to)
 		if before, made = v.rec.Stores, nil; change != nil {
 			made = change.stores
 		}
@@ -57,11 +56,11 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 	case !errors.Is(err, ErrConflict):
 		return err
 	}
-	undone := s.changeStores(ctx, v.id, func(v *volumeEntries, _ *logEntries) (*storeChange, error) { // the gateway has refused the move
+	undone := s.changeStores(ctx, v.id, func(tx *txn.Txn, v *volumeEntries, _ *logEntries) (*storeChange, error) { // the gateway has refused the move
 		if !slices.Equal(v.rec.Stores, made) {
 			return nil, nil
 		}
-		return s.retireStores(ctx, v, before)
+		return s.retireStores(ctx, tx, v, before)
 	})
 	return errors.Join(err, undone)
 }
@@ -72,7 +71,7 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 //
 // Errors: those of ReportVolume; ErrConflict if the destination has changed.
 func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef, storeID string, emptied bool) error {
-	return s.changeStores(ctx, idOrName, func(v *volumeEntries, l *logEntries) (*storeChange, error) {
+	return s.changeStores(ctx, idOrName, func(tx *txn.Txn, v *volumeEntries, l *logEntries) (*storeChange, error) {
 		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
 			return nil, err
 		}
@@ -80,7 +79,7 @@ func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef,
 			return nil, err
 		}
 		if emptied {
-			return markEmptied(&v.rec, l, storeID), nil
+			return markEmptied(tx, &v.rec, l, storeID), nil
 		}
 		there := v.rec.Stores[len(v.rec.Stores)-1]
 		switch {
@@ -89,63 +88,61 @@ func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef,
 		case !v.rec.IsMoving():
 			return nil, nil
 		}
-		change, err := s.retireStores(ctx, v, []VolumeStore{there})
+		change, err := s.retireStores(ctx, tx, v, []VolumeStore{there})
 		if err != nil {
 			return nil, err
 		}
-		journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: clipDetail(fmt.Sprintf("to %s; it has left %s", there.URL, v.rec.Stores[0].URL))})
-		change.cmps, change.ops = append(change.cmps, l.log.Unchanged()), append(change.ops, journalOp)
-		return change, err
+		tx.Journal(s.entryOfLog(l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: fmt.Sprintf("to %s; it has left %s", there.URL, v.rec.Stores[0].URL)}))
+		tx.If(l.log.Unchanged())
+		return change, nil
 	})
 }
 
 // markEmptied returns the change that marks a former store as empty, or nil if it is already
 // marked.
-func markEmptied(v *schema.VolumeRecord, l *logEntries, storeID string) *storeChange {
+func markEmptied(tx *txn.Txn, v *schema.VolumeRecord, l *logEntries, storeID string) *storeChange {
 	former := slices.Clone(v.Former)
 	i := slices.IndexFunc(former, func(f FormerStore) bool { return f.StoreID == storeID && !f.Emptied })
 	if i < 0 {
 		return nil
 	}
 	former[i].Emptied = true
-	return &storeChange{stores: v.Stores, former: former, cmps: []clientv3.Cmp{l.log.Unchanged()}}
+	tx.If(l.log.Unchanged())
+	return &storeChange{stores: v.Stores, former: former}
 }
 
 // storeChange changes a volume's object stores.
 type storeChange struct {
 	stores []VolumeStore
 	former []FormerStore
-	cmps   []clientv3.Cmp
-	ops    []clientv3.Op
 }
 
 // changeStores makes the change that decide returns, if any.
-func (s *Store) changeStores(ctx context.Context, idOrName string, decide func(*volumeEntries, *logEntries) (*storeChange, error)) error {
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("change the store of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+func (s *Store) changeStores(ctx context.Context, idOrName string, decide func(*txn.Txn, *volumeEntries, *logEntries) (*storeChange, error)) error {
+	return s.db.Run(ctx, "change the store of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
-			return false, err
+			return err
 		}
 		l, err := s.readLog(ctx, v.rec.LogID)
 		if err != nil {
-			return false, err
+			return err
 		}
-		change, err := decide(v, l)
+		change, err := decide(tx, v, l)
 		if change == nil || err != nil {
-			return err == nil, unlessReadAgain(err)
+			return err
 		}
 		next := v.rec
 		next.Stores, next.Former = change.stores, change.former
-		_, ok, err := s.commit(ctx, append(change.cmps, v.volume.Unchanged()), append(change.ops, put(v.volume.Key, next)))
-		return ok, err
+		tx.If(v.volume.Unchanged())
+		tx.Put(v.volume.Key, next)
+		return tx.Commit(ctx)
 	})
 }
 
 // beginMove returns the change that starts a move, or nil if the destination is already the
 // volume's last store.
-func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
+func (s *Store) beginMove(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
 	if err := s.view.noOlderServers(); err != nil {
 		return nil, err
 	}
@@ -172,11 +169,9 @@ func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, 
 		return nil, err
 	}
 	change := &storeChange{stores: append(slices.Clone(stores), to), former: v.rec.Former}
-	noClones, err := s.checkMovable(ctx, v, l)
-	if err != nil {
+	if err := s.checkMovable(ctx, tx, v, l); err != nil {
 		return nil, err
 	}
-	change.cmps = append(change.cmps, noClones)
 	if to.URL != ClusterStore {
 		return change, nil
 	}
@@ -191,21 +186,17 @@ func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, 
 	if err := l.checkWriterLevel(v, &schema.CopySetRecord{WantedCopies: s.DefaultCopies()}); err != nil {
 		return nil, err
 	}
-	moreCmps, placed, err := s.firstCopies(ctx, copies, ident.generation)
-	change.cmps, change.ops = append(change.cmps, moreCmps...), append(change.ops, placed)
-	return change, err
+	return change, s.firstCopies(ctx, tx, copies, ident.generation)
 }
 
 // retireStores returns the change that keeps some of a volume's stores and makes the others former
 // stores. If the volume leaves the store disks, its copies are marked for removal.
-func (s *Store) retireStores(ctx context.Context, v *volumeEntries, left []VolumeStore) (*storeChange, error) {
+func (s *Store) retireStores(ctx context.Context, tx *txn.Txn, v *volumeEntries, left []VolumeStore) (*storeChange, error) {
 	change := keepOnlyStores(&v.rec, left)
 	if next := (schema.VolumeRecord{Stores: left}); !v.rec.UsesStoreDisks() || next.UsesStoreDisks() {
 		return change, nil
 	}
-	var err error
-	change.cmps, change.ops, err = s.discardAll(ctx, v.id)
-	return change, err
+	return change, s.discardAll(ctx, tx, v.id)
 }
 
 // keepOnlyStores is retireStores for the volume record only. A current store must never be listed
@@ -227,33 +218,29 @@ func keepOnlyStores(v *schema.VolumeRecord, left []VolumeStore) *storeChange {
 // restore of etcd. The operator may be wrong, so nothing is deleted: a former store is emptied only
 // by a gateway that has opened the volume in the new store, and copies on store disks remain as
 // unlisted copies. The volume's gateway adopts the copies that its log names.
-func (s *Store) correctStore(ctx context.Context, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
+func (s *Store) correctStore(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
 	change := keepOnlyStores(&v.rec, []VolumeStore{to})
 	ident, err := s.identityIn(ctx, l.asOf)
 	if err != nil {
 		return nil, err
 	}
-	es, _, err := s.read(ctx, schema.PrefixCopies+v.id)
+	stored, err := txn.Get[schema.CopySetRecord](ctx, s.db, schema.PrefixCopies+v.id)
 	if err != nil {
 		return nil, err
 	}
-	rec, err := decodeIf[schema.CopySetRecord](es[0])
-	if err != nil {
-		return nil, err
-	}
-	change.cmps = append(change.cmps, es[0].Unchanged())
-	switch set := rec.InGeneration(ident.generation); {
+	tx.If(stored.Unchanged())
+	switch set := stored.Rec.InGeneration(ident.generation); {
 	case to.URL != ClusterStore && set.CompleteCopies() > 0:
 		return nil, invalid("url", "must stay %s, since volume %s has complete copies on the daemons' disks: `graven volume move` copies it to %s", ClusterStore, v.rec.Name, clip(to.URL))
-	case to.URL != ClusterStore && es[0].Exists():
-		change.ops = append(change.ops, clientv3.OpDelete(es[0].Key))
-	case to.URL != ClusterStore, es[0].Exists():
+	case to.URL != ClusterStore && stored.Exists():
+		tx.Delete(stored.Key)
+	case to.URL != ClusterStore, stored.Exists():
 	case !s.view.hasCopyOf(v.id):
 		return nil, invalid("url", "must not be %s, since no daemon has reported a copy of volume %s: `graven volume move` copies it there", ClusterStore, v.rec.Name)
 	default:
 		set = l.rec.EmptyCopySet().InGeneration(ident.generation)
 		set.Number = 1
-		change.ops = append(change.ops, put(es[0].Key, set))
+		tx.Put(stored.Key, set)
 	}
 	return change, nil
 }
@@ -271,15 +258,15 @@ func (v *View) hasCopyOf(volumeID string) bool {
 }
 
 // checkMovable returns an error if the volume shares objects with an origin or a clone. Otherwise it
-// returns the comparison that no clone is created concurrently.
-func (s *Store) checkMovable(ctx context.Context, v *volumeEntries, l *logEntries) (clientv3.Cmp, error) {
+// adds the comparison that no clone is created concurrently.
+func (s *Store) checkMovable(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries) error {
 	if v.rec.Origin != nil {
-		return clientv3.Cmp{}, fmt.Errorf("volume %s can't be moved, because it was cloned, and reads objects of volume %s where they are: flatten it first: %w",
+		return fmt.Errorf("volume %s can't be moved, because it was cloned, and reads objects of volume %s where they are: flatten it first: %w",
 			v.rec.Name, v.rec.Origin.Volume, ErrConflict)
 	}
-	noClones, err := s.checkNoClones(ctx, v, l)
+	err := s.checkNoClones(ctx, tx, v, l)
 	if errors.Is(err, ErrConflict) {
 		err = fmt.Errorf("volume %s can't be moved, because it has clones, which read its objects where they are: flatten or delete them first: %w", v.rec.Name, ErrConflict)
 	}
-	return noClones, err
+	return err
 }

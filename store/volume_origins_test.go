@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // rewrite changes a volume's record.
@@ -16,7 +16,7 @@ func rewrite(t *testing.T, s *Store, id string, edit func(*schema.VolumeRecord))
 	t.Helper()
 	rec, _ := recordIn[schema.VolumeRecord](t, s, schema.PrefixVolumes+id)
 	edit(rec)
-	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixVolumes+id, rec)}); err != nil || !ok {
+	if _, err := plant(t.Context(), s, txn.Put(schema.PrefixVolumes+id, rec)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -32,9 +32,9 @@ func TestJournalKnowsTheOriginsOfAClone(t *testing.T) {
 	}
 	clone, gateway := diskVolume(t, s, ds[2], ds[3])
 	middle := uuid.NewString()
-	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixRetired+middle, schema.RetiredRecord{
+	if _, err := plant(t.Context(), s, txn.Put(schema.PrefixRetired+middle, schema.RetiredRecord{
 		Header: schema.NewHeader(), Name: "middle", RetiredVolume: RetiredVolume{Clones: []string{clone.VolumeID}}, Origin: &VolumeOrigin{VolumeID: template.VolumeID},
-	})}); err != nil || !ok {
+	})); err != nil {
 		t.Fatal(err)
 	}
 	rewrite(t, s, clone.VolumeID, func(r *schema.VolumeRecord) { r.Origin = &VolumeOrigin{VolumeID: middle} })

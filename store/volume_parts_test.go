@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // spreadVolume is a served volume in a cluster of its own, whose agents know parts.
@@ -68,7 +69,7 @@ func (c *spreadVolume) rewrite(edit func(*schema.CopySetRecord)) {
 	key := schema.PrefixCopies + c.v.VolumeID
 	rec, _ := recordIn[schema.CopySetRecord](c.t, c.s, key)
 	edit(rec)
-	if _, ok, err := c.s.commit(c.t.Context(), nil, []clientv3.Op{put(key, rec)}); err != nil || !ok {
+	if _, err := plant(c.t.Context(), c.s, txn.Put(key, rec)); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -156,10 +157,12 @@ func TestLargestVolumeIsDiscardedInOneTransaction(t *testing.T) {
 	if set := c.change(ChangeCopiesRequest{Part: partid.New(), Create: true}); !strings.Contains(set.NoDisk, "maximum number of parts") {
 		t.Errorf("one more part: %q", set.NoDisk)
 	}
-	cmps, ops, err := c.s.discardAll(t.Context(), c.v.VolumeID)
+	tx := c.s.db.Begin()
+	err := c.s.discardAll(t.Context(), tx, c.v.VolumeID)
 	if err == nil {
 		const callers = 50 // operations that a deletion may add
-		_, _, err = c.s.commit(t.Context(), cmps, append(ops, slices.Repeat([]clientv3.Op{clientv3.OpGet(schema.KeyCluster)}, callers)...))
+		tx.Do(slices.Repeat([]clientv3.Op{clientv3.OpGet(schema.KeyCluster)}, callers)...)
+		err = tx.Commit(t.Context())
 	}
 	if want := newCopies + (partid.MaxParts-1)*maxCopies; err != nil || len(c.toRemove()) != want {
 		t.Errorf("%d of %d copies are discarded: %v", len(c.toRemove()), want, err)

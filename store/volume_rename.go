@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
-
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // RenameVolume gives a volume another name. Its snapshots and clones stay.
@@ -20,62 +18,55 @@ func (s *Store) RenameVolume(ctx context.Context, idOrName, name string) error {
 	if err := checkLogName(name); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("rename volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "rename volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
-			return false, err
+			return err
 		}
 		idOrName = v.id // only once: another volume may take the name before a retry
-		l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixVolumeNames+name)
+		free := txn.Raw(schema.PrefixVolumeNames + name)
+		l, err := s.readLog(ctx, v.rec.LogID, free)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := cmp.Or(l.mayOwn(ctx), s.checkNotPublished(ctx, v)); err != nil {
-			return false, err
+			return err
 		}
 		stored, err := s.readReconciliation(ctx, v)
 		if err != nil {
-			return false, err
+			return err
 		}
-		settled := stored.settle(func(r *schema.ReconciledRecord) { r.Name = "" })
+		stored.settle(tx, func(r *schema.ReconciledRecord) { r.Name = "" })
 		switch {
 		case v.rec.Name == name:
-			return s.commitIfAny(ctx, settled)
-		case l.extra[0].Exists():
-			return false, s.view.nameTaken(name)
+			return tx.Commit(ctx)
+		case free.Exists():
+			return s.view.nameTaken(name)
 		case !v.rec.DeletingSince.IsZero():
-			return false, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+			return fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
 		case name == stored.Name: // a gateway has that name already
 		case l.unleased != nil:
-			return false, l.checkNotServed()
+			return l.checkNotServed()
 		case l.writerRec != nil && !l.writerRec.Recovering:
-			return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
+			return &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 		}
-		return s.tryRename(ctx, v, l, name, settled)
+		return s.tryRename(ctx, tx, v, l, name, free.Entry)
 	})
 }
 
-// tryRename commits the rename. l.extra has the entry of the new name.
-func (s *Store) tryRename(ctx context.Context, v *volumeEntries, l *logEntries, name string, settled setChange) (bool, error) {
-	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeRenamed, Volume: name, Detail: fmt.Sprintf("from %s to %s", v.rec.Name, name)})
-	if err != nil {
-		return false, err
+// tryRename commits the rename. free is the entry of the new name.
+func (s *Store) tryRename(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, name string, free etcd.Entry) error {
+	tx.Journal(s.entryOfLog(l, JournalEntry{Kind: JournalVolumeRenamed, Volume: name, Detail: fmt.Sprintf("from %s to %s", v.rec.Name, name)}))
+	if err := s.leaveName(ctx, tx, v); err != nil {
+		return err
 	}
-	left, err := s.leaveName(ctx, v)
-	if err != nil {
-		return false, err
-	}
-	next, free := v.rec, l.extra[0]
+	next := v.rec
 	next.Name = name
-	_, ok, err := s.commit(ctx,
-		append(settled.cmps, v.volume.Unchanged(), free.Unchanged(), l.writer.Unchanged()),
-		append(slices.Concat(settled.ops, left),
-			put(v.volume.Key, next), put(free.Key, schema.VolumeNameRecord{Header: schema.NewHeader(), VolumeID: v.id}),
-			clientv3.OpDelete(schema.PrefixVolumeNames+v.rec.Name), journalOp,
-		))
-	return ok, err
+	tx.If(v.volume.Unchanged(), free.Unchanged(), l.writer.Unchanged())
+	tx.Put(v.volume.Key, next)
+	tx.Put(free.Key, schema.VolumeNameRecord{Header: schema.NewHeader(), VolumeID: v.id})
+	tx.Delete(schema.PrefixVolumeNames + v.rec.Name)
+	return tx.Commit(ctx)
 }
 
 // volumeName returns the present name of a volume, or the former one if it was deleted.

@@ -2,13 +2,10 @@ package store
 
 import (
 	"context"
-	"fmt"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // ReportVolume records what a gateway reports about its volume. w is the writer of the volume's
@@ -20,28 +17,25 @@ func (s *Store) ReportVolume(ctx context.Context, idOrName string, w WriterRef, 
 	if err := checkVolumeReport(&r); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
 	r.At = time.Now().UTC()
-	return etcd.Retry(ctx, fmt.Errorf("report on volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "report on volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
-			return false, err
+			return err
 		}
 		l, err := s.readLog(ctx, v.rec.LogID)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
-			return false, err
+			return err
 		}
 		if err := l.checkWriter(w); err != nil {
-			return false, err
+			return err
 		}
-		_, ok, err := s.commit(ctx,
-			[]clientv3.Cmp{l.log.Unchanged()},
-			[]clientv3.Op{put(schema.PrefixVolumeReports+v.id, schema.VolumeReportRecord{Header: schema.NewHeader(), VolumeReport: r})})
-		return ok, err
+		tx.If(l.log.Unchanged())
+		tx.Put(schema.PrefixVolumeReports+v.id, schema.VolumeReportRecord{Header: schema.NewHeader(), VolumeReport: r})
+		return tx.Commit(ctx)
 	})
 }
 

@@ -8,10 +8,9 @@ import (
 	"slices"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // RetiredVolume describes a volume that was deleted while it had clones. The objects that the
@@ -25,7 +24,7 @@ type RetiredVolume = schema.RetiredVolume
 // Errors: those of DeleteLog; ErrConflict if the volume has no clones, or its gateway does not yet
 // hold the snapshot of some clone; ErrOlderServers.
 func (s *Store) RetireVolume(ctx context.Context, idOrName string, ifMatch int64) (*RetiredVolume, error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	if isUUID(idOrName) {
 		if rec, _, err := s.readRetired(ctx, idOrName); err != nil || rec != nil {
@@ -38,19 +37,19 @@ func (s *Store) RetireVolume(ctx context.Context, idOrName string, ifMatch int64
 	}
 	id := v.id // only once: another volume may take the name before a retry
 	var rec *schema.RetiredRecord
-	err = etcd.Retry(ctx, fmt.Errorf("delete volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	err = s.db.Run(ctx, "delete volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, id)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if ifMatch != 0 && ifMatch != v.volume.ModRevision {
-			return false, fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
+			return fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
 		}
 		end := &volumeDeletion{volumeEntries: v}
-		if rec, err = s.keepForClones(ctx, end); err != nil {
-			return false, err
+		if rec, err = s.keepForClones(ctx, tx, end); err != nil {
+			return err
 		}
-		return s.tryDeleteLog(ctx, v.rec.LogID, 0, end)
+		return s.tryDeleteLog(ctx, tx, v.rec.LogID, 0, end)
 	})
 	if err != nil {
 		return nil, err
@@ -67,7 +66,7 @@ func retiredOf(rec *schema.RetiredRecord) *RetiredVolume {
 
 // keepForClones completes the deletion of a volume whose objects remain for its clones, and returns
 // the retired record.
-func (s *Store) keepForClones(ctx context.Context, end *volumeDeletion) (*schema.RetiredRecord, error) {
+func (s *Store) keepForClones(ctx context.Context, tx *txn.Txn, end *volumeDeletion) (*schema.RetiredRecord, error) {
 	v := end.volumeEntries
 	if !v.rec.DeletingSince.IsZero() {
 		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
@@ -75,11 +74,13 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeDeletion) (*schema
 	if err := s.view.noOlderServers(); err != nil {
 		return nil, err
 	}
-	l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixVolumeReports+v.id, schema.PrefixCopies+v.id)
+	stored := txn.At[schema.CopySetRecord](schema.PrefixCopies + v.id)
+	report := txn.At[schema.VolumeReportRecord](schema.PrefixVolumeReports + v.id)
+	l, err := s.readLog(ctx, v.rec.LogID, report, stored)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil { // otherwise the view may show deleted clones
+	if err := s.view.WaitRevision(ctx, l.asOf.Revision); err != nil { // otherwise the view may show deleted clones
 		return nil, err
 	}
 	if err := s.checkReconciled(ctx, v); err != nil {
@@ -88,8 +89,7 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeDeletion) (*schema
 	if err := cmp.Or(s.checkNotPublished(ctx, v), s.checkNoMigration(ctx, v)); err != nil {
 		return nil, err
 	}
-	unlocked, err := s.checkNoOtherJob(ctx, v, l)
-	if err != nil {
+	if err := s.checkNoOtherJob(ctx, tx, v, l); err != nil {
 		return nil, err
 	}
 	clones, seen := s.view.Clones(v.id)
@@ -105,29 +105,23 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeDeletion) (*schema
 	if len(rec.Clones) == 0 {
 		return nil, fmt.Errorf("volume %s has no clones that need it: delete it: %w", v.rec.Name, ErrConflict)
 	}
-	last, err := decodeIf[schema.VolumeReportRecord](l.extra[0])
-	if err != nil {
-		return nil, err
-	}
-	rec.Checkpoint = last.Checkpoint
-	left, err := s.leaveName(ctx, v)
-	if err != nil {
+	rec.Checkpoint = report.Rec.Checkpoint
+	if err := s.leaveName(ctx, tx, v); err != nil {
 		return nil, err
 	}
 	// noNewerClone can't detect that a clone's record was deleted. But only a gateway deletes such
 	// a record, and the comparisons of log and writer detect the gateway.
-	end.cmps = append(unlocked, v.volume.Unchanged(), noNewerClone(v.id, seen), l.log.Unchanged(), l.writer.Unchanged())
-	end.ops = append(slices.Concat(left, v.records()), put(schema.PrefixRetired+v.id, rec))
-	if copies := l.extra[1]; copies.Exists() {
-		set, err := decodeEntry[schema.CopySetRecord](copies)
-		if err != nil {
-			return nil, err
-		}
+	tx.If(v.volume.Unchanged(), noNewerClone(v.id, seen), l.log.Unchanged(), l.writer.Unchanged())
+	tx.Do(v.records()...)
+	tx.Put(schema.PrefixRetired+v.id, rec)
+	if stored.Exists() {
+		set := stored.Rec
 		if err := s.view.checkPartsKnown(v); err != nil {
 			return nil, err
 		}
 		set.Owner, set.Groups = l.rec.Owner, l.rec.Groups
-		end.cmps, end.ops = append(end.cmps, copies.Unchanged()), append(end.ops, put(copies.Key, set))
+		tx.If(stored.Unchanged())
+		tx.Put(stored.Key, set)
 	}
 	end.detail = "; its store keeps what its clones need"
 	return rec, nil
@@ -135,61 +129,52 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeDeletion) (*schema
 
 // readRetired reads the retired record of a deleted volume; nil if there is no such record.
 func (s *Store) readRetired(ctx context.Context, id string) (*schema.RetiredRecord, etcd.Entry, error) {
-	es, _, err := s.read(ctx, schema.PrefixRetired+id)
-	if err != nil || !es[0].Exists() {
+	retired, err := txn.Get[schema.RetiredRecord](ctx, s.db, schema.PrefixRetired+id)
+	if err != nil || !retired.Exists() {
 		return nil, etcd.Entry{}, err
 	}
-	rec, err := decodeEntry[schema.RetiredRecord](es[0])
-	return &rec, es[0], err
+	return &retired.Rec, retired.Entry, nil
 }
 
-// errReadAgain means that a record has changed since it was read.
-var errReadAgain = errors.New("store: a record has changed meanwhile")
-
-// unlessReadAgain returns nil if the records only have to be read again.
-func unlessReadAgain(err error) error {
-	if errors.Is(err, errReadAgain) {
+// releaseOrigin releases the origin's snapshot for the clone with this ID. of is the record that names
+// the origin o. The error is a lastCloneError if the origin was deleted and is kept only for this
+// clone.
+func (s *Store) releaseOrigin(ctx context.Context, tx *txn.Txn, of etcd.Entry, o *VolumeOrigin, id, name string) error {
+	if o == nil {
 		return nil
 	}
-	return err
-}
-
-// releaseOrigin returns the change that releases the origin's snapshot for the clone with this ID.
-// of is the record that names the origin o. The error is a lastCloneError if the origin was deleted
-// and is kept only for this clone.
-func (s *Store) releaseOrigin(ctx context.Context, of etcd.Entry, o *VolumeOrigin, id, name string) ([]clientv3.Cmp, []clientv3.Op, error) {
-	if o == nil {
-		return nil, nil, nil
-	}
-	es, rev, err := s.read(ctx, of.Key, schema.PrefixVolumes+o.VolumeID, schema.PrefixRetired+o.VolumeID)
+	row := txn.Raw(of.Key)
+	origin := txn.Raw(schema.PrefixVolumes + o.VolumeID)
+	left := txn.At[schema.RetiredRecord](schema.PrefixRetired + o.VolumeID)
+	at, err := s.db.Load(ctx, row, origin, left)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	origin, left := es[1], es[2]
 	switch {
-	case es[0].ModRevision != of.ModRevision:
-		return nil, nil, errReadAgain
+	case row.ModRevision != of.ModRevision:
+		return txn.ErrAgain
 	case !left.Exists() && !origin.Exists(): // the snapshot was never held for this clone
-		return nil, nil, nil
+		return nil
 	case !left.Exists():
-		return []clientv3.Cmp{origin.NotRecreated()}, []clientv3.Op{put(schema.CloneKey(o.VolumeID, id), newCloneRecord(o, name, schema.CloneDeleted))}, nil
+		tx.If(origin.NotRecreated())
+		tx.Put(schema.CloneKey(o.VolumeID, id), newCloneRecord(o, name, schema.CloneDeleted))
+		return nil
 	}
-	rec, err := decodeEntry[schema.RetiredRecord](left)
-	if err != nil {
-		return nil, nil, err
-	}
+	rec := left.Rec
 	others := slices.DeleteFunc(slices.Clone(rec.Clones), func(c string) bool { return c == id })
 	switch len(others) {
 	case len(rec.Clones): // the snapshot was never held for this clone
-		return nil, nil, nil
+		return nil
 	case 0:
-		if err := s.view.WaitRevision(ctx, rev); err != nil { // the client reads from the view which objects to remove
-			return nil, nil, err
+		if err := s.view.WaitRevision(ctx, at.Revision); err != nil { // the client reads from the view which objects to remove
+			return err
 		}
-		return nil, nil, &lastCloneError{rec.Name, o.VolumeID}
+		return &lastCloneError{rec.Name, o.VolumeID}
 	}
 	rec.Clones = others
-	return []clientv3.Cmp{left.Unchanged()}, []clientv3.Op{put(left.Key, rec)}, nil
+	tx.If(left.Unchanged())
+	tx.Put(left.Key, rec)
+	return nil
 }
 
 // lastCloneError means that a volume is the last clone for which a deleted volume's objects are
@@ -213,70 +198,70 @@ func (s *Store) DropOrigin(ctx context.Context, idOrName, originID string, ifMat
 	if err := checkUUID("emptied_origin", originID); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("delete volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "delete volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
-			return false, err
+			return err
 		}
 		l, err := s.readLog(ctx, v.rec.LogID)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := l.mayOwn(ctx); err != nil {
-			return false, err
+			return err
 		}
 		switch {
 		case ifMatch != 0 && ifMatch != v.volume.ModRevision:
-			return false, fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
+			return fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
 		case v.rec.DeletingSince.IsZero():
-			return false, fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove any objects: %w", v.rec.Name, ErrConflict)
+			return fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove any objects: %w", v.rec.Name, ErrConflict)
 		}
-		return s.tryDropOrigin(ctx, v, originID)
+		return s.tryDropOrigin(ctx, tx, v, originID)
 	})
 }
 
-func (s *Store) tryDropOrigin(ctx context.Context, v *volumeEntries, originID string, guards ...clientv3.Cmp) (bool, error) {
+func (s *Store) tryDropOrigin(ctx context.Context, tx *txn.Txn, v *volumeEntries, originID string) error {
 	rec, left, err := s.readRetired(ctx, originID)
 	if err != nil {
-		return false, err
+		return err
 	}
 	o := v.rec.Origin
 	switch {
 	case rec == nil && (o == nil || o.VolumeID != originID):
-		return true, nil // it has been dropped
+		return nil // it has been dropped
 	case rec == nil || o == nil || !slices.Equal(rec.Clones, []string{v.id}):
-		return false, fmt.Errorf("volume %s: its objects are needed: %w", originID, ErrConflict)
+		return fmt.Errorf("volume %s: its objects are needed: %w", originID, ErrConflict)
 	}
 	next := v.rec
 	next.Origin = nil
-	cmps, ops, err := s.releaseOrigin(ctx, left, rec.Origin, originID, rec.Name)
+	err = s.releaseOrigin(ctx, tx, left, rec.Origin, originID, rec.Name)
 	if errors.As(err, new(*lastCloneError)) {
 		next.Origin = rec.Origin
-		cmps, ops, err = s.replaceLastClone(ctx, rec.Origin, v.id)
+		err = s.replaceLastClone(ctx, tx, rec.Origin, v.id)
 	}
 	if err != nil {
-		return false, unlessReadAgain(err)
+		return err
 	}
-	moreCmps, discarded, err := s.discardAll(ctx, originID)
-	if err != nil {
-		return false, err
+	if err := s.discardAll(ctx, tx, originID); err != nil {
+		return err
 	}
-	_, ok, err := s.commit(ctx, slices.Concat(cmps, moreCmps, guards, []clientv3.Cmp{v.volume.Unchanged(), left.Unchanged()}),
-		slices.Concat(ops, discarded, []clientv3.Op{put(v.volume.Key, next), clientv3.OpDelete(left.Key)}))
-	return ok, err
+	tx.If(v.volume.Unchanged(), left.Unchanged())
+	tx.Put(v.volume.Key, next)
+	tx.Delete(left.Key)
+	return tx.Commit(ctx)
 }
 
-// replaceLastClone returns the change that makes this clone the only clone of a deleted volume.
-func (s *Store) replaceLastClone(ctx context.Context, o *VolumeOrigin, id string) ([]clientv3.Cmp, []clientv3.Op, error) {
+// replaceLastClone makes this clone the only clone of a deleted volume.
+func (s *Store) replaceLastClone(ctx context.Context, tx *txn.Txn, o *VolumeOrigin, id string) error {
 	rec, left, err := s.readRetired(ctx, o.VolumeID)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	if rec == nil {
-		return nil, nil, errReadAgain
+		return txn.ErrAgain
 	}
 	rec.Clones = []string{id}
-	return []clientv3.Cmp{left.Unchanged()}, []clientv3.Op{put(left.Key, rec)}, nil
+	tx.If(left.Unchanged())
+	tx.Put(left.Key, rec)
+	return nil
 }

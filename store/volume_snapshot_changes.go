@@ -7,6 +7,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // etcd keeps every value of a key until it compacts its history. So a long list of snapshots is
@@ -29,10 +30,10 @@ type snapshotList struct {
 
 func decodeSnapshotList(whole, changed etcd.Entry) (l *snapshotList, err error) {
 	l = &snapshotList{whole: whole, changed: changed}
-	if l.base, err = decodeIf[schema.SnapshotsRecord](whole); err != nil {
+	if l.base, err = txn.DecodeIf[schema.SnapshotsRecord](whole); err != nil {
 		return nil, err
 	}
-	if l.changes, err = decodeIf[schema.SnapshotChangesRecord](changed); err != nil {
+	if l.changes, err = txn.DecodeIf[schema.SnapshotChangesRecord](changed); err != nil {
 		return nil, err
 	}
 	l.SnapshotsRecord = l.changes.Apply(&l.base)
@@ -44,25 +45,28 @@ func (l *snapshotList) unchanged() []clientv3.Cmp {
 }
 
 func (l *snapshotList) putWhole(next *schema.SnapshotsRecord) []clientv3.Op {
-	return []clientv3.Op{put(l.whole.Key, next), clientv3.OpDelete(l.changed.Key)}
+	return []clientv3.Op{txn.Put(l.whole.Key, next), clientv3.OpDelete(l.changed.Key)}
 }
 
-// putSnapshots returns the change that records the next list. The full list is rewritten once its
-// deltas together have reached its size. cluster is the cluster record, read together with l.
-func (s *Store) putSnapshots(l *snapshotList, next *schema.SnapshotsRecord, cluster etcd.Entry) ([]clientv3.Cmp, []clientv3.Op) {
+// putSnapshots records the next list. The full list is rewritten once its deltas together have
+// reached its size. cluster is the cluster record, read together with l.
+func (s *Store) putSnapshots(tx *txn.Txn, l *snapshotList, next *schema.SnapshotsRecord, cluster etcd.Entry) {
 	c := schema.DiffSnapshots(&l.base, next)
 	if l.changes.AppliesTo(&l.base) {
 		c.Written = l.changes.Written + len(l.changed.Value)
 	}
-	ops := []clientv3.Op{put(l.changed.Key, c)}
+	delta := txn.Put(l.changed.Key, c)
 	switch size := len(l.whole.Value); {
-	case size <= shortList || c.Written+len(ops[0].ValueBytes()) >= size:
+	case size <= shortList || c.Written+len(delta.ValueBytes()) >= size:
+		tx.Do(l.putWhole(next)...)
 	case !c.IsEssential(&l.base):
-		return nil, ops
-	case s.view.staysGuarded(cluster) && l.whole.ModRevision > cluster.ModRevision: // otherwise an older server's write may still be in flight
-		return []clientv3.Cmp{cluster.Unchanged()}, ops
+		tx.Do(delta)
+	case s.view.staysGuarded(cluster) && l.whole.ModRevision > cluster.ModRevision:
+		tx.If(cluster.Unchanged())
+		tx.Do(delta)
+	default: // an older server's write may still be in flight
+		tx.Do(l.putWhole(next)...)
 	}
-	return nil, l.putWhole(next)
 }
 
 // snapshotRow has both records of a volume's list in the view. Either may be nil.
@@ -99,20 +103,23 @@ func (t *tables) unmergedSnapshots() (volumeIDs []string) {
 // mergeSnapshotChanges merges the delta into a volume's full list, unless either has changed
 // concurrently.
 func (s *Store) mergeSnapshotChanges(ctx context.Context, volumeID string) error {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	es, _, err := s.read(ctx, schema.PrefixSnapshots+volumeID, schema.PrefixSnapshotChanges+volumeID)
+	whole := txn.Raw(schema.PrefixSnapshots + volumeID)
+	changed := txn.Raw(schema.PrefixSnapshotChanges + volumeID)
+	if _, err := s.db.Load(ctx, whole, changed); err != nil {
+		return err
+	}
+	l, err := decodeSnapshotList(whole.Entry, changed.Entry)
 	if err != nil {
 		return err
 	}
-	l, err := decodeSnapshotList(es[0], es[1])
-	if err != nil {
-		return err
-	}
-	ops := []clientv3.Op{clientv3.OpDelete(l.changed.Key)}
+	tx := s.db.Begin()
 	if l.changes.AppliesTo(&l.base) {
-		ops = l.putWhole(&l.SnapshotsRecord)
+		tx.Do(l.putWhole(&l.SnapshotsRecord)...)
+	} else {
+		tx.Delete(l.changed.Key)
 	}
-	_, _, err = s.commit(ctx, l.unchanged(), ops)
-	return err
+	tx.If(l.unchanged()...)
+	return tx.Try(ctx)
 }

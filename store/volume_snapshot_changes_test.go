@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // longList is a volume with many snapshots, and its gateway.
@@ -71,8 +72,8 @@ func (l *longList) isShownBy(s *Store) {
 // whole returns the list as servers of the previous release read it.
 func (l *longList) whole() schema.SnapshotsRecord {
 	l.t.Helper()
-	es, _, err := l.s.read(l.t.Context(), schema.PrefixSnapshots+l.v.VolumeID)
-	rec, bad := decodeIf[schema.SnapshotsRecord](es[0])
+	es, _, err := l.s.db.Read(l.t.Context(), schema.PrefixSnapshots+l.v.VolumeID)
+	rec, bad := txn.DecodeIf[schema.SnapshotsRecord](es[0])
 	if err := errors.Join(err, bad); err != nil {
 		l.t.Fatal(err)
 	}
@@ -119,14 +120,14 @@ func guardedStore(t *testing.T) (s *Store, e *Embedded, previous func(runs bool)
 		t.Helper()
 		op, want := clientv3.OpDelete(schema.PrefixServers+"previous"), schema.GuardedVersion
 		if runs {
-			op, want = put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}), schema.Version
+			op, want = txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}), schema.Version
 		}
 		if err := handed(e.Client.Do(t.Context(), op)); err != nil {
 			t.Fatal(err)
 		}
 		await.Until(t, "the schema changes", func() bool { return recordedCluster(t, s).V == want })
 	}
-	if err := handed(e.Client.Do(t.Context(), put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()}))); err != nil {
+	if err := handed(e.Client.Do(t.Context(), txn.Put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()}))); err != nil {
 		t.Fatal(err)
 	}
 	previous(false)
@@ -187,7 +188,7 @@ func TestSnapshotsBesideThePreviousRelease(t *testing.T) {
 	l.take()
 	l.all[0].AloneBytes = 2
 	l.number++
-	itsList := put(schema.PrefixSnapshots+l.v.VolumeID, schema.SnapshotsRecord{Header: schema.NewHeader(), Epoch: l.w.Epoch, Number: l.number, Snapshots: l.all})
+	itsList := txn.Put(schema.PrefixSnapshots+l.v.VolumeID, schema.SnapshotsRecord{Header: schema.NewHeader(), Epoch: l.w.Epoch, Number: l.number, Snapshots: l.all})
 	if err := handed(e.Client.Do(t.Context(), itsList)); err != nil {
 		t.Fatal(err)
 	}
@@ -251,14 +252,14 @@ func unsettled(t *testing.T) (edge, other *Store) {
 		t.Fatal(err)
 	}
 	putAll(t, other,
-		put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}),
-		put(schema.PrefixSnapshots+"v", schema.SnapshotsRecord{Header: schema.NewHeader(), Number: 1, Snapshots: []Snapshot{snapshot("a")}}), added(2))
+		txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}),
+		txn.Put(schema.PrefixSnapshots+"v", schema.SnapshotsRecord{Header: schema.NewHeader(), Number: 1, Snapshots: []Snapshot{snapshot("a")}}), added(2))
 	return edge, other
 }
 
 // added writes changes of the list of unsettled.
 func added(number int64) clientv3.Op {
-	return put(schema.PrefixSnapshotChanges+"v", schema.SnapshotChangesRecord{Header: schema.NewHeader(), BaseNumber: 1, Number: number, Added: []Snapshot{snapshot("b")}})
+	return txn.Put(schema.PrefixSnapshotChanges+"v", schema.SnapshotChangesRecord{Header: schema.NewHeader(), BaseNumber: 1, Number: number, Added: []Snapshot{snapshot("b")}})
 }
 
 func putAll(t *testing.T, s *Store, ops ...clientv3.Op) {
@@ -271,7 +272,7 @@ func putAll(t *testing.T, s *Store, ops ...clientv3.Op) {
 // hasList checks the number of the list of unsettled.
 func hasList(t *testing.T, s *Store, number int64) error {
 	t.Helper()
-	es, _, err := s.read(t.Context(), schema.PrefixSnapshots+"v", schema.PrefixSnapshotChanges+"v")
+	es, _, err := s.db.Read(t.Context(), schema.PrefixSnapshots+"v", schema.PrefixSnapshotChanges+"v")
 	if err != nil {
 		return err
 	}
@@ -297,12 +298,12 @@ func snapshotChangeRaces() []race {
 			base, _ := recordOf[schema.SnapshotsRecord](t, schema.PrefixSnapshots+v.VolumeID)
 			next := *base
 			next.Epoch, next.Number, next.Deleting = w.Epoch, 9, []string{base.Snapshots[0].SnapshotID}
-			return handed(s.client.Do(t.Context(), put(schema.PrefixSnapshotChanges+v.VolumeID, schema.DiffSnapshots(base, &next))))
+			return handed(s.client.Do(t.Context(), txn.Put(schema.PrefixSnapshotChanges+v.VolumeID, schema.DiffSnapshots(base, &next))))
 		}
 	}
 	return []race{
 		{"settle snapshots", "more changes", schema.TableSnapshotChanges, settles(added(3))},
-		{"settle snapshots", "a list of an older server", schema.TableSnapshots, settles(put(schema.PrefixSnapshots+"v", schema.SnapshotsRecord{Header: schema.NewHeader(), Number: 3}))},
+		{"settle snapshots", "a list of an older server", schema.TableSnapshots, settles(txn.Put(schema.PrefixSnapshots+"v", schema.SnapshotsRecord{Header: schema.NewHeader(), Number: 3}))},
 		{"change schema", "a snapshot is taken", schema.TableSnapshotChanges, func(t *testing.T, p *plan) error {
 			edge, other := unsettled(t)
 			putAll(t, other, clientv3.OpDelete(schema.PrefixSnapshotChanges+"v"))

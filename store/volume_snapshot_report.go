@@ -3,15 +3,14 @@ package store
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // SnapshotReport is a gateway's report about the snapshots of its volume.
@@ -44,28 +43,33 @@ func (s *Store) ReportSnapshots(ctx context.Context, idOrName string, w WriterRe
 	if err := r.check(); err != nil {
 		return err
 	}
-	ctx, cancel := s.call(ctx)
-	defer cancel()
-	return etcd.Retry(ctx, fmt.Errorf("report on the snapshots of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return s.db.Run(ctx, "report on the snapshots of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
-			return false, err
+			return err
 		}
 		taskID := ""
 		if r.Result != nil {
 			taskID = r.Result.TaskID
 		}
-		l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixSnapshots+v.id, schema.SnapshotTaskKey(v.id, taskID), schema.CloneKey(v.id, taskID), schema.PrefixSnapshotChanges+v.id)
+		whole, changed := txn.Raw(schema.PrefixSnapshots+v.id), txn.Raw(schema.PrefixSnapshotChanges+v.id)
+		task := txn.At[schema.SnapshotTaskRecord](schema.SnapshotTaskKey(v.id, taskID))
+		clone := txn.At[schema.CloneRecord](schema.CloneKey(v.id, taskID))
+		l, err := s.readLog(ctx, v.rec.LogID, whole, changed, task, clone)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
-			return false, err
+			return err
 		}
 		if err := l.checkWriter(w); err != nil {
-			return false, err
+			return err
 		}
-		return s.trySnapshots(ctx, v, l, &r)
+		list, err := decodeSnapshotList(whole.Entry, changed.Entry)
+		if err != nil {
+			return err
+		}
+		return s.trySnapshots(ctx, tx, v, l, reportedOn{list, task, clone}, &r)
 	})
 }
 
@@ -106,77 +110,58 @@ func (r *SnapshotReport) check() error {
 	return checkUUID("result.task_id", r.Result.TaskID)
 }
 
-// trySnapshots writes what a report changes. l has the list, the task, the clone and the list's
-// changes as its extra entries.
-func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntries, r *SnapshotReport) (bool, error) {
-	task, clone := l.extra[1], l.extra[2]
-	before, err := decodeSnapshotList(l.extra[0], l.extra[3])
-	if err != nil {
-		return false, err
-	}
-	done, err := decodeIf[schema.SnapshotTaskRecord](task)
-	if err != nil {
-		return false, err
-	}
-	held, err := decodeIf[schema.CloneRecord](clone)
-	if err != nil {
-		return false, err
-	}
-	var cmps []clientv3.Cmp
-	var ops []clientv3.Op
+// reportedOn has the records that a report on snapshots can change.
+type reportedOn struct {
+	list  *snapshotList
+	task  *txn.Row[schema.SnapshotTaskRecord]
+	clone *txn.Row[schema.CloneRecord]
+}
+
+// trySnapshots writes what a report changes.
+func (s *Store) trySnapshots(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, on reportedOn, r *SnapshotReport) error {
+	before, task, clone, done := on.list, on.task, on.clone, on.task.Rec
 	after, size := r.apply(&before.SnapshotsRecord, l.rec.Epoch, v.rec.SizeBytes)
 	switch {
 	case size != v.rec.SizeBytes: // older servers must see the new number
-		ops = before.putWhole(after)
+		tx.Do(before.putWhole(after)...)
 	case after != &before.SnapshotsRecord:
-		cmps, ops = s.putSnapshots(before, after, l.asOf.cluster)
+		s.putSnapshots(tx, before, after, l.asOf.Cluster)
 	}
-	cmps = append(append(cmps, l.log.Unchanged()), before.unchanged()...)
+	tx.If(before.unchanged()...)
+	tx.If(l.log.Unchanged())
 	entries := r.entries(ctx, before.Snapshots, after.Snapshots, &done)
 	if size != v.rec.SizeBytes {
 		next := v.rec
 		next.SizeBytes = size
-		cmps, ops = append(cmps, v.volume.Unchanged()), append(ops, put(v.volume.Key, next))
+		tx.If(v.volume.Unchanged())
+		tx.Put(v.volume.Key, next)
 		entries = append(entries, snapshotTaskEntry(ctx, &done, JournalVolumeResized, resizeDetail(v.rec.SizeBytes, size)))
 	}
 	if r.RolledBackTo != "" && !l.rec.Rewritten && l.rec.Writer.Name == commandName { // an older command did not announce the rollback
 		next := l.rec
 		next.Rewritten = true
-		ops = append(ops, put(l.log.Key, next))
+		tx.Put(l.log.Key, next)
 	}
 	if task.Exists() && done.Result == nil {
 		done.Result, done.Taken = r.Result, findSnapshot(after.Snapshots, done.SnapshotID)
-		cmps, ops = append(cmps, task.Unchanged()), append(ops, put(task.Key, done, clientv3.WithLease(task.Lease)))
+		tx.If(task.Unchanged())
+		tx.Put(task.Key, done, clientv3.WithLease(task.Lease))
 	}
 	if clone.Exists() {
-		if op, ok := applyCloneResult(held, clone.Key, r.Result); ok {
-			cmps, ops = append(cmps, clone.Unchanged()), append(ops, op)
+		if op, ok := applyCloneResult(clone.Rec, clone.Key, r.Result); ok {
+			tx.If(clone.Unchanged())
+			tx.Do(op)
 		}
 	}
 	for _, e := range entries {
 		e.Volume = v.rec.Name
-		journalOp, err := s.journalOp(ctx, l.about(e))
-		if err != nil {
-			return false, err
-		}
-		ops = append(ops, journalOp)
+		tx.Journal(l.about(e))
 	}
-	return s.commitSnapshots(ctx, l, len(after.Deleting) > 0, cmps, ops)
-}
-
-// commitSnapshots makes the writes, if there are any. While snapshots are about to be deleted, it
-// returns only when the view, from which the gateway gets its tasks, has all their clones.
-func (s *Store) commitSnapshots(ctx context.Context, l *logEntries, deleting bool, cmps []clientv3.Cmp, ops []clientv3.Op) (ok bool, err error) {
-	rev := l.asOf.revision
-	if len(ops) > 0 {
-		if rev, ok, err = s.commit(ctx, cmps, ops); !ok {
-			return false, err
-		}
+	if err := tx.Commit(ctx); err != nil || len(after.Deleting) == 0 {
+		return err
 	}
-	if deleting {
-		return true, s.view.WaitRevision(ctx, rev)
-	}
-	return true, nil
+	// Snapshots are about to be deleted. The view, from which the gateway gets its tasks, must have all their clones.
+	return s.view.WaitRevision(ctx, cmp.Or(tx.Revision(), l.asOf.Revision))
 }
 
 // apply returns the record of the reported list, or before if the report changes nothing, and the
@@ -219,7 +204,7 @@ func snapshotTaskEntry(ctx context.Context, t *schema.SnapshotTaskRecord, kind J
 		e.At = time.Now().UTC()
 		return e
 	}
-	return signed(ctx, JournalEntry{Kind: kind, Detail: detail})
+	return txn.Signed(ctx, JournalEntry{Kind: kind, Detail: detail})
 }
 
 // entries returns the journal entries for created and deleted snapshots, and for a rollback.
@@ -232,11 +217,11 @@ func (r *SnapshotReport) entries(ctx context.Context, before, after []Snapshot, 
 		{JournalVolumeSnapshotDeleted, newIn(before, after)},
 	} {
 		if len(c.names) > 0 {
-			all = append(all, snapshotTaskEntry(ctx, task, c.kind, clipDetail(strings.Join(c.names, ", "))))
+			all = append(all, snapshotTaskEntry(ctx, task, c.kind, txn.ClipDetail(strings.Join(c.names, ", "))))
 		}
 	}
 	if r.RolledBackTo != "" {
-		all = append(all, signed(ctx, JournalEntry{Kind: JournalVolumeRolledBack, Detail: "to snapshot " + r.RolledBackTo}))
+		all = append(all, txn.Signed(ctx, JournalEntry{Kind: JournalVolumeRolledBack, Detail: "to snapshot " + r.RolledBackTo}))
 	}
 	return all
 }

@@ -6,10 +6,9 @@ import (
 	"fmt"
 
 	"github.com/google/uuid"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // CreateSnapshot asks a volume's gateway to take a snapshot, and waits for the result until ctx
@@ -95,7 +94,7 @@ func (s *Store) readForSnapshot(ctx context.Context, idOrName string) (*snapshot
 	if !v.rec.DeletingSince.IsZero() {
 		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
 	}
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	_, err = s.checkName(ctx, v.volumeEntries)
 	return v, err
@@ -105,13 +104,13 @@ func (s *Store) readForSnapshot(ctx context.Context, idOrName string) (*snapshot
 //
 // Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrUnavailable.
 func (s *Store) OwnVolume(ctx context.Context, idOrName string) (*Volume, error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	read, err := s.readOwnVolume(ctx, idOrName)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.view.WaitRevision(ctx, read.log.asOf.revision); err != nil {
+	if err := s.view.WaitRevision(ctx, read.log.asOf.Revision); err != nil {
 		return nil, err
 	}
 	if v, ok := s.view.Volume(read.id); ok {
@@ -122,7 +121,7 @@ func (s *Store) OwnVolume(ctx context.Context, idOrName string) (*Volume, error)
 
 // readOwnVolume reads a volume that the caller owns, with its log and its snapshots.
 func (s *Store) readOwnVolume(ctx context.Context, idOrName string) (*snapshotVolume, error) {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	v, err := s.readVolume(ctx, idOrName)
 	if err != nil {
@@ -132,14 +131,15 @@ func (s *Store) readOwnVolume(ctx context.Context, idOrName string) (*snapshotVo
 	if err != nil {
 		return nil, err
 	}
-	l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixSnapshots+v.id, schema.PrefixSnapshotChanges+v.id)
+	whole, changed := txn.Raw(schema.PrefixSnapshots+v.id), txn.Raw(schema.PrefixSnapshotChanges+v.id)
+	l, err := s.readLog(ctx, v.rec.LogID, whole, changed)
 	if err != nil {
 		return nil, err
 	}
 	if err := l.mayOwn(ctx); err != nil {
 		return nil, err
 	}
-	list, err := decodeSnapshotList(l.extra[0], l.extra[1])
+	list, err := decodeSnapshotList(whole.Entry, changed.Entry)
 	if err != nil {
 		return nil, err
 	}
@@ -157,7 +157,7 @@ func (s *Store) runGatewayTask(ctx context.Context, v *snapshotVolume, task Snap
 	if !v.served {
 		return nil, fmt.Errorf("volume %s: %w", v.rec.Name, ErrNotServed)
 	}
-	rec := schema.SnapshotTaskRecord{Header: schema.NewHeader(), SnapshotTask: task, Entry: signed(ctx, e)}
+	rec := schema.SnapshotTaskRecord{Header: schema.NewHeader(), SnapshotTask: task, Entry: txn.Signed(ctx, e)}
 	if err := s.addSnapshotTask(ctx, v, &rec); err != nil {
 		return nil, err
 	}
@@ -179,25 +179,20 @@ func (s *Store) runGatewayTask(ctx context.Context, v *snapshotVolume, task Snap
 // etcd's response even if the client gives up, because only then can the caller remove the task
 // again.
 func (s *Store) addSnapshotTask(ctx context.Context, v *snapshotVolume, rec *schema.SnapshotTaskRecord) error {
-	ctx, cancel := s.call(context.WithoutCancel(ctx))
+	ctx, cancel := s.db.Deadline(context.WithoutCancel(ctx))
 	defer cancel()
 	key := schema.SnapshotTaskKey(v.id, rec.TaskID)
-	return etcd.Retry(ctx, fmt.Errorf("volume %s: %w", v.rec.Name, ErrConflict), func() (bool, error) {
-		lease, err := s.snapshotLease.ID(ctx)
-		if err != nil {
-			return false, err
-		}
-		_, _, err = s.commit(ctx,
-			[]clientv3.Cmp{clientv3.Compare(clientv3.CreateRevision(key), "=", 0)},
-			[]clientv3.Op{put(key, rec, clientv3.WithLease(lease))})
-		return err == nil, err
+	return s.db.Run(ctx, "volume "+v.rec.Name, func(ctx context.Context, tx *txn.Txn) error {
+		tx.If(txn.Absent(key))
+		tx.PutShared(key, rec, s.snapshotLease)
+		return tx.Try(ctx)
 	})
 }
 
 // dropSnapshotTask removes a task whose client has stopped waiting. If that fails, the task expires
 // with its lease.
 func (s *Store) dropSnapshotTask(ctx context.Context, v *snapshotVolume, taskID string) {
-	ctx, cancel := s.call(context.WithoutCancel(ctx))
+	ctx, cancel := s.db.Deadline(context.WithoutCancel(ctx))
 	defer cancel()
 	if _, err := s.client.Delete(ctx, schema.SnapshotTaskKey(v.id, taskID)); err != nil {
 		s.log.Debug("could not remove a snapshot task; it will expire", "volume", v.rec.Name, "error", err)

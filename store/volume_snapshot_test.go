@@ -196,7 +196,7 @@ func TestReportSnapshots(t *testing.T) {
 		}
 	}
 	report(listed(2, all...))
-	es, _, err := s.read(ctx, schema.PrefixSnapshots+v.VolumeID)
+	es, _, err := s.db.Read(ctx, schema.PrefixSnapshots+v.VolumeID)
 	if err != nil || len(es[0].Value) > 300<<10 {
 		t.Errorf("the longest list has %d bytes, %v", len(es[0].Value), err)
 	}
@@ -211,7 +211,7 @@ func TestReportSnapshots(t *testing.T) {
 	if err := errors.Join(s.CloseLog(ctx, ref(a)), s.DeleteVolume(ctx, v.Name, 0, false), s.DeleteVolume(ctx, v.Name, 0, true)); err != nil {
 		t.Fatal(err)
 	}
-	if es, _, err = s.read(ctx, schema.PrefixSnapshots+v.VolumeID); err != nil || es[0].Exists() {
+	if es, _, err = s.db.Read(ctx, schema.PrefixSnapshots+v.VolumeID); err != nil || es[0].Exists() {
 		t.Errorf("the list of a deleted volume is left, %v", err)
 	}
 	if _, ok := s.View().Snapshots(v.VolumeID); ok {

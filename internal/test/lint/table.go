@@ -386,7 +386,7 @@ func Table() []Package {
 			"grant", "identity", "internal/hostreport", "internal/labels", "internal/published/roster",
 			"internal/release", "internal/revocation", "internal/volumes/headroom", "internal/volumes/imported",
 			"internal/volumes/partid", "store/history", "store/internal/balance", "store/internal/etcd",
-			"store/internal/redundancy", "store/internal/scatter", "store/internal/schema", "store/placement",
+			"store/internal/txn", "store/internal/redundancy", "store/internal/scatter", "store/internal/schema", "store/placement",
 			"store/planner", "volume/hostlist",
 		}},
 		// Which disks share parts.
@@ -395,6 +395,8 @@ func Table() []Package {
 		{Path: "store/internal/redundancy", Pure: true, Imports: []string{"store/placement"}},
 		// Which copies and replicas move, so that disks and pools fill evenly.
 		{Path: "store/internal/balance", Pure: true, Imports: []string{"store/planner"}},
+		// The transaction: its deadline, retries, reads, journal entries and commit.
+		{Path: "store/internal/txn", Imports: []string{"identity", "store/internal/etcd", "store/internal/schema"}},
 		// The connection to etcd: dialing, failover between members, retries, leases, and the embedded member.
 		{Path: "store/internal/etcd", Imports: []string{"identity"}},
 		// The keys in etcd, and the records with their encodings.

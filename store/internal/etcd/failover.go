@@ -12,6 +12,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // etcd's client sends each request to the next member in turn, and does not repeat transactions. If
@@ -44,8 +46,8 @@ func OnAnyMember[T any](ctx context.Context, c *Client, request func(context.Con
 			answers <- answer{v, err}
 		}()
 	}
-	wait := c.firstTimeout(readFraction)
-	timer := time.NewTimer(wait)
+	patience := c.firstTimeout(readFraction)
+	timer := time.NewTimer(patience)
 	defer timer.Stop()
 	put()
 	for sent, open := 1, 1; ; {
@@ -58,15 +60,15 @@ func OnAnyMember[T any](ctx context.Context, c *Client, request func(context.Con
 			if sent == maxSends || open > 0 {
 				continue
 			}
-			if err := Sleep(ctx, FailoverPause(sent)); err != nil {
+			if err := wait.Sleep(ctx, FailoverPause(sent)); err != nil {
 				return a.value, a.err
 			}
 		case <-timer.C:
 			if sent == maxSends {
 				continue
 			}
-			wait *= 2
-			timer.Reset(wait)
+			patience *= 2
+			timer.Reset(patience)
 		}
 		sent, open = sent+1, open+1
 		put()
@@ -87,6 +89,28 @@ func (c *Client) Get(ctx context.Context, key string, opts ...clientv3.OpOption)
 	op := clientv3.OpGet(key, opts...) // once: options such as WithSort are not safe for concurrent use
 	resp, err := OnAnyMember(ctx, c, func(ctx context.Context) (clientv3.OpResponse, error) { return c.client.Do(ctx, op) })
 	return resp.Get(), err
+}
+
+// GetAll reads keys at one revision, linearizably.
+func (c *Client) GetAll(ctx context.Context, keys []string) ([]Entry, *etcdserverpb.ResponseHeader, error) {
+	ops := make([]clientv3.Op, len(keys))
+	for i, k := range keys {
+		ops[i] = clientv3.OpGet(k)
+	}
+	resp, err := OnAnyMember(ctx, c, func(ctx context.Context) (*clientv3.TxnResponse, error) {
+		return c.client.Txn(ctx).Then(ops...).Commit()
+	})
+	if err != nil {
+		return nil, nil, WrapError(ctx, "read etcd", err)
+	}
+	entries := make([]Entry, len(keys))
+	for i, k := range keys {
+		entries[i].Key = k
+		if kvs := resp.Responses[i].GetResponseRange().Kvs; len(kvs) == 1 {
+			entries[i] = EntryOf(kvs[0])
+		}
+	}
+	return entries, resp.Header, nil
 }
 
 // FailoverPause grows up to the time that etcd needs to elect a leader.
@@ -140,7 +164,7 @@ func (c *Client) WriteOnce(ctx context.Context, cmps []clientv3.Cmp, ops []clien
 			lost = true
 		}
 		limit *= 2 // etcd may only be slow
-		if Sleep(ctx, FailoverPause(try)) != nil {
+		if wait.Sleep(ctx, FailoverPause(try)) != nil {
 			return nil, 0, err
 		}
 	}

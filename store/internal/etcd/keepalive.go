@@ -10,6 +10,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // renewer renews leases over one keep-alive stream. The KeepAlive of etcd's client would renew a
@@ -36,8 +38,8 @@ type renewer struct {
 	mu         sync.Mutex
 	waiting    map[clientv3.LeaseID][]chan int64
 	unsent     []clientv3.LeaseID
-	wake       chan struct{} // capacity 1; signals that unsent is not empty
-	responses  int           // number received
+	wake       wait.Signal // capacity 1; signals that unsent is not empty
+	responses  int         // number received
 	validUntil map[clientv3.LeaseID]time.Time
 	sweepAt    int // the size of validUntil at which expired entries are removed
 }
@@ -64,7 +66,7 @@ func newRenewer(lease pb.LeaseClient) *renewer {
 		leaderCheck: leaderCheckInterval,
 		idleTimeout: minIdleTimeout,
 		waiting:     make(map[clientv3.LeaseID][]chan int64),
-		wake:        make(chan struct{}, 1),
+		wake:        wait.NewSignal(),
 		validUntil:  make(map[clientv3.LeaseID]time.Time),
 	}
 }
@@ -113,10 +115,7 @@ func (k *renewer) enqueue(id clientv3.LeaseID, answer chan int64) {
 }
 
 func (k *renewer) signal() {
-	select {
-	case k.wake <- struct{}{}:
-	default:
-	}
+	k.wake.Notify()
 }
 
 // forget removes a caller that has stopped waiting, so that the number of entries is limited by
@@ -198,7 +197,7 @@ func (k *renewer) run(ctx context.Context) error {
 		if time.Since(start) > time.Second {
 			attempt = 1
 		}
-		if err := Sleep(ctx, Backoff(attempt)); err != nil {
+		if err := wait.Sleep(ctx, Backoff(attempt)); err != nil {
 			return err
 		}
 	}

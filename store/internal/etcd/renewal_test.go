@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/test/faultproxy"
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // A connection outlasts the certificates with which it was made, and the next one uses the renewed files on both sides.
@@ -53,7 +54,7 @@ func TestConnectionsFollowRenewedCertificates(t *testing.T) {
 	must(err)
 	defer c.Close()
 	issue(time.Hour)
-	must(Sleep(ctx, time.Until(expiry)+time.Second))
+	must(wait.Sleep(ctx, time.Until(expiry)+time.Second))
 	_, err = c.Client.Put(ctx, "k", "v")
 	must(err)
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math/rand/v2"
 	"time"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // maxAttempts limits how often a transaction is retried with new reads.
@@ -32,29 +34,10 @@ func Retry(ctx context.Context, conflict error, try func() (done bool, err error
 // pause sleeps for a random time that grows with the attempts, up to 100 ms.
 func pause(ctx context.Context, attempt int) error {
 	limit := min(100*time.Millisecond, time.Millisecond<<min(attempt, 10))
-	t := time.NewTimer(rand.N(limit))
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return WrapError(ctx, "retry", ctx.Err())
-	case <-t.C:
-		return nil
-	}
+	return WrapError(ctx, "retry", wait.Sleep(ctx, rand.N(limit)))
 }
 
 // Backoff grows from 50 ms to 2 s.
 func Backoff(attempt int) time.Duration {
 	return min(2*time.Second, 50*time.Millisecond<<min(attempt-1, 6))
-}
-
-// Sleep waits for the duration. It returns the context's error if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
 }
