@@ -9,6 +9,7 @@ import (
 
 	"github.com/gravenio/graven/store/history"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // A writer reports its appends, and a gateway also its guest's requests, to the server that renews
@@ -35,9 +36,9 @@ func (s *Store) noteActivity(w *WriterRef) {
 	if w.Activity.Appends == 0 && w.Guest.During == 0 {
 		return
 	}
-	s.view.mu.RLock()
+	s.view.core.RLock()
 	id, table := s.view.t.idOf(w.Log), s.view.t.history
-	s.view.mu.RUnlock()
+	s.view.core.RUnlock()
 	now := time.Now()
 	if w.Guest.During > 0 {
 		table.SetNewest(id, now, w.Guest)
@@ -98,10 +99,10 @@ func (s *Store) shareActivity(ctx context.Context) error {
 				s.log.Debug("the writers' activity was not recorded; the history has a gap", "error", err)
 			}
 		}
-		s.view.mu.RLock()
+		s.view.core.RLock()
 		s.view.t.history.AddSpace(time.Now(), s.view.t.spaceSample())
-		s.view.t.history.Expire(time.Now(), func(id string) bool { return s.view.t.logs[id] != nil })
-		s.view.mu.RUnlock()
+		s.view.t.history.Expire(time.Now(), func(id string) bool { return s.view.t.Logs[id] != nil })
+		s.view.core.RUnlock()
 	}
 }
 
@@ -131,26 +132,22 @@ func (t *tables) addActivity(rec *schema.ActivityRecord, now time.Time) {
 }
 
 // addLag adds a volume's last report to the history.
-func (t *tables) addLag(v *volumeRow, at time.Time) {
-	if t.history != nil && v.rec != nil && v.report != nil {
-		t.history.AddLag(v.rec.LogID, at, v.report.Lag())
-		t.history.AddUsed(v.rec.LogID, at, v.report.UsedBytes)
+func (t *tables) addLag(v *view.VolumeRow, at time.Time) {
+	if t.history != nil && v.Rec != nil && v.Report != nil {
+		t.history.AddLag(v.Rec.LogID, at, v.Report.Lag())
+		t.history.AddUsed(v.Rec.LogID, at, v.Report.UsedBytes)
 	}
 }
 
 // spaceSample is the part of [Store.Space] that the history keeps, for the volumes in any store.
 func (t *tables) spaceSample() (s history.Space) {
-	for id, row := range t.disks {
-		if d := row.rec; t.offers(id) && d.Error == "" {
-			s.DisksSize, s.DisksUsed = s.DisksSize+d.SizeBytes, s.DisksUsed+d.UsedBytes
-		}
-	}
-	for _, v := range t.volumes {
-		if v.rec == nil {
+	s.DisksSize, s.DisksUsed = t.copies.Usage()
+	for _, v := range t.Volumes {
+		if v.Rec == nil {
 			continue
 		}
-		if s.VolumesSize += v.rec.SizeBytes; v.report != nil {
-			s.VolumesUsed, s.VolumesStored = s.VolumesUsed+v.report.UsedBytes, s.VolumesStored+v.report.StoredBytes
+		if s.VolumesSize += v.Rec.SizeBytes; v.Report != nil {
+			s.VolumesUsed, s.VolumesStored = s.VolumesUsed+v.Report.UsedBytes, s.VolumesStored+v.Report.StoredBytes
 		}
 	}
 	return s
@@ -160,9 +157,9 @@ func (t *tables) spaceSample() (s history.Space) {
 func (t *tables) inheritHistory(h *history.Table) {
 	t.history = h
 	now := time.Now()
-	for _, v := range t.volumes {
-		if v.report != nil {
-			t.addLag(v, now.Add(-max(0, now.Sub(v.report.At))))
+	for _, v := range t.Volumes {
+		if v.Report != nil {
+			t.addLag(v, now.Add(-max(0, now.Sub(v.Report.At))))
 		}
 	}
 }
@@ -170,29 +167,29 @@ func (t *tables) inheritHistory(h *history.Table) {
 // History returns the last steps of some logs together, by their IDs, and the time between two
 // points.
 func (v *View) History(logIDs []string, steps int) ([]history.Point, time.Duration) {
-	v.mu.RLock()
+	v.core.RLock()
 	h := v.t.history
-	v.mu.RUnlock()
+	v.core.RUnlock()
 	return h.Series(logIDs, time.Now(), steps), h.Step()
 }
 
 // ClusterHistory is History for the whole cluster, with its space.
 func (v *View) ClusterHistory(steps int) ([]history.Point, time.Duration) {
-	v.mu.RLock()
+	v.core.RLock()
 	h := v.t.history
-	v.mu.RUnlock()
+	v.core.RUnlock()
 	return h.ClusterSeries(v.LogIDs(""), time.Now(), steps), h.Step()
 }
 
 // LogIDs returns the IDs of the logs that have a replica on a daemon, or of all logs for "".
 func (v *View) LogIDs(daemonID string) []string {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	if daemonID == "" {
-		return slices.Collect(maps.Keys(v.t.logs))
+		return slices.Collect(maps.Keys(v.t.Logs))
 	}
-	if d := v.t.daemons[daemonID]; d != nil {
-		return slices.Collect(maps.Values(d.replicas))
+	if d := v.t.Daemons[daemonID]; d != nil {
+		return slices.Collect(maps.Values(d.Replicas))
 	}
 	return nil
 }

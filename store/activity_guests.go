@@ -48,7 +48,7 @@ func (t *tables) addGuest(logID string, n [10]int64, now time.Time) {
 
 // guestRates returns the newest rates of a volume whose log has this ID.
 func (t *tables) guestRates(logID string) history.GuestRates {
-	if l := t.logs[logID]; t.history == nil || l == nil || l.writer == nil {
+	if l := t.Logs[logID]; t.history == nil || l == nil || l.Writer == nil {
 		return history.GuestRates{}
 	}
 	return t.history.Newest(logID, time.Now())

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/store/internal/balance"
-	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/planner"
 )
 
 // DefaultImbalancePercent is the default of the limit MaxImbalancePercent.
-const DefaultImbalancePercent = 5
+const DefaultImbalancePercent = view.DefaultImbalancePercent
 
 // balanceOff is the MaxImbalancePercent that turns balancing off.
 const balanceOff = 100
@@ -23,9 +24,9 @@ const balanceOff = 100
 type balancer struct {
 	disks balance.Balancer
 	pools map[poolClass]*balance.Balancer
-	local locality
-	moves moveWatch
-	wrong misplacements
+	local copies.Locality
+	moves copies.MoveWatch
+	wrong copies.Misplacements
 	next  time.Time // of the next round
 }
 
@@ -37,11 +38,11 @@ func (l *leader) rebalance(ctx context.Context, repairs *planner.Plan) {
 		return
 	}
 	now := begun.Sub(l.begun)
-	v.mu.RLock()
+	v.core.RLock()
 	l.mods = v.t.taskMods()
-	plan := planner.Plan{Ends: b.moves.ends(v.t, now)}
-	copies, replicas := b.plan(v.t, len(repairs.Start) > 0, planner.Duration(now))
-	v.mu.RUnlock()
+	plan := planner.Plan{Ends: b.moves.Ends(v.t.copies, now)}
+	ofCopies, replicas := b.plan(v.t, len(repairs.Start) > 0, planner.Duration(now))
+	v.core.RUnlock()
 	b.next = time.Now().Add(40 * time.Since(begun)) // the view's lock delays all changes
 	for _, m := range replicas {
 		plan.Start = append(plan.Start, planner.Step{
@@ -49,36 +50,36 @@ func (l *leader) rebalance(ctx context.Context, repairs *planner.Plan) {
 		})
 	}
 	l.carryOut(ctx, &planner.View{}, &plan)
-	for _, m := range copies {
+	for _, m := range ofCopies {
 		tx := l.begin()
-		tx.If(l.asPlanned(copyMoveID(m.Item)))
-		if _, err := l.s.startCopyMove(ctx, tx, m); err != nil && !errors.Is(err, txn.ErrAgain) {
+		tx.If(l.asPlanned(copies.CopyMoveID(m.Item)))
+		if _, err := l.s.copies.StartCopyMove(ctx, tx, m); err != nil && !errors.Is(err, txn.ErrAgain) {
 			l.s.log.Debug("the move of a copy could not begin; the next plan retries", "copy", m.Item, "error", err)
 		}
 	}
 }
 
 // plan returns the moves to start. Moves of copies take hours, so they have a limit of their own and delay no repair of a log.
-func (b *balancer) plan(t *tables, repairing bool, now planner.Duration) (copies, replicas []balance.Move) {
-	percent, limits := cmp.Or(t.planner.Limits.MaxImbalancePercent, DefaultImbalancePercent), plannerLimits(&t.planner.Limits, 0)
-	halted := t.planner.Paused || t.liveness.Brake(limits) != "" || len(t.serversBelow(spreadLevel)) > 0
+func (b *balancer) plan(t *tables, repairing bool, now planner.Duration) (ofCopies, replicas []balance.Move) {
+	percent, limits := cmp.Or(t.Planner.Limits.MaxImbalancePercent, DefaultImbalancePercent), view.PlannerLimits(&t.Planner.Limits, 0)
+	halted := t.Planner.Paused || t.Liveness.Brake(limits) != "" || len(t.ServersBelow(view.SpreadLevel)) > 0
 	if halted {
-		b.wrong = misplacements{}
+		b.wrong = copies.Misplacements{}
 	} else {
-		copies = b.wrong.plan(t, &limits, now) // these are repairs, too
+		ofCopies = b.wrong.Plan(t.copies, &limits, now) // these are repairs, too
 	}
 	if halted || percent == balanceOff {
-		b.disks, b.pools, b.local = balance.Balancer{}, nil, locality{} // the delays begin anew
-		return copies, nil
+		b.disks, b.pools, b.local = balance.Balancer{}, nil, copies.Locality{} // the delays begin anew
+		return ofCopies, nil
 	}
 	most := max(1, limits.Cluster/4)
-	l := balance.Limits{Tolerance: float64(percent) / 100, Delay: limits.Grace, Moves: most - len(t.copyMoves)}
-	if len(copies) == 0 {
-		disks := t.diskBins()
-		if copies = b.disks.Plan(disks, t.movableCopies, l, now); len(copies) == 0 {
-			copies = b.local.plan(t, disks, l, now)
+	l := balance.Limits{Tolerance: float64(percent) / 100, Delay: limits.Grace, Moves: most - t.copies.RunningMoves()}
+	if len(ofCopies) == 0 {
+		disks := t.copies.DiskBins()
+		if ofCopies = b.disks.Plan(disks, t.copies.MovableCopies, l, now); len(ofCopies) == 0 {
+			ofCopies = b.local.Plan(t.copies, disks, l, now)
 		}
-		copies = t.withoutDelayOfRepairs(copies)
+		ofCopies = t.withoutDelayOfRepairs(ofCopies)
 	}
 
 	busy, running := t.logTasks()
@@ -91,27 +92,12 @@ func (b *balancer) plan(t *tables, repairing bool, now planner.Duration) (copies
 		b.pools[class], l.Moves = cmp.Or(before[class], &balance.Balancer{}), most-running-len(replicas)
 		replicas = append(replicas, b.pools[class].Plan(bins, t.movableReplicas, l, now)...)
 	}
-	return copies, replicas
+	return ofCopies, replicas
 }
 
 // withoutDelayOfRepairs drops the moves of the volumes whose agents have another volume to repair.
 func (t *tables) withoutDelayOfRepairs(moves []balance.Move) []balance.Move {
 	return slices.DeleteFunc(moves, func(m balance.Move) bool {
-		return slices.ContainsFunc(t.holdersOf(t.sets[m.Owner]), func(id string) bool { return t.hasRepairs(id, "") })
+		return slices.ContainsFunc(t.copies.HoldersOf(t.copies.FirstSet(m.Owner)), func(id string) bool { return t.copies.HasRepairs(id, "") })
 	})
-}
-
-// isUndisturbedByMove reports whether a log has a writer that carries out a move, or was closed. A writer that has lost
-// its lease may still write, and an agent would fence it.
-func (l *logRow) isUndisturbedByMove() bool {
-	const agentsLoad = 1 << 30 // by default, agents open no larger log
-	if l.writer != nil {
-		return !l.writer.rec.Recovering
-	}
-	return l.rec.ClosedEpoch == l.rec.Epoch && l.rec.CapacityBytes <= agentsLoad
-}
-
-// hasOlderWriter reports whether a client older than 0.9.0 has the log open. The log may be nil.
-func (l *logRow) hasOlderWriter() bool {
-	return l != nil && l.writer != nil && l.rec.WriterLevel < schema.SpreadLevel
 }

@@ -10,19 +10,19 @@ func BenchmarkThousandDisks(b *testing.B) {
 	t := placedCluster(b, 1000, 2, true)
 	b.Run("space", func(b *testing.B) {
 		for b.Loop() {
-			t.space(2)
+			t.copies.Space(2)
 		}
 	})
-	view := &View{t: t}
+	shown := newView(0).show(t)
 	b.Run("status", func(b *testing.B) {
 		for b.Loop() {
-			view.WeakCopies()
-			view.CountDisks()
+			shown.WeakCopies()
+			shown.CountDisks()
 		}
 	})
 	b.Run("host loss", func(b *testing.B) {
 		for b.Loop() {
-			view.HostLoss()
+			shown.HostLoss()
 		}
 	})
 	for name, labels := range map[string]map[string]string{"new disk": {"rack": "0"}, "new disk that fits no copy": nil} {

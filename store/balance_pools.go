@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -18,8 +19,8 @@ type poolClass struct {
 // logTasks returns the daemons that take part in a task on a log, and the number of these tasks.
 func (t *tables) logTasks() (busy map[string]bool, n int) {
 	busy = map[string]bool{}
-	for _, row := range t.tasks {
-		if o := row.rec; o.State == planner.Running && o.LogID != "" {
+	for _, row := range t.Tasks {
+		if o := row.Rec; o.State == planner.Running && o.LogID != "" {
 			busy[o.DaemonID], busy[o.To] = true, true
 			n++
 		}
@@ -30,31 +31,26 @@ func (t *tables) logTasks() (busy map[string]bool, n int) {
 // poolBins returns the pools that are balanced. A pool with condemned replicas waits until their space is free.
 func (t *tables) poolBins(busy map[string]bool) map[poolClass][]balance.Bin {
 	bins := map[poolClass][]balance.Bin{}
-	for id, d := range t.daemons {
-		if !d.known() || !d.takesWrites() || t.inMaintenance(id) || unreserved(d.rec, 0) <= 0 {
+	for id, d := range t.Daemons {
+		if !d.Known() || !d.TakesWrites() || t.InMaintenance(id) || view.Unreserved(d.Rec, 0) <= 0 {
 			continue
 		}
-		class := poolClass{media: d.rec.Media, verbs: slices.Contains(d.rec.Transports, "verbs"), thin: d.rec.CapacityBytes > 1<<40}
-		bins[class] = append(bins[class], balance.Bin{ID: id, Used: d.reserved, Capacity: unreserved(d.rec, 0), Weight: 1, Busy: busy[id] || len(d.condemned) > 0})
+		class := poolClass{media: d.Rec.Media, verbs: slices.Contains(d.Rec.Transports, "verbs"), thin: d.Rec.CapacityBytes > 1<<40}
+		bins[class] = append(bins[class], balance.Bin{ID: id, Used: d.Reserved, Capacity: view.Unreserved(d.Rec, 0), Weight: 1, Busy: busy[id] || len(d.Condemned) > 0})
 	}
 	return bins
 }
 
-// takesWrites reports whether the daemon's replicas work and can stay. d may be nil.
-func (d *daemonRow) takesWrites() bool {
-	return d != nil && d.state() == DaemonUp && d.reachable() && !isReadOnly(d.live.rec.Health)
-}
-
 // movableReplicas returns the replicas that the balancer may take from a daemon's pool.
 func (t *tables) movableReplicas(daemonID string) (items []balance.Item) {
-	for replicaID, logID := range t.daemons[daemonID].replicas {
-		l := t.logs[logID]
-		if t.tasks[replacingTask(planner.Balance, replicaID)] != nil || !l.isUndisturbedByMove() || !t.isHealthy(logID) || t.whyBusy(volumeOfLogName(l.rec.Name)) != "" {
+	for replicaID, logID := range t.Daemons[daemonID].Replicas {
+		l := t.Logs[logID]
+		if t.Tasks[replacingTask(planner.Balance, replicaID)] != nil || !l.IsUndisturbedByMove() || !t.isHealthy(logID) || t.copies.WhyBusy(view.VolumeOfLogName(l.Rec.Name)) != "" {
 			continue
 		}
-		r, holders := learnerRequest(l.rec, l.rec.Replica(replicaID)), t.copyHolders(logID, l.rec)
+		r, holders := learnerRequest(l.Rec, l.Rec.Replica(replicaID)), t.copies.CopyHolders(logID, l.Rec)
 		items = append(items, balance.Item{
-			ID: replicaID, Owner: logID, Bytes: l.rec.ReplicaBytes, Partners: r.Beside,
+			ID: replicaID, Owner: logID, Bytes: l.Rec.ReplicaBytes, Partners: r.Beside,
 			Cost: func(to string) (cost int, allowed bool) { // a replica beside a copy saves traffic
 				if slices.Contains(holders, daemonID) {
 					cost++
@@ -73,6 +69,6 @@ func (t *tables) movableReplicas(daemonID string) (items []balance.Item) {
 func (t *tables) isHealthy(logID string) bool {
 	l, _ := t.planLog(logID)
 	return !slices.ContainsFunc(l.Replicas, func(r planner.Replica) bool {
-		return r.Learner || r.Missing || r.Suspect || r.Behind || !t.daemons[r.DaemonID].takesWrites()
+		return r.Learner || r.Missing || r.Suspect || r.Behind || !t.Daemons[r.DaemonID].TakesWrites()
 	})
 }

@@ -4,15 +4,17 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/planner"
 )
 
 // addHost adds a daemon with a pool of 1 GiB and an empty disk.
 func (t *tables) addHost(id string, diskBytes int64, labels map[string]string) {
 	d := t.row(id)
-	d.rec, d.live = &schema.DaemonRecord{CapacityBytes: 1 << 30, Media: "file", Labels: labels}, &liveRow{rec: &schema.LiveRecord{FreeBytes: 1 << 30}}
-	t.setDisk(id, &schema.DiskRecord{Disk: Disk{DiskID: id, SizeBytes: diskBytes, FreeBytes: diskBytes}}, 1)
+	d.Rec, d.Live = &schema.DaemonRecord{CapacityBytes: 1 << 30, Media: "file", Labels: labels}, &view.LiveRow{Rec: &schema.LiveRecord{FreeBytes: 1 << 30}}
+	t.copies.SetDisk(id, &schema.DiskRecord{Disk: Disk{DiskID: id, SizeBytes: diskBytes, FreeBytes: diskBytes}}, 1)
 }
 
 // unevenCluster has four volumes with their copies and replicas on a and b, and none on c.
@@ -27,15 +29,15 @@ func unevenCluster() *tables {
 		for _, on := range []string{"a", "b"} {
 			set.Copies = append(set.Copies, schema.CopyRecord{CopyID: on + id, DaemonID: on, DiskID: on, Complete: true})
 			log.Replicas = append(log.Replicas, schema.ReplicaRecord{ReplicaID: on + id, DaemonID: on})
-			disk := t.disks[on].rec
+			disk := t.copies.Disks[on].Rec
 			disk.Copies = append(disk.Copies, StoredCopy{CopyID: on + id, VolumeID: id, Bytes: 10 << 30})
 			disk.UsedBytes, disk.FreeBytes = disk.UsedBytes+10<<30, disk.FreeBytes-10<<30
-			t.daemons[on].reserved += log.ReplicaBytes
-			t.setDisk(on, disk, 1)
+			t.Daemons[on].Reserved += log.ReplicaBytes
+			t.copies.SetDisk(on, disk, 1)
 		}
 		t.setLog(id, log, 1)
 		t.setVolume(id, &schema.VolumeRecord{Name: id, LogID: id, Stores: []VolumeStore{{URL: ClusterStore}}}, 1)
-		t.setCopies(id, set, 1)
+		t.copies.SetCopies(id, set, 1)
 	}
 	return t
 }
@@ -50,25 +52,25 @@ func TestWhatTheBalancerMoves(t *testing.T) {
 		copies, replicas string
 	}{
 		"all is well":      {func(*tables) {}, "a0", "a0"},
-		"paused":           {func(t *tables) { t.planner.Paused = true }, "", ""},
-		"a wide tolerance": {func(t *tables) { t.planner.Limits.MaxImbalancePercent = 30 }, "", ""},
-		"an older server":  {func(t *tables) { t.candidates["old"] = candidate{name: "old"} }, "", ""},
-		"a host is down":   {func(t *tables) { t.daemons["b"].live = nil }, "", ""},
-		"a drained target": {func(t *tables) { t.daemons["c"].rec.Draining = true }, "", ""},
-		"weight 0":         {func(t *tables) { t.disks["c"].rec.ZeroWeight = true }, "", "a0"},
-		"a low weight":     {func(t *tables) { t.disks["c"].rec.Weight = 0.1 }, "", "a0"},
-		"a slow disk":      {func(t *tables) { t.disks["c"].rec.SlowRate = 1 }, "", "a0"},
-		"a rebuild":        {func(t *tables) { t.sets["3"].Copies[1].Complete = false }, "", "a0"},
-		"a waiting repair": {func(t *tables) { t.sets["3"].Copies[1].DiskID = "lost" }, "", "a0"},
-		"another medium":   {func(t *tables) { t.daemons["c"].rec.Media = "pmem" }, "a0", ""},
-		"a thin pool":      {func(t *tables) { t.daemons["c"].rec.CapacityBytes = 2 << 40 }, "a0", ""},
-		"a damaged copy":   {func(t *tables) { t.disks["b"].copies["b0"].Damaged = 1 }, "a1", "a0"},
-		"labels":           {func(t *tables) { t.sets["0"].Labels = map[string]string{"ssd": "yes"} }, "a1", "a0"},
-		"a lost lease":     {func(t *tables) { t.logs["0"].rec.Epoch = 1 }, "a1", "a1"},
+		"paused":           {func(t *tables) { t.Planner.Paused = true }, "", ""},
+		"a wide tolerance": {func(t *tables) { t.Planner.Limits.MaxImbalancePercent = 30 }, "", ""},
+		"an older server":  {func(t *tables) { t.Candidates["old"] = view.Candidate{Name: "old"} }, "", ""},
+		"a host is down":   {func(t *tables) { t.Daemons["b"].Live = nil }, "", ""},
+		"a drained target": {func(t *tables) { t.Daemons["c"].Rec.Draining = true }, "", ""},
+		"weight 0":         {func(t *tables) { t.copies.Disks["c"].Rec.ZeroWeight = true }, "", "a0"},
+		"a low weight":     {func(t *tables) { t.copies.Disks["c"].Rec.Weight = 0.1 }, "", "a0"},
+		"a slow disk":      {func(t *tables) { t.copies.Disks["c"].Rec.SlowRate = 1 }, "", "a0"},
+		"a rebuild":        {func(t *tables) { t.copies.Sets["3"].Copies[1].Complete = false }, "", "a0"},
+		"a waiting repair": {func(t *tables) { t.copies.Sets["3"].Copies[1].DiskID = "lost" }, "", "a0"},
+		"another medium":   {func(t *tables) { t.Daemons["c"].Rec.Media = "pmem" }, "a0", ""},
+		"a thin pool":      {func(t *tables) { t.Daemons["c"].Rec.CapacityBytes = 2 << 40 }, "a0", ""},
+		"a damaged copy":   {func(t *tables) { t.copies.Disks["b"].Copies["b0"].Damaged = 1 }, "a1", "a0"},
+		"labels":           {func(t *tables) { t.copies.Sets["0"].Labels = map[string]string{"ssd": "yes"} }, "a1", "a0"},
+		"a lost lease":     {func(t *tables) { t.Logs["0"].Rec.Epoch = 1 }, "a1", "a1"},
 		"a local gateway": {func(t *tables) {
-			t.logs["0"].writer = &writerRow{rec: &schema.WriterRecord{Writer: Writer{Host: "a"}}}
+			t.Logs["0"].Writer = &view.WriterRow{Rec: &schema.WriterRecord{Writer: Writer{Host: "a"}}}
 		}, "a1", "a0"},
-		"a cancelled move": {task(Operator{OperatorID: copyMoveID("a0"), State: planner.Cancelled}), "a1", "a0"},
+		"a cancelled move": {task(Operator{OperatorID: copies.CopyMoveID("a0"), State: planner.Cancelled}), "a1", "a0"},
 		"a running move":   {task(Operator{OperatorID: "m", Kind: planner.MoveCopy, State: planner.Running, VolumeID: "3", CopyID: "b3", DaemonID: "b", To: "c"}), "", "a0"},
 		"a log's repair":   {task(Operator{OperatorID: "r", Kind: planner.Recover, State: planner.Running, LogID: "3", DaemonID: "b"}), "a0", ""},
 	} {
@@ -99,20 +101,20 @@ func TestCopyFollowsItsGateway(t *testing.T) {
 		change func(*tables)
 		want   string
 	}{
-		"the fuller disk gives its copy": {func(t *tables) { t.disks["b"].stored++ }, "b0 to c"},
-		"locality is off":                {func(t *tables) { t.sets["0"].NoLocality = true }, ""},
-		"a command has the volume":       {func(t *tables) { t.logs["0"].writer.rec.Name = commandName }, ""},
-		"the host has a copy":            {func(t *tables) { t.logs["0"].writer.rec.Host = "a" }, ""},
-		"the target would be too full":   {func(t *tables) { t.disks["c"].stored = 65 << 30; t.disks["b"].stored = 50 << 30 }, ""},
+		"the fuller disk gives its copy": {func(t *tables) { t.copies.Disks["b"].Stored++ }, "b0 to c"},
+		"locality is off":                {func(t *tables) { t.copies.Sets["0"].NoLocality = true }, ""},
+		"a command has the volume":       {func(t *tables) { t.Logs["0"].Writer.Rec.Name = view.CommandName }, ""},
+		"the host has a copy":            {func(t *tables) { t.Logs["0"].Writer.Rec.Host = "a" }, ""},
+		"the target would be too full":   {func(t *tables) { t.copies.Disks["c"].Stored = 65 << 30; t.copies.Disks["b"].Stored = 50 << 30 }, ""},
 		"the source would be too empty": {func(t *tables) {
 			t.addHost("d", 10000<<30, nil)
-			t.disks["d"].stored = 5500 << 30
+			t.copies.Disks["d"].Stored = 5500 << 30
 		}, ""},
-		"a copy is damaged": {func(t *tables) { t.disks["b"].copies["b0"].Damaged = 1 }, ""},
+		"a copy is damaged": {func(t *tables) { t.copies.Disks["b"].Copies["b0"].Damaged = 1 }, ""},
 	} {
 		all, b := unevenCluster(), balancer{}
-		all.planner.Limits.MaxImbalancePercent, all.disks["c"].stored = 20, 40<<30
-		all.logs["0"].writer = &writerRow{rec: &schema.WriterRecord{Writer: Writer{Name: gatewayName, Host: "c"}}}
+		all.Planner.Limits.MaxImbalancePercent, all.copies.Disks["c"].Stored = 20, 40<<30
+		all.Logs["0"].Writer = &view.WriterRow{Rec: &schema.WriterRecord{Writer: Writer{Name: view.GatewayName, Host: "c"}}}
 		c.change(all)
 		var got [3]string
 		for i, now := range []planner.Duration{0, 59 * planner.Minute, planner.Hour} {
@@ -130,14 +132,14 @@ func TestCopyFollowsItsGateway(t *testing.T) {
 func TestShorterGraceAppliesToLocalityAtOnce(t *testing.T) {
 	t.Parallel()
 	all, b := unevenCluster(), balancer{}
-	all.planner.Limits.MaxImbalancePercent, all.disks["c"].stored = 20, 40<<30
-	all.logs["0"].writer = &writerRow{rec: &schema.WriterRecord{Writer: Writer{Name: gatewayName, Host: "c"}}}
+	all.Planner.Limits.MaxImbalancePercent, all.copies.Disks["c"].Stored = 20, 40<<30
+	all.Logs["0"].Writer = &view.WriterRow{Rec: &schema.WriterRecord{Writer: Writer{Name: view.GatewayName, Host: "c"}}}
 	if moves, _ := b.plan(all, false, 0); len(moves) > 0 {
 		t.Fatalf("moves as soon as the volume is served: %v", moves)
 	}
-	all.planner.Limits.GraceSeconds = 2
-	if moves, _ := b.plan(all, false, stayGraces*2*planner.Second); len(moves) != 1 || moves[0].Reason != planner.Locality {
-		t.Errorf("moves after %d of the new grace times: %v", stayGraces, moves)
+	all.Planner.Limits.GraceSeconds = 2
+	if moves, _ := b.plan(all, false, copies.StayGraces*2*planner.Second); len(moves) != 1 || moves[0].Reason != planner.Locality {
+		t.Errorf("moves after %d of the new grace times: %v", copies.StayGraces, moves)
 	}
 }
 
@@ -146,9 +148,9 @@ func TestMoveYieldsItsAgentToARepair(t *testing.T) {
 	all := unevenCluster()
 	move := &schema.TaskRecord{Operator: Operator{Kind: planner.MoveCopy, Reason: planner.Balance, State: planner.Running, VolumeID: "0", CopyID: "b0", DaemonID: "b", To: "c"}}
 	all.setTask("m", move, 2)
-	before, _ := all.endOfMove(move)
-	all.sets["3"].Copies[1].DiskID = "lost"
-	if after, why := all.endOfMove(move); before != "" || after != planner.Cancelled {
+	before, _ := all.copies.EndOfMove(move)
+	all.copies.Sets["3"].Copies[1].DiskID = "lost"
+	if after, why := all.copies.EndOfMove(move); before != "" || after != planner.Cancelled {
 		t.Errorf("%q, then %q: %s", before, after, why)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -18,10 +19,10 @@ func (f *fillingDisks) move(v *Volume, from, to int) *Operator {
 }
 
 // moveEnd returns the state in which the only move ends at this time, or "".
-func (f *fillingDisks) moveEnd(w *moveWatch, now time.Duration) planner.State {
-	f.s.view.mu.RLock()
-	defer f.s.view.mu.RUnlock()
-	return append(w.ends(f.s.view.t, now), planner.End{})[0].State
+func (f *fillingDisks) moveEnd(w *copies.MoveWatch, now time.Duration) planner.State {
+	f.s.view.core.RLock()
+	defer f.s.view.core.RUnlock()
+	return append(w.Ends(f.s.view.t.copies, now), planner.End{})[0].State
 }
 
 func TestMoveCopy(t *testing.T) {
@@ -48,11 +49,11 @@ func TestMoveCopy(t *testing.T) {
 	refused(f.disks[1].DaemonID, "", "is moving to")
 	r.Add = true
 	set := changed(t, f.s, v, r)
-	if end := f.moveEnd(&moveWatch{}, 0); set.Copies[2].DaemonID != f.disks[3].DaemonID || end != "" {
+	if end := f.moveEnd(&copies.MoveWatch{}, 0); set.Copies[2].DaemonID != f.disks[3].DaemonID || end != "" {
 		t.Fatalf("%q with %+v", end, set.Copies)
 	}
 	changed(t, f.s, v, ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Complete: []string{set.Copies[2].CopyID}, Remove: []string{v.Copies[0].CopyID}})
-	if end := f.moveEnd(&moveWatch{}, 0); end != planner.Done {
+	if end := f.moveEnd(&copies.MoveWatch{}, 0); end != planner.Done {
 		t.Errorf("the move ends as %q", end)
 	}
 }
@@ -67,14 +68,14 @@ func TestMoveEndsInTrouble(t *testing.T) {
 		set = changed(t, f.s, v, r)
 		for i, want := range []planner.State{planner.Cancelled, planner.Cancelled, planner.Failed} {
 			f.disks[i].Error = "I/O error"
-			if f.report(); f.moveEnd(&moveWatch{}, 0) != want {
+			if f.report(); f.moveEnd(&copies.MoveWatch{}, 0) != want {
 				t.Errorf("added %v: a failure of disk %d does not end the move as %s", r.Add, i, want)
 			}
 			f.disks[i].Error = ""
 		}
 		f.report()
 	}
-	var w moveWatch
+	var w copies.MoveWatch
 	got := []planner.State{f.moveEnd(&w, 0)}
 	f.disks[2].Copies = []StoredCopy{{CopyID: set.Copies[2].CopyID, VolumeID: v.VolumeID, Bytes: 1}}
 	f.report()
@@ -91,13 +92,13 @@ func TestWeightsSteerNewCopies(t *testing.T) {
 	f.disks[3].UsedBytes, f.disks[3].FreeBytes = 30<<30, 70<<30
 	f.report()
 	light := 0
-	f.s.view.mu.RLock()
+	f.s.view.core.RLock()
 	for range 1000 {
-		if to, _ := f.s.view.t.moveTarget(f.s.view.t.sets[v.VolumeID], "", ""); to == f.disks[2].DaemonID {
+		if to, _ := f.s.view.t.copies.MoveTarget(f.s.view.t.copies.Sets[v.VolumeID], "", ""); to == f.disks[2].DaemonID {
 			light++
 		}
 	}
-	f.s.view.mu.RUnlock()
+	f.s.view.core.RUnlock()
 	if light > 400 { // 160 are expected, and 900 without the weight
 		t.Errorf("the disk that exceeds its share gets %d of 1000 copies", light)
 	}

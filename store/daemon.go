@@ -10,12 +10,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
-
-// resultsPerTxn keeps a transaction below etcd's limit on operations.
-const resultsPerTxn = 32
 
 // takeResults records the results of steps. When a daemon has removed a condemned replica, its
 // record is deleted and its bytes are free again. Unknown replicas are ignored, so results may be
@@ -23,11 +23,11 @@ const resultsPerTxn = 32
 func (s *Store) takeResults(ctx context.Context, daemonID string, results []StepResult) error {
 	var done []string
 	for _, r := range results {
-		if r.Kind == StepRemoveReplica && r.Done && isUUID(r.ReplicaID) && !slices.Contains(done, r.ReplicaID) {
+		if r.Kind == StepRemoveReplica && r.Done && refuse.IsUUID(r.ReplicaID) && !slices.Contains(done, r.ReplicaID) {
 			done = append(done, r.ReplicaID)
 		}
 	}
-	for chunk := range slices.Chunk(done, resultsPerTxn) {
+	for chunk := range slices.Chunk(done, view.ResultsPerTxn) {
 		err := s.db.Run(ctx, "results of "+daemonID, func(ctx context.Context, tx *txn.Txn) error {
 			return s.freeCondemned(ctx, tx, daemonID, chunk)
 		})
@@ -93,23 +93,23 @@ func (s *Store) credit(tx *txn.Txn, space etcd.Entry, bytes int64) error {
 // Leave marks the daemon as down at once, as if its lease had expired. It returns nil if the lease
 // has expired already. Errors: ErrStaleIncarnation, ErrGone, ErrUnavailable.
 func (s *Store) Leave(ctx context.Context, daemonID string, incarnation uint64) error {
-	if err := checkID("daemon_id", daemonID); err != nil {
+	if err := refuse.CheckID("daemon_id", daemonID); err != nil {
 		return err
 	}
 	err := s.db.Run(ctx, "leave "+daemonID, func(ctx context.Context, tx *txn.Txn) error {
-		live, err := s.readLive(ctx, daemonID, incarnation)
+		live, err := s.records.ReadLive(ctx, daemonID, incarnation)
 		if err != nil {
 			return err
 		}
 		s.putStopped(tx, daemonID, incarnation)
 		key := schema.PrefixLive + daemonID
-		tx.If(txn.HasRevision(key, live.mod))
-		tx.Do(releaseAddresses(live.rec.Addresses, nil)...)
+		tx.If(txn.HasRevision(key, live.Mod))
+		tx.Do(releaseAddresses(live.Rec.Addresses, nil)...)
 		tx.Delete(key)
 		if err := tx.Commit(ctx); err != nil {
 			return err
 		}
-		s.etcd.RevokeLease(ctx, live.lease)
+		s.etcd.RevokeLease(ctx, live.Lease)
 		return nil
 	})
 	if errors.Is(err, ErrLeaseExpired) {
@@ -122,7 +122,7 @@ func (s *Store) Leave(ctx context.Context, daemonID string, incarnation uint64) 
 // returns the changed daemon. ifMatch is the ModRevision that the daemon must have, or 0. Errors:
 // ErrNotFound, ErrPrecondition, ErrConflict, ErrUnavailable.
 func (s *Store) SetDraining(ctx context.Context, daemonID string, draining bool, ifMatch int64) (*Daemon, error) {
-	if err := checkID("daemon_id", daemonID); err != nil {
+	if err := refuse.CheckID("daemon_id", daemonID); err != nil {
 		return nil, err
 	}
 	var is *daemonEntries
@@ -173,21 +173,21 @@ func (d *daemonEntries) slots(more ...txn.Slot) []txn.Slot {
 // publicDaemon returns a daemon in its public form from records that may be newer than the view.
 // Only the view knows when the daemon was last heard from and when it went down.
 func (v *View) publicDaemon(is *daemonEntries) (*Daemon, error) {
-	d := &daemonRow{
-		rec: &is.daemon.Rec, recMod: is.daemon.ModRevision,
-		reserved: is.space.Rec.ReservedBytes, spaceMod: is.space.ModRevision,
+	d := &view.DaemonRow{
+		Rec: &is.daemon.Rec, RecMod: is.daemon.ModRevision,
+		Reserved: is.space.Rec.ReservedBytes, SpaceMod: is.space.ModRevision,
 	}
 	if is.live.Exists() {
 		live, err := txn.Decode[schema.LiveRecord](is.live.Entry)
 		if err != nil {
 			return nil, err
 		}
-		d.live = newLiveRow(&live, is.live.Entry, time.Now())
+		d.Live = records.NewLiveRow(&live, is.live.Entry, time.Now())
 	}
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	if seen := v.t.daemons[is.id]; seen != nil {
-		d.lastHeartbeat, d.downAt, d.replicas = seen.lastHeartbeat, seen.downAt, seen.replicas
+	v.core.RLock()
+	defer v.core.RUnlock()
+	if seen := v.t.Daemons[is.id]; seen != nil {
+		d.LastHeartbeat, d.DownAt, d.Replicas = seen.LastHeartbeat, seen.DownAt, seen.Replicas
 	}
 	out := v.t.daemon(is.id, d)
 	return &out, nil
@@ -218,7 +218,7 @@ func (s *Store) readDaemon(ctx context.Context, id string, ifMatch int64, more .
 // Errors: ErrNotFound, ErrDaemonBusy (with the reason), ErrLastCopies, ErrPrecondition,
 // ErrConflict, ErrUnavailable.
 func (s *Store) DeleteDaemon(ctx context.Context, daemonID string, lost bool, ifMatch int64) error {
-	if err := checkID("daemon_id", daemonID); err != nil {
+	if err := refuse.CheckID("daemon_id", daemonID); err != nil {
 		return err
 	}
 	if lost {
@@ -244,7 +244,7 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, tx *txn.Txn, id string, ifM
 	if n := space.Rec.ReservedBytes; n != 0 {
 		return busy("%d bytes are reserved on it for replicas or for regions that it has yet to remove", n)
 	}
-	if err := s.deleteDisk(ctx, tx, id, nil, d.asOf.Revision); err != nil {
+	if err := s.copies.DeleteDisk(ctx, tx, id, nil, d.asOf.Revision); err != nil {
 		return err
 	}
 	tx.Journal(JournalEntry{
@@ -257,6 +257,6 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, tx *txn.Txn, id string, ifM
 	tx.Delete(space.Key)
 	tx.Delete(schema.PrefixMaintenance + id)
 	tx.Delete(schema.PrefixPools + rec.PoolID)
-	tx.PutShared(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC()}, s.idemLease)
+	tx.PutShared(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC()}, s.records.IdemLease)
 	return tx.Commit(ctx)
 }

@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 )
@@ -18,7 +19,7 @@ func checkAddresses(a Addresses) error {
 		return err
 	}
 	if a.TCPPort < 1 || a.TCPPort > 65535 {
-		return invalid("tcp_port", "must be 1 to 65535, not %d", a.TCPPort)
+		return refuse.Invalid("tcp_port", "must be 1 to 65535, not %d", a.TCPPort)
 	}
 	if a.RNICAddr != "" {
 		if err := checkHost("rnic_addr", a.RNICAddr); err != nil {
@@ -26,7 +27,7 @@ func checkAddresses(a Addresses) error {
 		}
 	}
 	if a.RNICPort < 0 || a.RNICPort > 65535 {
-		return invalid("rnic_port", "must be 0 to 65535, not %d", a.RNICPort)
+		return refuse.Invalid("rnic_port", "must be 0 to 65535, not %d", a.RNICPort)
 	}
 	return nil
 }
@@ -35,10 +36,10 @@ func checkAddresses(a Addresses) error {
 func checkHost(field, host string) error {
 	ip := net.ParseIP(host)
 	if ip == nil && !hostPattern.MatchString(host) {
-		return invalid(field, "must be a host name or an IP address, not %q", clip(host))
+		return refuse.Invalid(field, "must be a host name or an IP address, not %q", refuse.Clip(host))
 	}
 	if ip.IsUnspecified() {
-		return invalid(field, "must be an address that other hosts can connect to, not %s", host)
+		return refuse.Invalid(field, "must be an address that other hosts can connect to, not %s", host)
 	}
 	return nil
 }

@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // markDown stores down_since in the records of daemons whose lease has expired, so that it survives
@@ -34,17 +35,17 @@ type downMark struct {
 }
 
 func (v *View) unmarked() []downMark {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	var marks []downMark
 	for _, id := range slices.Sorted(maps.Keys(v.t.unmarked)) {
-		d := v.t.daemons[id]
-		since := d.downAt
+		d := v.t.Daemons[id]
+		since := d.DownAt
 		if since.IsZero() {
 			since = time.Now()
 		}
 		marks = append(marks, downMark{
-			id: id, rec: *d.rec, mod: d.recMod, since: since.UTC(),
+			id: id, rec: *d.Rec, mod: d.RecMod, since: since.UTC(),
 			lastSeen: v.t.daemon(id, d).LastSeen,
 		})
 	}
@@ -60,9 +61,6 @@ func (l *leader) mark(ctx context.Context, m downMark) error {
 	return tx.Try(ctx)
 }
 
-// maxNamed limits how many logs a message names.
-const maxNamed = 5
-
 // tryGiveUp deletes a daemon that will never return. Its replicas remain in their logs' records, as
 // unknown, until they are replaced: no log is opened on the assumption that they are lost. Its
 // reserved and condemned bytes are forgotten. A record remains, which refuses the daemon if it
@@ -75,18 +73,18 @@ func (s *Store) tryGiveUp(ctx context.Context, tx *txn.Txn, id string, g *GiveUp
 	if d.live.Exists() {
 		return &DaemonError{DaemonID: id, Detail: "it is up, so it is not lost; drain it, or stop it first", Err: ErrDaemonBusy}
 	}
-	if err := s.deleteDisk(ctx, tx, id, g, d.asOf.Revision); err != nil {
+	if err := s.copies.DeleteDisk(ctx, tx, id, g, d.asOf.Revision); err != nil {
 		return err
 	}
 	logs, last := s.view.logsAffectedBy(id)
 	if len(last) > 0 {
 		return &DaemonError{DaemonID: id, Err: ErrLastCopies, Detail: fmt.Sprintf(
 			"without it, too few complete replicas remain of %s; start other daemons again, or first delete these, or recover them "+
-				"(`graven volume recover NAME`, `graven log recover NAME`)", listNames(last))}
+				"(`graven volume recover NAME`, `graven log recover NAME`)", refuse.ListNames(last))}
 	}
 	tx.Journal(JournalEntry{
 		Kind: JournalDaemonLost, DaemonID: id,
-		Detail: fmt.Sprintf("daemon %s with pool %s was removed as lost, with its replicas of %s: %s", id, d.daemon.Rec.PoolID, words.Count(uint64(len(logs)), "log"), listNames(logs)),
+		Detail: fmt.Sprintf("daemon %s with pool %s was removed as lost, with its replicas of %s: %s", id, d.daemon.Rec.PoolID, words.Count(uint64(len(logs)), "log"), refuse.ListNames(logs)),
 	})
 	tx.If(d.daemon.Unchanged(), d.live.Unchanged())
 	tx.Delete(d.daemon.Key)
@@ -100,19 +98,19 @@ func (s *Store) tryGiveUp(ctx context.Context, tx *txn.Txn, id string, g *GiveUp
 // logsAffectedBy returns the names of the logs that have a replica on the daemon, and of the logs or
 // volumes that have too few complete replicas without it.
 func (v *View) logsAffectedBy(id string) (logs, last []string) {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	d := v.t.daemons[id]
+	v.core.RLock()
+	defer v.core.RUnlock()
+	d := v.t.Daemons[id]
 	if d == nil {
 		return nil, nil
 	}
-	for _, logID := range d.replicas {
-		l := v.t.logs[logID]
-		logs = append(logs, l.rec.Name)
-		if v.t.opened(l.rec) && v.t.copies(l, id) < l.rec.OpenQuorum() {
-			title := l.rec.Name
-			if id := volumeOfLogName(title); v.t.volumes[id] != nil {
-				title = v.t.titleOfVolume(id)
+	for _, logID := range d.Replicas {
+		l := v.t.Logs[logID]
+		logs = append(logs, l.Rec.Name)
+		if v.t.opened(l.Rec) && v.t.completeReplicas(l, id) < l.Rec.OpenQuorum() {
+			title := l.Rec.Name
+			if id := view.VolumeOfLogName(title); v.t.Volumes[id] != nil {
+				title = v.t.copies.TitleOfVolume(id)
 			}
 			last = append(last, title)
 		}
@@ -120,18 +118,6 @@ func (v *View) logsAffectedBy(id string) (logs, last []string) {
 	slices.Sort(logs)
 	slices.Sort(last)
 	return logs, last
-}
-
-// listNames lists up to maxNamed of the names.
-func listNames(names []string) string {
-	if len(names) == 0 {
-		return "none"
-	}
-	text := strings.Join(names[:min(len(names), maxNamed)], ", ")
-	if more := len(names) - maxNamed; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
 }
 
 // refuseLostDaemon refuses a daemon that was removed as lost. The pool that it had is refused for
@@ -152,10 +138,10 @@ func (s *Store) refuseLostDaemon(gone etcd.Entry, r *RegisterRequest) error {
 		return refuse("it was removed as lost at %s; its pool keeps its data (see `graven pool`); use a new folder and another daemon ID",
 			rec.At.Format(time.RFC3339))
 	}
-	s.view.mu.RLock()
-	defer s.view.mu.RUnlock()
-	if d := s.view.t.daemons[r.DaemonID]; d != nil && len(d.replicas) > 0 {
-		return refuse("it was removed as lost, and %d of its replicas have not been replaced yet; wait until they are, or use another ID", len(d.replicas))
+	s.view.core.RLock()
+	defer s.view.core.RUnlock()
+	if d := s.view.t.Daemons[r.DaemonID]; d != nil && len(d.Replicas) > 0 {
+		return refuse("it was removed as lost, and %d of its replicas have not been replaced yet; wait until they are, or use another ID", len(d.Replicas))
 	}
 	return nil
 }

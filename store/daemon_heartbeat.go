@@ -10,8 +10,11 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/refuse"
+	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // Heartbeat renews the daemon's lease, records what has changed, accepts the results of steps and
@@ -42,26 +45,26 @@ func (s *Store) Heartbeat(ctx context.Context, r HeartbeatRequest) (*HeartbeatAn
 		return nil, err
 	}
 	s.onKeysConfirmed(ctx, r.KeysVersion)
-	mark := s.watermark() // first, because the identity's lock must not be taken under the view's
-	s.view.mu.RLock()
-	defer s.view.mu.RUnlock()
-	g, err := s.view.t.granting()
+	mark := s.rollback.Watermark() // first, because the identity's lock must not be taken under the view's
+	s.view.core.RLock()
+	defer s.view.core.RUnlock()
+	g, err := s.view.t.Granting()
 	if err != nil {
 		return nil, err
 	}
 	return &HeartbeatAnswer{
-		LeaseTTL: ttl, RenewEvery: ttl / 3, Grants: g.rules(s.opts.GrantPeriod, r.KeysVersion),
-		Steps: s.view.t.tasksOf(r.DaemonID, s.opts.RecoverAfter), NewReplicas: s.view.t.newReplicas(r.DaemonID, live.rec.Generation), Revision: s.view.revision,
-		Mark: mark, Untried: s.view.t.untried(r.DaemonID, time.Now()), AuditRound: s.view.t.auditRound,
+		LeaseTTL: ttl, RenewEvery: ttl / 3, Grants: g.Rules(s.opts.GrantPeriod, r.KeysVersion),
+		Steps: s.view.t.tasksOf(r.DaemonID, s.opts.RecoverAfter), NewReplicas: s.view.t.newReplicas(r.DaemonID, live.Rec.Generation), Revision: s.view.core.At,
+		Mark: mark, Untried: s.view.t.untried(r.DaemonID, time.Now()), AuditRound: s.view.t.copies.LastAuditRound(),
 	}, nil
 }
 
 func (r *HeartbeatRequest) check() error {
-	if err := checkID("daemon_id", r.DaemonID); err != nil {
+	if err := refuse.CheckID("daemon_id", r.DaemonID); err != nil {
 		return err
 	}
 	if r.Free < 0 || r.Free > MaxBytes {
-		return invalid("free_bytes", "must be 0 to %d, not %d", MaxBytes, r.Free)
+		return refuse.Invalid("free_bytes", "must be 0 to %d, not %d", MaxBytes, r.Free)
 	}
 	if r.Addresses.TCPPort != 0 {
 		if err := checkAddresses(r.Addresses); err != nil {
@@ -72,9 +75,9 @@ func (r *HeartbeatRequest) check() error {
 		return err
 	}
 	if len(r.Results) > MaxInventory {
-		return invalid("results", "must be at most %d, not %d", MaxInventory, len(r.Results))
+		return refuse.Invalid("results", "must be at most %d, not %d", MaxInventory, len(r.Results))
 	}
-	if err := r.Mark.check(); err != nil {
+	if err := rollback.CheckMark(r.Mark); err != nil {
 		return err
 	}
 	return checkInventory(r.Replicas)
@@ -82,88 +85,42 @@ func (r *HeartbeatRequest) check() error {
 
 // renewDaemon renews the lease of this incarnation. It takes the lease's ID from the view, and
 // reads etcd before it reports that there is no lease.
-func (s *Store) renewDaemon(ctx context.Context, id string, incarnation uint64) (*liveRow, time.Duration, error) {
+func (s *Store) renewDaemon(ctx context.Context, id string, incarnation uint64) (*view.LiveRow, time.Duration, error) {
 	live := s.view.live(id)
-	if live == nil || live.rec.Incarnation != incarnation || live.rec.Outdated || s.isFromEarlierGeneration(live.rec) || !s.view.isDaemonCaller(ctx, id) {
+	if live == nil || live.Rec.Incarnation != incarnation || live.Rec.Outdated || s.records.IsFromEarlierGeneration(live.Rec) || !s.view.core.IsDaemonCaller(ctx, id) {
 		var err error
-		if live, err = s.readLive(ctx, id, incarnation); err != nil {
+		if live, err = s.records.ReadLive(ctx, id, incarnation); err != nil {
 			return nil, 0, err
 		}
 	}
 	// The daemon may have registered again, with a new lease that the view does not show yet: try
 	// again.
 	for range 2 {
-		ttl, err := s.etcd.RenewLease(ctx, live.lease)
+		ttl, err := s.etcd.RenewLease(ctx, live.Lease)
 		if err != nil {
 			return nil, 0, err
 		}
 		if ttl > 0 {
 			return live, ttl, nil
 		}
-		if live, err = s.readLive(ctx, id, incarnation); err != nil {
+		if live, err = s.records.ReadLive(ctx, id, incarnation); err != nil {
 			return nil, 0, err
 		}
 	}
 	return nil, 0, fmt.Errorf("renew daemon %s: %w", id, ErrConflict)
 }
 
-func (v *View) live(id string) *liveRow {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	if d := v.t.daemons[id]; d != nil {
-		return d.live
+func (v *View) live(id string) *view.LiveRow {
+	v.core.RLock()
+	defer v.core.RUnlock()
+	if d := v.t.Daemons[id]; d != nil {
+		return d.Live
 	}
 	return nil
 }
 
-// readLive reads the live record of this incarnation from etcd, or returns why there is none.
-func (s *Store) readLive(ctx context.Context, id string, incarnation uint64) (*liveRow, error) {
-	daemon := txn.At[schema.DaemonRecord](schema.PrefixDaemons + id)
-	live := txn.At[schema.LiveRecord](schema.PrefixLive + id)
-	gone := txn.Raw(schema.PrefixGone + id)
-	if _, err := s.db.Load(ctx, daemon, live, gone); err != nil {
-		return nil, err
-	}
-	if !daemon.Exists() {
-		if gone.Exists() {
-			return nil, &DaemonError{DaemonID: id, Detail: "stop the daemon", Err: ErrGone}
-		}
-		return nil, &DaemonError{DaemonID: id, Detail: "it is not registered; register", Err: ErrLeaseExpired}
-	}
-	rec := daemon.Rec
-	if err := checkDaemonCaller(ctx, &rec, id); err != nil {
-		return nil, err
-	}
-	switch {
-	case incarnation < rec.Incarnation:
-		return nil, &DaemonError{
-			DaemonID: id, Err: ErrStaleIncarnation,
-			Detail: fmt.Sprintf("incarnation %d has registered since incarnation %d", rec.Incarnation, incarnation),
-		}
-	case incarnation > rec.Incarnation, !live.Exists():
-		return nil, &DaemonError{DaemonID: id, Detail: "register again", Err: ErrLeaseExpired}
-	}
-	if s.isFromEarlierGeneration(&live.Rec) {
-		return nil, &DaemonError{
-			DaemonID: id, Err: ErrLeaseExpired,
-			Detail: "etcd was restored from a backup since the daemon registered; register again with the pool's inventory",
-		}
-	}
-	if live.Rec.Outdated {
-		return nil, &DaemonError{DaemonID: id, Detail: "a quarantined replica in its pool belongs to a log again; register again", Err: ErrLeaseExpired}
-	}
-	return newLiveRow(&live.Rec, live.Entry, time.Now()), nil
-}
-
-// isFromEarlierGeneration says whether the daemon registered before etcd was rolled back. Then its
-// record lacks what the pool has received since.
-func (s *Store) isFromEarlierGeneration(live *schema.LiveRecord) bool {
-	id := s.knownIdentity()
-	return id != nil && live.Generation < id.generation
-}
-
 // rewriteLive updates the live record if it has changed enough.
-func (s *Store) rewriteLive(ctx context.Context, r HeartbeatRequest, live *liveRow) error {
+func (s *Store) rewriteLive(ctx context.Context, r HeartbeatRequest, live *view.LiveRow) error {
 	return s.db.Run(ctx, "heartbeat of "+r.DaemonID, func(ctx context.Context, tx *txn.Txn) error {
 		next, changed := s.nextLive(r, live)
 		if !changed {
@@ -173,18 +130,18 @@ func (s *Store) rewriteLive(ctx context.Context, r HeartbeatRequest, live *liveR
 		if !errors.Is(err, txn.ErrAgain) {
 			return err
 		}
-		live, err = s.readLive(ctx, r.DaemonID, r.Incarnation)
+		live, err = s.records.ReadLive(ctx, r.DaemonID, r.Incarnation)
 		return cmp.Or(err, txn.ErrAgain)
 	})
 }
 
 // writeLive replaces the live record and, if the addresses have changed, their claims.
-func (s *Store) writeLive(ctx context.Context, tx *txn.Txn, id string, old *liveRow, next schema.LiveRecord) error {
+func (s *Store) writeLive(ctx context.Context, tx *txn.Txn, id string, old *view.LiveRow, next schema.LiveRecord) error {
 	key := schema.PrefixLive + id
 	next.PackEarly = len(s.view.OlderServers()) == 0 // etcd keeps each version for an hour
-	tx.If(txn.HasRevision(key, old.mod))
-	tx.Put(key, next, clientv3.WithLease(old.lease))
-	if fresh := subtractClaims(addressClaims(next.Addresses), addressClaims(old.rec.Addresses)); len(fresh) > 0 {
+	tx.If(txn.HasRevision(key, old.Mod))
+	tx.Put(key, next, clientv3.WithLease(old.Lease))
+	if fresh := subtractClaims(addressClaims(next.Addresses), addressClaims(old.Rec.Addresses)); len(fresh) > 0 {
 		es, _, err := s.db.Read(ctx, keysOf(fresh)...)
 		if err != nil {
 			return err
@@ -194,33 +151,33 @@ func (s *Store) writeLive(ctx context.Context, tx *txn.Txn, id string, old *live
 				return err
 			}
 		}
-		claimAddresses(tx, es, id, old.lease)
+		claimAddresses(tx, es, id, old.Lease)
 	}
-	tx.Do(releaseAddresses(old.rec.Addresses, addressClaims(next.Addresses))...)
+	tx.Do(releaseAddresses(old.Rec.Addresses, addressClaims(next.Addresses))...)
 	return tx.Commit(ctx)
 }
 
 // nextLive returns the live record after this heartbeat, and whether it differs enough from the old
 // one to be written.
-func (s *Store) nextLive(r HeartbeatRequest, old *liveRow) (schema.LiveRecord, bool) {
-	next := *old.rec
+func (s *Store) nextLive(r HeartbeatRequest, old *view.LiveRow) (schema.LiveRecord, bool) {
+	next := *old.Rec
 	next.Health, next.FreeBytes, next.ReportedAt = r.Health, r.Free, time.Now().UTC()
 	if r.Addresses.TCPPort != 0 {
 		next.Addresses = r.Addresses
 	}
 	if r.Replicas != nil {
 		next.Replicas = r.Replicas
-		next.Missing = s.view.stillMissing(r.DaemonID, old.rec.Missing, r.Replicas)
+		next.Missing = s.view.stillMissing(r.DaemonID, old.Rec.Missing, r.Replicas)
 	}
 	if r.KeysVersion != 0 {
 		next.KeysVersion = r.KeysVersion
 	}
-	changed := next.KeysVersion != old.rec.KeysVersion || next.Health != old.rec.Health ||
-		next.Addresses != old.rec.Addresses ||
-		s.freeMoved(r.DaemonID, old.rec.FreeBytes, r.Free) ||
-		len(next.Missing) != len(old.rec.Missing) ||
-		!sameReplicas(old.rec.Replicas, next.Replicas) ||
-		!slices.Equal(old.rec.Replicas, next.Replicas) && (time.Since(old.at) >= s.opts.ReportEvery || s.view.compares(next.Replicas, old.summaries))
+	changed := next.KeysVersion != old.Rec.KeysVersion || next.Health != old.Rec.Health ||
+		next.Addresses != old.Rec.Addresses ||
+		s.freeMoved(r.DaemonID, old.Rec.FreeBytes, r.Free) ||
+		len(next.Missing) != len(old.Rec.Missing) ||
+		!sameReplicas(old.Rec.Replicas, next.Replicas) ||
+		!slices.Equal(old.Rec.Replicas, next.Replicas) && (time.Since(old.At) >= s.opts.ReportEvery || s.view.compares(next.Replicas, old.Summaries))
 	return next, changed
 }
 
@@ -230,14 +187,14 @@ func (s *Store) freeMoved(id string, old, now int64) bool {
 	if old == now {
 		return false
 	}
-	s.view.mu.RLock()
-	defer s.view.mu.RUnlock()
-	d := s.view.t.daemons[id]
-	if d == nil || d.rec == nil {
+	s.view.core.RLock()
+	defer s.view.core.RUnlock()
+	d := s.view.t.Daemons[id]
+	if d == nil || d.Rec == nil {
 		return true
 	}
-	reservation := unreserved(d.rec, d.reserved)
-	return max(old-now, now-old) >= max(1, d.rec.CapacityBytes/100) || min(old, now) < reservation
+	reservation := view.Unreserved(d.Rec, d.Reserved)
+	return max(old-now, now-old) >= max(1, d.Rec.CapacityBytes/100) || min(old, now) < reservation
 }
 
 // sameReplicas compares what does not change with every append, and the progress of a replica
@@ -258,12 +215,35 @@ func tenthsUnwritten(r *ReplicaSummary) int64 {
 // stillMissing returns the missing replicas that the report still lacks, or reports with another
 // log or size than recorded. A report also lists quarantined replicas.
 func (v *View) stillMissing(daemonID string, missing []string, reported []ReplicaSummary) []string {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	d := v.t.daemons[daemonID]
+	v.core.RLock()
+	defer v.core.RUnlock()
+	d := v.t.Daemons[daemonID]
 	return slices.DeleteFunc(slices.Clone(missing), func(id string) bool {
 		return d != nil && slices.ContainsFunc(reported, func(r ReplicaSummary) bool {
 			return r.ReplicaID == id && v.t.verdict(d, r).Verdict == VerdictKeep
 		})
 	})
+}
+
+// checkWatermark checks the watermark in a heartbeat. It reads etcd only if the watermark is above
+// what this server knows. When a new generation starts, the daemon has to register again, like all
+// others.
+func (s *Store) checkWatermark(ctx context.Context, daemonID string, incarnation uint64, m EtcdMark) error {
+	id := s.rollback.Known()
+	if id == nil || m == (EtcdMark{}) || !id.Precedes(&m, id.HighestRevision.Load()) || !id.Verifies(&m) {
+		return nil
+	}
+	at, err := s.db.Load(ctx) // another server may have been ahead, rather than etcd
+	if err != nil {
+		return err
+	}
+	if id, err = s.rollback.Require(); err != nil {
+		return err
+	}
+	proved, err := s.rollback.DetectRollback(ctx, daemonID, m, id, at.Revision)
+	if !proved || err != nil {
+		return err
+	}
+	_, err = s.records.ReadLive(ctx, daemonID, incarnation)
+	return err
 }

@@ -126,7 +126,7 @@ func TestHeartbeatThroughALaggingServer(t *testing.T) {
 		t.Errorf("a live daemon: %v", err)
 	}
 	// And a view that still shows an earlier registration.
-	lagging.view.t.row(r.DaemonID).live = s.view.live(r.DaemonID)
+	lagging.view.t.row(r.DaemonID).Live = s.view.live(r.DaemonID)
 	r.Incarnation = 2
 	if _, err := s.Register(t.Context(), r); err != nil {
 		t.Fatal(err)
@@ -148,7 +148,7 @@ func TestLiveIsRewrittenForBigChangesOnly(t *testing.T) {
 		// so the books are what limits placement.
 		r.Replicas = []ReplicaSummary{sum}
 	})
-	mod := func() int64 { return s.view.live(r.DaemonID).mod }
+	mod := func() int64 { return s.view.live(r.DaemonID).Mod }
 	beat := func(edit func(h *HeartbeatRequest)) bool {
 		t.Helper()
 		h := HeartbeatRequest{DaemonID: r.DaemonID, Incarnation: 1, Free: r.Free, Replicas: []ReplicaSummary{sum}}

@@ -8,8 +8,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // A daemon is in maintenance while its key exists. The key has a lease, which ends the maintenance whatever
@@ -21,22 +23,23 @@ const (
 	MaxMaintenance = 7 * 24 * time.Hour
 	// maintenanceSlack lets the leader, which writes a journal entry, end a maintenance before the lease does.
 	maintenanceSlack = 30 * time.Second
-	// maintenanceLevel is the first level whose servers know maintenance.
-	maintenanceLevel = 5
 )
+
+// A maintenance postpones the rebuild of one replica of a log, or one copy of a part, and only while all others work.
+// The timers keep running, so a rebuild that is overdue starts as soon as it is no longer postponed.
 
 // SetMaintenance puts a daemon into maintenance for a time from now, or ends its maintenance if the time
 // is 0. It returns the changed daemon.
 //
 // Errors: ErrInvalid; ErrNotFound; ErrOlderServers; ErrConflict; ErrUnavailable.
 func (s *Store) SetMaintenance(ctx context.Context, daemonID string, lasts time.Duration) (*Daemon, error) {
-	if err := checkID("daemon_id", daemonID); err != nil {
+	if err := refuse.CheckID("daemon_id", daemonID); err != nil {
 		return nil, err
 	}
 	if lasts < 0 || lasts > MaxMaintenance {
-		return nil, invalid("seconds", "must be at most 7 days, and not negative")
+		return nil, refuse.Invalid("seconds", "must be at most 7 days, and not negative")
 	}
-	if err := s.view.requireLevel(maintenanceLevel); err != nil && lasts > 0 {
+	if err := s.view.core.RequireLevel(view.MaintenanceLevel); err != nil && lasts > 0 {
 		return nil, err
 	}
 	var until time.Time
@@ -88,14 +91,14 @@ func (s *Store) writeMaintenance(ctx context.Context, tx *txn.Txn, daemonID stri
 // endMaintenances ends those whose time has passed.
 func (l *leader) endMaintenances(ctx context.Context) {
 	v := l.s.view
-	v.mu.RLock()
-	all := maps.Clone(v.t.maintenance)
-	v.mu.RUnlock()
+	v.core.RLock()
+	all := maps.Clone(v.t.Maintenance)
+	v.core.RUnlock()
 	for id, m := range all {
-		if time.Now().Before(m.until) {
+		if time.Now().Before(m.Until) {
 			continue
 		}
-		if err := l.endMaintenance(ctx, id, m.mod); err != nil && ctx.Err() == nil {
+		if err := l.endMaintenance(ctx, id, m.Mod); err != nil && ctx.Err() == nil {
 			l.s.log.Debug("the end of a maintenance was not recorded; retrying", "daemon", id, "error", err)
 		}
 	}
@@ -111,4 +114,10 @@ func (l *leader) endMaintenance(ctx context.Context, daemonID string, mod int64)
 	tx.If(txn.HasRevision(key, mod))
 	tx.Delete(key)
 	return tx.Try(ctx)
+}
+
+// maintenanceChanged updates what depends on a daemon's maintenance.
+func (t *tables) maintenanceChanged(daemonID string) {
+	t.refresh(daemonID)
+	t.logsChanged(daemonID)
 }

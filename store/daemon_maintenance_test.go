@@ -44,10 +44,10 @@ func TestMaintenancePostponesOnlyTheFirstLoss(t *testing.T) {
 	want := func(when string, postponed bool) {
 		t.Helper()
 		seen, _ := s.View().Volume(v.VolumeID)
-		s.view.mu.RLock()
-		defer s.view.mu.RUnlock()
+		s.view.core.RLock()
+		defer s.view.core.RUnlock()
 		planned, _ := s.view.t.planLog(l.LogID)
-		told := s.view.t.endpoints(s.view.t.logs[l.LogID].rec.Replicas)
+		told := s.view.t.Endpoints(s.view.t.Logs[l.LogID].Rec.Replicas)
 		for i, is := range []bool{postponed, false} {
 			if got := [3]bool{seen.Copies[i].Postponed, planned.Replicas[i].Postponed, told[i].Postponed}; got != [3]bool{is, is, is} {
 				t.Errorf("%s, daemon %d: postponed for gateway, planner and writer: %v", when, i, got)
@@ -78,10 +78,10 @@ func TestMaintenanceKeepsAnIdleVolumesCopy(t *testing.T) {
 	expire(t, s, schema.PrefixLive+disks[0].DaemonID)
 	for _, lasts := range []time.Duration{time.Hour, 0} {
 		check(t, maintain(t.Context(), s, disks[0].DaemonID, lasts))
-		s.view.mu.Lock()
-		s.view.t.planner.Limits.GraceSeconds = 0
-		rebuilt, filled := s.view.t.needsGateway(set, false), s.view.t.needsGateway(&withThird, false)
-		s.view.mu.Unlock()
+		s.view.core.Lock()
+		s.view.t.Planner.Limits.GraceSeconds = 0
+		rebuilt, filled := s.view.t.copies.NeedsGateway(set, false), s.view.t.copies.NeedsGateway(&withThird, false)
+		s.view.core.Unlock()
 		check(t, equal("rebuilt", rebuilt, lasts == 0), equal("the third copy is filled", filled, lasts == 0))
 	}
 }
@@ -92,12 +92,12 @@ func TestMaintenanceMovesAGateway(t *testing.T) {
 	ctx, v := t.Context(), idleWithSnapshot(t, s)
 	from, to := hostGateway(t, s, v).DaemonID, v.Log.Replicas[1].DaemonID
 	check(t, maintain(ctx, s, from, time.Hour))
-	if seen, _ := s.View().Volume(v.VolumeID); !seen.Publication.Stays || s.view.gatewayMove(v.VolumeID) != nil {
+	if seen, _ := s.View().Volume(v.VolumeID); !seen.Publication.Stays || s.view.publications.GatewayMove(v.VolumeID) != nil {
 		t.Errorf("without another proxy: %+v", seen.Publication)
 	}
 	_, _, err := s.AnnounceProxy(ctx, ctx, to, Proxy{Address: "127.0.0.1:10810", Gateways: 64, Stores: []string{v.Stores[0].URL}}, "")
 	check(t, err)
-	if m := s.view.gatewayMove(v.VolumeID); (m == nil || m.to != to) && s.view.route(v.VolumeID).DaemonID != to {
+	if m := s.view.publications.GatewayMove(v.VolumeID); (m == nil || m.To != to) && s.view.publications.Route(v.VolumeID).DaemonID != to {
 		t.Errorf("the gateway does not move: %+v", m)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // Register registers a new daemon, or a new incarnation of a known one, and returns what to do with
@@ -28,7 +29,7 @@ func (s *Store) Register(ctx context.Context, r RegisterRequest) (*Registration,
 		return nil, err
 	}
 	r.Replicas = cutDamage(r.Replicas)
-	ident, err := s.requireIdentity()
+	ident, err := s.rollback.Require()
 	if err != nil {
 		return nil, err
 	}
@@ -52,9 +53,9 @@ func (s *Store) Register(ctx context.Context, r RegisterRequest) (*Registration,
 	}
 	// Read the keys after the daemon is registered: a key that is published later waits for this
 	// daemon.
-	reg.ClusterID = ident.clusterID
+	reg.ClusterID = ident.ClusterID
 	reg.Grants, err = s.rules(ctx)
-	reg.Mark = s.watermark()
+	reg.Mark = s.rollback.Watermark()
 	s.onKeysConfirmed(ctx, r.KeysVersion)
 	return reg, err
 }
@@ -73,11 +74,11 @@ func (s *Store) tryRegister(ctx context.Context, tx *txn.Txn, r RegisterRequest,
 	if err != nil {
 		return nil, err
 	}
-	ident, err := s.requireIdentity() // as of that read
+	ident, err := s.rollback.Require() // as of that read
 	if err != nil {
 		return nil, err
 	}
-	name, err := boundName(ctx, &g.rec, r.DaemonID)
+	name, err := view.BoundName(ctx, &g.rec, r.DaemonID)
 	if err != nil {
 		return nil, err
 	}
@@ -91,14 +92,14 @@ func (s *Store) tryRegister(ctx context.Context, tx *txn.Txn, r RegisterRequest,
 	if err := s.refuseLostDaemon(g.gone, &r); err != nil {
 		return nil, err
 	}
-	if proved, err := s.detectRollback(ctx, r.DaemonID, r.Mark, ident, rev); proved || err != nil {
+	if proved, err := s.rollback.DetectRollback(ctx, r.DaemonID, r.Mark, ident, rev); proved || err != nil {
 		return nil, cmp.Or(err, txn.ErrAgain) // the next attempt reads again, in the new generation
 	}
 	tx.If(g.daemon.Unchanged(), g.live.Unchanged(), g.pool.Unchanged(), g.gone.Unchanged())
 	rec := g.newRecord(name, found.verdicts)
 	s.recordRegistration(tx, g, &rec)
 	tx.Put(g.daemon.Key, rec)
-	tx.Put(g.live.Key, g.newLive(found, ttl, ident.generation), clientv3.WithLease(lease))
+	tx.Put(g.live.Key, g.newLive(found, ttl, ident.Generation), clientv3.WithLease(lease))
 	tx.Put(g.pool.Key, schema.OwnerRecord{Header: schema.NewHeader(), DaemonID: r.DaemonID})
 	tx.Delete(schema.PrefixGone + r.DaemonID)
 	claimAddresses(tx, g.addresses, r.DaemonID, lease)
@@ -205,10 +206,10 @@ func (s *Store) compareInventory(ctx context.Context, rev int64, r RegisterReque
 	if err := s.view.WaitRevision(ctx, rev); err != nil {
 		return found, err
 	}
-	s.view.mu.RLock()
-	defer s.view.mu.RUnlock()
+	s.view.core.RLock()
+	defer s.view.core.RUnlock()
 	found.verdicts, found.missing = s.view.t.reconcile(r.DaemonID, r.Replicas)
-	found.ahead = s.view.t.ahead(r.Replicas, r.Seals)
+	found.ahead = s.view.t.restores.Ahead(r.Replicas, r.Seals)
 	return found, nil
 }
 

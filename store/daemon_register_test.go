@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -106,7 +107,7 @@ func TestRegisterRefusesBadFields(t *testing.T) {
 		{"replicas.replica_id", func(r *RegisterRequest) { r.Replicas = []ReplicaSummary{summary, summary} }},
 		{"replicas.damage", func(r *RegisterRequest) {
 			bad := summary
-			bad.Damage = strings.Repeat("x", maxText+1)
+			bad.Damage = strings.Repeat("x", records.MaxText+1)
 			r.Replicas = []ReplicaSummary{bad}
 		}},
 		{"replicas.bytes", func(r *RegisterRequest) { bad := summary; bad.Bytes = -1; r.Replicas = []ReplicaSummary{bad} }},

@@ -18,6 +18,7 @@ import (
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -244,7 +245,7 @@ func (p *plans) braked(t *testing.T, grace time.Duration) {
 	await.Until(t, "the brake is on for longer than the grace time", func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		return p.brake != "" && p.until.Sub(latest(p.since, now)) > 2*grace
+		return p.brake != "" && p.until.Sub(view.Latest(p.since, now)) > 2*grace
 	})
 }
 
@@ -260,13 +261,13 @@ func (p *plans) free(t *testing.T) {
 
 // begunWithoutBrake is how many operators would be begun on what the server sees.
 func begunWithoutBrake(s *Store, grace time.Duration) int {
-	s.view.mu.RLock()
-	defer s.view.mu.RUnlock()
-	l := plannerLimits(&s.view.t.planner.Limits, time.Minute)
+	s.view.core.RLock()
+	defer s.view.core.RUnlock()
+	l := view.PlannerLimits(&s.view.t.Planner.Limits, time.Minute)
 	l.MaxDownPercent = 100
-	p, view := planner.New(1), s.view.t.planView()
-	p.Plan(view, l, false, 0)
-	plan := p.Plan(view, l, false, planner.Duration(grace))
+	p, shown := planner.New(1), s.view.t.planView()
+	p.Plan(shown, l, false, 0)
+	plan := p.Plan(shown, l, false, planner.Duration(grace))
 	return len(plan.Start)
 }
 

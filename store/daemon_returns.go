@@ -46,9 +46,9 @@ func (s *Store) recordRegistration(tx *txn.Txn, g *registering, next *schema.Dae
 		return
 	}
 	next.Returns = g.rec.Returns
-	s.view.mu.RLock()
+	s.view.core.RLock()
 	stopped := s.view.t.wasStopped(r.DaemonID, &g.rec)
-	s.view.mu.RUnlock()
+	s.view.core.RUnlock()
 	if stopped || g.live.Exists() && r.Incarnation == g.rec.Incarnation {
 		return
 	}

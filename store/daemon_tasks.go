@@ -7,8 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -22,15 +24,15 @@ const (
 // tasksOf returns what the daemon must do next. It is derived from the records; nothing is written
 // when a task is returned.
 func (t *tables) tasksOf(daemonID string, recoverAfter time.Duration) []Assignment {
-	d := t.daemons[daemonID]
+	d := t.Daemons[daemonID]
 	if d == nil {
 		return nil
 	}
-	return append(append(d.removals(), t.recoveries(d, recoverAfter)...), t.planned(d, recoverAfter)...)
+	return append(append(removalsOf(d), t.recoveries(d, recoverAfter)...), t.planned(d, recoverAfter)...)
 }
 
-func (d *daemonRow) removals() []Assignment {
-	ids := slices.Sorted(maps.Keys(d.condemned))
+func removalsOf(d *view.DaemonRow) []Assignment {
+	ids := slices.Sorted(maps.Keys(d.Condemned))
 	if len(ids) > removalsPerAnswer {
 		ids = ids[:removalsPerAnswer]
 	}
@@ -39,9 +41,9 @@ func (d *daemonRow) removals() []Assignment {
 		tasks = append(tasks, Assignment{
 			OperatorID: removalID(id),
 			Kind:       StepRemoveReplica,
-			LogID:      d.condemned[id].LogID,
+			LogID:      d.Condemned[id].LogID,
 			ReplicaID:  id,
-			SetVersion: d.condemned[id].SetVersion,
+			SetVersion: d.Condemned[id].SetVersion,
 		})
 	}
 	return tasks
@@ -51,39 +53,21 @@ func (d *daemonRow) removals() []Assignment {
 // it. An agent that recovers a log does not count as its writer: it may be this daemon's agent, and
 // a second open would be refused anyway. The order is random, so that logs that can't be opened
 // don't block the others.
-func (t *tables) recoveries(d *daemonRow, after time.Duration) []Assignment {
-	ids := slices.Sorted(maps.Keys(d.learners))
+func (t *tables) recoveries(d *view.DaemonRow, after time.Duration) []Assignment {
+	ids := slices.Sorted(maps.Keys(d.Learners))
 	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	var tasks []Assignment
 	for _, id := range ids {
-		logID := d.learners[id]
+		logID := d.Learners[id]
 		if len(tasks) == recoveriesPerAnswer {
 			break
 		}
-		if t.recoverable(t.logs[logID], after) {
-			learner := t.logs[logID].rec.Replica(id)
+		if t.Recoverable(t.Logs[logID], after) {
+			learner := t.Logs[logID].Rec.Replica(id)
 			tasks = append(tasks, Assignment{OperatorID: learner.TaskID(logID), Kind: StepRecoverLog, LogID: logID, ReplicaID: id})
 		}
 	}
 	return tasks
-}
-
-// recoverable says whether the log can be recovered without disturbing a writer. A writer that
-// can't reach the control plane loses its lease but continues to write, and a recovery would fence
-// it, so it gets time to return. This server measures that time, and it restarts when the view is
-// rebuilt.
-func (t *tables) recoverable(l *logRow, after time.Duration) bool {
-	switch {
-	case l.writer != nil:
-		return l.writer.rec.Recovering
-	case t.connectedGateway(l.rec) != nil:
-		return false
-	case l.rec.Epoch == 0 || l.rec.ClosedEpoch == l.rec.Epoch:
-		return true
-	case l.rec.Writer != nil && l.rec.Writer.Recovering:
-		return true
-	}
-	return time.Since(latest(l.lost, t.made)) >= after
 }
 
 // takeTasks records the results of tasks that the daemon carries out. Results of other tasks, or of
@@ -105,10 +89,10 @@ func (s *Store) takeTasks(ctx context.Context, daemonID string, results []TaskRe
 }
 
 func (v *View) worksOn(daemonID, taskID string) bool {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	o := v.t.tasks[taskID]
-	return o != nil && o.rec.RunsOn(daemonID)
+	v.core.RLock()
+	defer v.core.RUnlock()
+	o := v.t.Tasks[taskID]
+	return o != nil && o.Rec.RunsOn(daemonID)
 }
 
 func (s *Store) takeTask(ctx context.Context, tx *txn.Txn, daemonID string, r TaskResult) error {
@@ -126,11 +110,11 @@ func (s *Store) takeTask(ctx context.Context, tx *txn.Txn, daemonID string, r Ta
 func (s *Store) applyTaskResult(tx *txn.Txn, key string, rec *schema.TaskRecord, r TaskResult) {
 	switch {
 	case !rec.IsReplacement() && r.Done:
-		s.putEnded(tx, key, rec, planner.Done, "")
+		s.records.PutEnded(tx, key, rec, planner.Done, "")
 	case !rec.IsReplacement():
-		s.putEnded(tx, key, rec, planner.Failed, r.Error)
-	case !r.Done && rec.Error != clipText(r.Error):
-		rec.Error = clipText(r.Error)
+		s.records.PutEnded(tx, key, rec, planner.Failed, r.Error)
+	case !r.Done && rec.Error != records.ClipText(r.Error):
+		rec.Error = records.ClipText(r.Error)
 		tx.Put(key, *rec)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 )
@@ -57,10 +58,10 @@ func TestMarkDownLosesAgainstARegistration(t *testing.T) {
 	t.Parallel()
 	s := shared.store
 	r := daemon(t, s)
-	s.view.mu.RLock()
-	d := s.view.t.daemons[r.DaemonID]
-	mark := downMark{id: r.DaemonID, rec: *d.rec, mod: d.recMod, since: time.Now()}
-	s.view.mu.RUnlock()
+	s.view.core.RLock()
+	d := s.view.t.Daemons[r.DaemonID]
+	mark := downMark{id: r.DaemonID, rec: *d.Rec, mod: d.RecMod, since: time.Now()}
+	s.view.core.RUnlock()
 	l := leader{s: s}
 	if err := l.mark(t.Context(), mark); err != nil {
 		t.Fatal(err)
@@ -178,7 +179,7 @@ func TestTheLargestInventoryIsTaken(t *testing.T) {
 		id := uuid.NewString()
 		r.Replicas = append(r.Replicas, ReplicaSummary{
 			ReplicaID: id, LogID: uuid.NewString(), Bytes: 1 << 30, Epoch: MaxEpoch, TrimLSN: 1 << 62, TailLSN: 1 << 62, DurableLSN: 1 << 62,
-			CommitLSN: 1 << 62, Suspect: true, DamageLSN: 1 << 62, Damage: strings.Repeat(id+"é", maxText/len(id+"é")),
+			CommitLSN: 1 << 62, Suspect: true, DamageLSN: 1 << 62, Damage: strings.Repeat(id+"é", records.MaxText/len(id+"é")),
 		})
 	}
 	if _, err := s.Register(t.Context(), r); err != nil {
@@ -192,11 +193,11 @@ func TestTheLargestInventoryIsTaken(t *testing.T) {
 	if len(got) != MaxInventory || got[7].ReplicaID != r.Replicas[7].ReplicaID || !strings.HasPrefix(r.Replicas[7].Damage, strings.TrimSuffix(got[7].Damage, "…")) || len(got[7].Damage) < 32 {
 		t.Fatalf("%d replicas are shown, the eighth as %+v", len(got), got[7])
 	}
-	before := s.view.live(r.DaemonID).mod
+	before := s.view.live(r.DaemonID).Mod
 	if _, err := s.Heartbeat(t.Context(), HeartbeatRequest{DaemonID: r.DaemonID, Incarnation: 1, Free: r.Free, Replicas: r.Replicas}); err != nil {
 		t.Fatal(err)
 	}
-	if s.view.live(r.DaemonID).mod != before {
+	if s.view.live(r.DaemonID).Mod != before {
 		t.Error("a heartbeat with the same report wrote it again")
 	}
 	if !slices.Equal(got, shown()) {

@@ -15,13 +15,13 @@ const (
 func (t *tables) untried(dialler string, now time.Time) []UntriedDaemon {
 	var out []UntriedDaemon
 	for id := range t.unreachable {
-		d := t.daemons[id]
-		last, pause := d.tried.Load(), tryFirst<<min(d.tries.Load(), trySlowest)
-		if id == dialler || now.Sub(time.Unix(0, last)) < pause || !d.tried.CompareAndSwap(last, now.UnixNano()) {
+		d := t.Daemons[id]
+		last, pause := d.Tried.Load(), tryFirst<<min(d.Tries.Load(), trySlowest)
+		if id == dialler || now.Sub(time.Unix(0, last)) < pause || !d.Tried.CompareAndSwap(last, now.UnixNano()) {
 			continue
 		}
-		d.tries.Add(1)
-		at := d.addresses()
+		d.Tries.Add(1)
+		at := d.Addresses()
 		out = append(out, UntriedDaemon{DaemonID: id, TCPAddr: at.TCPAddr, TCPPort: at.TCPPort})
 		if len(out) == maxUntried {
 			break

@@ -11,8 +11,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // crowdedDisks returns a server with an etcd of its own, and the reports of disks with so many copies each.
@@ -24,7 +26,7 @@ func crowdedDisks(t *testing.T, disks, copies int) (*Embedded, *Store, []ReportD
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
-	await.Until(t, "the server has announced itself", func() bool { return s.View().Leader() != "" && s.view.allReadDiskChanges() })
+	await.Until(t, "the server has announced itself", func() bool { return s.View().Leader() != "" && s.view.core.AllHaveLevel(view.DiskChangesLevel) })
 	var all []ReportDiskRequest
 	for range disks {
 		d := disk(daemon(t, s, func(r *RegisterRequest) { r.LeaseTTL = MaxLeaseTTL }))
@@ -44,12 +46,12 @@ func wantReport(t *testing.T, s *Store, d *ReportDiskRequest) {
 	if err := s.view.WaitRevision(t.Context(), etcdRevision(t, s)); err != nil {
 		t.Fatal(err)
 	}
-	s.view.mu.RLock()
-	defer s.view.mu.RUnlock()
-	row := s.view.t.disks[d.DaemonID]
-	differs := func(c StoredCopy) bool { return row.copies[c.CopyID] == nil || *row.copies[c.CopyID] != c }
-	if row.rec.Disk != d.Disk || len(row.copies) != len(d.Copies) || slices.ContainsFunc(d.Copies, differs) {
-		t.Fatalf("the view has %+v, want %+v", row.rec, d)
+	s.view.core.RLock()
+	defer s.view.core.RUnlock()
+	row := s.view.t.copies.Disks[d.DaemonID]
+	differs := func(c StoredCopy) bool { return row.Copies[c.CopyID] == nil || *row.Copies[c.CopyID] != c }
+	if row.Rec.Disk != d.Disk || len(row.Copies) != len(d.Copies) || slices.ContainsFunc(d.Copies, differs) {
+		t.Fatalf("the view has %+v, want %+v", row.Rec, d)
 	}
 }
 
@@ -85,11 +87,11 @@ func TestReportsStoreOnlyChanges(t *testing.T) {
 	stop()
 
 	// A server of 0.9.0 starts, and then takes a report.
-	old := schema.ServerRecord{Header: schema.NewHeader(), Level: diskChangesLevel - 1}
+	old := schema.ServerRecord{Header: schema.NewHeader(), Level: view.DiskChangesLevel - 1}
 	if _, err := e.Client.Do(t.Context(), txn.Put(schema.PrefixServers+"1", old)); err != nil {
 		t.Fatal(err)
 	}
-	await.Until(t, "the older server is seen", func() bool { return !s.view.allReadDiskChanges() })
+	await.Until(t, "the older server is seen", func() bool { return !s.view.core.AllHaveLevel(view.DiskChangesLevel) })
 	if report(t, s, *d); base().UsedBytes != d.UsedBytes {
 		t.Error("an unchanged report has left the base outdated")
 	}
@@ -99,10 +101,10 @@ func TestReportsStoreOnlyChanges(t *testing.T) {
 	if _, err := e.Client.Delete(t.Context(), schema.PrefixServers+"1"); err != nil {
 		t.Fatal(err)
 	}
-	await.Until(t, "the older server has gone", s.view.allReadDiskChanges)
+	await.Until(t, "the older server has gone", func() bool { return s.view.core.AllHaveLevel(view.DiskChangesLevel) })
 	grow()
 	d.Copies, d.UsedBytes = base().Copies[:50], 1
-	if _, err := e.Client.Do(t.Context(), txn.Put(schema.PrefixDisks+d.DaemonID, d.record(base()))); err != nil {
+	if _, err := e.Client.Do(t.Context(), txn.Put(schema.PrefixDisks+d.DaemonID, copies.RecordOf(&d, base()))); err != nil {
 		t.Fatal(err)
 	}
 	wantReport(t, s, d)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 )
@@ -122,8 +123,8 @@ func TestNearlyFull(t *testing.T) {
 		"and go on filling":                     {0, 100 << 10, 1 << 10, 200, true},
 	} {
 		tables := newTables()
-		tables.fullPercent = c.percent
-		if got := tables.isNearlyFull(&Disk{SizeBytes: c.size << 20, UsedBytes: c.used << 20, FreeBytes: c.free << 20}); got != c.want {
+		tables.copies.FullPercent = c.percent
+		if got := tables.copies.IsNearlyFull(&Disk{SizeBytes: c.size << 20, UsedBytes: c.used << 20, FreeBytes: c.free << 20}); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
@@ -144,7 +145,7 @@ func TestPlacementCountsCopiesOnTheirWay(t *testing.T) {
 		f.add(100 << 30)
 	}
 	set, _ := recordIn[schema.CopySetRecord](t, f.s, schema.PrefixCopies+volumes[3].VolumeID)
-	_, early, err := f.s.view.placeCopies(set, 1, placementHints{})
+	_, early, err := f.s.view.copies.PlaceCopies(set, 1, copies.PlacementHints{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,7 +163,7 @@ func TestPlacementCountsCopiesOnTheirWay(t *testing.T) {
 		t.Errorf("a fourth copy: %+v", got.Copies)
 	}
 	tx := f.s.db.Begin()
-	early.add(tx)
+	early.Add(tx)
 	if err := tx.Commit(t.Context()); !errors.Is(err, txn.ErrAgain) {
 		t.Errorf("a placement from before the others: %v", err)
 	}
@@ -175,15 +176,15 @@ func TestDeletedVolumeIsAuditedAgain(t *testing.T) {
 	v, _, ds := clonedOnDisks(t, s)
 	retire(t, s, v)
 	ds[0].Audits, ds[0].Copies = true, []StoredCopy{{CopyID: v.Copies[0].CopyID, VolumeID: v.VolumeID, Audited: time.Now().UnixMilli() + 1}}
-	if tasks := report(t, s, ds[0]); len(tasks.Audit) > 0 && time.Since(time.UnixMilli(ds[0].Copies[0].Audited)) < pruneAfter/2 {
+	if tasks := report(t, s, ds[0]); len(tasks.Audit) > 0 && time.Since(time.UnixMilli(ds[0].Copies[0].Audited)) < copies.PruneAfter/2 {
 		t.Errorf("while the command prunes: %+v", tasks.Audit)
 	}
 	left, _ := recordIn[schema.RetiredRecord](t, s, schema.PrefixRetired+v.VolumeID)
-	left.DeletedAt = time.UnixMilli(ds[0].Copies[0].Audited + 1).Add(-pruneAfter)
+	left.DeletedAt = time.UnixMilli(ds[0].Copies[0].Audited + 1).Add(-copies.PruneAfter)
 	if _, err := plant(t.Context(), s, txn.Put(schema.PrefixRetired+v.VolumeID, left)); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(time.Until(left.DeletedAt.Add(pruneAfter))) // 2 ms at most: rounds are wall-clock milliseconds
+	time.Sleep(time.Until(left.DeletedAt.Add(copies.PruneAfter))) // 2 ms at most: rounds are wall-clock milliseconds
 	if tasks := report(t, s, ds[0]); len(tasks.Audit) != 1 || len(tasks.Audit[0].Clones) != 1 || !tasks.Audit[0].Prune {
 		t.Errorf("afterwards: %+v", tasks.Audit)
 	}

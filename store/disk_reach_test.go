@@ -32,7 +32,7 @@ func TestUnreachableDisks(t *testing.T) {
 		if !isPlaced() {
 			t.Errorf("%d daemons can't reach the disk, and it gets no copies", i)
 		}
-		want := DiskAddress{cut.DaemonID, cut.DiskID, cut.Address}
+		want := DiskAddress{DaemonID: cut.DaemonID, DiskID: cut.DiskID, Address: cut.Address}
 		if test := report(t, s, ds[i]).Test; len(test) != 3 || !slices.Contains(test, want) {
 			t.Errorf("%s tests %v", ds[i].DaemonID, test)
 		}

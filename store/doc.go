@@ -31,15 +31,25 @@
 //
 // # Layers
 //
-// Package store/internal/etcd talks to etcd: it dials, fails over between members, retries and
-// renews leases. Package store/internal/schema defines the keys and the records, and lists them.
-// Neither package imports the other. Package store/internal/txn is the transaction type.
-// This package has the transactions and the view. The
-// transactions stay in one package because they span daemons, logs and volumes: CreateVolume
-// reserves space on daemons, creates a log and places copies, all in one transaction.
+// Each package below store/internal imports only those that follow it:
 //
-// Types that are both stored and returned to callers, such as [Snapshot], are declared in package
-// schema and published here as aliases.
+//	publications  published volumes: their agents, gateways and clients
+//	jobs          jobs: their kinds, creation, claims, locks, reports and ends
+//	restores      what a restored etcd has forgotten
+//	copies        store disks, and the copies on them: placement, access, repair, moves
+//	records       reads of logs and volumes, rights, idempotency keys
+//	rollback      the cluster's identity and generation
+//	view          the rows that all subjects share; levels.go lists the gates for versions
+//	refuse        errors, and checks of IDs and names
+//	txn           the transaction: deadline, retries, decoding, journal and commit
+//	schema, etcd  the keys and the records; dialing, failover and leases
+//
+// The first four are subjects. Each has a Table, its part of the view, and a Service with its
+// transactions. [Store] and [View] only delegate to them. This package has daemons, logs and volumes,
+// whose transactions span the subjects: each subject adds its comparisons and writes to the same Txn.
+//
+// Types that these packages return to callers, such as [Snapshot] and [Job], are
+// published here as aliases.
 //
 // # Files
 //
@@ -47,27 +57,18 @@
 //
 //	store.go, options.go     Store, its goroutines and its options
 //	etcd.go, health.go       dialing and embedding etcd; etcd's alarms
-//	idempotency.go           stored responses to repeated requests
 //	model*.go, errors.go     what callers pass and receive
-//	check.go                 validation of IDs and names
 //	daemon*.go               registration, heartbeats, draining, maintenance and deletion of daemons
-//	disk*.go                 the daemons' store disks: reports, audits, capacity, reachability
 //	log_*.go                 creating, opening and deleting logs; writers, owners, replacements
 //	volume.go, volume_*.go   creating, adopting, moving, resizing, renaming and deleting volumes
 //	volume_snapshot*.go      the list of snapshots, and the tasks for a volume's gateway
 //	volume_clone*.go         clones; volume_retire.go keeps a deleted origin for its clones
 //	volume_flatten.go        releases the origins of a flattened clone
-//	volume_copies*.go        a volume's copies on store disks: placement, access, repair
-//	redundancy*.go           how many copies of a volume count, and what the status says about that
-//	balance*.go, copymove*   moves of copies and replicas
-//	space*.go                the sums of the store disks
+//	balance*.go              moves of copies and replicas
 //	volume_hosts*.go         which host may serve a volume; live migration
-//	publication*.go          published volumes: their agents, gateways and clients
-//	job*.go                  jobs: their kinds, creation, claims, locks, reports and ends
 //	task*.go                 the elected leader, and the tasks that it plans and starts
 //	grant*.go                signing grants, and rotating their keys
 //	journal*.go, outage*.go  the journal, and its entries about outages
-//	restore_*.go             detecting that etcd was restored, and recovering from the restore
 //	servers*.go              API servers of different releases that share one etcd
 //	view*.go                 the copy of etcd in memory, and the watch that updates it
 //	event*.go                event streams
@@ -213,7 +214,7 @@
 //
 // # Copies
 //
-// One rule (log_copies.go) decides which replicas count as complete copies of a log: the daemon is
+// One rule (view/log_copies.go) decides which replicas count as complete copies of a log: the daemon is
 // live and has the whole replica, the replica is present, and it does not lag. The writer knows
 // which replicas lag. It reports a change with its next renewal, and the final state when it
 // closes the log, so the information is up to three renewals old. If the writer disappears, the
@@ -309,16 +310,16 @@
 //     log's lease, and the next open fences it.
 //   - A job that has begun is never called cancelled, unless its owner can stop at any point. It can
 //     only be abandoned, with an unknown outcome.
-//   - An upload is never repeated. Its second owner only frees the received data (job_failed.go).
+//   - An upload is never repeated. Its second owner only frees the received data (jobs/failed.go).
 //   - No job survives a restore of etcd, which could revive a job that has ended. For a minute after
 //     a restore, while gateways register again, exclusive jobs are refused.
 //   - Older servers would ignore a lock. No job is created while such a server is announced, and the
 //     cluster's record has a schema version that they refuse while a lock exists.
 //
 // Each volume has a queue of its unfinished jobs. A job runs when only a long job is ahead of it. The
-// view decides who may claim a job (job_offer.go); a wrong choice costs only time, because the owner
+// view decides who may claim a job (jobs/offer.go); a wrong choice costs only time, because the owner
 // needs the volume's log or its gateway like any client. No agent gets a job whose volume lacks its
-// disks or replicas (job_unavailable.go), and the answer to a renewal tells an agent to give it back.
+// disks or replicas (jobs/unavailable.go), and the answer to a renewal tells an agent to give it back.
 //
 // No deletion begins while the volume has a job, except by that job's owner.
 //
@@ -396,15 +397,15 @@
 //
 // The transaction that starts a generation also writes a key whose revision tells restored volumes
 // from later ones. A restored volume is unreconciled until a client has sent what its object store
-// says (restore_volumes.go), and can't be deleted or moved until then. Its list of snapshots proves no
+// says (restores/volumes.go), and can't be deleted or moved until then. Its list of snapshots proves no
 // absence meanwhile. Servers never read a store.
 // ReconcileVolume compares that the volume and its earlier result are unchanged. Only a user ends a
 // difference, by setting the value; the same transaction rewrites the result. Unknown clones get
-// ordinary clone records (restore_clones.go).
+// ordinary clone records (restores/clones.go).
 //
 // A writer that etcd has forgotten repeats its open request with a renewal. RegisterWriter records
 // that writer if the daemons confirm its epoch, and compares that the log is unchanged. Until then,
-// the daemons' reports of connected writers refuse deletions, commands and adoptions (restore_writers.go).
+// the daemons' reports of connected writers refuse deletions, commands and adoptions (restores/writers.go).
 //
 // # Leases
 //

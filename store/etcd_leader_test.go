@@ -137,7 +137,7 @@ func (c *threeMembers) renewalsFollow(t *testing.T) {
 		})
 		needed = append(needed, c.lease.streams.Load()-streams)
 	}
-	if now := c.s.view.live(r.DaemonID); now == nil || now.lease != before.lease || now.mod != before.mod {
+	if now := c.s.view.live(r.DaemonID); now == nil || now.Lease != before.Lease || now.Mod != before.Mod {
 		t.Errorf("the lease was lost: %+v, before %+v", now, before)
 	}
 }

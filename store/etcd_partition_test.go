@@ -243,7 +243,7 @@ func TestLivingLeasesDoNotWaitForThoseThatAreOver(t *testing.T) {
 	t.Cleanup(stop)
 	// s knows nothing about the leases that the other server has granted.
 	dead, alive, unheard := daemon(t, shared.store), daemon(t, s), daemon(t, shared.store)
-	l.over = shared.store.view.live(dead.DaemonID).lease
+	l.over = shared.store.view.live(dead.DaemonID).Lease
 
 	late := make(chan error, 1)
 	go func() {

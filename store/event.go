@@ -8,6 +8,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -85,12 +86,12 @@ func (s *Subscription) end(err error) {
 // follow from a daemon's change don't count for this limit.
 func (s *Store) Events(ctx context.Context, after int64) (*Subscription, error) {
 	if after < 0 {
-		return nil, invalid("Last-Event-ID", "must be a revision")
+		return nil, refuse.Invalid("Last-Event-ID", "must be a revision")
 	}
 	if after == 0 {
 		after = s.view.Revision()
 	}
-	ended := s.view.end()
+	ended := s.view.core.End()
 	if err := s.checkHistory(ctx, after); err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // availabilityChange says which of a daemon's replicas have become available or unavailable by a
@@ -32,11 +33,11 @@ func (t *availabilityChange) take(ch *clientv3.Event) {
 	}
 	before, was := decodeReplicaAvailability(ch.PrevKv)
 	now, is := decodeReplicaAvailability(ch.Kv)
-	if !was || !is || isUnreachable(before.Health) != isUnreachable(now.Health) {
+	if !was || !is || view.IsUnreachable(before.Health) != view.IsUnreachable(now.Health) {
 		t.all = true
 		return
 	}
-	t.replicas = append(without(before.Missing, now.Missing), without(now.Missing, before.Missing)...)
+	t.replicas = append(view.Without(before.Missing, now.Missing), view.Without(now.Missing, before.Missing)...)
 }
 
 // diskAvailability has the fields of a daemon's record, or of its disk's, that determine the state
@@ -81,37 +82,32 @@ func decodeReplicaAvailability(kv *mvccpb.KeyValue) (f replicaAvailability, ok b
 	return f, err == nil
 }
 
-// without returns the elements of a that are not in b.
-func without(a, b []string) []string {
-	return slices.DeleteFunc(slices.Clone(a), func(id string) bool { return slices.Contains(b, id) })
-}
-
 // affectedBy returns the logs and volumes whose state may have changed with the daemon, and the
 // removals whose state depends on it. A replica that has left the daemon since has its own event.
 func (v *View) affectedBy(daemonID string, t availabilityChange) []subject {
 	if !t.all && !t.disk && len(t.replicas) == 0 {
 		return nil
 	}
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	d := v.t.daemons[daemonID]
+	v.core.RLock()
+	defer v.core.RUnlock()
+	d := v.t.Daemons[daemonID]
 	if d == nil {
 		return nil
 	}
 	var out []subject
-	for _, id := range slices.Sorted(maps.Keys(d.replicas)) {
-		if _, learner := d.learners[id]; !learner && (t.all || slices.Contains(t.replicas, id)) { // a learner is not in the replica set
-			out = append(out, subject{kind: EventLog, id: d.replicas[id]})
+	for _, id := range slices.Sorted(maps.Keys(d.Replicas)) {
+		if _, learner := d.Learners[id]; !learner && (t.all || slices.Contains(t.replicas, id)) { // a learner is not in the replica set
+			out = append(out, subject{kind: EventLog, id: d.Replicas[id]})
 		}
 	}
 	if t.all {
-		for _, id := range slices.Sorted(maps.Keys(d.condemned)) {
+		for _, id := range slices.Sorted(maps.Keys(d.Condemned)) {
 			out = append(out, subject{kind: EventOperator, id: removalID(id), on: daemonID})
 		}
 	}
 	if t.all || t.disk {
-		for _, id := range v.t.volumeIDsOfDaemon(daemonID) {
-			if vol := v.t.volumes[id]; vol != nil && vol.rec != nil { // skip volumes that were deleted before their clones
+		for _, id := range v.t.copies.VolumeIDsOfDaemon(daemonID) {
+			if vol := v.t.Volumes[id]; vol != nil && vol.Rec != nil { // skip volumes that were deleted before their clones
 				out = append(out, subject{kind: EventVolume, id: id})
 			}
 		}

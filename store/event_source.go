@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
@@ -93,7 +94,7 @@ func (s *Store) pumpWatch(ctx context.Context, timeout time.Duration, after *int
 			return fmt.Errorf("events: %w: %w", ErrCompacted, txn.ErrRolledBack)
 		case <-check.C:
 			was := behind
-			if behind = s.view.lastChange() > *after; was && behind {
+			if behind = s.view.core.LastChange() > *after; was && behind {
 				return errStalled
 			}
 			continue
@@ -178,7 +179,7 @@ func written(ch *clientv3.Event) *JournalEntry {
 func subjectOf(key string) subject {
 	switch table, id := schema.SplitKey(key); table {
 	case schema.TableDaemons, schema.TableLive, schema.TableSpace, schema.TableMaintenance, schema.TableDisks, schema.TableDiskChanges:
-		return subject{kind: EventDaemon, id: daemonOfDisk(id)}
+		return subject{kind: EventDaemon, id: copies.DaemonOfDisk(id)}
 	case schema.TableLogs, schema.TableWriters:
 		return subject{kind: EventLog, id: id}
 	case schema.TableVolumes, schema.TableVolumeReports, schema.TableSnapshots, schema.TableSnapshotChanges, schema.TableCopies, schema.TableHosts,

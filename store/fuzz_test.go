@@ -51,7 +51,7 @@ func FuzzTables(f *testing.F) {
 		for _, k := range keys {
 			v.t.remove(k, now)
 		}
-		if n := len(v.t.daemons) + len(v.t.logs) + len(v.t.names) + len(v.t.unmarked) + v.t.index.Len(); n != 0 {
+		if n := len(v.t.Daemons) + len(v.t.Logs) + len(v.t.names) + len(v.t.unmarked) + v.t.index.Len(); n != 0 {
 			t.Fatalf("%d rows are left: %+v", n, v.t)
 		}
 	})

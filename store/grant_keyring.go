@@ -1,14 +1,12 @@
 package store
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
 	"fmt"
 	"slices"
-	"time"
 
-	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // MaxKeys limits the number of keys. A new key displaces the oldest retired one if necessary.
@@ -26,30 +24,6 @@ const (
 	KeyRetired   = schema.KeyRetired   // its grants are accepted only to reconnect
 )
 
-func freshKey(state KeyState, since uint64) schema.RingKey {
-	seed := make([]byte, ed25519.SeedSize)
-	rand.Read(seed) // never fails
-	k, err := schema.KeyFromSeed(seed)
-	if err != nil {
-		panic(err) // the seed has the right length
-	}
-	k.State, k.Since, k.CreatedAt = state, since, time.Now().UTC()
-	return k
-}
-
-func freshRing() schema.KeyRingRecord {
-	return schema.KeyRingRecord{Header: schema.Header{V: schema.KeyRingVersion}, KeysVersion: 1, Keys: []schema.RingKey{freshKey(KeySigning, 1)}}
-}
-
-// signingKey returns the key that signs grants.
-func signingKey(r *schema.KeyRingRecord) (grant.Key, error) {
-	k := r.Newest(KeySigning)
-	if k == nil {
-		return grant.Key{}, fmt.Errorf("%w: the grant keys have not been read yet", ErrUnavailable)
-	}
-	return grant.NewKey(k.Seed)
-}
-
 // publishKey adds a key that will sign later. After a rollback the versions continue far above
 // those that daemons may have seen.
 func publishKey(r *schema.KeyRingRecord, generation uint64) error {
@@ -61,7 +35,7 @@ func publishKey(r *schema.KeyRingRecord, generation uint64) error {
 		r.Keys = slices.Delete(r.Keys, i, i+1)
 	}
 	advanceKeysVersion(r, generation)
-	r.Keys = append(r.Keys, freshKey(KeyPublished, r.KeysVersion))
+	r.Keys = append(r.Keys, view.FreshKey(KeyPublished, r.KeysVersion))
 	return nil
 }
 
@@ -78,7 +52,7 @@ func promotePublishedKey(r *schema.KeyRingRecord, generation uint64) {
 func retireKey(r *schema.KeyRingRecord, id string, generation uint64) (changed bool, err error) {
 	switch k := r.Find(id); {
 	case k == nil:
-		return false, fmt.Errorf("key %s: %w", clip(id), ErrNotFound)
+		return false, fmt.Errorf("key %s: %w", refuse.Clip(id), ErrNotFound)
 	case k.State == KeyRetired:
 		return false, nil
 	case k.State != KeyVerifying:
@@ -91,19 +65,5 @@ func retireKey(r *schema.KeyRingRecord, id string, generation uint64) (changed b
 }
 
 func advanceKeysVersion(r *schema.KeyRingRecord, generation uint64) {
-	r.KeysVersion = max(r.KeysVersion+1, generation<<generationShift)
-}
-
-// publicKeys returns the public keys in base64, by key ID: those whose grants are accepted, and
-// those whose grants are accepted only to reconnect.
-func publicKeys(r *schema.KeyRingRecord) (keys, retired map[string]string) {
-	keys, retired = map[string]string{}, map[string]string{}
-	for _, k := range r.Keys {
-		to := keys
-		if k.State == KeyRetired {
-			to = retired
-		}
-		to[k.ID] = grant.EncodeKey(k.Public)
-	}
-	return keys, retired
+	r.KeysVersion = max(r.KeysVersion+1, generation<<view.GenerationShift)
 }

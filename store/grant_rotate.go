@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // Key is the public half of a grant key.
@@ -69,7 +70,7 @@ func (s *Store) describe(ctx context.Context, r *ringEntry) (*KeyRing, error) {
 		return nil, err
 	}
 	out := &KeyRing{KeysVersion: r.KeysVersion}
-	keys, retired := publicKeys(&r.KeyRingRecord)
+	keys, retired := view.PublicKeys(&r.KeyRingRecord)
 	for _, k := range r.Keys {
 		public := keys[k.ID]
 		if k.State == KeyRetired {
@@ -87,16 +88,16 @@ func (s *Store) describe(ctx context.Context, r *ringEntry) (*KeyRing, error) {
 // later one, and the view's revision. Versions above the newest one are ignored: otherwise such a
 // daemon would seem to have all future keys.
 func (v *View) withoutKeys(keysVersion uint64) ([]string, int64) {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	var ids []string
-	for id, d := range v.t.daemons {
-		if d.live != nil && (d.live.rec.KeysVersion < keysVersion || v.t.ring != nil && d.live.rec.KeysVersion > v.t.ring.KeysVersion) {
+	for id, d := range v.t.Daemons {
+		if d.Live != nil && (d.Live.Rec.KeysVersion < keysVersion || v.t.Ring != nil && d.Live.Rec.KeysVersion > v.t.Ring.KeysVersion) {
 			ids = append(ids, id)
 		}
 	}
 	slices.Sort(ids)
-	return ids, v.revision
+	return ids, v.core.At
 }
 
 // RotateKeys publishes a new key, unless there is a published one, and makes it the signing key if
@@ -150,12 +151,12 @@ func (s *Store) changeRing(ctx context.Context, change func(r *schema.KeyRingRec
 		if err != nil {
 			return err
 		}
-		ident, err := s.requireIdentity() // as of that read
+		ident, err := s.rollback.Require() // as of that read
 		if err != nil {
 			return err
 		}
 		next := r.Clone()
-		if changed, err := change(&next, ident.generation); err != nil || !changed {
+		if changed, err := change(&next, ident.Generation); err != nil || !changed {
 			return err
 		}
 		journalKeyRing(tx, &r.KeyRingRecord, &next)
@@ -185,12 +186,12 @@ func (s *Store) promoteKey(ctx context.Context) error {
 		if len(waiting) > 0 {
 			return nil
 		}
-		ident, err := s.requireIdentity()
+		ident, err := s.rollback.Require()
 		if err != nil {
 			return err
 		}
 		next := r.Clone()
-		promotePublishedKey(&next, ident.generation)
+		promotePublishedKey(&next, ident.Generation)
 		journalKeyRing(tx, &r.KeyRingRecord, &next)
 		tx.If(r.promotion(seen)...)
 		tx.Put(schema.KeyGrantKeys, next)
@@ -227,10 +228,10 @@ func (s *Store) onKeysConfirmed(ctx context.Context, keysVersion uint64) {
 }
 
 func (v *View) publishedKey() *schema.RingKey {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	if v.t.ring == nil {
+	v.core.RLock()
+	defer v.core.RUnlock()
+	if v.t.Ring == nil {
 		return nil
 	}
-	return v.t.ring.Newest(KeyPublished)
+	return v.t.Ring.Newest(KeyPublished)
 }

@@ -12,7 +12,9 @@ import (
 
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 const someKey = "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"
@@ -270,7 +272,7 @@ func TestPeriodsGoOn(t *testing.T) {
 // does not.
 func TestKeysAreBounded(t *testing.T) {
 	t.Parallel()
-	r := freshRing()
+	r := rollback.FreshRing()
 	for len(r.Keys) < MaxKeys {
 		if err := publishKey(&r, 0); err != nil {
 			t.Fatal(err)
@@ -284,14 +286,14 @@ func TestKeysAreBounded(t *testing.T) {
 	if changed, err := retireKey(&r, oldest, 0); err != nil || !changed {
 		t.Fatal(err)
 	}
-	if err := publishKey(&r, 3); err != nil || len(r.Keys) != MaxKeys || r.Find(oldest) != nil || r.KeysVersion != 3<<generationShift {
+	if err := publishKey(&r, 3); err != nil || len(r.Keys) != MaxKeys || r.Find(oldest) != nil || r.KeysVersion != 3<<view.GenerationShift {
 		t.Errorf("%d keys of version %d, %v", len(r.Keys), r.KeysVersion, err)
 	}
 }
 
 // FuzzRing: whatever is in etcd, no panic; what is read has one key that signs.
 func FuzzRing(f *testing.F) {
-	good, err := json.Marshal(freshRing())
+	good, err := json.Marshal(rollback.FreshRing())
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -307,7 +309,7 @@ func FuzzRing(f *testing.F) {
 		if r.Newest(KeySigning) == nil {
 			t.Error("no key signs")
 		}
-		publicKeys(&r)
-		_, _ = signingKey(&r) // its seed may be wrong, which is an error and no panic
+		view.PublicKeys(&r)
+		_, _ = view.SigningKey(&r) // its seed may be wrong, which is an error and no panic
 	})
 }

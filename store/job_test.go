@@ -14,8 +14,10 @@ import (
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // jobStore runs a store on an etcd of its own, because exclusive jobs rewrite the cluster's record.
@@ -28,9 +30,9 @@ func jobStore(t *testing.T) *Store {
 func knowingServers(t *testing.T, s *Store, servers int) *Store {
 	t.Helper()
 	await.Until(t, "the servers' levels", func() bool {
-		s.view.mu.RLock()
-		defer s.view.mu.RUnlock()
-		return len(s.view.t.servers) == servers && len(s.view.t.candidates) == servers
+		s.view.core.RLock()
+		defer s.view.core.RUnlock()
+		return len(s.view.t.Servers) == servers && len(s.view.t.Candidates) == servers
 	})
 	return s
 }
@@ -167,7 +169,7 @@ func TestGuestWaitsForARollback(t *testing.T) {
 	job := makeJob(t, s, jobReq("rollback", v))
 	locked := func(when string) {
 		t.Helper()
-		err := openOn(t.Context(), s, v, func(r *OpenLogRequest) { r.Volume, r.Name, r.Takeover = true, gatewayName, true })
+		err := openOn(t.Context(), s, v, func(r *OpenLogRequest) { r.Volume, r.Name, r.Takeover = true, view.GatewayName, true })
 		if e, ok := errors.AsType[*JobError](err); !ok || e.JobID != job.JobID || !errors.Is(err, ErrLogInUse) {
 			t.Errorf("a gateway opens the log %s: %v", when, err)
 		}
@@ -184,7 +186,7 @@ func TestGuestWaitsForARollback(t *testing.T) {
 	claim, ctx := ownJob(t, s, job)
 	check(t, answered(openOn(late, s, v, newerCommand), ErrJobLost),
 		answered(posted(s.ReportJob(t.Context(), job.JobID, JobReport{ClaimID: former, State: JobDone})), ErrJobLost))
-	a, err := s.OpenLog(ctx, OpenLogRequest{Log: v.Log.LogID, Volume: true, Name: commandName, KeepsClones: true})
+	a, err := s.OpenLog(ctx, OpenLogRequest{Log: v.Log.LogID, Volume: true, Name: view.CommandName, KeepsClones: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -206,9 +208,9 @@ func TestExclusiveJobsSpareGuests(t *testing.T) {
 
 	job := makeJob(t, s, jobReq("snapshot", v))
 	wantClaim(t, s, "a gateway may still renew its lease", ClaimJobRequest{JobID: job.JobID}, nil)
-	s.view.mu.Lock()
-	s.view.t.logs[v.Log.LogID].lost, s.view.t.made = time.Now().Add(-gatewayGrace), time.Now().Add(-gatewayGrace)
-	s.view.mu.Unlock()
+	s.view.core.Lock()
+	s.view.t.Logs[v.Log.LogID].Lost, s.view.t.Made = time.Now().Add(-jobs.GatewayGrace), time.Now().Add(-jobs.GatewayGrace)
+	s.view.core.Unlock()
 	finish(t, s, job)
 	check(t, s.ReleaseHost(t.Context(), v.Name, entry), posted(s.CreateJob(t.Context(), jobReq("shrink", v))))
 }
@@ -229,7 +231,7 @@ func TestJobsSpareAGatewayWithoutALease(t *testing.T) {
 	check(t, answered(openOn(ctx, s, v, func(r *OpenLogRequest) { r.Volume, r.Takeover = true, true }), ErrLogInUse))
 	expire(t, s, schema.PrefixWriters+v.Log.LogID)
 	check(t, answered(openOn(ctx, s, v, recovers), ErrLogInUse))
-	clone := makeJob(t, s, CreateJobRequest{Kind: "clone", Volumes: []string{"c"}, Creates: true, From: &SnapshotOf{v.Name, "monday"}, Request: json.RawMessage(`{}`)})
+	clone := makeJob(t, s, CreateJobRequest{Kind: "clone", Volumes: []string{"c"}, Creates: true, From: &SnapshotOf{Volume: v.Name, Snapshot: "monday"}, Request: json.RawMessage(`{}`)})
 	wantClaim(t, s, "a clone of that volume", ClaimJobRequest{JobID: clone.JobID}, nil)
 	check(t, renewing(t.Context(), s, w), s.CloseLog(t.Context(), w), openOn(ctx, s, v, recovers))
 }
@@ -301,15 +303,15 @@ func TestJobsThatEndWithoutAReport(t *testing.T) {
 	job = makeJob(t, s, jobReq("import", v))
 	ownJob(t, s, job)
 	expire(t, s, schema.PrefixJobOwners+job.JobID)
-	s.view.mu.Lock()
-	row := s.view.t.jobs.row(job.JobID)
-	row.seen, row.left = row.seen.Add(-cleanupTime), row.left.Add(-cleanupTime)
-	s.view.mu.Unlock()
+	s.view.core.Lock()
+	row := s.view.t.jobs.JobRowOf(job.JobID)
+	row.Seen, row.Left = row.Seen.Add(-jobs.CleanupTime), row.Left.Add(-jobs.CleanupTime)
+	s.view.core.Unlock()
 	jobEnds(t, s, job, "failed job-failed")
 
 	// A long job that makes progress outlasts any number of outages.
 	job = makeJob(t, s, jobReq("check", v))
-	for range maxLostOwners {
+	for range jobs.MaxLostOwners {
 		claim, _ := ownJob(t, s, job)
 		check(t, posted(s.ReportJob(t.Context(), job.JobID, JobReport{ClaimID: claim, State: JobRunning, Progress: json.RawMessage(`{"done":1}`)})),
 			posted(s.ReportJob(t.Context(), job.JobID, JobReport{ClaimID: claim, State: JobRunning, Progress: json.RawMessage(`{"done":2}`)})))
@@ -318,7 +320,7 @@ func TestJobsThatEndWithoutAReport(t *testing.T) {
 	finish(t, s, job)
 
 	job = makeJob(t, s, jobReq("upgrade", v))
-	for range maxLostOwners {
+	for range jobs.MaxLostOwners {
 		ownJob(t, s, job)
 		expire(t, s, schema.PrefixJobOwners+job.JobID)
 	}
@@ -356,6 +358,20 @@ func TestNoJobSurvivesARestore(t *testing.T) {
 	finish(t, s, makeJob(t, s, jobReq("snapshot", v)))
 	expire(t, s, schema.KeyRestored)
 	makeJob(t, s, jobReq("rollback", v))
+}
+
+// The call that reveals a restore may be that of an owner whose claim the restored etcd lacks.
+func TestFormerOwnerRevealsARestore(t *testing.T) {
+	t.Parallel()
+	s := jobStore(t)
+	v := idleWithSnapshot(t, s)
+	job := makeJob(t, s, jobReq("rollback", v))
+	_, ctx := ownJob(t, s, job)
+	expire(t, s, schema.PrefixJobOwners+job.JobID)
+	setBack(t, "1", s)
+	_, err := s.db.Load(ctx)
+	check(t, err)
+	check(t, equal("generation", s.rollback.Known().Generation, 1))
 }
 
 func TestWhoGetsAJob(t *testing.T) {
@@ -416,9 +432,9 @@ func TestIdleGatewayGetsAJob(t *testing.T) {
 		claimed <- c
 	}()
 	await.Until(t, "the gateway waits", func() bool {
-		s.view.mu.RLock()
-		defer s.view.mu.RUnlock()
-		return s.view.t.snapshotWaits[v.VolumeID] != nil
+		s.view.core.RLock()
+		defer s.view.core.RUnlock()
+		return s.view.t.Waits[v.VolumeID] != nil
 	})
 	job := makeJob(t, s, jobReq("grow", v))
 	if c := <-claimed; c == nil || c.Job.JobID != job.JobID {
@@ -432,7 +448,7 @@ func TestIncludesStore(t *testing.T) {
 		"/srv/a": true, "file:///srv/a/b/": true, "file:///srv/ab": false, "/srv/a/../b": false, "s3://b/p/q": true, "s3://b/pq": false, "s3://c/p": false,
 		"s3://b/p?endpoint=http://127.0.0.1:1": true, "s3://b/p?endpoint=http://127.0.0.1:2": false,
 	} {
-		check(t, equal(store, reachesAll([]string{"file:///srv/a", "s3://b/p?endpoint=http://127.0.0.1:1"}, []string{store}), want))
+		check(t, equal(store, jobs.ReachesAll([]string{"file:///srv/a", "s3://b/p?endpoint=http://127.0.0.1:1"}, []string{store}), want))
 	}
 }
 
@@ -462,7 +478,7 @@ func TestJobsNeedNewServers(t *testing.T) {
 	s := jobStore(t)
 	v := idleWithSnapshot(t, s)
 	job := makeJob(t, s, jobReq("rollback", v))
-	putAll(t, s, txn.Put(schema.PrefixServers+"older", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}))
+	putAll(t, s, txn.Put(schema.PrefixServers+"older", schema.ServerRecord{Header: schema.NewHeader(), Level: view.ClonesLevel}))
 	check(t, answered(posted(s.CreateJob(t.Context(), jobReq("snapshot", makeVolume(t, s)))), ErrJobsUnavailable))
 	check(t, s.changeSchema(t.Context()), equal("schema version under a lock", recordedCluster(t, s).V, schema.LockedVersion))
 	finish(t, s, job)
@@ -477,28 +493,28 @@ func TestLimitsOfJobs(t *testing.T) {
 	makeJob(t, s, jobReq("grow", v))
 	check(t, answered(posted(s.CreateJob(t.Context(), jobReq("grow", v))), ErrTooManyJobs))
 
-	view := newView(time.Minute)
-	for n := range maxClientJobs {
-		view.t.jobs.set(fmt.Sprint(n), &jobRow{rec: &schema.JobRecord{Creator: schema.JobCreator{Name: "alice"}}})
+	shown := newView(time.Minute)
+	for n := range jobs.MaxClientJobs {
+		shown.t.jobs.PutJob(fmt.Sprint(n), &jobs.JobRow{Rec: &schema.JobRecord{Creator: schema.JobCreator{Name: "alice"}}})
 	}
-	mayCreate := func(client string) error { _, err := view.mayCreateJob(client); return err }
+	mayCreate := func(client string) error { _, err := shown.jobs.MayCreateJob(client); return err }
 	check(t, answered(mayCreate("alice"), ErrTooManyJobs), mayCreate("bob"))
-	view.t.jobs.remove("0")
+	shown.t.jobs.DropJob("0")
 	check(t, mayCreate("alice"))
 
-	view = newView(time.Minute)
+	shown = newView(time.Minute)
 	add := func(n int, outcome string) {
-		view.t.jobs.set(fmt.Sprint(outcome, n), &jobRow{rec: &schema.JobRecord{Outcome: outcome}, mod: int64(n)})
+		shown.t.jobs.PutJob(fmt.Sprint(outcome, n), &jobs.JobRow{Rec: &schema.JobRecord{Outcome: outcome}, Mod: int64(n)})
 	}
 	for n := range MaxJobs {
-		_, err := view.mayCreateJob("")
+		_, err := shown.jobs.MayCreateJob("")
 		check(t, err)
 		add(n, "")
 		add(n, "done")
 	}
-	_, err := view.mayCreateJob("")
+	_, err := shown.jobs.MayCreateJob("")
 	add(MaxJobs, "done")
-	_, _, surplus := view.jobsToSweep()
+	_, _, surplus := shown.jobs.JobsToSweep()
 	check(t, answered(err, ErrTooManyJobs), equal("the jobs to remove", fmt.Sprint(surplus), "[done0]"))
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -45,7 +46,7 @@ func TestJobsThatWereGivenBackComeLast(t *testing.T) {
 	t.Parallel()
 	s := jobStore(t)
 	agent := ClaimJobRequest{DaemonID: daemon(t, s).DaemonID, Stores: []string{"/srv"}}
-	for range offeredJobs {
+	for range jobs.OfferedJobs {
 		job := makeJob(t, s, jobReq("grow", makeVolume(t, s)))
 		claim, _ := ownJob(t, s, job)
 		back := JobReport{ClaimID: claim, State: JobWaiting, WaitsFor: "its store"}

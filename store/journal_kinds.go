@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/gravenio/graven/store/internal/jobs"
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 )
@@ -25,14 +27,14 @@ const (
 	JournalVolumeSnapshotDeleted JournalKind = "volume-snapshot-deleted"
 	JournalVolumeRolledBack      JournalKind = "volume-rolled-back"
 	JournalVolumeResized         JournalKind = "volume-resized"
-	JournalVolumeCopies          JournalKind = "volume-copies-changed"
+	JournalVolumeCopies                      = schema.JournalVolumeCopies
 	JournalVolumeRenamed         JournalKind = "volume-renamed"
 	JournalVolumeLimits          JournalKind = "volume-limits-changed"
 	JournalQuotaChanged          JournalKind = "quota-changed"
 	JournalVolumeHosts           JournalKind = "volume-hosts-changed"
 	JournalVolumeTakenOver       JournalKind = "volume-taken-over"
-	JournalVolumePublication     JournalKind = "volume-publication-changed"
-	JournalVolumeClient          JournalKind = "volume-client-changed"
+	JournalVolumePublication                 = schema.JournalVolumePublication
+	JournalVolumeClient                      = schema.JournalVolumeClient
 	JournalLogOwnerChanged       JournalKind = "log-owner-changed"
 	JournalLogOpened             JournalKind = "log-opened"
 	JournalLogTakenOver          JournalKind = "log-taken-over"
@@ -55,8 +57,8 @@ const (
 	JournalOperatorLimits        JournalKind = "operator-limits"
 	JournalOperatorCancelled     JournalKind = "operator-cancelled"
 	JournalGrantKeyRotated       JournalKind = "grant-key-rotated"
-	JournalSetAdopted            JournalKind = "set-adopted"
-	JournalEtcdRestored          JournalKind = "etcd-restored"
+	JournalSetAdopted                        = schema.JournalSetAdopted
+	JournalEtcdRestored                      = schema.JournalEtcdRestored
 	JournalDaemonDown            JournalKind = "daemon-down"
 	JournalDaemonUp              JournalKind = "daemon-up"
 	JournalDaemonRestarted       JournalKind = "daemon-restarted"
@@ -121,22 +123,22 @@ func describeLog(l *schema.LogRecord) string {
 
 // journalEntry returns the entry about an open; l is the log before it, and rec the record after
 // it.
-func (o *opening) journalEntry(ctx context.Context, l *logEntries, rec *schema.LogRecord) JournalEntry {
+func (o *opening) journalEntry(ctx context.Context, l *records.Log, rec *schema.LogRecord) JournalEntry {
 	e := JournalEntry{Kind: JournalLogOpened, Detail: fmt.Sprintf("epoch %d for %s", rec.Epoch, describeWriter(rec.Writer))}
-	if o.req.Recovering && claimIn(ctx) == nil { // a job's owner only gives way as a recovering writer does
+	if o.req.Recovering && jobs.ClaimIn(ctx) == nil { // a job's owner only gives way as a recovering writer does
 		e.Kind = JournalLogRecovering
 	}
-	if before := l.writerRec; before != nil {
+	if before := l.WriterRec; before != nil {
 		e.Detail += fmt.Sprintf("; ends epoch %d of %s", before.Epoch, describeWriter(&before.Writer))
 		if !before.Recovering && !o.host.migrates(before.Host) {
 			e.Kind = JournalLogTakenOver
 		}
 	}
-	if rec.Epoch < l.rec.Epoch {
-		e.Detail += fmt.Sprintf("; the record had epoch %d, the highest possible, and was lowered to the replicas' epochs", l.rec.Epoch)
+	if rec.Epoch < l.Rec.Epoch {
+		e.Detail += fmt.Sprintf("; the record had epoch %d, the highest possible, and was lowered to the replicas' epochs", l.Rec.Epoch)
 	}
-	if o.req.MinEpoch > l.rec.Epoch+1 {
-		e.Detail += fmt.Sprintf("; replicas had a higher epoch than the record's %d: the client requested at least %d", l.rec.Epoch, o.req.MinEpoch)
+	if o.req.MinEpoch > l.Rec.Epoch+1 {
+		e.Detail += fmt.Sprintf("; replicas had a higher epoch than the record's %d: the client requested at least %d", l.Rec.Epoch, o.req.MinEpoch)
 	}
 	e.Detail = txn.ClipDetail(e.Detail)
 	return e

@@ -119,8 +119,8 @@ func (v *View) Journal(f JournalFilter) ([]JournalEntry, int64) {
 // JournalAfter returns up to n of these entries that are older than the entry with this place,
 // or the newest if place is "".
 func (v *View) JournalAfter(place string, n int, f JournalFilter) ([]JournalEntry, int64) {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	var out []JournalEntry
 	for row := range v.t.journal.newest(place) {
 		if len(out) == n {
@@ -132,13 +132,13 @@ func (v *View) JournalAfter(place string, n int, f JournalFilter) ([]JournalEntr
 			out = append(out, e)
 		}
 	}
-	return out, v.revision
+	return out, v.core.At
 }
 
 // JournalCounts returns how many entries of each kind are kept.
 func (v *View) JournalCounts() map[JournalKind]int {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	out := make(map[JournalKind]int)
 	for _, row := range v.t.journal.rows {
 		out[row.entry.Kind]++

@@ -54,8 +54,8 @@ func (s *Store) trimJournal(ctx context.Context) {
 
 func (s *Store) excess(c journalClass) []string {
 	entries, bytes := s.journalBounds(c)
-	s.view.mu.RLock()
-	defer s.view.mu.RUnlock()
+	s.view.core.RLock()
+	defer s.view.core.RUnlock()
 	return s.view.t.journal.excess(c, entries, bytes)
 }
 

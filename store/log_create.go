@@ -9,8 +9,11 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -43,52 +46,52 @@ func (s *Store) createLog(ctx context.Context, c creation) (*Log, error) {
 }
 
 func (r *CreateLogRequest) check() error {
-	if err := checkLogName(r.Name); err != nil {
+	if err := refuse.CheckLogName(r.Name); err != nil {
 		return err
 	}
 	n := len(r.Daemons)
 	if n < 1 || n > MaxReplicas {
-		return invalid("replicas", "must be 1 to %d, not %d", MaxReplicas, n)
+		return refuse.Invalid("replicas", "must be 1 to %d, not %d", MaxReplicas, n)
 	}
 	seen := make(map[string]bool, n)
 	for _, id := range r.Daemons {
-		if err := checkID("daemons", id); err != nil {
+		if err := refuse.CheckID("daemons", id); err != nil {
 			return err
 		}
 		if seen[id] {
-			return invalid("daemons", "%s is listed twice; each replica needs its own daemon", id)
+			return refuse.Invalid("daemons", "%s is listed twice; each replica needs its own daemon", id)
 		}
 		seen[id] = true
 	}
 	if majority := n/2 + 1; r.AckQuorum < majority || r.AckQuorum > n {
-		return invalid("ack_quorum", "must be a majority of the replicas, %d to %d, not %d",
+		return refuse.Invalid("ack_quorum", "must be a majority of the replicas, %d to %d, not %d",
 			majority, n, r.AckQuorum)
 	}
 	if err := checkPlacementRules(&r.Placement); err != nil {
 		return err
 	}
 	if r.CapacityBytes < 1 || r.CapacityBytes > MaxBytes {
-		return invalid("capacity_bytes", "must be 1 to %d, not %d", MaxBytes, r.CapacityBytes)
+		return refuse.Invalid("capacity_bytes", "must be 1 to %d, not %d", MaxBytes, r.CapacityBytes)
 	}
-	return checkIdempotencyKey(r.IdempotencyKey)
+	return refuse.CheckIdempotencyKey(r.IdempotencyKey)
 }
 
 func checkPlacementRules(r *PlacementRules) error {
 	switch placement.FailureDomain(r.FailureDomain) {
 	case "", placement.Host, placement.Rack, placement.Zone, placement.SingleDaemon:
 	default:
-		return invalid("placement.failure_domain", "must be host, rack, zone or daemon, not %q", clip(r.FailureDomain))
+		return refuse.Invalid("placement.failure_domain", "must be host, rack, zone or daemon, not %q", refuse.Clip(r.FailureDomain))
 	}
 	return checkLabels(r.Labels)
 }
 
 func (r CreateLogRequest) hash(ctx context.Context) string {
 	if r.RequestHash != "" {
-		return requestHash(ctx, "create", r.RequestHash)
+		return records.RequestHash(ctx, "create", r.RequestHash)
 	}
 	n := len(r.Daemons)
 	r.Daemons = nil
-	return requestHash(ctx, "create", struct {
+	return records.RequestHash(ctx, "create", struct {
 		CreateLogRequest
 		Replicas int
 	}{r, n})
@@ -107,15 +110,15 @@ type creation struct {
 
 // creationEntries holds the keys on which the creation of a log is based.
 type creationEntries struct {
-	idem             idempotency
+	idem             records.Idempotency
 	name, volumeName *txn.RawRow
 	daemons          []*daemonEntries
 }
 
 func (s *Store) readCreation(ctx context.Context, c *creation) (read creationEntries, at txn.Point, err error) {
-	read = creationEntries{idem: idempotencyOf(ctx, c.req.IdempotencyKey)}
+	read = creationEntries{idem: records.IdempotencyOf(ctx, c.req.IdempotencyKey)}
 	read.name = txn.Raw(schema.PrefixLogNames + c.req.Name)
-	slots := read.idem.places(read.name)
+	slots := read.idem.Places(read.name)
 	for _, id := range c.req.Daemons {
 		d := daemonAt(id)
 		read.daemons, slots = append(read.daemons, d), d.slots(slots...)
@@ -133,12 +136,12 @@ func (s *Store) tryCreate(ctx context.Context, tx *txn.Txn, c *creation) (*Log, 
 	if err != nil {
 		return nil, err
 	}
-	ident, err := s.identityIn(ctx, at)
+	ident, err := s.rollback.IdentityIn(ctx, at)
 	if err != nil {
 		return nil, err
 	}
-	c.generation = ident.generation
-	if answer, err := replayLog(read.idem.mine(), c.hash); answer != nil || err != nil {
+	c.generation = ident.Generation
+	if answer, err := replayLog(read.idem.Mine(), c.hash); answer != nil || err != nil {
 		return s.unlessDeleted(ctx, answer, err)
 	}
 	rec := c.record(ctx)
@@ -155,14 +158,14 @@ func (s *Store) tryCreate(ctx context.Context, tx *txn.Txn, c *creation) (*Log, 
 		return nil, err
 	}
 	answer := publicLog(c.id, &rec)
-	s.remember(tx, read.idem, c.hash, answer)
+	s.records.Remember(tx, read.idem, c.hash, answer)
 	if c.volume != nil {
-		c.volume.prefer = c.req.Daemons
+		c.volume.Prefer = c.req.Daemons
 		if err := c.volume.addToLog(ctx, tx, s, c.id, c.generation, read.volumeName.Entry); err != nil {
 			return nil, err
 		}
 	}
-	tx.Journal(s.entryOfLog(&logEntries{id: c.id, rec: rec}, c.entry(&rec)))
+	tx.Journal(s.records.EntryOfLog(&records.Log{ID: c.id, Rec: rec}, c.entry(&rec)))
 	tx.If(read.name.Unchanged(), at.Cluster.Unchanged())
 	tx.Put(schema.PrefixLogs+c.id, rec)
 	tx.Put(read.name.Key, schema.LogNameRecord{Header: schema.NewHeader(), LogID: c.id})
@@ -236,13 +239,13 @@ func (d *daemonEntries) fit(bytes int64) (schema.SpaceRecord, error) {
 	if rec.Draining {
 		return schema.SpaceRecord{}, unfit("draining")
 	}
-	if isUnreachable(liveRec.Health) {
+	if view.IsUnreachable(liveRec.Health) {
 		return schema.SpaceRecord{}, unfit("unreachable")
 	}
-	if isReadOnly(liveRec.Health) {
+	if view.IsReadOnly(liveRec.Health) {
 		return schema.SpaceRecord{}, unfit("read-only")
 	}
-	if free := min(unreserved(&rec, reservation.ReservedBytes), liveRec.FreeBytes); free < bytes {
+	if free := min(view.Unreserved(&rec, reservation.ReservedBytes), liveRec.FreeBytes); free < bytes {
 		return schema.SpaceRecord{}, &UnfitError{DaemonID: id, Rule: "space", NeedBytes: bytes, FreeBytes: max(0, free)}
 	}
 	reservation.ReservedBytes += bytes
@@ -252,7 +255,7 @@ func (d *daemonEntries) fit(bytes int64) (schema.SpaceRecord, error) {
 // publicLog returns the public form of a log from its record alone.
 func publicLog(id string, rec *schema.LogRecord) Log {
 	t := newTables()
-	out := t.log(id, &logRow{rec: rec})
+	out := t.Log(id, &view.LogRow{Rec: rec})
 	out.State = LogClosed
 	for i := range out.Replicas {
 		out.Replicas[i].Lacks = "" // the record does not tell
@@ -288,13 +291,13 @@ type NewReplica struct {
 // created. It omits logs of an earlier cluster generation: their replicas may have held records
 // (see LogRecord.EnterGeneration), and an empty replica would count at the next open.
 func (t *tables) newReplicas(daemonID string, generation uint64) []NewReplica {
-	d := t.daemons[daemonID]
-	if d == nil || d.live == nil {
+	d := t.Daemons[daemonID]
+	if d == nil || d.Live == nil {
 		return nil
 	}
 	var out []NewReplica
-	for id, logID := range d.replicas {
-		log, reported := t.logs[logID].rec, d.live.summaries[id]
+	for id, logID := range d.Replicas {
+		log, reported := t.Logs[logID].Rec, d.Live.Summaries[id]
 		allocated := log.Replica(id).State == ReplicaAllocated && log.Generation >= generation // rule: a present replica is never created again
 		if allocated && (reported == nil || reported.Unwritten > 0) {
 			out = append(out, NewReplica{ReplicaID: id, LogID: logID, CapacityBytes: log.CapacityBytes})

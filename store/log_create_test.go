@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 )
@@ -34,14 +35,14 @@ func TestCreateReserves(t *testing.T) {
 	t.Parallel()
 	s := shared.store
 	l := makeLog(t, s)
-	if !isUUID(l.LogID) || l.SetVersion != 1 || l.Epoch != 0 || l.State != LogClosed || len(l.Replicas) != 3 ||
+	if !refuse.IsUUID(l.LogID) || l.SetVersion != 1 || l.Epoch != 0 || l.State != LogClosed || len(l.Replicas) != 3 ||
 		l.ReplicaBytes != 1<<20+ReplicaOverheadBytes || l.ModRevision == 0 {
 		t.Errorf("created %+v", l)
 	}
 	ids := map[string]bool{}
 	for _, r := range l.Replicas {
 		ids[r.ReplicaID] = true
-		if r.State != ReplicaAllocated || !isUUID(r.ReplicaID) {
+		if r.State != ReplicaAllocated || !refuse.IsUUID(r.ReplicaID) {
 			t.Errorf("replica %+v", r)
 		}
 		if got := reserved(t, s, r.DaemonID); got != l.ReplicaBytes {

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
-	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/restores"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
@@ -22,7 +22,7 @@ func (s *Store) DeleteLog(ctx context.Context, idOrName string, ifMatch int64) e
 	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	// Resolve the name only once: by the second attempt, another log may have it.
-	id, err := s.resolve(ctx, idOrName)
+	id, err := s.records.Resolve(ctx, idOrName)
 	if err != nil {
 		return err
 	}
@@ -33,11 +33,11 @@ func (s *Store) DeleteLog(ctx context.Context, idOrName string, ifMatch int64) e
 
 // tryDeleteLog deletes a log, with the volume that it belongs to unless that is nil.
 func (s *Store) tryDeleteLog(ctx context.Context, tx *txn.Txn, id string, ifMatch int64, v *volumeDeletion) error {
-	l, err := s.readLog(ctx, id)
+	l, err := s.records.ReadLog(ctx, id)
 	if err != nil {
 		return err
 	}
-	if err := l.mayOwn(ctx); err != nil {
+	if err := l.MayOwn(ctx); err != nil {
 		return err
 	}
 	if v == nil {
@@ -46,75 +46,46 @@ func (s *Store) tryDeleteLog(ctx context.Context, tx *txn.Txn, id string, ifMatc
 			return err
 		}
 		if owner != nil {
-			return owner.logError(l)
+			return owner.LogError(l)
 		}
 	}
 	switch {
-	case ifMatch != 0 && ifMatch != l.log.ModRevision:
-		return fmt.Errorf("log %s was changed: %w", l.id, ErrPrecondition)
-	case l.writerRec != nil:
-		return &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
+	case ifMatch != 0 && ifMatch != l.Entry.ModRevision:
+		return fmt.Errorf("log %s was changed: %w", l.ID, ErrPrecondition)
+	case l.WriterRec != nil:
+		return &InUseError{LogID: l.ID, Writer: l.WriterRec.Writer}
 	}
 	if err := s.deleteLogRecord(ctx, tx, l); err != nil {
 		return err
 	}
-	entry := JournalEntry{Kind: JournalLogDeleted, Detail: describeLog(&l.rec)}
+	entry := JournalEntry{Kind: JournalLogDeleted, Detail: describeLog(&l.Rec)}
 	if v != nil {
-		entry = JournalEntry{Kind: JournalVolumeDeleted, Volume: v.rec.Name, Detail: describeVolume(&v.rec) + v.detail + "; its log: " + describeLog(&l.rec)}
+		entry = JournalEntry{Kind: JournalVolumeDeleted, Volume: v.Rec.Name, Detail: describeVolume(&v.Rec) + v.detail + "; its log: " + describeLog(&l.Rec)}
 	}
-	tx.Journal(s.entryOfLog(l, entry))
-	tx.Delete(schema.PrefixLogNames + l.rec.Name)
+	tx.Journal(s.records.EntryOfLog(l, entry))
+	tx.Delete(schema.PrefixLogNames + l.Rec.Name)
 	return tx.Commit(ctx)
 }
 
 // deleteLogRecord deletes a log's record and condemns its replicas.
-func (s *Store) deleteLogRecord(ctx context.Context, tx *txn.Txn, l *logEntries) error {
-	if err := s.checkNoUnknownWriter(ctx, l); err != nil {
+func (s *Store) deleteLogRecord(ctx context.Context, tx *txn.Txn, l *records.Log) error {
+	if err := s.restores.CheckNoUnknownWriter(ctx, l); err != nil {
 		return err
 	}
 	// All replicas are condemned, including those of a newer set. Replicas that can't be found stay
 	// in their pools, where an operator can remove them.
-	if adopted, err := s.adopt(ctx, l); adopted || err != nil && !errors.Is(err, ErrSetBehind) {
-		return againAfter(err)
+	if adopted, err := s.restores.Adopt(ctx, l); adopted || err != nil && !errors.Is(err, ErrSetBehind) {
+		return restores.AgainAfter(err)
 	}
-	if err := s.condemn(ctx, tx, l, l.rec.Replicas...); err != nil {
+	if err := s.records.Condemn(ctx, tx, l, l.Rec.Replicas...); err != nil {
 		return err
 	}
-	if learner := l.rec.Learner(); learner != nil {
-		if err := s.endLearnerTask(ctx, tx, *learner, outcome{planner.Cancelled, "the log was deleted"}); err != nil {
+	if learner := l.Rec.Learner(); learner != nil {
+		if err := s.records.EndLearnerTask(ctx, tx, *learner, records.Outcome{State: planner.Cancelled, Why: "the log was deleted"}); err != nil {
 			return err
 		}
 	}
-	tx.If(l.log.Unchanged(), l.writer.Unchanged())
-	tx.Delete(l.log.Key)
+	tx.If(l.Entry.Unchanged(), l.Writer.Unchanged())
+	tx.Delete(l.Entry.Key)
 	return nil
-}
-
-// condemn adds the writes that keep the bytes reserved until each daemon has removed its replica.
-// Daemons that were deleted have no reservations any more.
-func (s *Store) condemn(ctx context.Context, tx *txn.Txn, l *logEntries, gone ...schema.ReplicaRecord) error {
-	daemons, err := s.daemonsOf(ctx, gone)
-	if err != nil {
-		return err
-	}
-	for i, r := range gone {
-		tx.If(daemons[i].NotRecreated())
-		if !daemons[i].Exists() {
-			continue
-		}
-		tx.Put(schema.CondemnedKey(r.DaemonID, r.ReplicaID), schema.CondemnedRecord{
-			Header: schema.NewHeader(), LogID: l.id, Bytes: l.rec.ReplicaBytes, Since: time.Now().UTC(), SetVersion: l.rec.SetVersion,
-		})
-	}
-	return nil
-}
-
-// daemonsOf reads the records of the replicas' daemons.
-func (s *Store) daemonsOf(ctx context.Context, replicas []schema.ReplicaRecord) ([]etcd.Entry, error) {
-	keys := make([]string, len(replicas))
-	for i, r := range replicas {
-		keys[i] = schema.PrefixDaemons + r.DaemonID
-	}
-	es, _, err := s.db.Read(ctx, keys...)
-	return es, err
 }

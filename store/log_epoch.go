@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // A log's epoch only grows, and a replica never accepts a lower epoch than it has seen. A client
@@ -25,61 +27,29 @@ const (
 	unfencedEpochs = uint64(1) << 20
 )
 
-// promises holds the epochs of a log's replicas, as their daemons have reported them.
-type promises struct {
-	epoch  uint64   // the highest
-	silent []string // daemons of replicas in the set that have not reported
-}
-
-// promises considers reports of this cluster generation only.
-func (t *tables) promises(rec *schema.LogRecord, generation uint64) promises {
-	var p promises
-	for _, r := range rec.Replicas {
-		var reported *ReplicaSummary
-		d := t.daemons[r.DaemonID]
-		here := d != nil && d.live != nil && d.live.rec.Generation == generation
-		if here {
-			reported = d.live.summaries[r.ReplicaID]
-		}
-		switch {
-		case reported != nil:
-			p.epoch = max(p.epoch, reported.Epoch)
-		case r.State == ReplicaPresent || r.State == ReplicaAllocated && !here:
-			p.silent = append(p.silent, r.DaemonID)
-		}
-	}
-	return p
-}
-
-func (v *View) promises(rec *schema.LogRecord, generation uint64) promises {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	return v.t.promises(rec, generation)
-}
-
 // nextEpoch returns the epoch after the record's, in this cluster generation, and at least least.
-func nextEpoch(rec *schema.LogRecord, generation, least uint64, p *promises) (uint64, error) {
+func nextEpoch(rec *schema.LogRecord, generation, least uint64, p *view.Promises) (uint64, error) {
 	from := rec.LastEpoch()
-	if from >= MaxLife<<generationShift && generation < MaxLife {
-		back := max(p.epoch, rec.EpochsFrom, generation<<generationShift) + unfencedEpochs
+	if from >= MaxLife<<view.GenerationShift && generation < MaxLife {
+		back := max(p.Epoch, rec.EpochsFrom, generation<<view.GenerationShift) + unfencedEpochs
 		switch {
 		case back >= from:
-		case len(p.silent) < rec.AckQuorum: // an open needs that many answers
+		case len(p.Silent) < rec.AckQuorum: // an open needs that many answers
 			from = back
 		case from == MaxEpoch:
 			return 0, fmt.Errorf("log %s: its record has the highest possible epoch. It can be lowered to the replicas' epochs "+
-				"when their daemons have reported them; start the daemons %s: %w", rec.Name, strings.Join(p.silent, ", "), ErrConflict)
+				"when their daemons have reported them; start the daemons %s: %w", rec.Name, strings.Join(p.Silent, ", "), ErrConflict)
 		}
 	}
-	known := max(from, p.epoch, min(generation+forgottenGenerations, MaxLife)<<generationShift)
+	known := max(from, p.Epoch, min(generation+forgottenGenerations, MaxLife)<<view.GenerationShift)
 	if least > known && least-known > MaxEpochJump {
-		return 0, invalid("min_epoch", "%d is too high: the log is in epoch %d, and its replicas in epoch %d at most; use a replica's epoch plus one, or omit min_epoch",
-			least, rec.Epoch, p.epoch)
+		return 0, refuse.Invalid("min_epoch", "%d is too high: the log is in epoch %d, and its replicas in epoch %d at most; use a replica's epoch plus one, or omit min_epoch",
+			least, rec.Epoch, p.Epoch)
 	}
-	next := max(from+1, generation<<generationShift, least)
+	next := max(from+1, generation<<view.GenerationShift, least)
 	if next > MaxEpoch {
 		return 0, fmt.Errorf("log %s has no epochs left, because a replica is in epoch %d; copy its records with `graven pool export` "+
-			"and create another log: %w", rec.Name, p.epoch, ErrConflict)
+			"and create another log: %w", rec.Name, p.Epoch, ErrConflict)
 	}
 	return next, nil
 }

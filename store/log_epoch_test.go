@@ -6,6 +6,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // A number that a client sends can't use up a log's epochs: neither one that is out
@@ -14,7 +15,7 @@ func TestMinEpochIsBounded(t *testing.T) {
 	t.Parallel()
 	s := shared.store
 	l := makeLog(t, s)
-	for _, least := range []uint64{MaxEpoch, MaxEpoch - 1, 1 << 52, (forgottenGenerations + 1) << generationShift} {
+	for _, least := range []uint64{MaxEpoch, MaxEpoch - 1, 1 << 52, (forgottenGenerations + 1) << view.GenerationShift} {
 		_, err := s.OpenLog(t.Context(), OpenLogRequest{Log: l.Name, MinEpoch: least})
 		var e *InvalidError
 		if !errors.As(err, &e) || e.Field != "min_epoch" {
@@ -25,8 +26,8 @@ func TestMinEpochIsBounded(t *testing.T) {
 		t.Errorf("epoch %d after refusals", a.Epoch)
 	}
 	// What a restored etcd may have forgotten is believed.
-	highest := uint64(forgottenGenerations<<generationShift) + MaxEpochJump
-	for _, least := range []uint64{1 + MaxEpochJump, 3<<generationShift + 5, highest} {
+	highest := uint64(forgottenGenerations<<view.GenerationShift) + MaxEpochJump
+	for _, least := range []uint64{1 + MaxEpochJump, 3<<view.GenerationShift + 5, highest} {
 		if a := open(t, s, l.Name, func(r *OpenLogRequest) { r.Takeover, r.MinEpoch = true, least }); a.Epoch != least {
 			t.Errorf("min_epoch %d: epoch %d", least, a.Epoch)
 		}
@@ -60,7 +61,7 @@ func TestALogComesBackFromTheLastEpoch(t *testing.T) {
 		if err := s.CloseLog(t.Context(), ref(a)); err != nil {
 			t.Fatal(err)
 		}
-		const promised = 5 << generationShift
+		const promised = 5 << view.GenerationShift
 		r := p.Replicas[1]
 		if _, err := s.Heartbeat(t.Context(), HeartbeatRequest{
 			DaemonID: r.DaemonID, Incarnation: 1, Free: 1 << 29,
@@ -77,26 +78,26 @@ func TestALogComesBackFromTheLastEpoch(t *testing.T) {
 
 func TestNextEpoch(t *testing.T) {
 	t.Parallel()
-	const last = MaxLife << generationShift
+	const last = MaxLife << view.GenerationShift
 	for _, c := range []struct {
 		name                  string
 		recorded, life, least uint64
-		promised              promises
+		promised              view.Promises
 		want                  uint64 // 0: refused
 		kind                  error
 	}{
 		{name: "the next one", recorded: 7, want: 8},
-		{name: "in a new life", recorded: 7, life: 3, want: 3 << generationShift},
+		{name: "in a new life", recorded: 7, life: 3, want: 3 << view.GenerationShift},
 		{name: "a promise that the record has forgotten", recorded: 7, least: 10, want: 10},
-		{name: "a promise of a life that nobody knows of", recorded: 7, life: 1, least: 9<<generationShift + 1, want: 9<<generationShift + 1},
-		{name: "a promise that a daemon has told of", recorded: 7, least: 4000<<generationShift + 1, promised: promises{epoch: 4000 << generationShift}, want: 4000<<generationShift + 1},
-		{name: "out of reach", recorded: 7, least: 4000<<generationShift + 1, kind: ErrInvalid},
-		{name: "at the end", recorded: MaxEpoch, promised: promises{epoch: 7}, want: 7 + unfencedEpochs + 1},
-		{name: "at the end, in a later life", recorded: MaxEpoch, life: 2, promised: promises{epoch: 7}, want: 2<<generationShift + unfencedEpochs + 1},
-		{name: "at the end, and one is silent", recorded: MaxEpoch, promised: promises{epoch: 7, silent: []string{"d1"}}, want: 7 + unfencedEpochs + 1},
-		{name: "at the end, and too many are silent", recorded: MaxEpoch, promised: promises{silent: []string{"d1", "d2"}}, kind: ErrConflict},
-		{name: "near the end, and too many are silent", recorded: last + 5, promised: promises{silent: []string{"d1", "d2"}}, want: last + 6},
-		{name: "a replica has promised the last one", recorded: MaxEpoch, promised: promises{epoch: MaxEpoch}, kind: ErrConflict},
+		{name: "a promise of a life that nobody knows of", recorded: 7, life: 1, least: 9<<view.GenerationShift + 1, want: 9<<view.GenerationShift + 1},
+		{name: "a promise that a daemon has told of", recorded: 7, least: 4000<<view.GenerationShift + 1, promised: view.Promises{Epoch: 4000 << view.GenerationShift}, want: 4000<<view.GenerationShift + 1},
+		{name: "out of reach", recorded: 7, least: 4000<<view.GenerationShift + 1, kind: ErrInvalid},
+		{name: "at the end", recorded: MaxEpoch, promised: view.Promises{Epoch: 7}, want: 7 + unfencedEpochs + 1},
+		{name: "at the end, in a later life", recorded: MaxEpoch, life: 2, promised: view.Promises{Epoch: 7}, want: 2<<view.GenerationShift + unfencedEpochs + 1},
+		{name: "at the end, and one is silent", recorded: MaxEpoch, promised: view.Promises{Epoch: 7, Silent: []string{"d1"}}, want: 7 + unfencedEpochs + 1},
+		{name: "at the end, and too many are silent", recorded: MaxEpoch, promised: view.Promises{Silent: []string{"d1", "d2"}}, kind: ErrConflict},
+		{name: "near the end, and too many are silent", recorded: last + 5, promised: view.Promises{Silent: []string{"d1", "d2"}}, want: last + 6},
+		{name: "a replica has promised the last one", recorded: MaxEpoch, promised: view.Promises{Epoch: MaxEpoch}, kind: ErrConflict},
 		{name: "the last life", recorded: last + 5, life: MaxLife, want: last + 6},
 		{name: "no life is left", recorded: 7, life: MaxLife + 1, kind: ErrConflict},
 	} {

@@ -10,8 +10,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
+	"github.com/gravenio/graven/store/internal/restores"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/placement"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -30,7 +34,7 @@ func (s *Store) StartReplacement(ctx context.Context, r StartReplacementRequest)
 	}
 	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	return s.start(ctx, &starting{req: r, hash: requestHash(ctx, "replace", r), id: uuid.NewString(), reason: ReasonRequested})
+	return s.start(ctx, &starting{req: r, hash: records.RequestHash(ctx, "replace", r), id: uuid.NewString(), reason: ReasonRequested})
 }
 
 // start adds a learner at the request of an operator, a writer or the planner.
@@ -39,7 +43,7 @@ func (s *Store) start(ctx context.Context, st *starting) (*Log, error) {
 	var log *Log
 	var unfit *UnfitError
 	// Resolve the name only once: by the second attempt, another log may have it.
-	id, err := s.resolve(ctx, r.Log)
+	id, err := s.records.Resolve(ctx, r.Log)
 	if err != nil {
 		return nil, err
 	}
@@ -58,15 +62,15 @@ func (s *Store) start(ctx context.Context, st *starting) (*Log, error) {
 }
 
 func (r *StartReplacementRequest) check() error {
-	if err := checkID("replica", r.Replica); err != nil {
+	if err := refuse.CheckID("replica", r.Replica); err != nil {
 		return err
 	}
 	if r.To != "" {
-		if err := checkID("to", r.To); err != nil {
+		if err := refuse.CheckID("to", r.To); err != nil {
 			return err
 		}
 	}
-	return checkIdempotencyKey(r.IdempotencyKey)
+	return refuse.CheckIdempotencyKey(r.IdempotencyKey)
 }
 
 // starting is the state of one StartReplacement call across its attempts.
@@ -76,37 +80,37 @@ type starting struct {
 	id   string // the learner's
 
 	reason  planner.Reason
-	idem    idempotency
+	idem    records.Idempotency
 	planned []clientv3.Cmp // what the plan was based on, if the planner starts it
 }
 
 func (s *Store) tryStart(ctx context.Context, tx *txn.Txn, st *starting) (*Log, error) {
-	st.idem = idempotencyOf(ctx, st.req.IdempotencyKey)
-	l, err := s.readLog(ctx, st.req.Log, st.idem.places()...)
+	st.idem = records.IdempotencyOf(ctx, st.req.IdempotencyKey)
+	l, err := s.records.ReadLog(ctx, st.req.Log, st.idem.Places()...)
 	if err != nil {
 		return nil, err
 	}
-	if err := l.mayOwn(ctx); err != nil {
+	if err := l.MayOwn(ctx); err != nil {
 		return nil, err
 	}
-	if answer, err := replayLog(st.idem.mine(), st.hash); answer != nil || err != nil {
+	if answer, err := replayLog(st.idem.Mine(), st.hash); answer != nil || err != nil {
 		return answer, err
 	}
-	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
-		return nil, againAfter(err)
+	if adopted, err := s.restores.Adopt(ctx, l); adopted || err != nil {
+		return nil, restores.AgainAfter(err)
 	}
-	old := l.rec.Member(st.req.Replica)
+	old := l.Rec.Member(st.req.Replica)
 	if old == nil {
 		return nil, fmt.Errorf("log %s has no replica %s to replace; `graven log show` lists them: %w",
-			l.rec.Name, st.req.Replica, ErrNotFound)
+			l.Rec.Name, st.req.Replica, ErrNotFound)
 	}
-	if learner := l.rec.Learner(); learner != nil {
+	if learner := l.Rec.Learner(); learner != nil {
 		if learner.Replaces == old.ReplicaID && (st.req.To == "" || st.req.To == learner.DaemonID) {
-			return s.logAtRevision(ctx, l, l.log.ModRevision), nil
+			return s.logAtRevision(ctx, l, l.Entry.ModRevision), nil
 		}
-		return nil, l.replacing(learner)
+		return nil, errReplacing(l, learner)
 	}
-	to, err := s.placeLearner(&l.rec, old, st.req.To)
+	to, err := s.placeLearner(&l.Rec, old, st.req.To)
 	if err != nil {
 		return nil, err
 	}
@@ -119,9 +123,9 @@ func (s *Store) tryStart(ctx context.Context, tx *txn.Txn, st *starting) (*Log, 
 	return s.logAtRevision(ctx, l, tx.Revision()), nil
 }
 
-func (l *logEntries) replacing(learner *schema.ReplicaRecord) error {
-	e := &ReplacingError{LogID: l.id, To: learner.DaemonID}
-	if old := l.rec.Replica(learner.Replaces); old != nil {
+func errReplacing(l *records.Log, learner *schema.ReplicaRecord) error {
+	e := &ReplacingError{LogID: l.ID, To: learner.DaemonID}
+	if old := l.Rec.Replica(learner.Replaces); old != nil {
 		e.From = old.DaemonID
 	}
 	return e
@@ -131,7 +135,7 @@ func (l *logEntries) replacing(learner *schema.ReplicaRecord) error {
 // learner may be in the failure domain of the replaced replica, but not on its daemon.
 func (s *Store) placeLearner(rec *schema.LogRecord, old *schema.ReplicaRecord, to string) (string, error) {
 	if to == old.DaemonID {
-		return "", invalid("to", "must be another daemon than %s, which holds the replica to be replaced", to)
+		return "", refuse.Invalid("to", "must be another daemon than %s, which holds the replica to be replaced", to)
 	}
 	r := learnerRequest(rec, old)
 	if to != "" {
@@ -161,28 +165,28 @@ func learnerRequest(rec *schema.LogRecord, old *schema.ReplicaRecord) placement.
 }
 
 // addLearner reserves the learner's bytes and adds it to the log's record.
-func (s *Store) addLearner(ctx context.Context, tx *txn.Txn, l *logEntries, st *starting, old schema.ReplicaRecord, to string) error {
+func (s *Store) addLearner(ctx context.Context, tx *txn.Txn, l *records.Log, st *starting, old schema.ReplicaRecord, to string) error {
 	opID := replacingTask(st.reason, old.ReplicaID)
 	d, task := daemonAt(to), txn.Raw(schema.PrefixTasks+opID)
 	if _, err := s.db.Load(ctx, d.slots(task)...); err != nil {
 		return err
 	}
-	if err := reserve(tx, l.rec.ReplicaBytes, d); err != nil {
+	if err := reserve(tx, l.Rec.ReplicaBytes, d); err != nil {
 		return err
 	}
 	learner := schema.ReplicaRecord{ReplicaID: st.id, DaemonID: to, State: ReplicaLearner, Replaces: old.ReplicaID, Operator: opID}
-	if err := l.began(tx, task.Entry, st, &old, &learner); err != nil {
+	if err := putBegunTask(l, tx, task.Entry, st, &old, &learner); err != nil {
 		return err
 	}
-	l.rec.Replicas = append(l.rec.Replicas, learner)
-	tx.Journal(s.entryOfLog(l, JournalEntry{
+	l.Rec.Replicas = append(l.Rec.Replicas, learner)
+	tx.Journal(s.records.EntryOfLog(l, JournalEntry{
 		Kind: JournalReplacementStarted, DaemonID: learner.DaemonID, ReplicaID: learner.ReplicaID,
 		Detail: fmt.Sprintf("a replica on %s is to take the place of the one on %s", to, old.DaemonID),
 	}))
-	s.remember(tx, st.idem, st.hash, publicLog(l.id, &l.rec))
+	s.records.Remember(tx, st.idem, st.hash, publicLog(l.ID, &l.Rec))
 	tx.If(st.planned...)
-	tx.If(l.log.Unchanged())
-	tx.Put(l.log.Key, l.rec)
+	tx.If(l.Entry.Unchanged())
+	tx.Put(l.Entry.Key, l.Rec)
 	return nil
 }
 
@@ -194,16 +198,16 @@ func replacingTask(reason planner.Reason, replicaID string) string {
 	return string(planner.Replace) + "-" + replicaID
 }
 
-// began adds the write of the task's record when its learner is added.
-func (l *logEntries) began(tx *txn.Txn, e etcd.Entry, st *starting, old, learner *schema.ReplicaRecord) error {
+// putBegunTask adds the write of the task's record when its learner is added.
+func putBegunTask(l *records.Log, tx *txn.Txn, e etcd.Entry, st *starting, old, learner *schema.ReplicaRecord) error {
 	rec := schema.TaskRecord{Header: schema.NewHeader(), Operator: Operator{
-		OperatorID: learner.Operator, Kind: planner.Replace, Reason: st.reason, State: planner.Running, LogID: l.id, LogName: l.rec.Name,
+		OperatorID: learner.Operator, Kind: planner.Replace, Reason: st.reason, State: planner.Running, LogID: l.ID, LogName: l.Rec.Name,
 		ReplicaID: old.ReplicaID, DaemonID: old.DaemonID, LearnerID: learner.ReplicaID, To: learner.DaemonID,
 	}}
 	if st.reason == planner.Draining {
 		rec.Kind = planner.Drain
 	}
-	if err := beginTask(&rec, e); err != nil {
+	if err := view.BeginTask(&rec, e); err != nil {
 		return err
 	}
 	tx.Put(e.Key, rec)
@@ -217,7 +221,7 @@ func (l *logEntries) began(tx *txn.Txn, e etcd.Entry, st *starting, old, learner
 func (s *Store) AbandonReplacement(ctx context.Context, idOrName string, ifMatch int64) error {
 	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	id, err := s.resolve(ctx, idOrName)
+	id, err := s.records.Resolve(ctx, idOrName)
 	if err != nil {
 		return err
 	}
@@ -227,62 +231,62 @@ func (s *Store) AbandonReplacement(ctx context.Context, idOrName string, ifMatch
 }
 
 func (s *Store) tryAbandon(ctx context.Context, tx *txn.Txn, id string, ifMatch int64) error {
-	l, err := s.readLog(ctx, id)
+	l, err := s.records.ReadLog(ctx, id)
 	if err != nil {
 		return err
 	}
-	if err := l.mayOwn(ctx); err != nil {
+	if err := l.MayOwn(ctx); err != nil {
 		return err
 	}
-	if ifMatch != 0 && ifMatch != l.log.ModRevision {
-		return fmt.Errorf("log %s was changed: %w", l.id, ErrPrecondition)
+	if ifMatch != 0 && ifMatch != l.Entry.ModRevision {
+		return fmt.Errorf("log %s was changed: %w", l.ID, ErrPrecondition)
 	}
-	learner := l.rec.Learner()
+	learner := l.Rec.Learner()
 	if learner == nil {
-		return fmt.Errorf("log %s has no replacement under way: %w", l.rec.Name, ErrNotFound)
+		return fmt.Errorf("log %s has no replacement under way: %w", l.Rec.Name, ErrNotFound)
 	}
-	if err := s.abandon(ctx, tx, l, learner.ReplicaID, outcome{planner.Cancelled, "a user abandoned the replacement"}); err != nil {
+	if err := s.abandon(ctx, tx, l, learner.ReplicaID, records.Outcome{State: planner.Cancelled, Why: "a user abandoned the replacement"}); err != nil {
 		return err
 	}
 	return tx.Commit(ctx)
 }
 
 // abandon removes the learner from the log.
-func (s *Store) abandon(ctx context.Context, tx *txn.Txn, l *logEntries, learnerID string, how outcome) error {
-	learner := l.rec.RemoveReplica(learnerID)
+func (s *Store) abandon(ctx context.Context, tx *txn.Txn, l *records.Log, learnerID string, how records.Outcome) error {
+	learner := l.Rec.RemoveReplica(learnerID)
 	return s.retire(ctx, tx, l, learner, JournalReplacementAbandoned, learner, how,
-		fmt.Sprintf("the replica on %s leaves without having counted: %s", learner.DaemonID, how.why))
+		fmt.Sprintf("the replica on %s leaves without having counted: %s", learner.DaemonID, how.Why))
 }
 
 // promote replaces a replica with its learner.
-func (s *Store) promote(ctx context.Context, tx *txn.Txn, l *logEntries, learner *schema.ReplicaRecord) error {
-	l.rec.SetVersion++
+func (s *Store) promote(ctx context.Context, tx *txn.Txn, l *records.Log, learner *schema.ReplicaRecord) error {
+	l.Rec.SetVersion++
 	replaces := learner.Replaces
 	promoted := *learner // including its task's ID
-	learner.State, learner.Replaces, learner.Operator, learner.JoinedSet = ReplicaPresent, "", "", l.rec.SetVersion
-	old := l.rec.RemoveReplica(replaces)
+	learner.State, learner.Replaces, learner.Operator, learner.JoinedSet = ReplicaPresent, "", "", l.Rec.SetVersion
+	old := l.Rec.RemoveReplica(replaces)
 	if old.ReplicaID == "" {
 		return fmt.Errorf("store: log %s: learner %s replaces %s, which is not in the record",
-			l.id, promoted.ReplicaID, replaces)
+			l.ID, promoted.ReplicaID, replaces)
 	}
-	return s.retire(ctx, tx, l, old, JournalReplacementDone, promoted, outcome{state: planner.Done},
+	return s.retire(ctx, tx, l, old, JournalReplacementDone, promoted, records.Outcome{State: planner.Done},
 		fmt.Sprintf("the replica on %s has taken the place of the one on %s", promoted.DaemonID, old.DaemonID))
 }
 
 // retire adds the writes for a log that has lost a replica: its record, the condemned replica, and the
 // journal entry about the learner.
-func (s *Store) retire(ctx context.Context, tx *txn.Txn, l *logEntries, gone schema.ReplicaRecord, kind JournalKind, learner schema.ReplicaRecord, how outcome, detail string) error {
-	tx.Journal(s.entryOfLog(l, JournalEntry{
+func (s *Store) retire(ctx context.Context, tx *txn.Txn, l *records.Log, gone schema.ReplicaRecord, kind JournalKind, learner schema.ReplicaRecord, how records.Outcome, detail string) error {
+	tx.Journal(s.records.EntryOfLog(l, JournalEntry{
 		Kind: kind, DaemonID: learner.DaemonID, ReplicaID: learner.ReplicaID,
 		Detail: detail,
 	}))
-	if err := s.condemn(ctx, tx, l, gone); err != nil {
+	if err := s.records.Condemn(ctx, tx, l, gone); err != nil {
 		return err
 	}
-	if err := s.endLearnerTask(ctx, tx, learner, how); err != nil {
+	if err := s.records.EndLearnerTask(ctx, tx, learner, how); err != nil {
 		return err
 	}
-	tx.If(l.log.Unchanged())
-	tx.Put(l.log.Key, l.rec)
+	tx.If(l.Entry.Unchanged())
+	tx.Put(l.Entry.Key, l.Rec)
 	return nil
 }

@@ -14,8 +14,10 @@ import (
 
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -490,9 +492,9 @@ func TestReplacementRacesAtTheTransaction(t *testing.T) {
 		p *patient
 		a *OpenAnswer
 	}
-	read := func(t *testing.T, w *world) *logEntries {
+	read := func(t *testing.T, w *world) *records.Log {
 		t.Helper()
-		l, err := s.readLog(t.Context(), w.p.Name)
+		l, err := s.records.ReadLog(t.Context(), w.p.Name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -507,7 +509,7 @@ func TestReplacementRacesAtTheTransaction(t *testing.T) {
 	}
 	start := func(t *testing.T, w *world, tx *txn.Txn) error {
 		l := read(t, w)
-		return s.addLearner(t.Context(), tx, l, &starting{req: request(w), id: uuid.NewString()}, l.rec.Replicas[0], w.p.spare[0])
+		return s.addLearner(t.Context(), tx, l, &starting{req: request(w), id: uuid.NewString()}, l.Rec.Replicas[0], w.p.spare[0])
 	}
 	decided := func(of func(*OpenAnswer, string) SetReplicasRequest) func(t *testing.T, w *world, tx *txn.Txn) error {
 		return func(t *testing.T, w *world, tx *txn.Txn) error {
@@ -624,16 +626,16 @@ func TestRacingReplacementsKeepTheBooks(t *testing.T) {
 	if did["promote"] == 0 || did["start"] == 0 {
 		t.Error("nothing was replaced")
 	}
-	l, err := s.readLog(t.Context(), p.Name)
+	l, err := s.records.ReadLog(t.Context(), p.Name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	set := slices.DeleteFunc(slices.Clone(l.rec.Replicas), func(r schema.ReplicaRecord) bool { return r.State == ReplicaLearner })
-	if len(set) != 3 || len(l.rec.Replicas) > 4 || l.rec.SetVersion < 2 || l.rec.SetVersion > uint64(1+did["promote"]) {
-		t.Errorf("the record: %+v", l.rec)
+	set := slices.DeleteFunc(slices.Clone(l.Rec.Replicas), func(r schema.ReplicaRecord) bool { return r.State == ReplicaLearner })
+	if len(set) != 3 || len(l.Rec.Replicas) > 4 || l.Rec.SetVersion < 2 || l.Rec.SetVersion > uint64(1+did["promote"]) {
+		t.Errorf("the record: %+v", l.Rec)
 	}
 	want := map[string]int64{}
-	for _, r := range l.rec.Replicas {
+	for _, r := range l.Rec.Replicas {
 		want[r.DaemonID] += p.ReplicaBytes
 	}
 	if err := s.view.WaitRevision(t.Context(), etcdRevision(t, s)); err != nil {
@@ -760,10 +762,10 @@ func TestRecoveriesAreBounded(t *testing.T) {
 func TestRecoveryWaitsForAWriterThatIsCutOff(t *testing.T) {
 	t.Parallel()
 	tab := newTables()
-	crashed, recovering := &logRow{rec: &schema.LogRecord{Epoch: 3, ClosedEpoch: 2, Writer: &Writer{}}}, &logRow{rec: &schema.LogRecord{Epoch: 3, Writer: &Writer{Recovering: true}}}
-	closed := &logRow{rec: &schema.LogRecord{Epoch: 3, ClosedEpoch: 3, Writer: &Writer{}}}
+	crashed, recovering := &view.LogRow{Rec: &schema.LogRecord{Epoch: 3, ClosedEpoch: 2, Writer: &Writer{}}}, &view.LogRow{Rec: &schema.LogRecord{Epoch: 3, Writer: &Writer{Recovering: true}}}
+	closed := &view.LogRow{Rec: &schema.LogRecord{Epoch: 3, ClosedEpoch: 3, Writer: &Writer{}}}
 	for name, c := range map[string]struct {
-		row   *logRow
+		row   *view.LogRow
 		after time.Duration
 		want  bool
 	}{
@@ -772,16 +774,16 @@ func TestRecoveryWaitsForAWriterThatIsCutOff(t *testing.T) {
 		"closed":             {closed, time.Hour, true},
 		"agent that crashed": {recovering, time.Hour, true},
 	} {
-		if got := tab.recoverable(c.row, c.after); got != c.want {
+		if got := tab.Recoverable(c.row, c.after); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
-	tab.made = time.Now().Add(-2 * time.Hour)
-	if !tab.recoverable(crashed, time.Hour) {
+	tab.Made = time.Now().Add(-2 * time.Hour)
+	if !tab.Recoverable(crashed, time.Hour) {
 		t.Error("a lease that ended long ago")
 	}
-	crashed.lost = time.Now()
-	if tab.recoverable(crashed, time.Hour) {
+	crashed.Lost = time.Now()
+	if tab.Recoverable(crashed, time.Hour) {
 		t.Error("a lease that has just ended")
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
@@ -40,23 +42,23 @@ func (s *Store) SetReplicas(ctx context.Context, r SetReplicasRequest) (*Log, er
 
 func (r *SetReplicasRequest) check() error {
 	if n := len(r.Present) + len(r.Condemned); n < 1 || n > MaxReplicas {
-		return invalid("replicas", "must name 1 to %d replicas, not %d", MaxReplicas, n)
+		return refuse.Invalid("replicas", "must name 1 to %d replicas, not %d", MaxReplicas, n)
 	}
 	if len(r.Condemned) > 0 && len(r.Present)+len(r.Condemned) > 1 {
-		return invalid("replicas", "a change to condemned must be the only one; send other changes separately")
+		return refuse.Invalid("replicas", "a change to condemned must be the only one; send other changes separately")
 	}
 	if r.Epoch == 0 {
-		return invalid("epoch", "must be the epoch that the open returned, at least 1")
+		return refuse.Invalid("epoch", "must be the epoch that the open returned, at least 1")
 	}
 	return nil
 }
 
 func (s *Store) trySetReplicas(ctx context.Context, tx *txn.Txn, r SetReplicasRequest) (*Log, error) {
-	l, err := s.readLog(ctx, r.Log)
+	l, err := s.records.ReadLog(ctx, r.Log)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
+	if err := s.records.MayWrite(ctx, l, l.Rec.IsRecovering()); err != nil {
 		return nil, err
 	}
 	if err := s.decideReplicas(ctx, tx, l, r); err != nil {
@@ -65,26 +67,26 @@ func (s *Store) trySetReplicas(ctx context.Context, tx *txn.Txn, r SetReplicasRe
 	if err := tx.Commit(ctx); err != nil {
 		return nil, err
 	}
-	return s.logAtRevision(ctx, l, cmp.Or(tx.Revision(), l.log.ModRevision)), nil
+	return s.logAtRevision(ctx, l, cmp.Or(tx.Revision(), l.Entry.ModRevision)), nil
 }
 
 // decideReplicas adds the change for the request, if anything has to change, and updates l.rec.
-func (s *Store) decideReplicas(ctx context.Context, tx *txn.Txn, l *logEntries, r SetReplicasRequest) error {
+func (s *Store) decideReplicas(ctx context.Context, tx *txn.Txn, l *records.Log, r SetReplicasRequest) error {
 	switch {
-	case r.Epoch > l.rec.Epoch:
-		return fmt.Errorf("log %s is in epoch %d, not %d: %w", l.id, l.rec.Epoch, r.Epoch, ErrEpochAhead)
-	case r.Epoch < l.rec.Epoch || r.Nonce != l.rec.Nonce:
-		return &SupersededError{LogID: l.id, Epoch: l.rec.Epoch}
-	case isRepeatedPromotion(&l.rec, r):
+	case r.Epoch > l.Rec.Epoch:
+		return fmt.Errorf("log %s is in epoch %d, not %d: %w", l.ID, l.Rec.Epoch, r.Epoch, ErrEpochAhead)
+	case r.Epoch < l.Rec.Epoch || r.Nonce != l.Rec.Nonce:
+		return &SupersededError{LogID: l.ID, Epoch: l.Rec.Epoch}
+	case isRepeatedPromotion(&l.Rec, r):
 		return nil
-	case r.SetVersion != l.rec.SetVersion:
-		return fmt.Errorf("log %s has set version %d, not %d: %w", l.id, l.rec.SetVersion, r.SetVersion, ErrConflict)
+	case r.SetVersion != l.Rec.SetVersion:
+		return fmt.Errorf("log %s has set version %d, not %d: %w", l.ID, l.Rec.SetVersion, r.SetVersion, ErrConflict)
 	case len(r.Condemned) > 0:
 		return s.condemnLearner(ctx, tx, l, r.Condemned[0])
 	case len(r.Present) == 1:
 		return s.makeOnePresent(ctx, tx, l, r.Present[0])
 	}
-	return l.makePresent(tx, r.Present)
+	return makePresent(l, tx, r.Present)
 }
 
 // isRepeatedPromotion says whether the request is the repetition of a promotion that succeeded.
@@ -97,40 +99,40 @@ func isRepeatedPromotion(l *schema.LogRecord, r SetReplicasRequest) bool {
 	return rep != nil && rep.State == ReplicaPresent && rep.JoinedSet == l.SetVersion
 }
 
-func (s *Store) makeOnePresent(ctx context.Context, tx *txn.Txn, l *logEntries, id string) error {
-	rep := l.rec.Replica(id)
+func (s *Store) makeOnePresent(ctx context.Context, tx *txn.Txn, l *records.Log, id string) error {
+	rep := l.Rec.Replica(id)
 	switch {
 	case rep == nil:
-		return fmt.Errorf("log %s, replica %q: %w", l.id, clip(id), ErrAbandoned)
+		return fmt.Errorf("log %s, replica %q: %w", l.ID, refuse.Clip(id), ErrAbandoned)
 	case rep.State == ReplicaLearner:
 		return s.promote(ctx, tx, l, rep)
 	}
-	return l.makePresent(tx, []string{id})
+	return makePresent(l, tx, []string{id})
 }
 
-func (s *Store) condemnLearner(ctx context.Context, tx *txn.Txn, l *logEntries, id string) error {
-	rep := l.rec.Replica(id)
+func (s *Store) condemnLearner(ctx context.Context, tx *txn.Txn, l *records.Log, id string) error {
+	rep := l.Rec.Replica(id)
 	switch {
 	case rep == nil:
 		return nil // it was removed already
 	case rep.State == ReplicaLearner:
-		return s.abandon(ctx, tx, l, id, outcome{planner.Failed, "its writer abandoned the new replica"})
-	case rep.JoinedSet == l.rec.SetVersion:
-		return fmt.Errorf("replica %s of log %s was promoted in set version %d: %w", id, l.id, rep.JoinedSet, ErrConflict)
+		return s.abandon(ctx, tx, l, id, records.Outcome{State: planner.Failed, Why: "its writer abandoned the new replica"})
+	case rep.JoinedSet == l.Rec.SetVersion:
+		return fmt.Errorf("replica %s of log %s was promoted in set version %d: %w", id, l.ID, rep.JoinedSet, ErrConflict)
 	}
-	return invalid("replicas", "replica %s is %s; only a learner can be condemned", id, rep.State)
+	return refuse.Invalid("replicas", "replica %s is %s; only a learner can be condemned", id, rep.State)
 }
 
 // makePresent marks allocated replicas as present.
-func (l *logEntries) makePresent(tx *txn.Txn, ids []string) error {
+func makePresent(l *records.Log, tx *txn.Txn, ids []string) error {
 	changed := false
 	for _, id := range ids {
-		rep := l.rec.Replica(id)
+		rep := l.Rec.Replica(id)
 		switch {
 		case rep == nil:
-			return invalid("replicas", "log %s has no replica %q", l.id, clip(id))
+			return refuse.Invalid("replicas", "log %s has no replica %q", l.ID, refuse.Clip(id))
 		case rep.State == ReplicaLearner:
-			return invalid("replicas", "replica %s is a learner; promote it with a separate request", id)
+			return refuse.Invalid("replicas", "replica %s is a learner; promote it with a separate request", id)
 		case rep.State == ReplicaAllocated:
 			rep.State, changed = ReplicaPresent, true
 		}
@@ -138,22 +140,22 @@ func (l *logEntries) makePresent(tx *txn.Txn, ids []string) error {
 	if !changed {
 		return nil
 	}
-	tx.If(l.log.Unchanged())
-	tx.Put(l.log.Key, l.rec)
+	tx.If(l.Entry.Unchanged())
+	tx.Put(l.Entry.Key, l.Rec)
 	return nil
 }
 
 // logAtRevision returns the log from the view, or from its record alone if the view does not reach
 // the revision in time.
-func (s *Store) logAtRevision(ctx context.Context, l *logEntries, rev int64) *Log {
+func (s *Store) logAtRevision(ctx context.Context, l *records.Log, rev int64) *Log {
 	ctx, cancel := context.WithTimeout(ctx, txn.ViewTimeout)
 	defer cancel()
 	if s.view.WaitRevision(ctx, rev) == nil {
-		if seen, ok := s.view.Log(l.id); ok {
+		if seen, ok := s.view.Log(l.ID); ok {
 			return &seen
 		}
 	}
-	out := publicLog(l.id, &l.rec)
+	out := publicLog(l.ID, &l.Rec)
 	out.ModRevision = rev
 	return &out
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/google/uuid"
@@ -14,60 +13,15 @@ import (
 
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
+	"github.com/gravenio/graven/store/internal/restores"
+	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/volume/hostlist"
 )
-
-// logEntries holds a log's record and its writer's, as read from etcd.
-type logEntries struct {
-	id          string
-	log, writer etcd.Entry
-	rec         schema.LogRecord
-	writerRec   *schema.WriterRecord // nil if no writer has a valid lease
-	unleased    *Writer              // a gateway that serves without a lease, or nil
-	asOf        txn.Point
-}
-
-// readLog reads a log by ID or name, with more keys at the same revision.
-func (s *Store) readLog(ctx context.Context, idOrName string, more ...txn.Slot) (*logEntries, error) {
-	id, err := s.resolve(ctx, idOrName)
-	if err != nil {
-		return nil, err
-	}
-	log, writer := txn.At[schema.LogRecord](schema.PrefixLogs+id), txn.At[schema.WriterRecord](schema.PrefixWriters+id)
-	at, err := s.db.Load(ctx, append(more, log, writer)...)
-	if err != nil {
-		return nil, err
-	}
-	if !log.Exists() {
-		return nil, fmt.Errorf("log %s: %w", clip(idOrName), ErrNotFound)
-	}
-	l := &logEntries{id: id, log: log.Entry, writer: writer.Entry, rec: log.Rec, asOf: at}
-	if writer.Exists() {
-		l.writerRec = &writer.Rec
-	} else {
-		l.unleased = s.view.connectedGateway(&l.rec)
-	}
-	return l, nil
-}
-
-func (s *Store) resolve(ctx context.Context, idOrName string) (string, error) {
-	if isUUID(idOrName) {
-		return idOrName, nil
-	}
-	if err := checkID("log", idOrName); err != nil {
-		return "", err
-	}
-	named, err := txn.Get[schema.LogNameRecord](ctx, s.db, schema.PrefixLogNames+idOrName)
-	if err != nil {
-		return "", err
-	}
-	if !named.Exists() {
-		return "", fmt.Errorf("log %s: %w", idOrName, ErrNotFound)
-	}
-	return named.Rec.LogID, nil
-}
 
 // OpenLog assigns the log's next epoch to the caller, with a nonce and a grant.
 //
@@ -85,7 +39,7 @@ func (s *Store) OpenLog(ctx context.Context, r OpenLogRequest) (*OpenAnswer, err
 	}
 	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	o := opening{req: r, hash: requestHash(ctx, "open", r), who: callerName(ctx)}
+	o := opening{req: r, hash: records.RequestHash(ctx, "open", r), who: records.CallerName(ctx)}
 	var answer *OpenAnswer
 	err := s.db.Run(ctx, "open log "+r.Log, func(ctx context.Context, tx *txn.Txn) (err error) {
 		answer, err = s.tryOpen(ctx, tx, &o)
@@ -103,81 +57,81 @@ func (s *Store) OpenLog(ctx context.Context, r OpenLogRequest) (*OpenAnswer, err
 func (r *OpenLogRequest) check() error {
 	for _, f := range []struct{ field, text string }{{"name", r.Name}, {"host", r.Host}} {
 		if len(f.text) > maxLabelValue {
-			return invalid("writer."+f.field, "must be at most %d bytes", maxLabelValue)
+			return refuse.Invalid("writer."+f.field, "must be at most %d bytes", maxLabelValue)
 		}
 	}
 	if len(r.Socket) > maxSocket {
-		return invalid("socket", "must be at most %d bytes", maxSocket)
+		return refuse.Invalid("socket", "must be at most %d bytes", maxSocket)
 	}
 	if r.TakeoverFrom != "" {
-		if err := checkUUID("takeover_from", r.TakeoverFrom); err != nil {
+		if err := refuse.CheckUUID("takeover_from", r.TakeoverFrom); err != nil {
 			return err
 		}
 	}
 	if r.PID < 0 {
-		return invalid("writer.pid", "must not be negative")
+		return refuse.Invalid("writer.pid", "must not be negative")
 	}
 	if r.MinEpoch > MaxEpoch {
-		return invalid("min_epoch", "must be at most %d", MaxEpoch)
+		return refuse.Invalid("min_epoch", "must be at most %d", MaxEpoch)
 	}
 	if err := checkTTL("lease_ttl_seconds", r.LeaseTTL); err != nil {
 		return err
 	}
-	if err := checkClientKey(r.ClientKey); err != nil {
+	if err := refuse.CheckClientKey(r.ClientKey); err != nil {
 		return err
 	}
-	return checkIdempotencyKey(r.IdempotencyKey)
+	return refuse.CheckIdempotencyKey(r.IdempotencyKey)
 }
 
 // opening is the state of one OpenLog call across its attempts.
 type opening struct {
 	req        OpenLogRequest
-	ident      *identity
+	ident      *rollback.Identity
 	hash       string
 	who        string // the caller's name
 	lease      clientv3.LeaseID
 	ttl        time.Duration
 	leaseTaken bool
-	promised   promises
+	promised   view.Promises
 	host       *hostOpen       // nil unless a gateway opens the log
 	tenure     hostlist.Tenure // before the open
 
 	keepsClones  bool // see protectWaitingClones
-	idem         idempotency
+	idem         records.Idempotency
 	ring, period *txn.RawRow // for the grant
 }
 
 func (s *Store) tryOpen(ctx context.Context, tx *txn.Txn, o *opening) (*OpenAnswer, error) {
-	o.idem = idempotencyOf(ctx, o.req.IdempotencyKey)
+	o.idem = records.IdempotencyOf(ctx, o.req.IdempotencyKey)
 	o.ring, o.period = txn.Raw(schema.KeyGrantKeys), txn.Raw(schema.KeyPeriod)
-	l, err := s.readLog(ctx, o.req.Log, o.idem.places(o.ring, o.period)...)
+	l, err := s.records.ReadLog(ctx, o.req.Log, o.idem.Places(o.ring, o.period)...)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.mayWrite(ctx, l, o.req.Recovering && !o.req.Takeover); err != nil {
+	if err := s.records.MayWrite(ctx, l, o.req.Recovering && !o.req.Takeover); err != nil {
 		return nil, err
 	}
-	if answer, err := replay[OpenAnswer](o.idem.mine(), o.hash); answer != nil || err != nil {
+	if answer, err := records.Replay[OpenAnswer](o.idem.Mine(), o.hash); answer != nil || err != nil {
 		return answer, err
 	}
 	owner, err := s.ownerVolume(ctx, l)
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(o.req.mayOpen(l, owner), s.protectCopies(ctx, tx, o, owner)); err != nil {
+	if err := cmp.Or(o.req.mayOpen(l, owner), s.copies.ProtectCopies(ctx, tx, owner, o.req.Volume, o.req.ClientLevel)); err != nil {
 		return nil, err
 	}
-	if o.ident, err = s.identityIn(ctx, l.asOf); err != nil {
+	if o.ident, err = s.rollback.IdentityIn(ctx, l.AsOf); err != nil {
 		return nil, err
 	}
-	if err := s.passLock(ctx, tx, o, l, owner); err != nil {
+	if err := s.jobs.PassLock(ctx, tx, l, owner, o.ident.Generation, o.req.Recovering); err != nil {
 		return nil, err
 	}
 	if o.host, err = s.openAsHost(ctx, o, l, owner); err != nil {
 		return nil, err
 	}
-	if w := l.writerRec; w != nil && !o.mayFence(w) {
-		return nil, &InUseError{LogID: l.id, Writer: w.Writer}
+	if w := l.WriterRec; w != nil && !o.mayFence(w) {
+		return nil, &InUseError{LogID: l.ID, Writer: w.Writer}
 	}
 	if err := s.spareUnknownWriter(ctx, o, l); err != nil {
 		return nil, err
@@ -194,8 +148,8 @@ func (s *Store) tryOpen(ctx context.Context, tx *txn.Txn, o *opening) (*OpenAnsw
 	if err := s.protectImport(ctx, o, l, owner); err != nil {
 		return nil, err
 	}
-	if adopted, err := s.adoptSet(ctx, l, o.mayRewrite()); adopted || err != nil {
-		return nil, againAfter(err)
+	if adopted, err := s.restores.AdoptSet(ctx, l, o.mayRewrite()); adopted || err != nil {
+		return nil, restores.AgainAfter(err)
 	}
 	if err := s.checkTenure(o, l, owner); err != nil {
 		return nil, err
@@ -203,7 +157,7 @@ func (s *Store) tryOpen(ctx context.Context, tx *txn.Txn, o *opening) (*OpenAnsw
 	if err := o.spareUnleased(l); err != nil {
 		return nil, err
 	}
-	o.promised = s.view.promises(&l.rec, o.ident.generation)
+	o.promised = s.view.core.Promises(&l.Rec, o.ident.Generation)
 	if o.lease == 0 {
 		if o.lease, o.ttl, err = s.etcd.GrantLease(ctx, o.req.LeaseTTL); err != nil {
 			return nil, err
@@ -217,29 +171,29 @@ func (o *opening) mayFence(w *schema.WriterRecord) bool {
 	return o.req.Takeover || w.WriterID == o.req.TakeoverFrom || w.Recovering && !o.req.Recovering || o.host != nil && o.host.fences
 }
 
-func (s *Store) commitOpen(ctx context.Context, tx *txn.Txn, o *opening, l *logEntries, owner *volumeEntries) (*OpenAnswer, error) {
+func (s *Store) commitOpen(ctx context.Context, tx *txn.Txn, o *opening, l *records.Log, owner *records.Volume) (*OpenAnswer, error) {
 	rec, writer, err := o.next(l)
 	if err != nil {
 		return nil, err
 	}
-	s.view.carryOverBehind(l.id, &rec)
+	s.view.carryOverBehind(l.ID, &rec)
 	g, err := grantsOf(o.ring.Entry, o.period.Entry)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := s.openAnswer(ctx, o, g, l.id, &rec)
+	answer, err := s.openAnswer(ctx, o, g, l.ID, &rec)
 	if err != nil {
 		return nil, err
 	}
-	answer.AfterClose = l.rec.Epoch > 0 && l.rec.ClosedEpoch == l.rec.Epoch
-	s.remember(tx, o.idem, o.hash, answer)
-	opened := &logEntries{id: l.id, rec: rec}
-	tx.Journal(s.entryOfLog(opened, o.journalEntry(ctx, l, &rec)))
-	o.host.writeHosts(tx, s, owner, opened, o.ident.generation)
+	answer.AfterClose = l.Rec.Epoch > 0 && l.Rec.ClosedEpoch == l.Rec.Epoch
+	s.records.Remember(tx, o.idem, o.hash, answer)
+	opened := &records.Log{ID: l.ID, Rec: rec}
+	tx.Journal(s.records.EntryOfLog(opened, o.journalEntry(ctx, l, &rec)))
+	o.host.writeHosts(tx, s, owner, opened, o.ident.Generation)
 	tx.If(o.unchanged(l)...)
-	tx.If(owner.unchanged()...)
-	tx.Put(l.log.Key, rec)
-	tx.Put(l.writer.Key, writer, clientv3.WithLease(o.lease))
+	tx.If(owner.Unchanged()...)
+	tx.Put(l.Entry.Key, rec)
+	tx.Put(l.Writer.Key, writer, clientv3.WithLease(o.lease))
 	tx.Do(s.raiseFormat(o, l, owner)...)
 	err = tx.Commit(ctx)
 	if errors.Is(err, etcd.ErrLeaseLost) {
@@ -250,24 +204,24 @@ func (s *Store) commitOpen(ctx context.Context, tx *txn.Txn, o *opening, l *logE
 		return nil, err
 	}
 	o.leaseTaken = true
-	s.etcd.RevokeLease(ctx, l.writer.Lease)
+	s.etcd.RevokeLease(ctx, l.Writer.Lease)
 	return answer, nil
 }
 
 // unchanged compares all that the open is based on: the log, its writer, the grant keys and the
 // cluster's record.
-func (o *opening) unchanged(l *logEntries) []clientv3.Cmp {
-	return []clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged(), o.ring.Unchanged(), l.asOf.Cluster.Unchanged()}
+func (o *opening) unchanged(l *records.Log) []clientv3.Cmp {
+	return []clientv3.Cmp{l.Entry.Unchanged(), l.Writer.Unchanged(), o.ring.Unchanged(), l.AsOf.Cluster.Unchanged()}
 }
 
 // next returns the log's record in the new epoch, and its writer's. Each cluster generation has its
 // own range of epochs, because an etcd that was restored does not know the epochs that were
 // assigned after the backup.
-func (o *opening) next(l *logEntries) (schema.LogRecord, schema.WriterRecord, error) {
-	rec := l.rec
-	rec.EnterGeneration(o.ident.generation)
+func (o *opening) next(l *records.Log) (schema.LogRecord, schema.WriterRecord, error) {
+	rec := l.Rec
+	rec.EnterGeneration(o.ident.Generation)
 	var err error
-	if rec.Epoch, err = nextEpoch(&rec, o.ident.generation, o.req.MinEpoch, &o.promised); err != nil {
+	if rec.Epoch, err = nextEpoch(&rec, o.ident.Generation, o.req.MinEpoch, &o.promised); err != nil {
 		return rec, schema.WriterRecord{}, err
 	}
 	nonce := make([]byte, grant.NonceDigits/2)
@@ -280,15 +234,15 @@ func (o *opening) next(l *logEntries) (schema.LogRecord, schema.WriterRecord, er
 	}
 	rec.ClientKey, rec.LostGateway, rec.Rewritten, rec.Unserved = o.req.ClientKey, nil, false, rec.Unserved && o.host == nil
 	if rec.TakesJobs = o.req.TakesJobs; o.host == nil {
-		rec.LostGateway, rec.Rewritten = unclosedGateway(&l.rec), o.rewrites() || l.rec.RewrittenIn(o.ident.generation)
+		rec.LostGateway, rec.Rewritten = view.UnclosedGateway(&l.Rec), o.rewrites() || l.Rec.RewrittenIn(o.ident.Generation)
 	}
 	rec.Writer, rec.WriterLevel, rec.TTLSeconds = &w, o.req.ClientLevel, int64(o.ttl/time.Second)
 	o.beginTenure(l, &rec)
 	return rec, schema.WriterRecord{Header: schema.NewHeader(), Writer: w, TTLSeconds: rec.TTLSeconds, KeepsClones: o.keepsClones}, nil
 }
 
-func (s *Store) openAnswer(ctx context.Context, o *opening, g *granting, logID string, rec *schema.LogRecord) (*OpenAnswer, error) {
-	token, err := g.write(ctx, o.ident.clusterID, logID, rec, rec.ClientKey)
+func (s *Store) openAnswer(ctx context.Context, o *opening, g *view.Granting, logID string, rec *schema.LogRecord) (*OpenAnswer, error) {
+	token, err := g.Write(ctx, o.ident.ClusterID, logID, rec, rec.ClientKey)
 	if err != nil {
 		return nil, err
 	}
@@ -296,12 +250,12 @@ func (s *Store) openAnswer(ctx context.Context, o *opening, g *granting, logID s
 		LogID: logID, Name: rec.Name, WriterID: rec.Writer.WriterID, Epoch: rec.Epoch, Nonce: rec.Nonce,
 		SetVersion: rec.SetVersion, AckQuorum: rec.AckQuorum, CapacityBytes: rec.CapacityBytes,
 		Replicas: s.view.endpoints(rec.Replicas), Grant: token,
-		LeaseTTL: o.ttl, RenewEvery: o.ttl / 3, ClusterID: o.ident.clusterID,
+		LeaseTTL: o.ttl, RenewEvery: o.ttl / 3, ClusterID: o.ident.ClusterID,
 	}, nil
 }
 
 func (v *View) endpoints(replicas []schema.ReplicaRecord) []Endpoint {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	return v.t.endpoints(replicas)
+	v.core.RLock()
+	defer v.core.RUnlock()
+	return v.t.Endpoints(replicas)
 }

@@ -220,7 +220,7 @@ func TestALostSharedLeaseIsReplaced(t *testing.T) {
 	s := second(t, Options{})
 	l := makeLog(t, s)
 	key := uuid.NewString()
-	for i, lease := range []*etcd.SharedLease{s.journalLease, s.idemLease} {
+	for i, lease := range []*etcd.SharedLease{s.journalLease, s.records.IdemLease} {
 		open(t, s, l.Name, func(o *OpenLogRequest) { o.Takeover, o.IdempotencyKey = true, fmt.Sprint(key, i) })
 		lost, err := lease.ID(t.Context())
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -154,7 +155,7 @@ func lostOfTheCluster() []lostAnswer {
 	identity := func(table, key string, writes int64) func(t *testing.T, s *Store) (lostCall, func() error) {
 		return func(t *testing.T, s *Store) (lostCall, func() error) {
 			return func(ctx context.Context, s *Store) (any, error) {
-				return nil, loaded(s.loadIdentity(ctx, newGeneration{}))
+				return nil, loaded(s.rollback.LoadIdentity(ctx, rollback.NewGeneration{}))
 			}, func() error { return equal("writes of "+key, versionOf(t, s, key), writes) }
 		}
 	}
@@ -164,7 +165,7 @@ func lostOfTheCluster() []lostAnswer {
 		{action: "new generation", at: "cluster", skip: 1, servers: freshPair, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			ofAnotherEtcd(t, s)
 			return func(ctx context.Context, s *Store) (any, error) {
-					return nil, loaded(s.loadIdentity(ctx, newGeneration{}))
+					return nil, loaded(s.rollback.LoadIdentity(ctx, rollback.NewGeneration{}))
 				}, func() error {
 					return errors.Join(equal("life", recordedCluster(t, s).Generation, 1), equal("writes", versionOf(t, s, schema.KeyCluster), 2),
 						equal("entries", entriesOf(t, s, JournalEtcdRestored, ""), 1))

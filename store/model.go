@@ -4,30 +4,31 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // DaemonState is the state of a daemon, as the control plane sees it.
-type DaemonState string
+type DaemonState = view.DaemonState
 
 // The states of a daemon. A draining daemon whose lease has expired is down.
 const (
-	DaemonUp       DaemonState = "up"
-	DaemonDown     DaemonState = "down"
-	DaemonDraining DaemonState = "draining"
+	DaemonUp       = view.DaemonUp
+	DaemonDown     = view.DaemonDown
+	DaemonDraining = view.DaemonDraining
 )
 
-// LogState summarizes a log for display. Its replicas and its writer have the details.
-type LogState string
+// LogState summarizes a log for display.
+type LogState = view.LogState
 
 // The states of a log. The first one that applies is used: fewer replicas than the ack quorum are
 // complete; an agent is recovering the log; some replicas are incomplete; a writer has it open;
 // none of these.
 const (
-	LogUnavailable LogState = "unavailable"
-	LogRecovering  LogState = "recovering"
-	LogDegraded    LogState = "degraded"
-	LogOpen        LogState = "open"
-	LogClosed      LogState = "closed"
+	LogUnavailable = view.LogUnavailable
+	LogRecovering  = view.LogRecovering
+	LogDegraded    = view.LogDegraded
+	LogOpen        = view.LogOpen
+	LogClosed      = view.LogClosed
 )
 
 // ReplicaState is the state of a replica in its log's record.
@@ -45,14 +46,8 @@ const (
 // Health is the health that a daemon reports.
 type Health = schema.Health
 
-// isReadOnly means that the daemon's pool refuses writes.
-func isReadOnly(h Health) bool { return h.Status == "read-only" }
-
 // isDegraded means that no new replicas are placed on the daemon for now.
 func isDegraded(h Health) bool { return h.Status == "degraded" }
-
-// isUnreachable means that clients can't connect to the daemon at its address.
-func isUnreachable(h Health) bool { return h.Status == "unreachable" }
 
 // Addresses are the addresses at which a daemon serves clients.
 type Addresses = schema.Addresses
@@ -118,53 +113,13 @@ type Daemon struct {
 }
 
 // Replica is one daemon's copy of a log.
-type Replica struct {
-	ReplicaID string       `json:"replica_id"`
-	DaemonID  string       `json:"daemon_id"`
-	State     ReplicaState `json:"state"`
-	// Replaces is the replica that a learner replaces, or "".
-	Replaces string `json:"replaces,omitempty"`
-	// Missing means that the daemon is live, but can't find this replica, which should be present.
-	// Its content is unknown; it does not count as empty.
-	Missing bool `json:"missing,omitempty"`
-	// Lacks says why the replica does not hold all acknowledged records; "" if it does, and for a
-	// learner.
-	Lacks Lack `json:"lacks,omitempty"`
-	// DaemonState is the state of its daemon, or "" if the daemon is unknown or was deleted.
-	DaemonState DaemonState `json:"daemon_state,omitempty"`
-	// Reported is the daemon's last report about it, and ReportedAt its time; nil and zero if there
-	// is none.
-	Reported   *ReplicaSummary `json:"reported,omitempty"`
-	ReportedAt time.Time       `json:"reported_at,omitzero"`
-}
+type Replica = view.Replica
 
 // Writer is the process that has a log open for appends.
 type Writer = schema.Writer
 
 // Log is a replicated log in the view.
-type Log struct {
-	LogID         string    `json:"log_id"`
-	Name          string    `json:"name"`
-	State         LogState  `json:"state"`
-	AckQuorum     int       `json:"ack_quorum"`
-	CapacityBytes int64     `json:"capacity_bytes"`
-	ReplicaBytes  int64     `json:"replica_bytes"`
-	SetVersion    uint64    `json:"set_version"`
-	Epoch         uint64    `json:"epoch"`
-	Replicas      []Replica `json:"replicas"`
-	Writer        *Writer   `json:"writer,omitempty"`
-	CreatedAt     time.Time `json:"created_at"`
-	// Owner is the principal that created the log, and Groups are that principal's groups at the
-	// time; empty without authentication.
-	Owner  string   `json:"owner,omitempty"`
-	Groups []string `json:"groups,omitempty"`
-	// ModRevision is the etcd revision of the log's record.
-	ModRevision int64 `json:"mod_revision"`
-	// Volume is the name of the volume that the log belongs to, or "".
-	Volume string `json:"volume,omitempty"`
-	// VolumeID is the ID of that volume.
-	VolumeID string `json:"volume_id,omitempty"`
-}
+type Log = view.Log
 
 // Condemned is a replica that no longer belongs to a log. Its bytes stay reserved until its daemon
 // has confirmed the removal.
@@ -215,16 +170,4 @@ type StepResult struct {
 }
 
 // Endpoint is a replica, and the daemon that a writer must connect to.
-type Endpoint struct {
-	ReplicaID string       `json:"replica_id"`
-	DaemonID  string       `json:"daemon_id"`
-	State     ReplicaState `json:"state"`
-	// Replaces is the replica that a learner replaces, or "".
-	Replaces string `json:"replaces,omitempty"`
-	// Live means that the daemon has a lease. Then the addresses are current, otherwise they are
-	// the last known ones.
-	Live bool `json:"live"`
-	// Postponed says that the writer must not ask for the replica's replacement, because of a maintenance.
-	Postponed bool `json:"postponed,omitempty"`
-	Addresses
-}
+type Endpoint = view.Endpoint

@@ -3,7 +3,7 @@ package store
 import (
 	"time"
 
-	"github.com/gravenio/graven/store/history"
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -203,25 +203,7 @@ type OpenAnswer struct {
 }
 
 // WriterRef identifies a writer and its epoch.
-type WriterRef struct {
-	// Log is a log's ID or name.
-	Log      string
-	WriterID string
-	Epoch    uint64
-	// Nonce is compared if it is not empty.
-	Nonce string
-	// ClientKey is for the renewed grant; "" keeps the key with which the log was opened.
-	ClientKey string
-	// Copies has, in a renewal or a close, the replicas that hold all that the writer has
-	// committed; nil is no report. Untouched says that the writer has committed nothing, so
-	// replicas that were complete when the previous epoch was closed still are.
-	Copies    []string
-	Untouched bool
-	// Activity is, in a renewal or a close, what the writer has committed since the last one.
-	Activity history.Activity
-	// Guest is the same for the guest of a volume; zero is no report.
-	Guest history.GuestActivity
-}
+type WriterRef = records.WriterRef
 
 // RenewAnswer is the answer to Renew.
 type RenewAnswer struct {

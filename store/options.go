@@ -8,6 +8,10 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/gravenio/graven/store/internal/copies"
+	"github.com/gravenio/graven/store/internal/refuse"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // Limits of requests.
@@ -20,18 +24,18 @@ const (
 	// MaxLeaseTTL is the longest lease.
 	MaxLeaseTTL = time.Hour
 	// MaxBytes is the limit of every size, so that sums can't overflow.
-	MaxBytes = int64(1) << 50
+	MaxBytes = view.MaxBytes
 	// MaxEpoch is the highest epoch. It is the highest integer that all JSON readers support.
-	MaxEpoch = uint64(1)<<53 - 1
+	MaxEpoch = view.MaxEpoch
 	// MaxIncarnationJump is by how much an incarnation may exceed the recorded one. All starts of
 	// a daemon count, also those without a registration; one restart a second for a century stays
 	// below the limit. A higher number can't be a count of starts, and if it were recorded, the
 	// real daemon could never register again.
 	MaxIncarnationJump = uint64(1) << 32
 	// MaxReplicas is the maximum number of replicas of a log.
-	MaxReplicas = 7
+	MaxReplicas = view.MaxReplicas
 	// MaxInventory is the maximum number of replicas that a daemon may report.
-	MaxInventory = 4096
+	MaxInventory = view.MaxInventory
 )
 
 // Options configure a Store. The zero value uses the defaults.
@@ -154,20 +158,20 @@ func (o Options) validate() error {
 		{"GrantPeriod", o.GrantPeriod},
 	} {
 		if f.v < 0 {
-			return invalid(f.name, "must not be negative")
+			return refuse.Invalid(f.name, "must not be negative")
 		}
 	}
 	if o.JournalEntries < 1 {
-		return invalid("JournalEntries", "must be positive")
+		return refuse.Invalid("JournalEntries", "must be positive")
 	}
-	if err := cmp.Or(checkCopyCount("VolumeCopies", o.VolumeCopies), checkPartBytes(o.PartBytes)); err != nil {
+	if err := cmp.Or(copies.CheckCopyCount("VolumeCopies", o.VolumeCopies), copies.CheckPartBytes(o.PartBytes)); err != nil {
 		return err
 	}
 	if o.FullPercent < 0 || o.FullPercent > 100 {
-		return invalid("FullPercent", "must be 1 to 100, not %d", o.FullPercent)
+		return refuse.Invalid("FullPercent", "must be 1 to 100, not %d", o.FullPercent)
 	}
 	if o.SubscriberBuffer < 1 {
-		return invalid("SubscriberBuffer", "must be positive")
+		return refuse.Invalid("SubscriberBuffer", "must be positive")
 	}
 	if err := checkTTL("DaemonTTL", o.DaemonTTL); err != nil {
 		return err
@@ -180,7 +184,7 @@ func (o Options) validate() error {
 
 func checkTTL(field string, d time.Duration) error {
 	if d < MinLeaseTTL || d > MaxLeaseTTL {
-		return invalid(field, "must be between %v and %v, not %v", MinLeaseTTL, MaxLeaseTTL, d)
+		return refuse.Invalid(field, "must be between %v and %v, not %v", MinLeaseTTL, MaxLeaseTTL, d)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 const (
@@ -50,10 +51,10 @@ func (l *leader) recordOutages(ctx context.Context) {
 	}
 	c.scanned = now
 	v := l.s.view
-	v.mu.RLock()
+	v.core.RLock()
 	c.observe(v.t, l.s.outages, now)
-	rows, rev := maps.Clone(v.t.outages.rows), v.revision
-	v.mu.RUnlock()
+	rows, rev := maps.Clone(v.t.outages.rows), v.core.At
+	v.core.RUnlock()
 	var err error
 	switch gone, back := c.due(now.Add(-l.s.opts.GatherOutages)); {
 	case len(gone) > 0:
@@ -109,28 +110,28 @@ func (c *outageTracker) eachUnavailable(t *tables, changes *Changes, found func(
 	}
 	for id := range logs {
 		delete(c.unavailable, id)
-		if l := t.logs[id]; l != nil && t.copies(l, "") < l.rec.OpenQuorum() {
+		if l := t.Logs[id]; l != nil && t.completeReplicas(l, "") < l.Rec.OpenQuorum() {
 			c.unavailable[id] = struct{}{}
 		}
 	}
 	for id := range c.unavailable {
 		found(resource{schema.OutageQuorum, id}, time.Time{})
 	}
-	for id, d := range t.daemons {
-		if d.known() && d.live == nil {
-			found(resource{schema.OutageDaemon, id}, latest(d.rec.DownSince, d.downAt))
+	for id, d := range t.Daemons {
+		if d.Known() && d.Live == nil {
+			found(resource{schema.OutageDaemon, id}, view.Latest(d.Rec.DownSince, d.DownAt))
 		}
 	}
-	for id, v := range t.volumes {
-		if v.rec == nil {
+	for id, v := range t.Volumes {
+		if v.Rec == nil {
 			continue
 		}
 		if lost := t.lostGateway(id, v); lost != nil {
 			found(resource{schema.OutageGateway, id}, lost.Since)
 		}
 		switch s := (resource{schema.OutageStore, id}); {
-		case v.report != nil && v.report.StoreError != "":
-			found(s, v.report.At)
+		case v.Report != nil && v.Report.StoreError != "":
+			found(s, v.Report.At)
 		case t.storeFailure(id, c.outages[s] != nil && c.outages[s].until.IsZero()) != "":
 			found(s, time.Time{})
 		}

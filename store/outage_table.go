@@ -56,7 +56,7 @@ func (v *View) StoreFailingSince(volumeID string) time.Time {
 }
 
 func (v *View) unavailableSince(s resource) time.Time {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	return v.t.outages.since[s]
 }

@@ -58,8 +58,8 @@ func awaitEntry(t *testing.T, s *Store, kind JournalKind, n int, pattern string)
 func awaitNoOutages(t *testing.T, s *Store) {
 	t.Helper()
 	await.Until(t, "no outage on record", func() bool {
-		s.view.mu.RLock()
-		defer s.view.mu.RUnlock()
+		s.view.core.RLock()
+		defer s.view.core.RUnlock()
 		return len(s.view.t.outages.rows)+len(s.view.t.outages.since) == 0
 	})
 }

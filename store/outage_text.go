@@ -7,8 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // maxSubjects is how many daemons, volumes and logs an entry lists, each.
@@ -29,19 +31,19 @@ func (t *tables) stateOfResource(s resource) resourceState {
 		return t.stateOfDaemon(s.id)
 	}
 	logID := s.id
-	v := t.volumes[s.id]
-	if s.kind != schema.OutageQuorum && v != nil && v.rec != nil {
-		logID = v.rec.LogID
+	v := t.Volumes[s.id]
+	if s.kind != schema.OutageQuorum && v != nil && v.Rec != nil {
+		logID = v.Rec.LogID
 	}
-	l := t.logs[logID]
+	l := t.Logs[logID]
 	if l == nil {
 		return resourceState{}
 	}
-	volume := t.volumeNameOf(logID, l.rec.Name)
-	a := resourceState{name: cmp.Or(volume, l.rec.Name), volume: volume != "", logID: logID, logName: l.rec.Name}
+	volume := t.VolumeNameOf(logID, l.Rec.Name)
+	a := resourceState{name: cmp.Or(volume, l.Rec.Name), volume: volume != "", logID: logID, logName: l.Rec.Name}
 	switch s.kind {
 	case schema.OutageQuorum:
-		a.why = fmt.Sprintf("%d of %d replicas are complete", t.copies(l, ""), l.rec.Members())
+		a.why = fmt.Sprintf("%d of %d replicas are complete", t.completeReplicas(l, ""), l.Rec.Members())
 	case schema.OutageGateway:
 		a.why = gatewayText(t.lostGateway(s.id, v), l)
 	default:
@@ -51,25 +53,25 @@ func (t *tables) stateOfResource(s resource) resourceState {
 }
 
 func (t *tables) stateOfDaemon(id string) resourceState {
-	switch d := t.daemons[id]; {
-	case d == nil || !d.known():
+	switch d := t.Daemons[id]; {
+	case d == nil || !d.Known():
 		return resourceState{}
-	case d.live != nil:
+	case d.Live != nil:
 		return resourceState{name: id}
-	case t.wasStopped(id, d.rec):
+	case t.wasStopped(id, d.Rec):
 		return resourceState{name: id, why: "stopped"}
 	}
 	return resourceState{name: id, why: "no heartbeat"}
 }
 
-func gatewayText(lost *LostGateway, l *logRow) string {
+func gatewayText(lost *LostGateway, l *view.LogRow) string {
 	switch {
 	case lost != nil && lost.Stopped:
 		return "stopped under its clients on host " + lost.Host
 	case lost != nil:
 		return "no renewal from host " + lost.Host
-	case l.writer != nil && l.writer.rec.Name == gatewayName:
-		return "served on host " + l.writer.rec.Host
+	case l.Writer != nil && l.Writer.Rec.Name == view.GatewayName:
+		return "served on host " + l.Writer.Rec.Host
 	}
 	return "stopped or released"
 }
@@ -112,7 +114,7 @@ func outageStartEntry(same []*outage) JournalEntry {
 	text := outageTexts[outageRank(same[0].kind)]
 	e, who := entryAbout(text.gone, same, func(a *outage) resourceState { return a.resourceState })
 	for _, a := range same {
-		e.At = latest(e.At, a.since.UTC())
+		e.At = view.Latest(e.At, a.since.UTC())
 	}
 	e.Detail = txn.ClipDetail(who + " " + text.goneText[min(len(same), 2)-1] + reasons(same, func(a *outage) string { return a.why }))
 	return e
@@ -124,7 +126,7 @@ func outageEndEntry(same []*outage) JournalEntry {
 	e, who := entryAbout(text.back, same, func(a *outage) resourceState { return a.after })
 	var took []time.Duration
 	for _, a := range same {
-		e.At, took = latest(e.At, a.until.UTC()), append(took, max(time.Second, a.until.Sub(a.since).Round(time.Second)))
+		e.At, took = view.Latest(e.At, a.until.UTC()), append(took, max(time.Second, a.until.Sub(a.since).Round(time.Second)))
 	}
 	after := slices.Min(took).String()
 	if longest := slices.Max(took).String(); longest != after {
@@ -166,7 +168,7 @@ func counted(noun string, names []string) []string {
 	case 1:
 		return []string{noun + " " + names[0]}
 	}
-	return []string{fmt.Sprintf("%d %ss (%s)", len(names), noun, listNames(names))}
+	return []string{fmt.Sprintf("%d %ss (%s)", len(names), noun, refuse.ListNames(names))}
 }
 
 // reasons returns the first different reasons, for the end of a sentence.

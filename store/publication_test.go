@@ -11,7 +11,10 @@ import (
 
 	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/publications"
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // noWait is a closed channel.
@@ -37,11 +40,11 @@ func hostGateway(t *testing.T, s *Store, v *Volume) PublicationReport {
 	t.Helper()
 	offerProxy(t, s, v)
 	check(t, publish(t.Context(), s, v))
-	route := s.view.route(v.VolumeID)
-	ctx, err := s.EnterHosting(t.Context(), Hosting{v.VolumeID, route.EntryID})
+	route := s.view.publications.Route(v.VolumeID)
+	ctx, err := s.EnterHosting(t.Context(), Hosting{VolumeID: v.VolumeID, EntryID: route.EntryID})
 	check(t, err)
 	r := OpenLogRequest{Log: v.Log.LogID, Takeover: true}
-	onHost(hostOfAgent(route.DaemonID), route.EntryID, false)(&r)
+	onHost(publications.HostOfAgent(route.DaemonID), route.EntryID, false)(&r)
 	a, err := s.OpenLog(ctx, r)
 	check(t, err)
 	return PublicationReport{DaemonID: route.DaemonID, EntryID: route.EntryID, Gateway: HostedGateway{Epoch: a.Epoch, Address: "127.0.0.1:1"}}
@@ -67,14 +70,16 @@ func TestPublishedVolumeIsLeftToItsAgent(t *testing.T) {
 		"other groups":    regrouped,
 		"release":         s.ReleaseHost(ctx, v.Name, r.EntryID),
 		"another gateway": openOn(ctx, s, v, onHost("h1", r.EntryID, false)),
-		"older command":   openOn(ctx, s, v, func(r *OpenLogRequest) { r.Volume, r.Name = true, commandName }),
-		"rewrite":         openOn(ctx, s, v, func(r *OpenLogRequest) { r.Volume, r.Name, r.KeepsClones, r.Rewrites = true, commandName, true, true }),
-		"rollback":        posted(s.CreateJob(ctx, jobReq("rollback", v))),
-		"rename":          s.RenameVolume(ctx, v.Name, "other"),
-		"block size":      s.SetBlockSize(ctx, v.Name, 512),
-		"delete":          s.DeleteVolume(ctx, v.Name, 0, false),
+		"older command":   openOn(ctx, s, v, func(r *OpenLogRequest) { r.Volume, r.Name = true, view.CommandName }),
+		"rewrite": openOn(ctx, s, v, func(r *OpenLogRequest) {
+			r.Volume, r.Name, r.KeepsClones, r.Rewrites = true, view.CommandName, true, true
+		}),
+		"rollback":   posted(s.CreateJob(ctx, jobReq("rollback", v))),
+		"rename":     s.RenameVolume(ctx, v.Name, "other"),
+		"block size": s.SetBlockSize(ctx, v.Name, 512),
+		"delete":     s.DeleteVolume(ctx, v.Name, 0, false),
 	} {
-		if err == nil || !strings.Contains(err.Error(), publishedText(v.Name)) {
+		if err == nil || !strings.Contains(err.Error(), records.PublishedText(v.Name)) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -104,7 +109,7 @@ func TestPublicationWaitsForAgentsThatHaveJustStarted(t *testing.T) {
 	defer stop()
 	go publish(wait.Done())
 	offerProxy(t, s, v)
-	await.Until(t, "the volume is published", func() bool { return s.view.route(v.VolumeID).EntryID != "" })
+	await.Until(t, "the volume is published", func() bool { return s.view.publications.Route(v.VolumeID).EntryID != "" })
 	stop()
 	check(t, <-published)
 }
@@ -126,11 +131,11 @@ func TestEvictionNeedsThePresentWriter(t *testing.T) {
 	_, s := jobPair(t)
 	ctx, v := t.Context(), makeVolume(t, s)
 	former, present := hostGateway(t, s, v), hostGateway(t, s, v)
-	_, err := s.ChangeClient(ctx, v.Name, ClientChange{roster.Evict, "h1"}, noWait())
+	_, err := s.ChangeClient(ctx, v.Name, ClientChange{Action: roster.Evict, Client: "h1"}, noWait())
 	former.Clients = &Clients{Roster: roster.Roster{Number: 1}}
 	check(t, errors.Join(answered(err, ErrGatewaySilent), answered(reportHosted(ctx, s, v, former), ErrOtherHost)))
 
-	present.Change = &ClientChange{roster.Enter, "h2"} // for an older roster
+	present.Change = &ClientChange{Action: roster.Enter, Client: "h2"} // for an older roster
 	orders, err := s.ReportPublication(ctx, v.Name, present, nil)
 	check(t, err)
 	check(t, equal("clients", fmt.Sprint(orders.Roster.Clients), "[{h1 evicted}]"))
@@ -155,7 +160,7 @@ func tellingsOfPublications() []telling {
 			offerProxy(t, s, v)
 			check(t, publish(t.Context(), s, v))
 			return func(ctx context.Context) error {
-				_, err := s.ChangeClient(ctx, v.Name, ClientChange{roster.Evict, "h1"}, noWait())
+				_, err := s.ChangeClient(ctx, v.Name, ClientChange{Action: roster.Evict, Client: "h1"}, noWait())
 				return answered(err, ErrGatewaySilent)
 			}, v.Name
 		}},
@@ -189,7 +194,7 @@ func publicationRaces() []race {
 		jobRace("change publication", "another writer before a report", schema.TableLogs, func(x *jobScene) error {
 			r := hostGateway(x.T, x.s, x.v)
 			expire(x.T, x.s, schema.PrefixWriters+x.v.Log.LogID)
-			await.Until(x.T, "the agent is known", func() bool { return x.edge.view.route(x.v.VolumeID).EntryID != "" })
+			await.Until(x.T, "the agent is known", func() bool { return x.edge.view.publications.Route(x.v.VolumeID).EntryID != "" })
 			x.p.at, x.p.before = schema.TableHosts, func() error {
 				return openOn(x.Context(), x.s, x.v, func(r *OpenLogRequest) { r.Recovering = true })
 			}
@@ -208,7 +213,7 @@ func lostOfPublications() []lostAnswer {
 		v := makeVolume(t, s)
 		offerProxy(t, s, v)
 		return func(ctx context.Context, s *Store) (any, error) { return nil, publish(ctx, s, v) }, func() error {
-			return hasHosts(t, s, v, hostOfAgent(v.Log.Replicas[0].DaemonID))
+			return hasHosts(t, s, v, publications.HostOfAgent(v.Log.Replicas[0].DaemonID))
 		}
 	}}}
 }

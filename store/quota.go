@@ -13,8 +13,11 @@ import (
 
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // ErrQuotaExceeded means that an owner or a group would get more than its quota allows.
@@ -42,10 +45,10 @@ func holderOf(id string) QuotaHolder {
 
 func (h QuotaHolder) check() error {
 	if h.Kind != QuotaOwner && h.Kind != QuotaGroup {
-		return invalid("kind", "must be owner or group, not %q", clip(h.Kind))
+		return refuse.Invalid("kind", "must be owner or group, not %q", refuse.Clip(h.Kind))
 	}
 	if caller.CheckName(h.Name) != nil {
-		return invalid("name", nameRule, clip(h.Name))
+		return refuse.Invalid("name", records.NameRule, refuse.Clip(h.Name))
 	}
 	return nil
 }
@@ -84,16 +87,16 @@ func exceeds(n, most int64) bool { return most > 0 && n > most }
 // Errors: ErrInvalid; ErrOlderServers; ErrConflict; ErrUnavailable.
 func (s *Store) SetQuota(ctx context.Context, h QuotaHolder, most QuotaAmount) (Quota, error) {
 	if most.SizeBytes < 0 || most.Volumes < 0 || most == (QuotaAmount{}) {
-		return Quota{}, invalid("size_bytes", "must be positive, or volumes; to have no bound, delete the quota")
+		return Quota{}, refuse.Invalid("size_bytes", "must be positive, or volumes; to have no bound, delete the quota")
 	}
-	if err := cmp.Or(s.view.requireLevel(limitsLevel), s.view.checkRoomForQuota(h)); err != nil {
+	if err := cmp.Or(s.view.core.RequireLevel(view.LimitsLevel), s.view.checkRoomForQuota(h)); err != nil {
 		return Quota{}, err
 	}
 	if err := s.changeQuota(ctx, h, most); err != nil {
 		return Quota{}, err
 	}
-	s.view.mu.RLock()
-	defer s.view.mu.RUnlock()
+	s.view.core.RLock()
+	defer s.view.core.RUnlock()
 	return s.view.t.withUse(map[QuotaHolder]QuotaAmount{h: most})[0], nil
 }
 
@@ -142,8 +145,8 @@ func describeQuota(most QuotaAmount) string {
 }
 
 func (v *View) checkRoomForQuota(h QuotaHolder) error {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	if _, has := v.t.quotas[h]; !has && len(v.t.quotas) >= maxQuotas {
 		return fmt.Errorf("the cluster has %d quotas, which is the limit; remove some: %w", maxQuotas, ErrConflict)
 	}
@@ -152,8 +155,8 @@ func (v *View) checkRoomForQuota(h QuotaHolder) error {
 
 // Quotas returns all quotas, sorted by kind and name.
 func (v *View) Quotas() []Quota {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	return v.t.withUse(v.t.quotas)
 }
 
@@ -163,12 +166,12 @@ func (t *tables) withUse(bounds map[QuotaHolder]QuotaAmount) []Quota {
 	for h, most := range bounds {
 		quotas[h] = Quota{QuotaHolder: h, Most: most}
 	}
-	for id := range t.volumes {
-		l := t.logOfVolume(id)
+	for id := range t.Volumes {
+		l := t.copies.LogOfVolume(id)
 		if l == nil {
 			continue
 		}
-		for _, h := range holdersOf(l.rec.Owner, l.rec.Groups) {
+		for _, h := range holdersOf(l.Rec.Owner, l.Rec.Groups) {
 			if q, ok := quotas[h]; ok {
 				q.Used.Volumes++
 				q.Used.SizeBytes += t.chargedSize(id)
@@ -183,12 +186,12 @@ func (t *tables) withUse(bounds map[QuotaHolder]QuotaAmount) []Quota {
 
 // chargedSize returns a volume's size, or the larger size that its writer has reserved; 0 if there is no such volume.
 func (t *tables) chargedSize(id string) int64 {
-	l := t.logOfVolume(id)
+	l := t.copies.LogOfVolume(id)
 	if l == nil {
 		return 0
 	}
-	size := t.volumes[id].rec.SizeBytes
-	if g := t.growth[id]; l.writer != nil && g.Epoch == l.rec.Epoch {
+	size := t.Volumes[id].Rec.SizeBytes
+	if g := t.growth[id]; l.Writer != nil && g.Epoch == l.Rec.Epoch {
 		return max(size, g.SizeBytes)
 	}
 	return size

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -10,6 +9,8 @@ import (
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 )
@@ -54,8 +55,8 @@ func (s *Store) charge(ctx context.Context, tx *txn.Txn, holders []QuotaHolder, 
 	if err := s.view.WaitRevision(ctx, rev); err != nil {
 		return err
 	}
-	s.view.mu.RLock()
-	defer s.view.mu.RUnlock()
+	s.view.core.RLock()
+	defer s.view.core.RUnlock()
 	for _, q := range s.view.t.withUse(bounds) {
 		if err := q.admit(more(s.view.t)); err != nil {
 			return err
@@ -79,36 +80,36 @@ func (s *Store) readQuotas(ctx context.Context, holders []QuotaHolder) ([]etcd.E
 func (q *Quota) admit(more QuotaAmount) error {
 	switch {
 	case more.Volumes > 0 && exceeds(q.Used.Volumes+more.Volumes, q.Most.Volumes):
-		return &messageError{ErrQuotaExceeded, fmt.Sprintf(
+		return refuse.As(ErrQuotaExceeded,
 			"%s has a quota of %s, and has %d: delete a volume, or have an admin raise the quota",
-			q.QuotaHolder, words.Count(uint64(q.Most.Volumes), "volume"), q.Used.Volumes)}
+			q.QuotaHolder, words.Count(uint64(q.Most.Volumes), "volume"), q.Used.Volumes)
 	case more.SizeBytes > 0 && exceeds(q.Used.SizeBytes+more.SizeBytes, q.Most.SizeBytes):
-		return &messageError{ErrQuotaExceeded, fmt.Sprintf(
+		return refuse.As(ErrQuotaExceeded,
 			"%s has a quota of %s, uses %s, and needs %s more: delete a volume, or have an admin raise the quota",
-			q.QuotaHolder, words.Size(q.Most.SizeBytes), words.Size(q.Used.SizeBytes), words.Size(more.SizeBytes))}
+			q.QuotaHolder, words.Size(q.Most.SizeBytes), words.Size(q.Used.SizeBytes), words.Size(more.SizeBytes))
 	}
 	return nil
 }
 
 // chargeNewHolders is charge for a volume whose log gets another owner or other groups. v is nil for a plain log.
-func (s *Store) chargeNewHolders(ctx context.Context, tx *txn.Txn, v *volumeEntries, from, to *schema.LogRecord) error {
+func (s *Store) chargeNewHolders(ctx context.Context, tx *txn.Txn, v *records.Volume, from, to *schema.LogRecord) error {
 	if v == nil {
 		return nil
 	}
 	before, after := holdersOf(from.Owner, from.Groups), holdersOf(to.Owner, to.Groups)
-	if p, ok := caller.In(ctx); ok && !p.Is(caller.RoleAdmin) && isOwnedBy(to, p) {
+	if p, ok := caller.In(ctx); ok && !p.Is(caller.RoleAdmin) && records.IsOwnedBy(to, p) {
 		if err := s.checkNoEvasion(ctx, v, holdersExcept(before, after)); err != nil {
 			return err
 		}
 	}
-	growth := txn.Raw(schema.PrefixGrowth + v.id)
+	growth := txn.Raw(schema.PrefixGrowth + v.ID)
 	if _, err := s.db.Load(ctx, growth); err != nil {
 		return err
 	}
 	err := s.charge(ctx, tx, holdersExcept(after, before), func(t *tables) QuotaAmount {
-		return QuotaAmount{SizeBytes: t.chargedSize(v.id), Volumes: 1}
+		return QuotaAmount{SizeBytes: t.chargedSize(v.ID), Volumes: 1}
 	})
-	tx.If(growth.Unchanged(), v.volume.Unchanged())
+	tx.If(growth.Unchanged(), v.Entry.Unchanged())
 	return err
 }
 
@@ -117,12 +118,12 @@ func holdersExcept(all, others []QuotaHolder) []QuotaHolder {
 }
 
 // checkNoEvasion refuses a caller that keeps a volume, and takes it out of one of the caller's own quotas.
-func (s *Store) checkNoEvasion(ctx context.Context, v *volumeEntries, leaving []QuotaHolder) error {
+func (s *Store) checkNoEvasion(ctx context.Context, v *records.Volume, leaving []QuotaHolder) error {
 	es, _, err := s.readQuotas(ctx, leaving)
 	for i, e := range es {
 		if e.Exists() && slices.Contains(holdersOf(ownerOfNew(ctx)), leaving[i]) {
-			return &messageError{ErrForeignLog, fmt.Sprintf("volume %s would leave the quota of %s while you keep "+
-				"your rights on it: ask an admin to make this change", v.rec.Name, leaving[i])}
+			return refuse.As(ErrForeignLog, "volume %s would leave the quota of %s while you keep "+
+				"your rights on it: ask an admin to make this change", v.Rec.Name, leaving[i])
 		}
 	}
 	return err
@@ -145,7 +146,7 @@ func (s *Store) checkQuotasOfJob(ctx context.Context, r *CreateJobRequest) (err 
 //
 // Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrQuotaExceeded; ErrConflict; ErrUnavailable.
 func (s *Store) ReserveGrowth(ctx context.Context, idOrName string, bytes int64) error {
-	if err := checkVolumeSize(bytes); err != nil {
+	if err := refuse.CheckVolumeSize(bytes); err != nil {
 		return err
 	}
 	return s.reserveGrowth(ctx, idOrName, bytes, nil)
@@ -154,45 +155,45 @@ func (s *Store) ReserveGrowth(ctx context.Context, idOrName string, bytes int64)
 // reserveGrowth attaches the reservation to a shared lease, or for nil to the writer's lease.
 func (s *Store) reserveGrowth(ctx context.Context, idOrName string, bytes int64, shared *etcd.SharedLease) error {
 	return s.db.Run(ctx, "grow volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
-		v, err := s.readVolume(ctx, idOrName)
+		v, err := s.records.ReadVolume(ctx, idOrName)
 		if err != nil {
 			return err
 		}
-		idOrName = v.id // only once: another volume may take the name before a retry
-		growth := txn.Raw(schema.PrefixGrowth + v.id)
-		l, err := s.readLog(ctx, v.rec.LogID, growth)
+		idOrName = v.ID // only once: another volume may take the name before a retry
+		growth := txn.Raw(schema.PrefixGrowth + v.ID)
+		l, err := s.records.ReadLog(ctx, v.Rec.LogID, growth)
 		if err != nil {
 			return err
 		}
-		if err := l.mayOwn(ctx); err != nil {
+		if err := l.MayOwn(ctx); err != nil {
 			return err
 		}
-		err = s.charge(ctx, tx, holdersOf(l.rec.Owner, l.rec.Groups), growthTo(v.id, bytes))
-		if err != nil || l.writerRec == nil {
+		err = s.charge(ctx, tx, holdersOf(l.Rec.Owner, l.Rec.Groups), growthTo(v.ID, bytes))
+		if err != nil || l.WriterRec == nil {
 			return err
 		}
-		write, err := l.putGrowth(ctx, growth.Entry, bytes, shared)
+		write, err := putGrowth(l, ctx, growth.Entry, bytes, shared)
 		if err != nil {
 			return err
 		}
-		tx.If(l.log.Unchanged(), growth.Unchanged())
+		tx.If(l.Entry.Unchanged(), growth.Unchanged())
 		tx.Do(write)
 		return tx.Commit(ctx)
 	})
 }
 
 // putGrowth keeps a larger size that the same writer has reserved.
-func (l *logEntries) putGrowth(
+func putGrowth(l *records.Log,
 	ctx context.Context, growth etcd.Entry, bytes int64, shared *etcd.SharedLease,
 ) (clientv3.Op, error) {
 	before, err := txn.DecodeIf[schema.GrowthRecord](growth)
-	if before.Epoch == l.rec.Epoch {
+	if before.Epoch == l.Rec.Epoch {
 		bytes = max(bytes, before.SizeBytes)
 	}
-	lease := l.writer.Lease
+	lease := l.Writer.Lease
 	if shared != nil && err == nil {
 		lease, err = shared.ID(ctx)
 	}
-	rec := schema.GrowthRecord{Header: schema.NewHeader(), SizeBytes: bytes, Epoch: l.rec.Epoch}
+	rec := schema.GrowthRecord{Header: schema.NewHeader(), SizeBytes: bytes, Epoch: l.Rec.Epoch}
 	return txn.Put(growth.Key, rec, clientv3.WithLease(lease)), err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/history"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // tenant is a client in a group of its own name. Its volumes begin with 1 GiB.
@@ -119,7 +120,7 @@ func TestLimitsAndQuotasNeedUpgrades(t *testing.T) {
 	v := makeVolume(t, s)
 	check(t, s.SetLimits(ctx, v.Name, VolumeLimits{IOPS: 1}))
 	check(t, answered(s.SetLimits(as(t, "stranger", caller.RoleClient), v.Name, VolumeLimits{}), ErrForeignLog))
-	open(t, s, v.Log.LogID, asGateway, func(r *OpenLogRequest) { r.Name, r.Host = gatewayName, "h1" })
+	open(t, s, v.Log.LogID, asGateway, func(r *OpenLogRequest) { r.Name, r.Host = view.GatewayName, "h1" })
 	check(t, answered(s.SetLimits(ctx, v.Name, VolumeLimits{IOPS: 2}), ErrConflict))
 	startOwn(t, e, Options{AllowDowngrade: true})
 	await.Until(t, "a quota is refused", func() bool {

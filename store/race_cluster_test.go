@@ -8,7 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // edgeOf is another server on the etcd of one that runs, whose calls follow the plans
@@ -20,7 +22,7 @@ func edgeOf(t *testing.T, s *Store, o Options) *Store {
 	if err != nil {
 		t.Fatal(err)
 	}
-	edge.view, edge.identity = s.view, s.knownIdentity()
+	edge.view, edge.rollback.Identity = s.view, s.rollback.Known()
 	return edge
 }
 
@@ -141,7 +143,7 @@ func lifeRaces() []race {
 		t.Cleanup(stop)
 		p.at = schema.TableLogs // the identity is read anew on the way
 		p.before = func() error {
-			_, err := s.reloadIdentity(context.WithoutCancel(t.Context()), newGeneration{least: 1})
+			_, err := s.rollback.ReloadIdentity(context.WithoutCancel(t.Context()), rollback.NewGeneration{Least: 1})
 			return err
 		}
 		return edge, s
@@ -155,7 +157,7 @@ func lifeRaces() []race {
 				return err
 			}
 			rec, _ := recordIn[schema.LogRecord](t, s, schema.PrefixLogs+l.LogID)
-			return errors.Join(equal("epoch", a.Epoch, uint64(1)<<generationShift), equal("state", rec.Replicas[0].State, ReplicaPresent))
+			return errors.Join(equal("epoch", a.Epoch, uint64(1)<<view.GenerationShift), equal("state", rec.Replicas[0].State, ReplicaPresent))
 		}},
 		{"CreateLog", "a new life begun", "cluster", func(t *testing.T, p *plan) error {
 			// Made in the life before, it would be taken for one that a backup brought back.

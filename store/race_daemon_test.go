@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 )
@@ -381,8 +382,8 @@ func clusterRaces() []race {
 		return func(t *testing.T, p *plan) error {
 			edge, other := freshPair(t)
 			p.at = at
-			p.before = func() error { return loaded(other.loadIdentity(t.Context(), newGeneration{})) }
-			if err := loaded(edge.loadIdentity(p.in(t.Context()), newGeneration{})); err != nil {
+			p.before = func() error { return loaded(other.rollback.LoadIdentity(t.Context(), rollback.NewGeneration{})) }
+			if err := loaded(edge.rollback.LoadIdentity(p.in(t.Context()), rollback.NewGeneration{})); err != nil {
 				return err
 			}
 			return equal("writes of "+key, versionOf(t, other, key), writes)
@@ -395,8 +396,8 @@ func clusterRaces() []race {
 			edge, other := freshPair(t)
 			ofAnotherEtcd(t, other)
 			p.at, p.skip = "cluster", 1 // the first looks whether there is one
-			p.before = func() error { return loaded(other.loadIdentity(t.Context(), newGeneration{})) }
-			rec, _, err := edge.loadCluster(p.in(t.Context()), newGeneration{})
+			p.before = func() error { return loaded(other.rollback.LoadIdentity(t.Context(), rollback.NewGeneration{})) }
+			rec, _, err := edge.rollback.LoadCluster(p.in(t.Context()), rollback.NewGeneration{})
 			if err != nil {
 				return err
 			}
@@ -429,7 +430,7 @@ func ofAnotherEtcd(t *testing.T, s *Store) {
 	}
 }
 
-func loaded(_ *identity, err error) error { return err }
+func loaded(_ *rollback.Identity, err error) error { return err }
 
 // versionOf is how often a key has been written.
 func versionOf(t *testing.T, s *Store, key string) int64 {

@@ -10,8 +10,10 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // jobPair runs two servers on an etcd of their own. The calls of edge follow their plans.
@@ -101,11 +103,13 @@ func jobCreationRaces() []race {
 			return x.post(r, func() error { return x.s.RenameVolume(x.Context(), x.v.Name, "renamed") }, ErrPrecondition)
 		}),
 		jobRace("CreateJob", "a new generation", schema.TableCluster, func(x *jobScene) error {
-			return x.post(jobReq("rollback", x.v), func() error { return loaded(x.s.reloadIdentity(x.Context(), newGeneration{least: 1})) }, ErrJobsUnavailable)
+			return x.post(jobReq("rollback", x.v), func() error {
+				return loaded(x.s.rollback.ReloadIdentity(x.Context(), rollback.NewGeneration{Least: 1}))
+			}, ErrJobsUnavailable)
 		}),
 		jobRace("CreateJob", "an older server starts", schema.TableServers, func(x *jobScene) error {
 			return x.post(jobReq("rollback", x.v), func() error {
-				return handed(x.s.client.Do(x.Context(), txn.Put(schema.PrefixServers+"older", schema.ServerRecord{Header: schema.NewHeader(), Level: jobsLevel - 1})))
+				return handed(x.s.client.Do(x.Context(), txn.Put(schema.PrefixServers+"older", schema.ServerRecord{Header: schema.NewHeader(), Level: view.JobsLevel - 1})))
 			}, ErrJobsUnavailable)
 		}),
 		jobRace("CreateJob", "its repetition is done first", schema.TableIdem, func(x *jobScene) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -17,7 +18,7 @@ func elected(t *testing.T) *leader {
 	t.Helper()
 	id := uuid.NewString()
 	key := schema.KeyElection + "/" + id
-	if err := byHand(t.Context(), schema.PrefixServers+id, schema.ServerRecord{Header: schema.NewHeader(), Level: serverLevel}); err != nil { // else no test could clone a volume
+	if err := byHand(t.Context(), schema.PrefixServers+id, schema.ServerRecord{Header: schema.NewHeader(), Level: view.ServerLevel}); err != nil { // else no test could clone a volume
 		t.Fatal(err)
 	}
 	resp, err := shared.store.client.Put(t.Context(), key, "test")

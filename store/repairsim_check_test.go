@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -79,7 +80,7 @@ func (w *simWorld) check() {
 		if alarm := slices.ContainsFunc(said.Weak, func(weak WeakCopies) bool { return weak.VolumeID == v.id }); alarm != degraded {
 			w.fail("the volume is degraded: %v; an alarm says so: %v; %s", degraded, alarm, w.describe(v.parts[0]))
 		}
-		if n := *w.view.t.independentCopies(v.id); n < v.rec.Wanted() != degraded {
+		if n := *w.view.t.copies.IndependentCopies(v.id); n < v.rec.Wanted() != degraded {
 			w.fail("the volume is degraded: %v; it is said to have %d independent copies", degraded, n)
 		}
 	}
@@ -165,7 +166,7 @@ func (w *simWorld) checkRefusal(v *simVolume, err error) {
 	for _, d := range w.allDisks() {
 		if !d.available() {
 			away = append(away, d)
-		} else if !d.leaves() && d.writable() >= leastPartRoom {
+		} else if !d.leaves() && d.writable() >= copies.LeastPartRoom {
 			roomy = append(roomy, d)
 		}
 	}

@@ -7,14 +7,16 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/headroom"
 	"github.com/gravenio/graven/internal/volumes/partid"
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // addVolume creates a volume and opens it once. It returns nil if the store refuses the volume.
-func (w *simWorld) addVolume(rules schema.CopySetRecord, served bool, hints placementHints) *simVolume {
+func (w *simWorld) addVolume(rules schema.CopySetRecord, served bool, hints copies.PlacementHints) *simVolume {
 	v := &simVolume{id: w.newID(""), served: served, rec: rules.InGeneration(0)}
 	set := v.rec.Part(partid.First)
-	if _, _, err := w.view.placeCopies(set, set.Wanted(), hints); err != nil {
+	if _, _, err := w.view.copies.PlaceCopies(set, set.Wanted(), hints); err != nil {
 		return nil
 	}
 	logID := w.newID("")
@@ -22,7 +24,7 @@ func (w *simWorld) addVolume(rules schema.CopySetRecord, served bool, hints plac
 	w.put(schema.PrefixVolumes+v.id, schema.VolumeRecord{Header: schema.NewHeader(), Name: v.id[:4] + v.id[30:], LogID: logID, Stores: []VolumeStore{{URL: ClusterStore}}})
 	if served {
 		host := w.hosts[w.random.IntN(len(w.hosts))].labels["host"]
-		w.put(schema.PrefixWriters+logID, schema.WriterRecord{Header: schema.NewHeader(), Writer: Writer{Name: gatewayName, Host: host}})
+		w.put(schema.PrefixWriters+logID, schema.WriterRecord{Header: schema.NewHeader(), Writer: Writer{Name: view.GatewayName, Host: host}})
 	}
 	w.volumes = append(w.volumes, v)
 	w.addPart(v, set)
@@ -53,7 +55,7 @@ func (w *simWorld) commit(p *simPart, set *schema.CopySetRecord) {
 func (w *simWorld) describe(p *simPart) string {
 	set := p.set()
 	text := fmt.Sprintf("%.4s/%.4s (%d MiB, %d copies by %q %v):", p.volume.id, p.id, p.bytes/simMiB, set.Wanted(), set.FailureDomain, set.Labels)
-	for _, c := range w.view.t.publicCopies(p.volume.id, set) {
+	for _, c := range w.view.t.copies.PublicCopies(p.volume.id, set) {
 		text += fmt.Sprintf(" %s:%d %s complete=%v,", c.DaemonID, c.DiskNumber, c.State, c.Complete)
 	}
 	return text
@@ -72,7 +74,7 @@ type simGateway struct {
 func (w *simWorld) tend(p *simPart) {
 	for range 3 {
 		g := simGateway{w: w, p: p, set: p.set()}
-		g.copies = w.view.t.publicCopies(p.volume.id, g.set)
+		g.copies = w.view.t.copies.PublicCopies(p.volume.id, g.set)
 		if g.count(g.answers, -1) == 0 || !g.remove() && !g.add() && !g.fill() {
 			return
 		}
@@ -172,7 +174,7 @@ func (g *simGateway) add() bool {
 	if !g.wantsCopy() || len(g.copies) >= g.set.Most() {
 		return false
 	}
-	if _, _, err := g.w.view.placeCopies(g.set, 1, placementHints{}); err != nil {
+	if _, _, err := g.w.view.copies.PlaceCopies(g.set, 1, copies.PlacementHints{}); err != nil {
 		return false
 	}
 	w, c := g.w, &g.set.Copies[len(g.set.Copies)-1]
@@ -225,7 +227,7 @@ func (w *simWorld) write(v *simVolume, bytes int64) {
 			if fullest == nil {
 				return // the volume is unavailable, or has too few copies: the guest waits
 			}
-			if n < leastPartRoom/2 {
+			if n < copies.LeastPartRoom/2 {
 				full = append(full, fullest.id)
 			} else if bytes > 0 {
 				w.grow(p, min(n, bytes))
@@ -238,7 +240,7 @@ func (w *simWorld) write(v *simVolume, bytes int64) {
 		part := fmt.Sprintf("%08x", w.random.Uint32())
 		set := v.rec.Part(part)
 		var err error
-		if set.Copies, err = w.view.t.placePart(v.id, &v.rec, part, full); err != nil {
+		if set.Copies, err = w.view.t.copies.PlacePart(v.id, &v.rec, part, full); err != nil {
 			w.checkRefusal(v, err)
 			return
 		}

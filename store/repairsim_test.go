@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 var repairSeeds = flag.Int("repair-seeds", 60, "how many clusters TestRepairOfRandomClusters simulates")
@@ -71,7 +73,7 @@ func (w *simWorld) addRandomVolume() {
 	if w.random.IntN(5) == 0 {
 		rules.Labels = map[string]string{"ssd": "yes"}
 	}
-	w.addVolume(rules, w.random.IntN(2) == 0, placementHints{prefer: []string{pick(w, w.hosts...).id}})
+	w.addVolume(rules, w.random.IntN(2) == 0, copies.PlacementHints{Prefer: []string{pick(w, w.hosts...).id}})
 }
 
 // fillTo lets the guests write about a percentage of the disks' capacity.
@@ -152,7 +154,7 @@ func rack(name string) map[string]string { return map[string]string{"rack": name
 // mustAdd adds an idle volume with data.
 func (w *simWorld) mustAdd(rules schema.CopySetRecord, mib int64) *simVolume {
 	w.t.Helper()
-	v := w.addVolume(rules, false, placementHints{})
+	v := w.addVolume(rules, false, copies.PlacementHints{})
 	if v == nil {
 		w.fail("a volume was refused")
 	}
@@ -164,7 +166,7 @@ func (w *simWorld) mustAdd(rules schema.CopySetRecord, mib int64) *simVolume {
 func (w *simWorld) want(p *simPart, disks ...string) {
 	w.t.Helper()
 	w.settle()
-	if got := slices.Sorted(slices.Values(w.view.t.holdersOf(p.set()))); !slices.Equal(got, disks) {
+	if got := slices.Sorted(slices.Values(w.view.t.copies.HoldersOf(p.set()))); !slices.Equal(got, disks) {
 		w.fail("want copies on %v: %s", disks, w.describe(p))
 	}
 }
@@ -194,7 +196,7 @@ func TestRepairWithinARack(t *testing.T) {
 		w.addHost("a2", rack("a"), 1024)
 		w.addHost("b2", rack("b"), 1024)
 		w.put(schema.KeyElection+"/1", "a server of 0.9.0")
-		w.put(schema.PrefixServers+"1", schema.ServerRecord{Header: schema.NewHeader(), Level: spreadLevel})
+		w.put(schema.PrefixServers+"1", schema.ServerRecord{Header: schema.NewHeader(), Level: view.SpreadLevel})
 		w.stop(a1)
 		for range 5 {
 			w.tick()
@@ -253,13 +255,13 @@ func TestRepairOfPartsMadeDuringAnOutage(t *testing.T) {
 				w.addHost("b", nil, 1024, 1024, 1024)
 				v := w.mustAdd(schema.CopySetRecord{MinCopies: minCopies}, 10)
 				w.stop(a)
-				if _, err := w.view.t.placePart(v.id, &v.rec, "00000001", nil); err == nil {
+				if _, err := w.view.t.copies.PlacePart(v.id, &v.rec, "00000001", nil); err == nil {
 					w.fail("the volume gets a part with one copy, although its first part has room")
 				}
 				w.write(v, 2490*simMiB)
 				w.start(a)
 				w.settle()
-				if s := w.view.t.space(2); s.StoredBytes != wantMiB*simMiB || len(w.view.WeakCopies()) > 0 {
+				if s := w.view.t.copies.Space(2); s.StoredBytes != wantMiB*simMiB || len(w.view.WeakCopies()) > 0 {
 					w.fail("%d MiB are stored, want %d; degraded: %v", s.StoredBytes/simMiB, wantMiB, w.view.WeakCopies())
 				}
 			})
@@ -276,7 +278,7 @@ func TestRepairSparesASmallDisk(t *testing.T) {
 		w.mustAdd(schema.CopySetRecord{}, 100)
 		small := w.addHost("c", nil, 1024).disks[0]
 		for range 100 {
-			w.addVolume(schema.CopySetRecord{}, false, placementHints{prefer: []string{"a", "b", "c"}})
+			w.addVolume(schema.CopySetRecord{}, false, copies.PlacementHints{Prefer: []string{"a", "b", "c"}})
 		}
 		if n := len(small.copies); n > 40 {
 			w.fail("the small disk has %d of 100 new volumes", n)
@@ -291,10 +293,10 @@ func TestRepairComparesFillsAsDFDoes(t *testing.T) {
 		w.addHost("b", nil, 20<<10)
 		w.mustAdd(schema.CopySetRecord{}, 6<<10)
 		w.addHost("c", nil, 20<<10).disks[0].others = 1000 << 30
-		for _, row := range w.view.t.disks {
-			d := &row.placeable
-			if fill := 100 * (1 - float64(d.FreeBytes)/float64(d.CapacityBytes) + d.FillBias); int(fill+0.5) != row.rec.Percent() {
-				w.fail("placement takes %s for %.0f%% full, and df for %d%%", d.ID, fill, row.rec.Percent())
+		for _, row := range w.view.t.copies.Disks {
+			d := &row.Placeable
+			if fill := 100 * (1 - float64(d.FreeBytes)/float64(d.CapacityBytes) + d.FillBias); int(fill+0.5) != row.Rec.Percent() {
+				w.fail("placement takes %s for %.0f%% full, and df for %d%%", d.ID, fill, row.Rec.Percent())
 			}
 		}
 	})

@@ -10,8 +10,11 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/partid"
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -111,9 +114,9 @@ func (w *simWorld) fail(format string, args ...any) {
 
 // elect starts a new server, which reads all records and becomes the leader.
 func (w *simWorld) elect() {
-	w.view, w.balancer, w.elected = &View{t: newTables()}, balancer{}, time.Now()
+	w.view, w.balancer, w.elected = newView(0).show(newTables()), balancer{}, time.Now()
 	// The view ranges over maps, so a sequence of numbers would reach its placements in a different order each time.
-	w.view.t.random = func() uint64 { return rand.NewPCG(w.seed, uint64(w.revision)).Uint64() }
+	w.view.t.copies.Random = func() uint64 { return rand.NewPCG(w.seed, uint64(w.revision)).Uint64() }
 	for _, key := range slices.Sorted(maps.Keys(w.records)) {
 		w.apply(w.records[key])
 	}
@@ -150,7 +153,7 @@ func (w *simWorld) wallClock() time.Time { return time.Now().Add(w.skew).UTC() }
 
 // setMaxFill also turns the safety limit off, which would only keep repairs from being tried.
 func (w *simWorld) setMaxFill(percent int) {
-	rec := newPlannerRecord()
+	rec := view.NewPlannerRecord()
 	w.maxFill, rec.Limits.MaxFillPercent, rec.Limits.MaxDownPercent = percent, percent, 100
 	w.put(schema.KeyPlanner, rec)
 }
@@ -159,7 +162,7 @@ func (w *simWorld) addHost(id string, labels map[string]string, capacitiesMiB ..
 	h := &simHost{id: id, labels: map[string]string{"host": id}}
 	maps.Copy(h.labels, labels)
 	for i, mib := range capacitiesMiB {
-		d := &simDisk{host: h, name: diskName(id, i+1), id: w.newID(""), capacity: mib * simMiB, copies: map[string]*simCopy{}}
+		d := &simDisk{host: h, name: copies.DiskName(id, i+1), id: w.newID(""), capacity: mib * simMiB, copies: map[string]*simCopy{}}
 		h.disks, w.disks[d.id] = append(h.disks, d), d
 	}
 	w.hosts = append(w.hosts, h)
@@ -192,7 +195,7 @@ func (w *simWorld) stop(h *simHost) {
 
 // giveUp removes a host that is down, unless the store would refuse that.
 func (w *simWorld) giveUp(h *simHost) {
-	if on := w.view.volumesOn(h.id); len(on.last)+len(on.unknown) > 0 {
+	if on := w.view.copies.VolumesOn(h.id); len(on.Last)+len(on.Unknown) > 0 {
 		return
 	}
 	for _, d := range h.disks {
@@ -237,8 +240,8 @@ func (w *simWorld) report() {
 		for _, id := range slices.Sorted(maps.Keys(d.copies)) {
 			r.Copies = append(r.Copies, StoredCopy{CopyID: id, VolumeID: d.copies[id].part.volume.id, Bytes: d.copies[id].bytes})
 		}
-		next := r.record(&d.reported)
-		next.Leaving, next.Draining = w.view.copiesToEvict(&r, d.reported.Leaving), d.draining
+		next := copies.RecordOf(&r, &d.reported)
+		next.Leaving, next.Draining = w.view.copies.CopiesToEvict(&r, d.reported.Leaving), d.draining
 		if d.failed && d.reported.Error == "" {
 			next.FailingSince = w.wallClock()
 		}
@@ -252,20 +255,20 @@ func (w *simWorld) report() {
 // lead is a round of the leader.
 func (w *simWorld) lead() {
 	t, now := w.view.t, time.Since(w.elected)
-	ends := w.balancer.moves.ends(t, now)
+	ends := w.balancer.moves.Ends(t.copies, now)
 	slices.SortFunc(ends, func(a, b planner.End) int { return strings.Compare(a.ID, b.ID) })
 	moves, _ := w.balancer.plan(t, false, planner.Duration(now))
 	for _, e := range ends {
-		rec := *t.tasks[e.ID].rec
-		endTask(&rec, e.State, e.Why)
+		rec := *t.Tasks[e.ID].Rec
+		records.EndTask(&rec, e.State, e.Why)
 		w.tell("  the move from %s to %s is %s %s", rec.DaemonID, rec.To, e.State, e.Why)
 		w.put(schema.PrefixTasks+e.ID, rec)
 	}
 	for _, m := range moves {
 		w.tell("  %.4s moves from %s to %s: %s", m.Owner, m.From, m.To, m.Reason)
-		rec := copyMoveTask(m, "")
-		if before := t.tasks[rec.OperatorID]; before != nil {
-			rec.Attempts = before.rec.Attempts + 1
+		rec := copies.CopyMoveTask(m, "")
+		if before := t.Tasks[rec.OperatorID]; before != nil {
+			rec.Attempts = before.Rec.Attempts + 1
 		}
 		w.put(schema.PrefixTasks+rec.OperatorID, rec)
 	}
@@ -278,7 +281,7 @@ func (w *simWorld) tick() {
 	w.lead()
 	var tended []string
 	for _, d := range w.allDisks() {
-		tended = append(tended, w.view.t.volumesToRepair(d.name, 0)...)
+		tended = append(tended, w.view.t.copies.VolumesToRepair(d.name, 0)...)
 	}
 	for _, v := range w.volumes {
 		if v.served || slices.Contains(tended, v.id) {
@@ -305,7 +308,7 @@ func (w *simWorld) settle() {
 	w.forgetMoves()
 	for ticks, calm := 0, 0; calm < 5; ticks++ {
 		before := w.revision
-		if w.tick(); w.revision == before && len(w.view.t.copyMoves) == 0 {
+		if w.tick(); w.revision == before && len(w.view.t.copies.CopyMoves) == 0 {
 			calm++
 		} else {
 			calm = 0

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/restores"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
@@ -81,12 +82,12 @@ func (b *behind) record(t *testing.T) *schema.LogRecord {
 // adopts calls it as the store's calls do.
 func (b *behind) adopts(ctx context.Context, s *Store) error {
 	return s.db.Run(ctx, "adopt", func(ctx context.Context, _ *txn.Txn) error {
-		l, err := s.readLog(ctx, b.LogID)
+		l, err := s.records.ReadLog(ctx, b.LogID)
 		if err != nil {
 			return err
 		}
-		if _, err := s.adopt(ctx, l); err != nil {
-			return againAfter(err)
+		if _, err := s.restores.Adopt(ctx, l); err != nil {
+			return restores.AgainAfter(err)
 		}
 		return nil
 	})
@@ -244,12 +245,12 @@ func TestAReportOfAnEarlierLifeIsNotBelieved(t *testing.T) {
 	t.Parallel()
 	b := newBehind(t, shared.store).known(t)
 	tables, rec := shared.store.view.t, b.record(t)
-	shared.store.view.mu.RLock()
-	defer shared.store.view.mu.RUnlock()
-	if n, err := tables.newerSet(b.LogID, rec, 0); n == nil || err != nil {
+	shared.store.view.core.RLock()
+	defer shared.store.view.core.RUnlock()
+	if n, err := tables.restores.NewerSet(b.LogID, rec, 0); n == nil || err != nil {
 		t.Errorf("in its life: %+v, %v", n, err)
 	}
-	if n, err := tables.newerSet(b.LogID, rec, 1); n != nil || err != nil {
+	if n, err := tables.restores.NewerSet(b.LogID, rec, 1); n != nil || err != nil {
 		t.Errorf("in the next one: %+v, %v", n, err)
 	}
 }
@@ -434,9 +435,9 @@ func TestRecoveryGivesUpMissingMembersOnlyWithAQuorum(t *testing.T) {
 	s := shared.store
 	b := newBehind(t, s)
 	giveUp := func() error {
-		l, err := s.readLog(t.Context(), b.LogID)
+		l, err := s.records.ReadLog(t.Context(), b.LogID)
 		if err == nil {
-			_, err = s.adoptSet(t.Context(), l, true)
+			_, err = s.restores.AdoptSet(t.Context(), l, true)
 		}
 		return err
 	}

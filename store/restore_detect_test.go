@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // restartable is an etcd whose server can't tell one process from the next.
@@ -140,10 +141,10 @@ func TestACopiedFolderBeginsALife(t *testing.T) {
 	for i, s := range []*Store{first, second} {
 		await.Until(t, "the server notices and shows what there is", func() bool {
 			_, shown := s.View().Log(lost.Name)
-			return !shown && s.knownIdentity().generation == 1 && s.Ready() == nil
+			return !shown && s.rollback.Known().Generation == 1 && s.Ready() == nil
 		})
 		a := open(t, s, old.Name, func(o *OpenLogRequest) { o.Takeover = true })
-		if want := uint64(1<<generationShift + i); a.Epoch != want {
+		if want := uint64(1<<view.GenerationShift + i); a.Epoch != want {
 			t.Errorf("server %d opens in epoch %d, want %d", i+1, a.Epoch, want)
 		}
 		if _, shown := s.View().Log(lost.Name); shown {

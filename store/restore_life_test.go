@@ -5,8 +5,11 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // rewriteCluster changes the recorded identity, as a backup would.
@@ -36,16 +39,16 @@ func recordedCluster(t *testing.T, s *Store) schema.ClusterRecord {
 // have run through it.
 func setBack(t *testing.T, name string, through ...*Store) {
 	t.Helper()
-	before := make([]identity, len(through))
+	before := make([]rollback.Identity, len(through))
 	for i, s := range through {
-		before[i] = *s.knownIdentity()
-		before[i].etcdID++
+		before[i] = *s.rollback.Known()
+		before[i].EtcdID++
 	}
 	rewriteCluster(t, through[0], func(r *schema.ClusterRecord) { r.EtcdID = name })
 	for i, s := range through {
-		s.mu.Lock()
-		s.identity = &before[i]
-		s.mu.Unlock()
+		s.rollback.Mu.Lock()
+		s.rollback.Identity = &before[i]
+		s.rollback.Mu.Unlock()
 	}
 }
 
@@ -60,7 +63,7 @@ func TestARestoredEtcdBeginsALife(t *testing.T) {
 		t.Fatalf("epoch %d in the first life", a.Epoch)
 	}
 	before := recordedCluster(t, s)
-	if before.Generation != 0 || before.EtcdID != etcdName(s.knownIdentity().etcdID) || s.knownIdentity().etcdID == 0 {
+	if before.Generation != 0 || before.EtcdID != rollback.EtcdName(s.rollback.Known().EtcdID) || s.rollback.Known().EtcdID == 0 {
 		t.Fatalf("the record of the first life: %+v", before)
 	}
 
@@ -72,7 +75,7 @@ func TestARestoredEtcdBeginsALife(t *testing.T) {
 		wg.Go(func() {
 			for range 3 {
 				a, err := st.OpenLog(t.Context(), OpenLogRequest{Log: l.Name, Takeover: true})
-				if err != nil || a.Epoch < 1<<generationShift || a.Epoch > 1<<generationShift+5 {
+				if err != nil || a.Epoch < 1<<view.GenerationShift || a.Epoch > 1<<view.GenerationShift+5 {
 					t.Errorf("open in the second life: %+v, %v", a, err)
 				}
 			}
@@ -82,21 +85,21 @@ func TestARestoredEtcdBeginsALife(t *testing.T) {
 	if got := recordedCluster(t, s); got.Generation != 1 || got.EtcdID != before.EtcdID || got.ClusterID != before.ClusterID {
 		t.Errorf("the record of the second life: %+v", got)
 	}
-	if got, _ := s.View().Log(l.Name); got.Epoch != 1<<generationShift+5 {
+	if got, _ := s.View().Log(l.Name); got.Epoch != 1<<view.GenerationShift+5 {
 		t.Errorf("six opens: epoch %d", got.Epoch)
 	}
 
 	// A server that starts after another one.
 	rewriteCluster(t, s, func(r *schema.ClusterRecord) { r.EtcdID = "another" })
 	late := startOwn(t, e, Options{})
-	if a := open(t, late, l.Name, func(r *OpenLogRequest) { r.Takeover = true }); a.Epoch != 2<<generationShift {
+	if a := open(t, late, l.Name, func(r *OpenLogRequest) { r.Takeover = true }); a.Epoch != 2<<view.GenerationShift {
 		t.Errorf("epoch %d in the third life", a.Epoch)
 	}
-	if a := open(t, late, l.Name, func(r *OpenLogRequest) { r.Takeover, r.MinEpoch = true, 5<<generationShift }); a.Epoch != 5<<generationShift {
+	if a := open(t, late, l.Name, func(r *OpenLogRequest) { r.Takeover, r.MinEpoch = true, 5<<view.GenerationShift }); a.Epoch != 5<<view.GenerationShift {
 		t.Errorf("epoch %d where the replicas knew more", a.Epoch)
 	}
 	// The first one goes on: the epochs only rise.
-	if a := open(t, s, l.Name, func(r *OpenLogRequest) { r.Takeover = true }); a.Epoch != 5<<generationShift+1 {
+	if a := open(t, s, l.Name, func(r *OpenLogRequest) { r.Takeover = true }); a.Epoch != 5<<view.GenerationShift+1 {
 		t.Errorf("epoch %d after all that", a.Epoch)
 	}
 }
@@ -116,8 +119,8 @@ func TestAnOldIdentityTakesTheID(t *testing.T) {
 
 func TestNoLivesAreLeft(t *testing.T) {
 	t.Parallel()
-	o := opening{ident: &identity{generation: 1 << 13}}
-	if _, _, err := o.next(&logEntries{}); err == nil {
+	o := opening{ident: &rollback.Identity{Generation: 1 << 13}}
+	if _, _, err := o.next(&records.Log{}); err == nil {
 		t.Error("an epoch beyond what JSON readers agree on was handed out")
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -63,7 +64,7 @@ func TestOnlyTheNewestWriterRegistersAgain(t *testing.T) {
 	c.restore()
 	register := func(epoch uint64) error {
 		w := WriterRef{Log: c.v.Log.LogID, WriterID: uuid.NewString(), Epoch: epoch, Nonce: "0123456789abcdef"}
-		if err := c.s.RegisterWriter(t.Context(), w, OpenLogRequest{Name: gatewayName, Host: "h2"}); err != nil {
+		if err := c.s.RegisterWriter(t.Context(), w, OpenLogRequest{Name: view.GatewayName, Host: "h2"}); err != nil {
 			return err
 		}
 		_, err := c.s.Renew(t.Context(), w)

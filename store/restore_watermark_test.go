@@ -9,18 +9,20 @@ import (
 
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // marked is a mark that a server of this store's cluster has made.
 func marked(s *Store, life uint64, revision int64) EtcdMark {
 	m := EtcdMark{Life: life, Revision: revision}
-	m.Proof = fmt.Sprintf("%x", s.knownIdentity().proof(&m))
+	m.Proof = fmt.Sprintf("%x", s.rollback.Known().Proof(&m))
 	return m
 }
 
-// restores are the journal's entries about new lives.
-func restores(t *testing.T, s *Store) []JournalEntry {
+// restoresOf are the journal's entries about new lives.
+func restoresOf(t *testing.T, s *Store) []JournalEntry {
 	t.Helper()
 	if err := s.View().WaitRevision(t.Context(), etcdRevision(t, s)); err != nil {
 		t.Fatal(err)
@@ -76,19 +78,19 @@ func TestADaemonKnowsThatEtcdWasSetBack(t *testing.T) {
 			r.putBack(yesterday)
 
 			first, second := r.through(), r.through()
-			if first.knownIdentity().generation != 0 || second.knownIdentity().generation != 0 || etcdRevision(t, first) >= d.Mark.Revision {
-				t.Fatalf("this was to be noticed by nobody: %+v, %+v, mark %+v", first.knownIdentity(), second.knownIdentity(), d.Mark)
+			if first.rollback.Known().Generation != 0 || second.rollback.Known().Generation != 0 || etcdRevision(t, first) >= d.Mark.Revision {
+				t.Fatalf("this was to be noticed by nobody: %+v, %+v, mark %+v", first.rollback.Known(), second.rollback.Known(), d.Mark)
 			}
 			if err := comes(t, first, d); err != nil {
 				t.Fatal(err)
 			}
 			// The other server hands out no epoch of the life before either.
 			for i, s := range []*Store{second, first} {
-				if a := open(t, s, l.Name, func(o *OpenLogRequest) { o.Takeover = true }); a.Epoch != uint64(1<<generationShift+i) {
+				if a := open(t, s, l.Name, func(o *OpenLogRequest) { o.Takeover = true }); a.Epoch != uint64(1<<view.GenerationShift+i) {
 					t.Errorf("open %d: epoch %d in the new life", i+1, a.Epoch)
 				}
 			}
-			es := restores(t, second)
+			es := restoresOf(t, second)
 			if len(es) != 1 || es[0].DaemonID != d.DaemonID || !strings.Contains(es[0].Detail, fmt.Sprintf("daemon %s has a watermark", d.DaemonID)) {
 				t.Errorf("the journal has %+v", es)
 			}
@@ -117,14 +119,14 @@ func TestADaemonKnowsThatEtcdWasSetBack(t *testing.T) {
 func TestMarksThatProveNothing(t *testing.T) {
 	t.Parallel()
 	s := startOwn(t, own(t, t.TempDir()), Options{})
-	if _, err := s.reloadIdentity(t.Context(), newGeneration{least: 1}); err != nil {
+	if _, err := s.rollback.ReloadIdentity(t.Context(), rollback.NewGeneration{Least: 1}); err != nil {
 		t.Fatal(err)
 	}
 	await.Until(t, "the life has begun", func() bool { return s.Ready() == nil })
 	d := daemon(t, s)
-	ahead := s.knownIdentity().highestRevision.Load() + 1000
-	other := *s.knownIdentity()
-	other.clusterID = "5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11"
+	ahead := s.rollback.Known().HighestRevision.Load() + 1000
+	other := *s.rollback.Known()
+	other.ClusterID = "5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11"
 	for name, m := range map[string]func() EtcdMark{
 		"none":                      func() EtcdMark { return EtcdMark{} },
 		"what etcd is at":           func() EtcdMark { return marked(s, 1, etcdRevision(t, s)) },
@@ -136,24 +138,24 @@ func TestMarksThatProveNothing(t *testing.T) {
 		"with another life's proof": func() EtcdMark { m := marked(s, 0, ahead); m.Life = 1; return m },
 		"of another cluster": func() EtcdMark {
 			m := EtcdMark{Life: 1, Revision: ahead}
-			m.Proof = fmt.Sprintf("%x", other.proof(&m))
+			m.Proof = fmt.Sprintf("%x", other.Proof(&m))
 			return m
 		},
 	} {
 		d.Mark = m()
 		a, err := s.Register(t.Context(), d)
-		if err != nil || a.Mark.Life != 1 || a.Mark.Revision < a.Revision || !s.knownIdentity().verifies(&a.Mark) {
+		if err != nil || a.Mark.Life != 1 || a.Mark.Revision < a.Revision || !s.rollback.Known().Verifies(&a.Mark) {
 			t.Errorf("registering with a mark %s: %+v, %v", name, a, err)
 		}
 		h, err := s.Heartbeat(t.Context(), HeartbeatRequest{DaemonID: d.DaemonID, Incarnation: d.Incarnation, Free: d.Free, Mark: m()})
-		if err != nil || !s.knownIdentity().verifies(&h.Mark) {
+		if err != nil || !s.rollback.Known().Verifies(&h.Mark) {
 			t.Errorf("a heartbeat with a mark %s: %+v, %v", name, h, err)
 		}
 		if rec := recordedCluster(t, s); rec.Generation != 1 {
 			t.Fatalf("a mark %s began life %d", name, rec.Generation)
 		}
 	}
-	if es := restores(t, s); len(es) != 1 {
+	if es := restoresOf(t, s); len(es) != 1 {
 		t.Errorf("the journal has %+v", es)
 	}
 }
@@ -171,8 +173,8 @@ func TestAMarkOfALifeThatWasForgotten(t *testing.T) {
 	if err != nil || a.Mark.Life != 3 {
 		t.Errorf("registered: %+v, %v", a, err)
 	}
-	await.Until(t, "the other server hears of it without being asked", func() bool { return other.knownIdentity().generation == 3 })
-	if a := open(t, other, l.Name); a.Epoch != 3<<generationShift {
+	await.Until(t, "the other server hears of it without being asked", func() bool { return other.rollback.Known().Generation == 3 })
+	if a := open(t, other, l.Name); a.Epoch != 3<<view.GenerationShift {
 		t.Errorf("epoch %d", a.Epoch)
 	}
 }
@@ -189,7 +191,7 @@ func TestAMarkOfAServerThatIsAhead(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 10 {
-		behind.knownIdentity().highestRevision.Store(1)
+		behind.rollback.Known().HighestRevision.Store(1)
 		h, err := behind.Heartbeat(t.Context(), HeartbeatRequest{DaemonID: d.DaemonID, Incarnation: 1, Free: d.Free, Mark: a.Mark})
 		if err != nil || h.Mark.Life != 0 {
 			t.Errorf("its heartbeat: %+v, %v", h, err)
@@ -209,7 +211,7 @@ func TestAMarkFromSomebodyElse(t *testing.T) {
 	if _, err := s.Register(bound, d); err != nil {
 		t.Fatal(err)
 	}
-	d.Mark = marked(s, 0, s.knownIdentity().highestRevision.Load()+1000)
+	d.Mark = marked(s, 0, s.rollback.Known().HighestRevision.Load()+1000)
 	if _, err := s.Register(thief, d); !errors.Is(err, ErrForeignDaemon) {
 		t.Errorf("a registration by another one: %v", err)
 	}
@@ -223,7 +225,7 @@ func TestAMarkFromSomebodyElse(t *testing.T) {
 	if _, err := s.Register(bound, d); err != nil {
 		t.Error(err)
 	}
-	if es := restores(t, s); len(es) != 1 || es[0].Who != "d1" {
+	if es := restoresOf(t, s); len(es) != 1 || es[0].Who != "d1" {
 		t.Errorf("the journal has %+v", es)
 	}
 }
@@ -231,7 +233,7 @@ func TestAMarkFromSomebodyElse(t *testing.T) {
 func TestMarksAreChecked(t *testing.T) {
 	t.Parallel()
 	good := EtcdMark{Life: MaxLife, Revision: 1, Proof: strings.Repeat("0a", 32)}
-	if err := good.check(); err != nil {
+	if err := rollback.CheckMark(good); err != nil {
 		t.Errorf("%+v: %v", good, err)
 	}
 	for field, edit := range map[string]func(m *EtcdMark){
@@ -253,7 +255,7 @@ func TestMarksAreChecked(t *testing.T) {
 		}
 	}
 	for _, m := range []EtcdMark{{Revision: -1, Proof: good.Proof}, {Revision: 1 << 53, Proof: good.Proof}, {Revision: 1}, {Proof: good.Proof}} {
-		if m.check() == nil {
+		if rollback.CheckMark(m) == nil {
 			t.Errorf("%+v is taken", m)
 		}
 	}
@@ -265,11 +267,11 @@ func TestAForgottenRecordOfALife(t *testing.T) {
 	s := startOwn(t, own(t, t.TempDir()), Options{})
 	l := makeLog(t, s)
 	before := recordedCluster(t, s)
-	if _, err := s.reloadIdentity(t.Context(), newGeneration{least: 1}); err != nil {
+	if _, err := s.rollback.ReloadIdentity(t.Context(), rollback.NewGeneration{Least: 1}); err != nil {
 		t.Fatal(err)
 	}
 	rewriteCluster(t, s, func(r *schema.ClusterRecord) { *r = before })
-	if a := open(t, s, l.Name); a.Epoch != 2<<generationShift {
+	if a := open(t, s, l.Name); a.Epoch != 2<<view.GenerationShift {
 		t.Errorf("epoch %d after life 1 was forgotten", a.Epoch)
 	}
 }
@@ -277,25 +279,25 @@ func TestAForgottenRecordOfALife(t *testing.T) {
 // Before etcd was heard of in a life, there is nothing to tell.
 func TestNoMarkOfWhatWasNotHeard(t *testing.T) {
 	t.Parallel()
-	s := &Store{view: newView(0)}
+	s := &Store{rollback: new(rollback.Detector)}
 	none := EtcdMark{}
-	if m := s.watermark(); m != none {
+	if m := s.rollback.Watermark(); m != none {
 		t.Errorf("before the cluster is known: %+v", m)
 	}
-	s.setIdentity(&identity{highestRevision: new(atomic.Int64), mod: 1})
-	if m := s.watermark(); m != none {
+	s.rollback.SetIdentity(&rollback.Identity{HighestRevision: new(atomic.Int64), Mod: 1})
+	if m := s.rollback.Watermark(); m != none {
 		t.Errorf("before anything was heard: %+v", m)
 	}
-	s.knownIdentity().noteRevision(7)
-	if m := s.watermark(); m.Life != 0 || m.Revision != 7 {
+	s.rollback.Known().NoteRevision(7)
+	if m := s.rollback.Watermark(); m.Life != 0 || m.Revision != 7 {
 		t.Errorf("at revision 7: %+v", m)
 	}
-	s.setIdentity(&identity{highestRevision: new(atomic.Int64), mod: 2}) // the record was written for another reason
-	if m := s.watermark(); m.Revision != 7 {
+	s.rollback.SetIdentity(&rollback.Identity{HighestRevision: new(atomic.Int64), Mod: 2}) // the record was written for another reason
+	if m := s.rollback.Watermark(); m.Revision != 7 {
 		t.Errorf("at revision 7 of the same life: %+v", m)
 	}
-	s.setIdentity(&identity{highestRevision: new(atomic.Int64), mod: 3, generation: 1})
-	if m := s.watermark(); m != none {
+	s.rollback.SetIdentity(&rollback.Identity{HighestRevision: new(atomic.Int64), Mod: 3, Generation: 1})
+	if m := s.rollback.Watermark(); m != none {
 		t.Errorf("what was heard in the life before is told of the new one: %+v", m)
 	}
 }

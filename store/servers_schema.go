@@ -9,23 +9,24 @@ import (
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // schemaRow is what decides the schema version of the cluster's record.
 type schemaRow struct {
 	cluster *schema.ClusterRecord
 	mod     int64
-	guarded bool // the view has seen a record that servers before clonesLevel would mishandle
+	guarded bool // the view has seen a record that servers before ClonesLevel would mishandle
 }
 
-// needsGuard reports whether servers below clonesLevel would mishandle a record. Such servers
+// needsGuard reports whether servers below ClonesLevel would mishandle a record. Such servers
 // delete a volume together with its snapshots and the objects of its clones, remove daemons that
 // have the last copies, ignore a volume's second store, let any host open a volume that is pinned
 // to another host, and reuse the epochs of a replaced log. The format of a volume's objects does
 // not affect them.
 func needsGuard(rec any) bool {
 	switch r := rec.(type) {
-	case *schema.CloneRecord, *schema.RetiredRecord, *schema.CopySetRecord:
+	case *schema.CloneRecord, *schema.RetiredRecord: // and any copy set
 		return true
 	case *schema.SnapshotsRecord:
 		return len(r.Snapshots) > 0
@@ -41,7 +42,7 @@ func needsGuard(rec any) bool {
 
 // loadGuarded is load for the kinds of records that needsGuard knows.
 func loadGuarded[T schema.Record](t *tables, e etcd.Entry, use func(*T)) error {
-	return load(e, func(rec *T) {
+	return view.Load(e, func(rec *T) {
 		t.schema.guarded = t.schema.guarded || needsGuard(rec)
 		use(rec)
 	})
@@ -55,10 +56,10 @@ func (v *View) dueSchema() int {
 		return 0
 	}
 	due := row.cluster.V
-	unable := v.downgrade || slices.Contains(slices.Collect(maps.Values(v.t.servers)), clonesLevel)
+	unable := v.core.Downgrade || slices.Contains(slices.Collect(maps.Values(v.t.Servers)), view.ClonesLevel)
 	switch {
-	case v.t.jobs.locks > 0:
-	case unable && len(v.t.olderServers()) == 0:
+	case v.t.jobs.HasLocks():
+	case unable && len(v.t.OlderServers()) == 0:
 		due = schema.Version
 	case row.guarded, due == schema.LockedVersion:
 		due = schema.GuardedVersion
@@ -70,10 +71,10 @@ func (v *View) dueSchema() int {
 }
 
 // staysGuarded reports whether this revision of the cluster record locks out servers of
-// clonesLevel, and no such server is waiting to be admitted.
+// ClonesLevel, and no such server is waiting to be admitted.
 func (v *View) staysGuarded(cluster etcd.Entry) bool {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	row := &v.t.schema
 	return row.cluster != nil && row.mod == cluster.ModRevision && row.cluster.V >= schema.GuardedVersion && v.dueSchema() == 0
 }
@@ -108,10 +109,10 @@ func (s *Store) keepSchema(ctx context.Context) error {
 // lists. Afterwards, and also after a failed comparison, the view changes and wakes keepSchema
 // again.
 func (s *Store) changeSchema(ctx context.Context) error {
-	s.view.mu.RLock()
-	due, row, seen := s.view.dueSchema(), s.view.t.schema, s.view.revision
+	s.view.core.RLock()
+	due, row, seen := s.view.dueSchema(), s.view.t.schema, s.view.core.At
 	unsettled := s.view.t.unmergedSnapshots()
-	s.view.mu.RUnlock()
+	s.view.core.RUnlock()
 	if due == 0 {
 		return nil
 	}

@@ -10,16 +10,18 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // guard gives the cluster's record the version that its first clone would give it.
 func guard(s *Store) error {
-	s.view.mu.Lock()
+	s.view.core.Lock()
 	s.view.t.schema.guarded = true
-	s.view.mu.Unlock()
+	s.view.core.Unlock()
 	return s.changeSchema(context.Background())
 }
 
@@ -83,7 +85,7 @@ func TestSchemaFollowsServers(t *testing.T) {
 		await.Until(t, when, func() bool { return recordedCluster(t, s).V == want })
 	}
 	becomes("after the upgrade", schema.GuardedVersion)
-	do(txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}))
+	do(txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: view.ClonesLevel}))
 	becomes("beside the previous release", schema.Version)
 	do(clientv3.OpPut(schema.KeyElection+"/older", "h2:4711"))
 	becomes("beside that and one without clones", schema.GuardedVersion)
@@ -110,7 +112,7 @@ func TestSchemaFollowsServers(t *testing.T) {
 func dueGuard(t *testing.T) (edge, other *Store) {
 	t.Helper()
 	edge, other = freshPair(t)
-	err := errors.Join(loaded(other.loadIdentity(t.Context(), newGeneration{})),
+	err := errors.Join(loaded(other.rollback.LoadIdentity(t.Context(), rollback.NewGeneration{})),
 		handed(other.client.Do(t.Context(), txn.Put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()}))))
 	for _, s := range []*Store{edge, other} {
 		_, failed := s.fillView(t.Context(), nil)
@@ -126,13 +128,15 @@ func schemaRaces() []race {
 	return []race{
 		{"change schema", "a new generation", schema.TableCluster, func(t *testing.T, p *plan) error {
 			edge, other := dueGuard(t)
-			p.before = func() error { return loaded(other.loadIdentity(t.Context(), newGeneration{least: 1})) }
+			p.before = func() error {
+				return loaded(other.rollback.LoadIdentity(t.Context(), rollback.NewGeneration{Least: 1}))
+			}
 			return errors.Join(edge.changeSchema(p.in(t.Context())), equal("life", recordedCluster(t, other).Generation, 1))
 		}},
 		{"change schema", "a server of the previous release starts", schema.TableServers, func(t *testing.T, p *plan) error {
 			edge, other := dueGuard(t)
 			p.before = func() error {
-				return handed(other.client.Do(t.Context(), txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel})))
+				return handed(other.client.Do(t.Context(), txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: view.ClonesLevel})))
 			}
 			return errors.Join(edge.changeSchema(p.in(t.Context())), equal("version", recordedCluster(t, other).V, schema.Version))
 		}},

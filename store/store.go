@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,43 +13,54 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/store/history"
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/jobs"
+	"github.com/gravenio/graven/store/internal/publications"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
+	"github.com/gravenio/graven/store/internal/restores"
+	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/planner"
+	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // Store reads and changes the control plane's state in etcd. Create it with New; Run must be
 // running.
 type Store struct {
-	etcd   *etcd.Client
-	db     *txn.DB
-	client *clientv3.Client // for watches and the election
-	opts   Options
-	log    *slog.Logger
-	view   *View
-	plans  planCache // used while this server is the leader
+	rollback     *rollback.Detector
+	records      *records.Reader
+	copies       *copies.Service
+	restores     *restores.Service
+	jobs         *jobs.Service
+	publications *publications.Service
 
-	idemLease, journalLease, taskLease, snapshotLease, activityLease, certificatesLease, jobLease *etcd.SharedLease
-
-	outages  *Changes // used while this server is the leader
-	activity activity
-	jobTurns turns
-
-	markOnly       bool                // for tests that share an etcd: as leader, plan nothing
-	planned        func(*planner.Plan) // for tests: called with each plan
-	refusals       *refusals
-	journalTrimmed atomic.Uint64
-
-	health healthBox
-
-	mu       sync.RWMutex // lock it before the view's lock, never while holding that
-	identity *identity
+	etcd              *etcd.Client
+	db                *txn.DB
+	client            *clientv3.Client // for watches and the election
+	opts              Options
+	log               *slog.Logger
+	view              *View
+	plans             planCache // used while this server is the leader
+	journalLease      *etcd.SharedLease
+	snapshotLease     *etcd.SharedLease
+	activityLease     *etcd.SharedLease
+	certificatesLease *etcd.SharedLease
+	outages           *Changes // used while this server is the leader
+	activity          activity
+	markOnly          bool                // for tests that share an etcd: as leader, plan nothing
+	planned           func(*planner.Plan) // for tests: called with each plan
+	refusals          *refusals
+	journalTrimmed    atomic.Uint64
+	health            healthBox
 }
 
 // New checks the options and starts nothing. The caller closes the client after Run has ended.
 func New(client *clientv3.Client, o Options) (*Store, error) {
 	if client == nil {
-		return nil, invalid("client", "must not be nil")
+		return nil, refuse.Invalid("client", "must not be nil")
 	}
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -59,31 +69,47 @@ func New(client *clientv3.Client, o Options) (*Store, error) {
 	if o.Lease == nil {
 		conn := client.ActiveConnection()
 		if conn == nil {
-			return nil, invalid("Lease", "is required for a client without a connection")
+			return nil, refuse.Invalid("Lease", "is required for a client without a connection")
 		}
 		o.Lease = pb.NewLeaseClient(conn)
 	}
 	s := &Store{client: client, opts: o, log: o.Logger}
 	s.view = newView(o.MaxLag)
 	s.connect(o.etcdOptions())
-	s.view.bounds, s.view.downgrade = s.journalBounds, o.AllowDowngrade
+	s.view.bounds, s.view.core.Downgrade = s.journalBounds, o.AllowDowngrade
 	s.view.t.history = history.NewTable(o.HistoryStep, time.Now())
 	s.plans.changes, s.outages = s.view.Changes(), s.view.Changes()
 	s.refusals = newRefusals(o.RefusalWindow)
 	return s, nil
 }
 
-// connect creates the etcd client and its shared leases.
+// connect creates the etcd client, its shared leases, and the subjects.
 func (s *Store) connect(o etcd.Options) {
 	s.etcd = etcd.NewClient(s.client, o)
-	s.idemLease = s.etcd.NewSharedLease(s.opts.IdempotencyTTL)
 	s.journalLease = s.etcd.NewSharedLease(s.opts.JournalTTL)
-	s.db = txn.NewDB(s.etcd, s.journalLease, txn.Observers{Expect: s.expect, Await: s.view.WaitRevision})
-	s.taskLease = s.etcd.NewSharedLease(s.opts.OperatorTTL)
 	s.snapshotLease = s.etcd.NewSharedLease(snapshotTaskTTL)
 	s.certificatesLease = s.etcd.NewSharedLease(certificatesTTL)
 	s.activityLease = s.etcd.NewSharedLease(activityTTL)
-	s.jobLease = s.etcd.NewSharedLease(jobTTL)
+
+	v, bare := s.view, txn.NewDB(s.etcd, s.journalLease)
+	s.rollback = rollback.New(s.etcd, s.client, bare, v.core, s.log)
+	s.db = bare.Observed(txn.Observers{Expect: s.rollback.Expect, Await: v.WaitRevision})
+	s.records = &records.Reader{
+		DB: s.db, Etcd: s.etcd, Rollback: s.rollback, Log: s.log, View: v.core,
+		IdemLease: s.etcd.NewSharedLease(s.opts.IdempotencyTTL), TaskLease: s.etcd.NewSharedLease(s.opts.OperatorTTL),
+		CopyHoldersOf: v.copies.CopyHolders,
+		TenureOf: func(l *records.Log, generation uint64) hostlist.Tenure {
+			tenure, _ := v.restores.Tenure(l, generation)
+			return tenure
+		},
+	}
+	s.copies = copies.NewService(s.records, v.copies, copies.Settings{
+		VolumeCopies: s.opts.VolumeCopies, PartBytes: s.opts.PartBytes,
+		RecoverAfter: s.opts.RecoverAfter, ReportEvery: s.opts.ReportEvery,
+	})
+	s.restores = restores.NewService(s.records, v.restores, s.copies, s.opts.CallTimeout*3/4)
+	s.jobs = jobs.NewService(s.records, v.jobs, s.checkQuotasOfJob)
+	s.publications = publications.NewService(s.records, v.publications, s.restores, s.jobs)
 }
 
 // Run creates the cluster's identity if there is none, updates the view, renews leases and does
@@ -92,7 +118,7 @@ func (s *Store) connect(o etcd.Options) {
 func (s *Store) Run(ctx context.Context) error {
 	ctx = clientv3.WithRequireLeader(ctx)
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return s.establish(ctx) })
+	g.Go(func() error { return s.rollback.Establish(ctx) })
 	g.Go(func() error { return s.etcd.Run(ctx) })
 	g.Go(func() error { return s.feedView(ctx) })
 	g.Go(func() error { return s.probeView(ctx) })
@@ -102,9 +128,11 @@ func (s *Store) Run(ctx context.Context) error {
 	g.Go(func() error { return s.advancePeriods(ctx) })
 	g.Go(func() error { return s.shareActivity(ctx) })
 	g.Go(func() error { return s.keepSchema(ctx) })
-	g.Go(func() error { return s.sweepJobs(ctx) })
+	g.Go(func() error { return s.jobs.SweepJobs(ctx) })
 	g.Go(func() error { return s.sweepDownloads(ctx) })
-	g.Go(func() error { return s.tendPublications(ctx) })
+	if !s.markOnly {
+		g.Go(func() error { return s.publications.TendPublications(ctx, s.opts.MaxLag) })
+	}
 	err := g.Wait()
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return nil
@@ -118,13 +146,13 @@ func (s *Store) View() *View { return s.view }
 // Ready returns nil if the cluster's identity is known and the view is not older than
 // Options.MaxLag. Otherwise the error says what is missing, and is ErrUnavailable.
 func (s *Store) Ready() error {
-	if s.knownIdentity() == nil {
+	if s.rollback.Known() == nil {
 		return fmt.Errorf("%w: the cluster's identity has not been read yet", ErrUnavailable)
 	}
-	if err := s.view.fresh(); err != nil {
+	if err := s.view.core.Fresh(); err != nil {
 		return err
 	}
-	_, err := s.view.granting()
+	_, err := s.view.core.Granting()
 	return err
 }
 
@@ -147,8 +175,8 @@ func (s *Store) WaitReady(ctx context.Context) error {
 
 // ClusterID returns the cluster's UUID, or "" while it is not known.
 func (s *Store) ClusterID() string {
-	if id := s.knownIdentity(); id != nil {
-		return id.clusterID
+	if id := s.rollback.Known(); id != nil {
+		return id.ClusterID
 	}
 	return ""
 }
@@ -156,33 +184,10 @@ func (s *Store) ClusterID() string {
 // GrantKeys returns the public keys that verify grants, as a map from key ID to the Ed25519 public
 // key in base64; nil while they are unknown.
 func (s *Store) GrantKeys() map[string]string {
-	g, err := s.view.granting()
+	g, err := s.view.core.Granting()
 	if err != nil {
 		return nil
 	}
-	keys, _ := publicKeys(g.ring)
+	keys, _ := view.PublicKeys(g.Ring)
 	return keys
-}
-
-// identity is the identity of the cluster, which all servers share.
-type identity struct {
-	clusterID       string
-	etcdID          uint64        // etcd's own cluster ID
-	generation      uint64        // the cluster generation
-	mod             int64         // ModRevision of the cluster's record
-	watermarkKey    []byte        // HMAC key of revision watermarks
-	highestRevision *atomic.Int64 // the highest revision seen in this generation
-}
-
-func (s *Store) knownIdentity() *identity {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.identity
-}
-
-func (s *Store) requireIdentity() (*identity, error) {
-	if id := s.knownIdentity(); id != nil {
-		return id, nil
-	}
-	return nil, fmt.Errorf("%w: the cluster's identity has not been read yet", ErrUnavailable)
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
@@ -19,8 +21,8 @@ import (
 // Errors: ErrNotFound; ErrOperatorEnded, if the task has ended or removes a condemned replica;
 // ErrConflict; ErrUnavailable.
 func (s *Store) CancelOperator(ctx context.Context, id string) error {
-	if !taskPattern.MatchString(id) {
-		return invalid("operator_id", "must match %s, not %q", taskPattern, clip(id))
+	if !refuse.TaskPattern.MatchString(id) {
+		return refuse.Invalid("operator_id", "must match %s, not %q", refuse.TaskPattern, refuse.Clip(id))
 	}
 	return s.db.Run(ctx, "cancel task "+id, func(ctx context.Context, tx *txn.Txn) error {
 		return s.tryCancel(ctx, tx, id)
@@ -61,44 +63,18 @@ func (s *Store) tryCancel(ctx context.Context, tx *txn.Txn, id string) error {
 // abandoned meanwhile, that transaction has ended the task, and the comparisons fail.
 func (s *Store) endRunning(ctx context.Context, tx *txn.Txn, op etcd.Entry, rec *schema.TaskRecord, state planner.State, why string) error {
 	if rec.State == planner.Running && rec.LearnerID != "" {
-		l, err := s.readLog(ctx, rec.LogID)
+		l, err := s.records.ReadLog(ctx, rec.LogID)
 		switch {
 		case errors.Is(err, ErrNotFound): // only the task is left
 		case err != nil:
 			return err
 		default:
-			if learner := l.rec.Learner(); learner != nil && learner.ReplicaID == rec.LearnerID {
-				return s.abandon(ctx, tx, l, learner.ReplicaID, outcome{state, why})
+			if learner := l.Rec.Learner(); learner != nil && learner.ReplicaID == rec.LearnerID {
+				return s.abandon(ctx, tx, l, learner.ReplicaID, records.Outcome{State: state, Why: why})
 			}
 		}
 	}
-	s.putEnded(tx, op.Key, rec, state, why)
+	s.records.PutEnded(tx, op.Key, rec, state, why)
 	tx.If(op.Unchanged())
-	return nil
-}
-
-// outcome is the final state of a task, and why.
-type outcome struct {
-	state planner.State
-	why   string
-}
-
-// putEnded adds the write of an ended task's record, which is kept for a while.
-func (s *Store) putEnded(tx *txn.Txn, key string, rec *schema.TaskRecord, state planner.State, why string) {
-	endTask(rec, state, why)
-	tx.PutShared(key, *rec, s.taskLease)
-}
-
-// endLearnerTask adds the writes that end a learner's task, for the transaction that promotes or
-// removes the learner. The log's record guards them: while it has the learner, the task runs.
-func (s *Store) endLearnerTask(ctx context.Context, tx *txn.Txn, learner schema.ReplicaRecord, how outcome) error {
-	if learner.Operator == "" {
-		return nil
-	}
-	task, err := txn.Get[schema.TaskRecord](ctx, s.db, schema.PrefixTasks+learner.Operator)
-	if err != nil || !task.Exists() || task.Rec.State != planner.Running || task.Rec.LearnerID != learner.ReplicaID {
-		return err
-	}
-	s.putEnded(tx, task.Key, &task.Rec, how.state, how.why)
 	return nil
 }

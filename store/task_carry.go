@@ -11,8 +11,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/placement"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -103,7 +105,7 @@ func (l *leader) assign(ctx context.Context, step planner.Step) error {
 		rec.LogName = log.Rec.Name
 		tx.If(log.NotRecreated())
 	}
-	if err := beginTask(&rec, task.Entry); err != nil {
+	if err := view.BeginTask(&rec, task.Entry); err != nil {
 		return err
 	}
 	tx.If(daemon.NotRecreated(), l.asPlanned(step.ID))
@@ -114,7 +116,7 @@ func (l *leader) assign(ctx context.Context, step planner.Step) error {
 func taskOfAssignment(s planner.Step) schema.TaskRecord {
 	return schema.TaskRecord{Header: schema.NewHeader(), Operator: Operator{
 		OperatorID: s.ID, Kind: s.Kind, Reason: s.Reason, State: planner.Planned, LogID: s.LogID, ReplicaID: s.ReplicaID,
-		DaemonID: s.DaemonID, WaitsFor: clipText(s.WaitsFor), CreatedAt: time.Now().UTC(),
+		DaemonID: s.DaemonID, WaitsFor: records.ClipText(s.WaitsFor), CreatedAt: time.Now().UTC(),
 	}}
 }
 
@@ -122,7 +124,7 @@ func taskOfAssignment(s planner.Step) schema.TaskRecord {
 // already.
 func (l *leader) queue(ctx context.Context, v *planner.View, s planner.Step) error {
 	shown := func(o planner.Operator) bool {
-		return o.ID == s.ID && o.State == planner.Planned && o.WaitsFor == clipText(s.WaitsFor) && o.DaemonID == s.DaemonID
+		return o.ID == s.ID && o.State == planner.Planned && o.WaitsFor == records.ClipText(s.WaitsFor) && o.DaemonID == s.DaemonID
 	}
 	if slices.ContainsFunc(v.Operators, shown) {
 		return nil
@@ -158,16 +160,16 @@ func (l *leader) drop(ctx context.Context, id string) error {
 // tooMany returns the IDs of the oldest ended tasks beyond maxEnded. Their age is determined by
 // etcd's revisions, because the servers' clocks may differ.
 func tooMany(v *View) []string {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	var ended []string
-	for id, o := range v.t.tasks {
-		if o.rec.State.Ended() {
+	for id, o := range v.t.Tasks {
+		if o.Rec.State.Ended() {
 			ended = append(ended, id)
 		}
 	}
 	slices.SortFunc(ended, func(a, b string) int {
-		return cmp.Or(cmp.Compare(v.t.tasks[a].mod, v.t.tasks[b].mod), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(v.t.Tasks[a].Mod, v.t.Tasks[b].Mod), cmp.Compare(a, b))
 	})
 	return ended[:max(0, len(ended)-maxEnded)]
 }

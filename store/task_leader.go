@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -135,34 +136,28 @@ func (l *leader) planIfDue(ctx context.Context) {
 	l.recordOutages(ctx)
 	l.adoptStranded(ctx)
 	begun := time.Now()
-	v.mu.RLock()
-	view, set := l.s.plans.update(v.t), *v.t.planner
+	v.core.RLock()
+	seen, set := l.s.plans.update(v.t), *v.t.Planner
 	l.mods = v.t.taskMods()
-	v.mu.RUnlock()
-	plan := l.planner.Plan(view, plannerLimits(&set.Limits, l.s.opts.RecoverAfter), set.Paused, planner.Duration(time.Since(l.begun)))
+	v.core.RUnlock()
+	plan := l.planner.Plan(seen, view.PlannerLimits(&set.Limits, l.s.opts.RecoverAfter), set.Paused, planner.Duration(time.Since(l.begun)))
 	l.backoff = planBackoff(time.Since(begun)) // without the wait for etcd, which costs no CPU
 	if l.s.planned != nil {
 		l.s.planned(&plan)
 	}
-	l.carryOut(ctx, view, &plan)
+	l.carryOut(ctx, seen, &plan)
 	l.rebalance(ctx, &plan)
-}
-
-// candidate is a server that is, or wants to be, the leader.
-type candidate struct {
-	name  string
-	since int64 // the revision at which its key was created; the lowest leads
 }
 
 // Leader returns the name of the leading server, or "".
 func (v *View) Leader() string {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	all := slices.Collect(maps.Values(v.t.candidates))
+	v.core.RLock()
+	defer v.core.RUnlock()
+	all := slices.Collect(maps.Values(v.t.Candidates))
 	if len(all) == 0 {
 		return ""
 	}
-	return slices.MinFunc(all, func(a, b candidate) int { return cmp.Compare(a.since, b.since) }).name
+	return slices.MinFunc(all, func(a, b view.Candidate) int { return cmp.Compare(a.Since, b.Since) }).Name
 }
 
 // term is the period in which one server is the leader.
@@ -178,4 +173,19 @@ func (t *term) holds() []clientv3.Cmp {
 		return nil
 	}
 	return []clientv3.Cmp{clientv3.Compare(clientv3.CreateRevision(t.key), "=", t.rev)}
+}
+
+// adoptStranded adopts the newer replica sets of the logs that no open would adopt. If an adoption
+// fails, the next plan tries again.
+func (l *leader) adoptStranded(ctx context.Context) {
+	for _, id := range l.s.view.restores.StrandedLogs() {
+		ctx, cancel := l.s.db.Deadline(ctx)
+		log, err := l.s.records.ReadLog(ctx, id)
+		if err == nil {
+			_, err = l.s.restores.Adopt(ctx, log)
+		}
+		if cancel(); err != nil {
+			l.s.log.Debug("the newer replica set of a log could not be adopted; the next plan retries", "log", id, "error", err)
+		}
+	}
 }

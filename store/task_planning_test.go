@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/planner"
@@ -374,7 +375,7 @@ func TestTasksOfDaemons(t *testing.T) {
 		t.Errorf("after another daemon's word: %+v", o)
 	}
 	word(0, StepResult{OperatorID: id, Kind: StepRecoverLog, Error: strings.Repeat("x", 2000)})
-	if o, _ := c.s.View().Operator(id); o.State != planner.Failed || len(o.Error) != maxText {
+	if o, _ := c.s.View().Operator(id); o.State != planner.Failed || len(o.Error) != records.MaxText {
 		t.Errorf("when it failed: %+v", o)
 	}
 	scrub := "scrub-" + c.daemons[2].DaemonID

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"time"
 
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/planner"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // OperatorLimits are the limits on the tasks that the control plane starts.
@@ -16,9 +16,7 @@ type OperatorLimits = schema.OperatorLimits
 
 // DefaultLimits returns the limits that apply until an operator sets others.
 func DefaultLimits() OperatorLimits {
-	return OperatorLimits{
-		GraceSeconds: 600, TimeoutSeconds: 900, PerDaemon: 2, Cluster: 16, MaxDownPercent: 25, ScrubEverySeconds: 20 * 3600,
-	}
+	return view.DefaultLimits()
 }
 
 // OperatorSettings are the limits on tasks, and whether tasks are paused.
@@ -29,15 +27,9 @@ type OperatorSettings struct {
 	ModRevision int64
 }
 
-func newPlannerRecord() *schema.PlannerRecord {
-	return &schema.PlannerRecord{Header: schema.NewHeader(), Limits: DefaultLimits()}
-}
-
 func (t *tables) setPlanner(rec *schema.PlannerRecord, mod int64) {
-	t.planner, t.plannerMod = rec, mod
-	for name := range t.disks { // their room depends on the limits
-		t.placeDisk(name)
-	}
+	t.Planner, t.plannerMod = rec, mod
+	t.copies.PlaceAllDisks() // their room depends on the limits
 }
 
 // The ranges of the limits.
@@ -63,28 +55,19 @@ func checkLimits(l *OperatorLimits) error {
 		{"max_fill_percent", int64(l.MaxFillPercent), 0, 100},
 	} {
 		if f.v < f.least || f.v > f.most {
-			return invalid(f.name, "must be %d to %d, not %d", f.least, f.most, f.v)
+			return refuse.Invalid(f.name, "must be %d to %d, not %d", f.least, f.most, f.v)
 		}
 	}
 	return nil
 }
 
-// plannerLimits converts the limits to the planner's type.
-func plannerLimits(l *OperatorLimits, recoverAfter time.Duration) planner.Limits {
-	return planner.Limits{
-		Grace: planner.Duration(l.GraceSeconds) * planner.Second, Timeout: planner.Duration(l.TimeoutSeconds) * planner.Second,
-		RecoverAfter: planner.Duration(recoverAfter), PerDaemon: l.PerDaemon, Cluster: l.Cluster, MaxDownPercent: l.MaxDownPercent,
-		ScrubEvery: planner.Duration(l.ScrubEverySeconds) * planner.Second,
-	}
-}
-
 // OperatorSettings returns the settings and the view's revision.
 func (v *View) OperatorSettings() (OperatorSettings, int64) {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	return OperatorSettings{
-		Paused: v.t.planner.Paused, Limits: v.t.planner.Limits, ModRevision: v.t.plannerMod,
-	}, v.revision
+		Paused: v.t.Planner.Paused, Limits: v.t.Planner.Limits, ModRevision: v.t.plannerMod,
+	}, v.core.At
 }
 
 // PauseOperators pauses or resumes the start of tasks. Running tasks continue. Errors: ErrConflict,
@@ -133,7 +116,7 @@ func (s *Store) setPlanner(ctx context.Context, ifMatch *int64, kind JournalKind
 		if _, err := s.db.Load(ctx, settings); err != nil {
 			return err
 		}
-		rec := *newPlannerRecord()
+		rec := *view.NewPlannerRecord()
 		if settings.Exists() {
 			if rec, err = txn.Decode[schema.PlannerRecord](settings.Entry); err != nil {
 				return err

@@ -7,8 +7,10 @@ import (
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // Transfer is a download or an upload that needs an owner.
@@ -22,11 +24,11 @@ type TransferOwner = schema.TransferOwner
 //
 // Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrConflict if the volume is being deleted; ErrUnavailable.
 func (s *Store) ReadableSnapshots(ctx context.Context, idOrName string) (volumeID string, _ []Snapshot, _ error) {
-	v, err := s.readForSnapshot(ctx, idOrName)
+	v, err := s.records.ReadForSnapshot(ctx, idOrName)
 	if err != nil {
 		return "", nil, err
 	}
-	return v.id, v.snapshots, nil
+	return v.ID, v.Snapshots, nil
 }
 
 // OfferTransfer offers a transfer to the owners that wait at any server, and returns the first that
@@ -39,8 +41,8 @@ func (s *Store) OfferTransfer(ctx context.Context, t Transfer) (owner *TransferO
 		return nil, err
 	}
 	defer s.dropTransfer(ctx, id)
-	s.view.awaitSnapshots(ctx, transferWaits(t.VolumeID), func(all *tables, _ *volumeRow) bool {
-		if row, ok := all.transfers[id]; ok {
+	s.view.core.AwaitChange(ctx, transferWaits(t.VolumeID), func(_ *view.VolumeRow) bool {
+		if row, ok := s.view.t.transfers[id]; ok {
 			owner = row.rec.Owner
 		}
 		return owner != nil
@@ -73,7 +75,7 @@ func (s *Store) dropTransfer(ctx context.Context, id string) {
 // Errors: ErrInvalid; ErrUnavailable.
 func (s *Store) AcceptTransfer(ctx context.Context, by TransferTaker, transferID, address, key string) (*TransferOffer, error) {
 	if at, err := netip.ParseAddrPort(address); err != nil || at.Addr().IsUnspecified() {
-		return nil, invalid("accept.address", "must be IP:PORT, not %q", clip(address))
+		return nil, refuse.Invalid("accept.address", "must be IP:PORT, not %q", refuse.Clip(address))
 	}
 	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
@@ -86,9 +88,9 @@ func (s *Store) AcceptTransfer(ctx context.Context, by TransferTaker, transferID
 	if rec.Owner != nil && rec.Owner.Key == key { // the request is repeated
 		return offer, nil
 	}
-	s.view.mu.RLock()
+	s.view.core.RLock()
 	name := s.view.t.takerOf(ctx, &rec, &by)
-	s.view.mu.RUnlock()
+	s.view.core.RUnlock()
 	if name == "" {
 		return nil, nil
 	}

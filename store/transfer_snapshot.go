@@ -2,21 +2,18 @@ package store
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	caller "github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // The download of a volume's present disk reads a snapshot of its own. The server that sends it holds a
@@ -25,18 +22,6 @@ import (
 // downloadTTL is how long a snapshot outlasts a server that has died during its download.
 const downloadTTL = time.Minute
 
-// downloadName has a checksum, so that no snapshot that a user has named or imported counts as a download's.
-func downloadName(volumeID, random string) string {
-	sum := sha256.Sum256([]byte(volumeID + random))
-	return transfer.SnapshotPrefix + random + "-" + hex.EncodeToString(sum[:8])
-}
-
-func isDownloadName(volumeID, name string) bool {
-	rest, ok := strings.CutPrefix(name, transfer.SnapshotPrefix)
-	random, _, _ := strings.Cut(rest, "-")
-	return ok && name == downloadName(volumeID, random)
-}
-
 func downloadKey(snapshot string) string { return schema.PrefixIdem + "download/" + snapshot }
 
 // HoldDownload returns the name for the snapshot of a download. The cluster deletes that snapshot soon
@@ -44,7 +29,7 @@ func downloadKey(snapshot string) string { return schema.PrefixIdem + "download/
 //
 // Errors: ErrUnavailable.
 func (s *Store) HoldDownload(ctx context.Context, volumeID string) (snapshot string, release func(), _ error) {
-	snapshot = downloadName(volumeID, uuid.NewString()[:8])
+	snapshot = view.DownloadName(volumeID, uuid.NewString()[:8])
 	call, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	lease, _, err := s.etcd.GrantLease(call, downloadTTL) // if it is not used, it expires
@@ -111,12 +96,12 @@ func asCluster(ctx context.Context) context.Context {
 }
 
 func (v *View) downloadSnapshots() (found []SnapshotOf) {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	for id, row := range v.t.volumes {
-		for i := range row.snapshots {
-			if name := row.snapshots[i].Name; isDownloadName(id, name) {
-				found = append(found, SnapshotOf{id, name})
+	v.core.RLock()
+	defer v.core.RUnlock()
+	for id, row := range v.t.Volumes {
+		for i := range row.Snapshots {
+			if name := row.Snapshots[i].Name; view.IsDownloadName(id, name) {
+				found = append(found, SnapshotOf{Volume: id, Snapshot: name})
 			}
 		}
 	}

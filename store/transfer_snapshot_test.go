@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 func TestOnlyAbandonedDownloadsLoseTheirSnapshots(t *testing.T) {
@@ -23,7 +24,7 @@ func TestOnlyAbandonedDownloadsLoseTheirSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer release()
-	imported := downloadName(uuid.NewString(), "0a1b2c3d")
+	imported := view.DownloadName(uuid.NewString(), "0a1b2c3d")
 	w := WriterRef{WriterID: opened.WriterID, Epoch: opened.Epoch, Nonce: opened.Nonce}
 	check(t, s.ReportSnapshots(ctx, v.VolumeID, w, listed(1, snapshot("download:mine"), snapshot(imported), snapshot(name))))
 	await.Until(t, "the snapshots", func() bool { return namesOf(s, v) != "" })

@@ -70,14 +70,14 @@ func lostOfTransfers() []lostAnswer {
 // Each gateway waits for downloads, so a server would keep an entry for each volume that was ever served.
 func TestViewForgetsTheTransferWaitsOfADeletedVolume(t *testing.T) {
 	t.Parallel()
-	v, id := &View{t: newTables()}, uuid.NewString()
+	v, id := newView(0).show(newTables()), uuid.NewString()
 	v.t.volumeRow(id)
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if v.NextTransfer(ended, TransferTaker{VolumeID: id}); len(v.t.snapshotWaits) != 1 {
-		t.Fatalf("the view has the waits %v", v.t.snapshotWaits)
+	if v.NextTransfer(ended, TransferTaker{VolumeID: id}); len(v.t.Waits) != 1 {
+		t.Fatalf("the view has the waits %v", v.t.Waits)
 	}
-	if v.t.removeVolume(id); len(v.t.snapshotWaits) != 0 {
-		t.Errorf("the view has the waits %v after the deletion", v.t.snapshotWaits)
+	if v.t.removeVolume(id); len(v.t.Waits) != 0 {
+		t.Errorf("the view has the waits %v after the deletion", v.t.Waits)
 	}
 }

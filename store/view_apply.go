@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -17,125 +18,116 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 	table, id := schema.SplitKey(e.Key)
 	switch table {
 	case schema.TableDaemons:
-		return load(e, func(rec *schema.DaemonRecord) {
+		return view.Load(e, func(rec *schema.DaemonRecord) {
 			d := t.row(id)
-			d.rec, d.recMod = rec, e.ModRevision
+			d.Rec, d.RecMod = rec, e.ModRevision
 			t.refresh(id)
 			t.logsChanged(id)
 		})
 	case schema.TableLive:
-		return load(e, func(rec *schema.LiveRecord) {
+		return view.Load(e, func(rec *schema.LiveRecord) {
 			d := t.row(id)
-			if d.live == nil || d.live.lease != e.Lease {
-				d.session, d.upAt = e.ModRevision, now
+			if d.Live == nil || d.Live.Lease != e.Lease {
+				d.Session, d.UpAt = e.ModRevision, now
 			}
-			d.live, d.downAt = newLiveRow(rec, e, now), time.Time{}
+			d.Live, d.DownAt = records.NewLiveRow(rec, e, now), time.Time{}
 			t.refresh(id)
 			t.logsChanged(id)
 		})
 	case schema.TableSpace:
-		return load(e, func(rec *schema.SpaceRecord) {
+		return view.Load(e, func(rec *schema.SpaceRecord) {
 			d := t.row(id)
-			d.reserved, d.spaceMod = rec.ReservedBytes, e.ModRevision
+			d.Reserved, d.SpaceMod = rec.ReservedBytes, e.ModRevision
 			t.refresh(id)
 		})
 	case schema.TableLogs:
 		return loadGuarded(t, e, func(rec *schema.LogRecord) {
 			t.setLog(id, rec, e.ModRevision)
-			t.noteRoute(volumeOfLogName(rec.Name))
+			t.publications.NoteRoute(view.VolumeOfLogName(rec.Name))
 		})
 	case schema.TableWriters:
-		return load(e, func(rec *schema.WriterRecord) {
-			if l := t.logs[id]; l != nil {
-				l.writer = &writerRow{rec: rec, mod: e.ModRevision, lease: e.Lease}
+		return view.Load(e, func(rec *schema.WriterRecord) {
+			if l := t.Logs[id]; l != nil {
+				l.Writer = &view.WriterRow{Rec: rec, Mod: e.ModRevision, Lease: e.Lease}
 				t.logChanged(id)
-				t.snapshotsChanged(volumeOfLogName(l.rec.Name))
+				t.Wake(view.VolumeOfLogName(l.Rec.Name))
 			}
 		})
 	case schema.TableVolumes:
 		return loadGuarded(t, e, func(rec *schema.VolumeRecord) {
 			t.setVolume(id, rec, e.ModRevision)
-			t.volumes[id].created = e.CreateRevision
+			t.Volumes[id].Created = e.CreateRevision
 			t.logChanged(rec.LogID)
-			t.noteRoute(id)
+			t.publications.NoteRoute(id)
 		})
 	case schema.TableLastRestore:
-		t.restoredAt = e.ModRevision
+		t.RestoredAt = e.ModRevision
 	case schema.TableReconciled:
-		return load(e, func(rec *schema.ReconciledRecord) { t.volumeRow(id).reconciled = rec })
+		return view.Load(e, func(rec *schema.ReconciledRecord) { t.volumeRow(id).Reconciled = rec })
 	case schema.TableBlockSizes:
-		return load(e, func(rec *schema.BlockSizeRecord) { t.volumeRow(id).blockSize = rec.Bytes })
+		return view.Load(e, func(rec *schema.BlockSizeRecord) { t.volumeRow(id).BlockSize = rec.Bytes })
 	case schema.TableLimits:
-		return load(e, func(rec *schema.LimitsRecord) {
-			t.volumeRow(id).limits = rec.VolumeLimits
-			t.snapshotsChanged(id)
+		return view.Load(e, func(rec *schema.LimitsRecord) {
+			t.volumeRow(id).Limits = rec.VolumeLimits
+			t.Wake(id)
 		})
 	case schema.TableQuotas:
-		return load(e, func(rec *schema.QuotaRecord) { t.quotas[holderOf(id)] = rec.QuotaAmount })
+		return view.Load(e, func(rec *schema.QuotaRecord) { t.quotas[holderOf(id)] = rec.QuotaAmount })
 	case schema.TableGrowth:
-		return load(e, func(rec *schema.GrowthRecord) { t.growth[id] = *rec })
+		return view.Load(e, func(rec *schema.GrowthRecord) { t.growth[id] = *rec })
 	case schema.TableVolumeReports:
-		return load(e, func(rec *schema.VolumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport, now) })
+		return view.Load(e, func(rec *schema.VolumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport, now) })
 	case schema.TableSnapshots:
 		return loadGuarded(t, e, func(rec *schema.SnapshotsRecord) { t.changeSnapshots(id, func(r *snapshotRow) { r.base = rec }) })
 	case schema.TableSnapshotChanges:
-		return load(e, func(rec *schema.SnapshotChangesRecord) {
+		return view.Load(e, func(rec *schema.SnapshotChangesRecord) {
 			t.changeSnapshots(id, func(r *snapshotRow) { r.changes = rec })
 		})
 	case schema.TableSnapshotTasks:
-		return load(e, func(rec *schema.SnapshotTaskRecord) { t.setSnapshotTask(id, rec, e.CreateRevision) })
+		return view.Load(e, func(rec *schema.SnapshotTaskRecord) { t.setSnapshotTask(id, rec, e.CreateRevision) })
 	case schema.TableClones:
 		return loadGuarded(t, e, func(rec *schema.CloneRecord) { t.setClone(id, rec) })
 	case schema.TableHosts:
 		return loadGuarded(t, e, func(rec *schema.HostsRecord) {
-			t.volumeRow(id).hosts = rec
-			t.noteRoute(id)
-			t.snapshotsChanged(id)
+			t.volumeRow(id).Hosts = rec
+			t.publications.NoteRoute(id)
+			t.Wake(id)
 		})
 	case schema.TableGateways:
 		volumeID, _, _ := strings.Cut(id, "/")
-		t.snapshotsChanged(volumeID)
+		t.Wake(volumeID)
 	case schema.TableRetired:
-		return loadGuarded(t, e, func(rec *schema.RetiredRecord) { t.retired[id] = rec })
-	case schema.TableDisks:
-		return load(e, func(rec *schema.DiskRecord) {
-			t.changeReport(id, func(r *storedReport) { r.base, r.baseMod = rec, e.ModRevision })
-		})
-	case schema.TableDiskChanges:
-		return load(e, func(rec *schema.DiskChangesRecord) {
-			t.changeReport(id, func(r *storedReport) { r.changes, r.changesMod = rec, e.ModRevision })
-		})
-	case schema.TableCopies:
-		return loadGuarded(t, e, func(rec *schema.CopySetRecord) { t.setCopies(id, rec, e.ModRevision) })
-	case schema.TableUnneeded:
-		return load(e, func(rec *schema.UnneededRecord) { t.setUnneeded(id, rec.DiskID, e.ModRevision) })
+		return loadGuarded(t, e, func(rec *schema.RetiredRecord) { t.Retired[id] = rec })
+	case schema.TableDisks, schema.TableDiskChanges, schema.TableCopies, schema.TableUnneeded:
+		t.schema.guarded = t.schema.guarded || table == schema.TableCopies // see needsGuard
+		return t.copies.Set(table, id, e)
 	case schema.TableTasks:
-		return load(e, func(rec *schema.TaskRecord) { t.setTask(id, rec, e.ModRevision) })
+		return view.Load(e, func(rec *schema.TaskRecord) { t.setTask(id, rec, e.ModRevision) })
 	case schema.TablePlanner:
-		return load(e, func(rec *schema.PlannerRecord) { t.setPlanner(rec, e.ModRevision) })
+		return view.Load(e, func(rec *schema.PlannerRecord) { t.setPlanner(rec, e.ModRevision) })
 	case schema.TableElection:
-		t.candidates[e.Key] = candidate{name: string(e.Value), since: e.ModRevision}
+		t.Candidates[e.Key] = view.Candidate{Name: string(e.Value), Since: e.ModRevision}
 	case schema.TableServers:
-		return load(e, func(rec *schema.ServerRecord) { t.servers[id] = rec.Level })
+		return view.Load(e, func(rec *schema.ServerRecord) { t.Servers[id] = rec.Level })
 	case schema.TableCondemned:
 		daemonID, replicaID, ok := strings.Cut(id, "/")
 		if !ok {
 			return fmt.Errorf("store: key %s names no replica", e.Key)
 		}
-		return load(e, func(rec *schema.CondemnedRecord) {
-			t.row(daemonID).condemned[replicaID], t.condemned[replicaID] = *rec, daemonID
+		return view.Load(e, func(rec *schema.CondemnedRecord) {
+			t.row(daemonID).Condemned[replicaID], t.condemned[replicaID] = *rec, daemonID
 			t.listTask(removalID(replicaID))
 			t.daemonChanged(daemonID)
 		})
 	case schema.TableCluster:
-		return load(e, func(rec *schema.ClusterRecord) {
-			t.generation, t.schema.cluster, t.schema.mod = rec.Generation, rec, e.ModRevision
-			t.noteAllRoutes()
+		return view.Load(e, func(rec *schema.ClusterRecord) {
+			t.Generation, t.schema.cluster, t.schema.mod = rec.Generation, rec, e.ModRevision
+			t.publications.NoteAllRoutes()
 		})
 	case schema.TableJournal:
 		t.journal.set(id, e)
 	case schema.TableJobs, schema.TableJobOwners, schema.TableJobQueues, schema.TableJobDeadlines, schema.TableJobAgents:
-		return t.setJobKey(table, id, e, now)
+		return t.jobs.Set(table, id, e, now)
 	case schema.TableKeys:
 		return t.setGranting(e, now)
 	default:
@@ -149,19 +141,20 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 func (t *tables) setInformational(table, id string, e etcd.Entry, now time.Time) {
 	switch table {
 	case schema.TableStopped:
-		_ = load(e, func(rec *schema.StoppedRecord) { t.stopped[id] = rec.Incarnation })
+		_ = view.Load(e, func(rec *schema.StoppedRecord) { t.stopped[id] = rec.Incarnation })
 	case schema.TableMaintenance:
-		_ = load(e, func(rec *schema.MaintenanceRecord) { t.maintenance[id] = maintenanceRow{rec.Until, e.ModRevision} })
+		_ = view.Load(e, func(rec *schema.MaintenanceRecord) {
+			t.Maintenance[id] = view.MaintenanceRow{Until: rec.Until, Mod: e.ModRevision}
+		})
 		t.maintenanceChanged(id)
 	case schema.TableOutages:
-		_ = load(e, func(rec *schema.OutageRecord) { t.outages.set(e.Key, rec, e.ModRevision) })
+		_ = view.Load(e, func(rec *schema.OutageRecord) { t.outages.set(e.Key, rec, e.ModRevision) })
 	case schema.TableTransfers:
-		_ = load(e, func(rec *schema.TransferRecord) { t.setTransfer(id, rec, e.CreateRevision) })
+		_ = view.Load(e, func(rec *schema.TransferRecord) { t.setTransfer(id, rec, e.CreateRevision) })
 	case schema.TableProxies:
-		_ = load(e, func(rec *schema.ProxyRecord) { t.proxies.Set(id, proxyRow{rec.Proxy, e.Lease}) })
-		t.noteProxies()
+		_ = view.Load(e, func(rec *schema.ProxyRecord) { t.publications.SetProxy(id, rec, e.Lease) })
 	case schema.TableActivity:
-		_ = load(e, func(rec *schema.ActivityRecord) { t.addActivity(rec, now) })
+		_ = view.Load(e, func(rec *schema.ActivityRecord) { t.addActivity(rec, now) })
 	}
 }
 
@@ -173,19 +166,10 @@ func (t *tables) setGranting(e etcd.Entry, now time.Time) error {
 		if err != nil {
 			return err
 		}
-		t.ring = &ring
+		t.Ring = &ring
 	case schema.KeyPeriod:
-		return load(e, func(rec *schema.PeriodRecord) { t.period = periodRow{n: rec.Period, mod: e.ModRevision, at: now} })
+		return view.Load(e, func(rec *schema.PeriodRecord) { t.Period = view.PeriodRow{N: rec.Period, Mod: e.ModRevision, At: now} })
 	}
-	return nil
-}
-
-func load[T schema.Record](e etcd.Entry, use func(*T)) error {
-	rec, err := txn.Decode[T](e)
-	if err != nil {
-		return err
-	}
-	use(&rec)
 	return nil
 }
 
@@ -194,28 +178,28 @@ func (t *tables) remove(key string, now time.Time) {
 	table, id := schema.SplitKey(key)
 	switch table {
 	case schema.TableDaemons:
-		t.row(id).rec = nil
+		t.row(id).Rec = nil
 		t.logsChanged(id)
 		t.refresh(id)
 	case schema.TableLive:
 		d := t.row(id)
-		if d.live != nil {
-			d.lastHeartbeat = latest(d.lastHeartbeat, d.live.lastRenewal(now))
+		if d.Live != nil {
+			d.LastHeartbeat = view.Latest(d.LastHeartbeat, d.Live.LastRenewal(now))
 		}
-		d.live, d.downAt = nil, now
+		d.Live, d.DownAt = nil, now
 		t.logsChanged(id)
 		t.refresh(id)
 	case schema.TableSpace:
 		d := t.row(id)
-		d.reserved, d.spaceMod = 0, 0
+		d.Reserved, d.SpaceMod = 0, 0
 		t.refresh(id)
 	case schema.TableLogs:
 		t.removeLog(id)
 	case schema.TableWriters:
-		if l := t.logs[id]; l != nil {
-			l.writer, l.lost = nil, now
+		if l := t.Logs[id]; l != nil {
+			l.Writer, l.Lost = nil, now
 			t.logChanged(id)
-			t.snapshotsChanged(volumeOfLogName(l.rec.Name))
+			t.Wake(view.VolumeOfLogName(l.Rec.Name))
 		}
 	case schema.TableVolumes:
 		t.removeVolume(id)
@@ -224,8 +208,8 @@ func (t *tables) remove(key string, now time.Time) {
 	case schema.TableSnapshotChanges:
 		t.changeSnapshots(id, func(r *snapshotRow) { r.changes = nil })
 	case schema.TableBlockSizes:
-		if v := t.volumes[id]; v != nil {
-			v.blockSize = 0
+		if v := t.Volumes[id]; v != nil {
+			v.BlockSize = 0
 		}
 	case schema.TableQuotas:
 		delete(t.quotas, holderOf(id))
@@ -236,66 +220,53 @@ func (t *tables) remove(key string, now time.Time) {
 	case schema.TableClones:
 		t.removeClone(id)
 	case schema.TableRetired:
-		delete(t.retired, id)
-	case schema.TableDisks:
-		t.changeReport(id, func(r *storedReport) { r.base = nil })
-	case schema.TableDiskChanges:
-		t.changeReport(id, func(r *storedReport) { r.changes = nil })
-	case schema.TableCopies:
-		t.removeCopies(id)
-	case schema.TableUnneeded:
-		t.removeUnneeded(id)
+		delete(t.Retired, id)
+	case schema.TableDisks, schema.TableDiskChanges, schema.TableCopies, schema.TableUnneeded:
+		t.copies.Remove(table, id)
 	case schema.TableTasks:
 		t.removeTask(id)
 	case schema.TablePlanner:
-		t.setPlanner(newPlannerRecord(), 0)
+		t.setPlanner(view.NewPlannerRecord(), 0)
 	case schema.TableElection:
-		delete(t.candidates, key)
+		delete(t.Candidates, key)
 	case schema.TableServers:
-		delete(t.servers, id)
+		delete(t.Servers, id)
 	case schema.TableCondemned:
 		daemonID, replicaID, _ := strings.Cut(id, "/")
-		delete(t.row(daemonID).condemned, replicaID)
+		delete(t.row(daemonID).Condemned, replicaID)
 		delete(t.condemned, replicaID)
 		t.listTask(removalID(replicaID))
 		t.refresh(daemonID)
 	case schema.TableJobs, schema.TableJobOwners, schema.TableJobQueues, schema.TableJobDeadlines, schema.TableJobAgents:
-		t.removeJobKey(table, id, now)
+		t.jobs.Remove(table, id, now)
 	case schema.TableJournal:
 		t.journal.remove(id)
 	case schema.TableStopped:
 		delete(t.stopped, id)
 		t.daemonChanged(id)
 	case schema.TableMaintenance:
-		delete(t.maintenance, id)
+		delete(t.Maintenance, id)
 		t.maintenanceChanged(id)
 	case schema.TableOutages:
 		t.outages.remove(key)
 	case schema.TableTransfers:
 		t.removeTransfer(id)
 	case schema.TableProxies:
-		t.proxies.Delete(id)
-		t.noteProxies()
+		t.publications.SetProxy(id, nil, 0)
 	}
 }
 
-// lastRenewal returns the latest time at which the daemon is known to have renewed its lease, given
-// when the lease expired. It is only for display.
-func (l *liveRow) lastRenewal(end time.Time) time.Time {
-	return latest(l.rec.ReportedAt, end.Add(-time.Duration(l.rec.TTLSeconds)*time.Second))
-}
-
 // row returns the daemon's row, and creates it if necessary.
-func (t *tables) row(id string) *daemonRow {
-	d := t.daemons[id]
+func (t *tables) row(id string) *view.DaemonRow {
+	d := t.Daemons[id]
 	if d == nil {
-		d = &daemonRow{
-			replicas:  make(map[string]string),
-			learners:  make(map[string]string),
-			work:      make(map[string]*schema.TaskRecord),
-			condemned: make(map[string]schema.CondemnedRecord),
+		d = &view.DaemonRow{
+			Replicas:  make(map[string]string),
+			Learners:  make(map[string]string),
+			Work:      make(map[string]*schema.TaskRecord),
+			Condemned: make(map[string]schema.CondemnedRecord),
 		}
-		t.daemons[id] = d
+		t.Daemons[id] = d
 	}
 	return d
 }
@@ -303,29 +274,26 @@ func (t *tables) row(id string) *daemonRow {
 // refresh updates the indexes after a change of a daemon's row, and deletes the row if it is empty.
 func (t *tables) refresh(id string) {
 	t.daemonChanged(id)
-	t.probedChanged(id)
-	for _, name := range t.disksOf[id] {
-		t.placeDisk(name)
-	}
-	d := t.daemons[id]
+	t.copies.PlaceDisksOf(id)
+	d := t.Daemons[id]
 	if d == nil {
 		return // only its disk is registered
 	}
-	if d.live == nil && d.rec != nil && d.rec.DownSince.IsZero() {
+	if d.Live == nil && d.Rec != nil && d.Rec.DownSince.IsZero() {
 		t.unmarked[id] = struct{}{}
 	} else {
 		delete(t.unmarked, id)
 	}
-	if d.live != nil && !d.reachable() {
+	if d.Live != nil && !d.Reachable() {
 		t.unreachable[id] = struct{}{}
 	} else {
 		delete(t.unreachable, id)
-		d.tries.Store(0)
+		d.Tries.Store(0)
 	}
-	if d.rec == nil {
+	if d.Rec == nil {
 		t.index.Delete(id)
-		if d.empty() {
-			delete(t.daemons, id)
+		if d.Empty() {
+			delete(t.Daemons, id)
 		}
 		return
 	}
@@ -333,34 +301,31 @@ func (t *tables) refresh(id string) {
 }
 
 // placeable returns the daemon in placement's form.
-func (t *tables) placeable(id string, d *daemonRow) placement.Daemon {
+func (t *tables) placeable(id string, d *view.DaemonRow) placement.Daemon {
 	return placement.Daemon{
-		ID: id, Labels: d.rec.Labels, Media: d.rec.Media, Transports: d.rec.Transports,
-		FreeBytes: d.free(), CapacityBytes: d.rec.CapacityBytes,
-		Up: d.reachable(), Unreachable: d.live != nil && !d.reachable(), Draining: d.rec.Draining, Avoided: t.inMaintenance(id),
-		ReadOnly: d.live != nil && isReadOnly(d.live.rec.Health),
-		Degraded: d.live != nil && isDegraded(d.live.rec.Health),
+		ID: id, Labels: d.Rec.Labels, Media: d.Rec.Media, Transports: d.Rec.Transports,
+		FreeBytes: d.Free(), CapacityBytes: d.Rec.CapacityBytes,
+		Up: d.Reachable(), Unreachable: d.Live != nil && !d.Reachable(), Draining: d.Rec.Draining, Avoided: t.InMaintenance(id),
+		ReadOnly: d.Live != nil && view.IsReadOnly(d.Live.Rec.Health),
+		Degraded: d.Live != nil && isDegraded(d.Live.Rec.Health),
 	}
 }
 
-// reachable says whether the daemon is up and writers can connect to it.
-func (d *daemonRow) reachable() bool { return d.live != nil && !isUnreachable(d.live.rec.Health) }
-
 func (t *tables) setLog(id string, rec *schema.LogRecord, mod int64) {
-	l := t.logs[id]
+	l := t.Logs[id]
 	if l == nil {
-		l = &logRow{}
-		t.logs[id] = l
+		l = &view.LogRow{}
+		t.Logs[id] = l
 	} else {
-		t.unlist(id, l.rec)
+		t.unlist(id, l.Rec)
 	}
-	l.rec, l.mod = rec, mod
+	l.Rec, l.Mod = rec, mod
 	t.names[rec.Name] = id
 	for _, r := range rec.Replicas {
 		d := t.row(r.DaemonID)
-		d.replicas[r.ReplicaID] = id
+		d.Replicas[r.ReplicaID] = id
 		if r.State == ReplicaLearner {
-			d.learners[r.ReplicaID] = id
+			d.Learners[r.ReplicaID] = id
 		}
 		t.refresh(r.DaemonID)
 	}
@@ -368,9 +333,9 @@ func (t *tables) setLog(id string, rec *schema.LogRecord, mod int64) {
 }
 
 func (t *tables) removeLog(id string) {
-	if l := t.logs[id]; l != nil {
-		t.unlist(id, l.rec)
-		delete(t.logs, id)
+	if l := t.Logs[id]; l != nil {
+		t.unlist(id, l.Rec)
+		delete(t.Logs, id)
 		t.logChanged(id)
 	}
 }
@@ -382,8 +347,8 @@ func (t *tables) unlist(id string, rec *schema.LogRecord) {
 	}
 	for _, r := range rec.Replicas {
 		d := t.row(r.DaemonID)
-		delete(d.replicas, r.ReplicaID)
-		delete(d.learners, r.ReplicaID)
+		delete(d.Replicas, r.ReplicaID)
+		delete(d.Learners, r.ReplicaID)
 		t.refresh(r.DaemonID)
 	}
 }
@@ -392,24 +357,24 @@ func (t *tables) unlist(id string, rec *schema.LogRecord) {
 func (t *tables) inherit(old *tables) {
 	t.changes = old.changes
 	t.inheritHistory(old.history)
-	t.inheritFailures(old)
-	for id := range old.snapshotWaits {
-		old.snapshotsChanged(id)
+	t.copies.InheritFailures(old.copies)
+	for id := range old.Waits {
+		old.Wake(id)
 	}
 	for _, c := range t.changes {
 		c.forget(true)
 	}
-	if t.period.mod == old.period.mod {
-		t.period.at = old.period.at
+	if t.Period.Mod == old.Period.Mod {
+		t.Period.At = old.Period.At
 	}
-	for id, d := range t.daemons {
-		if o := old.daemons[id]; o != nil {
-			d.lastHeartbeat = o.lastHeartbeat
-			if d.live == nil {
-				d.downAt, d.session = o.downAt, o.session
+	for id, d := range t.Daemons {
+		if o := old.Daemons[id]; o != nil {
+			d.LastHeartbeat = o.LastHeartbeat
+			if d.Live == nil {
+				d.DownAt, d.Session = o.DownAt, o.Session
 			}
-			if d.live != nil && o.live != nil && d.live.mod == o.live.mod {
-				d.live.at = o.live.at
+			if d.Live != nil && o.Live != nil && d.Live.Mod == o.Live.Mod {
+				d.Live.At = o.Live.At
 			}
 		}
 	}
@@ -418,9 +383,9 @@ func (t *tables) inherit(old *tables) {
 // reconcile compares a daemon's inventory with the logs and condemned replicas in etcd. missing
 // lists the replicas that the daemon should have, but does not, or has with another log or size.
 func (t *tables) reconcile(daemonID string, inventory []ReplicaSummary) (verdicts []ReplicaVerdict, missing []string) {
-	d := t.daemons[daemonID]
+	d := t.Daemons[daemonID]
 	if d == nil {
-		d = &daemonRow{}
+		d = &view.DaemonRow{}
 	}
 	kept := make(map[string]bool, len(inventory))
 	for _, r := range inventory {
@@ -428,8 +393,8 @@ func (t *tables) reconcile(daemonID string, inventory []ReplicaSummary) (verdict
 		kept[r.ReplicaID] = v.Verdict == VerdictKeep
 		verdicts = append(verdicts, v)
 	}
-	for replicaID, logID := range d.replicas {
-		if r := t.logs[logID].rec.Replica(replicaID); r.State == ReplicaPresent && !kept[replicaID] {
+	for replicaID, logID := range d.Replicas {
+		if r := t.Logs[logID].Rec.Replica(replicaID); r.State == ReplicaPresent && !kept[replicaID] {
 			missing = append(missing, replicaID)
 		}
 	}
@@ -439,11 +404,11 @@ func (t *tables) reconcile(daemonID string, inventory []ReplicaSummary) (verdict
 
 // verdict returns what the daemon must do with a replica. One that does not match its record in
 // every respect is quarantined: both serving and removing it could be wrong.
-func (t *tables) verdict(d *daemonRow, r ReplicaSummary) ReplicaVerdict {
+func (t *tables) verdict(d *view.DaemonRow, r ReplicaSummary) ReplicaVerdict {
 	v := ReplicaVerdict{ReplicaID: r.ReplicaID, LogID: r.LogID, Verdict: VerdictQuarantine}
-	if rec, ok := d.condemned[r.ReplicaID]; ok && rec.LogID == r.LogID {
+	if rec, ok := d.Condemned[r.ReplicaID]; ok && rec.LogID == r.LogID {
 		v.Verdict, v.SetVersion = VerdictRemove, rec.SetVersion
-	} else if logID, ok := d.replicas[r.ReplicaID]; ok && logID == r.LogID && t.logs[logID].rec.ReplicaBytes == r.Bytes {
+	} else if logID, ok := d.Replicas[r.ReplicaID]; ok && logID == r.LogID && t.Logs[logID].Rec.ReplicaBytes == r.Bytes {
 		v.Verdict = VerdictKeep
 	}
 	return v

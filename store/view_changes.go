@@ -25,8 +25,8 @@ type Changed struct {
 
 // Changes returns a new collector of changes. The view keeps it for its whole life.
 func (v *View) Changes() *Changes {
-	v.mu.Lock()
-	defer v.mu.Unlock()
+	v.core.Lock()
+	defer v.core.Unlock()
 	c := &Changes{view: v}
 	c.forget(true)
 	v.t.changes = append(v.t.changes, c)
@@ -36,25 +36,25 @@ func (v *View) Changes() *Changes {
 // Next returns the changes since the last call; the first call returns all daemons and logs.
 // A log also changes when one of its daemons does. A new Daemon.LastSeen alone is no change.
 func (c *Changes) Next() Changed {
-	c.view.mu.RLock()
-	defer c.view.mu.RUnlock()
+	c.view.core.RLock()
+	defer c.view.core.RUnlock()
 	t := c.view.t
 	anew, daemons, logs := c.take(t)
 	out := Changed{
-		Revision: c.view.revision, Life: t.generation, Anew: anew,
+		Revision: c.view.core.At, Life: t.Generation, Anew: anew,
 		Daemons: make(map[string]*Daemon, len(daemons)), Logs: make(map[string]*Log, len(logs)),
 	}
 	for id := range daemons {
 		out.Daemons[id] = nil
-		if d := t.daemons[id]; d != nil && d.known() {
+		if d := t.Daemons[id]; d != nil && d.Known() {
 			shown := t.daemon(id, d)
 			out.Daemons[id] = &shown
 		}
 	}
 	for id := range logs {
 		out.Logs[id] = nil
-		if l := t.logs[id]; l != nil {
-			shown := t.log(id, l)
+		if l := t.Logs[id]; l != nil {
+			shown := t.Log(id, l)
 			out.Logs[id] = &shown
 		}
 	}
@@ -66,7 +66,7 @@ func (c *Changes) Next() Changed {
 func (c *Changes) take(t *tables) (anew bool, daemons, logs map[string]struct{}) {
 	anew, daemons, logs = c.anew, c.daemons, c.logs
 	if anew {
-		daemons, logs = idsOf(t.daemons), idsOf(t.logs)
+		daemons, logs = idsOf(t.Daemons), idsOf(t.Logs)
 	}
 	c.forget(false)
 	return anew, daemons, logs
@@ -74,8 +74,8 @@ func (c *Changes) take(t *tables) (anew bool, daemons, logs map[string]struct{})
 
 // pause collects nothing until the next take, which returns all daemons and logs.
 func (c *Changes) pause() {
-	c.view.mu.Lock()
-	defer c.view.mu.Unlock()
+	c.view.core.Lock()
+	defer c.view.core.Unlock()
 	c.forget(true)
 }
 
@@ -93,10 +93,10 @@ func idsOf[T any](rows map[string]T) map[string]struct{} {
 
 // daemonChanged must be called after each change of a daemon's row.
 func (t *tables) daemonChanged(id string) {
-	if d := t.daemons[id]; d != nil {
-		now := d.liveness()
-		t.liveness = t.liveness.Minus(d.counted).Plus(now)
-		d.counted = now
+	if d := t.Daemons[id]; d != nil {
+		now := d.Liveness()
+		t.Liveness = t.Liveness.Minus(d.Counted).Plus(now)
+		d.Counted = now
 	}
 	for _, c := range t.changes {
 		if !c.anew {
@@ -116,8 +116,8 @@ func (t *tables) logChanged(id string) {
 
 // logsChanged must be called after each change of a daemon on which its logs' state depends.
 func (t *tables) logsChanged(daemonID string) {
-	if d := t.daemons[daemonID]; d != nil {
-		for _, logID := range d.replicas {
+	if d := t.Daemons[daemonID]; d != nil {
+		for _, logID := range d.Replicas {
 			t.logChanged(logID)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -116,7 +117,7 @@ func TestIncrementalUpdatesEqualTheWhole(t *testing.T) {
 			copied = maps.Clone(k.values)
 		case 1:
 			k.values = maps.Clone(copied)
-			v.replace(k.tables(t), k.rev, v.end())
+			v.replace(k.tables(t), k.rev, v.core.End())
 		}
 		if k.IntN(3) > 0 {
 			continue
@@ -127,7 +128,7 @@ func TestIncrementalUpdatesEqualTheWhole(t *testing.T) {
 		if !slices.EqualFunc(got.Daemons, want.Daemons, same) || !slices.EqualFunc(got.Logs, want.Logs, same) {
 			t.Fatalf("step %d: the planner view is\n%+v\nnot\n%+v", step, got, want)
 		}
-		if got, want := v.Brake(), planner.Brake(want.Daemons, plannerLimits(&v.t.planner.Limits, 0)); got != want {
+		if got, want := v.Brake(), planner.Brake(want.Daemons, view.PlannerLimits(&v.t.Planner.Limits, 0)); got != want {
 			t.Fatalf("step %d: brake %q, not %q", step, got, want)
 		}
 	}
@@ -171,7 +172,7 @@ func (k *keptDaemonsAndLogs) compare(t *testing.T, v *View) {
 		}
 	}
 	operators, _ := v.Operators()
-	want := len(v.t.tasks) + len(v.Condemned())
+	want := len(v.t.Tasks) + len(v.Condemned())
 	for _, o := range operators {
 		if one, is := v.Operator(o.OperatorID); !is || one != o {
 			t.Fatalf("operator %+v is also %+v", o, one)

@@ -32,7 +32,7 @@ const (
 // errors, until ctx ends.
 func (s *Store) feedView(ctx context.Context) error {
 	for attempt := 1; ; attempt++ {
-		ended := s.view.end()
+		ended := s.view.core.End()
 		rev, err := s.fillView(ctx, ended)
 		if err == nil {
 			attempt = 1
@@ -41,7 +41,7 @@ func (s *Store) feedView(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		s.view.setLastError(err)
+		s.view.core.SetLastError(err)
 		s.log.Warn("the view lost its connection to etcd and will be rebuilt", "error", err)
 		if err := wait.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
 			return err
@@ -52,7 +52,7 @@ func (s *Store) feedView(ctx context.Context) error {
 // fillView reads all keys at one revision and replaces the view's tables.
 func (s *Store) fillView(ctx context.Context, ended <-chan struct{}) (int64, error) {
 	t, now := newTables(), time.Now()
-	t.fullPercent = s.opts.FullPercent
+	t.copies.FullPercent = s.opts.FullPercent
 	start, end := schema.Prefix, clientv3.GetPrefixRangeEnd(schema.Prefix)
 	var rev int64
 	for more := true; more; {
@@ -86,29 +86,16 @@ func (s *Store) page(ctx context.Context, start, end string, rev int64) (*client
 
 // replace replaces the view's tables, unless etcd was rolled back or replaced since they were read.
 func (v *View) replace(t *tables, rev int64, ended <-chan struct{}) bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if isClosed(ended) {
+	v.core.Lock()
+	defer v.core.Unlock()
+	if !v.core.Restart(rev, ended) {
 		return false
 	}
-	v.past = false
 	t.inherit(v.t)
-	v.t, v.filled, v.lastError = t, true, nil
+	v.show(t)
 	v.noteGrowth()
 	v.noteSchema()
-	// After a rollback the revision is lower than before. All waiters are woken and check again.
-	v.revision, v.wanted, v.changed = 0, 0, 0
-	v.advance(rev)
 	return true
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }
 
 // errStalled says that the watch delivers nothing although etcd's revision has grown.
@@ -167,10 +154,10 @@ func (s *Store) follow(ctx context.Context, from int64, ended <-chan struct{}) e
 
 // apply updates the view with a watch response.
 func (v *View) apply(resp *clientv3.WatchResponse) error {
-	v.mu.Lock()
-	defer v.mu.Unlock()
+	v.core.Lock()
+	defer v.core.Unlock()
 	if resp.IsProgressNotify() {
-		v.advance(resp.Header.Revision)
+		v.core.Advance(resp.Header.Revision)
 		return nil
 	}
 	now := time.Now()
@@ -186,8 +173,8 @@ func (v *View) apply(resp *clientv3.WatchResponse) error {
 	v.noteGrowth()
 	v.noteSchema()
 	if n := len(resp.Events); n > 0 {
-		v.changed = resp.Events[n-1].Kv.ModRevision
-		v.advance(v.changed)
+		v.core.Changed = resp.Events[n-1].Kv.ModRevision
+		v.core.Advance(v.core.Changed)
 	}
 	return nil
 }
@@ -199,13 +186,13 @@ func (s *Store) requestProgress(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.view.progressWanted:
+		case <-s.view.core.ProgressWanted:
 		}
 		// Usually an event arrives first, so wait a moment.
 		if wait.Sleep(ctx, 5*time.Millisecond) != nil {
 			return
 		}
-		if !s.view.behind() {
+		if !s.view.core.Behind() {
 			continue
 		}
 		if err := s.client.RequestProgress(ctx); err != nil && ctx.Err() == nil {
@@ -232,23 +219,17 @@ func (s *Store) probeView(ctx context.Context) error {
 func (s *Store) probe(ctx context.Context) {
 	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	then, before := time.Now(), s.priorState()
-	resp, err := s.etcd.Get(ctx, schema.KeyCluster)
-	if err == nil {
-		err = s.checkRevision(ctx, before, resp.Header)
-	}
-	if err == nil && len(resp.Kvs) == 1 {
-		err = s.checkClusterRecord(ctx, before, etcd.EntryOf(resp.Kvs[0]))
-	}
+	then := time.Now()
+	at, err := s.db.Load(ctx)
 	if err != nil {
 		return // the view's lag shows it
 	}
-	rev, shown := resp.Header.Revision, s.view.Revision()
+	rev, shown := at.Revision, s.view.Revision()
 	ctx, cancelWait := context.WithTimeout(ctx, stallAfter)
 	defer cancelWait()
 	switch err := s.view.WaitRevision(ctx, rev); {
 	case err == nil:
-		s.view.noteCurrent(rev, then)
+		s.view.core.NoteCurrent(rev, then)
 	case errors.Is(err, context.DeadlineExceeded) && s.view.Revision() == shown:
 		s.view.stall()
 	}

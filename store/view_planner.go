@@ -6,23 +6,16 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/placement"
 	"github.com/gravenio/graven/store/planner"
 )
 
 // Brake returns why the safety limit prevents the start of tasks, or "".
 func (v *View) Brake() string {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	return v.t.liveness.Brake(plannerLimits(&v.t.planner.Limits, 0))
-}
-
-// liveness returns the daemon's contribution to tables.liveness.
-func (d *daemonRow) liveness() planner.Liveness {
-	if !d.known() {
-		return planner.Liveness{}
-	}
-	return planner.LivenessOf(d.reachable(), len(d.replicas) > 0)
+	v.core.RLock()
+	defer v.core.RUnlock()
+	return v.t.Liveness.Brake(view.PlannerLimits(&v.t.Planner.Limits, 0))
 }
 
 // planCache keeps the planner's view and updates the daemons and logs that have changed. Only
@@ -52,9 +45,9 @@ func (t *tables) planView() *planner.View {
 }
 
 func (t *tables) planTasks() []planner.Operator {
-	out := make([]planner.Operator, 0, len(t.tasks))
-	for _, id := range slices.Sorted(maps.Keys(t.tasks)) {
-		o := t.tasks[id].rec
+	out := make([]planner.Operator, 0, len(t.Tasks))
+	for _, id := range slices.Sorted(maps.Keys(t.Tasks)) {
+		o := t.Tasks[id].Rec
 		out = append(out, planner.Operator{
 			ID: id, Kind: o.Kind, Reason: o.Reason, State: o.State, LogID: o.LogID, ReplicaID: o.ReplicaID, DaemonID: o.DaemonID,
 			To: o.To, LearnerID: o.LearnerID, WaitsFor: o.WaitsFor, Attempts: o.Attempts,
@@ -65,40 +58,40 @@ func (t *tables) planTasks() []planner.Operator {
 
 // taskMods returns the ModRevisions of the tasks' records.
 func (t *tables) taskMods() map[string]int64 {
-	mods := make(map[string]int64, len(t.tasks))
-	for id, o := range t.tasks {
-		mods[id] = o.mod
+	mods := make(map[string]int64, len(t.Tasks))
+	for id, o := range t.Tasks {
+		mods[id] = o.Mod
 	}
 	return mods
 }
 
 func (t *tables) planDaemon(id string) (out planner.Daemon, is bool) {
-	d := t.daemons[id]
-	if d == nil || !d.known() {
+	d := t.Daemons[id]
+	if d == nil || !d.Known() {
 		return out, false
 	}
-	return planner.Daemon{Daemon: t.placeable(id, d), Holds: len(d.replicas) > 0, Session: d.session}, true
+	return planner.Daemon{Daemon: t.placeable(id, d), Holds: len(d.Replicas) > 0, Session: d.Session}, true
 }
 
 func (t *tables) planLog(id string) (out planner.Log, is bool) {
-	l := t.logs[id]
+	l := t.Logs[id]
 	if l == nil {
 		return out, false
 	}
-	rec := l.rec
+	rec := l.Rec
 	out = planner.Log{
 		ID: id, AckQuorum: rec.AckQuorum, ReplicaBytes: rec.ReplicaBytes,
 		FailureDomain: placement.FailureDomain(rec.Placement.FailureDomain), Transport: rec.Placement.Transport,
 		Media: rec.Placement.Media, Labels: rec.Placement.Labels,
-		Written:  l.writer != nil && !l.writer.rec.Recovering,
-		Vanished: rec.Epoch > 0 && rec.ClosedEpoch != rec.Epoch && (l.writer == nil || l.writer.rec.Recovering),
+		Written:  l.Writer != nil && !l.Writer.Rec.Recovering,
+		Vanished: rec.Epoch > 0 && rec.ClosedEpoch != rec.Epoch && (l.Writer == nil || l.Writer.Rec.Recovering),
 	}
-	lacks := t.lacks(l)
+	lacks := t.Lacks(l)
 	for i, r := range rec.Replicas {
-		shown := t.replica(r)
+		shown := t.Replica(r)
 		p := planner.Replica{
 			ID: r.ReplicaID, DaemonID: r.DaemonID, Learner: r.State == ReplicaLearner, Operator: r.Operator, Missing: shown.Missing,
-			Behind: lacks[i] == LackAll || lacks[i] == LackNewest, Postponed: t.isReplicaPostponed(rec.Replicas, i),
+			Behind: lacks[i] == LackAll || lacks[i] == LackNewest, Postponed: t.IsReplicaPostponed(rec.Replicas, i),
 		}
 		if s := shown.Reported; s != nil {
 			p.Reported, p.Suspect, p.Epoch, p.DurableLSN = true, s.Suspect, s.Epoch, s.DurableLSN

@@ -80,7 +80,7 @@ func TestServersShareOneIdentity(t *testing.T) {
 		if stores[i], err = New(e.Client, Options{Lease: e.Lease, Logger: quiet()}); err != nil {
 			t.Fatal(err)
 		}
-		go func() { done <- stores[i].establish(t.Context()) }()
+		go func() { done <- stores[i].rollback.Establish(t.Context()) }()
 	}
 	for range stores {
 		if err := <-done; err != nil {
@@ -133,7 +133,7 @@ func TestViewIsRebuiltAfterCompaction(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rev, err := stale.fillView(t.Context(), stale.view.end())
+	rev, err := stale.fillView(t.Context(), stale.view.core.End())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestViewIsRebuiltAfterCompaction(t *testing.T) {
 	if _, err := e.Client.Compact(t.Context(), now); err != nil {
 		t.Fatal(err)
 	}
-	if err := stale.followEtcd(t.Context(), rev+1, stale.view.end()); err == nil || !strings.Contains(err.Error(), "compacted") {
+	if err := stale.followEtcd(t.Context(), rev+1, stale.view.core.End()); err == nil || !strings.Contains(err.Error(), "compacted") {
 		t.Fatalf("following from a compacted revision: %v", err)
 	}
 	if _, ok := stale.View().Log(l.Name); ok {

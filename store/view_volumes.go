@@ -5,37 +5,22 @@ import (
 	"maps"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
-
-// volumeRow holds what etcd has about a volume. Either record may be missing for a moment.
-type volumeRow struct {
-	rec       *schema.VolumeRecord
-	mod       int64
-	blockSize int // 0 without a record
-	limits    VolumeLimits
-	report    *VolumeReport
-	snapshots []Snapshot
-	deleting  []string // IDs of the snapshots that its writer is about to delete
-	hosts     *schema.HostsRecord
-	tasks     map[string]*snapshotTaskRow    // by ID
-	clones    map[string]*schema.CloneRecord // by ID
-
-	created    int64 // the revision
-	reconciled *schema.ReconciledRecord
-}
 
 func (t *tables) setVolume(id string, rec *schema.VolumeRecord, mod int64) {
 	v := t.volumeRow(id)
 	t.forgetName(id)
-	v.rec, v.mod = rec, mod
-	t.volumeNames.Set(rec.Name, id)
-	t.snapshotsChanged(id)
+	v.Rec, v.Mod = rec, mod
+	t.VolumeNames.Set(rec.Name, id)
+	t.Wake(id)
 }
 
 func (t *tables) setVolumeReport(id string, r *VolumeReport, now time.Time) {
 	v := t.volumeRow(id)
-	v.report = r
+	v.Report = r
 	t.addLag(v, now)
 	if reportsFailure(r) {
 		t.troubledVolumes[id] = struct{}{}
@@ -46,87 +31,79 @@ func (t *tables) setVolumeReport(id string, r *VolumeReport, now time.Time) {
 
 func reportsFailure(r *VolumeReport) bool { return r.StoreError != "" || r.Damage != "" }
 
-func (t *tables) volumeRow(id string) *volumeRow {
-	v := t.volumes[id]
+func (t *tables) volumeRow(id string) *view.VolumeRow {
+	v := t.Volumes[id]
 	if v == nil {
-		v = &volumeRow{}
-		t.volumes[id] = v
+		v = &view.VolumeRow{}
+		t.Volumes[id] = v
 	}
 	return v
 }
 
 // forgetName frees the name of a volume, unless another volume has taken the name.
 func (t *tables) forgetName(id string) {
-	if v := t.volumes[id]; v != nil && v.rec != nil {
-		if now, _ := t.volumeNames.Get(v.rec.Name); now == id {
-			t.volumeNames.Delete(v.rec.Name)
+	if v := t.Volumes[id]; v != nil && v.Rec != nil {
+		if now, _ := t.VolumeNames.Get(v.Rec.Name); now == id {
+			t.VolumeNames.Delete(v.Rec.Name)
 		}
 	}
 }
 
 func (t *tables) removeVolume(id string) {
 	t.forgetName(id)
-	delete(t.volumes, id)
+	delete(t.Volumes, id)
 	delete(t.troubledVolumes, id)
-	t.noteRoute(id)
-	t.snapshotsChanged(id)
-	t.snapshotsChanged(transferWaits(id))
+	t.publications.NoteRoute(id)
+	t.Wake(id)
+	t.Wake(transferWaits(id))
 }
 
 // volume returns the volume's public form, and false if there is none, or its log is gone.
 func (t *tables) volume(id string) (Volume, bool) {
 	out, ok := t.volumeWithoutCopies(id)
 	if ok {
-		out.Copies, out.Parts, out.Origins = t.volumeCopies(id), t.volumeParts(id), t.origins(id)
-		out.IndependentCopies = t.independentCopies(id)
+		out.Copies, out.Parts, out.Origins = t.copies.VolumeCopies(id), t.copies.VolumeParts(id), t.origins(id)
+		out.IndependentCopies = t.copies.IndependentCopies(id)
 	}
 	return out, ok
 }
 
 func (t *tables) volumeWithoutCopies(id string) (Volume, bool) {
-	v := t.volumes[id]
-	if v == nil || v.rec == nil {
+	v := t.Volumes[id]
+	if v == nil || v.Rec == nil {
 		return Volume{}, false
 	}
-	l := t.logs[v.rec.LogID]
+	l := t.Logs[v.Rec.LogID]
 	if l == nil {
 		return Volume{}, false
 	}
-	out := publicVolume(id, v.rec, t.log(v.rec.LogID, l))
-	out.ModRevision, out.Snapshots = v.mod, len(v.snapshots)
-	out.ClonedFrom, out.Clones = t.clonedFrom(id, v.rec.Origin), v.cloneCount()
-	if set := t.sets[id]; set != nil {
+	out := publicVolume(id, v.Rec, t.Log(v.Rec.LogID, l))
+	out.ModRevision, out.Snapshots = v.Mod, len(v.Snapshots)
+	out.ClonedFrom, out.Clones = t.clonedFrom(id, v.Rec.Origin), v.CloneCount()
+	if set := t.copies.FirstSet(id); set != nil {
 		out.WantedCopies, out.NoLocality = set.Wanted(), set.NoLocality
 	}
-	out.Hosts = v.hosts.InGeneration(t.generation).Entries
-	out.Publication, out.Clients = t.publicationOf(id), t.clientsOf(id)
-	out.BlockSize = cmp.Or(v.blockSize, VolumeBlock)
+	out.Hosts = v.Hosts.InGeneration(t.Generation).Entries
+	out.Publication, out.Clients = t.publications.PublicationOf(id), t.publications.ClientsOf(id)
+	out.BlockSize = cmp.Or(v.BlockSize, VolumeBlock)
 	out.LostGateway = t.lostGateway(id, v)
-	out.Host, out.Guest, out.Limits = t.servingHost(id, l), t.guestRates(v.rec.LogID), v.limits
-	out.Adopting = v.rec.Adopted && v.report == nil
-	out.Unreconciled, out.Differences = t.reconciliation(v).due, t.differences(v)
-	out.Import = v.unfinishedImport()
-	if v.report != nil {
-		r := *v.report
+	out.Host, out.Guest, out.Limits = t.servingHost(id, l), t.guestRates(v.Rec.LogID), v.Limits
+	out.Adopting = v.Rec.Adopted && v.Report == nil
+	out.Unreconciled, out.Differences = t.Reconciliation(v).Due, t.restores.Differences(v)
+	out.Import = v.UnfinishedImport()
+	if v.Report != nil {
+		r := *v.Report
 		out.Report = &r
 	}
 	return out, true
 }
 
-// volumeNameOf returns the name of the volume that a log belongs to, or "".
-func (t *tables) volumeNameOf(logID, logName string) string {
-	if v := t.volumes[volumeOfLogName(logName)]; v != nil && v.rec != nil && v.rec.LogID == logID {
-		return v.rec.Name
-	}
-	return ""
-}
-
 // Volume returns the volume of this ID or name, and false if there is none.
 func (v *View) Volume(idOrName string) (Volume, bool) {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	if !isUUID(idOrName) {
-		idOrName, _ = v.t.volumeNames.Get(idOrName)
+	v.core.RLock()
+	defer v.core.RUnlock()
+	if !refuse.IsUUID(idOrName) {
+		idOrName, _ = v.t.VolumeNames.Get(idOrName)
 	}
 	return v.t.volume(idOrName)
 }
@@ -139,10 +116,10 @@ func (v *View) VolumesAfter(last string, n int) ([]Volume, int64) {
 
 // VolumesWhere is VolumesAfter with a filter on ID and name. wanted must not use the view.
 func (v *View) VolumesWhere(last string, n int, wanted func(id, name string) bool) ([]Volume, int64) {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	out := make([]Volume, 0, min(n, v.t.volumeNames.Len()))
-	v.t.volumeNames.Ascend(last, func(name, id string) bool {
+	v.core.RLock()
+	defer v.core.RUnlock()
+	out := make([]Volume, 0, min(n, v.t.VolumeNames.Len()))
+	v.t.VolumeNames.Ascend(last, func(name, id string) bool {
 		if name == last || !wanted(id, name) {
 			return true
 		}
@@ -151,13 +128,13 @@ func (v *View) VolumesWhere(last string, n int, wanted func(id, name string) boo
 		}
 		return len(out) < n
 	})
-	return out, v.revision
+	return out, v.core.At
 }
 
 // TroubledVolumes returns the volumes whose last report names an error.
 func (v *View) TroubledVolumes() []Volume {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	var out []Volume
 	for id := range maps.Keys(v.t.troubledVolumes) {
 		if vol, ok := v.t.volume(id); ok {
@@ -165,11 +142,4 @@ func (v *View) TroubledVolumes() []Volume {
 		}
 	}
 	return out
-}
-
-// volumeNameOf returns the name of the volume that a log belongs to, or "".
-func (v *View) volumeNameOf(logID, logName string) string {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	return v.t.volumeNameOf(logID, logName)
 }

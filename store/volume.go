@@ -1,10 +1,10 @@
 package store
 
 import (
-	"strings"
 	"time"
 
 	"github.com/gravenio/graven/store/history"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/volume/hostlist"
 )
@@ -21,9 +21,9 @@ const (
 
 // Limits on volumes.
 const (
-	VolumeBlock = 4096
+	VolumeBlock = refuse.VolumeBlock
 	// MaxVolumeBytes is the size up to which one checkpoint can hold a volume's map.
-	MaxVolumeBytes = 16 << 40
+	MaxVolumeBytes = refuse.MaxVolumeBytes
 	// MinVolumeLog is the smallest log that a gateway can work with.
 	MinVolumeLog = 64 << 20
 
@@ -33,7 +33,6 @@ const (
 
 	maxStoreURL     = 2 << 10
 	maxVolumeDetail = 512
-	maxCheckpoint   = 64
 )
 
 // VolumeStore is the object store that holds a volume's data after the data has left the log.
@@ -101,14 +100,3 @@ type Volume struct {
 
 // VolumeReport is a gateway's report about its volume.
 type VolumeReport = schema.VolumeReport
-
-const volumeLogPrefix = "v-"
-
-// volumeOfLogName returns the ID of the volume whose log has this name, or "" if it can't be a
-// volume's. Only a volume record that names the log makes it one.
-func volumeOfLogName(name string) string {
-	if id, ok := strings.CutPrefix(name, volumeLogPrefix); ok && isUUID(id) {
-		return id
-	}
-	return ""
-}

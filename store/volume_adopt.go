@@ -8,11 +8,14 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/volumes/partid"
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // Adoption describes a volume whose objects are in a store, and that the cluster does not know:
@@ -49,38 +52,30 @@ const (
 	// maxComparedDaemons bounds the comparisons that daemons still exist. A copy on a further daemon
 	// that is deleted during the adoption counts as lost, and is replaced.
 	maxComparedDaemons = 48
-	// maxAdoptedOrigins is the longest chain of deleted origins. Only store disks limit it to maxOrigins.
+	// maxAdoptedOrigins is the longest chain of deleted origins. Only store disks limit it to MaxOrigins.
 	maxAdoptedOrigins = 1000
 )
 
-// mayAdopt returns an error unless the caller is an admin: the objects may be any client's.
-func mayAdopt(ctx context.Context) error {
-	if p, ok := caller.In(ctx); ok && !p.Is(caller.RoleAdmin) {
-		return fmt.Errorf("%w: only an admin may read or adopt volumes that the cluster does not know, and %s is none", ErrForeignLog, p)
-	}
-	return nil
-}
-
 func (a *Adoption) check(mostOrigins int) error {
-	if a.Epoch >= MaxLife<<generationShift {
-		return invalid("adopt.epoch", "must be below %d, not %d", MaxLife<<generationShift, a.Epoch)
+	if a.Epoch >= MaxLife<<view.GenerationShift {
+		return refuse.Invalid("adopt.epoch", "must be below %d, not %d", MaxLife<<view.GenerationShift, a.Epoch)
 	}
 	if a.InitialFormat < 1 || a.InitialFormat > schema.StagedFormat {
-		return invalid("adopt.initial_format", "must be 1 to %d, not %d", schema.StagedFormat, a.InitialFormat)
+		return refuse.Invalid("adopt.initial_format", "must be 1 to %d, not %d", schema.StagedFormat, a.InitialFormat)
 	}
 	if len(a.Origins) > mostOrigins {
-		return invalid("adopt.origins", "must be at most %d, not %d", mostOrigins, len(a.Origins))
+		return refuse.Invalid("adopt.origins", "must be at most %d, not %d", mostOrigins, len(a.Origins))
 	}
-	errs := []error{checkUUID("adopt.volume_id", a.VolumeID), a.checkIfSet()}
+	errs := []error{refuse.CheckUUID("adopt.volume_id", a.VolumeID), records.CheckOwnershipIfSet(a.Ownership)}
 	seen := map[string]bool{a.VolumeID: true}
 	for i := range a.Origins {
 		o := &a.Origins[i]
 		if seen[o.VolumeID] {
-			return invalid("adopt.origins", "name volume %s twice", clip(o.VolumeID))
+			return refuse.Invalid("adopt.origins", "name volume %s twice", refuse.Clip(o.VolumeID))
 		}
 		seen[o.VolumeID] = true
-		errs = append(errs, checkUUID("adopt.origins.volume_id", o.VolumeID), checkUUID("adopt.origins.snapshot_id", o.SnapshotID),
-			checkLogName(o.Volume), checkSnapshotName("adopt.origins.snapshot", o.Snapshot), o.checkIfSet())
+		errs = append(errs, refuse.CheckUUID("adopt.origins.volume_id", o.VolumeID), refuse.CheckUUID("adopt.origins.snapshot_id", o.SnapshotID),
+			refuse.CheckLogName(o.Volume), refuse.CheckSnapshotName("adopt.origins.snapshot", o.Snapshot), records.CheckOwnershipIfSet(o.Ownership))
 	}
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
 		return errs[i]
@@ -88,30 +83,24 @@ func (a *Adoption) check(mostOrigins int) error {
 	return nil
 }
 
-func (o *Ownership) checkIfSet() error {
-	if o.Owner == "" && len(o.Groups) == 0 {
-		return nil
-	}
-	return o.check()
-}
-
 // beginAdoption gives the new volume the ID and origin of the adopted volume.
 func (s *Store) beginAdoption(ctx context.Context, v *volumeCreation, a *Adoption) error {
-	if err := mayAdopt(ctx); err != nil {
+	if err := refuse.MayAdopt(ctx); err != nil {
 		return err
 	}
 	if v.from != nil {
-		return invalid("adopt", "must be without from")
+		return refuse.Invalid("adopt", "must be without from")
 	}
 	mostOrigins := maxAdoptedOrigins
 	if v.rec.UsesStoreDisks() {
-		mostOrigins = maxOrigins
+		mostOrigins = copies.MaxOrigins
 	}
 	if err := a.check(mostOrigins); err != nil {
 		return err
 	}
-	if a.InitialFormat == schema.StagedFormat && !s.view.allReadStaged() {
-		return invalid("adopt.initial_format", "is %d, which needs 0.10.0 or later on all agents and API servers, without --allow-downgrade", a.InitialFormat)
+	if a.InitialFormat == schema.StagedFormat && !s.view.copies.AllReadStaged() {
+		return refuse.Invalid("adopt.initial_format", "is %d, which needs 0.10.0 or later on all agents and API "+
+			"servers, without --allow-downgrade", a.InitialFormat)
 	}
 	v.id, v.adopt, v.rec.Adopted = a.VolumeID, a, true
 	v.rec.SetFormat(a.InitialFormat)
@@ -145,14 +134,14 @@ func (s *Store) readUnknown(ctx context.Context, id string) (int64, error) {
 	case err != nil:
 		return 0, err
 	case volume.Exists() || retired.Exists():
-		return 0, &messageError{ErrConflict, fmt.Sprintf("the cluster knows volume %s, so it can't be adopted", id)}
+		return 0, refuse.As(ErrConflict, "the cluster knows volume %s, so it can't be adopted", id)
 	}
 	return at.Revision, nil
 }
 
 // addAdopted adds the comparisons and writes for the copies of an adopted volume, and for its origins.
 func (s *Store) addAdopted(ctx context.Context, tx *txn.Txn, v *volumeCreation, generation uint64) error {
-	if err := s.view.noOlderServers(); err != nil {
+	if err := s.view.core.RequireLevel(view.ClonesLevel); err != nil {
 		return err
 	}
 	rev, err := s.readUnknown(ctx, v.id)
@@ -213,8 +202,8 @@ func (s *Store) adoptOrigins(ctx context.Context, c *adoptionChange, v *volumeCr
 		if known, err := s.joinOrigin(ctx, c, v, &o.VolumeOrigin, clone, name); known || err != nil {
 			return err
 		}
-		if o.Checkpoint == "" || len(o.Checkpoint) > maxCheckpoint {
-			return &messageError{ErrConflict, fmt.Sprintf("the cluster does not know volume %s, from which %s was cloned: adopt the origin first", o.VolumeID, name)}
+		if o.Checkpoint == "" || len(o.Checkpoint) > view.MaxCheckpoint {
+			return refuse.As(ErrConflict, "the cluster does not know volume %s, from which %s was cloned: adopt the origin first", o.VolumeID, name)
 		}
 		retired := schema.RetiredRecord{Header: schema.NewHeader(), RetiredVolume: RetiredVolume{Checkpoint: o.Checkpoint, Clones: []string{clone}}, Name: o.Volume, DeletedAt: time.Now().UTC()}
 		if i+1 < len(v.adopt.Origins) {
@@ -239,24 +228,24 @@ func (s *Store) adoptObjects(ctx context.Context, c *adoptionChange, v *volumeCr
 	if !v.rec.UsesStoreDisks() {
 		return nil
 	}
-	all := s.view.unlistedOf(id)
+	all := s.view.copies.UnlistedOf(id)
 	set.Copies = nil
 	if set.Include(all); len(set.Parts) >= partid.MaxParts {
-		return &messageError{ErrConflict, fmt.Sprintf("volume %s has more than %d parts: remove its empty copies with `graven store remove`", id, partid.MaxParts)}
+		return refuse.As(ErrConflict, "volume %s has more than %d parts: remove its empty copies with `graven store remove`", id, partid.MaxParts)
 	}
-	if err := s.view.checkServersFor(&set); err != nil {
+	if err := s.view.copies.CheckServersFor(&set); err != nil {
 		return err
 	}
 	daemons := txn.Unguarded()
-	found, err := s.remaining(ctx, daemons, set.Copies)
+	found, err := s.copies.Remaining(ctx, daemons, set.Copies)
 	switch {
 	case err != nil:
 		return err
 	case len(found) == 0:
 		return fmt.Errorf("no daemon has reported a copy of volume %s: %w", id, ErrNotFound)
 	case len(found) > set.Most():
-		return &messageError{ErrConflict, fmt.Sprintf("volume %s has %d copies, %s, and can be adopted with %d at most: remove the oldest with `graven store remove`",
-			id, len(found), describeCopies(found), set.Most())}
+		return refuse.As(ErrConflict, "volume %s has %d copies, %s, and can be adopted with %d at most: remove the oldest with `graven store remove`",
+			id, len(found), copies.DescribeCopies(found), set.Most())
 	}
 	for _, d := range daemons.Comparisons() { // origins share daemons
 		if key := string(d.KeyBytes()); len(c.daemons) < maxComparedDaemons && !slices.Contains(c.daemons, key) {
@@ -295,11 +284,11 @@ func (s *Store) joinOrigin(ctx context.Context, c *adoptionChange, v *volumeCrea
 	origin := volume.Rec
 	switch {
 	case !origin.DeletingSince.IsZero() || origin.IsMoving():
-		return true, &messageError{ErrConflict, fmt.Sprintf("volume %s, from which %s was cloned, is being deleted or moved", origin.Name, name)}
+		return true, refuse.As(ErrConflict, "volume %s, from which %s was cloned, is being deleted or moved", origin.Name, name)
 	case origin.UsesStoreDisks() != v.rec.UsesStoreDisks() || !origin.UsesStoreDisks() && origin.Stores[0].StoreID != v.rec.Stores[0].StoreID:
-		return true, &messageError{ErrConflict, fmt.Sprintf("volume %s, from which %s was cloned, is in another store: %s", origin.Name, name, origin.Stores[0].URL)}
+		return true, refuse.As(ErrConflict, "volume %s, from which %s was cloned, is in another store: %s", origin.Name, name, origin.Stores[0].URL)
 	}
 	c.tx.If(volume.Unchanged())
-	c.ops = append(c.ops, txn.Put(schema.CloneKey(o.VolumeID, clone), newCloneRecord(o, name, schema.CloneWanted)))
+	c.ops = append(c.ops, txn.Put(schema.CloneKey(o.VolumeID, clone), view.NewCloneRecord(o, name, schema.CloneWanted)))
 	return true, nil
 }

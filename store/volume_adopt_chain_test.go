@@ -6,12 +6,15 @@ import (
 
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/copies"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func TestAdoptCloneOfManyDeletedOrigins(t *testing.T) {
 	t.Parallel()
 	s := shared.store
-	for name, n := range map[string]int{"disks": maxOrigins, "folder": 200} {
+	for name, n := range map[string]int{"disks": copies.MaxOrigins, "folder": 200} {
 		t.Run(name, func(t *testing.T) {
 			r := adoptionReq(t, s)
 			ids := []string{r.Adopt.VolumeID}
@@ -21,7 +24,7 @@ func TestAdoptCloneOfManyDeletedOrigins(t *testing.T) {
 			}
 			if name == "disks" {
 				r.Stores[0].URL = ClusterStore
-				for _, d := range withDisks(t, s, newCopies+1) {
+				for _, d := range withDisks(t, s, schema.DefaultCopies+1) {
 					for _, id := range ids {
 						d.Copies = append(d.Copies, StoredCopy{CopyID: uuid.NewString(), VolumeID: id})
 					}

@@ -4,33 +4,25 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 const (
 	// newBlockSize is the logical block size of a new volume. A volume without a
 	// schema.BlockSizeRecord has the size VolumeBlock.
 	newBlockSize = 512
-	// blockSizesLevel is the first level of servers that tell gateways a volume's block size.
-	blockSizesLevel = 3
 )
 
 func putBlockSize(volumeID string, bytes int) clientv3.Op {
 	return txn.Put(schema.PrefixBlockSizes+volumeID, schema.BlockSizeRecord{Header: schema.NewHeader(), Bytes: bytes})
-}
-
-func (s *Store) readBlockSize(ctx context.Context, volumeID string) (int, error) {
-	size, err := txn.Get[schema.BlockSizeRecord](ctx, s.db, schema.PrefixBlockSizes+volumeID)
-	if err != nil {
-		return 0, err
-	}
-	return cmp.Or(size.Rec.Bytes, VolumeBlock), nil
 }
 
 // checkBlockSize refuses an invalid size, and any size that some running API server would not pass
@@ -40,18 +32,12 @@ func (v *View) checkBlockSize(bytes int) error {
 		return nil
 	}
 	if bytes != newBlockSize {
-		return invalid("block_size_bytes", "must be %d or %d, not %d", newBlockSize, VolumeBlock, bytes)
+		return refuse.Invalid("block_size_bytes", "must be %d or %d, not %d", newBlockSize, VolumeBlock, bytes)
 	}
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	var older []string
-	for key, c := range v.t.candidates {
-		if v.t.servers[strings.TrimPrefix(key, schema.KeyElection+"/")] < blockSizesLevel {
-			older = append(older, c.name)
-		}
-	}
-	if slices.Sort(older); len(older) > 0 {
-		return fmt.Errorf("%w, or with --allow-downgrade: %s; blocks have %d bytes until they are upgraded to 0.7.0 or later", ErrOlderServers, strings.Join(slices.Compact(older), ", "), VolumeBlock)
+	v.core.RLock()
+	defer v.core.RUnlock()
+	if older := v.t.ServersBelow(view.BlockSizesLevel); len(older) > 0 {
+		return fmt.Errorf("%w, or with --allow-downgrade: %s; blocks have %d bytes until they are upgraded to 0.7.0 or later", ErrOlderServers, strings.Join(older, ", "), VolumeBlock)
 	}
 	return nil
 }
@@ -62,7 +48,7 @@ func (s *Store) firstBlockSize(ctx context.Context, v *volumeCreation) (int, err
 	case v.blockSize != 0:
 		return v.blockSize, s.view.checkBlockSize(v.blockSize)
 	case v.rec.Origin != nil:
-		return s.readBlockSize(ctx, v.rec.Origin.VolumeID)
+		return s.records.ReadBlockSize(ctx, v.rec.Origin.VolumeID)
 	case s.view.checkBlockSize(newBlockSize) == nil:
 		return newBlockSize, nil
 	}
@@ -79,47 +65,47 @@ func (s *Store) SetBlockSize(ctx context.Context, idOrName string, bytes int) er
 		return err
 	}
 	return s.db.Run(ctx, "set the block size of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
-		v, err := s.readVolume(ctx, idOrName)
+		v, err := s.records.ReadVolume(ctx, idOrName)
 		if err != nil {
 			return err
 		}
-		idOrName = v.id
-		l, err := s.readLog(ctx, v.rec.LogID)
+		idOrName = v.ID
+		l, err := s.records.ReadLog(ctx, v.Rec.LogID)
 		if err != nil {
 			return err
 		}
-		if err := cmp.Or(l.mayOwn(ctx), s.checkNotPublished(ctx, v)); err != nil {
+		if err := cmp.Or(l.MayOwn(ctx), s.publications.CheckNotPublished(ctx, v)); err != nil {
 			return err
 		}
-		stored, err := s.readReconciliation(ctx, v)
+		stored, err := s.records.ReadReconciliation(ctx, v)
 		if err != nil {
 			return err
 		}
-		stored.settle(tx, func(r *schema.ReconciledRecord) { r.BlockSize = 0 })
-		switch now, err := s.readBlockSize(ctx, v.id); {
+		stored.Settle(tx, func(r *schema.ReconciledRecord) { r.BlockSize = 0 })
+		switch now, err := s.records.ReadBlockSize(ctx, v.ID); {
 		case err != nil:
 			return err
 		case now == bytes:
 			return tx.Commit(ctx)
-		case !v.rec.DeletingSince.IsZero():
-			return fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+		case !v.Rec.DeletingSince.IsZero():
+			return fmt.Errorf("volume %s is being deleted: %w", v.Rec.Name, ErrConflict)
 		case bytes == stored.BlockSize: // a gateway has that size already
-		case l.unleased != nil:
-			return l.checkNotServed()
-		case l.writerRec != nil && !l.writerRec.Recovering:
-			return &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
+		case l.Unleased != nil:
+			return l.CheckNotServed()
+		case l.WriterRec != nil && !l.WriterRec.Recovering:
+			return &InUseError{LogID: l.ID, Writer: l.WriterRec.Writer}
 		}
 		return s.trySetBlockSize(ctx, tx, v, l, bytes)
 	})
 }
 
-func (s *Store) trySetBlockSize(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, bytes int) error {
+func (s *Store) trySetBlockSize(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, bytes int) error {
 	if err := s.checkNoMigration(ctx, v); err != nil {
 		return err
 	}
-	tx.Journal(s.entryOfLog(l, JournalEntry{Kind: JournalVolumeResized, Detail: fmt.Sprintf("to logical blocks of %d bytes", bytes)}))
-	tx.If(v.volume.Unchanged(), l.writer.Unchanged())
-	tx.Put(v.volume.Key, v.rec)
-	tx.Do(putBlockSize(v.id, bytes))
+	tx.Journal(s.records.EntryOfLog(l, JournalEntry{Kind: JournalVolumeResized, Detail: fmt.Sprintf("to logical blocks of %d bytes", bytes)}))
+	tx.If(v.Entry.Unchanged(), l.Writer.Unchanged())
+	tx.Put(v.Entry.Key, v.Rec)
+	tx.Do(putBlockSize(v.ID, bytes))
 	return tx.Commit(ctx)
 }

@@ -26,7 +26,7 @@ func withSnapshot(t *testing.T, s *Store) (*Volume, WriterRef) {
 func cloneReq(t *testing.T, s *Store, v *Volume) CreateVolumeRequest {
 	t.Helper()
 	r := volumeReq(t, s)
-	r.From, r.SizeBytes, r.Stores = &SnapshotOf{v.Name, "monday"}, 0, nil
+	r.From, r.SizeBytes, r.Stores = &SnapshotOf{Volume: v.Name, Snapshot: "monday"}, 0, nil
 	if len(v.Copies) > 0 {
 		attractCopies(t, s, r.Log.Daemons...)
 	}

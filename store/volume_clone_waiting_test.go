@@ -8,9 +8,10 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
-func olderCommand(r *OpenLogRequest) { r.Volume, r.Clone, r.Name = true, true, commandName }
+func olderCommand(r *OpenLogRequest) { r.Volume, r.Clone, r.Name = true, true, view.CommandName }
 
 func newerCommand(r *OpenLogRequest) {
 	olderCommand(r)
@@ -38,11 +39,11 @@ func announced(s *Store, v *Volume, number int64) SnapshotReport {
 
 // askToDelete adds the task to delete a volume's first snapshot, and does not wait for it.
 func askToDelete(ctx context.Context, s *Store, v *Volume) error {
-	e, err := s.readForSnapshot(ctx, v.VolumeID)
+	e, err := s.records.ReadForSnapshot(ctx, v.VolumeID)
 	if err != nil {
 		return err
 	}
-	task := SnapshotTask{TaskID: uuid.NewString(), Kind: SnapshotDelete, SnapshotID: e.snapshots[0].SnapshotID}
+	task := SnapshotTask{TaskID: uuid.NewString(), Kind: SnapshotDelete, SnapshotID: e.Snapshots[0].SnapshotID}
 	return s.addSnapshotTask(ctx, e, &schema.SnapshotTaskRecord{Header: schema.NewHeader(), SnapshotTask: task})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/grant"
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -109,20 +110,20 @@ func TestClonesOnDisks(t *testing.T) {
 	t.Parallel()
 	s := shared.store
 	v, clone, ds := clonedOnDisks(t, s)
-	origin := idsOfCopies(v.Copies)
+	origin := copies.IDsOfCopies(v.Copies)
 	if len(clone.Copies) != 2 || clone.Copies[0].VolumeID != clone.VolumeID || clone.Stores[0] != v.Stores[0] {
 		t.Fatalf("clone: %+v", clone)
 	}
 	reads := func(what string) {
 		t.Helper()
 		set := changed(t, s, clone, ChangeCopiesRequest{})
-		if c := claims(t, s, set); !equalSets(idsOfCopies(set.Origins), origin) || !equalSets(c.Read, append(idsOfCopies(clone.Copies), origin...)) {
+		if c := claims(t, s, set); !equalSets(copies.IDsOfCopies(set.Origins), origin) || !equalSets(c.Read, append(copies.IDsOfCopies(clone.Copies), origin...)) {
 			t.Errorf("%s: the clone reads %+v", what, c)
 		}
 	}
 	reads("at first")
 	w := ref(open(t, s, clone.Log.LogID, asGateway))
-	if c := claims(t, s, changed(t, s, clone, ChangeCopiesRequest{Writer: w})); !equalSets(c.Write, idsOfCopies(clone.Copies)) || !equalSets(c.Read, origin) {
+	if c := claims(t, s, changed(t, s, clone, ChangeCopiesRequest{Writer: w})); !equalSets(c.Write, copies.IDsOfCopies(clone.Copies)) || !equalSets(c.Read, origin) {
 		t.Errorf("the clone's gateway may use %+v", c)
 	}
 	if _, err := s.RetireVolume(t.Context(), v.VolumeID, 0); err != nil {
@@ -467,7 +468,7 @@ func TestWeakCopies(t *testing.T) {
 	if w := weak(); w == nil || !w.Known || w.Copies[1].AtHand() {
 		t.Errorf("none at hand: %+v", w)
 	}
-	if n := s.View().CountDisks().Copies[CopySort{CopyDown, true}]; n == 0 {
+	if n := s.View().CountDisks().Copies[CopySort{State: CopyDown, Complete: true}]; n == 0 {
 		t.Error("no complete copy is counted as down")
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 )
@@ -35,7 +36,7 @@ func TestRulesForCopies(t *testing.T) {
 		t.Errorf("copies on %v", ids)
 	}
 	w := ref(open(t, s, v.Log.LogID, asGateway))
-	set := changed(t, s, v, ChangeCopiesRequest{Writer: w, Number: 1, Complete: idsOfCopies(v.Copies), Add: true})
+	set := changed(t, s, v, ChangeCopiesRequest{Writer: w, Number: 1, Complete: copies.IDsOfCopies(v.Copies), Add: true})
 	if ids := on(set.Copies); !slices.Contains(ids, fast[0].DaemonID) {
 		t.Errorf("with another copy: %v, %s", ids, set.NoDisk)
 	}
@@ -78,7 +79,7 @@ func TestChainOfClones(t *testing.T) {
 			}
 		}
 	}
-	longer(maxOrigins)
+	longer(copies.MaxOrigins)
 	clone := makeClone(t, s, v)
 	w := ref(open(t, s, clone.Log.LogID, asGateway))
 	w.ClientKey = strings.Repeat("a", 64) // the longest grant that there is
@@ -87,10 +88,10 @@ func TestChainOfClones(t *testing.T) {
 	for _, c := range set.Origins {
 		read[c.VolumeID] = true
 	}
-	if len(read) != maxOrigins || len(claims(t, s, set).Read) != len(set.Origins) {
-		t.Errorf("the clone can read %d of %d volumes", len(read), maxOrigins)
+	if len(read) != copies.MaxOrigins || len(claims(t, s, set).Read) != len(set.Origins) {
+		t.Errorf("the clone can read %d of %d volumes", len(read), copies.MaxOrigins)
 	}
-	longer(maxOrigins + 1)
+	longer(copies.MaxOrigins + 1)
 	if _, err := s.CreateVolume(t.Context(), cloneReq(t, s, v)); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), "graven volume export "+v.Name+"@monday") {
 		t.Errorf("with one more: %v", err)
 	}

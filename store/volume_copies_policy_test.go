@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -117,7 +118,7 @@ func lostOfCopyPolicies() []lostAnswer {
 		return func(ctx context.Context, s *Store) (any, error) {
 				return s.MoveCopy(ctx, v.VolumeID, ds[0].DaemonID, ds[2].DaemonID)
 			}, func() error {
-				task, _ := recordOf[schema.TaskRecord](t, schema.PrefixTasks+copyMoveID(v.Copies[0].CopyID))
+				task, _ := recordOf[schema.TaskRecord](t, schema.PrefixTasks+copies.CopyMoveID(v.Copies[0].CopyID))
 				return equal("the attempts", task.Attempts, 1)
 			}
 	}}}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -40,7 +41,7 @@ func TestRetiredCopiesAfterARestore(t *testing.T) {
 	}
 	setBack(t, "other", s)
 	r := ChangeCopiesRequest{Writer: ref(open(t, s, clone.Log.LogID, asGateway, takeover))}
-	if set := changed(t, s, clone, r); !changed(t, s, clone, ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Complete: idsOfCopies(set.Copies)}).Copies[0].Complete {
+	if set := changed(t, s, clone, r); !changed(t, s, clone, ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Complete: copies.IDsOfCopies(set.Copies)}).Copies[0].Complete {
 		t.Fatal("the clone's own copies are not complete")
 	}
 	moved := uuid.NewString()
@@ -70,7 +71,7 @@ func TestAgentIsAskedUntilAVolumeIsReconciled(t *testing.T) {
 	setBack(t, "other", s)
 	r.Writer = ref(open(t, s, v.Log.LogID, asGateway, takeover))
 	set := changed(t, s, v, r)
-	r.Number, r.Complete = set.Number, idsOfCopies(set.Copies)
+	r.Number, r.Complete = set.Number, copies.IDsOfCopies(set.Copies)
 	changed(t, s, v, r)
 	check(t, s.CloseLog(t.Context(), r.Writer))
 	for i := range ds {

@@ -57,9 +57,9 @@ func TestTendWaitsForTheGraceTime(t *testing.T) {
 	if tend := report(t, s, ds[1]).Tend; len(tend) > 0 {
 		t.Errorf("at once: %v", tend)
 	}
-	s.view.mu.Lock()
-	s.view.t.planner.Limits.GraceSeconds, s.view.t.planner.Limits.MaxDownPercent = 0, 100
-	s.view.mu.Unlock()
+	s.view.core.Lock()
+	s.view.t.Planner.Limits.GraceSeconds, s.view.t.Planner.Limits.MaxDownPercent = 0, 100
+	s.view.core.Unlock()
 	if tend := report(t, s, ds[1]).Tend; !slices.Equal(tend, []string{v.VolumeID}) {
 		t.Errorf("after the grace time: %v", tend)
 	}

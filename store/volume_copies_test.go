@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 )
@@ -69,7 +70,7 @@ func diskVolume(t *testing.T, s *Store, ds ...ReportDiskRequest) (*Volume, Chang
 	r := onDisks(t, s)
 	v, err := s.CreateVolume(t.Context(), r)
 	if errors.As(err, new(*NoDiskError)) {
-		withDisks(t, s, newCopies)
+		withDisks(t, s, schema.DefaultCopies)
 		v, err = s.CreateVolume(t.Context(), r)
 	}
 	if err != nil {
@@ -140,7 +141,7 @@ func TestVolumeOnDisks(t *testing.T) {
 	}
 
 	w := ref(open(t, s, v.Log.LogID, asGateway))
-	ids := idsOfCopies(v.Copies)
+	ids := copies.IDsOfCopies(v.Copies)
 	set := changed(t, s, v, ChangeCopiesRequest{Writer: w, Number: 1, Complete: ids})
 	if set.Number != 2 || !set.Copies[0].Complete || !set.Copies[1].Complete || set.MinCopies != 1 || set.Grant == "" {
 		t.Errorf("completed: %+v", set)
@@ -289,7 +290,7 @@ func copyRaces() []race {
 					return err
 				}
 				_, err = s.ChangeCopies(t.Context(), v.VolumeID, ChangeCopiesRequest{
-					Writer: r.Writer, Number: set.Number, Complete: []string{id}, Incomplete: idsOfCopies(v.Copies),
+					Writer: r.Writer, Number: set.Number, Complete: []string{id}, Incomplete: copies.IDsOfCopies(v.Copies),
 				})
 				return err
 			}

@@ -3,14 +3,18 @@ package store
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/jobs"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // CreateVolumeRequest creates a volume.
@@ -52,23 +56,23 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	id, err := claimIn(ctx).newVolumeID(&r)
+	id, err := jobs.NewVolumeID(ctx, r.Name, r.From, r.Adopt != nil)
 	if err != nil {
 		return nil, err
 	}
 	v := volumeCreation{id: cmp.Or(id, uuid.NewString()), from: r.From, blockSize: r.BlockSize, rec: schema.VolumeRecord{
 		Header: schema.NewHeader(), Name: r.Name, SizeBytes: r.SizeBytes, Stores: r.Stores, CreatedAt: time.Now().UTC(),
 		InitialFormat: NewVolumeFormat, ForImport: r.ForImport && r.From == nil,
-	}, copies: schema.CopySetRecord{WantedCopies: r.Copies, MinCopies: r.MinCopies, FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels}, placementHints: placementHints{exclude: r.Exclude}}
+	}, copies: schema.CopySetRecord{WantedCopies: r.Copies, MinCopies: r.MinCopies, FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels}, PlacementHints: copies.PlacementHints{Exclude: r.Exclude}}
 	if r.Adopt != nil {
 		if err := s.beginAdoption(ctx, &v, r.Adopt); err != nil {
 			return nil, err
 		}
-		if err := s.checkNoUnknownLogInUse(ctx, r.Name); err != nil {
+		if err := s.restores.CheckNoUnknownLogInUse(ctx, r.Name); err != nil {
 			return nil, err
 		}
 	}
-	r.Log.Name = volumeLogPrefix + v.id
+	r.Log.Name = view.VolumeLogPrefix + v.id
 	log, err := s.createLog(ctx, creation{req: r.Log, volume: &v})
 	if err != nil {
 		return nil, err
@@ -77,61 +81,54 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 }
 
 func (r *CreateVolumeRequest) check() error {
-	if err := checkLogName(r.Name); err != nil {
+	if err := refuse.CheckLogName(r.Name); err != nil {
 		return err
 	}
 	if err := r.Log.checkForVolume(); err != nil {
 		return err
 	}
-	if r.MinCopies < 0 || r.MinCopies > newCopies {
-		return invalid("min_copies", "must be 1 to %d, not %d", newCopies, r.MinCopies)
+	if r.MinCopies < 0 || r.MinCopies > schema.DefaultCopies {
+		return refuse.Invalid("min_copies", "must be 1 to %d, not %d", schema.DefaultCopies, r.MinCopies)
 	}
 	if r.From != nil {
 		if r.SizeBytes != 0 || len(r.Stores) > 0 {
-			return invalid("from", "must be without size_bytes and stores: a clone has those of the snapshot")
+			return refuse.Invalid("from", "must be without size_bytes and stores: a clone has those of the snapshot")
 		}
 		return nil
 	}
-	if err := checkVolumeSize(r.SizeBytes); err != nil {
+	if err := refuse.CheckVolumeSize(r.SizeBytes); err != nil {
 		return err
 	}
 	if len(r.Stores) != 1 {
-		return invalid("stores", "must be one store, not %d", len(r.Stores))
+		return refuse.Invalid("stores", "must be one store, not %d", len(r.Stores))
 	}
-	if err := checkCopyCount("copies", r.Copies); err != nil {
+	if err := copies.CheckCopyCount("copies", r.Copies); err != nil {
 		return err
 	}
 	if r.Copies != 0 && r.Stores[0].URL != ClusterStore {
-		return invalid("copies", "is only for volumes with the store %s", ClusterStore)
+		return refuse.Invalid("copies", "is only for volumes with the store %s", ClusterStore)
 	}
 	if r.MinCopies != 0 && r.Stores[0].URL != ClusterStore {
-		return invalid("min_copies", "is only for volumes with the store %s", ClusterStore)
+		return refuse.Invalid("min_copies", "is only for volumes with the store %s", ClusterStore)
 	}
 	return checkVolumeStore(&r.Stores[0], "stores.")
 }
 
 func (r *CreateLogRequest) checkForVolume() error {
 	if r.CapacityBytes < MinVolumeLog {
-		return invalid("log_capacity_bytes", "must be at least %d, not %d", MinVolumeLog, r.CapacityBytes)
-	}
-	return nil
-}
-
-func checkVolumeSize(bytes int64) error {
-	if bytes < VolumeBlock || bytes > MaxVolumeBytes || bytes%VolumeBlock != 0 {
-		return invalid("size_bytes", "must be a multiple of %d up to %d, not %d", VolumeBlock, int64(MaxVolumeBytes), bytes)
+		return refuse.Invalid("log_capacity_bytes", "must be at least %d, not %d", MinVolumeLog, r.CapacityBytes)
 	}
 	return nil
 }
 
 // volumeCreation is the volume's part of the transaction that creates its log.
 type volumeCreation struct {
-	id             string
-	from           *SnapshotOf
-	adopt          *Adoption
-	rec            schema.VolumeRecord
-	copies         schema.CopySetRecord // without copies
-	placementHints                      // for the copies
+	id                    string
+	from                  *SnapshotOf
+	adopt                 *Adoption
+	rec                   schema.VolumeRecord
+	copies                schema.CopySetRecord // without copies
+	copies.PlacementHints                      // for the copies
 
 	blockSize int // 0 for the default
 }
@@ -140,7 +137,7 @@ type volumeCreation struct {
 // volume's name.
 func (v *volumeCreation) addToLog(ctx context.Context, tx *txn.Txn, s *Store, logID string, generation uint64, name etcd.Entry) (err error) {
 	if name.Exists() {
-		return s.view.nameTaken(v.rec.Name)
+		return s.view.core.NameTaken(v.rec.Name)
 	}
 	if v.from != nil {
 		if err = s.addClone(ctx, tx, v); err != nil {
@@ -152,7 +149,7 @@ func (v *volumeCreation) addToLog(ctx context.Context, tx *txn.Txn, s *Store, lo
 			return err
 		}
 	} else if v.rec.UsesStoreDisks() {
-		if err := s.firstCopies(ctx, tx, v, generation); err != nil {
+		if err := s.copies.FirstCopies(ctx, tx, v.id, v.rec.Origin, v.copies, v.PlacementHints, generation); err != nil {
 			return err
 		}
 	}
@@ -187,16 +184,16 @@ func (s *Store) CreatedVolume(ctx context.Context, key, hash string) (*Volume, e
 
 // volumeOf returns the volume of a log that CreateVolume has created.
 func (s *Store) volumeOf(ctx context.Context, log *Log) (*Volume, error) {
-	v, err := s.readVolume(ctx, volumeOfLogName(log.Name))
+	v, err := s.records.ReadVolume(ctx, view.VolumeOfLogName(log.Name))
 	if err != nil {
 		return nil, err
 	}
-	out := publicVolume(v.id, &v.rec, *log)
-	out.ModRevision, out.Copies = v.volume.ModRevision, s.view.volumeCopies(v.id)
-	if set := s.view.copySetOf(v.id); out.Copies != nil {
+	out := publicVolume(v.ID, &v.Rec, *log)
+	out.ModRevision, out.Copies = v.Entry.ModRevision, s.view.copies.VolumeCopies(v.ID)
+	if set := s.view.copies.CopySetOf(v.ID); out.Copies != nil {
 		out.WantedCopies = set.Wanted()
 	}
-	out.BlockSize, err = s.readBlockSize(ctx, v.id)
+	out.BlockSize, err = s.records.ReadBlockSize(ctx, v.ID)
 	return &out, err
 }
 
@@ -223,48 +220,15 @@ func volumeState(v *schema.VolumeRecord, w *Writer) VolumeState {
 	return VolumeIdle
 }
 
-// volumeEntries holds a volume's record, as read from etcd.
-type volumeEntries struct {
-	id     string
-	volume etcd.Entry
-	rec    schema.VolumeRecord
-}
-
-// readVolume reads a volume by ID or name.
-func (s *Store) readVolume(ctx context.Context, idOrName string) (*volumeEntries, error) {
-	id := idOrName
-	if !isUUID(id) {
-		if err := checkID("volume", id); err != nil {
-			return nil, err
-		}
-		named, err := txn.Get[schema.VolumeNameRecord](ctx, s.db, schema.PrefixVolumeNames+id)
-		if err != nil {
-			return nil, err
-		}
-		if !named.Exists() {
-			return nil, fmt.Errorf("volume %s: %w", idOrName, ErrNotFound)
-		}
-		id = named.Rec.VolumeID
-	}
-	row, err := txn.Get[schema.VolumeRecord](ctx, s.db, schema.PrefixVolumes+id)
-	if err != nil {
-		return nil, err
-	}
-	if !row.Exists() {
-		return nil, fmt.Errorf("volume %s: %w", clip(idOrName), ErrNotFound)
-	}
-	return &volumeEntries{id: id, volume: row.Entry, rec: row.Rec}, nil
-}
-
 // ownerVolume returns the volume that a log belongs to, or nil.
-func (s *Store) ownerVolume(ctx context.Context, l *logEntries) (*volumeEntries, error) {
-	id := volumeOfLogName(l.rec.Name)
+func (s *Store) ownerVolume(ctx context.Context, l *records.Log) (*records.Volume, error) {
+	id := view.VolumeOfLogName(l.Rec.Name)
 	if id == "" {
 		return nil, nil
 	}
 	volume, err := txn.Get[schema.VolumeRecord](ctx, s.db, schema.PrefixVolumes+id)
-	if err != nil || !volume.Exists() || volume.Rec.LogID != l.id {
+	if err != nil || !volume.Exists() || volume.Rec.LogID != l.ID {
 		return nil, err
 	}
-	return &volumeEntries{id: id, volume: volume.Entry, rec: volume.Rec}, nil
+	return &records.Volume{ID: id, Entry: volume.Entry, Rec: volume.Rec}, nil
 }

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 )
@@ -23,18 +23,18 @@ import (
 func (s *Store) DeleteVolume(ctx context.Context, idOrName string, ifMatch int64, emptied bool) error {
 	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	v, err := s.readVolume(ctx, idOrName)
+	v, err := s.records.ReadVolume(ctx, idOrName)
 	if err != nil {
 		return err
 	}
-	id := v.id // only once: another volume may take the name before a retry
+	id := v.ID // only once: another volume may take the name before a retry
 	return s.db.Run(ctx, "delete volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
-		v, err := s.readVolume(ctx, id)
+		v, err := s.records.ReadVolume(ctx, id)
 		if err != nil {
 			return err
 		}
-		if ifMatch != 0 && ifMatch != v.volume.ModRevision {
-			return fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
+		if ifMatch != 0 && ifMatch != v.Entry.ModRevision {
+			return fmt.Errorf("volume %s was changed: %w", v.Rec.Name, ErrPrecondition)
 		}
 		if emptied {
 			return s.tryDeleteVolume(ctx, tx, v)
@@ -43,78 +43,66 @@ func (s *Store) DeleteVolume(ctx context.Context, idOrName string, ifMatch int64
 	})
 }
 
-func (s *Store) tryBeginDeletion(ctx context.Context, tx *txn.Txn, v *volumeEntries) error {
-	l, err := s.readLog(ctx, v.rec.LogID)
+func (s *Store) tryBeginDeletion(ctx context.Context, tx *txn.Txn, v *records.Volume) error {
+	l, err := s.records.ReadLog(ctx, v.Rec.LogID)
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(l.mayOwn(ctx), s.checkNotPublished(ctx, v)); err != nil {
+	if err := cmp.Or(l.MayOwn(ctx), s.publications.CheckNotPublished(ctx, v)); err != nil {
 		return err
 	}
 	switch {
-	case l.unleased != nil:
-		return l.checkNotServed()
-	case l.writerRec != nil && !l.writerRec.Recovering:
-		return &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
-	case !v.rec.DeletingSince.IsZero():
+	case l.Unleased != nil:
+		return l.CheckNotServed()
+	case l.WriterRec != nil && !l.WriterRec.Recovering:
+		return &InUseError{LogID: l.ID, Writer: l.WriterRec.Writer}
+	case !v.Rec.DeletingSince.IsZero():
 		return nil
 	}
-	if err := s.checkNoUnknownWriter(ctx, l); err != nil {
+	if err := s.restores.CheckNoUnknownWriter(ctx, l); err != nil {
 		return err
 	}
-	if err := s.checkReconciled(ctx, v); err != nil {
+	if err := s.restores.CheckReconciled(ctx, v); err != nil {
 		return err
 	}
 	if err := s.checkNoMigration(ctx, v); err != nil {
 		return err
 	}
-	if err := s.checkNoOtherJob(ctx, tx, v, l); err != nil {
+	if err := s.jobs.CheckNoOtherJob(ctx, tx, v, l); err != nil {
 		return err
 	}
-	if err := s.checkNoClones(ctx, tx, v, l); err != nil {
+	if err := s.records.CheckNoClones(ctx, tx, v, l); err != nil {
 		return err
 	}
-	next := v.rec
+	next := v.Rec
 	next.DeletingSince = time.Now().UTC()
-	tx.Journal(s.entryOfLog(l, JournalEntry{Kind: JournalVolumeDeleting, Volume: v.rec.Name, Detail: describeVolume(&v.rec)}))
-	tx.If(v.volume.Unchanged(), l.writer.Unchanged())
-	tx.Put(v.volume.Key, next)
+	tx.Journal(s.records.EntryOfLog(l, JournalEntry{Kind: JournalVolumeDeleting, Volume: v.Rec.Name, Detail: describeVolume(&v.Rec)}))
+	tx.If(v.Entry.Unchanged(), l.Writer.Unchanged())
+	tx.Put(v.Entry.Key, next)
 	return tx.Commit(ctx)
 }
 
-func (s *Store) tryDeleteVolume(ctx context.Context, tx *txn.Txn, v *volumeEntries) error {
-	if v.rec.DeletingSince.IsZero() {
-		return fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove its objects: %w", v.rec.Name, ErrConflict)
+func (s *Store) tryDeleteVolume(ctx context.Context, tx *txn.Txn, v *records.Volume) error {
+	if v.Rec.DeletingSince.IsZero() {
+		return fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove its objects: %w", v.Rec.Name, ErrConflict)
 	}
-	if err := s.releaseOrigin(ctx, tx, v.volume, v.rec.Origin, v.id, v.rec.Name); err != nil {
+	if err := s.releaseOrigin(ctx, tx, v.Entry, v.Rec.Origin, v.ID, v.Rec.Name); err != nil {
 		return err
 	}
-	if err := s.discardAll(ctx, tx, v.id); err != nil {
+	if err := s.copies.DiscardAll(ctx, tx, v.ID); err != nil {
 		return err
 	}
-	if err := s.leaveName(ctx, tx, v); err != nil {
+	if err := s.publications.LeaveName(ctx, tx, v); err != nil {
 		return err
 	}
-	tx.Do(v.records()...)
-	return s.tryDeleteLog(ctx, tx, v.rec.LogID, 0, &volumeDeletion{volumeEntries: v})
+	tx.Do(v.Records()...)
+	return s.tryDeleteLog(ctx, tx, v.Rec.LogID, 0, &volumeDeletion{Volume: v})
 }
 
 // volumeDeletion is a volume that is deleted together with its log.
 type volumeDeletion struct {
-	*volumeEntries
+	*records.Volume
 	detail string // for the journal
-}
-
-// records returns the writes that delete all records of a volume.
-func (v *volumeEntries) records() []clientv3.Op {
-	return []clientv3.Op{
-		clientv3.OpDelete(v.volume.Key), clientv3.OpDelete(schema.PrefixVolumeNames + v.rec.Name), clientv3.OpDelete(schema.PrefixVolumeReports + v.id),
-		clientv3.OpDelete(schema.PrefixSnapshots + v.id), clientv3.OpDelete(schema.SnapshotTaskKey(v.id, ""), clientv3.WithPrefix()),
-		clientv3.OpDelete(schema.CloneKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(schema.PrefixHosts + v.id),
-		clientv3.OpDelete(schema.GatewayKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(schema.PrefixSnapshotChanges + v.id),
-		clientv3.OpDelete(schema.PrefixBlockSizes + v.id), clientv3.OpDelete(schema.PrefixReconciled + v.id),
-		clientv3.OpDelete(schema.PrefixLimits + v.id),
-	}
 }
 
 // describeVolume summarizes the volume in one line.
@@ -134,31 +122,18 @@ func describeVolume(v *schema.VolumeRecord) string {
 
 // mayOpen returns an error unless the log may be opened by this request. owner is the volume that
 // it belongs to, or nil.
-func (r *OpenLogRequest) mayOpen(l *logEntries, owner *volumeEntries) error {
+func (r *OpenLogRequest) mayOpen(l *records.Log, owner *records.Volume) error {
 	switch {
 	case owner == nil && r.Volume:
-		return invalid("volume", "log %s belongs to no volume", l.rec.Name)
+		return refuse.Invalid("volume", "log %s belongs to no volume", l.Rec.Name)
 	case owner == nil:
 		return nil
 	case !r.Volume && !r.Recovering:
-		return owner.logError(l)
-	case r.Volume && !owner.rec.DeletingSince.IsZero():
-		return fmt.Errorf("volume %s is being deleted: %w", owner.rec.Name, ErrConflict)
-	case r.Volume && !r.Clone && owner.rec.Origin != nil: // the gateway would mistake the clone for an empty disk
-		return invalid("clone", "volume %s is a clone, and this gateway, or an API server that it has asked, is older than 0.4.0: upgrade it", owner.rec.Name)
+		return owner.LogError(l)
+	case r.Volume && !owner.Rec.DeletingSince.IsZero():
+		return fmt.Errorf("volume %s is being deleted: %w", owner.Rec.Name, ErrConflict)
+	case r.Volume && !r.Clone && owner.Rec.Origin != nil: // the gateway would mistake the clone for an empty disk
+		return refuse.Invalid("clone", "volume %s is a clone, and this gateway, or an API server that it has asked, is older than 0.4.0: upgrade it", owner.Rec.Name)
 	}
 	return nil
-}
-
-// unchanged returns the comparisons that guard a transaction which depends on the volume, if there
-// is one.
-func (v *volumeEntries) unchanged() []clientv3.Cmp {
-	if v == nil {
-		return nil
-	}
-	return []clientv3.Cmp{v.volume.Unchanged()}
-}
-
-func (v *volumeEntries) logError(l *logEntries) error {
-	return &VolumeLogError{Log: l.rec.Name, Volume: v.rec.Name}
 }

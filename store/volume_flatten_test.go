@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 func checkpointName(number int) string { return fmt.Sprintf("%016x-%016x-%016x", number, 1, 0) }
@@ -117,7 +118,7 @@ func TestReleaseDeletedOrigins(t *testing.T) {
 
 func asFlatten(r *OpenLogRequest) {
 	asGateway(r)
-	r.Name, r.Recovering = flattenName, true
+	r.Name, r.Recovering = view.FlattenName, true
 }
 
 // idleClone returns a clone that has the snapshot monday, and no writer.
@@ -147,7 +148,7 @@ func TestFlattenExcludesClones(t *testing.T) {
 }
 
 func startFlatten(ctx context.Context, s *Store, v *Volume) error {
-	_, err := s.CreateJob(ctx, CreateJobRequest{Kind: kindFlatten, Volumes: []string{v.VolumeID}, Request: []byte("{}")})
+	_, err := s.CreateJob(ctx, CreateJobRequest{Kind: view.KindFlatten, Volumes: []string{v.VolumeID}, Request: []byte("{}")})
 	return err
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 func asStaging(r *OpenLogRequest) { r.ClientLevel = schema.StagedLevel }
@@ -14,8 +15,8 @@ func firstOpen(t *testing.T, s *Store, edits ...func(*OpenLogRequest)) (*Volume,
 	t.Helper()
 	v, err := s.CreateVolume(t.Context(), onDisks(t, s))
 	check(t, err)
-	check(t, s.CloseLog(t.Context(), ref(open(t, s, v.Log.LogID, asGateway, asStaging, func(r *OpenLogRequest) { r.Name = commandName }))))
-	check(t, s.CloseLog(t.Context(), ref(open(t, s, v.Log.LogID, append(edits, asGateway, func(r *OpenLogRequest) { r.Name, r.Host = gatewayName, "h1" })...))))
+	check(t, s.CloseLog(t.Context(), ref(open(t, s, v.Log.LogID, asGateway, asStaging, func(r *OpenLogRequest) { r.Name = view.CommandName }))))
+	check(t, s.CloseLog(t.Context(), ref(open(t, s, v.Log.LogID, append(edits, asGateway, func(r *OpenLogRequest) { r.Name, r.Host = view.GatewayName, "h1" })...))))
 	rec, _ := recordIn[schema.VolumeRecord](t, s, schema.PrefixVolumes+v.VolumeID)
 	return v, *rec
 }

@@ -3,7 +3,10 @@ package store
 import (
 	"cmp"
 	"context"
-	"fmt"
+
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // Commands check for guests before they change or delete a volume's disk; see hostlist.List.User.
@@ -12,23 +15,23 @@ import (
 // checkNoMigration returns an error while the gateway on the target of a live migration is running.
 // Its guest may be connected although no process has the log open. A migration begins only while a
 // gateway has the log open, so the caller's comparison of the writer guards the result.
-func (s *Store) checkNoMigration(ctx context.Context, v *volumeEntries) error {
-	h, err := s.readHosts(ctx, v.id)
+func (s *Store) checkNoMigration(ctx context.Context, v *records.Volume) error {
+	h, err := s.records.ReadHosts(ctx, v.ID)
 	if err != nil {
 		return err
 	}
-	if now := h.now(); !now.Second || now.Gateway {
+	if now := h.Now(); !now.Second || now.Gateway {
 		return nil
 	}
-	return &messageError{ErrConflict, fmt.Sprintf("volume %s is being migrated from host %s to %s, so a guest may be connected to it: "+
-		"stop the guest and its gateways, then run `graven volume release %[1]s --hostname %[3]s`", v.rec.Name, h.list.Entries[0].Host, h.list.Entries[1].Host)}
+	return refuse.As(ErrConflict, "volume %s is being migrated from host %s to %s, so a guest may be connected to it: "+
+		"stop the guest and its gateways, then run `graven volume release %[1]s --hostname %[3]s`", v.Rec.Name, h.List.Entries[0].Host, h.List.Entries[1].Host)
 }
 
 // protectMigration refuses an older command during a live migration, because such a command does
 // not say whether it changes the disk.
-func (s *Store) protectMigration(ctx context.Context, o *opening, v *volumeEntries) error {
-	if v == nil || o.req.Name != commandName || o.keepsClones {
+func (s *Store) protectMigration(ctx context.Context, o *opening, v *records.Volume) error {
+	if v == nil || o.req.Name != view.CommandName || o.keepsClones {
 		return nil
 	}
-	return cmp.Or(s.checkNotPublished(ctx, v), s.checkNoMigration(ctx, v))
+	return cmp.Or(s.publications.CheckNotPublished(ctx, v), s.checkNoMigration(ctx, v))
 }

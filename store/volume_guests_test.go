@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/volume/hostlist"
 )
@@ -61,7 +62,7 @@ func TestHostsVersionAcrossReleases(t *testing.T) {
 	t.Parallel()
 	versionWith := func(socket string, rewritten bool) string {
 		list := hostlist.List{Entries: []hostlist.Entry{{ID: "a", Host: "h1", Socket: socket}}}
-		h := (&hostEntries{volumeEntries: &volumeEntries{}, log: &logEntries{rec: schema.LogRecord{Rewritten: rewritten}}, list: list}).public()
+		h := publicHosts((&records.Hosts{Volume: &records.Volume{}, Log: &records.Log{Rec: schema.LogRecord{Rewritten: rewritten}}, List: list}))
 		if h.Entries[0].Socket != socket || h.Rewritten != rewritten {
 			t.Errorf("the hosts are %+v", h)
 		}

@@ -4,8 +4,12 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/publications"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -18,30 +22,30 @@ type hostOpen struct {
 }
 
 // openAsHost returns the change to the list of hosts, or nil unless a gateway opens the log.
-func (s *Store) openAsHost(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) (*hostOpen, error) {
+func (s *Store) openAsHost(ctx context.Context, o *opening, l *records.Log, v *records.Volume) (*hostOpen, error) {
 	r := &o.req
-	if v != nil && r.HostEntry == "" && r.Name != gatewayName && o.mayRewrite() {
-		return nil, s.checkNotPublished(ctx, v)
+	if v != nil && r.HostEntry == "" && r.Name != view.GatewayName && o.mayRewrite() {
+		return nil, s.publications.CheckNotPublished(ctx, v)
 	}
-	if v == nil || r.Recovering || r.HostEntry == "" && r.Name != gatewayName {
+	if v == nil || r.Recovering || r.HostEntry == "" && r.Name != view.GatewayName {
 		return nil, nil //nolint:nilnil // there is nothing to do
 	}
-	hosts, err := txn.Get[schema.HostsRecord](ctx, s.db, schema.PrefixHosts+v.id)
+	hosts, err := txn.Get[schema.HostsRecord](ctx, s.db, schema.PrefixHosts+v.ID)
 	if err != nil {
 		return nil, err
 	}
 	rec := hosts.Rec
-	if p := rec.Publication; p != nil && (rec.Generation < o.ident.generation || p.EntryID != HostingIn(ctx).EntryID) {
-		return nil, &messageError{ErrOtherHost, publishedText(v.rec.Name)}
+	if p := rec.Publication; p != nil && (rec.Generation < o.ident.Generation || p.EntryID != HostingIn(ctx).EntryID) {
+		return nil, refuse.As(ErrOtherHost, "%s", records.PublishedText(v.Rec.Name))
 	}
-	h := &hostOpen{hosts: hosts.Entry, record: rec, before: rec.InGeneration(o.ident.generation)}
+	h := &hostOpen{hosts: hosts.Entry, record: rec, before: rec.InGeneration(o.ident.Generation)}
 	if r.HostEntry == "" {
 		h.next, err = h.before.OpenUnlisted(r.Host, r.Takeover)
 	} else {
-		h.next, h.fences, err = h.before.Open(r.HostEntry, r.Writes, l.user())
+		h.next, h.fences, err = h.before.Open(r.HostEntry, r.Writes, l.User())
 	}
 	if err != nil {
-		return nil, hostsError(v.rec.Name, err)
+		return nil, hostsError(v.Rec.Name, err)
 	}
 	if i := h.next.IndexOfID(r.HostEntry); i >= 0 {
 		h.next.Entries[i].Socket = r.Socket
@@ -50,12 +54,12 @@ func (s *Store) openAsHost(ctx context.Context, o *opening, l *logEntries, v *vo
 }
 
 // writeHosts adds the comparisons and writes for the open's transaction. l is the log after it.
-func (h *hostOpen) writeHosts(tx *txn.Txn, s *Store, v *volumeEntries, l *logEntries, generation uint64) {
+func (h *hostOpen) writeHosts(tx *txn.Txn, s *Store, v *records.Volume, l *records.Log, generation uint64) {
 	if h == nil {
 		return
 	}
 	if !h.next.Equal(h.before) {
-		s.putHosts(tx, v, l, h.before, hostsRecord(generation, h.next, h.record.Publication, h.record.Roster))
+		s.putHosts(tx, v, l, h.before, publications.HostsRecord(generation, h.next, h.record.Publication, h.record.Roster))
 	}
 	tx.If(h.hosts.Unchanged())
 }

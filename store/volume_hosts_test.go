@@ -11,6 +11,7 @@ import (
 
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 func hostReq(action HostAction, host string) ListHostRequest {
@@ -29,7 +30,7 @@ func listHost(t *testing.T, s *Store, v *Volume, action HostAction, host string)
 
 func onHost(host, entry string, writes bool) func(*OpenLogRequest) {
 	return func(r *OpenLogRequest) {
-		r.Volume, r.Name, r.Host, r.HostEntry, r.Writes = true, gatewayName, host, entry, writes
+		r.Volume, r.Name, r.Host, r.HostEntry, r.Writes = true, view.GatewayName, host, entry, writes
 	}
 }
 
@@ -189,7 +190,7 @@ func TestRenameVolume(t *testing.T) {
 	v, w := withSnapshot(t, s)
 	r := volumeReq(t, s)
 	list, _ := s.View().Snapshots(v.Name)
-	r.From, r.SizeBytes, r.Stores = &SnapshotOf{v.Name, list[0].Name}, 0, nil
+	r.From, r.SizeBytes, r.Stores = &SnapshotOf{Volume: v.Name, Snapshot: list[0].Name}, 0, nil
 	clone, err := s.CreateVolume(ctx, r)
 	if err != nil {
 		t.Fatal(err)

@@ -10,8 +10,11 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -37,17 +40,17 @@ type VolumeHosts struct {
 	Limits VolumeLimits `json:",omitzero"`
 }
 
-func (h *hostEntries) public() *VolumeHosts {
-	out := &VolumeHosts{Generation: h.generation, List: h.list, Tenure: h.tenure, SizeBytes: h.rec.SizeBytes, Rewritten: h.log.rec.RewrittenIn(h.generation), Gateways: map[string]HostGateway{}}
-	for i, e := range h.gateways {
+func publicHosts(h *records.Hosts) *VolumeHosts {
+	out := &VolumeHosts{Generation: h.Generation, List: h.List, Tenure: h.Tenure, SizeBytes: h.Rec.SizeBytes, Rewritten: h.Log.Rec.RewrittenIn(h.Generation), Gateways: map[string]HostGateway{}}
+	for i, e := range h.Gateways {
 		if rec, err := txn.DecodeIf[schema.GatewayRecord](e); err == nil && rec.Key != "" { // the gateway rewrites a damaged record
-			out.Gateways[h.list.Entries[i].ID] = rec.HostGateway
+			out.Gateways[h.List.Entries[i].ID] = rec.HostGateway
 		}
 	}
-	if w := h.log.writerRec; w != nil {
+	if w := h.Log.WriterRec; w != nil {
 		out.Writer = &w.Writer
 	}
-	out.Limits = h.limits
+	out.Limits = h.Limits
 	out.Version = out.digest()
 	return out
 }
@@ -70,19 +73,19 @@ func (h *VolumeHosts) digest() string {
 // Errors: ErrInvalid; ErrNotFound; ErrUnavailable.
 func (s *Store) VolumeHosts(ctx context.Context, idOrName, known string, wait <-chan struct{}) (*VolumeHosts, error) {
 	for {
-		changed := s.view.checkOrSubscribe(idOrName, func(_ *tables, row *volumeRow) bool { return row == nil }) // before the read, so that no change is missed
+		changed := s.view.core.CheckOrSubscribe(idOrName, func(row *view.VolumeRow) bool { return row == nil }) // before the read, so that no change is missed
 		call, cancel := s.db.Deadline(ctx)
-		h, err := s.readHosts(call, idOrName)
+		h, err := s.records.ReadHosts(call, idOrName)
 		cancel()
 		if err != nil {
 			return nil, err
 		}
-		now := h.public()
+		now := publicHosts(h)
 		switch {
-		case now.Version != known, changed == nil && idOrName == h.id: // or the view lacks the volume yet: the client asks again
+		case now.Version != known, changed == nil && idOrName == h.ID: // or the view lacks the volume yet: the client asks again
 			return now, nil
 		case changed == nil:
-			idOrName = h.id
+			idOrName = h.ID
 			continue
 		}
 		select {
@@ -100,23 +103,23 @@ func (s *Store) VolumeHosts(ctx context.Context, idOrName, known string, wait <-
 // ErrConflict; ErrUnavailable.
 func (s *Store) AnnounceGateway(ctx context.Context, idOrName, entryID string, g HostGateway, ending bool) error {
 	if _, err := netip.ParseAddrPort(g.Address); g.Address != "" && err != nil {
-		return invalid("address", "must be an IP address and a port, not %q", clip(g.Address))
+		return refuse.Invalid("address", "must be an IP address and a port, not %q", refuse.Clip(g.Address))
 	}
-	if err := checkClientKey(g.Key); err != nil {
+	if err := refuse.CheckClientKey(g.Key); err != nil {
 		return err
 	}
 	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	var volumeID string
-	_, err := s.changeHosts(ctx, idOrName, func(h *hostEntries) (hostlist.List, error) {
-		volumeID = h.id
+	_, err := s.changeHosts(ctx, idOrName, func(h *records.Hosts) (hostlist.List, error) {
+		volumeID = h.ID
 		switch {
-		case h.list.IndexOfID(entryID) < 0:
-			return h.list, fmt.Errorf("its list of hosts has no entry %s: %w", clip(entryID), ErrOtherHost)
+		case h.List.IndexOfID(entryID) < 0:
+			return h.List, fmt.Errorf("its list of hosts has no entry %s: %w", refuse.Clip(entryID), ErrOtherHost)
 		case ending:
-			return h.list.Keep(entryID), nil
+			return h.List.Keep(entryID), nil
 		}
-		return h.list, nil
+		return h.List, nil
 	})
 	if err != nil || ending {
 		return err

@@ -5,8 +5,11 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // ReplaceVolumeLog gives a volume a new, empty log in place of the log with the ID old, all of
@@ -23,12 +26,12 @@ func (s *Store) ReplaceVolumeLog(ctx context.Context, idOrName, old string, log 
 	}
 	call, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	v, err := s.readVolume(call, idOrName)
+	v, err := s.records.ReadVolume(call, idOrName)
 	if err != nil {
 		return nil, err
 	}
-	log.Name = volumeLogPrefix + v.id
-	made, err := s.createLog(call, creation{req: log, replaces: &logReplacement{volumeID: v.id, logID: old}})
+	log.Name = view.VolumeLogPrefix + v.ID
+	made, err := s.createLog(call, creation{req: log, replaces: &logReplacement{volumeID: v.ID, logID: old}})
 	if err != nil {
 		return nil, err
 	}
@@ -38,71 +41,71 @@ func (s *Store) ReplaceVolumeLog(ctx context.Context, idOrName, old string, log 
 // logReplacement is the part of a log's creation that deletes the log that it replaces.
 type logReplacement struct {
 	volumeID, logID string
-	volume          *volumeEntries // as last read
-	old             *logEntries    // as last read
+	volume          *records.Volume // as last read
+	old             *records.Log    // as last read
 }
 
 // replaceLog adds the change of the volume and its old log, and completes the record of the new log.
 func (r *logReplacement) replaceLog(ctx context.Context, tx *txn.Txn, s *Store, newID string, rec *schema.LogRecord) error {
-	if err := s.view.noOlderServers(); err != nil {
+	if err := s.view.core.RequireLevel(view.ClonesLevel); err != nil {
 		return err
 	}
-	v, err := s.readVolume(ctx, r.volumeID)
+	v, err := s.records.ReadVolume(ctx, r.volumeID)
 	if err != nil {
 		return err
 	}
-	l, err := s.readLog(ctx, v.rec.LogID)
+	l, err := s.records.ReadLog(ctx, v.Rec.LogID)
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(l.mayOwn(ctx), s.checkNotPublished(ctx, v)); err != nil {
+	if err := cmp.Or(l.MayOwn(ctx), s.publications.CheckNotPublished(ctx, v)); err != nil {
 		return err
 	}
 	switch {
-	case l.id != r.logID:
-		return fmt.Errorf("volume %s has the log %s, not %s: %w", v.rec.Name, l.id, clip(r.logID), ErrPrecondition)
-	case !v.rec.DeletingSince.IsZero():
-		return fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
-	case l.unleased != nil:
-		return l.checkNotServed()
-	case l.writerRec != nil:
-		return &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
+	case l.ID != r.logID:
+		return fmt.Errorf("volume %s has the log %s, not %s: %w", v.Rec.Name, l.ID, refuse.Clip(r.logID), ErrPrecondition)
+	case !v.Rec.DeletingSince.IsZero():
+		return fmt.Errorf("volume %s is being deleted: %w", v.Rec.Name, ErrConflict)
+	case l.Unleased != nil:
+		return l.CheckNotServed()
+	case l.WriterRec != nil:
+		return &InUseError{LogID: l.ID, Writer: l.WriterRec.Writer}
 	}
-	restored, err := s.readReconciliation(ctx, v)
-	if restored.due && err == nil { // the volume may have got a new log after the backup
-		err = s.checkNoUnknownLogInUse(ctx, v.rec.Name)
+	restored, err := s.records.ReadReconciliation(ctx, v)
+	if restored.Due && err == nil { // the volume may have got a new log after the backup
+		err = s.restores.CheckNoUnknownLogInUse(ctx, v.Rec.Name)
 	}
 	if err != nil {
 		return err
 	}
 	r.volume, r.old = v, l
-	rec.Owner, rec.Groups, rec.EpochsFrom = l.rec.Owner, l.rec.Groups, l.rec.LastEpoch()
+	rec.Owner, rec.Groups, rec.EpochsFrom = l.Rec.Owner, l.Rec.Groups, l.Rec.LastEpoch()
 	if err := s.deleteLogRecord(ctx, tx, l); err != nil {
 		return err
 	}
-	next := v.rec
+	next := v.Rec
 	next.LogID = newID
-	tx.If(v.volume.Unchanged())
-	tx.Put(v.volume.Key, next)
+	tx.If(v.Entry.Unchanged())
+	tx.Put(v.Entry.Key, next)
 	return nil
 }
 
 // entry returns the journal entry.
 func (r *logReplacement) entry(rec *schema.LogRecord) JournalEntry {
 	return JournalEntry{
-		Kind: JournalVolumeLogReplaced, Volume: r.volume.rec.Name,
-		Detail: txn.ClipDetail(fmt.Sprintf("%s; the old log %s, up to epoch %d: %s", describeLog(rec), r.old.id, r.old.rec.LastEpoch(), describeLog(&r.old.rec))),
+		Kind: JournalVolumeLogReplaced, Volume: r.volume.Rec.Name,
+		Detail: txn.ClipDetail(fmt.Sprintf("%s; the old log %s, up to epoch %d: %s", describeLog(rec), r.old.ID, r.old.Rec.LastEpoch(), describeLog(&r.old.Rec))),
 	}
 }
 
 // PlacementRules returns the rules by which the replicas of a log are placed; none if there is no
 // such log.
 func (v *View) PlacementRules(logID string) PlacementRules {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	l := v.t.logs[logID]
+	v.core.RLock()
+	defer v.core.RUnlock()
+	l := v.t.Logs[logID]
 	if l == nil {
 		return PlacementRules{}
 	}
-	return l.rec.Placement
+	return l.Rec.Placement
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -103,7 +104,7 @@ func TestReplaceVolumeLog(t *testing.T) {
 // Epochs that were used up go back in a log whose replicas know them. New replicas don't.
 func TestANewLogNeverGoesBack(t *testing.T) {
 	t.Parallel()
-	const high = MaxLife<<generationShift + 7
+	const high = MaxLife<<view.GenerationShift + 7
 	v := makeVolume(t, shared.store)
 	atTheEnd(t, shared.store, v.Log.LogID, high)
 	if _, err := shared.store.ReplaceVolumeLog(t.Context(), v.Name, v.Log.LogID, newLogReq(t, shared.store)); err != nil {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/txn"
 )
 
@@ -19,31 +21,31 @@ func (s *Store) MoveVolumeStore(ctx context.Context, idOrName string, to VolumeS
 		return err
 	}
 	return s.db.Run(ctx, "move the store of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
-		v, err := s.readVolume(ctx, idOrName)
+		v, err := s.records.ReadVolume(ctx, idOrName)
 		if err != nil {
 			return err
 		}
-		l, err := s.readLog(ctx, v.rec.LogID)
+		l, err := s.records.ReadLog(ctx, v.Rec.LogID)
 		if err != nil {
 			return err
 		}
-		if err := l.mayOwn(ctx); err != nil {
+		if err := l.MayOwn(ctx); err != nil {
 			return err
 		}
-		if ifMatch != 0 && ifMatch != v.volume.ModRevision {
-			return fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
+		if ifMatch != 0 && ifMatch != v.Entry.ModRevision {
+			return fmt.Errorf("volume %s was changed: %w", v.Rec.Name, ErrPrecondition)
 		}
 		return s.tryMoveVolumeStore(ctx, tx, v, l, to)
 	})
 }
 
-func (s *Store) tryMoveVolumeStore(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, to VolumeStore) error {
-	next := v.rec
-	next.Stores = slices.Clone(v.rec.Stores)
+func (s *Store) tryMoveVolumeStore(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, to VolumeStore) error {
+	next := v.Rec
+	next.Stores = slices.Clone(v.Rec.Stores)
 	i := slices.IndexFunc(next.Stores, func(st VolumeStore) bool { return st.StoreID == to.StoreID })
 	switch {
-	case i < 0 && v.rec.IsMoving():
-		return invalid("store_id", "must be that of one of the volume's stores while it is being moved, not %s", to.StoreID)
+	case i < 0 && v.Rec.IsMoving():
+		return refuse.Invalid("store_id", "must be that of one of the volume's stores while it is being moved, not %s", to.StoreID)
 	case i < 0:
 		i = 0
 	}
@@ -52,12 +54,12 @@ func (s *Store) tryMoveVolumeStore(ctx context.Context, tx *txn.Txn, v *volumeEn
 	case from == to:
 		return nil
 	case from.StoreID == to.StoreID && (from.URL == ClusterStore || to.URL == ClusterStore):
-		return invalid("url", "must not change from %s to %s: `graven volume move` copies the objects", clip(from.URL), clip(to.URL))
-	case !v.rec.DeletingSince.IsZero() && from.StoreID != to.StoreID:
-		return fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+		return refuse.Invalid("url", "must not change from %s to %s: `graven volume move` copies the objects", refuse.Clip(from.URL), refuse.Clip(to.URL))
+	case !v.Rec.DeletingSince.IsZero() && from.StoreID != to.StoreID:
+		return fmt.Errorf("volume %s is being deleted: %w", v.Rec.Name, ErrConflict)
 	}
 	next.Stores[i] = to
-	change := &storeChange{former: v.rec.Former}
+	change := &storeChange{former: v.Rec.Former}
 	if from.StoreID != to.StoreID {
 		var err error
 		if change, err = s.correctStore(ctx, tx, v, l, to); err != nil {
@@ -65,21 +67,21 @@ func (s *Store) tryMoveVolumeStore(ctx context.Context, tx *txn.Txn, v *volumeEn
 		}
 	}
 	next.Former = change.former
-	tx.Journal(s.entryOfLog(l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: fmt.Sprintf("from %s to %s", from.URL, to.URL)}))
-	tx.If(v.volume.Unchanged())
-	tx.Put(v.volume.Key, next)
+	tx.Journal(s.records.EntryOfLog(l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.Rec.Name, Detail: fmt.Sprintf("from %s to %s", from.URL, to.URL)}))
+	tx.If(v.Entry.Unchanged())
+	tx.Put(v.Entry.Key, next)
 	return tx.Commit(ctx)
 }
 
 func checkVolumeStore(v *VolumeStore, in string) error {
-	if err := checkUUID(in+"store_id", v.StoreID); err != nil {
+	if err := refuse.CheckUUID(in+"store_id", v.StoreID); err != nil {
 		return err
 	}
 	if v.URL == "" || len(v.URL) > maxStoreURL {
-		return invalid(in+"url", "must have 1 to %d bytes, not %d", maxStoreURL, len(v.URL))
+		return refuse.Invalid(in+"url", "must have 1 to %d bytes, not %d", maxStoreURL, len(v.URL))
 	}
 	if strings.HasPrefix(v.URL, "cluster:") && v.URL != ClusterStore {
-		return invalid(in+"url", "must be only %s for the cluster's own disks, not %q", ClusterStore, clip(v.URL))
+		return refuse.Invalid(in+"url", "must be only %s for the cluster's own disks, not %q", ClusterStore, refuse.Clip(v.URL))
 	}
 	return nil
 }

@@ -8,8 +8,12 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/copies"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // maxFormer is how many of its former stores a volume remembers.
@@ -31,14 +35,14 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 	if err := checkVolumeStore(&to, ""); err != nil {
 		return err
 	}
-	v, err := s.readForSnapshot(ctx, idOrName)
+	v, err := s.records.ReadForSnapshot(ctx, idOrName)
 	if err != nil {
 		return err
 	}
 	var before, made []VolumeStore
-	err = s.changeStores(ctx, v.id, func(tx *txn.Txn, v *volumeEntries, l *logEntries) (*storeChange, error) {
+	err = s.changeStores(ctx, v.ID, func(tx *txn.Txn, v *records.Volume, l *records.Log) (*storeChange, error) {
 		change, err := s.beginMove(ctx, tx, v, l, to)
-		if before, made = v.rec.Stores, nil; change != nil {
+		if before, made = v.Rec.Stores, nil; change != nil {
 			made = change.stores
 		}
 		return change, err
@@ -46,7 +50,7 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 	if err != nil {
 		return err
 	}
-	if !v.served {
+	if !v.Served {
 		return nil
 	}
 	_, err = s.runGatewayTask(ctx, v, SnapshotTask{TaskID: uuid.NewString(), Kind: VolumeMove}, JournalEntry{})
@@ -56,8 +60,8 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 	case !errors.Is(err, ErrConflict):
 		return err
 	}
-	undone := s.changeStores(ctx, v.id, func(tx *txn.Txn, v *volumeEntries, _ *logEntries) (*storeChange, error) { // the gateway has refused the move
-		if !slices.Equal(v.rec.Stores, made) {
+	undone := s.changeStores(ctx, v.ID, func(tx *txn.Txn, v *records.Volume, _ *records.Log) (*storeChange, error) { // the gateway has refused the move
+		if !slices.Equal(v.Rec.Stores, made) {
 			return nil, nil
 		}
 		return s.retireStores(ctx, tx, v, before)
@@ -71,43 +75,43 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 //
 // Errors: those of ReportVolume; ErrConflict if the destination has changed.
 func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef, storeID string, emptied bool) error {
-	return s.changeStores(ctx, idOrName, func(tx *txn.Txn, v *volumeEntries, l *logEntries) (*storeChange, error) {
-		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
+	return s.changeStores(ctx, idOrName, func(tx *txn.Txn, v *records.Volume, l *records.Log) (*storeChange, error) {
+		if err := s.records.MayWrite(ctx, l, l.Rec.IsRecovering()); err != nil {
 			return nil, err
 		}
-		if err := l.checkWriter(w); err != nil {
+		if err := l.CheckWriter(w); err != nil {
 			return nil, err
 		}
 		if emptied {
-			return markEmptied(tx, &v.rec, l, storeID), nil
+			return markEmptied(tx, &v.Rec, l, storeID), nil
 		}
-		there := v.rec.Stores[len(v.rec.Stores)-1]
+		there := v.Rec.Stores[len(v.Rec.Stores)-1]
 		switch {
 		case there.StoreID != storeID:
-			return nil, fmt.Errorf("volume %s moves to the store %s, not to %s: %w", v.rec.Name, there.StoreID, clip(storeID), ErrConflict)
-		case !v.rec.IsMoving():
+			return nil, fmt.Errorf("volume %s moves to the store %s, not to %s: %w", v.Rec.Name, there.StoreID, refuse.Clip(storeID), ErrConflict)
+		case !v.Rec.IsMoving():
 			return nil, nil
 		}
 		change, err := s.retireStores(ctx, tx, v, []VolumeStore{there})
 		if err != nil {
 			return nil, err
 		}
-		tx.Journal(s.entryOfLog(l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: fmt.Sprintf("to %s; it has left %s", there.URL, v.rec.Stores[0].URL)}))
-		tx.If(l.log.Unchanged())
+		tx.Journal(s.records.EntryOfLog(l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.Rec.Name, Detail: fmt.Sprintf("to %s; it has left %s", there.URL, v.Rec.Stores[0].URL)}))
+		tx.If(l.Entry.Unchanged())
 		return change, nil
 	})
 }
 
 // markEmptied returns the change that marks a former store as empty, or nil if it is already
 // marked.
-func markEmptied(tx *txn.Txn, v *schema.VolumeRecord, l *logEntries, storeID string) *storeChange {
+func markEmptied(tx *txn.Txn, v *schema.VolumeRecord, l *records.Log, storeID string) *storeChange {
 	former := slices.Clone(v.Former)
 	i := slices.IndexFunc(former, func(f FormerStore) bool { return f.StoreID == storeID && !f.Emptied })
 	if i < 0 {
 		return nil
 	}
 	former[i].Emptied = true
-	tx.If(l.log.Unchanged())
+	tx.If(l.Entry.Unchanged())
 	return &storeChange{stores: v.Stores, former: former}
 }
 
@@ -118,13 +122,13 @@ type storeChange struct {
 }
 
 // changeStores makes the change that decide returns, if any.
-func (s *Store) changeStores(ctx context.Context, idOrName string, decide func(*txn.Txn, *volumeEntries, *logEntries) (*storeChange, error)) error {
+func (s *Store) changeStores(ctx context.Context, idOrName string, decide func(*txn.Txn, *records.Volume, *records.Log) (*storeChange, error)) error {
 	return s.db.Run(ctx, "change the store of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
-		v, err := s.readVolume(ctx, idOrName)
+		v, err := s.records.ReadVolume(ctx, idOrName)
 		if err != nil {
 			return err
 		}
-		l, err := s.readLog(ctx, v.rec.LogID)
+		l, err := s.records.ReadLog(ctx, v.Rec.LogID)
 		if err != nil {
 			return err
 		}
@@ -132,71 +136,71 @@ func (s *Store) changeStores(ctx context.Context, idOrName string, decide func(*
 		if change == nil || err != nil {
 			return err
 		}
-		next := v.rec
+		next := v.Rec
 		next.Stores, next.Former = change.stores, change.former
-		tx.If(v.volume.Unchanged())
-		tx.Put(v.volume.Key, next)
+		tx.If(v.Entry.Unchanged())
+		tx.Put(v.Entry.Key, next)
 		return tx.Commit(ctx)
 	})
 }
 
 // beginMove returns the change that starts a move, or nil if the destination is already the
 // volume's last store.
-func (s *Store) beginMove(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
-	if err := s.view.noOlderServers(); err != nil {
+func (s *Store) beginMove(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, to VolumeStore) (*storeChange, error) {
+	if err := s.view.core.RequireLevel(view.ClonesLevel); err != nil {
 		return nil, err
 	}
-	if err := l.mayOwn(ctx); err != nil {
+	if err := l.MayOwn(ctx); err != nil {
 		return nil, err
 	}
-	stores := v.rec.Stores
+	stores := v.Rec.Stores
 	last := stores[len(stores)-1]
 	isTo := func(st VolumeStore) bool { return st.StoreID == to.StoreID || st.URL == to.URL }
 	switch {
-	case !v.rec.DeletingSince.IsZero():
-		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+	case !v.Rec.DeletingSince.IsZero():
+		return nil, fmt.Errorf("volume %s is being deleted: %w", v.Rec.Name, ErrConflict)
 	case isTo(last):
 		return nil, nil
 	case len(stores) > 1 && isTo(stores[0]): // back
-		return &storeChange{stores: []VolumeStore{last, stores[0]}, former: v.rec.Former}, nil
+		return &storeChange{stores: []VolumeStore{last, stores[0]}, former: v.Rec.Former}, nil
 	case len(stores) > 1:
-		return nil, fmt.Errorf("volume %s is being moved from %s to %s: wait for that, or move it back first: %w", v.rec.Name, stores[0].URL, last.URL, ErrConflict)
-	case slices.ContainsFunc(v.rec.Former, func(f FormerStore) bool { return f.StoreID == to.StoreID }):
+		return nil, fmt.Errorf("volume %s is being moved from %s to %s: wait for that, or move it back first: %w", v.Rec.Name, stores[0].URL, last.URL, ErrConflict)
+	case slices.ContainsFunc(v.Rec.Former, func(f FormerStore) bool { return f.StoreID == to.StoreID }):
 		return nil, fmt.Errorf("volume %s was in that store before, and a gateway that was stopped then could still remove objects there: name another folder or prefix: %w",
-			v.rec.Name, ErrConflict)
+			v.Rec.Name, ErrConflict)
 	}
-	if err := s.checkReconciled(ctx, v); err != nil {
+	if err := s.restores.CheckReconciled(ctx, v); err != nil {
 		return nil, err
 	}
-	change := &storeChange{stores: append(slices.Clone(stores), to), former: v.rec.Former}
-	if err := s.checkMovable(ctx, tx, v, l); err != nil {
+	change := &storeChange{stores: append(slices.Clone(stores), to), former: v.Rec.Former}
+	if err := s.records.CheckMovable(ctx, tx, v, l); err != nil {
 		return nil, err
 	}
 	if to.URL != ClusterStore {
 		return change, nil
 	}
-	ident, err := s.identityIn(ctx, l.asOf)
+	ident, err := s.rollback.IdentityIn(ctx, l.AsOf)
 	if err != nil {
 		return nil, err
 	}
-	copies := &volumeCreation{id: v.id, copies: l.rec.EmptyCopySet()}
-	for _, r := range l.rec.Replicas {
-		copies.prefer = append(copies.prefer, r.DaemonID)
+	var hints copies.PlacementHints
+	for _, r := range l.Rec.Replicas {
+		hints.Prefer = append(hints.Prefer, r.DaemonID)
 	}
-	if err := l.checkWriterLevel(v, &schema.CopySetRecord{WantedCopies: s.DefaultCopies()}); err != nil {
+	if err := copies.CheckWriterLevel(l, v, &schema.CopySetRecord{WantedCopies: s.DefaultCopies()}); err != nil {
 		return nil, err
 	}
-	return change, s.firstCopies(ctx, tx, copies, ident.generation)
+	return change, s.copies.FirstCopies(ctx, tx, v.ID, nil, l.Rec.EmptyCopySet(), hints, ident.Generation)
 }
 
 // retireStores returns the change that keeps some of a volume's stores and makes the others former
 // stores. If the volume leaves the store disks, its copies are marked for removal.
-func (s *Store) retireStores(ctx context.Context, tx *txn.Txn, v *volumeEntries, left []VolumeStore) (*storeChange, error) {
-	change := keepOnlyStores(&v.rec, left)
-	if next := (schema.VolumeRecord{Stores: left}); !v.rec.UsesStoreDisks() || next.UsesStoreDisks() {
+func (s *Store) retireStores(ctx context.Context, tx *txn.Txn, v *records.Volume, left []VolumeStore) (*storeChange, error) {
+	change := keepOnlyStores(&v.Rec, left)
+	if next := (schema.VolumeRecord{Stores: left}); !v.Rec.UsesStoreDisks() || next.UsesStoreDisks() {
 		return change, nil
 	}
-	return change, s.discardAll(ctx, tx, v.id)
+	return change, s.copies.DiscardAll(ctx, tx, v.ID)
 }
 
 // keepOnlyStores is retireStores for the volume record only. A current store must never be listed
@@ -218,55 +222,29 @@ func keepOnlyStores(v *schema.VolumeRecord, left []VolumeStore) *storeChange {
 // restore of etcd. The operator may be wrong, so nothing is deleted: a former store is emptied only
 // by a gateway that has opened the volume in the new store, and copies on store disks remain as
 // unlisted copies. The volume's gateway adopts the copies that its log names.
-func (s *Store) correctStore(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
-	change := keepOnlyStores(&v.rec, []VolumeStore{to})
-	ident, err := s.identityIn(ctx, l.asOf)
+func (s *Store) correctStore(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, to VolumeStore) (*storeChange, error) {
+	change := keepOnlyStores(&v.Rec, []VolumeStore{to})
+	ident, err := s.rollback.IdentityIn(ctx, l.AsOf)
 	if err != nil {
 		return nil, err
 	}
-	stored, err := txn.Get[schema.CopySetRecord](ctx, s.db, schema.PrefixCopies+v.id)
+	stored, err := txn.Get[schema.CopySetRecord](ctx, s.db, schema.PrefixCopies+v.ID)
 	if err != nil {
 		return nil, err
 	}
 	tx.If(stored.Unchanged())
-	switch set := stored.Rec.InGeneration(ident.generation); {
+	switch set := stored.Rec.InGeneration(ident.Generation); {
 	case to.URL != ClusterStore && set.CompleteCopies() > 0:
-		return nil, invalid("url", "must stay %s, since volume %s has complete copies on the daemons' disks: `graven volume move` copies it to %s", ClusterStore, v.rec.Name, clip(to.URL))
+		return nil, refuse.Invalid("url", "must stay %s, since volume %s has complete copies on the daemons' disks: `graven volume move` copies it to %s", ClusterStore, v.Rec.Name, refuse.Clip(to.URL))
 	case to.URL != ClusterStore && stored.Exists():
 		tx.Delete(stored.Key)
 	case to.URL != ClusterStore, stored.Exists():
-	case !s.view.hasCopyOf(v.id):
-		return nil, invalid("url", "must not be %s, since no daemon has reported a copy of volume %s: `graven volume move` copies it there", ClusterStore, v.rec.Name)
+	case !s.view.copies.HasCopyOf(v.ID):
+		return nil, refuse.Invalid("url", "must not be %s, since no daemon has reported a copy of volume %s: `graven volume move` copies it there", ClusterStore, v.Rec.Name)
 	default:
-		set = l.rec.EmptyCopySet().InGeneration(ident.generation)
+		set = l.Rec.EmptyCopySet().InGeneration(ident.Generation)
 		set.Number = 1
 		tx.Put(stored.Key, set)
 	}
 	return change, nil
-}
-
-// hasCopyOf says whether a daemon has reported a copy of the volume.
-func (v *View) hasCopyOf(volumeID string) bool {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	for _, row := range v.t.disks {
-		if slices.ContainsFunc(row.rec.Copies, func(c StoredCopy) bool { return c.VolumeID == volumeID }) {
-			return true
-		}
-	}
-	return false
-}
-
-// checkMovable returns an error if the volume shares objects with an origin or a clone. Otherwise it
-// adds the comparison that no clone is created concurrently.
-func (s *Store) checkMovable(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries) error {
-	if v.rec.Origin != nil {
-		return fmt.Errorf("volume %s can't be moved, because it was cloned, and reads objects of volume %s where they are: flatten it first: %w",
-			v.rec.Name, v.rec.Origin.Volume, ErrConflict)
-	}
-	err := s.checkNoClones(ctx, tx, v, l)
-	if errors.Is(err, ErrConflict) {
-		err = fmt.Errorf("volume %s can't be moved, because it has clones, which read its objects where they are: flatten or delete them first: %w", v.rec.Name, ErrConflict)
-	}
-	return err
 }

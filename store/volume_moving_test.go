@@ -58,7 +58,7 @@ func TestMoveVolume(t *testing.T) {
 	move(second, nil)
 	is("on its way", first, second)
 	move(elsewhere(), ErrConflict)
-	if _, err := s.CreateVolume(ctx, CreateVolumeRequest{Name: logName(t), From: &SnapshotOf{v.Name, "s"}, Log: volumeReq(t, s).Log}); !errors.Is(err, ErrConflict) {
+	if _, err := s.CreateVolume(ctx, CreateVolumeRequest{Name: logName(t), From: &SnapshotOf{Volume: v.Name, Snapshot: "s"}, Log: volumeReq(t, s).Log}); !errors.Is(err, ErrConflict) {
 		t.Errorf("a clone of it: %v", err)
 	}
 	move(first, nil)
@@ -98,7 +98,7 @@ func TestMoveVolumeToDisks(t *testing.T) {
 	disks := VolumeStore{StoreID: v.VolumeID, URL: ClusterStore}
 	w := moving(t, s, v, disks)
 	set, err := s.ChangeCopies(ctx, v.VolumeID, ChangeCopiesRequest{Writer: w})
-	if err != nil || len(set.Copies) != newCopies {
+	if err != nil || len(set.Copies) != schema.DefaultCopies {
 		t.Fatalf("the copies are %+v, %v", set, err)
 	}
 	if err := s.VolumeArrived(ctx, v.VolumeID, w, disks.StoreID, false); err != nil {

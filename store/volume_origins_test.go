@@ -50,9 +50,9 @@ func TestJournalKnowsTheOriginsOfAClone(t *testing.T) {
 	awaitEntry(t, s, JournalStoreFailing, 1, clone.Name+" can't use its store: no complete copy of its origin, volume "+template.Name+", can be read")
 	reports("connection refused")
 	reports("") // its readers have given up
-	s.view.mu.RLock()
+	s.view.core.RLock()
 	away := s.view.t.storeFailure(clone.VolumeID, true)
-	s.view.mu.RUnlock()
+	s.view.core.RUnlock()
 	if away == "" {
 		t.Error("the store counts as back")
 	}

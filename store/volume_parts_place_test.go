@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/scatter"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
@@ -15,39 +16,39 @@ import (
 
 // placedCluster has disks of 4, 8 and 16 TiB in 20 racks, and 100 parts of 8 to 32 GiB for each disk. Without copysets, it
 // places them like the replicas of logs.
-func placedCluster(tb testing.TB, disks, copies int, copysets bool) *tables {
+func placedCluster(tb testing.TB, disks, wanted int, copysets bool) *tables {
 	t, random := newTables(), rand.New(rand.NewPCG(1, 0))
 	for i := range disks {
 		t.addHost(fmt.Sprint("d", i), 4<<40<<(i%3), map[string]string{"rack": fmt.Sprint(i % 20)})
 	}
 	for i := range 100 * disks {
-		id, set, bytes := fmt.Sprint(i), &schema.CopySetRecord{FailureDomain: "rack", WantedCopies: copies}, (8+random.Int64N(25))<<30
-		r := t.requestExcluding(set, copies, placementHints{})
-		holders, _ := t.notFullIndex.Place(r, random.Uint64())
+		id, set, bytes := fmt.Sprint(i), &schema.CopySetRecord{FailureDomain: "rack", WantedCopies: wanted}, (8+random.Int64N(25))<<30
+		r := t.copies.RequestExcluding(set, wanted, copies.PlacementHints{})
+		holders, _ := t.copies.NotFullIndex.Place(r, random.Uint64())
 		if copysets {
-			holders = t.chooseDisks(t.notFullIndex, r, copies, nil, copies, nil)
+			holders = t.copies.ChooseDisks(t.copies.NotFullIndex, r, wanted, nil, wanted, nil)
 		}
-		if len(holders) != copies {
+		if len(holders) != wanted {
 			tb.Fatalf("part %d has no disks", i)
 		}
 		for _, on := range holders {
 			set.Copies = append(set.Copies, schema.CopyRecord{CopyID: id + on, DaemonID: on, DiskID: on, Complete: true})
-			disk := t.disks[on].rec
+			disk := t.copies.Disks[on].Rec
 			disk.Copies, disk.UsedBytes, disk.FreeBytes = append(disk.Copies, StoredCopy{CopyID: id + on, VolumeID: id, Bytes: bytes}), disk.UsedBytes+bytes, disk.FreeBytes-bytes
-			t.setDisk(on, disk, 2)
+			t.copies.SetDisk(on, disk, 2)
 		}
-		t.setCopies(id, set, 1)
+		t.copies.SetCopies(id, set, 1)
 	}
 	return t
 }
 
 // spreadOf returns the largest distance of a disk's fill from the mean in points, and the mean and the largest scatter width.
 func spreadOf(t *tables, copies int) (points, mean float64, widest int) {
-	all := t.space(copies)
-	for _, bin := range t.diskBins() {
+	all := t.copies.Space(copies)
+	for _, bin := range t.copies.DiskBins() {
 		points = max(points, 100*math.Abs(float64(bin.Used)/float64(bin.Capacity)-float64(all.UsedBytes)/float64(all.SizeBytes)))
-		width := t.scatter.Width(copies, bin.ID)
-		mean, widest = mean+float64(width)/float64(len(t.disks)), max(widest, width)
+		width := t.copies.Scatter.Width(copies, bin.ID)
+		mean, widest = mean+float64(width)/float64(len(t.copies.Disks)), max(widest, width)
 	}
 	return points, mean, widest
 }
@@ -58,10 +59,10 @@ func lossChance(t *tables) float64 {
 	random, lost := rand.New(rand.NewPCG(2, 0)), 0
 	for range trials {
 		hits, loses := map[string]int{}, false
-		for _, i := range random.Perm(len(t.disks))[:len(t.disks)/100] {
-			for id := range t.onDisk[fmt.Sprint("d", i)] {
+		for _, i := range random.Perm(len(t.copies.Disks))[:len(t.copies.Disks)/100] {
+			for id := range t.copies.OnDisk[fmt.Sprint("d", i)] {
 				hits[id]++
-				loses = loses || hits[id] > 1 && hits[id] == len(t.sets[id].Copies)
+				loses = loses || hits[id] > 1 && hits[id] == len(t.copies.Sets[id].Copies)
 			}
 		}
 		if loses {
@@ -107,12 +108,12 @@ func TestPartnersShareADiskEvenly(t *testing.T) {
 		c.addHost(fmt.Sprint(i), 1<<40+int64(i)<<30, nil)
 	}
 	for i := range disks * partsEach / 2 {
-		pair := c.chooseDisks(c.notFullIndex, placement.Request{}, 2, nil, 2, nil)
+		pair := c.copies.ChooseDisks(c.copies.NotFullIndex, placement.Request{}, 2, nil, 2, nil)
 		for _, on := range pair {
-			d := c.disks[on].rec
+			d := c.copies.Disks[on].Rec
 			d.UsedBytes, d.FreeBytes = d.UsedBytes+16<<30, d.FreeBytes-16<<30
 		}
-		c.setCopies(fmt.Sprint(i), &schema.CopySetRecord{Copies: c.newCopies("", pair)}, 1)
+		c.copies.SetCopies(fmt.Sprint(i), &schema.CopySetRecord{Copies: c.copies.NewCopies("", pair)}, 1)
 		shared[[2]string{slices.Min(pair), slices.Max(pair)}]++
 	}
 	if most := slices.Max(slices.Collect(maps.Values(shared))); most > partsEach/2 {

@@ -9,8 +9,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/internal/volumes/partid"
+	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // spreadVolume is a served volume in a cluster of its own, whose agents know parts.
@@ -76,7 +78,7 @@ func (c *spreadVolume) rewrite(edit func(*schema.CopySetRecord)) {
 
 func (c *spreadVolume) toRemove() (ids []string) {
 	for _, d := range c.disks {
-		ids = append(ids, c.s.view.diskTasks(d.DaemonID, c.s.opts).Remove...)
+		ids = append(ids, c.s.view.copies.DiskTasks(d.DaemonID, copies.Settings{RecoverAfter: c.s.opts.RecoverAfter}).Remove...)
 	}
 	return ids
 }
@@ -92,11 +94,11 @@ func TestPartIsPendingUntilACopyIsComplete(t *testing.T) {
 	interrupted := c.create()
 	c.reportStored(interrupted.Copies[0])
 	p := c.create()
-	if v, _ := c.s.View().Volume(c.v.VolumeID); !p.Pending || v.Parts != nil || !slices.Equal(c.toRemove(), idsOfCopies(interrupted.Copies[1:])) {
+	if v, _ := c.s.View().Volume(c.v.VolumeID); !p.Pending || v.Parts != nil || !slices.Equal(c.toRemove(), copies.IDsOfCopies(interrupted.Copies[1:])) {
 		t.Errorf("only the empty copy of the first attempt may go: %v, %+v, %+v", c.toRemove(), p, v.Parts)
 	}
 	for name, r := range map[string]ChangeCopiesRequest{
-		"a late request for the first attempt": {Part: interrupted.PartID, Number: interrupted.Number, Complete: idsOfCopies(interrupted.Copies)},
+		"a late request for the first attempt": {Part: interrupted.PartID, Number: interrupted.Number, Complete: copies.IDsOfCopies(interrupted.Copies)},
 		"a repeated creation":                  {Part: p.PartID, Create: true},
 		"an unknown part":                      {Part: partid.New(), Add: true},
 	} {
@@ -104,7 +106,7 @@ func TestPartIsPendingUntilACopyIsComplete(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	c.change(ChangeCopiesRequest{Part: p.PartID, Number: p.Number, Complete: idsOfCopies(p.Copies[:1])})
+	c.change(ChangeCopiesRequest{Part: p.PartID, Number: p.Number, Complete: copies.IDsOfCopies(p.Copies[:1])})
 	v, _ := c.s.View().Volume(c.v.VolumeID)
 	if len(v.Parts) != 2 || v.Copies[0].CopyID != p.Copies[0].CopyID || len(c.s.View().WeakCopies()) != 1 {
 		t.Errorf("the volume must show its degraded part: %+v", v)
@@ -112,7 +114,7 @@ func TestPartIsPendingUntilACopyIsComplete(t *testing.T) {
 	if _, err := c.s.ChangeCopies(t.Context(), v.VolumeID, ChangeCopiesRequest{}); !errors.Is(err, ErrInvalid) {
 		t.Errorf("an older reader: %v", err)
 	}
-	if on := c.s.view.volumesOn(p.Copies[0].DaemonID); len(on.last) != 1 {
+	if on := c.s.view.copies.VolumesOn(p.Copies[0].DaemonID); len(on.Last) != 1 {
 		t.Errorf("the disk has the last complete copy of a part: %+v", on)
 	}
 }
@@ -128,11 +130,11 @@ func TestRestoredRecordGetsItsPartsBack(t *testing.T) {
 		t.Errorf("a new part while the list may be old: %v", err)
 	}
 	set := c.change(ChangeCopiesRequest{})
-	older := ChangeCopiesRequest{Writer: c.w, Number: set.Number, Complete: idsOfCopies(set.Copies)}
+	older := ChangeCopiesRequest{Writer: c.w, Number: set.Number, Complete: copies.IDsOfCopies(set.Copies)}
 	if _, err := c.s.ChangeCopies(t.Context(), c.v.VolumeID, older); !errors.Is(err, ErrInvalid) {
 		t.Fatalf("an older gateway confirms the list: %v", err)
 	}
-	set = c.change(ChangeCopiesRequest{Number: set.Number, Complete: idsOfCopies(set.Copies), Parts: []string{named}, Discover: true})
+	set = c.change(ChangeCopiesRequest{Number: set.Number, Complete: copies.IDsOfCopies(set.Copies), Parts: []string{named}, Discover: true})
 	if len(set.Parts) != 2 || len(set.Parts[0].Copies) != 1 || set.Parts[1].PartID != named {
 		t.Fatalf("%+v", set.Parts)
 	}
@@ -148,7 +150,7 @@ func TestLargestVolumeIsDiscardedInOneTransaction(t *testing.T) {
 	c.rewrite(func(rec *schema.CopySetRecord) {
 		for range partid.MaxParts - 1 {
 			part := partid.New()
-			for i := range maxCopies {
+			for i := range copies.MaxCopies {
 				d := c.disks[i%len(c.disks)]
 				rec.Include([]schema.CopyRecord{{CopyID: partid.NewCopy(part), DaemonID: d.DaemonID, DiskID: d.DiskID, Complete: true}})
 			}
@@ -158,13 +160,13 @@ func TestLargestVolumeIsDiscardedInOneTransaction(t *testing.T) {
 		t.Errorf("one more part: %q", set.NoDisk)
 	}
 	tx := c.s.db.Begin()
-	err := c.s.discardAll(t.Context(), tx, c.v.VolumeID)
+	err := c.s.copies.DiscardAll(t.Context(), tx, c.v.VolumeID)
 	if err == nil {
 		const callers = 50 // operations that a deletion may add
 		tx.Do(slices.Repeat([]clientv3.Op{clientv3.OpGet(schema.KeyCluster)}, callers)...)
 		err = tx.Commit(t.Context())
 	}
-	if want := newCopies + (partid.MaxParts-1)*maxCopies; err != nil || len(c.toRemove()) != want {
+	if want := schema.DefaultCopies + (partid.MaxParts-1)*copies.MaxCopies; err != nil || len(c.toRemove()) != want {
 		t.Errorf("%d of %d copies are discarded: %v", len(c.toRemove()), want, err)
 	}
 }
@@ -172,11 +174,11 @@ func TestLargestVolumeIsDiscardedInOneTransaction(t *testing.T) {
 func TestSilentDisksMayHideAPart(t *testing.T) {
 	t.Parallel()
 	c := unevenCluster()
-	c.generation, c.restoredAt = 1, 2
+	c.Generation, c.RestoredAt = 1, 2
 	for reporter, want := range [][]string{{"b", "c"}, nil} {
-		name := c.withDisks[reporter]
-		if c.setDisk(name, c.disks[name].rec, 3); !slices.Equal(c.mayHideParts("0"), want) {
-			t.Errorf("after the report of %s: %v, want %v", name, c.mayHideParts("0"), want)
+		name := c.copies.WithDisks[reporter]
+		if c.copies.SetDisk(name, c.copies.Disks[name].Rec, 3); !slices.Equal(c.copies.MayHideParts("0"), want) {
+			t.Errorf("after the report of %s: %v, want %v", name, c.copies.MayHideParts("0"), want)
 		}
 	}
 }
@@ -201,26 +203,26 @@ func TestJobGetsNoPartBeyondTheFillLimit(t *testing.T) {
 		d.SizeBytes, d.UsedBytes, d.FreeBytes = 100<<30, 95<<30, 5<<30
 		report(t, c.s, *d)
 	}
-	c.s.view.mu.Lock()
-	defer c.s.view.mu.Unlock()
+	c.s.view.core.Lock()
+	defer c.s.view.core.Unlock()
 	tables, id := c.s.view.t, c.v.VolumeID
 	place := func() error {
-		_, err := tables.placePart(id, tables.setsOf(id)[0], partid.New(), nil)
+		_, err := tables.copies.PlacePart(id, tables.copies.SetsOf(id)[0], partid.New(), nil)
 		return err
 	}
-	tables.jobs.queues[id] = &schema.JobQueueRecord{Jobs: []schema.QueuedJobRecord{{Kind: kindFlatten, Long: true}}}
+	tables.jobs.Queues[id] = &schema.JobQueueRecord{Jobs: []schema.QueuedJobRecord{{Kind: view.KindFlatten, Long: true}}}
 	if err := place(); err != nil {
 		t.Errorf("for a gateway: %v", err)
 	}
-	tables.volumeLog(id).writer.rec.Recovering = true
+	tables.VolumeLog(id).Writer.Rec.Recovering = true
 	if place() == nil {
 		t.Error("a flatten has got a part")
 	}
-	delete(tables.jobs.queues, id)
+	delete(tables.jobs.Queues, id)
 	if err := place(); err != nil {
 		t.Errorf("for a repair, which stores the writes of a guest: %v", err)
 	}
-	tables.volumes[id].rec.ForImport, tables.volumes[id].report = true, nil
+	tables.Volumes[id].Rec.ForImport, tables.Volumes[id].Report = true, nil
 	if place() == nil {
 		t.Error("an import has got a part")
 	}

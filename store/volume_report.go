@@ -4,8 +4,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // ReportVolume records what a gateway reports about its volume. w is the writer of the volume's
@@ -19,22 +21,22 @@ func (s *Store) ReportVolume(ctx context.Context, idOrName string, w WriterRef, 
 	}
 	r.At = time.Now().UTC()
 	return s.db.Run(ctx, "report on volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
-		v, err := s.readVolume(ctx, idOrName)
+		v, err := s.records.ReadVolume(ctx, idOrName)
 		if err != nil {
 			return err
 		}
-		l, err := s.readLog(ctx, v.rec.LogID)
+		l, err := s.records.ReadLog(ctx, v.Rec.LogID)
 		if err != nil {
 			return err
 		}
-		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
+		if err := s.records.MayWrite(ctx, l, l.Rec.IsRecovering()); err != nil {
 			return err
 		}
-		if err := l.checkWriter(w); err != nil {
+		if err := l.CheckWriter(w); err != nil {
 			return err
 		}
-		tx.If(l.log.Unchanged())
-		tx.Put(schema.PrefixVolumeReports+v.id, schema.VolumeReportRecord{Header: schema.NewHeader(), VolumeReport: r})
+		tx.If(l.Entry.Unchanged())
+		tx.Put(schema.PrefixVolumeReports+v.ID, schema.VolumeReportRecord{Header: schema.NewHeader(), VolumeReport: r})
 		return tx.Commit(ctx)
 	})
 }
@@ -53,17 +55,17 @@ func checkVolumeReport(r *VolumeReport) error {
 		{"uncopied_seconds", r.UncopiedSeconds},
 	} {
 		if f.n < 0 {
-			return invalid(f.name, "must not be negative")
+			return refuse.Invalid(f.name, "must not be negative")
 		}
 	}
 	for _, f := range []struct{ name, text string }{{"store_error", r.StoreError}, {"damage", r.Damage}, {"copy_error", r.CopyError}, {"waits_for", r.WaitsFor}} {
 		if len(f.text) > maxVolumeDetail {
-			return invalid(f.name, "must have at most %d bytes, not %d", maxVolumeDetail, len(f.text))
+			return refuse.Invalid(f.name, "must have at most %d bytes, not %d", maxVolumeDetail, len(f.text))
 		}
 	}
 	for _, f := range []struct{ name, text string }{{"checkpoint", r.Checkpoint}, {"last_segment", r.LastSegment}} {
-		if len(f.text) > maxCheckpoint {
-			return invalid(f.name, "must have at most %d bytes, not %d", maxCheckpoint, len(f.text))
+		if len(f.text) > view.MaxCheckpoint {
+			return refuse.Invalid(f.name, "must have at most %d bytes, not %d", view.MaxCheckpoint, len(f.text))
 		}
 	}
 	return nil

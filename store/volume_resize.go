@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/store/internal/refuse"
 )
 
 // ResizeVolume asks a volume's gateway to grow the disk, and waits for the result until ctx ends.
@@ -23,18 +25,18 @@ func (s *Store) ResizeVolumeUnderGuest(ctx context.Context, idOrName string, byt
 
 func (s *Store) resizeVolume(ctx context.Context, idOrName string, task SnapshotTask) error {
 	bytes := task.SizeBytes
-	if err := checkVolumeSize(bytes); err != nil {
+	if err := refuse.CheckVolumeSize(bytes); err != nil {
 		return err
 	}
-	v, err := s.readForSnapshot(ctx, idOrName)
+	v, err := s.records.ReadForSnapshot(ctx, idOrName)
 	if err != nil {
 		return err
 	}
-	if err := s.reserveGrowth(ctx, v.id, bytes, s.snapshotLease); err != nil { // for as long as the task lasts
+	if err := s.reserveGrowth(ctx, v.ID, bytes, s.snapshotLease); err != nil { // for as long as the task lasts
 		return err
 	}
 	task.TaskID, task.Kind = uuid.NewString(), VolumeResize
-	_, err = s.runGatewayTask(ctx, v, task, JournalEntry{Kind: JournalVolumeResized, Detail: resizeDetail(v.rec.SizeBytes, bytes)})
+	_, err = s.runGatewayTask(ctx, v, task, JournalEntry{Kind: JournalVolumeResized, Detail: resizeDetail(v.Rec.SizeBytes, bytes)})
 	return err
 }
 

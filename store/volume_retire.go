@@ -9,8 +9,11 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // RetiredVolume describes a volume that was deleted while it had clones. The objects that the
@@ -26,30 +29,30 @@ type RetiredVolume = schema.RetiredVolume
 func (s *Store) RetireVolume(ctx context.Context, idOrName string, ifMatch int64) (*RetiredVolume, error) {
 	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	if isUUID(idOrName) {
-		if rec, _, err := s.readRetired(ctx, idOrName); err != nil || rec != nil {
+	if refuse.IsUUID(idOrName) {
+		if rec, _, err := s.records.ReadRetired(ctx, idOrName); err != nil || rec != nil {
 			return retiredOf(rec), err
 		}
 	}
-	v, err := s.readVolume(ctx, idOrName)
+	v, err := s.records.ReadVolume(ctx, idOrName)
 	if err != nil {
 		return nil, err
 	}
-	id := v.id // only once: another volume may take the name before a retry
+	id := v.ID // only once: another volume may take the name before a retry
 	var rec *schema.RetiredRecord
 	err = s.db.Run(ctx, "delete volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
-		v, err := s.readVolume(ctx, id)
+		v, err := s.records.ReadVolume(ctx, id)
 		if err != nil {
 			return err
 		}
-		if ifMatch != 0 && ifMatch != v.volume.ModRevision {
-			return fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
+		if ifMatch != 0 && ifMatch != v.Entry.ModRevision {
+			return fmt.Errorf("volume %s was changed: %w", v.Rec.Name, ErrPrecondition)
 		}
-		end := &volumeDeletion{volumeEntries: v}
+		end := &volumeDeletion{Volume: v}
 		if rec, err = s.keepForClones(ctx, tx, end); err != nil {
 			return err
 		}
-		return s.tryDeleteLog(ctx, tx, v.rec.LogID, 0, end)
+		return s.tryDeleteLog(ctx, tx, v.Rec.LogID, 0, end)
 	})
 	if err != nil {
 		return nil, err
@@ -67,73 +70,64 @@ func retiredOf(rec *schema.RetiredRecord) *RetiredVolume {
 // keepForClones completes the deletion of a volume whose objects remain for its clones, and returns
 // the retired record.
 func (s *Store) keepForClones(ctx context.Context, tx *txn.Txn, end *volumeDeletion) (*schema.RetiredRecord, error) {
-	v := end.volumeEntries
-	if !v.rec.DeletingSince.IsZero() {
-		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+	v := end.Volume
+	if !v.Rec.DeletingSince.IsZero() {
+		return nil, fmt.Errorf("volume %s is being deleted: %w", v.Rec.Name, ErrConflict)
 	}
-	if err := s.view.noOlderServers(); err != nil {
+	if err := s.view.core.RequireLevel(view.ClonesLevel); err != nil {
 		return nil, err
 	}
-	stored := txn.At[schema.CopySetRecord](schema.PrefixCopies + v.id)
-	report := txn.At[schema.VolumeReportRecord](schema.PrefixVolumeReports + v.id)
-	l, err := s.readLog(ctx, v.rec.LogID, report, stored)
+	stored := txn.At[schema.CopySetRecord](schema.PrefixCopies + v.ID)
+	report := txn.At[schema.VolumeReportRecord](schema.PrefixVolumeReports + v.ID)
+	l, err := s.records.ReadLog(ctx, v.Rec.LogID, report, stored)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.view.WaitRevision(ctx, l.asOf.Revision); err != nil { // otherwise the view may show deleted clones
+	if err := s.view.WaitRevision(ctx, l.AsOf.Revision); err != nil { // otherwise the view may show deleted clones
 		return nil, err
 	}
-	if err := s.checkReconciled(ctx, v); err != nil {
+	if err := s.restores.CheckReconciled(ctx, v); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(s.checkNotPublished(ctx, v), s.checkNoMigration(ctx, v)); err != nil {
+	if err := cmp.Or(s.publications.CheckNotPublished(ctx, v), s.checkNoMigration(ctx, v)); err != nil {
 		return nil, err
 	}
-	if err := s.checkNoOtherJob(ctx, tx, v, l); err != nil {
+	if err := s.jobs.CheckNoOtherJob(ctx, tx, v, l); err != nil {
 		return nil, err
 	}
-	clones, seen := s.view.Clones(v.id)
-	rec := &schema.RetiredRecord{Header: schema.NewHeader(), Name: v.rec.Name, Origin: v.rec.Origin, DeletedAt: time.Now().UTC(), AllClones: true}
+	clones, seen := s.view.Clones(v.ID)
+	rec := &schema.RetiredRecord{Header: schema.NewHeader(), Name: v.Rec.Name, Origin: v.Rec.Origin, DeletedAt: time.Now().UTC(), AllClones: true}
 	for _, c := range clones {
 		switch {
 		case c.Held:
 			rec.Clones = append(rec.Clones, c.VolumeID)
 		case c.Error == "":
-			return nil, fmt.Errorf("volume %s: no gateway of it keeps the snapshot for its clone %s yet: start one: %w", v.rec.Name, c.Name, ErrConflict)
+			return nil, fmt.Errorf("volume %s: no gateway of it keeps the snapshot for its clone %s yet: start one: %w", v.Rec.Name, c.Name, ErrConflict)
 		}
 	}
 	if len(rec.Clones) == 0 {
-		return nil, fmt.Errorf("volume %s has no clones that need it: delete it: %w", v.rec.Name, ErrConflict)
+		return nil, fmt.Errorf("volume %s has no clones that need it: delete it: %w", v.Rec.Name, ErrConflict)
 	}
 	rec.Checkpoint = report.Rec.Checkpoint
-	if err := s.leaveName(ctx, tx, v); err != nil {
+	if err := s.publications.LeaveName(ctx, tx, v); err != nil {
 		return nil, err
 	}
-	// noNewerClone can't detect that a clone's record was deleted. But only a gateway deletes such
+	// NoNewerClone can't detect that a clone's record was deleted. But only a gateway deletes such
 	// a record, and the comparisons of log and writer detect the gateway.
-	tx.If(v.volume.Unchanged(), noNewerClone(v.id, seen), l.log.Unchanged(), l.writer.Unchanged())
-	tx.Do(v.records()...)
-	tx.Put(schema.PrefixRetired+v.id, rec)
+	tx.If(v.Entry.Unchanged(), records.NoNewerClone(v.ID, seen), l.Entry.Unchanged(), l.Writer.Unchanged())
+	tx.Do(v.Records()...)
+	tx.Put(schema.PrefixRetired+v.ID, rec)
 	if stored.Exists() {
 		set := stored.Rec
-		if err := s.view.checkPartsKnown(v); err != nil {
+		if err := s.view.copies.CheckPartsKnown(v); err != nil {
 			return nil, err
 		}
-		set.Owner, set.Groups = l.rec.Owner, l.rec.Groups
+		set.Owner, set.Groups = l.Rec.Owner, l.Rec.Groups
 		tx.If(stored.Unchanged())
 		tx.Put(stored.Key, set)
 	}
 	end.detail = "; its store keeps what its clones need"
 	return rec, nil
-}
-
-// readRetired reads the retired record of a deleted volume; nil if there is no such record.
-func (s *Store) readRetired(ctx context.Context, id string) (*schema.RetiredRecord, etcd.Entry, error) {
-	retired, err := txn.Get[schema.RetiredRecord](ctx, s.db, schema.PrefixRetired+id)
-	if err != nil || !retired.Exists() {
-		return nil, etcd.Entry{}, err
-	}
-	return &retired.Rec, retired.Entry, nil
 }
 
 // releaseOrigin releases the origin's snapshot for the clone with this ID. of is the record that names
@@ -157,7 +151,7 @@ func (s *Store) releaseOrigin(ctx context.Context, tx *txn.Txn, of etcd.Entry, o
 		return nil
 	case !left.Exists():
 		tx.If(origin.NotRecreated())
-		tx.Put(schema.CloneKey(o.VolumeID, id), newCloneRecord(o, name, schema.CloneDeleted))
+		tx.Put(schema.CloneKey(o.VolumeID, id), view.NewCloneRecord(o, name, schema.CloneDeleted))
 		return nil
 	}
 	rec := left.Rec
@@ -195,65 +189,65 @@ func (e *lastCloneError) Unwrap() error { return ErrConflict }
 // Errors: ErrNotFound; ErrForeignLog; ErrPrecondition; ErrConflict if the clone is not being
 // deleted or is not the last clone, or if the origin was not deleted.
 func (s *Store) DropOrigin(ctx context.Context, idOrName, originID string, ifMatch int64) error {
-	if err := checkUUID("emptied_origin", originID); err != nil {
+	if err := refuse.CheckUUID("emptied_origin", originID); err != nil {
 		return err
 	}
 	return s.db.Run(ctx, "delete volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
-		v, err := s.readVolume(ctx, idOrName)
+		v, err := s.records.ReadVolume(ctx, idOrName)
 		if err != nil {
 			return err
 		}
-		l, err := s.readLog(ctx, v.rec.LogID)
+		l, err := s.records.ReadLog(ctx, v.Rec.LogID)
 		if err != nil {
 			return err
 		}
-		if err := l.mayOwn(ctx); err != nil {
+		if err := l.MayOwn(ctx); err != nil {
 			return err
 		}
 		switch {
-		case ifMatch != 0 && ifMatch != v.volume.ModRevision:
-			return fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
-		case v.rec.DeletingSince.IsZero():
-			return fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove any objects: %w", v.rec.Name, ErrConflict)
+		case ifMatch != 0 && ifMatch != v.Entry.ModRevision:
+			return fmt.Errorf("volume %s was changed: %w", v.Rec.Name, ErrPrecondition)
+		case v.Rec.DeletingSince.IsZero():
+			return fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove any objects: %w", v.Rec.Name, ErrConflict)
 		}
 		return s.tryDropOrigin(ctx, tx, v, originID)
 	})
 }
 
-func (s *Store) tryDropOrigin(ctx context.Context, tx *txn.Txn, v *volumeEntries, originID string) error {
-	rec, left, err := s.readRetired(ctx, originID)
+func (s *Store) tryDropOrigin(ctx context.Context, tx *txn.Txn, v *records.Volume, originID string) error {
+	rec, left, err := s.records.ReadRetired(ctx, originID)
 	if err != nil {
 		return err
 	}
-	o := v.rec.Origin
+	o := v.Rec.Origin
 	switch {
 	case rec == nil && (o == nil || o.VolumeID != originID):
 		return nil // it has been dropped
-	case rec == nil || o == nil || !slices.Equal(rec.Clones, []string{v.id}):
+	case rec == nil || o == nil || !slices.Equal(rec.Clones, []string{v.ID}):
 		return fmt.Errorf("volume %s: its objects are needed: %w", originID, ErrConflict)
 	}
-	next := v.rec
+	next := v.Rec
 	next.Origin = nil
 	err = s.releaseOrigin(ctx, tx, left, rec.Origin, originID, rec.Name)
 	if errors.As(err, new(*lastCloneError)) {
 		next.Origin = rec.Origin
-		err = s.replaceLastClone(ctx, tx, rec.Origin, v.id)
+		err = s.replaceLastClone(ctx, tx, rec.Origin, v.ID)
 	}
 	if err != nil {
 		return err
 	}
-	if err := s.discardAll(ctx, tx, originID); err != nil {
+	if err := s.copies.DiscardAll(ctx, tx, originID); err != nil {
 		return err
 	}
-	tx.If(v.volume.Unchanged(), left.Unchanged())
-	tx.Put(v.volume.Key, next)
+	tx.If(v.Entry.Unchanged(), left.Unchanged())
+	tx.Put(v.Entry.Key, next)
 	tx.Delete(left.Key)
 	return tx.Commit(ctx)
 }
 
 // replaceLastClone makes this clone the only clone of a deleted volume.
 func (s *Store) replaceLastClone(ctx context.Context, tx *txn.Txn, o *VolumeOrigin, id string) error {
-	rec, left, err := s.readRetired(ctx, o.VolumeID)
+	rec, left, err := s.records.ReadRetired(ctx, o.VolumeID)
 	if err != nil {
 		return err
 	}

@@ -1,8 +1,6 @@
 package store
 
 import (
-	"regexp"
-	"slices"
 	"time"
 
 	"github.com/gravenio/graven/store/internal/schema"
@@ -43,21 +41,3 @@ type SnapshotTask = schema.SnapshotTask
 
 // SnapshotTaskResult is the result of a snapshot task.
 type SnapshotTaskResult = schema.SnapshotTaskResult
-
-var snapshotPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._:+-]{0,62}$`)
-
-func checkSnapshotName(field, name string) error {
-	if !snapshotPattern.MatchString(name) {
-		return invalid(field, "must have 1 to 63 of A-Z a-z 0-9 . _ : + - and begin with a letter or a digit, not %q", clip(name))
-	}
-	return nil
-}
-
-// findSnapshot returns the snapshot of this ID or name, or nil.
-func findSnapshot(all []Snapshot, idOrName string) *Snapshot {
-	i := slices.IndexFunc(all, func(s Snapshot) bool { return s.SnapshotID == idOrName || s.Name == idOrName })
-	if i < 0 {
-		return nil
-	}
-	return &all[i]
-}

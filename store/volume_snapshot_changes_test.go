@@ -13,8 +13,10 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // longList is a volume with many snapshots, and its gateway.
@@ -120,7 +122,7 @@ func guardedStore(t *testing.T) (s *Store, e *Embedded, previous func(runs bool)
 		t.Helper()
 		op, want := clientv3.OpDelete(schema.PrefixServers+"previous"), schema.GuardedVersion
 		if runs {
-			op, want = txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}), schema.Version
+			op, want = txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: view.ClonesLevel}), schema.Version
 		}
 		if err := handed(e.Client.Do(t.Context(), op)); err != nil {
 			t.Fatal(err)
@@ -197,7 +199,7 @@ func TestSnapshotsBesideThePreviousRelease(t *testing.T) {
 	l.report()
 
 	// It deletes the volume.
-	for _, op := range (&volumeEntries{id: l.v.VolumeID, volume: etcd.Entry{Key: schema.PrefixVolumes + l.v.VolumeID}}).records() {
+	for _, op := range (&records.Volume{ID: l.v.VolumeID, Entry: etcd.Entry{Key: schema.PrefixVolumes + l.v.VolumeID}}).Records() {
 		if table, _ := schema.SplitKey(string(op.KeyBytes())); table == schema.TableVolumes || table == schema.TableSnapshots {
 			if err := handed(e.Client.Do(t.Context(), op)); err != nil {
 				t.Fatal(err)
@@ -252,7 +254,7 @@ func unsettled(t *testing.T) (edge, other *Store) {
 		t.Fatal(err)
 	}
 	putAll(t, other,
-		txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}),
+		txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: view.ClonesLevel}),
 		txn.Put(schema.PrefixSnapshots+"v", schema.SnapshotsRecord{Header: schema.NewHeader(), Number: 1, Snapshots: []Snapshot{snapshot("a")}}), added(2))
 	return edge, other
 }
@@ -276,7 +278,7 @@ func hasList(t *testing.T, s *Store, number int64) error {
 	if err != nil {
 		return err
 	}
-	l, err := decodeSnapshotList(es[0], es[1])
+	l, err := records.DecodeSnapshotList(es[0], es[1])
 	if err != nil {
 		return err
 	}

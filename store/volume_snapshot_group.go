@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -14,21 +15,21 @@ import (
 //
 // Errors: those of CreateSnapshot.
 func (s *Store) SnapshotGroupStep(ctx context.Context, idOrName string, task SnapshotTask) (*Snapshot, error) {
-	if err := checkSnapshotName("name", task.Name); err != nil {
+	if err := refuse.CheckSnapshotName("name", task.Name); err != nil {
 		return nil, err
 	}
-	if err := checkUUID("group.snapshot_id", task.SnapshotID); err != nil {
+	if err := refuse.CheckUUID("group.snapshot_id", task.SnapshotID); err != nil {
 		return nil, err
 	}
 	switch {
-	case isUUID(task.Name):
-		return nil, invalid("name", "must not be a UUID, because snapshot IDs are UUIDs; choose another name")
+	case refuse.IsUUID(task.Name):
+		return nil, refuse.Invalid("name", "must not be a UUID, because snapshot IDs are UUIDs; choose another name")
 	case task.Kind != schema.SnapshotPause && task.Kind != schema.SnapshotTake && task.Kind != schema.SnapshotAbort:
-		return nil, invalid("group.step", "must be pause, take or abort, not %.40q", task.Kind)
+		return nil, refuse.Invalid("group.step", "must be pause, take or abort, not %.40q", task.Kind)
 	case task.Kind == schema.SnapshotPause && task.Epoch <= 0:
-		return nil, invalid("group.epoch", "is required for the step pause")
+		return nil, refuse.Invalid("group.epoch", "is required for the step pause")
 	}
-	v, err := s.readForSnapshot(ctx, idOrName)
+	v, err := s.records.ReadForSnapshot(ctx, idOrName)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +43,7 @@ func (s *Store) SnapshotGroupStep(ctx context.Context, idOrName string, task Sna
 	case err != nil || task.Kind != schema.SnapshotTake:
 		return nil, err
 	case taken == nil:
-		return nil, fmt.Errorf("snapshot %s of volume %s: its gateway has taken it, and does not list it: %w", task.Name, v.rec.Name, ErrConflict)
+		return nil, fmt.Errorf("snapshot %s of volume %s: its gateway has taken it, and does not list it: %w", task.Name, v.Rec.Name, ErrConflict)
 	}
 	return taken, nil
 }

@@ -9,8 +9,11 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // SnapshotReport is a gateway's report about the snapshots of its volume.
@@ -44,7 +47,7 @@ func (s *Store) ReportSnapshots(ctx context.Context, idOrName string, w WriterRe
 		return err
 	}
 	return s.db.Run(ctx, "report on the snapshots of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
-		v, err := s.readVolume(ctx, idOrName)
+		v, err := s.records.ReadVolume(ctx, idOrName)
 		if err != nil {
 			return err
 		}
@@ -52,20 +55,20 @@ func (s *Store) ReportSnapshots(ctx context.Context, idOrName string, w WriterRe
 		if r.Result != nil {
 			taskID = r.Result.TaskID
 		}
-		whole, changed := txn.Raw(schema.PrefixSnapshots+v.id), txn.Raw(schema.PrefixSnapshotChanges+v.id)
-		task := txn.At[schema.SnapshotTaskRecord](schema.SnapshotTaskKey(v.id, taskID))
-		clone := txn.At[schema.CloneRecord](schema.CloneKey(v.id, taskID))
-		l, err := s.readLog(ctx, v.rec.LogID, whole, changed, task, clone)
+		whole, changed := txn.Raw(schema.PrefixSnapshots+v.ID), txn.Raw(schema.PrefixSnapshotChanges+v.ID)
+		task := txn.At[schema.SnapshotTaskRecord](schema.SnapshotTaskKey(v.ID, taskID))
+		clone := txn.At[schema.CloneRecord](schema.CloneKey(v.ID, taskID))
+		l, err := s.records.ReadLog(ctx, v.Rec.LogID, whole, changed, task, clone)
 		if err != nil {
 			return err
 		}
-		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
+		if err := s.records.MayWrite(ctx, l, l.Rec.IsRecovering()); err != nil {
 			return err
 		}
-		if err := l.checkWriter(w); err != nil {
+		if err := l.CheckWriter(w); err != nil {
 			return err
 		}
-		list, err := decodeSnapshotList(whole.Entry, changed.Entry)
+		list, err := records.DecodeSnapshotList(whole.Entry, changed.Entry)
 		if err != nil {
 			return err
 		}
@@ -75,29 +78,29 @@ func (s *Store) ReportSnapshots(ctx context.Context, idOrName string, w WriterRe
 
 func (r *SnapshotReport) check() error {
 	if n := max(len(r.Snapshots), len(r.Deleting)); n > MaxSnapshots {
-		return invalid("snapshots", "must be at most %d, not %d", MaxSnapshots, n)
+		return refuse.Invalid("snapshots", "must be at most %d, not %d", MaxSnapshots, n)
 	}
 	if r.SizeBytes != 0 {
-		if err := checkVolumeSize(r.SizeBytes); err != nil {
+		if err := refuse.CheckVolumeSize(r.SizeBytes); err != nil {
 			return err
 		}
 	}
 	for i := range r.Snapshots {
 		one := &r.Snapshots[i]
-		if err := checkUUID("snapshots.snapshot_id", one.SnapshotID); err != nil {
+		if err := refuse.CheckUUID("snapshots.snapshot_id", one.SnapshotID); err != nil {
 			return err
 		}
-		if err := checkSnapshotName("snapshots.name", one.Name); err != nil {
+		if err := refuse.CheckSnapshotName("snapshots.name", one.Name); err != nil {
 			return err
 		}
 	}
 	for _, id := range r.Deleting {
-		if err := checkUUID("deleting", id); err != nil {
+		if err := refuse.CheckUUID("deleting", id); err != nil {
 			return err
 		}
 	}
 	if r.RolledBackTo != "" {
-		if err := checkSnapshotName("rolled_back_to", r.RolledBackTo); err != nil {
+		if err := refuse.CheckSnapshotName("rolled_back_to", r.RolledBackTo); err != nil {
 			return err
 		}
 	}
@@ -105,45 +108,45 @@ func (r *SnapshotReport) check() error {
 		return nil
 	}
 	if len(r.Result.Error) > maxVolumeDetail {
-		return invalid("result.error", "must have at most %d bytes, not %d", maxVolumeDetail, len(r.Result.Error))
+		return refuse.Invalid("result.error", "must have at most %d bytes, not %d", maxVolumeDetail, len(r.Result.Error))
 	}
-	return checkUUID("result.task_id", r.Result.TaskID)
+	return refuse.CheckUUID("result.task_id", r.Result.TaskID)
 }
 
 // reportedOn has the records that a report on snapshots can change.
 type reportedOn struct {
-	list  *snapshotList
+	list  *records.SnapshotList
 	task  *txn.Row[schema.SnapshotTaskRecord]
 	clone *txn.Row[schema.CloneRecord]
 }
 
 // trySnapshots writes what a report changes.
-func (s *Store) trySnapshots(ctx context.Context, tx *txn.Txn, v *volumeEntries, l *logEntries, on reportedOn, r *SnapshotReport) error {
+func (s *Store) trySnapshots(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, on reportedOn, r *SnapshotReport) error {
 	before, task, clone, done := on.list, on.task, on.clone, on.task.Rec
-	after, size := r.apply(&before.SnapshotsRecord, l.rec.Epoch, v.rec.SizeBytes)
+	after, size := r.apply(&before.SnapshotsRecord, l.Rec.Epoch, v.Rec.SizeBytes)
 	switch {
-	case size != v.rec.SizeBytes: // older servers must see the new number
-		tx.Do(before.putWhole(after)...)
+	case size != v.Rec.SizeBytes: // older servers must see the new number
+		tx.Do(before.PutWhole(after)...)
 	case after != &before.SnapshotsRecord:
-		s.putSnapshots(tx, before, after, l.asOf.Cluster)
+		s.putSnapshots(tx, before, after, l.AsOf.Cluster)
 	}
-	tx.If(before.unchanged()...)
-	tx.If(l.log.Unchanged())
+	tx.If(before.Unchanged()...)
+	tx.If(l.Entry.Unchanged())
 	entries := r.entries(ctx, before.Snapshots, after.Snapshots, &done)
-	if size != v.rec.SizeBytes {
-		next := v.rec
+	if size != v.Rec.SizeBytes {
+		next := v.Rec
 		next.SizeBytes = size
-		tx.If(v.volume.Unchanged())
-		tx.Put(v.volume.Key, next)
-		entries = append(entries, snapshotTaskEntry(ctx, &done, JournalVolumeResized, resizeDetail(v.rec.SizeBytes, size)))
+		tx.If(v.Entry.Unchanged())
+		tx.Put(v.Entry.Key, next)
+		entries = append(entries, snapshotTaskEntry(ctx, &done, JournalVolumeResized, resizeDetail(v.Rec.SizeBytes, size)))
 	}
-	if r.RolledBackTo != "" && !l.rec.Rewritten && l.rec.Writer.Name == commandName { // an older command did not announce the rollback
-		next := l.rec
+	if r.RolledBackTo != "" && !l.Rec.Rewritten && l.Rec.Writer.Name == view.CommandName { // an older command did not announce the rollback
+		next := l.Rec
 		next.Rewritten = true
-		tx.Put(l.log.Key, next)
+		tx.Put(l.Entry.Key, next)
 	}
 	if task.Exists() && done.Result == nil {
-		done.Result, done.Taken = r.Result, findSnapshot(after.Snapshots, done.SnapshotID)
+		done.Result, done.Taken = r.Result, records.FindSnapshot(after.Snapshots, done.SnapshotID)
 		tx.If(task.Unchanged())
 		tx.Put(task.Key, done, clientv3.WithLease(task.Lease))
 	}
@@ -154,14 +157,14 @@ func (s *Store) trySnapshots(ctx context.Context, tx *txn.Txn, v *volumeEntries,
 		}
 	}
 	for _, e := range entries {
-		e.Volume = v.rec.Name
-		tx.Journal(l.about(e))
+		e.Volume = v.Rec.Name
+		tx.Journal(l.About(e))
 	}
 	if err := tx.Commit(ctx); err != nil || len(after.Deleting) == 0 {
 		return err
 	}
 	// Snapshots are about to be deleted. The view, from which the gateway gets its tasks, must have all their clones.
-	return s.view.WaitRevision(ctx, cmp.Or(tx.Revision(), l.asOf.Revision))
+	return s.view.WaitRevision(ctx, cmp.Or(tx.Revision(), l.AsOf.Revision))
 }
 
 // apply returns the record of the reported list, or before if the report changes nothing, and the

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -52,7 +53,7 @@ func fakeGateway(t *testing.T, s *Store, v *Volume, w WriterRef, answer func(*Sn
 			}
 			result := answer(task)
 			result.TaskID = task.TaskID
-			if old := findSnapshot(all, task.SnapshotID); task.Kind == VolumeResize {
+			if old := records.FindSnapshot(all, task.SnapshotID); task.Kind == VolumeResize {
 				result.Error = "" // the report has its size
 			} else if task.Kind == SnapshotDelete {
 				all = nil
@@ -227,7 +228,7 @@ func servedVolume(t *testing.T, s *Store) (*Volume, WriterRef) {
 
 // addTask adds a snapshot task, and does not wait for it.
 func addTask(ctx context.Context, s *Store, v *Volume, id string) error {
-	e, err := s.readForSnapshot(ctx, v.VolumeID)
+	e, err := s.records.ReadForSnapshot(ctx, v.VolumeID)
 	if err != nil {
 		return err
 	}

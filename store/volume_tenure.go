@@ -1,10 +1,10 @@
 package store
 
 import (
-	"fmt"
-	"strings"
-
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -12,36 +12,16 @@ import (
 // hostlist.Tenure. A restored record is no proof of that, so the replicas' epochs decide until the
 // log is opened again.
 
-// tenure returns the tenure of a volume's log. After a restore, it fails with ErrSetBehind until
-// enough daemons have reported their replicas.
-func (v *View) tenure(l *logEntries, generation uint64) (hostlist.Tenure, error) {
-	rec, first := &l.rec, generation<<generationShift
-	if rec.Epoch >= first || rec.Epoch == 0 && rec.Generation >= generation {
-		return rec.Tenure, nil
-	}
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	p := v.t.promises(rec, generation)
-	if len(p.silent) >= rec.AckQuorum {
-		return hostlist.Tenure{}, &messageError{ErrSetBehind, fmt.Sprintf("etcd was restored, and the daemons %s have not reported their replicas of log %s since: "+
-			"start them, or if they are lost, run `graven volume recover`", strings.Join(p.silent, ", "), rec.Name)}
-	}
-	if newer, err := v.t.newerSet(l.id, rec, generation); newer != nil || err != nil {
-		return hostlist.Tenure{}, fmt.Errorf("log %s: %w", rec.Name, ErrSetBehind)
-	}
-	return rec.Tenure.AfterRestore(rec.Epoch, p.epoch), nil
-}
-
 // checkTenure finds the tenure before an open, and refuses a gateway that has not seen it.
-func (s *Store) checkTenure(o *opening, l *logEntries, v *volumeEntries) (err error) {
-	if v == nil || o.mayRewrite() || o.host != nil && o.req.Holder == "" && o.req.Name == gatewayName {
+func (s *Store) checkTenure(o *opening, l *records.Log, v *records.Volume) (err error) {
+	if v == nil || o.mayRewrite() || o.host != nil && o.req.Holder == "" && o.req.Name == view.GatewayName {
 		return nil
 	}
-	if o.tenure, err = s.view.tenure(l, o.ident.generation); err != nil {
+	if o.tenure, err = s.view.restores.Tenure(l, o.ident.Generation); err != nil {
 		return err
 	}
 	if !o.tenure.Admits(o.req.Holder, o.req.TenureEpoch) {
-		return &messageError{ErrOtherHost, fmt.Sprintf("volume %s has had another writer since this gateway read its hosts", v.rec.Name)}
+		return refuse.As(ErrOtherHost, "volume %s has had another writer since this gateway read its hosts", v.Rec.Name)
 	}
 	return nil
 }
@@ -53,14 +33,14 @@ func (o *opening) rewrites() bool {
 
 // mayRewrite also counts the writers that are neither gateway nor command, and so don't announce a change.
 func (o *opening) mayRewrite() bool {
-	return o.rewrites() || o.host == nil && o.req.Volume && !o.req.Recovering && o.req.Name != commandName
+	return o.rewrites() || o.host == nil && o.req.Volume && !o.req.Recovering && o.req.Name != view.CommandName
 }
 
 // beginTenure records the new writer of rec there and in the list of hosts, if it may change the disk.
-func (o *opening) beginTenure(l *logEntries, rec *schema.LogRecord) {
+func (o *opening) beginTenure(l *records.Log, rec *schema.LogRecord) {
 	h, entry := o.host, ""
 	switch {
-	case h != nil && o.req.Name == gatewayName:
+	case h != nil && o.req.Name == view.GatewayName:
 		rec.Tenure, entry = hostlist.Tenure{Holder: o.req.Holder, Epoch: rec.Epoch}, o.req.HostEntry
 	case o.mayRewrite(), h != nil && h.before.Last != "" && h.before.Last != h.next.Last: // or it fences another host's guests
 		rec.Tenure = hostlist.Tenure{Holder: rec.Writer.WriterID, Epoch: rec.Epoch}
@@ -68,6 +48,6 @@ func (o *opening) beginTenure(l *logEntries, rec *schema.LogRecord) {
 		rec.Tenure = o.tenure
 	}
 	if h != nil {
-		h.next = h.next.Begin(entry, rec.Tenure, l.rec.RewrittenIn(o.ident.generation))
+		h.next = h.next.Begin(entry, rec.Tenure, l.Rec.RewrittenIn(o.ident.Generation))
 	}
 }

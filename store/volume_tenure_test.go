@@ -8,6 +8,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -42,7 +43,7 @@ func (c *servedOnH1) open(edit func(*OpenLogRequest)) error {
 }
 
 func (c *servedOnH1) openForASnapshot() error {
-	return c.open(func(r *OpenLogRequest) { r.Volume, r.Name, r.KeepsClones = true, commandName, true })
+	return c.open(func(r *OpenLogRequest) { r.Volume, r.Name, r.KeepsClones = true, view.CommandName, true })
 }
 
 func (c *servedOnH1) must(errs ...error) {
@@ -78,9 +79,9 @@ func (c *servedOnH1) restore() {
 	setBack(c.t, "other", c.s)
 	c.must(hasHosts(c.t, c.s, c.v, ""))
 	await.Until(c.t, "the view has the new generation", func() bool {
-		c.s.view.mu.RLock()
-		defer c.s.view.mu.RUnlock()
-		return c.s.view.t.generation == 1
+		c.s.view.core.RLock()
+		defer c.s.view.core.RUnlock()
+		return c.s.view.t.Generation == 1
 	})
 	c.must(c.s.WaitReady(c.t.Context()))
 }
@@ -115,9 +116,9 @@ func TestOnlyATakeoverFencesAConnectedGateway(t *testing.T) {
 	t.Parallel()
 	c := serveOnH1(t)
 	repairable := func() bool {
-		c.s.view.mu.RLock()
-		defer c.s.view.mu.RUnlock()
-		return c.s.view.t.recoverable(c.s.view.t.logs[c.v.Log.LogID], 0)
+		c.s.view.core.RLock()
+		defer c.s.view.core.RUnlock()
+		return c.s.view.t.Recoverable(c.s.view.t.Logs[c.v.Log.LogID], 0)
 	}
 	c.report(1, false)
 	c.must(equal("a repair without a connection", repairable(), true))

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 )
 
 // LostGateway is the last gateway of a volume that should be served and is not.
@@ -14,31 +15,23 @@ type LostGateway struct {
 	Connected bool      // it is still connected to the log
 }
 
-// unclosedGateway returns the host of the last gateway, if that gateway did not close the log.
-func unclosedGateway(l *schema.LogRecord) *string {
-	if w := l.Writer; w != nil && w.Name == gatewayName && !w.Recovering && l.ClosedEpoch != l.Epoch {
-		return &w.Host
-	}
-	return l.LostGateway
-}
-
 // lostGateway returns nil while a gateway has the volume, and for a volume that is on no host.
-func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
-	l, hosts := t.logs[v.rec.LogID], v.hosts.InGeneration(t.generation).Entries
-	if l == nil || len(hosts) == 0 || v.hosts.Publication != nil || !v.rec.DeletingSince.IsZero() || l.writer != nil && l.writer.rec.Name == gatewayName {
+func (t *tables) lostGateway(id string, v *view.VolumeRow) *LostGateway {
+	l, hosts := t.Logs[v.Rec.LogID], v.Hosts.InGeneration(t.Generation).Entries
+	if l == nil || len(hosts) == 0 || v.Hosts.Publication != nil || !v.Rec.DeletingSince.IsZero() || l.Writer != nil && l.Writer.Rec.Name == view.GatewayName {
 		return nil
 	}
 	var lost LostGateway
-	switch host := unclosedGateway(l.rec); {
+	switch host := view.UnclosedGateway(l.Rec); {
 	case host != nil:
-		lost.Host, lost.Connected = *host, t.connectedGateway(l.rec) != nil
+		lost.Host, lost.Connected = *host, t.ConnectedGateway(l.Rec) != nil
 	case hosts[0].Kept && !hosts[0].Pinned:
 		lost.Host, lost.Stopped = hosts[0].Host, true
 	default:
 		return nil
 	}
 	if lost.Since = t.outages.since[resource{schema.OutageGateway, id}]; lost.Since.IsZero() {
-		lost.Since = l.lost.UTC()
+		lost.Since = l.Lost.UTC()
 	}
 	return &lost
 }
@@ -47,23 +40,22 @@ func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
 const deletionTime = time.Minute
 
 func (t *tables) deletionStalls(id string) bool {
-	row := t.volumes[id]
-	if row == nil || row.rec == nil || row.rec.DeletingSince.IsZero() || time.Since(row.rec.DeletingSince) < deletionTime {
+	row := t.Volumes[id]
+	if row == nil || row.Rec == nil || row.Rec.DeletingSince.IsZero() || time.Since(row.Rec.DeletingSince) < deletionTime {
 		return false
 	}
-	q := t.jobs.queues[id]
-	return q == nil || q.Lock() == nil || t.jobs.claims[q.Lock().JobID] == ""
+	return !t.jobs.HasLockOwner(id)
 }
 
 // StalledDeletion returns when the deletion of a volume began, if that was long ago and no job's owner
 // works on it. Otherwise it returns zero.
 func (v *View) StalledDeletion(volumeID string) time.Time {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	if !v.t.deletionStalls(volumeID) {
 		return time.Time{}
 	}
-	return v.t.volumes[volumeID].rec.DeletingSince
+	return v.t.Volumes[volumeID].Rec.DeletingSince
 }
 
 // VolumeSummary sums up all volumes.
@@ -78,25 +70,25 @@ type VolumeSummary struct {
 
 // SumVolumes looks at all volumes.
 func (v *View) SumVolumes() VolumeSummary {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.core.RLock()
+	defer v.core.RUnlock()
 	out := VolumeSummary{States: map[VolumeState]int{VolumeIdle: 0, VolumeServed: 0, VolumeDeleting: 0}}
-	for id, row := range v.t.volumes {
-		if row.rec == nil || v.t.logs[row.rec.LogID] == nil {
+	for id, row := range v.t.Volumes {
+		if row.Rec == nil || v.t.Logs[row.Rec.LogID] == nil {
 			continue
 		}
 		var writer *Writer
-		if w := v.t.logs[row.rec.LogID].writer; w != nil {
-			writer = &w.rec.Writer
+		if w := v.t.Logs[row.Rec.LogID].Writer; w != nil {
+			writer = &w.Rec.Writer
 		}
-		out.States[volumeState(row.rec, writer)]++
-		out.SizeBytes += row.rec.SizeBytes
-		r := row.report
+		out.States[volumeState(row.Rec, writer)]++
+		out.SizeBytes += row.Rec.SizeBytes
+		r := row.Report
 		if r != nil {
 			out.UsedBytes += r.UsedBytes
 		}
 		if r != nil && (reportsFailure(r) || r.WritesFail || r.WaitsFor != "" || r.UnstoredBytes > 0 && writer == nil) || v.t.lostGateway(id, row) != nil ||
-			v.t.reconciliation(row).due || len(v.t.differences(row)) > 0 || v.t.routes[id] != nil ||
+			v.t.Reconciliation(row).Due || len(v.t.restores.Differences(row)) > 0 || v.t.publications.RouteTo(id) != nil ||
 			v.t.deletionStalls(id) {
 			vol, _ := v.t.volume(id)
 			out.Notable = append(out.Notable, vol)

@@ -382,12 +382,58 @@ func Table() []Package {
 		}, Tests: []string{"grant"}},
 		// The control state in etcd, and the comparisons that guard each change.
 		{Path: "store", Imports: []string{
-			"internal/network/transfer",
 			"grant", "identity", "internal/hostreport", "internal/labels", "internal/published/roster",
-			"internal/release", "internal/revocation", "internal/volumes/headroom", "internal/volumes/imported",
-			"internal/volumes/partid", "store/history", "store/internal/balance", "store/internal/etcd",
-			"store/internal/txn", "store/internal/redundancy", "store/internal/scatter", "store/internal/schema", "store/placement",
-			"store/planner", "volume/hostlist",
+			"internal/volumes/headroom", "internal/volumes/imported", "internal/volumes/partid", "store/history",
+			"store/internal/balance", "store/internal/copies", "store/internal/etcd", "store/internal/jobs",
+			"store/internal/publications", "store/internal/records", "store/internal/refuse",
+			"store/internal/restores", "store/internal/rollback", "store/internal/scatter", "store/internal/schema",
+			"store/internal/txn", "store/internal/view", "store/placement", "store/planner", "volume/hostlist",
+		}},
+		// Assigns published volumes to agents, and keeps their routes and their clients.
+		{Path: "store/internal/publications", Imports: []string{
+			"identity", "internal/published/roster", "store/internal/copies", "store/internal/etcd",
+			"store/internal/jobs", "store/internal/records", "store/internal/refuse", "store/internal/restores",
+			"store/internal/rollback", "store/internal/schema", "store/internal/txn", "store/internal/view",
+			"volume/hostlist",
+		}},
+		// Creates, offers, claims and ends the jobs of volumes.
+		{Path: "store/internal/jobs", Imports: []string{
+			"identity", "internal/volumes/imported", "store/internal/copies", "store/internal/etcd",
+			"store/internal/records", "store/internal/refuse", "store/internal/schema", "store/internal/txn",
+			"store/internal/view", "volume/hostlist",
+		}},
+		// Finds out what a restored etcd has forgotten: replica sets, writers, clones and names.
+		{Path: "store/internal/restores", Imports: []string{
+			"store/internal/copies", "store/internal/etcd", "store/internal/records", "store/internal/refuse",
+			"store/internal/schema", "store/internal/txn", "store/internal/view", "store/planner", "volume/hostlist",
+		}},
+		// Knows the daemons' store disks, and the copies of volumes on them.
+		{Path: "store/internal/copies", Imports: []string{
+			"internal/release",
+			"grant", "identity", "internal/revocation", "internal/volumes/headroom", "internal/volumes/partid",
+			"store/internal/balance", "store/internal/etcd", "store/internal/records", "store/internal/redundancy",
+			"store/internal/refuse", "store/internal/rollback", "store/internal/scatter", "store/internal/schema",
+			"store/internal/txn", "store/internal/view", "store/placement", "store/planner",
+		}},
+		// Reads logs and volumes for transactions, and has the steps that several subjects share.
+		{Path: "store/internal/records", Imports: []string{
+			"identity", "store/history", "store/internal/etcd", "store/internal/refuse", "store/internal/rollback",
+			"store/internal/schema", "store/internal/txn", "store/internal/view", "store/planner", "volume/hostlist",
+		}},
+		// Keeps the cluster's identity, and detects that etcd was rolled back or replaced.
+		{Path: "store/internal/rollback", Imports: []string{
+			"store/internal/etcd", "store/internal/refuse", "store/internal/schema", "store/internal/txn",
+			"store/internal/view",
+		}},
+		// The part of a server's copy of etcd that all subjects share: daemons, logs, volumes and servers.
+		{Path: "store/internal/view", Imports: []string{
+			"grant", "identity", "internal/network/transfer", "internal/revocation", "internal/volumes/imported",
+			"store/internal/etcd", "store/internal/refuse", "store/internal/schema", "store/internal/txn",
+			"store/planner",
+		}},
+		// The errors of package store, and the checks of IDs and names.
+		{Path: "store/internal/refuse", Imports: []string{
+			"grant", "identity", "store/internal/etcd", "store/internal/schema", "store/internal/txn",
 		}},
 		// Which disks share parts.
 		{Path: "store/internal/scatter", Pure: true},

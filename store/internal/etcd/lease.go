@@ -128,3 +128,12 @@ func (c *Client) DropSharedLeases() {
 		l.mu.Unlock()
 	}
 }
+
+// TimeLeft returns the time until a lease expires, in whole seconds. It is negative for a lease that has expired.
+func (c *Client) TimeLeft(ctx context.Context, id clientv3.LeaseID) (time.Duration, error) {
+	left, err := c.client.TimeToLive(ctx, id)
+	if err != nil {
+		return 0, err
+	}
+	return time.Duration(left.TTL) * time.Second, nil
+}

@@ -88,3 +88,12 @@ type ActivityRecord struct {
 	// many microseconds the guest had been idle by then.
 	Guests map[string][10]int64 `json:"guests,omitempty"`
 }
+
+// The kinds that the packages below store write. Package store lists all kinds.
+const (
+	JournalVolumeCopies      JournalKind = "volume-copies-changed"
+	JournalVolumePublication JournalKind = "volume-publication-changed"
+	JournalVolumeClient      JournalKind = "volume-client-changed"
+	JournalSetAdopted        JournalKind = "set-adopted"
+	JournalEtcdRestored      JournalKind = "etcd-restored"
+)

@@ -33,23 +33,25 @@ type Observers struct {
 
 // DB reads etcd, and runs transactions.
 type DB struct {
-	etcd      *etcd.Client
-	journal   *etcd.SharedLease
-	observers Observers
+	etcd       *etcd.Client
+	journal    *etcd.SharedLease
+	observers  Observers
+	isObserved bool
 }
 
-// NewDB returns a DB whose journal entries expire with this lease.
-func NewDB(client *etcd.Client, journal *etcd.SharedLease, o Observers) *DB {
-	return &DB{client, journal, o}
-}
-
-// Unchecked returns the DB without its observers. It is for the transaction that answers a rollback.
-func (db *DB) Unchecked() *DB {
+// NewDB returns a DB whose journal entries expire with this lease. It has no observers, and ignores [While]. So it
+// is only for the transaction that answers a rollback, which must not depend on the caller that has revealed it.
+func NewDB(client *etcd.Client, journal *etcd.SharedLease) *DB {
 	accept := func(context.Context, *pb.ResponseHeader, etcd.Entry) error { return nil }
-	return NewDB(db.etcd, db.journal, Observers{
+	return &DB{etcd: client, journal: journal, observers: Observers{
 		Expect: func() Check { return accept },
 		Await:  func(context.Context, int64) error { return nil },
-	})
+	}}
+}
+
+// Observed returns the DB for all other transactions.
+func (db *DB) Observed(o Observers) *DB {
+	return &DB{etcd: db.etcd, journal: db.journal, observers: o, isObserved: true}
 }
 
 // Deadline returns the context for one call of the store. Run, reads and commits have such a deadline anyway.

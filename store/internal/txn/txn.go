@@ -81,7 +81,7 @@ func (tx *Txn) Commit(ctx context.Context) error {
 		return err
 	}
 	held, isHeld := ctx.Value(holdKey{}).(hold)
-	if isHeld {
+	if isHeld = isHeld && db.isObserved; isHeld {
 		tx.If(held.Unchanged())
 	}
 	check := db.observers.Expect()

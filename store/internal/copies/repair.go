@@ -1,0 +1,147 @@
+package copies
+
+import (
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
+)
+
+// MayBeStored returns a test of whether an unknown clone of a volume may have objects. A hold
+// outlasts its clone until the origin has a gateway. In a folder or a bucket, the client has looked.
+func (t *Table) MayBeStored(origin *schema.VolumeRecord) func(cloneID string) bool {
+	unsure, stored := origin.Stores[0].URL != schema.ClusterStore, map[string]bool{}
+	for _, on := range t.diskOwners {
+		disk := t.Disks[on]
+		unsure = unsure || disk.mod < t.RestoredAt || disk.Rec.Error != ""
+		for _, c := range t.unlisted(on) {
+			stored[c.VolumeID] = true
+		}
+	}
+	return func(cloneID string) bool { return unsure || stored[cloneID] }
+}
+
+// VolumesToRepair returns the idle volumes that a disk's daemon must serve to repair their copies.
+// repairDisk chooses one daemon for each volume, by its first part.
+func (t *Table) VolumesToRepair(on string, after time.Duration) []string {
+	row := t.Disks[on]
+	if row == nil || !t.Offers(on) {
+		return nil
+	}
+	ids := t.retiredToRepair(on, row.Rec.DiskID)
+	for id := range t.OnDisk[row.Rec.DiskID] {
+		v := t.Volumes[id]
+		if v == nil || v.Rec == nil || !v.Rec.DeletingSince.IsZero() {
+			continue
+		}
+		l := t.Logs[v.Rec.LogID]
+		if l == nil || !t.Recoverable(l, after) || l.Writer != nil && t.neighbors.QueueOf(id) != nil { // a job's owner repairs the copies while it has the volume
+			continue
+		}
+		set := t.Sets[id].InGeneration(t.Generation)
+		if v.Rec.Stores[0].URL != schema.ClusterStore && set.CompleteCopies() == 0 { // a move to the store disks has not begun; only the log knows whether a move has finished
+			continue
+		}
+		r := t.Reconciliation(v)
+		unreconciled := r.Due && r.MovedFrom == "" && v.Rec.Stores[0].URL == schema.ClusterStore
+		if t.repairDisk(&set) == on && (unreconciled || t.somePartNeedsGateway(id, l.Rec.Epoch == 0 && !r.Due) || t.originNeedsGateway(id)) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+func (t *Table) somePartNeedsGateway(volumeID string, neverOpened bool) bool {
+	return slices.ContainsFunc(t.SetsOf(volumeID), func(rec *schema.CopySetRecord) bool {
+		set := rec.InGeneration(t.Generation)
+		return t.NeedsGateway(&set, neverOpened) || t.Volumes[volumeID] != nil && t.copiesDiffer(volumeID, &set)
+	})
+}
+
+// originNeedsGateway is NeedsGateway for the deleted origins that this clone is responsible for.
+// Older agents can repair a deleted volume only by serving its clone.
+func (t *Table) originNeedsGateway(id string) bool {
+	for seen := map[string]bool{id: true}; ; {
+		o := t.OriginOf(id)
+		if o == nil || seen[o.VolumeID] {
+			return false
+		}
+		seen[o.VolumeID] = true
+		retired, rec := t.Retired[o.VolumeID], t.Sets[o.VolumeID]
+		if retired != nil && rec != nil && len(retired.Clones) > 0 && slices.Min(retired.Clones) == id && rec.ClientLevel() == 0 {
+			if set := rec.InGeneration(t.Generation); t.NeedsGateway(&set, false) {
+				return true
+			}
+		}
+		id = o.VolumeID
+	}
+}
+
+// repairDisk returns the disk whose daemon repairs a copy set: the first by name that has an available
+// complete copy, or any available copy if no copy is known to be complete. Draining daemons come
+// last. A daemon of an older release may be unable to.
+func (t *Table) repairDisk(set *schema.CopySetRecord) string {
+	complete, best, draining := set.CompleteCopies(), "", true
+	for i := range set.Copies {
+		c := &set.Copies[i]
+		state, on := t.copyState(c)
+		if state != CopyOK && state != CopyDraining || complete > 0 && !c.Complete || t.Disks[on].Rec.ClientLevel < set.ClientLevel() {
+			continue
+		}
+		late := state == CopyDraining
+		if best == "" || draining && !late || draining == late && on < best {
+			best, draining = on, late
+		}
+	}
+	return best
+}
+
+// NeedsGateway reports whether a gateway could bring the volume closer to its number of complete, available
+// copies. A volume that was never opened has no objects, so its copies are complete.
+func (t *Table) NeedsGateway(set *schema.CopySetRecord, neverOpened bool) bool {
+	good, wanted, a := map[string]bool{}, false, t.account(set)
+	for i := range set.Copies {
+		c := &set.Copies[i]
+		state, on := t.stateIn(set, &a, i)
+		switch {
+		case state == CopyOK && t.isRepairable(set, c), state == CopyFailed && t.FailingFor(on) == 0: // the disk is available, but has lost the copy
+			return true
+		case state == CopyOK && (c.Complete || neverOpened):
+			good[DaemonOfDisk(on)] = true
+		case state == CopyOK && !t.awaitsPostponedCopy(set):
+			return true
+		case state == CopyOK:
+		case state == CopyDraining, state == CopyLost, t.isOverdue(on) && !t.isCopyPostponed(set, i):
+			wanted = true
+		}
+	}
+	if len(good) >= set.Wanted() {
+		return len(set.Copies) > set.Wanted() // the others can be removed
+	}
+	if !wanted && len(set.Copies) >= set.Wanted() {
+		return false
+	}
+	_, err := t.place(set, 1, PlacementHints{})
+	return err == nil
+}
+
+// isOverdue reports whether the copies on an unavailable disk must be rebuilt elsewhere. The grace
+// time and safety limit for replicas of logs apply.
+func (t *Table) isOverdue(on string) bool {
+	limits := t.Planner.Limits
+	return !t.Planner.Paused && t.Liveness.Brake(view.PlannerLimits(&limits, 0)) == "" && t.FailingFor(on) >= time.Duration(limits.GraceSeconds)*time.Second
+}
+
+// HasCopyOf says whether a daemon has reported a copy of the volume.
+func (v *View) HasCopyOf(volumeID string) bool {
+	v.RLock()
+	defer v.RUnlock()
+	for _, row := range v.t.Disks {
+		if slices.ContainsFunc(row.Rec.Copies, func(c schema.StoredCopy) bool { return c.VolumeID == volumeID }) {
+			return true
+		}
+	}
+	return false
+}

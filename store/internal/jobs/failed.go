@@ -1,0 +1,73 @@
+package jobs
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
+)
+
+// An upload can't be repeated. If its owner stops, the job keeps its lock, and gets one more owner, which only
+// frees the received data and then fails the job.
+
+// CleanupTime is how long such a job waits for that owner.
+const CleanupTime = 10 * time.Second
+
+// needsCleanup reports whether a job that has no owner is an upload that has had an owner.
+func needsCleanup(rec *schema.JobRecord) bool {
+	kind, _ := jobKindOf(rec.Kind)
+	return kind.once && rec.Attempts > 0
+}
+
+// claimedAs returns the kind that a claim must name to get a job.
+func claimedAs(rec *schema.JobRecord) string {
+	if needsCleanup(rec) {
+		return imported.CleanupKind
+	}
+	return rec.Kind
+}
+
+// endOfOrphan returns how a job ends that has waited in vain for another owner.
+func endOfOrphan(rec *schema.JobRecord) *jobEnd {
+	if needsCleanup(rec) {
+		return endOfUpload(rec)
+	}
+	return &jobEnd{JobFailed, problemUnknown, "the job's command has died, and no agent can take the job, so its work may be done wholly, partly or not at all: repeat the command"}
+}
+
+func endOfUpload(rec *schema.JobRecord) *jobEnd {
+	return &jobEnd{JobFailed, problemFailed, fmt.Sprintf("the job's owner, %s, has stopped, so the disk of volume %s may be incomplete: repeat the upload", rec.Owner, rec.Volumes[0].Name)}
+}
+
+// detailOf returns why a job has not succeeded. If no owner has said what has become of the volume, it adds
+// which room the job's work still takes, and the command that frees that room.
+func (t *Table) detailOf(rec *schema.JobRecord) string {
+	if rec.Problem == "" || rec.Problem != problemCancelled && rec.EndedBy != "" || len(rec.Volumes) != 1 {
+		return rec.Detail
+	}
+	v := t.Volumes[rec.Volumes[0].VolumeID]
+	switch exists := v != nil && v.Rec != nil && v.Rec.DeletingSince.IsZero(); {
+	case !exists && !rec.Creates && rec.Kind != KindDelete:
+		return "the job was not completed, and volume " + rec.Volumes[0].Name + " has been deleted"
+	case !exists, rec.Attempts == 0:
+		return rec.Detail
+	}
+	return rec.Detail + roomKeptBy(v, rec.Kind)
+}
+
+func roomKeptBy(v *view.VolumeRow, kind string) string {
+	name := v.Rec.Name
+	switch upload := v.UnfinishedImport(); {
+	case kind == "import" && upload != nil && upload.RollbackTo != "":
+		return fmt.Sprintf("; the store keeps the received data until another upload replaces them, or `graven volume snapshot rollback %s@%s` frees them", name, upload.RollbackTo)
+	case kind == "import" && upload != nil:
+		return fmt.Sprintf("; the store keeps the received data until another upload replaces them, or `graven volume rm %s` frees them", name)
+	case kind == view.KindFlatten && v.Rec.Origin != nil:
+		return fmt.Sprintf("; the clone keeps the copies that a checkpoint names: `graven volume flatten %s` continues, and only `graven volume rm %[1]s` frees them", name)
+	case kind == "move" && v.Rec.IsMoving():
+		return fmt.Sprintf("; %s keeps what was copied: `graven volume move %s --store %s` calls the move off, and frees it", v.Rec.Stores[1].URL, name, v.Rec.Stores[0].URL)
+	}
+	return ""
+}

@@ -1,0 +1,136 @@
+package jobs
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
+)
+
+// jobKind has the rules for the jobs of a kind.
+type jobKind struct {
+	long      bool // later short jobs run beside it
+	exclusive bool // it locks its volumes, because a repetition would destroy later writes
+	stoppable bool // its owner can stop at any point, and leaves the disk as it was
+	once      bool // it can't be repeated, so it fails if its owner stops; see failed.go
+	// byTask says that any gateway does the work as a task, so an agent needs no access to the store
+	// of a served volume. beside says that an agent with that access does the work beside a gateway.
+	byTask, beside bool
+	// admit checks the request against one existing volume, and completes the job's entry for it.
+	admit func(*CreateJobRequest, *records.OwnVolume, *schema.JobVolume) error
+}
+
+// jobKindOf returns the rules for a kind, and false if this release does not know the kind.
+func jobKindOf(kind string) (jobKind, bool) {
+	switch kind {
+	case "create", "clone":
+		return jobKind{}, true
+	case "snapshot":
+		return jobKind{byTask: true, admit: admitNewSnapshot}, true
+	case "delete_snapshot":
+		return jobKind{byTask: true, admit: admitSnapshotDeletion}, true
+	case "grow":
+		return jobKind{byTask: true, admit: admitGrow}, true
+	case "move":
+		return jobKind{long: true, byTask: true}, true
+	case "check":
+		return jobKind{long: true, stoppable: true, beside: true}, true
+	case view.KindFlatten:
+		return jobKind{long: true, stoppable: true, admit: admitFlatten}, true
+	case "rollback":
+		return jobKind{exclusive: true, admit: admitSnapshot}, true
+	case "shrink":
+		return jobKind{exclusive: true, admit: admitShrink}, true
+	case "import":
+		return jobKind{exclusive: true, once: true}, true
+	case "upgrade", "recover":
+		return jobKind{exclusive: true}, true
+	case KindDelete:
+		return jobKind{exclusive: true, admit: admitDelete}, true
+	}
+	return jobKind{}, false
+}
+
+// KindDelete is the kind of the job that deletes a volume.
+const KindDelete = "delete"
+
+func admitNewSnapshot(r *CreateJobRequest, v *records.OwnVolume, to *schema.JobVolume) error {
+	if refuse.IsUUID(r.Snapshot) {
+		return refuse.Invalid("snapshot", "must not be a UUID, because snapshot IDs are UUIDs; choose another name")
+	}
+	if records.FindSnapshot(v.Snapshots, r.Snapshot) != nil && !v.Outdated { // else the job's owner finds out
+		return fmt.Errorf("snapshot %s of volume %s: %w", r.Snapshot, v.Rec.Name, refuse.ErrNameTaken)
+	}
+	to.SnapshotID, to.Snapshot = uuid.NewString(), r.Snapshot
+	return refuse.CheckSnapshotName("snapshot", r.Snapshot)
+}
+
+func admitSnapshot(r *CreateJobRequest, v *records.OwnVolume, to *schema.JobVolume) error {
+	return chooseSnapshot(v, r.Snapshot, to)
+}
+
+func admitSnapshotDeletion(r *CreateJobRequest, v *records.OwnVolume, to *schema.JobVolume) error {
+	found, err := v.SnapshotToDelete(r.Snapshot)
+	if err != nil {
+		return err
+	}
+	return chooseSnapshot(v, found.SnapshotID, to)
+}
+
+func chooseSnapshot(v *records.OwnVolume, idOrName string, to *schema.JobVolume) error {
+	found, err := v.Snapshot(idOrName)
+	if err != nil {
+		return err
+	}
+	to.SnapshotID, to.Snapshot = found.SnapshotID, found.Name
+	return nil
+}
+
+func admitGrow(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
+	if r.SizeBytes < v.Rec.SizeBytes {
+		return refuse.As(ErrLosesData, "volume %s has %d bytes, which is more than %d: to cut off the end of its disk, use the kind shrink, or resize with \"shrink\": true", v.Rec.Name, v.Rec.SizeBytes, r.SizeBytes)
+	}
+	return refuse.CheckVolumeSize(r.SizeBytes)
+}
+
+func admitShrink(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
+	if r.SizeBytes > v.Rec.SizeBytes {
+		return refuse.Invalid("size_bytes", "must be at most %d, the size of volume %s, not %d; to enlarge the volume, use the kind grow", v.Rec.SizeBytes, v.Rec.Name, r.SizeBytes)
+	}
+	return refuse.CheckVolumeSize(r.SizeBytes)
+}
+
+func admitFlatten(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
+	if v.Rec.Origin == nil {
+		return refuse.As(refuse.ErrConflict, "volume %s is no clone, or has been flattened: it depends on no other volume", v.Rec.Name)
+	}
+	if w := v.Log.WriterRec; view.IsGateway(w) && !takesJobs(&v.Log.Rec, r.Kind) {
+		return refuse.As(ErrJobsUnavailable, "the gateway of volume %s on host %s can't flatten: upgrade it to 0.9.0 or later, or stop it", v.Rec.Name, w.Host)
+	}
+	return nil
+}
+
+func admitDelete(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
+	if n := len(v.Snapshots); n > 0 && !r.WithSnapshots && v.Rec.DeletingSince.IsZero() {
+		if n == 1 && view.IsDownloadName(v.ID, v.Snapshots[0].Name) {
+			return refuse.As(ErrLosesData,
+				"volume %s is being downloaded: wait for the download's end, or set with_snapshots", v.Rec.Name)
+		}
+		return refuse.As(ErrLosesData,
+			"volume %s has %s, such as %s: delete its snapshots first, or set with_snapshots",
+			v.Rec.Name, words.Count(uint64(n), "snapshot"), v.Snapshots[0].Name)
+	}
+	return nil
+}
+
+// takesJobs reports whether the log's newest writer claims the jobs of a kind.
+func takesJobs(l *schema.LogRecord, kind string) bool {
+	return slices.Contains(strings.Split(l.TakesJobs, ","), kind)
+}

@@ -1,0 +1,95 @@
+package view
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gravenio/graven/store/internal/refuse"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// The gates for API servers, in the order of their releases. Each server announces its level, which rises with each
+// release that protects data that older servers don't protect. A feature waits until all servers have its level.
+// Servers below level 1 announce nothing, and treat a volume's log like any other log.
+const (
+	// ClonesLevel (0.4.0) handles clones, copies on store disks, moves and lists of hosts. A server with
+	// --allow-downgrade announces this level.
+	ClonesLevel = 2
+	// BlockSizesLevel (0.7.0) tells gateways a volume's block size, and reads schema.GuardedVersion.
+	BlockSizesLevel = 3
+	// JobsLevel (0.9.0) knows jobs, and reads schema.LockedVersion.
+	JobsLevel = 4
+	// SpreadLevel (0.9.0) knows parts, moves of copies and publications, and reads schema.SpreadVersion.
+	SpreadLevel = 4
+	// DomainsLevel (0.10.0) counts copies by their failure domains.
+	DomainsLevel = 5
+	// DiskChangesLevel (0.10.0) reads a disk's report as a base and its changes.
+	DiskChangesLevel = 5
+	// StagedLevel (0.10.0) reads schema.StagedVersion.
+	StagedLevel = 5
+	// MaintenanceLevel (0.10.0) knows the maintenance of a daemon.
+	MaintenanceLevel = 5
+	// LimitsLevel (0.10.0) passes limits on to gateways, and enforces quotas.
+	LimitsLevel = 5
+	// ServerLevel is the level of this release.
+	ServerLevel = 5
+)
+
+// ThrottlingLevel (0.10.0) is a gate for clients: their gateways obey limits. The gates that records depend on
+// are schema.SpreadLevel (0.9.0) and schema.StagedLevel (0.10.0).
+const ThrottlingLevel = 2
+
+// firstRelease returns the first release with a server level.
+func firstRelease(level int) string {
+	return [...]string{2: "0.4.0", 3: "0.7.0", 4: "0.9.0", 5: "0.10.0"}[level]
+}
+
+// LowestLevel returns the lowest level that a server has announced.
+func (t *Tables) LowestLevel() int {
+	return slices.Min(slices.AppendSeq([]int{ServerLevel}, maps.Values(t.Servers)))
+}
+
+// ServersBelow returns the names of the API servers that lack a level, sorted.
+func (t *Tables) ServersBelow(level int) []string {
+	var names []string
+	for key, c := range t.Candidates {
+		if t.Servers[strings.TrimPrefix(key, schema.KeyElection+"/")] < level {
+			names = append(names, c.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// OlderServers returns the names of the API servers that know no clones.
+func (t *Tables) OlderServers() []string { return t.ServersBelow(ClonesLevel) }
+
+// RequireLevel returns an error that names the API servers below a level, if there are any.
+func (t *Tables) RequireLevel(level int) error {
+	older, also := t.ServersBelow(level), ""
+	if len(older) == 0 {
+		return nil
+	}
+	if level > ClonesLevel {
+		also = ", or with --allow-downgrade"
+	}
+	return fmt.Errorf("%w%s: %s; upgrade them first, to %s or later",
+		refuse.ErrOlderServers, also, strings.Join(older, ", "), firstRelease(level))
+}
+
+// RequireLevel is that of the tables.
+func (v *View) RequireLevel(level int) error {
+	v.RLock()
+	defer v.RUnlock()
+	return v.Tables.RequireLevel(level)
+}
+
+// AllHaveLevel reports whether this server may write records that only servers of a level read. It also counts
+// the servers that are starting.
+func (v *View) AllHaveLevel(level int) bool {
+	v.RLock()
+	defer v.RUnlock()
+	return !v.Downgrade && v.Tables.LowestLevel() >= level && len(v.Tables.ServersBelow(level)) == 0
+}
