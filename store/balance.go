@@ -61,7 +61,8 @@ func (l *leader) rebalance(ctx context.Context, repairs *planner.Plan) {
 
 // plan returns the moves to start. Moves of copies take hours, so they have a limit of their own and delay no repair of a log.
 func (b *balancer) plan(t *tables, repairing bool, now planner.Duration) (ofCopies, replicas []balance.Move) {
-	percent, limits := cmp.Or(t.Planner.Limits.MaxImbalancePercent, DefaultImbalancePercent), view.PlannerLimits(&t.Planner.Limits, 0)
+	percent, limits := cmp.Or(t.Planner.Limits.MaxImbalancePercent, DefaultImbalancePercent),
+		view.PlannerLimits(&t.Planner.Limits, 0)
 	halted := t.Planner.Paused || t.Liveness.Brake(limits) != "" || len(t.ServersBelow(view.SpreadLevel)) > 0
 	if halted {
 		b.wrong = copies.Misplacements{}
@@ -98,6 +99,8 @@ func (b *balancer) plan(t *tables, repairing bool, now planner.Duration) (ofCopi
 // withoutDelayOfRepairs drops the moves of the volumes whose agents have another volume to repair.
 func (t *tables) withoutDelayOfRepairs(moves []balance.Move) []balance.Move {
 	return slices.DeleteFunc(moves, func(m balance.Move) bool {
-		return slices.ContainsFunc(t.copies.HoldersOf(t.copies.FirstSet(m.Owner)), func(id string) bool { return t.copies.HasRepairs(id, "") })
+		return slices.ContainsFunc(t.copies.HoldersOf(t.copies.FirstSet(m.Owner)), func(id string) bool {
+			return t.copies.HasRepairs(id, "")
+		})
 	})
 }

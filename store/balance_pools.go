@@ -35,8 +35,13 @@ func (t *tables) poolBins(busy map[string]bool) map[poolClass][]balance.Bin {
 		if !d.Known() || !d.TakesWrites() || t.InMaintenance(id) || view.Unreserved(d.Rec, 0) <= 0 {
 			continue
 		}
-		class := poolClass{media: d.Rec.Media, verbs: slices.Contains(d.Rec.Transports, "verbs"), thin: d.Rec.CapacityBytes > 1<<40}
-		bins[class] = append(bins[class], balance.Bin{ID: id, Used: d.Reserved, Capacity: view.Unreserved(d.Rec, 0), Weight: 1, Busy: busy[id] || len(d.Condemned) > 0})
+		class := poolClass{
+			media: d.Rec.Media, verbs: slices.Contains(d.Rec.Transports, "verbs"), thin: d.Rec.CapacityBytes > 1<<40,
+		}
+		bins[class] = append(bins[class], balance.Bin{
+			ID: id, Used: d.Reserved, Capacity: view.Unreserved(d.Rec, 0), Weight: 1, Busy: busy[id] ||
+				len(d.Condemned) > 0,
+		})
 	}
 	return bins
 }
@@ -45,7 +50,8 @@ func (t *tables) poolBins(busy map[string]bool) map[poolClass][]balance.Bin {
 func (t *tables) movableReplicas(daemonID string) (items []balance.Item) {
 	for replicaID, logID := range t.Daemons[daemonID].Replicas {
 		l := t.Logs[logID]
-		if t.Tasks[replacingTask(planner.Balance, replicaID)] != nil || !l.IsUndisturbedByMove() || !t.isHealthy(logID) || t.copies.WhyBusy(view.VolumeOfLogName(l.Rec.Name)) != "" {
+		if t.Tasks[replacingTask(planner.Balance, replicaID)] != nil || !l.IsUndisturbedByMove() ||
+			!t.isHealthy(logID) || t.copies.WhyBusy(view.VolumeOfLogName(l.Rec.Name)) != "" {
 			continue
 		}
 		r, holders := learnerRequest(l.Rec, l.Rec.Replica(replicaID)), t.copies.CopyHolders(logID, l.Rec)

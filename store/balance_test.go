@@ -13,7 +13,9 @@ import (
 // addHost adds a daemon with a pool of 1 GiB and an empty disk.
 func (t *tables) addHost(id string, diskBytes int64, labels map[string]string) {
 	d := t.row(id)
-	d.Rec, d.Live = &schema.DaemonRecord{CapacityBytes: 1 << 30, Media: "file", Labels: labels}, &view.LiveRow{Rec: &schema.LiveRecord{FreeBytes: 1 << 30}}
+	d.Rec, d.Live = &schema.DaemonRecord{CapacityBytes: 1 << 30, Media: "file", Labels: labels}, &view.LiveRow{
+		Rec: &schema.LiveRecord{FreeBytes: 1 << 30},
+	}
 	t.copies.SetDisk(id, &schema.DiskRecord{Disk: Disk{DiskID: id, SizeBytes: diskBytes, FreeBytes: diskBytes}}, 1)
 }
 
@@ -65,8 +67,10 @@ func TestWhatTheBalancerMoves(t *testing.T) {
 		"another medium":   {func(t *tables) { t.Daemons["c"].Rec.Media = "pmem" }, "a0", ""},
 		"a thin pool":      {func(t *tables) { t.Daemons["c"].Rec.CapacityBytes = 2 << 40 }, "a0", ""},
 		"a damaged copy":   {func(t *tables) { t.copies.Disks["b"].Copies["b0"].Damaged = 1 }, "a1", "a0"},
-		"labels":           {func(t *tables) { t.copies.Sets["0"].Labels = map[string]string{"ssd": "yes"} }, "a1", "a0"},
-		"a lost lease":     {func(t *tables) { t.Logs["0"].Rec.Epoch = 1 }, "a1", "a1"},
+		"labels": {func(t *tables) {
+			t.copies.Sets["0"].Labels = map[string]string{"ssd": "yes"}
+		}, "a1", "a0"},
+		"a lost lease": {func(t *tables) { t.Logs["0"].Rec.Epoch = 1 }, "a1", "a1"},
 		"a local gateway": {func(t *tables) {
 			t.Logs["0"].Writer = &view.WriterRow{Rec: &schema.WriterRecord{Writer: Writer{Host: "a"}}}
 		}, "a1", "a0"},
@@ -105,7 +109,10 @@ func TestCopyFollowsItsGateway(t *testing.T) {
 		"locality is off":                {func(t *tables) { t.copies.Sets["0"].NoLocality = true }, ""},
 		"a command has the volume":       {func(t *tables) { t.Logs["0"].Writer.Rec.Name = view.CommandName }, ""},
 		"the host has a copy":            {func(t *tables) { t.Logs["0"].Writer.Rec.Host = "a" }, ""},
-		"the target would be too full":   {func(t *tables) { t.copies.Disks["c"].Stored = 65 << 30; t.copies.Disks["b"].Stored = 50 << 30 }, ""},
+		"the target would be too full": {func(t *tables) {
+			t.copies.Disks["c"].Stored = 65 << 30
+			t.copies.Disks["b"].Stored = 50 << 30
+		}, ""},
 		"the source would be too empty": {func(t *tables) {
 			t.addHost("d", 10000<<30, nil)
 			t.copies.Disks["d"].Stored = 5500 << 30
@@ -114,7 +121,9 @@ func TestCopyFollowsItsGateway(t *testing.T) {
 	} {
 		all, b := unevenCluster(), balancer{}
 		all.Planner.Limits.MaxImbalancePercent, all.copies.Disks["c"].Stored = 20, 40<<30
-		all.Logs["0"].Writer = &view.WriterRow{Rec: &schema.WriterRecord{Writer: Writer{Name: view.GatewayName, Host: "c"}}}
+		all.Logs["0"].Writer = &view.WriterRow{
+			Rec: &schema.WriterRecord{Writer: Writer{Name: view.GatewayName, Host: "c"}},
+		}
 		c.change(all)
 		var got [3]string
 		for i, now := range []planner.Duration{0, 59 * planner.Minute, planner.Hour} {
@@ -138,7 +147,8 @@ func TestShorterGraceAppliesToLocalityAtOnce(t *testing.T) {
 		t.Fatalf("moves as soon as the volume is served: %v", moves)
 	}
 	all.Planner.Limits.GraceSeconds = 2
-	if moves, _ := b.plan(all, false, copies.StayGraces*2*planner.Second); len(moves) != 1 || moves[0].Reason != planner.Locality {
+	if moves, _ := b.plan(all, false, copies.StayGraces*2*planner.Second); len(moves) != 1 ||
+		moves[0].Reason != planner.Locality {
 		t.Errorf("moves after %d of the new grace times: %v", copies.StayGraces, moves)
 	}
 }

@@ -94,7 +94,8 @@ func TestWeightsSteerNewCopies(t *testing.T) {
 	light := 0
 	f.s.view.core.RLock()
 	for range 1000 {
-		if to, _ := f.s.view.t.copies.MoveTarget(f.s.view.t.copies.Sets[v.VolumeID], "", ""); to == f.disks[2].DaemonID {
+		if to, _ := f.s.view.t.copies.MoveTarget(f.s.view.t.copies.Sets[v.VolumeID], "",
+			""); to == f.disks[2].DaemonID {
 			light++
 		}
 	}

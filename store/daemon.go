@@ -252,11 +252,13 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, tx *txn.Txn, id string, ifM
 		Detail: fmt.Sprintf("its pool was %s, in incarnation %d", rec.PoolID, rec.Incarnation),
 	})
 	condemned := schema.PrefixCondemned + id + "/"
-	tx.If(daemon.Unchanged(), live.Unchanged(), space.Unchanged(), clientv3.Compare(clientv3.CreateRevision(condemned).WithPrefix(), "=", 0))
+	tx.If(daemon.Unchanged(), live.Unchanged(), space.Unchanged(),
+		clientv3.Compare(clientv3.CreateRevision(condemned).WithPrefix(), "=", 0))
 	tx.Delete(daemon.Key)
 	tx.Delete(space.Key)
 	tx.Delete(schema.PrefixMaintenance + id)
 	tx.Delete(schema.PrefixPools + rec.PoolID)
-	tx.PutShared(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC()}, s.records.IdemLease)
+	tx.PutShared(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC()},
+		s.records.IdemLease)
 	return tx.Commit(ctx)
 }

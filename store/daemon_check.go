@@ -105,7 +105,8 @@ func checkHealth(h *Health) error {
 		h.Status = "ok"
 	}
 	if !slices.Contains([]string{"ok", "degraded", "read-only", "unreachable"}, h.Status) {
-		return refuse.Invalid("health.status", "must be ok, degraded, read-only or unreachable, not %q", refuse.Clip(h.Status))
+		return refuse.Invalid("health.status", "must be ok, degraded, read-only or unreachable, not %q",
+			refuse.Clip(h.Status))
 	}
 	if len(h.Detail) > records.MaxText {
 		return refuse.Invalid("health.detail", "must be at most %d bytes", records.MaxText)

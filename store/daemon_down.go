@@ -71,7 +71,9 @@ func (s *Store) tryGiveUp(ctx context.Context, tx *txn.Txn, id string, g *GiveUp
 		return err
 	}
 	if d.live.Exists() {
-		return &DaemonError{DaemonID: id, Detail: "it is up, so it is not lost; drain it, or stop it first", Err: ErrDaemonBusy}
+		return &DaemonError{
+			DaemonID: id, Detail: "it is up, so it is not lost; drain it, or stop it first", Err: ErrDaemonBusy,
+		}
 	}
 	if err := s.copies.DeleteDisk(ctx, tx, id, g, d.asOf.Revision); err != nil {
 		return err
@@ -84,14 +86,17 @@ func (s *Store) tryGiveUp(ctx context.Context, tx *txn.Txn, id string, g *GiveUp
 	}
 	tx.Journal(JournalEntry{
 		Kind: JournalDaemonLost, DaemonID: id,
-		Detail: fmt.Sprintf("daemon %s with pool %s was removed as lost, with its replicas of %s: %s", id, d.daemon.Rec.PoolID, words.Count(uint64(len(logs)), "log"), refuse.ListNames(logs)),
+		Detail: fmt.Sprintf("daemon %s with pool %s was removed as lost, with its replicas of %s: %s", id,
+			d.daemon.Rec.PoolID, words.Count(uint64(len(logs)), "log"), refuse.ListNames(logs)),
 	})
 	tx.If(d.daemon.Unchanged(), d.live.Unchanged())
 	tx.Delete(d.daemon.Key)
 	tx.Delete(d.space.Key)
 	tx.Delete(schema.PrefixMaintenance + id)
 	tx.DeleteBelow(schema.PrefixCondemned + id + "/")
-	tx.Put(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC(), PoolID: d.daemon.Rec.PoolID, Lost: true})
+	tx.Put(schema.PrefixGone+id, schema.GoneRecord{
+		Header: schema.NewHeader(), At: time.Now().UTC(), PoolID: d.daemon.Rec.PoolID, Lost: true,
+	})
 	return tx.Commit(ctx)
 }
 
@@ -141,7 +146,8 @@ func (s *Store) refuseLostDaemon(gone etcd.Entry, r *RegisterRequest) error {
 	s.view.core.RLock()
 	defer s.view.core.RUnlock()
 	if d := s.view.t.Daemons[r.DaemonID]; d != nil && len(d.Replicas) > 0 {
-		return refuse("it was removed as lost, and %d of its replicas have not been replaced yet; wait until they are, or use another ID", len(d.Replicas))
+		return refuse("it was removed as lost, and %d of its replicas have not been replaced yet; "+
+			"wait until they are, or use another ID", len(d.Replicas))
 	}
 	return nil
 }

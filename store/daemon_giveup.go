@@ -29,10 +29,12 @@ func (s *Store) GiveUpDaemon(ctx context.Context, daemonID string, g GiveUp) err
 		if !errors.Is(err, copies.ErrUnaudited) {
 			return err
 		}
-		for on := s.view.copies.VolumesOn(daemonID); on.Seen <= seen || len(on.Unaudited) > 0; on = s.view.copies.VolumesOn(daemonID) {
+		for on := s.view.copies.VolumesOn(daemonID); on.Seen <= seen ||
+			len(on.Unaudited) > 0; on = s.view.copies.VolumesOn(daemonID) {
 			if !s.view.waitPast(waiting, on.Seen) {
 				return &DaemonError{DaemonID: daemonID, Err: ErrConflict, Detail: fmt.Sprintf(
-					"other daemons are still checking the remaining copies of %s; repeat the request", refuse.ListNames(on.Unaudited))}
+					"other daemons are still checking the remaining copies of %s; repeat the request",
+					refuse.ListNames(on.Unaudited))}
 			}
 		}
 	}
@@ -44,12 +46,15 @@ func (s *Store) giveUpOrAudit(ctx context.Context, daemonID string, g *GiveUp) (
 	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	what := "delete daemon " + daemonID
-	verdict := s.db.Run(ctx, what, func(ctx context.Context, tx *txn.Txn) error { return s.tryGiveUp(ctx, tx, daemonID, g) })
+	verdict := s.db.Run(ctx, what, func(ctx context.Context, tx *txn.Txn) error {
+		return s.tryGiveUp(ctx, tx, daemonID, g)
+	})
 	ask := errors.Is(verdict, copies.ErrUnaudited)
 	if !ask && !errors.Is(verdict, ErrLastCopies) {
 		return 0, verdict
 	}
-	err = s.db.Run(ctx, what, func(ctx context.Context, tx *txn.Txn) (err error) { // after a refusal, the next request starts new audits
+	err = s.db.Run(ctx, what, func(ctx context.Context, tx *txn.Txn) (err error) {
+		// after a refusal, the next request starts new audits
 		seen, err = s.tryRequestAudits(ctx, tx, daemonID, ask)
 		return err
 	})

@@ -54,7 +54,8 @@ func (s *Store) Heartbeat(ctx context.Context, r HeartbeatRequest) (*HeartbeatAn
 	}
 	return &HeartbeatAnswer{
 		LeaseTTL: ttl, RenewEvery: ttl / 3, Grants: g.Rules(s.opts.GrantPeriod, r.KeysVersion),
-		Steps: s.view.t.tasksOf(r.DaemonID, s.opts.RecoverAfter), NewReplicas: s.view.t.newReplicas(r.DaemonID, live.Rec.Generation), Revision: s.view.core.At,
+		Steps:       s.view.t.tasksOf(r.DaemonID, s.opts.RecoverAfter),
+		NewReplicas: s.view.t.newReplicas(r.DaemonID, live.Rec.Generation), Revision: s.view.core.At,
 		Mark: mark, Untried: s.view.t.untried(r.DaemonID, time.Now()), AuditRound: s.view.t.copies.LastAuditRound(),
 	}, nil
 }
@@ -87,7 +88,8 @@ func (r *HeartbeatRequest) check() error {
 // reads etcd before it reports that there is no lease.
 func (s *Store) renewDaemon(ctx context.Context, id string, incarnation uint64) (*view.LiveRow, time.Duration, error) {
 	live := s.view.live(id)
-	if live == nil || live.Rec.Incarnation != incarnation || live.Rec.Outdated || s.records.IsFromEarlierGeneration(live.Rec) || !s.view.core.IsDaemonCaller(ctx, id) {
+	if live == nil || live.Rec.Incarnation != incarnation || live.Rec.Outdated ||
+		s.records.IsFromEarlierGeneration(live.Rec) || !s.view.core.IsDaemonCaller(ctx, id) {
 		var err error
 		if live, err = s.records.ReadLive(ctx, id, incarnation); err != nil {
 			return nil, 0, err
@@ -136,7 +138,9 @@ func (s *Store) rewriteLive(ctx context.Context, r HeartbeatRequest, live *view.
 }
 
 // writeLive replaces the live record and, if the addresses have changed, their claims.
-func (s *Store) writeLive(ctx context.Context, tx *txn.Txn, id string, old *view.LiveRow, next schema.LiveRecord) error {
+func (s *Store) writeLive(
+	ctx context.Context, tx *txn.Txn, id string, old *view.LiveRow, next schema.LiveRecord,
+) error {
 	key := schema.PrefixLive + id
 	next.PackEarly = len(s.view.OlderServers()) == 0 // etcd keeps each version for an hour
 	tx.If(txn.HasRevision(key, old.Mod))
@@ -177,7 +181,8 @@ func (s *Store) nextLive(r HeartbeatRequest, old *view.LiveRow) (schema.LiveReco
 		s.freeMoved(r.DaemonID, old.Rec.FreeBytes, r.Free) ||
 		len(next.Missing) != len(old.Rec.Missing) ||
 		!sameReplicas(old.Rec.Replicas, next.Replicas) ||
-		!slices.Equal(old.Rec.Replicas, next.Replicas) && (time.Since(old.At) >= s.opts.ReportEvery || s.view.compares(next.Replicas, old.Summaries))
+		!slices.Equal(old.Rec.Replicas, next.Replicas) &&
+			(time.Since(old.At) >= s.opts.ReportEvery || s.view.compares(next.Replicas, old.Summaries))
 	return next, changed
 }
 

@@ -15,7 +15,9 @@ func TestNoReplicaIsPlacedBeyondTheInventory(t *testing.T) {
 	t.Parallel()
 	all := newTables()
 	d := all.row("d1")
-	d.Rec, d.Live = &schema.DaemonRecord{CapacityBytes: MaxBytes, Quarantined: []string{"q"}}, &view.LiveRow{Rec: &schema.LiveRecord{FreeBytes: MaxBytes}}
+	d.Rec, d.Live = &schema.DaemonRecord{CapacityBytes: MaxBytes, Quarantined: []string{"q"}}, &view.LiveRow{
+		Rec: &schema.LiveRecord{FreeBytes: MaxBytes},
+	}
 	all.refresh("d1")
 	fits := func() bool {
 		_, err := all.index.Place(placement.Request{Replicas: 1, ReplicaBytes: 1 << 20}, 1)

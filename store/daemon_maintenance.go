@@ -65,7 +65,9 @@ func (s *Store) SetMaintenance(ctx context.Context, daemonID string, lasts time.
 }
 
 // writeMaintenance replaces the daemon's maintenance; until is zero for none.
-func (s *Store) writeMaintenance(ctx context.Context, tx *txn.Txn, daemonID string, daemon, before etcd.Entry, until time.Time) error {
+func (s *Store) writeMaintenance(
+	ctx context.Context, tx *txn.Txn, daemonID string, daemon, before etcd.Entry, until time.Time,
+) error {
 	if until.IsZero() && !before.Exists() {
 		return nil
 	}
@@ -75,7 +77,8 @@ func (s *Store) writeMaintenance(ctx context.Context, tx *txn.Txn, daemonID stri
 		if err != nil {
 			return err
 		}
-		op = txn.Put(before.Key, schema.MaintenanceRecord{Header: schema.NewHeader(), Until: until}, clientv3.WithLease(lease))
+		op = txn.Put(before.Key, schema.MaintenanceRecord{Header: schema.NewHeader(), Until: until},
+			clientv3.WithLease(lease))
 		kind, text = JournalMaintenanceBegun, "published gateways move to other agents, and rebuilds wait until "+until.Format(time.RFC3339)
 	}
 	tx.Journal(JournalEntry{Kind: kind, DaemonID: daemonID, Detail: text})

@@ -92,12 +92,14 @@ func TestMaintenanceMovesAGateway(t *testing.T) {
 	ctx, v := t.Context(), idleWithSnapshot(t, s)
 	from, to := hostGateway(t, s, v).DaemonID, v.Log.Replicas[1].DaemonID
 	check(t, maintain(ctx, s, from, time.Hour))
-	if seen, _ := s.View().Volume(v.VolumeID); !seen.Publication.Stays || s.view.publications.GatewayMove(v.VolumeID) != nil {
+	if seen, _ := s.View().Volume(v.VolumeID); !seen.Publication.Stays ||
+		s.view.publications.GatewayMove(v.VolumeID) != nil {
 		t.Errorf("without another proxy: %+v", seen.Publication)
 	}
 	_, _, err := s.AnnounceProxy(ctx, ctx, to, Proxy{Address: "127.0.0.1:10810", Gateways: 64, Stores: []string{v.Stores[0].URL}}, "")
 	check(t, err)
-	if m := s.view.publications.GatewayMove(v.VolumeID); (m == nil || m.To != to) && s.view.publications.Route(v.VolumeID).DaemonID != to {
+	if m := s.view.publications.GatewayMove(v.VolumeID); (m == nil || m.To != to) &&
+		s.view.publications.Route(v.VolumeID).DaemonID != to {
 		t.Errorf("the gateway does not move: %+v", m)
 	}
 }

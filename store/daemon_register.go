@@ -69,7 +69,9 @@ type registering struct {
 	liveRec                         *schema.LiveRecord
 }
 
-func (s *Store) tryRegister(ctx context.Context, tx *txn.Txn, r RegisterRequest, lease clientv3.LeaseID, ttl time.Duration) (*Registration, error) {
+func (s *Store) tryRegister(
+	ctx context.Context, tx *txn.Txn, r RegisterRequest, lease clientv3.LeaseID, ttl time.Duration,
+) (*Registration, error) {
 	g, rev, err := s.readRegistering(ctx, r)
 	if err != nil {
 		return nil, err

@@ -25,7 +25,8 @@ func flapping(returns []time.Time, now time.Time) bool {
 
 // putStopped adds the write of a schema.StoppedRecord, which lasts as long as journal entries do.
 func (s *Store) putStopped(tx *txn.Txn, id string, incarnation uint64) {
-	tx.PutShared(schema.PrefixStopped+id, schema.StoppedRecord{Header: schema.NewHeader(), Incarnation: incarnation}, s.journalLease)
+	tx.PutShared(schema.PrefixStopped+id, schema.StoppedRecord{Header: schema.NewHeader(), Incarnation: incarnation},
+		s.journalLease)
 }
 
 func (t *tables) wasStopped(id string, rec *schema.DaemonRecord) bool {
@@ -41,7 +42,8 @@ func (s *Store) recordRegistration(tx *txn.Txn, g *registering, next *schema.Dae
 	if !g.daemon.Exists() {
 		tx.Journal(JournalEntry{
 			Kind: JournalDaemonRegistered, DaemonID: r.DaemonID,
-			Detail: fmt.Sprintf("for the first time, with pool %s of %d bytes on %s at %s", r.PoolID, r.Capacity, r.Media, hostPort(r.Addresses)),
+			Detail: fmt.Sprintf("for the first time, with pool %s of %d bytes on %s at %s", r.PoolID, r.Capacity,
+				r.Media, hostPort(r.Addresses)),
 		})
 		return
 	}

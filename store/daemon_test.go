@@ -179,7 +179,8 @@ func TestTheLargestInventoryIsTaken(t *testing.T) {
 		id := uuid.NewString()
 		r.Replicas = append(r.Replicas, ReplicaSummary{
 			ReplicaID: id, LogID: uuid.NewString(), Bytes: 1 << 30, Epoch: MaxEpoch, TrimLSN: 1 << 62, TailLSN: 1 << 62, DurableLSN: 1 << 62,
-			CommitLSN: 1 << 62, Suspect: true, DamageLSN: 1 << 62, Damage: strings.Repeat(id+"é", records.MaxText/len(id+"é")),
+			CommitLSN: 1 << 62, Suspect: true, DamageLSN: 1 << 62,
+			Damage: strings.Repeat(id+"é", records.MaxText/len(id+"é")),
 		})
 	}
 	if _, err := s.Register(t.Context(), r); err != nil {

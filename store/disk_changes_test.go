@@ -26,7 +26,9 @@ func crowdedDisks(t *testing.T, disks, copies int) (*Embedded, *Store, []ReportD
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
-	await.Until(t, "the server has announced itself", func() bool { return s.View().Leader() != "" && s.view.core.AllHaveLevel(view.DiskChangesLevel) })
+	await.Until(t, "the server has announced itself", func() bool {
+		return s.View().Leader() != "" && s.view.core.AllHaveLevel(view.DiskChangesLevel)
+	})
 	var all []ReportDiskRequest
 	for range disks {
 		d := disk(daemon(t, s, func(r *RegisterRequest) { r.LeaseTTL = MaxLeaseTTL }))
@@ -104,7 +106,8 @@ func TestReportsStoreOnlyChanges(t *testing.T) {
 	await.Until(t, "the older server has gone", func() bool { return s.view.core.AllHaveLevel(view.DiskChangesLevel) })
 	grow()
 	d.Copies, d.UsedBytes = base().Copies[:50], 1
-	if _, err := e.Client.Do(t.Context(), txn.Put(schema.PrefixDisks+d.DaemonID, copies.RecordOf(&d, base()))); err != nil {
+	if _, err := e.Client.Do(t.Context(),
+		txn.Put(schema.PrefixDisks+d.DaemonID, copies.RecordOf(d, base()))); err != nil {
 		t.Fatal(err)
 	}
 	wantReport(t, s, d)

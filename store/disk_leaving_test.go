@@ -124,7 +124,10 @@ func TestNearlyFull(t *testing.T) {
 	} {
 		tables := newTables()
 		tables.copies.FullPercent = c.percent
-		if got := tables.copies.IsNearlyFull(&Disk{SizeBytes: c.size << 20, UsedBytes: c.used << 20, FreeBytes: c.free << 20}); got != c.want {
+		if got := tables.copies.IsNearlyFull(&Disk{
+			SizeBytes: c.size << 20, UsedBytes: c.used << 20,
+			FreeBytes: c.free << 20,
+		}); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
@@ -176,7 +179,8 @@ func TestDeletedVolumeIsAuditedAgain(t *testing.T) {
 	v, _, ds := clonedOnDisks(t, s)
 	retire(t, s, v)
 	ds[0].Audits, ds[0].Copies = true, []StoredCopy{{CopyID: v.Copies[0].CopyID, VolumeID: v.VolumeID, Audited: time.Now().UnixMilli() + 1}}
-	if tasks := report(t, s, ds[0]); len(tasks.Audit) > 0 && time.Since(time.UnixMilli(ds[0].Copies[0].Audited)) < copies.PruneAfter/2 {
+	if tasks := report(t, s, ds[0]); len(tasks.Audit) > 0 &&
+		time.Since(time.UnixMilli(ds[0].Copies[0].Audited)) < copies.PruneAfter/2 {
 		t.Errorf("while the command prunes: %+v", tasks.Audit)
 	}
 	left, _ := recordIn[schema.RetiredRecord](t, s, schema.PrefixRetired+v.VolumeID)

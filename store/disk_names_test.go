@@ -94,7 +94,9 @@ func TestCopyMovesWithinItsDaemon(t *testing.T) {
 	if len(set.Copies) != 3 || set.Copies[2].DiskID != sibling.DiskID || c.s.View().CheckClientLevel(c.v.Name, 0) == nil {
 		t.Fatalf("%+v", set)
 	}
-	c.change(ChangeCopiesRequest{Number: set.Number, Complete: copies.IDsOfCopies(set.Copies[2:]), Remove: []string{old.CopyID}})
+	c.change(ChangeCopiesRequest{
+		Number: set.Number, Complete: copies.IDsOfCopies(set.Copies[2:]), Remove: []string{old.CopyID},
+	})
 	for range 3 {
 		sibling.FreeBytes--
 		report(t, c.s, sibling)

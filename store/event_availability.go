@@ -96,7 +96,8 @@ func (v *View) affectedBy(daemonID string, t availabilityChange) []subject {
 	}
 	var out []subject
 	for _, id := range slices.Sorted(maps.Keys(d.Replicas)) {
-		if _, learner := d.Learners[id]; !learner && (t.all || slices.Contains(t.replicas, id)) { // a learner is not in the replica set
+		if _, learner := d.Learners[id]; !learner && (t.all || slices.Contains(t.replicas, id)) {
+			// a learner is not in the replica set
 			out = append(out, subject{kind: EventLog, id: d.Replicas[id]})
 		}
 	}
@@ -107,7 +108,8 @@ func (v *View) affectedBy(daemonID string, t availabilityChange) []subject {
 	}
 	if t.all || t.disk {
 		for _, id := range v.t.copies.VolumeIDsOfDaemon(daemonID) {
-			if vol := v.t.Volumes[id]; vol != nil && vol.Rec != nil { // skip volumes that were deleted before their clones
+			if vol := v.t.Volumes[id]; vol != nil && vol.Rec != nil {
+				// skip volumes that were deleted before their clones
 				out = append(out, subject{kind: EventVolume, id: id})
 			}
 		}

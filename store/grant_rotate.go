@@ -92,7 +92,8 @@ func (v *View) withoutKeys(keysVersion uint64) ([]string, int64) {
 	defer v.core.RUnlock()
 	var ids []string
 	for id, d := range v.t.Daemons {
-		if d.Live != nil && (d.Live.Rec.KeysVersion < keysVersion || v.t.Ring != nil && d.Live.Rec.KeysVersion > v.t.Ring.KeysVersion) {
+		if d.Live != nil && (d.Live.Rec.KeysVersion < keysVersion ||
+			v.t.Ring != nil && d.Live.Rec.KeysVersion > v.t.Ring.KeysVersion) {
 			ids = append(ids, id)
 		}
 	}

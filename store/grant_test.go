@@ -286,7 +286,8 @@ func TestKeysAreBounded(t *testing.T) {
 	if changed, err := retireKey(&r, oldest, 0); err != nil || !changed {
 		t.Fatal(err)
 	}
-	if err := publishKey(&r, 3); err != nil || len(r.Keys) != MaxKeys || r.Find(oldest) != nil || r.KeysVersion != 3<<view.GenerationShift {
+	if err := publishKey(&r, 3); err != nil || len(r.Keys) != MaxKeys || r.Find(oldest) != nil ||
+		r.KeysVersion != 3<<view.GenerationShift {
 		t.Errorf("%d keys of version %d, %v", len(r.Keys), r.KeysVersion, err)
 	}
 }

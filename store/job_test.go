@@ -169,7 +169,9 @@ func TestGuestWaitsForARollback(t *testing.T) {
 	job := makeJob(t, s, jobReq("rollback", v))
 	locked := func(when string) {
 		t.Helper()
-		err := openOn(t.Context(), s, v, func(r *OpenLogRequest) { r.Volume, r.Name, r.Takeover = true, view.GatewayName, true })
+		err := openOn(t.Context(), s, v, func(r *OpenLogRequest) {
+			r.Volume, r.Name, r.Takeover = true, view.GatewayName, true
+		})
 		if e, ok := errors.AsType[*JobError](err); !ok || e.JobID != job.JobID || !errors.Is(err, ErrLogInUse) {
 			t.Errorf("a gateway opens the log %s: %v", when, err)
 		}
@@ -209,7 +211,8 @@ func TestExclusiveJobsSpareGuests(t *testing.T) {
 	job := makeJob(t, s, jobReq("snapshot", v))
 	wantClaim(t, s, "a gateway may still renew its lease", ClaimJobRequest{JobID: job.JobID}, nil)
 	s.view.core.Lock()
-	s.view.t.Logs[v.Log.LogID].Lost, s.view.t.Made = time.Now().Add(-jobs.GatewayGrace), time.Now().Add(-jobs.GatewayGrace)
+	s.view.t.Logs[v.Log.LogID].Lost, s.view.t.Made = time.Now().Add(-jobs.GatewayGrace),
+		time.Now().Add(-jobs.GatewayGrace)
 	s.view.core.Unlock()
 	finish(t, s, job)
 	check(t, s.ReleaseHost(t.Context(), v.Name, entry), posted(s.CreateJob(t.Context(), jobReq("shrink", v))))
@@ -231,7 +234,10 @@ func TestJobsSpareAGatewayWithoutALease(t *testing.T) {
 	check(t, answered(openOn(ctx, s, v, func(r *OpenLogRequest) { r.Volume, r.Takeover = true, true }), ErrLogInUse))
 	expire(t, s, schema.PrefixWriters+v.Log.LogID)
 	check(t, answered(openOn(ctx, s, v, recovers), ErrLogInUse))
-	clone := makeJob(t, s, CreateJobRequest{Kind: "clone", Volumes: []string{"c"}, Creates: true, From: &SnapshotOf{Volume: v.Name, Snapshot: "monday"}, Request: json.RawMessage(`{}`)})
+	clone := makeJob(t, s, CreateJobRequest{
+		Kind: "clone", Volumes: []string{"c"}, Creates: true, From: &SnapshotOf{Volume: v.Name, Snapshot: "monday"},
+		Request: json.RawMessage(`{}`),
+	})
 	wantClaim(t, s, "a clone of that volume", ClaimJobRequest{JobID: clone.JobID}, nil)
 	check(t, renewing(t.Context(), s, w), s.CloseLog(t.Context(), w), openOn(ctx, s, v, recovers))
 }
@@ -448,7 +454,8 @@ func TestIncludesStore(t *testing.T) {
 		"/srv/a": true, "file:///srv/a/b/": true, "file:///srv/ab": false, "/srv/a/../b": false, "s3://b/p/q": true, "s3://b/pq": false, "s3://c/p": false,
 		"s3://b/p?endpoint=http://127.0.0.1:1": true, "s3://b/p?endpoint=http://127.0.0.1:2": false,
 	} {
-		check(t, equal(store, jobs.ReachesAll([]string{"file:///srv/a", "s3://b/p?endpoint=http://127.0.0.1:1"}, []string{store}), want))
+		check(t, equal(store, jobs.ReachesAll([]string{"file:///srv/a", "s3://b/p?endpoint=http://127.0.0.1:1"},
+			[]string{store}), want))
 	}
 }
 
@@ -478,7 +485,9 @@ func TestJobsNeedNewServers(t *testing.T) {
 	s := jobStore(t)
 	v := idleWithSnapshot(t, s)
 	job := makeJob(t, s, jobReq("rollback", v))
-	putAll(t, s, txn.Put(schema.PrefixServers+"older", schema.ServerRecord{Header: schema.NewHeader(), Level: view.ClonesLevel}))
+	putAll(t, s, txn.Put(schema.PrefixServers+"older", schema.ServerRecord{
+		Header: schema.NewHeader(), Level: view.ClonesLevel,
+	}))
 	check(t, answered(posted(s.CreateJob(t.Context(), jobReq("snapshot", makeVolume(t, s)))), ErrJobsUnavailable))
 	check(t, s.changeSchema(t.Context()), equal("schema version under a lock", recordedCluster(t, s).V, schema.LockedVersion))
 	finish(t, s, job)
@@ -489,13 +498,17 @@ func TestLimitsOfJobs(t *testing.T) {
 	t.Parallel()
 	s := jobStore(t)
 	v := makeVolume(t, s)
-	putAll(t, s, txn.Put(schema.PrefixJobQueues+v.VolumeID, schema.JobQueueRecord{Header: schema.NewHeader(), Jobs: make([]schema.QueuedJobRecord, MaxVolumeJobs-1)}))
+	putAll(t, s, txn.Put(schema.PrefixJobQueues+v.VolumeID, schema.JobQueueRecord{
+		Header: schema.NewHeader(), Jobs: make([]schema.QueuedJobRecord, MaxVolumeJobs-1),
+	}))
 	makeJob(t, s, jobReq("grow", v))
 	check(t, answered(posted(s.CreateJob(t.Context(), jobReq("grow", v))), ErrTooManyJobs))
 
 	shown := newView(time.Minute)
 	for n := range jobs.MaxClientJobs {
-		shown.t.jobs.PutJob(fmt.Sprint(n), &jobs.JobRow{Rec: &schema.JobRecord{Creator: schema.JobCreator{Name: "alice"}}})
+		shown.t.jobs.PutJob(fmt.Sprint(n), &jobs.JobRow{
+			Rec: &schema.JobRecord{Creator: schema.JobCreator{Name: "alice"}},
+		})
 	}
 	mayCreate := func(client string) error { _, err := shown.jobs.MayCreateJob(client); return err }
 	check(t, answered(mayCreate("alice"), ErrTooManyJobs), mayCreate("bob"))
@@ -504,7 +517,9 @@ func TestLimitsOfJobs(t *testing.T) {
 
 	shown = newView(time.Minute)
 	add := func(n int, outcome string) {
-		shown.t.jobs.PutJob(fmt.Sprint(outcome, n), &jobs.JobRow{Rec: &schema.JobRecord{Outcome: outcome}, Mod: int64(n)})
+		shown.t.jobs.PutJob(fmt.Sprint(outcome, n), &jobs.JobRow{
+			Rec: &schema.JobRecord{Outcome: outcome}, Mod: int64(n),
+		})
 	}
 	for n := range MaxJobs {
 		_, err := shown.jobs.MayCreateJob("")

@@ -40,7 +40,8 @@ func (s *Store) RecordLogEvent(ctx context.Context, r LogEventRequest) error {
 func (r *LogEventRequest) check() error {
 	switch {
 	case r.Kind != JournalDataLossAccepted && r.Kind != JournalLogRecovered:
-		return refuse.Invalid("kind", "must be %s or %s, not %q", JournalDataLossAccepted, JournalLogRecovered, refuse.Clip(string(r.Kind)))
+		return refuse.Invalid("kind", "must be %s or %s, not %q", JournalDataLossAccepted, JournalLogRecovered,
+			refuse.Clip(string(r.Kind)))
 	case r.Writer.Nonce == "":
 		return refuse.Invalid("nonce", "must be the nonce that the open returned")
 	case r.Detail == "" || len(r.Detail) > maxDetail:
@@ -53,7 +54,8 @@ func (r *LogEventRequest) check() error {
 			return err
 		}
 		if len(g.Detail) > maxGivenUpDetail {
-			return refuse.Invalid("given_up.detail", "must be at most %d bytes, not %d", maxGivenUpDetail, len(g.Detail))
+			return refuse.Invalid("given_up.detail", "must be at most %d bytes, not %d", maxGivenUpDetail,
+				len(g.Detail))
 		}
 	}
 	return refuse.CheckIdempotencyKey(r.IdempotencyKey)

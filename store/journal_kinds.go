@@ -135,10 +135,12 @@ func (o *opening) journalEntry(ctx context.Context, l *records.Log, rec *schema.
 		}
 	}
 	if rec.Epoch < l.Rec.Epoch {
-		e.Detail += fmt.Sprintf("; the record had epoch %d, the highest possible, and was lowered to the replicas' epochs", l.Rec.Epoch)
+		e.Detail += fmt.Sprintf("; the record had epoch %d, the highest possible, "+
+			"and was lowered to the replicas' epochs", l.Rec.Epoch)
 	}
 	if o.req.MinEpoch > l.Rec.Epoch+1 {
-		e.Detail += fmt.Sprintf("; replicas had a higher epoch than the record's %d: the client requested at least %d", l.Rec.Epoch, o.req.MinEpoch)
+		e.Detail += fmt.Sprintf("; replicas had a higher epoch than the record's %d: the client requested at least %d",
+			l.Rec.Epoch, o.req.MinEpoch)
 	}
 	e.Detail = txn.ClipDetail(e.Detail)
 	return e

@@ -156,7 +156,8 @@ func tellingsOfTheCluster() []telling {
 		}},
 		{kind: JournalOperatorCancelled, stage: func(t *testing.T, s *Store) (acts, string) {
 			o := recovery(makeLog(t, s), planner.Running)
-			if err := handed(s.client.Do(t.Context(), txn.Put(schema.PrefixTasks+o.OperatorID, schema.TaskRecord{Header: schema.NewHeader(), Operator: o}))); err != nil {
+			if err := handed(s.client.Do(t.Context(), txn.Put(schema.PrefixTasks+o.OperatorID,
+				schema.TaskRecord{Header: schema.NewHeader(), Operator: o}))); err != nil {
 				t.Fatal(err)
 			}
 			return func(ctx context.Context) error { return s.CancelOperator(ctx, o.OperatorID) }, o.LogID

@@ -110,7 +110,8 @@ func (r *refusals) due(now time.Time) []JournalEntry {
 		if f.count > 1 {
 			e.Count = f.count
 		}
-		e.Detail = txn.ClipDetail(fmt.Sprintf("%s in %v; the last one: %s", words.Count(uint64(f.count), "more time"), now.Sub(f.since).Round(time.Second), e.Detail))
+		e.Detail = txn.ClipDetail(fmt.Sprintf("%s in %v; the last one: %s", words.Count(uint64(f.count), "more time"),
+			now.Sub(f.since).Round(time.Second), e.Detail))
 		out = append(out, e)
 		f.count, f.since = 0, now
 	}
@@ -149,7 +150,9 @@ func (s *Store) noteRefusal(ctx context.Context, daemonID string, err error) {
 		{ErrGone, "daemon-gone"},
 	} {
 		if errors.Is(err, k.err) {
-			e := txn.Signed(ctx, JournalEntry{Kind: JournalDaemonRefused, DaemonID: daemonID, Problem: k.problem, Detail: txn.ClipDetail(err.Error())})
+			e := txn.Signed(ctx, JournalEntry{
+				Kind: JournalDaemonRefused, DaemonID: daemonID, Problem: k.problem, Detail: txn.ClipDetail(err.Error()),
+			})
 			s.refusals.add(txn.HostIn(ctx), e, time.Now())
 			return
 		}

@@ -80,7 +80,8 @@ func checkPlacementRules(r *PlacementRules) error {
 	switch placement.FailureDomain(r.FailureDomain) {
 	case "", placement.Host, placement.Rack, placement.Zone, placement.SingleDaemon:
 	default:
-		return refuse.Invalid("placement.failure_domain", "must be host, rack, zone or daemon, not %q", refuse.Clip(r.FailureDomain))
+		return refuse.Invalid("placement.failure_domain", "must be host, rack, zone or daemon, not %q",
+			refuse.Clip(r.FailureDomain))
 	}
 	return checkLabels(r.Labels)
 }

@@ -60,7 +60,10 @@ func (s *Store) tryDeleteLog(ctx context.Context, tx *txn.Txn, id string, ifMatc
 	}
 	entry := JournalEntry{Kind: JournalLogDeleted, Detail: describeLog(&l.Rec)}
 	if v != nil {
-		entry = JournalEntry{Kind: JournalVolumeDeleted, Volume: v.Rec.Name, Detail: describeVolume(&v.Rec) + v.detail + "; its log: " + describeLog(&l.Rec)}
+		entry = JournalEntry{
+			Kind: JournalVolumeDeleted, Volume: v.Rec.Name,
+			Detail: describeVolume(&v.Rec) + v.detail + "; its log: " + describeLog(&l.Rec),
+		}
 	}
 	tx.Journal(s.records.EntryOfLog(l, entry))
 	tx.Delete(schema.PrefixLogNames + l.Rec.Name)
@@ -81,7 +84,8 @@ func (s *Store) deleteLogRecord(ctx context.Context, tx *txn.Txn, l *records.Log
 		return err
 	}
 	if learner := l.Rec.Learner(); learner != nil {
-		if err := s.records.EndLearnerTask(ctx, tx, *learner, records.Outcome{State: planner.Cancelled, Why: "the log was deleted"}); err != nil {
+		if err := s.records.EndLearnerTask(ctx, tx, *learner,
+			records.Outcome{State: planner.Cancelled, Why: "the log was deleted"}); err != nil {
 			return err
 		}
 	}

@@ -38,12 +38,14 @@ func nextEpoch(rec *schema.LogRecord, generation, least uint64, p *view.Promises
 			from = back
 		case from == MaxEpoch:
 			return 0, fmt.Errorf("log %s: its record has the highest possible epoch. It can be lowered to the replicas' epochs "+
-				"when their daemons have reported them; start the daemons %s: %w", rec.Name, strings.Join(p.Silent, ", "), ErrConflict)
+				"when their daemons have reported them; start the daemons %s: %w", rec.Name,
+				strings.Join(p.Silent, ", "), ErrConflict)
 		}
 	}
 	known := max(from, p.Epoch, min(generation+forgottenGenerations, MaxLife)<<view.GenerationShift)
 	if least > known && least-known > MaxEpochJump {
-		return 0, refuse.Invalid("min_epoch", "%d is too high: the log is in epoch %d, and its replicas in epoch %d at most; use a replica's epoch plus one, or omit min_epoch",
+		return 0, refuse.Invalid("min_epoch", "%d is too high: the log is in epoch %d, "+
+			"and its replicas in epoch %d at most; use a replica's epoch plus one, or omit min_epoch",
 			least, rec.Epoch, p.Epoch)
 	}
 	next := max(from+1, generation<<view.GenerationShift, least)

@@ -15,7 +15,9 @@ func TestMinEpochIsBounded(t *testing.T) {
 	t.Parallel()
 	s := shared.store
 	l := makeLog(t, s)
-	for _, least := range []uint64{MaxEpoch, MaxEpoch - 1, 1 << 52, (forgottenGenerations + 1) << view.GenerationShift} {
+	for _, least := range []uint64{
+		MaxEpoch, MaxEpoch - 1, 1 << 52, (forgottenGenerations + 1) << view.GenerationShift,
+	} {
 		_, err := s.OpenLog(t.Context(), OpenLogRequest{Log: l.Name, MinEpoch: least})
 		var e *InvalidError
 		if !errors.As(err, &e) || e.Field != "min_epoch" {
@@ -89,15 +91,36 @@ func TestNextEpoch(t *testing.T) {
 		{name: "the next one", recorded: 7, want: 8},
 		{name: "in a new life", recorded: 7, life: 3, want: 3 << view.GenerationShift},
 		{name: "a promise that the record has forgotten", recorded: 7, least: 10, want: 10},
-		{name: "a promise of a life that nobody knows of", recorded: 7, life: 1, least: 9<<view.GenerationShift + 1, want: 9<<view.GenerationShift + 1},
-		{name: "a promise that a daemon has told of", recorded: 7, least: 4000<<view.GenerationShift + 1, promised: view.Promises{Epoch: 4000 << view.GenerationShift}, want: 4000<<view.GenerationShift + 1},
+		{
+			name: "a promise of a life that nobody knows of", recorded: 7, life: 1, least: 9<<view.GenerationShift + 1,
+			want: 9<<view.GenerationShift + 1,
+		},
+		{
+			name: "a promise that a daemon has told of", recorded: 7, least: 4000<<view.GenerationShift + 1,
+			promised: view.Promises{Epoch: 4000 << view.GenerationShift}, want: 4000<<view.GenerationShift + 1,
+		},
 		{name: "out of reach", recorded: 7, least: 4000<<view.GenerationShift + 1, kind: ErrInvalid},
 		{name: "at the end", recorded: MaxEpoch, promised: view.Promises{Epoch: 7}, want: 7 + unfencedEpochs + 1},
-		{name: "at the end, in a later life", recorded: MaxEpoch, life: 2, promised: view.Promises{Epoch: 7}, want: 2<<view.GenerationShift + unfencedEpochs + 1},
-		{name: "at the end, and one is silent", recorded: MaxEpoch, promised: view.Promises{Epoch: 7, Silent: []string{"d1"}}, want: 7 + unfencedEpochs + 1},
-		{name: "at the end, and too many are silent", recorded: MaxEpoch, promised: view.Promises{Silent: []string{"d1", "d2"}}, kind: ErrConflict},
-		{name: "near the end, and too many are silent", recorded: last + 5, promised: view.Promises{Silent: []string{"d1", "d2"}}, want: last + 6},
-		{name: "a replica has promised the last one", recorded: MaxEpoch, promised: view.Promises{Epoch: MaxEpoch}, kind: ErrConflict},
+		{
+			name: "at the end, in a later life", recorded: MaxEpoch, life: 2, promised: view.Promises{Epoch: 7},
+			want: 2<<view.GenerationShift + unfencedEpochs + 1,
+		},
+		{
+			name: "at the end, and one is silent", recorded: MaxEpoch,
+			promised: view.Promises{Epoch: 7, Silent: []string{"d1"}}, want: 7 + unfencedEpochs + 1,
+		},
+		{
+			name: "at the end, and too many are silent", recorded: MaxEpoch,
+			promised: view.Promises{Silent: []string{"d1", "d2"}}, kind: ErrConflict,
+		},
+		{
+			name: "near the end, and too many are silent", recorded: last + 5,
+			promised: view.Promises{Silent: []string{"d1", "d2"}}, want: last + 6,
+		},
+		{
+			name: "a replica has promised the last one", recorded: MaxEpoch, promised: view.Promises{Epoch: MaxEpoch},
+			kind: ErrConflict,
+		},
 		{name: "the last life", recorded: last + 5, life: MaxLife, want: last + 6},
 		{name: "no life is left", recorded: 7, life: MaxLife + 1, kind: ErrConflict},
 	} {

@@ -74,7 +74,10 @@ func (s *Store) trySetLogOwner(ctx context.Context, tx *txn.Txn, l *records.Log,
 	if err := s.chargeNewHolders(ctx, tx, v, &l.Rec, &next); err != nil {
 		return err
 	}
-	tx.Journal(s.records.EntryOfLog(l, JournalEntry{Kind: JournalLogOwnerChanged, Detail: fmt.Sprintf("to %s; before: %s", records.DescribeOwnership(&next), records.DescribeOwnership(&l.Rec))}))
+	tx.Journal(s.records.EntryOfLog(l, JournalEntry{
+		Kind: JournalLogOwnerChanged, Detail: fmt.Sprintf("to %s; before: %s", records.DescribeOwnership(&next),
+			records.DescribeOwnership(&l.Rec)),
+	}))
 	tx.If(l.Entry.Unchanged(), l.Writer.Unchanged())
 	tx.Put(l.Entry.Key, next)
 	return tx.Commit(ctx)

@@ -175,7 +175,11 @@ func (v *View) writerLease(w WriterRef) (clientv3.LeaseID, bool) {
 func (s *Store) restoreWriter(ctx context.Context, tx *txn.Txn, l *records.Log) (time.Duration, error) {
 	lock, err := s.jobs.CheckLock(ctx, tx, l, l.Rec.IsRecovering())
 	if lock != nil {
-		err = &JobError{JobID: lock.JobID, Text: fmt.Sprintf("the writer has lost its lease, and job %s (%s) has locked the volume since", lock.JobID, lock.Kind), Err: &SupersededError{LogID: l.ID, Epoch: l.Rec.Epoch}}
+		err = &JobError{
+			JobID: lock.JobID, Text: fmt.Sprintf("the writer has lost its lease, "+
+				"and job %s (%s) has locked the volume since", lock.JobID, lock.Kind),
+			Err: &SupersededError{LogID: l.ID, Epoch: l.Rec.Epoch},
+		}
 	}
 	if err != nil {
 		return 0, err

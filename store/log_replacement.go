@@ -34,7 +34,9 @@ func (s *Store) StartReplacement(ctx context.Context, r StartReplacementRequest)
 	}
 	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	return s.start(ctx, &starting{req: r, hash: records.RequestHash(ctx, "replace", r), id: uuid.NewString(), reason: ReasonRequested})
+	return s.start(ctx, &starting{
+		req: r, hash: records.RequestHash(ctx, "replace", r), id: uuid.NewString(), reason: ReasonRequested,
+	})
 }
 
 // start adds a learner at the request of an operator, a writer or the planner.
@@ -48,13 +50,14 @@ func (s *Store) start(ctx context.Context, st *starting) (*Log, error) {
 		return nil, err
 	}
 	st.req.Log = id
-	err = s.db.Run(ctx, fmt.Sprintf("replace %s of log %s", r.Replica, r.Log), func(ctx context.Context, tx *txn.Txn) (err error) {
-		log, err = s.tryStart(ctx, tx, st)
-		if errors.As(err, &unfit) {
-			return txn.ErrAgain // the view was outdated: place again
-		}
-		return err
-	})
+	err = s.db.Run(ctx, fmt.Sprintf("replace %s of log %s", r.Replica, r.Log),
+		func(ctx context.Context, tx *txn.Txn) (err error) {
+			log, err = s.tryStart(ctx, tx, st)
+			if errors.As(err, &unfit) {
+				return txn.ErrAgain // the view was outdated: place again
+			}
+			return err
+		})
 	if errors.Is(err, ErrConflict) && unfit != nil {
 		return nil, unfit // the error names the daemon and the reason
 	}
@@ -165,7 +168,9 @@ func learnerRequest(rec *schema.LogRecord, old *schema.ReplicaRecord) placement.
 }
 
 // addLearner reserves the learner's bytes and adds it to the log's record.
-func (s *Store) addLearner(ctx context.Context, tx *txn.Txn, l *records.Log, st *starting, old schema.ReplicaRecord, to string) error {
+func (s *Store) addLearner(
+	ctx context.Context, tx *txn.Txn, l *records.Log, st *starting, old schema.ReplicaRecord, to string,
+) error {
 	opID := replacingTask(st.reason, old.ReplicaID)
 	d, task := daemonAt(to), txn.Raw(schema.PrefixTasks+opID)
 	if _, err := s.db.Load(ctx, d.slots(task)...); err != nil {
@@ -201,7 +206,8 @@ func replacingTask(reason planner.Reason, replicaID string) string {
 // putBegunTask adds the write of the task's record when its learner is added.
 func putBegunTask(l *records.Log, tx *txn.Txn, e etcd.Entry, st *starting, old, learner *schema.ReplicaRecord) error {
 	rec := schema.TaskRecord{Header: schema.NewHeader(), Operator: Operator{
-		OperatorID: learner.Operator, Kind: planner.Replace, Reason: st.reason, State: planner.Running, LogID: l.ID, LogName: l.Rec.Name,
+		OperatorID: learner.Operator, Kind: planner.Replace, Reason: st.reason, State: planner.Running, LogID: l.ID,
+		LogName:   l.Rec.Name,
 		ReplicaID: old.ReplicaID, DaemonID: old.DaemonID, LearnerID: learner.ReplicaID, To: learner.DaemonID,
 	}}
 	if st.reason == planner.Draining {
@@ -245,7 +251,8 @@ func (s *Store) tryAbandon(ctx context.Context, tx *txn.Txn, id string, ifMatch 
 	if learner == nil {
 		return fmt.Errorf("log %s has no replacement under way: %w", l.Rec.Name, ErrNotFound)
 	}
-	if err := s.abandon(ctx, tx, l, learner.ReplicaID, records.Outcome{State: planner.Cancelled, Why: "a user abandoned the replacement"}); err != nil {
+	if err := s.abandon(ctx, tx, l, learner.ReplicaID,
+		records.Outcome{State: planner.Cancelled, Why: "a user abandoned the replacement"}); err != nil {
 		return err
 	}
 	return tx.Commit(ctx)
@@ -275,7 +282,10 @@ func (s *Store) promote(ctx context.Context, tx *txn.Txn, l *records.Log, learne
 
 // retire adds the writes for a log that has lost a replica: its record, the condemned replica, and the
 // journal entry about the learner.
-func (s *Store) retire(ctx context.Context, tx *txn.Txn, l *records.Log, gone schema.ReplicaRecord, kind JournalKind, learner schema.ReplicaRecord, how records.Outcome, detail string) error {
+func (s *Store) retire(
+	ctx context.Context, tx *txn.Txn, l *records.Log, gone schema.ReplicaRecord, kind JournalKind,
+	learner schema.ReplicaRecord, how records.Outcome, detail string,
+) error {
 	tx.Journal(s.records.EntryOfLog(l, JournalEntry{
 		Kind: kind, DaemonID: learner.DaemonID, ReplicaID: learner.ReplicaID,
 		Detail: detail,

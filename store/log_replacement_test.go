@@ -509,7 +509,8 @@ func TestReplacementRacesAtTheTransaction(t *testing.T) {
 	}
 	start := func(t *testing.T, w *world, tx *txn.Txn) error {
 		l := read(t, w)
-		return s.addLearner(t.Context(), tx, l, &starting{req: request(w), id: uuid.NewString()}, l.Rec.Replicas[0], w.p.spare[0])
+		return s.addLearner(t.Context(), tx, l, &starting{req: request(w), id: uuid.NewString()}, l.Rec.Replicas[0],
+			w.p.spare[0])
 	}
 	decided := func(of func(*OpenAnswer, string) SetReplicasRequest) func(t *testing.T, w *world, tx *txn.Txn) error {
 		return func(t *testing.T, w *world, tx *txn.Txn) error {
@@ -630,7 +631,9 @@ func TestRacingReplacementsKeepTheBooks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	set := slices.DeleteFunc(slices.Clone(l.Rec.Replicas), func(r schema.ReplicaRecord) bool { return r.State == ReplicaLearner })
+	set := slices.DeleteFunc(slices.Clone(l.Rec.Replicas), func(r schema.ReplicaRecord) bool {
+		return r.State == ReplicaLearner
+	})
 	if len(set) != 3 || len(l.Rec.Replicas) > 4 || l.Rec.SetVersion < 2 || l.Rec.SetVersion > uint64(1+did["promote"]) {
 		t.Errorf("the record: %+v", l.Rec)
 	}
@@ -762,7 +765,8 @@ func TestRecoveriesAreBounded(t *testing.T) {
 func TestRecoveryWaitsForAWriterThatIsCutOff(t *testing.T) {
 	t.Parallel()
 	tab := newTables()
-	crashed, recovering := &view.LogRow{Rec: &schema.LogRecord{Epoch: 3, ClosedEpoch: 2, Writer: &Writer{}}}, &view.LogRow{Rec: &schema.LogRecord{Epoch: 3, Writer: &Writer{Recovering: true}}}
+	crashed, recovering := &view.LogRow{Rec: &schema.LogRecord{Epoch: 3, ClosedEpoch: 2, Writer: &Writer{}}},
+		&view.LogRow{Rec: &schema.LogRecord{Epoch: 3, Writer: &Writer{Recovering: true}}}
 	closed := &view.LogRow{Rec: &schema.LogRecord{Epoch: 3, ClosedEpoch: 3, Writer: &Writer{}}}
 	for name, c := range map[string]struct {
 		row   *view.LogRow

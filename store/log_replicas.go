@@ -116,9 +116,12 @@ func (s *Store) condemnLearner(ctx context.Context, tx *txn.Txn, l *records.Log,
 	case rep == nil:
 		return nil // it was removed already
 	case rep.State == ReplicaLearner:
-		return s.abandon(ctx, tx, l, id, records.Outcome{State: planner.Failed, Why: "its writer abandoned the new replica"})
+		return s.abandon(ctx, tx, l, id, records.Outcome{
+			State: planner.Failed, Why: "its writer abandoned the new replica",
+		})
 	case rep.JoinedSet == l.Rec.SetVersion:
-		return fmt.Errorf("replica %s of log %s was promoted in set version %d: %w", id, l.ID, rep.JoinedSet, ErrConflict)
+		return fmt.Errorf("replica %s of log %s was promoted in set version %d: %w", id, l.ID, rep.JoinedSet,
+			ErrConflict)
 	}
 	return refuse.Invalid("replicas", "replica %s is %s; only a learner can be condemned", id, rep.State)
 }

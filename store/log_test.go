@@ -124,8 +124,10 @@ func TestPlacementFollowsTheView(t *testing.T) {
 func TestErrorsReadWell(t *testing.T) {
 	t.Parallel()
 	for _, err := range []error{
-		&InvalidError{Field: "f", Rule: "rule"}, &InUseError{LogID: "l"}, &SupersededError{LogID: "l", Epoch: 3}, &ReplacingError{LogID: "l", From: "d1", To: "d2"},
-		&RolledBackError{DaemonID: "d", Offered: 1, Recorded: 2}, &DaemonError{DaemonID: "d", Detail: "why", Err: ErrDaemonBusy}, &UnfitError{DaemonID: "d", Rule: "space"},
+		&InvalidError{Field: "f", Rule: "rule"}, &InUseError{LogID: "l"}, &SupersededError{LogID: "l", Epoch: 3},
+		&ReplacingError{LogID: "l", From: "d1", To: "d2"},
+		&RolledBackError{DaemonID: "d", Offered: 1, Recorded: 2},
+		&DaemonError{DaemonID: "d", Detail: "why", Err: ErrDaemonBusy}, &UnfitError{DaemonID: "d", Rule: "space"},
 	} {
 		if text := fmt.Sprint(err); len(text) < 10 || errors.Unwrap(err) == nil {
 			t.Errorf("%T: %q", err, text)

@@ -118,7 +118,8 @@ func (s *Store) tryOpen(ctx context.Context, tx *txn.Txn, o *opening) (*OpenAnsw
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(o.req.mayOpen(l, owner), s.copies.ProtectCopies(ctx, tx, owner, o.req.Volume, o.req.ClientLevel)); err != nil {
+	if err := cmp.Or(o.req.mayOpen(l, owner),
+		s.copies.ProtectCopies(ctx, tx, owner, o.req.Volume, o.req.ClientLevel)); err != nil {
 		return nil, err
 	}
 	if o.ident, err = s.rollback.IdentityIn(ctx, l.AsOf); err != nil {
@@ -171,7 +172,9 @@ func (o *opening) mayFence(w *schema.WriterRecord) bool {
 	return o.req.Takeover || w.WriterID == o.req.TakeoverFrom || w.Recovering && !o.req.Recovering || o.host != nil && o.host.fences
 }
 
-func (s *Store) commitOpen(ctx context.Context, tx *txn.Txn, o *opening, l *records.Log, owner *records.Volume) (*OpenAnswer, error) {
+func (s *Store) commitOpen(
+	ctx context.Context, tx *txn.Txn, o *opening, l *records.Log, owner *records.Volume,
+) (*OpenAnswer, error) {
 	rec, writer, err := o.next(l)
 	if err != nil {
 		return nil, err
@@ -234,14 +237,17 @@ func (o *opening) next(l *records.Log) (schema.LogRecord, schema.WriterRecord, e
 	}
 	rec.ClientKey, rec.LostGateway, rec.Rewritten, rec.Unserved = o.req.ClientKey, nil, false, rec.Unserved && o.host == nil
 	if rec.TakesJobs = o.req.TakesJobs; o.host == nil {
-		rec.LostGateway, rec.Rewritten = view.UnclosedGateway(&l.Rec), o.rewrites() || l.Rec.RewrittenIn(o.ident.Generation)
+		rec.LostGateway, rec.Rewritten = view.UnclosedGateway(&l.Rec), o.rewrites() ||
+			l.Rec.RewrittenIn(o.ident.Generation)
 	}
 	rec.Writer, rec.WriterLevel, rec.TTLSeconds = &w, o.req.ClientLevel, int64(o.ttl/time.Second)
 	o.beginTenure(l, &rec)
 	return rec, schema.WriterRecord{Header: schema.NewHeader(), Writer: w, TTLSeconds: rec.TTLSeconds, KeepsClones: o.keepsClones}, nil
 }
 
-func (s *Store) openAnswer(ctx context.Context, o *opening, g *view.Granting, logID string, rec *schema.LogRecord) (*OpenAnswer, error) {
+func (s *Store) openAnswer(
+	ctx context.Context, o *opening, g *view.Granting, logID string, rec *schema.LogRecord,
+) (*OpenAnswer, error) {
 	token, err := g.Write(ctx, o.ident.ClusterID, logID, rec, rec.ClientKey)
 	if err != nil {
 		return nil, err

@@ -18,10 +18,12 @@ func (s *Store) spareUnknownWriter(ctx context.Context, o *opening, l *records.L
 	if r := &o.req; r.Takeover || o.host != nil || !r.Volume && !r.Recovering {
 		return nil
 	}
-	if err := s.restores.CheckNoUnknownWriter(ctx, l); err != nil || !o.req.Volume || o.mayRewrite() || !s.view.restores.HasNoReplicas(&l.Rec) {
+	if err := s.restores.CheckNoUnknownWriter(ctx, l); err != nil || !o.req.Volume || o.mayRewrite() ||
+		!s.view.restores.HasNoReplicas(&l.Rec) {
 		return err
 	}
-	return refuse.As(ErrConflict, "no daemon has reported a replica of %s since etcd was restored: start all agents; if it was deleted after etcd's backup, or never used, delete it", s.restores.NameOf(l))
+	return refuse.As(ErrConflict, "no daemon has reported a replica of %s since etcd was restored: start all agents; "+
+		"if it was deleted after etcd's backup, or never used, delete it", s.restores.NameOf(l))
 }
 
 // RegisterWriter records a writer that has opened its log after the backup from which etcd was
@@ -47,7 +49,9 @@ func (s *Store) RegisterWriter(ctx context.Context, w WriterRef, r OpenLogReques
 	})
 }
 
-func (s *Store) tryRegisterWriter(ctx context.Context, tx *txn.Txn, l *records.Log, w *WriterRef, r *OpenLogRequest) error {
+func (s *Store) tryRegisterWriter(
+	ctx context.Context, tx *txn.Txn, l *records.Log, w *WriterRef, r *OpenLogRequest,
+) error {
 	id, err := s.rollback.IdentityIn(ctx, l.AsOf)
 	if err != nil {
 		return err
@@ -62,12 +66,16 @@ func (s *Store) tryRegisterWriter(ctx context.Context, tx *txn.Txn, l *records.L
 	rec := l.Rec
 	rec.EnterGeneration(id.Generation)
 	rec.Tenure = rec.Tenure.AfterRestore(rec.Epoch, w.Epoch)
-	rec.Writer = &Writer{WriterID: w.WriterID, Name: r.Name, Host: r.Host, PID: r.PID, Identity: records.CallerName(ctx), Epoch: w.Epoch, Recovering: r.Recovering, Since: time.Now().UTC()}
+	rec.Writer = &Writer{
+		WriterID: w.WriterID, Name: r.Name, Host: r.Host, PID: r.PID, Identity: records.CallerName(ctx),
+		Epoch: w.Epoch, Recovering: r.Recovering, Since: time.Now().UTC(),
+	}
 	rec.Writer.Role = r.Role
 	rec.Epoch, rec.Nonce, rec.TTLSeconds, rec.ClientKey, rec.TakesJobs = w.Epoch, w.Nonce, int64(r.LeaseTTL/time.Second), r.ClientKey, r.TakesJobs
 	rec.LostGateway, rec.Rewritten = nil, r.Rewrites
 	tx.Journal(s.records.EntryOfLog(&records.Log{ID: l.ID, Rec: rec}, JournalEntry{
-		Kind: JournalLogOpened, Detail: fmt.Sprintf("before etcd was restored, by %q, process %d on %s", r.Name, r.PID, r.Host),
+		Kind:   JournalLogOpened,
+		Detail: fmt.Sprintf("before etcd was restored, by %q, process %d on %s", r.Name, r.PID, r.Host),
 	}))
 	tx.If(l.Entry.Unchanged())
 	tx.Put(l.Entry.Key, rec)

@@ -164,7 +164,8 @@ func (o Options) validate() error {
 	if o.JournalEntries < 1 {
 		return refuse.Invalid("JournalEntries", "must be positive")
 	}
-	if err := cmp.Or(copies.CheckCopyCount("VolumeCopies", o.VolumeCopies), copies.CheckPartBytes(o.PartBytes)); err != nil {
+	if err := cmp.Or(copies.CheckCopyCount("VolumeCopies", o.VolumeCopies),
+		copies.CheckPartBytes(o.PartBytes)); err != nil {
 		return err
 	}
 	if o.FullPercent < 0 || o.FullPercent > 100 {

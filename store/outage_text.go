@@ -116,7 +116,9 @@ func outageStartEntry(same []*outage) JournalEntry {
 	for _, a := range same {
 		e.At = view.Latest(e.At, a.since.UTC())
 	}
-	e.Detail = txn.ClipDetail(who + " " + text.goneText[min(len(same), 2)-1] + reasons(same, func(a *outage) string { return a.why }))
+	e.Detail = txn.ClipDetail(who + " " + text.goneText[min(len(same), 2)-1] + reasons(same, func(a *outage) string {
+		return a.why
+	}))
 	return e
 }
 
@@ -126,13 +128,15 @@ func outageEndEntry(same []*outage) JournalEntry {
 	e, who := entryAbout(text.back, same, func(a *outage) resourceState { return a.after })
 	var took []time.Duration
 	for _, a := range same {
-		e.At, took = view.Latest(e.At, a.until.UTC()), append(took, max(time.Second, a.until.Sub(a.since).Round(time.Second)))
+		e.At, took = view.Latest(e.At, a.until.UTC()),
+			append(took, max(time.Second, a.until.Sub(a.since).Round(time.Second)))
 	}
 	after := slices.Min(took).String()
 	if longest := slices.Max(took).String(); longest != after {
 		after += " to " + longest
 	}
-	e.Detail = txn.ClipDetail(who + " " + text.backText[min(len(same), 2)-1] + " after " + after + reasons(same, func(a *outage) string { return a.after.why }))
+	e.Detail = txn.ClipDetail(who + " " + text.backText[min(len(same), 2)-1] + " after " + after +
+		reasons(same, func(a *outage) string { return a.after.why }))
 	return e
 }
 

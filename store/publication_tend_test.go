@@ -56,7 +56,8 @@ func TestOldestNameForgetsItsClients(t *testing.T) {
 	for batch := range publications.MaxFormerNames / 64 {
 		var ops []clientv3.Op
 		for i := range 64 {
-			ops = append(ops, txn.Put(fmt.Sprint(schema.PrefixFormerClients, "n", batch*64+i), schema.FormerClientsRecord{Header: schema.NewHeader()}))
+			ops = append(ops, txn.Put(fmt.Sprint(schema.PrefixFormerClients, "n", batch*64+i),
+				schema.FormerClientsRecord{Header: schema.NewHeader()}))
 		}
 		_, err := s.client.Txn(ctx).Then(ops...).Commit()
 		check(t, err)
@@ -70,5 +71,6 @@ func TestOldestNameForgetsItsClients(t *testing.T) {
 	all, err := s.client.Get(ctx, schema.PrefixFormerClients, clientv3.WithPrefix(), clientv3.WithCountOnly())
 	check(t, err)
 	left, _ := recordIn[schema.FormerClientsRecord](t, s, schema.PrefixFormerClients+v.Name)
-	check(t, errors.Join(equal("names", all.Count, publications.MaxFormerNames), equal("state", left.Roster.StateOf("h1"), roster.Evicted)))
+	check(t, errors.Join(equal("names", all.Count, publications.MaxFormerNames),
+		equal("state", left.Roster.StateOf("h1"), roster.Evicted)))
 }

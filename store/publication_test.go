@@ -109,7 +109,9 @@ func TestPublicationWaitsForAgentsThatHaveJustStarted(t *testing.T) {
 	defer stop()
 	go publish(wait.Done())
 	offerProxy(t, s, v)
-	await.Until(t, "the volume is published", func() bool { return s.view.publications.Route(v.VolumeID).EntryID != "" })
+	await.Until(t, "the volume is published", func() bool {
+		return s.view.publications.Route(v.VolumeID).EntryID != ""
+	})
 	stop()
 	check(t, <-published)
 }
@@ -194,7 +196,9 @@ func publicationRaces() []race {
 		jobRace("change publication", "another writer before a report", schema.TableLogs, func(x *jobScene) error {
 			r := hostGateway(x.T, x.s, x.v)
 			expire(x.T, x.s, schema.PrefixWriters+x.v.Log.LogID)
-			await.Until(x.T, "the agent is known", func() bool { return x.edge.view.publications.Route(x.v.VolumeID).EntryID != "" })
+			await.Until(x.T, "the agent is known", func() bool {
+				return x.edge.view.publications.Route(x.v.VolumeID).EntryID != ""
+			})
 			x.p.at, x.p.before = schema.TableHosts, func() error {
 				return openOn(x.Context(), x.s, x.v, func(r *OpenLogRequest) { r.Recovering = true })
 			}

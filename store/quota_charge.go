@@ -92,7 +92,9 @@ func (q *Quota) admit(more QuotaAmount) error {
 }
 
 // chargeNewHolders is charge for a volume whose log gets another owner or other groups. v is nil for a plain log.
-func (s *Store) chargeNewHolders(ctx context.Context, tx *txn.Txn, v *records.Volume, from, to *schema.LogRecord) error {
+func (s *Store) chargeNewHolders(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, from, to *schema.LogRecord,
+) error {
 	if v == nil {
 		return nil
 	}

@@ -157,7 +157,8 @@ func lifeRaces() []race {
 				return err
 			}
 			rec, _ := recordIn[schema.LogRecord](t, s, schema.PrefixLogs+l.LogID)
-			return errors.Join(equal("epoch", a.Epoch, uint64(1)<<view.GenerationShift), equal("state", rec.Replicas[0].State, ReplicaPresent))
+			return errors.Join(equal("epoch", a.Epoch, uint64(1)<<view.GenerationShift),
+				equal("state", rec.Replicas[0].State, ReplicaPresent))
 		}},
 		{"CreateLog", "a new life begun", "cluster", func(t *testing.T, p *plan) error {
 			// Made in the life before, it would be taken for one that a backup brought back.

@@ -382,7 +382,9 @@ func clusterRaces() []race {
 		return func(t *testing.T, p *plan) error {
 			edge, other := freshPair(t)
 			p.at = at
-			p.before = func() error { return loaded(other.rollback.LoadIdentity(t.Context(), rollback.NewGeneration{})) }
+			p.before = func() error {
+				return loaded(other.rollback.LoadIdentity(t.Context(), rollback.NewGeneration{}))
+			}
 			if err := loaded(edge.rollback.LoadIdentity(p.in(t.Context()), rollback.NewGeneration{})); err != nil {
 				return err
 			}
@@ -396,7 +398,9 @@ func clusterRaces() []race {
 			edge, other := freshPair(t)
 			ofAnotherEtcd(t, other)
 			p.at, p.skip = "cluster", 1 // the first looks whether there is one
-			p.before = func() error { return loaded(other.rollback.LoadIdentity(t.Context(), rollback.NewGeneration{})) }
+			p.before = func() error {
+				return loaded(other.rollback.LoadIdentity(t.Context(), rollback.NewGeneration{}))
+			}
 			rec, _, err := edge.rollback.LoadCluster(p.in(t.Context()), rollback.NewGeneration{})
 			if err != nil {
 				return err

@@ -109,7 +109,9 @@ func jobCreationRaces() []race {
 		}),
 		jobRace("CreateJob", "an older server starts", schema.TableServers, func(x *jobScene) error {
 			return x.post(jobReq("rollback", x.v), func() error {
-				return handed(x.s.client.Do(x.Context(), txn.Put(schema.PrefixServers+"older", schema.ServerRecord{Header: schema.NewHeader(), Level: view.JobsLevel - 1})))
+				return handed(x.s.client.Do(x.Context(), txn.Put(schema.PrefixServers+"older", schema.ServerRecord{
+					Header: schema.NewHeader(), Level: view.JobsLevel - 1,
+				})))
 			}, ErrJobsUnavailable)
 		}),
 		jobRace("CreateJob", "its repetition is done first", schema.TableIdem, func(x *jobScene) error {
@@ -182,7 +184,9 @@ func jobRaces() []race {
 			rewriteCluster(t, other, func(r *schema.ClusterRecord) { r.V = schema.LockedVersion })
 			_, err := edge.fillView(t.Context(), nil)
 			p.before = func() error {
-				return handed(other.client.Do(t.Context(), txn.Put(schema.PrefixJobQueues+"v", schema.JobQueueRecord{Header: schema.NewHeader(), Jobs: []schema.QueuedJobRecord{{Locks: true}}})))
+				return handed(other.client.Do(t.Context(), txn.Put(schema.PrefixJobQueues+"v", schema.JobQueueRecord{
+					Header: schema.NewHeader(), Jobs: []schema.QueuedJobRecord{{Locks: true}},
+				})))
 			}
 			return errors.Join(err, edge.changeSchema(p.in(t.Context())), equal("version", recordedCluster(t, other).V, schema.LockedVersion))
 		}},

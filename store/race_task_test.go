@@ -18,7 +18,9 @@ func elected(t *testing.T) *leader {
 	t.Helper()
 	id := uuid.NewString()
 	key := schema.KeyElection + "/" + id
-	if err := byHand(t.Context(), schema.PrefixServers+id, schema.ServerRecord{Header: schema.NewHeader(), Level: view.ServerLevel}); err != nil { // else no test could clone a volume
+	if err := byHand(t.Context(), schema.PrefixServers+id,
+		schema.ServerRecord{Header: schema.NewHeader(), Level: view.ServerLevel}); err != nil {
+		// else no test could clone a volume
 		t.Fatal(err)
 	}
 	resp, err := shared.store.client.Put(t.Context(), key, "test")

@@ -24,7 +24,9 @@ func (w *simWorld) addVolume(rules schema.CopySetRecord, served bool, hints copi
 	w.put(schema.PrefixVolumes+v.id, schema.VolumeRecord{Header: schema.NewHeader(), Name: v.id[:4] + v.id[30:], LogID: logID, Stores: []VolumeStore{{URL: ClusterStore}}})
 	if served {
 		host := w.hosts[w.random.IntN(len(w.hosts))].labels["host"]
-		w.put(schema.PrefixWriters+logID, schema.WriterRecord{Header: schema.NewHeader(), Writer: Writer{Name: view.GatewayName, Host: host}})
+		w.put(schema.PrefixWriters+logID, schema.WriterRecord{
+			Header: schema.NewHeader(), Writer: Writer{Name: view.GatewayName, Host: host},
+		})
 	}
 	w.volumes = append(w.volumes, v)
 	w.addPart(v, set)

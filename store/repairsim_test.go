@@ -295,7 +295,8 @@ func TestRepairComparesFillsAsDFDoes(t *testing.T) {
 		w.addHost("c", nil, 20<<10).disks[0].others = 1000 << 30
 		for _, row := range w.view.t.copies.Disks {
 			d := &row.Placeable
-			if fill := 100 * (1 - float64(d.FreeBytes)/float64(d.CapacityBytes) + d.FillBias); int(fill+0.5) != row.Rec.Percent() {
+			if fill := 100 * (1 - float64(d.FreeBytes)/float64(d.CapacityBytes) +
+				d.FillBias); int(fill+0.5) != row.Rec.Percent() {
 				w.fail("placement takes %s for %.0f%% full, and df for %d%%", d.ID, fill, row.Rec.Percent())
 			}
 		}

@@ -162,7 +162,10 @@ func (w *simWorld) addHost(id string, labels map[string]string, capacitiesMiB ..
 	h := &simHost{id: id, labels: map[string]string{"host": id}}
 	maps.Copy(h.labels, labels)
 	for i, mib := range capacitiesMiB {
-		d := &simDisk{host: h, name: copies.DiskName(id, i+1), id: w.newID(""), capacity: mib * simMiB, copies: map[string]*simCopy{}}
+		d := &simDisk{
+			host: h, name: copies.DiskName(id, i+1), id: w.newID(""), capacity: mib * simMiB,
+			copies: map[string]*simCopy{},
+		}
 		h.disks, w.disks[d.id] = append(h.disks, d), d
 	}
 	w.hosts = append(w.hosts, h)

@@ -63,7 +63,8 @@ func TestARestoredEtcdBeginsALife(t *testing.T) {
 		t.Fatalf("epoch %d in the first life", a.Epoch)
 	}
 	before := recordedCluster(t, s)
-	if before.Generation != 0 || before.EtcdID != rollback.EtcdName(s.rollback.Known().EtcdID) || s.rollback.Known().EtcdID == 0 {
+	if before.Generation != 0 || before.EtcdID != rollback.EtcdName(s.rollback.Known().EtcdID) ||
+		s.rollback.Known().EtcdID == 0 {
 		t.Fatalf("the record of the first life: %+v", before)
 	}
 
@@ -95,7 +96,9 @@ func TestARestoredEtcdBeginsALife(t *testing.T) {
 	if a := open(t, late, l.Name, func(r *OpenLogRequest) { r.Takeover = true }); a.Epoch != 2<<view.GenerationShift {
 		t.Errorf("epoch %d in the third life", a.Epoch)
 	}
-	if a := open(t, late, l.Name, func(r *OpenLogRequest) { r.Takeover, r.MinEpoch = true, 5<<view.GenerationShift }); a.Epoch != 5<<view.GenerationShift {
+	if a := open(t, late, l.Name, func(r *OpenLogRequest) {
+		r.Takeover, r.MinEpoch = true, 5<<view.GenerationShift
+	}); a.Epoch != 5<<view.GenerationShift {
 		t.Errorf("epoch %d where the replicas knew more", a.Epoch)
 	}
 	// The first one goes on: the epochs only rise.

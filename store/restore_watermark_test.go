@@ -78,15 +78,19 @@ func TestADaemonKnowsThatEtcdWasSetBack(t *testing.T) {
 			r.putBack(yesterday)
 
 			first, second := r.through(), r.through()
-			if first.rollback.Known().Generation != 0 || second.rollback.Known().Generation != 0 || etcdRevision(t, first) >= d.Mark.Revision {
-				t.Fatalf("this was to be noticed by nobody: %+v, %+v, mark %+v", first.rollback.Known(), second.rollback.Known(), d.Mark)
+			if first.rollback.Known().Generation != 0 || second.rollback.Known().Generation != 0 ||
+				etcdRevision(t, first) >= d.Mark.Revision {
+				t.Fatalf("this was to be noticed by nobody: %+v, %+v, mark %+v", first.rollback.Known(),
+					second.rollback.Known(), d.Mark)
 			}
 			if err := comes(t, first, d); err != nil {
 				t.Fatal(err)
 			}
 			// The other server hands out no epoch of the life before either.
 			for i, s := range []*Store{second, first} {
-				if a := open(t, s, l.Name, func(o *OpenLogRequest) { o.Takeover = true }); a.Epoch != uint64(1<<view.GenerationShift+i) {
+				if a := open(t, s, l.Name, func(o *OpenLogRequest) {
+					o.Takeover = true
+				}); a.Epoch != uint64(1<<view.GenerationShift+i) {
 					t.Errorf("open %d: epoch %d in the new life", i+1, a.Epoch)
 				}
 			}
@@ -173,7 +177,9 @@ func TestAMarkOfALifeThatWasForgotten(t *testing.T) {
 	if err != nil || a.Mark.Life != 3 {
 		t.Errorf("registered: %+v, %v", a, err)
 	}
-	await.Until(t, "the other server hears of it without being asked", func() bool { return other.rollback.Known().Generation == 3 })
+	await.Until(t, "the other server hears of it without being asked", func() bool {
+		return other.rollback.Known().Generation == 3
+	})
 	if a := open(t, other, l.Name); a.Epoch != 3<<view.GenerationShift {
 		t.Errorf("epoch %d", a.Epoch)
 	}
@@ -279,7 +285,7 @@ func TestAForgottenRecordOfALife(t *testing.T) {
 // Before etcd was heard of in a life, there is nothing to tell.
 func TestNoMarkOfWhatWasNotHeard(t *testing.T) {
 	t.Parallel()
-	s := &Store{rollback: new(rollback.Detector)}
+	s := &Store{rollback: rollback.New(nil, nil, nil, newView(0).core, nil)}
 	none := EtcdMark{}
 	if m := s.rollback.Watermark(); m != none {
 		t.Errorf("before the cluster is known: %+v", m)
@@ -292,7 +298,8 @@ func TestNoMarkOfWhatWasNotHeard(t *testing.T) {
 	if m := s.rollback.Watermark(); m.Life != 0 || m.Revision != 7 {
 		t.Errorf("at revision 7: %+v", m)
 	}
-	s.rollback.SetIdentity(&rollback.Identity{HighestRevision: new(atomic.Int64), Mod: 2}) // the record was written for another reason
+	// the record was written for another reason
+	s.rollback.SetIdentity(&rollback.Identity{HighestRevision: new(atomic.Int64), Mod: 2})
 	if m := s.rollback.Watermark(); m.Revision != 7 {
 		t.Errorf("at revision 7 of the same life: %+v", m)
 	}

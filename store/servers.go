@@ -18,7 +18,8 @@ func (s *Store) announce(ctx context.Context, lease clientv3.LeaseID) error {
 	if s.opts.AllowDowngrade { // so that the other servers keep etcd readable, too
 		rec.Level = view.ClonesLevel
 	}
-	_, err := s.client.Do(ctx, txn.Put(fmt.Sprintf("%s%x", schema.PrefixServers, int64(lease)), rec, clientv3.WithLease(lease)))
+	_, err := s.client.Do(ctx,
+		txn.Put(fmt.Sprintf("%s%x", schema.PrefixServers, int64(lease)), rec, clientv3.WithLease(lease)))
 	return err
 }
 

@@ -85,7 +85,9 @@ func TestSchemaFollowsServers(t *testing.T) {
 		await.Until(t, when, func() bool { return recordedCluster(t, s).V == want })
 	}
 	becomes("after the upgrade", schema.GuardedVersion)
-	do(txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: view.ClonesLevel}))
+	do(txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{
+		Header: schema.NewHeader(), Level: view.ClonesLevel,
+	}))
 	becomes("beside the previous release", schema.Version)
 	do(clientv3.OpPut(schema.KeyElection+"/older", "h2:4711"))
 	becomes("beside that and one without clones", schema.GuardedVersion)
@@ -113,7 +115,8 @@ func dueGuard(t *testing.T) (edge, other *Store) {
 	t.Helper()
 	edge, other = freshPair(t)
 	err := errors.Join(loaded(other.rollback.LoadIdentity(t.Context(), rollback.NewGeneration{})),
-		handed(other.client.Do(t.Context(), txn.Put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()}))))
+		handed(other.client.Do(t.Context(),
+			txn.Put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()}))))
 	for _, s := range []*Store{edge, other} {
 		_, failed := s.fillView(t.Context(), nil)
 		err = errors.Join(err, failed)
@@ -136,7 +139,9 @@ func schemaRaces() []race {
 		{"change schema", "a server of the previous release starts", schema.TableServers, func(t *testing.T, p *plan) error {
 			edge, other := dueGuard(t)
 			p.before = func() error {
-				return handed(other.client.Do(t.Context(), txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: view.ClonesLevel})))
+				return handed(other.client.Do(t.Context(), txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{
+					Header: schema.NewHeader(), Level: view.ClonesLevel,
+				})))
 			}
 			return errors.Join(edge.changeSchema(p.in(t.Context())), equal("version", recordedCluster(t, other).V, schema.Version))
 		}},

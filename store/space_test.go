@@ -43,19 +43,22 @@ func TestHostLoss(t *testing.T) {
 func TestBacklogs(t *testing.T) {
 	t.Parallel()
 	all := unevenCluster()
-	if s := all.copies.Space(2); s.Rebuild != (Backlog{}) || s.Balance != (Backlog{}) || s.StoredBytes != 40<<30 || s.UsedBytes != 80<<30 {
+	if s := all.copies.Space(2); s.Rebuild != (Backlog{}) || s.Balance != (Backlog{}) || s.StoredBytes != 40<<30 ||
+		s.UsedBytes != 80<<30 {
 		t.Errorf("at rest: %+v", s)
 	}
 	all.setTask("m", &schema.TaskRecord{Operator: Operator{
 		Kind: planner.MoveCopy, Reason: planner.Balance, State: planner.Running, VolumeID: "0", CopyID: "a0", DaemonID: "a", To: "c",
 	}}, 2)
-	if s := all.copies.Space(2); s.Rebuild.Volumes != 0 || s.Balance.Volumes != 1 || s.Balance.Bytes>>30 != 21 { // the mean is 26.7 GiB
+	if s := all.copies.Space(2); s.Rebuild.Volumes != 0 || s.Balance.Volumes != 1 || s.Balance.Bytes>>30 != 21 {
+		// the mean is 26.7 GiB
 		t.Errorf("during a move: %+v", s)
 	}
 	all.removeTask("m")
 	all.Daemons["b"].Live, all.Logs["0"].Writer = nil, &view.WriterRow{}
 	all.Volumes["0"].Report = &VolumeReport{UncopiedBytes: 2 << 30, UncopiedSeconds: 4}
-	if s := all.copies.Space(2); s.Rebuild.Volumes != 4 || s.Rebuild.Bytes != 32<<30 || s.Rebuild.Left() != 64*time.Second || s.SizeBytes != 200<<30 {
+	if s := all.copies.Space(2); s.Rebuild.Volumes != 4 || s.Rebuild.Bytes != 32<<30 ||
+		s.Rebuild.Left() != 64*time.Second || s.SizeBytes != 200<<30 {
 		t.Errorf("during a rebuild: %+v", s)
 	}
 }

@@ -37,7 +37,8 @@ func (s *Store) tryCancel(ctx context.Context, tx *txn.Txn, id string) error {
 	if !task.Exists() {
 		if strings.HasPrefix(id, StepRemoveReplica+"-") {
 			if _, there := s.view.Operator(id); there {
-				return fmt.Errorf("task %s: the replica is no longer part of a log, and its removal can't be cancelled: %w", id, ErrOperatorEnded)
+				return fmt.Errorf("task %s: the replica is no longer part of a log, "+
+					"and its removal can't be cancelled: %w", id, ErrOperatorEnded)
 			}
 		}
 		return fmt.Errorf("task %s: %w", id, ErrNotFound)
@@ -61,7 +62,9 @@ func (s *Store) tryCancel(ctx context.Context, tx *txn.Txn, id string) error {
 
 // endRunning ends a running task and removes its learner from the log. If the learner was promoted or
 // abandoned meanwhile, that transaction has ended the task, and the comparisons fail.
-func (s *Store) endRunning(ctx context.Context, tx *txn.Txn, op etcd.Entry, rec *schema.TaskRecord, state planner.State, why string) error {
+func (s *Store) endRunning(
+	ctx context.Context, tx *txn.Txn, op etcd.Entry, rec *schema.TaskRecord, state planner.State, why string,
+) error {
 	if rec.State == planner.Running && rec.LearnerID != "" {
 		l, err := s.records.ReadLog(ctx, rec.LogID)
 		switch {

@@ -124,7 +124,8 @@ func taskOfAssignment(s planner.Step) schema.TaskRecord {
 // already.
 func (l *leader) queue(ctx context.Context, v *planner.View, s planner.Step) error {
 	shown := func(o planner.Operator) bool {
-		return o.ID == s.ID && o.State == planner.Planned && o.WaitsFor == records.ClipText(s.WaitsFor) && o.DaemonID == s.DaemonID
+		return o.ID == s.ID && o.State == planner.Planned && o.WaitsFor == records.ClipText(s.WaitsFor) &&
+			o.DaemonID == s.DaemonID
 	}
 	if slices.ContainsFunc(v.Operators, shown) {
 		return nil

@@ -140,7 +140,8 @@ func (l *leader) planIfDue(ctx context.Context) {
 	seen, set := l.s.plans.update(v.t), *v.t.Planner
 	l.mods = v.t.taskMods()
 	v.core.RUnlock()
-	plan := l.planner.Plan(seen, view.PlannerLimits(&set.Limits, l.s.opts.RecoverAfter), set.Paused, planner.Duration(time.Since(l.begun)))
+	plan := l.planner.Plan(seen, view.PlannerLimits(&set.Limits, l.s.opts.RecoverAfter), set.Paused,
+		planner.Duration(time.Since(l.begun)))
 	l.backoff = planBackoff(time.Since(begun)) // without the wait for etcd, which costs no CPU
 	if l.s.planned != nil {
 		l.s.planned(&plan)

@@ -168,7 +168,9 @@ func (t *tables) setGranting(e etcd.Entry, now time.Time) error {
 		}
 		t.Ring = &ring
 	case schema.KeyPeriod:
-		return view.Load(e, func(rec *schema.PeriodRecord) { t.Period = view.PeriodRow{N: rec.Period, Mod: e.ModRevision, At: now} })
+		return view.Load(e, func(rec *schema.PeriodRecord) {
+			t.Period = view.PeriodRow{N: rec.Period, Mod: e.ModRevision, At: now}
+		})
 	}
 	return nil
 }
@@ -305,7 +307,8 @@ func (t *tables) placeable(id string, d *view.DaemonRow) placement.Daemon {
 	return placement.Daemon{
 		ID: id, Labels: d.Rec.Labels, Media: d.Rec.Media, Transports: d.Rec.Transports,
 		FreeBytes: d.Free(), CapacityBytes: d.Rec.CapacityBytes,
-		Up: d.Reachable(), Unreachable: d.Live != nil && !d.Reachable(), Draining: d.Rec.Draining, Avoided: t.InMaintenance(id),
+		Up: d.Reachable(), Unreachable: d.Live != nil && !d.Reachable(), Draining: d.Rec.Draining,
+		Avoided:  t.InMaintenance(id),
 		ReadOnly: d.Live != nil && view.IsReadOnly(d.Live.Rec.Health),
 		Degraded: d.Live != nil && isDegraded(d.Live.Rec.Health),
 	}
@@ -408,7 +411,8 @@ func (t *tables) verdict(d *view.DaemonRow, r ReplicaSummary) ReplicaVerdict {
 	v := ReplicaVerdict{ReplicaID: r.ReplicaID, LogID: r.LogID, Verdict: VerdictQuarantine}
 	if rec, ok := d.Condemned[r.ReplicaID]; ok && rec.LogID == r.LogID {
 		v.Verdict, v.SetVersion = VerdictRemove, rec.SetVersion
-	} else if logID, ok := d.Replicas[r.ReplicaID]; ok && logID == r.LogID && t.Logs[logID].Rec.ReplicaBytes == r.Bytes {
+	} else if logID, ok := d.Replicas[r.ReplicaID]; ok && logID == r.LogID &&
+		t.Logs[logID].Rec.ReplicaBytes == r.Bytes {
 		v.Verdict = VerdictKeep
 	}
 	return v

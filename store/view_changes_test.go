@@ -128,7 +128,8 @@ func TestIncrementalUpdatesEqualTheWhole(t *testing.T) {
 		if !slices.EqualFunc(got.Daemons, want.Daemons, same) || !slices.EqualFunc(got.Logs, want.Logs, same) {
 			t.Fatalf("step %d: the planner view is\n%+v\nnot\n%+v", step, got, want)
 		}
-		if got, want := v.Brake(), planner.Brake(want.Daemons, view.PlannerLimits(&v.t.Planner.Limits, 0)); got != want {
+		if got, want := v.Brake(),
+			planner.Brake(want.Daemons, view.PlannerLimits(&v.t.Planner.Limits, 0)); got != want {
 			t.Fatalf("step %d: brake %q, not %q", step, got, want)
 		}
 	}

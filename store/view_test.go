@@ -147,7 +147,8 @@ func TestViewIsRebuiltAfterCompaction(t *testing.T) {
 	if _, err := e.Client.Compact(t.Context(), now); err != nil {
 		t.Fatal(err)
 	}
-	if err := stale.followEtcd(t.Context(), rev+1, stale.view.core.End()); err == nil || !strings.Contains(err.Error(), "compacted") {
+	if err := stale.followEtcd(t.Context(), rev+1, stale.view.core.End()); err == nil ||
+		!strings.Contains(err.Error(), "compacted") {
 		t.Fatalf("following from a compacted revision: %v", err)
 	}
 	if _, ok := stale.View().Log(l.Name); ok {

@@ -60,7 +60,9 @@ func (v *View) NextTransfer(ctx context.Context, by TransferTaker) (offer *Trans
 		var oldest int64
 		for id, row := range v.t.transfers {
 			if (offer == nil || row.made < oldest) && v.t.takerOf(ctx, row.rec, &by) != "" {
-				offer, oldest = &TransferOffer{id, row.rec.Key, v.t.daemonAddresses(row.rec.VolumeID, by.DaemonID)}, row.made
+				offer, oldest = &TransferOffer{
+					id, row.rec.Key, v.t.daemonAddresses(row.rec.VolumeID, by.DaemonID),
+				}, row.made
 			}
 		}
 		return offer != nil || by.VolumeID != "" && v.t.Volumes[by.VolumeID] == nil
@@ -84,9 +86,11 @@ func (t *tables) takerOf(ctx context.Context, rec *schema.TransferRecord, by *Tr
 		if t.agentReads(ctx, v.Rec, by) {
 			name = "agent " + by.DaemonID
 		}
-	case by.VolumeID == rec.VolumeID && (rec.Urgent || v.Rec.IsMoving() || !v.Rec.UsesStoreDisks()): // a gateway's host has guests to serve
+	case by.VolumeID == rec.VolumeID && (rec.Urgent || v.Rec.IsMoving() || !v.Rec.UsesStoreDisks()):
+		// a gateway's host has guests to serve
 		l := t.Logs[v.Rec.LogID]
-		if p, ok := caller.In(ctx); l.Writer != nil && l.Writer.Rec.WriterID == by.WriterID && (!ok || records.IsOwnedBy(l.Rec, p)) {
+		if p, ok := caller.In(ctx); l.Writer != nil && l.Writer.Rec.WriterID == by.WriterID &&
+			(!ok || records.IsOwnedBy(l.Rec, p)) {
 			name = "the volume's gateway"
 		}
 	}

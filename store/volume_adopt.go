@@ -74,8 +74,10 @@ func (a *Adoption) check(mostOrigins int) error {
 			return refuse.Invalid("adopt.origins", "name volume %s twice", refuse.Clip(o.VolumeID))
 		}
 		seen[o.VolumeID] = true
-		errs = append(errs, refuse.CheckUUID("adopt.origins.volume_id", o.VolumeID), refuse.CheckUUID("adopt.origins.snapshot_id", o.SnapshotID),
-			refuse.CheckLogName(o.Volume), refuse.CheckSnapshotName("adopt.origins.snapshot", o.Snapshot), records.CheckOwnershipIfSet(o.Ownership))
+		errs = append(errs, refuse.CheckUUID("adopt.origins.volume_id", o.VolumeID),
+			refuse.CheckUUID("adopt.origins.snapshot_id", o.SnapshotID),
+			refuse.CheckLogName(o.Volume), refuse.CheckSnapshotName("adopt.origins.snapshot", o.Snapshot),
+			records.CheckOwnershipIfSet(o.Ownership))
 	}
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
 		return errs[i]
@@ -203,7 +205,8 @@ func (s *Store) adoptOrigins(ctx context.Context, c *adoptionChange, v *volumeCr
 			return err
 		}
 		if o.Checkpoint == "" || len(o.Checkpoint) > view.MaxCheckpoint {
-			return refuse.As(ErrConflict, "the cluster does not know volume %s, from which %s was cloned: adopt the origin first", o.VolumeID, name)
+			return refuse.As(ErrConflict, "the cluster does not know volume %s, from which %s was cloned: "+
+				"adopt the origin first", o.VolumeID, name)
 		}
 		retired := schema.RetiredRecord{Header: schema.NewHeader(), RetiredVolume: RetiredVolume{Checkpoint: o.Checkpoint, Clones: []string{clone}}, Name: o.Volume, DeletedAt: time.Now().UTC()}
 		if i+1 < len(v.adopt.Origins) {
@@ -231,7 +234,8 @@ func (s *Store) adoptObjects(ctx context.Context, c *adoptionChange, v *volumeCr
 	all := s.view.copies.UnlistedOf(id)
 	set.Copies = nil
 	if set.Include(all); len(set.Parts) >= partid.MaxParts {
-		return refuse.As(ErrConflict, "volume %s has more than %d parts: remove its empty copies with `graven store remove`", id, partid.MaxParts)
+		return refuse.As(ErrConflict, "volume %s has more than %d parts: remove its empty copies with `graven store "+
+			"remove`", id, partid.MaxParts)
 	}
 	if err := s.view.copies.CheckServersFor(&set); err != nil {
 		return err
@@ -244,7 +248,8 @@ func (s *Store) adoptObjects(ctx context.Context, c *adoptionChange, v *volumeCr
 	case len(found) == 0:
 		return fmt.Errorf("no daemon has reported a copy of volume %s: %w", id, ErrNotFound)
 	case len(found) > set.Most():
-		return refuse.As(ErrConflict, "volume %s has %d copies, %s, and can be adopted with %d at most: remove the oldest with `graven store remove`",
+		return refuse.As(ErrConflict, "volume %s has %d copies, %s, and can be adopted with %d at most: "+
+			"remove the oldest with `graven store remove`",
 			id, len(found), copies.DescribeCopies(found), set.Most())
 	}
 	for _, d := range daemons.Comparisons() { // origins share daemons
@@ -284,9 +289,11 @@ func (s *Store) joinOrigin(ctx context.Context, c *adoptionChange, v *volumeCrea
 	origin := volume.Rec
 	switch {
 	case !origin.DeletingSince.IsZero() || origin.IsMoving():
-		return true, refuse.As(ErrConflict, "volume %s, from which %s was cloned, is being deleted or moved", origin.Name, name)
+		return true, refuse.As(ErrConflict, "volume %s, from which %s was cloned, is being deleted or moved",
+			origin.Name, name)
 	case origin.UsesStoreDisks() != v.rec.UsesStoreDisks() || !origin.UsesStoreDisks() && origin.Stores[0].StoreID != v.rec.Stores[0].StoreID:
-		return true, refuse.As(ErrConflict, "volume %s, from which %s was cloned, is in another store: %s", origin.Name, name, origin.Stores[0].URL)
+		return true, refuse.As(ErrConflict, "volume %s, from which %s was cloned, is in another store: %s",
+			origin.Name, name, origin.Stores[0].URL)
 	}
 	c.tx.If(volume.Unchanged())
 	c.ops = append(c.ops, txn.Put(schema.CloneKey(o.VolumeID, clone), view.NewCloneRecord(o, name, schema.CloneWanted)))

@@ -37,7 +37,8 @@ func (v *View) checkBlockSize(bytes int) error {
 	v.core.RLock()
 	defer v.core.RUnlock()
 	if older := v.t.ServersBelow(view.BlockSizesLevel); len(older) > 0 {
-		return fmt.Errorf("%w, or with --allow-downgrade: %s; blocks have %d bytes until they are upgraded to 0.7.0 or later", ErrOlderServers, strings.Join(older, ", "), VolumeBlock)
+		return fmt.Errorf("%w, or with --allow-downgrade: %s; blocks have %d bytes until they are upgraded to 0.7.0 "+
+			"or later", ErrOlderServers, strings.Join(older, ", "), VolumeBlock)
 	}
 	return nil
 }
@@ -103,7 +104,9 @@ func (s *Store) trySetBlockSize(ctx context.Context, tx *txn.Txn, v *records.Vol
 	if err := s.checkNoMigration(ctx, v); err != nil {
 		return err
 	}
-	tx.Journal(s.records.EntryOfLog(l, JournalEntry{Kind: JournalVolumeResized, Detail: fmt.Sprintf("to logical blocks of %d bytes", bytes)}))
+	tx.Journal(s.records.EntryOfLog(l, JournalEntry{
+		Kind: JournalVolumeResized, Detail: fmt.Sprintf("to logical blocks of %d bytes", bytes),
+	}))
 	tx.If(v.Entry.Unchanged(), l.Writer.Unchanged())
 	tx.Put(v.Entry.Key, v.Rec)
 	tx.Do(putBlockSize(v.ID, bytes))

@@ -43,7 +43,8 @@ func (s *Store) addClone(ctx context.Context, tx *txn.Txn, v *volumeCreation) er
 		return err
 	}
 	if parent.Rec.IsMoving() {
-		return fmt.Errorf("volume %s is being moved to another store: clone it when that is done: %w", parent.Rec.Name, ErrConflict)
+		return fmt.Errorf("volume %s is being moved to another store: clone it when that is done: %w", parent.Rec.Name,
+			ErrConflict)
 	}
 	if err := s.jobs.CheckNotFlattening(ctx, tx, parent); err != nil {
 		return err
@@ -57,7 +58,9 @@ func (s *Store) addClone(ctx context.Context, tx *txn.Txn, v *volumeCreation) er
 	}
 	v.rec.SizeBytes, v.rec.Stores = from.SizeBytes, parent.Rec.Stores
 	v.rec.SetFormat(max(v.rec.InitialFormat, parent.Rec.InitialFormat)) // it shares the origin's objects
-	v.rec.Origin = &VolumeOrigin{VolumeID: parent.ID, SnapshotID: from.SnapshotID, Volume: parent.Rec.Name, Snapshot: from.Name}
+	v.rec.Origin = &VolumeOrigin{
+		VolumeID: parent.ID, SnapshotID: from.SnapshotID, Volume: parent.Rec.Name, Snapshot: from.Name,
+	}
 	tx.If(parent.Entry.Unchanged())
 	tx.Put(schema.CloneKey(parent.ID, v.id), view.NewCloneRecord(v.rec.Origin, v.rec.Name, schema.CloneWanted))
 	return nil

@@ -27,10 +27,12 @@ func (s *Store) mayClone(ctx context.Context, tx *txn.Txn, v *records.OwnVolume,
 	s.view.core.RUnlock()
 	switch w := v.Log.WriterRec; {
 	case deleting:
-		return refuse.As(ErrConflict, "snapshot %s of volume %s is being deleted; if its deletion was interrupted, repeat it", from.Name, v.Rec.Name)
+		return refuse.As(ErrConflict, "snapshot %s of volume %s is being deleted; if its deletion was interrupted, "+
+			"repeat it", from.Name, v.Rec.Name)
 	case w != nil && w.Name == view.CommandName && !w.KeepsClones && w.Epoch != v.TakesTasks:
-		return refuse.As(ErrConflict, "a command older than 0.7.0 on host %s has volume %s open, and could delete the snapshot: "+
-			"repeat the request when that command has ended", w.Host, v.Rec.Name)
+		return refuse.As(ErrConflict,
+			"a command older than 0.7.0 on host %s has volume %s open, and could delete the snapshot: "+
+				"repeat the request when that command has ended", w.Host, v.Rec.Name)
 	}
 	noNewerTask := clientv3.Compare(clientv3.CreateRevision(schema.SnapshotTaskKey(v.ID, "")), "<", seen+1).WithPrefix()
 	tx.If(v.List.Unchanged()...)
@@ -42,7 +44,9 @@ func (s *Store) mayClone(ctx context.Context, tx *txn.Txn, v *records.OwnVolume,
 // hold, because such a command deletes snapshots regardless of waiting clones and does not say why
 // it opens the volume. The exception is a process that has a clone of the volume open: it opens the
 // origin to hold the snapshot for that clone.
-func (s *Store) protectWaitingClones(ctx context.Context, tx *txn.Txn, o *opening, l *records.Log, v *records.Volume) error {
+func (s *Store) protectWaitingClones(
+	ctx context.Context, tx *txn.Txn, o *opening, l *records.Log, v *records.Volume,
+) error {
 	o.keepsClones = o.req.KeepsClones
 	if v == nil || o.req.Name != view.CommandName || o.keepsClones {
 		return nil
@@ -57,7 +61,8 @@ func (s *Store) protectWaitingClones(ctx context.Context, tx *txn.Txn, o *openin
 		return nil
 	}
 	if waiting != "" {
-		return refuse.As(ErrConflict, "volume %s does not keep the snapshot for its clone %s yet, and this command is older than 0.7.0, which could delete it: "+
+		return refuse.As(ErrConflict, "volume %s does not keep the snapshot for its clone %s yet, "+
+			"and this command is older than 0.7.0, which could delete it: "+
 			"upgrade the command, or run `graven volume serve %[2]s` once", v.Rec.Name, waiting)
 	}
 	tx.If(records.NoNewerClone(v.ID, s.view.core.At))

@@ -117,13 +117,15 @@ func TestClonesOnDisks(t *testing.T) {
 	reads := func(what string) {
 		t.Helper()
 		set := changed(t, s, clone, ChangeCopiesRequest{})
-		if c := claims(t, s, set); !equalSets(copies.IDsOfCopies(set.Origins), origin) || !equalSets(c.Read, append(copies.IDsOfCopies(clone.Copies), origin...)) {
+		if c := claims(t, s, set); !equalSets(copies.IDsOfCopies(set.Origins), origin) ||
+			!equalSets(c.Read, append(copies.IDsOfCopies(clone.Copies), origin...)) {
 			t.Errorf("%s: the clone reads %+v", what, c)
 		}
 	}
 	reads("at first")
 	w := ref(open(t, s, clone.Log.LogID, asGateway))
-	if c := claims(t, s, changed(t, s, clone, ChangeCopiesRequest{Writer: w})); !equalSets(c.Write, copies.IDsOfCopies(clone.Copies)) || !equalSets(c.Read, origin) {
+	if c := claims(t, s, changed(t, s, clone, ChangeCopiesRequest{Writer: w})); !equalSets(c.Write,
+		copies.IDsOfCopies(clone.Copies)) || !equalSets(c.Read, origin) {
 		t.Errorf("the clone's gateway may use %+v", c)
 	}
 	if _, err := s.RetireVolume(t.Context(), v.VolumeID, 0); err != nil {

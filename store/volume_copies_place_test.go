@@ -36,7 +36,9 @@ func TestRulesForCopies(t *testing.T) {
 		t.Errorf("copies on %v", ids)
 	}
 	w := ref(open(t, s, v.Log.LogID, asGateway))
-	set := changed(t, s, v, ChangeCopiesRequest{Writer: w, Number: 1, Complete: copies.IDsOfCopies(v.Copies), Add: true})
+	set := changed(t, s, v, ChangeCopiesRequest{
+		Writer: w, Number: 1, Complete: copies.IDsOfCopies(v.Copies), Add: true,
+	})
 	if ids := on(set.Copies); !slices.Contains(ids, fast[0].DaemonID) {
 		t.Errorf("with another copy: %v, %s", ids, set.NoDisk)
 	}
@@ -70,7 +72,8 @@ func TestChainOfClones(t *testing.T) {
 			}
 			left := schema.RetiredRecord{Header: schema.NewHeader(), Name: "old", Origin: rec.Origin}
 			rec.Origin = &VolumeOrigin{VolumeID: id, SnapshotID: uuid.NewString(), Volume: "old", Snapshot: "monday"}
-			rev, err := plant(t.Context(), s, txn.Put(schema.PrefixRetired+id, left), txn.Put(schema.PrefixCopies+id, set), txn.Put(schema.PrefixVolumes+v.VolumeID, rec))
+			rev, err := plant(t.Context(), s, txn.Put(schema.PrefixRetired+id, left),
+				txn.Put(schema.PrefixCopies+id, set), txn.Put(schema.PrefixVolumes+v.VolumeID, rec))
 			if err == nil {
 				err = s.View().WaitRevision(t.Context(), rev)
 			}

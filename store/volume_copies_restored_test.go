@@ -41,7 +41,10 @@ func TestRetiredCopiesAfterARestore(t *testing.T) {
 	}
 	setBack(t, "other", s)
 	r := ChangeCopiesRequest{Writer: ref(open(t, s, clone.Log.LogID, asGateway, takeover))}
-	if set := changed(t, s, clone, r); !changed(t, s, clone, ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Complete: copies.IDsOfCopies(set.Copies)}).Copies[0].Complete {
+	if set := changed(t, s, clone, r); !changed(t, s, clone, ChangeCopiesRequest{
+		Writer: r.Writer, Number: set.Number,
+		Complete: copies.IDsOfCopies(set.Copies),
+	}).Copies[0].Complete {
 		t.Fatal("the clone's own copies are not complete")
 	}
 	moved := uuid.NewString()

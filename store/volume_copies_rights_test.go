@@ -128,7 +128,8 @@ func TestChainOfDeletedOrigins(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c := claims(t, s, set); !equalSets(c.Write, copies.IDsOfCopies(middle.Copies)) || !equalSets(c.Read, copies.IDsOfCopies(v.Copies)) {
+	if c := claims(t, s, set); !equalSets(c.Write, copies.IDsOfCopies(middle.Copies)) ||
+		!equalSets(c.Read, copies.IDsOfCopies(v.Copies)) {
 		t.Errorf("for the volume that he has deleted, Bob gets %+v", c)
 	}
 }
@@ -277,7 +278,8 @@ func TestDaemonFindsMovedCopiesOfDeletedOrigin(t *testing.T) {
 	if tasks := report(t, s, d); !slices.Equal(tasks.Tend, []string{v.VolumeID}) {
 		t.Errorf("the daemon tends %v", tasks.Tend)
 	}
-	if set, err := s.ChangeCopies(ctx, v.VolumeID, ChangeCopiesRequest{}); err != nil || !slices.Contains(copies.IDsOfCopies(set.Copies), d.Copies[0].CopyID) {
+	if set, err := s.ChangeCopies(ctx, v.VolumeID, ChangeCopiesRequest{}); err != nil ||
+		!slices.Contains(copies.IDsOfCopies(set.Copies), d.Copies[0].CopyID) {
 		t.Errorf("the daemon gets %+v, %v", set, err)
 	}
 }

@@ -290,7 +290,8 @@ func copyRaces() []race {
 					return err
 				}
 				_, err = s.ChangeCopies(t.Context(), v.VolumeID, ChangeCopiesRequest{
-					Writer: r.Writer, Number: set.Number, Complete: []string{id}, Incomplete: copies.IDsOfCopies(v.Copies),
+					Writer: r.Writer, Number: set.Number, Complete: []string{id},
+					Incomplete: copies.IDsOfCopies(v.Copies),
 				})
 				return err
 			}

@@ -63,7 +63,10 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 	v := volumeCreation{id: cmp.Or(id, uuid.NewString()), from: r.From, blockSize: r.BlockSize, rec: schema.VolumeRecord{
 		Header: schema.NewHeader(), Name: r.Name, SizeBytes: r.SizeBytes, Stores: r.Stores, CreatedAt: time.Now().UTC(),
 		InitialFormat: NewVolumeFormat, ForImport: r.ForImport && r.From == nil,
-	}, copies: schema.CopySetRecord{WantedCopies: r.Copies, MinCopies: r.MinCopies, FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels}, PlacementHints: copies.PlacementHints{Exclude: r.Exclude}}
+	}, copies: schema.CopySetRecord{
+		WantedCopies: r.Copies, MinCopies: r.MinCopies,
+		FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels,
+	}, PlacementHints: copies.PlacementHints{Exclude: r.Exclude}}
 	if r.Adopt != nil {
 		if err := s.beginAdoption(ctx, &v, r.Adopt); err != nil {
 			return nil, err
@@ -135,7 +138,9 @@ type volumeCreation struct {
 
 // addToLog adds the comparisons and writes for the log's transaction. name is the entry of the
 // volume's name.
-func (v *volumeCreation) addToLog(ctx context.Context, tx *txn.Txn, s *Store, logID string, generation uint64, name etcd.Entry) (err error) {
+func (v *volumeCreation) addToLog(
+	ctx context.Context, tx *txn.Txn, s *Store, logID string, generation uint64, name etcd.Entry,
+) (err error) {
 	if name.Exists() {
 		return s.view.core.NameTaken(v.rec.Name)
 	}
@@ -149,7 +154,8 @@ func (v *volumeCreation) addToLog(ctx context.Context, tx *txn.Txn, s *Store, lo
 			return err
 		}
 	} else if v.rec.UsesStoreDisks() {
-		if err := s.copies.FirstCopies(ctx, tx, v.id, v.rec.Origin, v.copies, v.PlacementHints, generation); err != nil {
+		if err := s.copies.FirstCopies(ctx, tx, v.id, v.rec.Origin, v.copies, v.PlacementHints,
+			generation); err != nil {
 			return err
 		}
 	}

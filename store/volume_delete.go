@@ -76,7 +76,9 @@ func (s *Store) tryBeginDeletion(ctx context.Context, tx *txn.Txn, v *records.Vo
 	}
 	next := v.Rec
 	next.DeletingSince = time.Now().UTC()
-	tx.Journal(s.records.EntryOfLog(l, JournalEntry{Kind: JournalVolumeDeleting, Volume: v.Rec.Name, Detail: describeVolume(&v.Rec)}))
+	tx.Journal(s.records.EntryOfLog(l, JournalEntry{
+		Kind: JournalVolumeDeleting, Volume: v.Rec.Name, Detail: describeVolume(&v.Rec),
+	}))
 	tx.If(v.Entry.Unchanged(), l.Writer.Unchanged())
 	tx.Put(v.Entry.Key, next)
 	return tx.Commit(ctx)
@@ -84,7 +86,8 @@ func (s *Store) tryBeginDeletion(ctx context.Context, tx *txn.Txn, v *records.Vo
 
 func (s *Store) tryDeleteVolume(ctx context.Context, tx *txn.Txn, v *records.Volume) error {
 	if v.Rec.DeletingSince.IsZero() {
-		return fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove its objects: %w", v.Rec.Name, ErrConflict)
+		return fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove its objects: %w",
+			v.Rec.Name, ErrConflict)
 	}
 	if err := s.releaseOrigin(ctx, tx, v.Entry, v.Rec.Origin, v.ID, v.Rec.Name); err != nil {
 		return err
@@ -133,7 +136,8 @@ func (r *OpenLogRequest) mayOpen(l *records.Log, owner *records.Volume) error {
 	case r.Volume && !owner.Rec.DeletingSince.IsZero():
 		return fmt.Errorf("volume %s is being deleted: %w", owner.Rec.Name, ErrConflict)
 	case r.Volume && !r.Clone && owner.Rec.Origin != nil: // the gateway would mistake the clone for an empty disk
-		return refuse.Invalid("clone", "volume %s is a clone, and this gateway, or an API server that it has asked, is older than 0.4.0: upgrade it", owner.Rec.Name)
+		return refuse.Invalid("clone", "volume %s is a clone, and this gateway, or an API server that it has asked, "+
+			"is older than 0.4.0: upgrade it", owner.Rec.Name)
 	}
 	return nil
 }

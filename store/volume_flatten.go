@@ -74,7 +74,9 @@ func (s *Store) ReleaseOrigins(ctx context.Context, idOrName string, w WriterRef
 
 // readFlattened reads a volume whose origins a writer wants to release. It returns an error unless
 // that is safe, and otherwise adds the comparisons that guard this decision.
-func (s *Store) readFlattened(ctx context.Context, tx *txn.Txn, idOrName string, w WriterRef, checkpoint string) (*records.Volume, error) {
+func (s *Store) readFlattened(
+	ctx context.Context, tx *txn.Txn, idOrName string, w WriterRef, checkpoint string,
+) (*records.Volume, error) {
 	v, err := s.records.ReadVolume(ctx, idOrName)
 	if err != nil {
 		return nil, err
@@ -91,7 +93,8 @@ func (s *Store) readFlattened(ctx context.Context, tx *txn.Txn, idOrName string,
 		return v, err
 	}
 	if !isCheckpointSince(report.Rec.Checkpoint, checkpoint) {
-		return nil, fmt.Errorf("volume %s: the registered checkpoint is %q, which may need the origins: report checkpoint %s first: %w",
+		return nil, fmt.Errorf("volume %s: the registered checkpoint is %q, which may need the origins: "+
+			"report checkpoint %s first: %w",
 			v.Rec.Name, report.Rec.Checkpoint, refuse.Clip(checkpoint), ErrConflict)
 	}
 	tx.If(l.Entry.Unchanged())

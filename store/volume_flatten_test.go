@@ -148,7 +148,9 @@ func TestFlattenExcludesClones(t *testing.T) {
 }
 
 func startFlatten(ctx context.Context, s *Store, v *Volume) error {
-	_, err := s.CreateJob(ctx, CreateJobRequest{Kind: view.KindFlatten, Volumes: []string{v.VolumeID}, Request: []byte("{}")})
+	_, err := s.CreateJob(ctx, CreateJobRequest{
+		Kind: view.KindFlatten, Volumes: []string{v.VolumeID}, Request: []byte("{}"),
+	})
 	return err
 }
 

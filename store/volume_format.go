@@ -15,7 +15,8 @@ import (
 // raiseFormat returns the change that gives a volume format 3, if this open is that of the volume's first gateway, or of an
 // upgrade. A volume that an older gateway serves first keeps format 2, also after newer commands have opened it.
 func (s *Store) raiseFormat(o *opening, l *records.Log, v *records.Volume) []clientv3.Op {
-	if v == nil || !o.req.Volume || v.Rec.IsStaged() || !v.Rec.UsesStoreDisks() || o.req.ClientLevel < schema.StagedLevel {
+	if v == nil || !o.req.Volume || v.Rec.IsStaged() || !v.Rec.UsesStoreDisks() ||
+		o.req.ClientLevel < schema.StagedLevel {
 		return nil
 	}
 	if isFirst := l.Rec.Unserved && o.host != nil; !isFirst && !o.req.Upgrades ||

@@ -15,8 +15,12 @@ func firstOpen(t *testing.T, s *Store, edits ...func(*OpenLogRequest)) (*Volume,
 	t.Helper()
 	v, err := s.CreateVolume(t.Context(), onDisks(t, s))
 	check(t, err)
-	check(t, s.CloseLog(t.Context(), ref(open(t, s, v.Log.LogID, asGateway, asStaging, func(r *OpenLogRequest) { r.Name = view.CommandName }))))
-	check(t, s.CloseLog(t.Context(), ref(open(t, s, v.Log.LogID, append(edits, asGateway, func(r *OpenLogRequest) { r.Name, r.Host = view.GatewayName, "h1" })...))))
+	check(t, s.CloseLog(t.Context(), ref(open(t, s, v.Log.LogID, asGateway, asStaging, func(r *OpenLogRequest) {
+		r.Name = view.CommandName
+	}))))
+	check(t, s.CloseLog(t.Context(), ref(open(t, s, v.Log.LogID, append(edits, asGateway, func(r *OpenLogRequest) {
+		r.Name, r.Host = view.GatewayName, "h1"
+	})...))))
 	rec, _ := recordIn[schema.VolumeRecord](t, s, schema.PrefixVolumes+v.VolumeID)
 	return v, *rec
 }

@@ -24,7 +24,8 @@ func (s *Store) checkNoMigration(ctx context.Context, v *records.Volume) error {
 		return nil
 	}
 	return refuse.As(ErrConflict, "volume %s is being migrated from host %s to %s, so a guest may be connected to it: "+
-		"stop the guest and its gateways, then run `graven volume release %[1]s --hostname %[3]s`", v.Rec.Name, h.List.Entries[0].Host, h.List.Entries[1].Host)
+		"stop the guest and its gateways, then run `graven volume release %[1]s --hostname %[3]s`", v.Rec.Name,
+		h.List.Entries[0].Host, h.List.Entries[1].Host)
 }
 
 // protectMigration refuses an older command during a live migration, because such a command does

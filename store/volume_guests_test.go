@@ -62,7 +62,9 @@ func TestHostsVersionAcrossReleases(t *testing.T) {
 	t.Parallel()
 	versionWith := func(socket string, rewritten bool) string {
 		list := hostlist.List{Entries: []hostlist.Entry{{ID: "a", Host: "h1", Socket: socket}}}
-		h := publicHosts((&records.Hosts{Volume: &records.Volume{}, Log: &records.Log{Rec: schema.LogRecord{Rewritten: rewritten}}, List: list}))
+		h := publicHosts((&records.Hosts{
+			Volume: &records.Volume{}, Log: &records.Log{Rec: schema.LogRecord{Rewritten: rewritten}}, List: list,
+		}))
 		if h.Entries[0].Socket != socket || h.Rewritten != rewritten {
 			t.Errorf("the hosts are %+v", h)
 		}

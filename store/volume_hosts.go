@@ -67,7 +67,8 @@ func (s *Store) ListHost(ctx context.Context, idOrName string, r ListHostRequest
 		case !h.Rec.DeletingSince.IsZero():
 			return h.List, fmt.Errorf("it is being deleted: %w", ErrConflict)
 		case h.Record.Roster.StateOf(r.Host) == roster.Evicted:
-			return h.List, refuse.As(ErrOtherHost, "host %s was evicted: stop what has used the disk there, then run `graven volume admit`", r.Host)
+			return h.List, refuse.As(ErrOtherHost,
+				"host %s was evicted: stop what has used the disk there, then run `graven volume admit`", r.Host)
 		case r.Action == HostJoin:
 			return h.List.Join(e, h.Now())
 		case r.Action == HostEnter:
@@ -86,7 +87,8 @@ func (r *ListHostRequest) check() error {
 		return refuse.Invalid("action", "must be join, takeover or enter, not %q", refuse.Clip(string(r.Action)))
 	}
 	if r.Host == "" || len(r.Host) > maxHost || strings.ContainsFunc(r.Host, unicode.IsControl) {
-		return refuse.Invalid("host", "must have 1 to %d bytes and no control characters, not %q", maxHost, refuse.Clip(r.Host))
+		return refuse.Invalid("host", "must have 1 to %d bytes and no control characters, not %q", maxHost,
+			refuse.Clip(r.Host))
 	}
 	return refuse.CheckUUID("entry_id", r.EntryID)
 }
@@ -100,12 +102,16 @@ func (s *Store) ReleaseHost(ctx context.Context, idOrName, entryID string) error
 	}
 	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	_, err := s.changeHosts(ctx, idOrName, func(h *records.Hosts) (hostlist.List, error) { return h.List.Release(entryID), nil })
+	_, err := s.changeHosts(ctx, idOrName, func(h *records.Hosts) (hostlist.List, error) {
+		return h.List.Release(entryID), nil
+	})
 	return err
 }
 
 // changeHosts writes the list that change returns.
-func (s *Store) changeHosts(ctx context.Context, idOrName string, change func(*records.Hosts) (hostlist.List, error)) (out *VolumeHosts, err error) {
+func (s *Store) changeHosts(
+	ctx context.Context, idOrName string, change func(*records.Hosts) (hostlist.List, error),
+) (out *VolumeHosts, err error) {
 	err = s.db.Run(ctx, "hosts of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		h, err := s.records.ReadHosts(ctx, idOrName)
 		if err != nil {
@@ -133,7 +139,8 @@ func (s *Store) changeHosts(ctx context.Context, idOrName string, change func(*r
 }
 
 func (s *Store) commitHosts(ctx context.Context, tx *txn.Txn, h *records.Hosts, next hostlist.List) error {
-	s.putHosts(tx, h.Volume, h.Log, h.List, publications.HostsRecord(h.Generation, next, nil, h.Record.Roster.SuspendAll()))
+	s.putHosts(tx, h.Volume, h.Log, h.List,
+		publications.HostsRecord(h.Generation, next, nil, h.Record.Roster.SuspendAll()))
 	if len(next.Entries) > 1 && h.List.IndexOfID(next.Entries[1].ID) < 0 { // its gateway has yet to start
 		if err := s.putGateway(ctx, tx, h.ID, next.Entries[1].ID, HostGateway{}); err != nil {
 			return err
@@ -144,7 +151,9 @@ func (s *Store) commitHosts(ctx context.Context, tx *txn.Txn, h *records.Hosts, 
 }
 
 // putHosts adds the write of a list, and of a journal entry if hosts were added or removed.
-func (s *Store) putHosts(tx *txn.Txn, v *records.Volume, l *records.Log, before hostlist.List, next schema.HostsRecord) {
+func (s *Store) putHosts(
+	tx *txn.Txn, v *records.Volume, l *records.Log, before hostlist.List, next schema.HostsRecord,
+) {
 	tx.Put(schema.PrefixHosts+v.ID, next)
 	e, ok := hostsJournalEntry(before, next.List)
 	if !ok {

@@ -59,7 +59,8 @@ func (h *hostOpen) writeHosts(tx *txn.Txn, s *Store, v *records.Volume, l *recor
 		return
 	}
 	if !h.next.Equal(h.before) {
-		s.putHosts(tx, v, l, h.before, publications.HostsRecord(generation, h.next, h.record.Publication, h.record.Roster))
+		s.putHosts(tx, v, l, h.before,
+			publications.HostsRecord(generation, h.next, h.record.Publication, h.record.Roster))
 	}
 	tx.If(h.hosts.Unchanged())
 }

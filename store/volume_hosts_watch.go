@@ -41,9 +41,13 @@ type VolumeHosts struct {
 }
 
 func publicHosts(h *records.Hosts) *VolumeHosts {
-	out := &VolumeHosts{Generation: h.Generation, List: h.List, Tenure: h.Tenure, SizeBytes: h.Rec.SizeBytes, Rewritten: h.Log.Rec.RewrittenIn(h.Generation), Gateways: map[string]HostGateway{}}
+	out := &VolumeHosts{
+		Generation: h.Generation, List: h.List, Tenure: h.Tenure, SizeBytes: h.Rec.SizeBytes,
+		Rewritten: h.Log.Rec.RewrittenIn(h.Generation), Gateways: map[string]HostGateway{},
+	}
 	for i, e := range h.Gateways {
-		if rec, err := txn.DecodeIf[schema.GatewayRecord](e); err == nil && rec.Key != "" { // the gateway rewrites a damaged record
+		if rec, err := txn.DecodeIf[schema.GatewayRecord](e); err == nil && rec.Key != "" {
+			// the gateway rewrites a damaged record
 			out.Gateways[h.List.Entries[i].ID] = rec.HostGateway
 		}
 	}
@@ -73,7 +77,8 @@ func (h *VolumeHosts) digest() string {
 // Errors: ErrInvalid; ErrNotFound; ErrUnavailable.
 func (s *Store) VolumeHosts(ctx context.Context, idOrName, known string, wait <-chan struct{}) (*VolumeHosts, error) {
 	for {
-		changed := s.view.core.CheckOrSubscribe(idOrName, func(row *view.VolumeRow) bool { return row == nil }) // before the read, so that no change is missed
+		// before the read, so that no change is missed
+		changed := s.view.core.CheckOrSubscribe(idOrName, func(row *view.VolumeRow) bool { return row == nil })
 		call, cancel := s.db.Deadline(ctx)
 		h, err := s.records.ReadHosts(call, idOrName)
 		cancel()
@@ -82,7 +87,8 @@ func (s *Store) VolumeHosts(ctx context.Context, idOrName, known string, wait <-
 		}
 		now := publicHosts(h)
 		switch {
-		case now.Version != known, changed == nil && idOrName == h.ID: // or the view lacks the volume yet: the client asks again
+		case now.Version != known, changed == nil && idOrName == h.ID:
+			// or the view lacks the volume yet: the client asks again
 			return now, nil
 		case changed == nil:
 			idOrName = h.ID
@@ -134,6 +140,7 @@ func (s *Store) AnnounceGateway(ctx context.Context, idOrName, entryID string, g
 // putGateway adds the write that announces an entry's gateway for joinedTTL.
 func (s *Store) putGateway(ctx context.Context, tx *txn.Txn, volumeID, entryID string, g HostGateway) error {
 	lease, _, err := s.etcd.GrantLease(ctx, joinedTTL)
-	tx.Put(schema.GatewayKey(volumeID, entryID), schema.GatewayRecord{Header: schema.NewHeader(), HostGateway: g}, clientv3.WithLease(lease))
+	tx.Put(schema.GatewayKey(volumeID, entryID), schema.GatewayRecord{Header: schema.NewHeader(), HostGateway: g},
+		clientv3.WithLease(lease))
 	return err
 }

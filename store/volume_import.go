@@ -30,5 +30,6 @@ func (s *Store) protectImport(ctx context.Context, o *opening, l *records.Log, v
 	if to := now.Import.RollbackTo; to != "" {
 		remedy = fmt.Sprintf("repeat it, or run `graven volume snapshot rollback %s@%s`", now.Name, to)
 	}
-	return refuse.As(ErrConflict, "volume %s has an unfinished import: with graven 0.7.0 or later, %s", now.Name, remedy)
+	return refuse.As(ErrConflict, "volume %s has an unfinished import: with graven 0.7.0 or later, %s", now.Name,
+		remedy)
 }

@@ -46,7 +46,9 @@ type logReplacement struct {
 }
 
 // replaceLog adds the change of the volume and its old log, and completes the record of the new log.
-func (r *logReplacement) replaceLog(ctx context.Context, tx *txn.Txn, s *Store, newID string, rec *schema.LogRecord) error {
+func (r *logReplacement) replaceLog(
+	ctx context.Context, tx *txn.Txn, s *Store, newID string, rec *schema.LogRecord,
+) error {
 	if err := s.view.core.RequireLevel(view.ClonesLevel); err != nil {
 		return err
 	}
@@ -63,7 +65,8 @@ func (r *logReplacement) replaceLog(ctx context.Context, tx *txn.Txn, s *Store, 
 	}
 	switch {
 	case l.ID != r.logID:
-		return fmt.Errorf("volume %s has the log %s, not %s: %w", v.Rec.Name, l.ID, refuse.Clip(r.logID), ErrPrecondition)
+		return fmt.Errorf("volume %s has the log %s, not %s: %w", v.Rec.Name, l.ID, refuse.Clip(r.logID),
+			ErrPrecondition)
 	case !v.Rec.DeletingSince.IsZero():
 		return fmt.Errorf("volume %s is being deleted: %w", v.Rec.Name, ErrConflict)
 	case l.Unleased != nil:
@@ -94,7 +97,8 @@ func (r *logReplacement) replaceLog(ctx context.Context, tx *txn.Txn, s *Store, 
 func (r *logReplacement) entry(rec *schema.LogRecord) JournalEntry {
 	return JournalEntry{
 		Kind: JournalVolumeLogReplaced, Volume: r.volume.Rec.Name,
-		Detail: txn.ClipDetail(fmt.Sprintf("%s; the old log %s, up to epoch %d: %s", describeLog(rec), r.old.ID, r.old.Rec.LastEpoch(), describeLog(&r.old.Rec))),
+		Detail: txn.ClipDetail(fmt.Sprintf("%s; the old log %s, up to epoch %d: %s", describeLog(rec), r.old.ID,
+			r.old.Rec.LastEpoch(), describeLog(&r.old.Rec))),
 	}
 }
 

@@ -39,13 +39,16 @@ func (s *Store) MoveVolumeStore(ctx context.Context, idOrName string, to VolumeS
 	})
 }
 
-func (s *Store) tryMoveVolumeStore(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, to VolumeStore) error {
+func (s *Store) tryMoveVolumeStore(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, to VolumeStore,
+) error {
 	next := v.Rec
 	next.Stores = slices.Clone(v.Rec.Stores)
 	i := slices.IndexFunc(next.Stores, func(st VolumeStore) bool { return st.StoreID == to.StoreID })
 	switch {
 	case i < 0 && v.Rec.IsMoving():
-		return refuse.Invalid("store_id", "must be that of one of the volume's stores while it is being moved, not %s", to.StoreID)
+		return refuse.Invalid("store_id", "must be that of one of the volume's stores while it is being moved, not %s",
+			to.StoreID)
 	case i < 0:
 		i = 0
 	}
@@ -54,7 +57,8 @@ func (s *Store) tryMoveVolumeStore(ctx context.Context, tx *txn.Txn, v *records.
 	case from == to:
 		return nil
 	case from.StoreID == to.StoreID && (from.URL == ClusterStore || to.URL == ClusterStore):
-		return refuse.Invalid("url", "must not change from %s to %s: `graven volume move` copies the objects", refuse.Clip(from.URL), refuse.Clip(to.URL))
+		return refuse.Invalid("url", "must not change from %s to %s: `graven volume move` copies the objects",
+			refuse.Clip(from.URL), refuse.Clip(to.URL))
 	case !v.Rec.DeletingSince.IsZero() && from.StoreID != to.StoreID:
 		return fmt.Errorf("volume %s is being deleted: %w", v.Rec.Name, ErrConflict)
 	}
@@ -67,7 +71,9 @@ func (s *Store) tryMoveVolumeStore(ctx context.Context, tx *txn.Txn, v *records.
 		}
 	}
 	next.Former = change.former
-	tx.Journal(s.records.EntryOfLog(l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.Rec.Name, Detail: fmt.Sprintf("from %s to %s", from.URL, to.URL)}))
+	tx.Journal(s.records.EntryOfLog(l, JournalEntry{
+		Kind: JournalVolumeStoreMoved, Volume: v.Rec.Name, Detail: fmt.Sprintf("from %s to %s", from.URL, to.URL),
+	}))
 	tx.If(v.Entry.Unchanged())
 	tx.Put(v.Entry.Key, next)
 	return tx.Commit(ctx)
@@ -81,7 +87,8 @@ func checkVolumeStore(v *VolumeStore, in string) error {
 		return refuse.Invalid(in+"url", "must have 1 to %d bytes, not %d", maxStoreURL, len(v.URL))
 	}
 	if strings.HasPrefix(v.URL, "cluster:") && v.URL != ClusterStore {
-		return refuse.Invalid(in+"url", "must be only %s for the cluster's own disks, not %q", ClusterStore, refuse.Clip(v.URL))
+		return refuse.Invalid(in+"url", "must be only %s for the cluster's own disks, not %q", ClusterStore,
+			refuse.Clip(v.URL))
 	}
 	return nil
 }

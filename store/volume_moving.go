@@ -60,7 +60,8 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 	case !errors.Is(err, ErrConflict):
 		return err
 	}
-	undone := s.changeStores(ctx, v.ID, func(tx *txn.Txn, v *records.Volume, _ *records.Log) (*storeChange, error) { // the gateway has refused the move
+	undone := s.changeStores(ctx, v.ID, func(tx *txn.Txn, v *records.Volume, _ *records.Log) (*storeChange, error) {
+		// the gateway has refused the move
 		if !slices.Equal(v.Rec.Stores, made) {
 			return nil, nil
 		}
@@ -88,7 +89,8 @@ func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef,
 		there := v.Rec.Stores[len(v.Rec.Stores)-1]
 		switch {
 		case there.StoreID != storeID:
-			return nil, fmt.Errorf("volume %s moves to the store %s, not to %s: %w", v.Rec.Name, there.StoreID, refuse.Clip(storeID), ErrConflict)
+			return nil, fmt.Errorf("volume %s moves to the store %s, not to %s: %w", v.Rec.Name, there.StoreID,
+				refuse.Clip(storeID), ErrConflict)
 		case !v.Rec.IsMoving():
 			return nil, nil
 		}
@@ -96,7 +98,10 @@ func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef,
 		if err != nil {
 			return nil, err
 		}
-		tx.Journal(s.records.EntryOfLog(l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.Rec.Name, Detail: fmt.Sprintf("to %s; it has left %s", there.URL, v.Rec.Stores[0].URL)}))
+		tx.Journal(s.records.EntryOfLog(l, JournalEntry{
+			Kind: JournalVolumeStoreMoved, Volume: v.Rec.Name,
+			Detail: fmt.Sprintf("to %s; it has left %s", there.URL, v.Rec.Stores[0].URL),
+		}))
 		tx.If(l.Entry.Unchanged())
 		return change, nil
 	})
@@ -122,7 +127,9 @@ type storeChange struct {
 }
 
 // changeStores makes the change that decide returns, if any.
-func (s *Store) changeStores(ctx context.Context, idOrName string, decide func(*txn.Txn, *records.Volume, *records.Log) (*storeChange, error)) error {
+func (s *Store) changeStores(
+	ctx context.Context, idOrName string, decide func(*txn.Txn, *records.Volume, *records.Log) (*storeChange, error),
+) error {
 	return s.db.Run(ctx, "change the store of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.records.ReadVolume(ctx, idOrName)
 		if err != nil {
@@ -146,7 +153,9 @@ func (s *Store) changeStores(ctx context.Context, idOrName string, decide func(*
 
 // beginMove returns the change that starts a move, or nil if the destination is already the
 // volume's last store.
-func (s *Store) beginMove(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, to VolumeStore) (*storeChange, error) {
+func (s *Store) beginMove(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, to VolumeStore,
+) (*storeChange, error) {
 	if err := s.view.core.RequireLevel(view.ClonesLevel); err != nil {
 		return nil, err
 	}
@@ -164,7 +173,8 @@ func (s *Store) beginMove(ctx context.Context, tx *txn.Txn, v *records.Volume, l
 	case len(stores) > 1 && isTo(stores[0]): // back
 		return &storeChange{stores: []VolumeStore{last, stores[0]}, former: v.Rec.Former}, nil
 	case len(stores) > 1:
-		return nil, fmt.Errorf("volume %s is being moved from %s to %s: wait for that, or move it back first: %w", v.Rec.Name, stores[0].URL, last.URL, ErrConflict)
+		return nil, fmt.Errorf("volume %s is being moved from %s to %s: wait for that, or move it back first: %w",
+			v.Rec.Name, stores[0].URL, last.URL, ErrConflict)
 	case slices.ContainsFunc(v.Rec.Former, func(f FormerStore) bool { return f.StoreID == to.StoreID }):
 		return nil, fmt.Errorf("volume %s was in that store before, and a gateway that was stopped then could still remove objects there: name another folder or prefix: %w",
 			v.Rec.Name, ErrConflict)
@@ -195,7 +205,9 @@ func (s *Store) beginMove(ctx context.Context, tx *txn.Txn, v *records.Volume, l
 
 // retireStores returns the change that keeps some of a volume's stores and makes the others former
 // stores. If the volume leaves the store disks, its copies are marked for removal.
-func (s *Store) retireStores(ctx context.Context, tx *txn.Txn, v *records.Volume, left []VolumeStore) (*storeChange, error) {
+func (s *Store) retireStores(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, left []VolumeStore,
+) (*storeChange, error) {
 	change := keepOnlyStores(&v.Rec, left)
 	if next := (schema.VolumeRecord{Stores: left}); !v.Rec.UsesStoreDisks() || next.UsesStoreDisks() {
 		return change, nil
@@ -222,7 +234,9 @@ func keepOnlyStores(v *schema.VolumeRecord, left []VolumeStore) *storeChange {
 // restore of etcd. The operator may be wrong, so nothing is deleted: a former store is emptied only
 // by a gateway that has opened the volume in the new store, and copies on store disks remain as
 // unlisted copies. The volume's gateway adopts the copies that its log names.
-func (s *Store) correctStore(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, to VolumeStore) (*storeChange, error) {
+func (s *Store) correctStore(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, to VolumeStore,
+) (*storeChange, error) {
 	change := keepOnlyStores(&v.Rec, []VolumeStore{to})
 	ident, err := s.rollback.IdentityIn(ctx, l.AsOf)
 	if err != nil {
@@ -235,12 +249,14 @@ func (s *Store) correctStore(ctx context.Context, tx *txn.Txn, v *records.Volume
 	tx.If(stored.Unchanged())
 	switch set := stored.Rec.InGeneration(ident.Generation); {
 	case to.URL != ClusterStore && set.CompleteCopies() > 0:
-		return nil, refuse.Invalid("url", "must stay %s, since volume %s has complete copies on the daemons' disks: `graven volume move` copies it to %s", ClusterStore, v.Rec.Name, refuse.Clip(to.URL))
+		return nil, refuse.Invalid("url", "must stay %s, since volume %s has complete copies on the daemons' disks: "+
+			"`graven volume move` copies it to %s", ClusterStore, v.Rec.Name, refuse.Clip(to.URL))
 	case to.URL != ClusterStore && stored.Exists():
 		tx.Delete(stored.Key)
 	case to.URL != ClusterStore, stored.Exists():
 	case !s.view.copies.HasCopyOf(v.ID):
-		return nil, refuse.Invalid("url", "must not be %s, since no daemon has reported a copy of volume %s: `graven volume move` copies it there", ClusterStore, v.Rec.Name)
+		return nil, refuse.Invalid("url", "must not be %s, since no daemon has reported a copy of volume %s: "+
+			"`graven volume move` copies it there", ClusterStore, v.Rec.Name)
 	default:
 		set = l.Rec.EmptyCopySet().InGeneration(ident.Generation)
 		set.Number = 1

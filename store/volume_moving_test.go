@@ -58,7 +58,10 @@ func TestMoveVolume(t *testing.T) {
 	move(second, nil)
 	is("on its way", first, second)
 	move(elsewhere(), ErrConflict)
-	if _, err := s.CreateVolume(ctx, CreateVolumeRequest{Name: logName(t), From: &SnapshotOf{Volume: v.Name, Snapshot: "s"}, Log: volumeReq(t, s).Log}); !errors.Is(err, ErrConflict) {
+	if _, err := s.CreateVolume(ctx, CreateVolumeRequest{
+		Name: logName(t),
+		From: &SnapshotOf{Volume: v.Name, Snapshot: "s"}, Log: volumeReq(t, s).Log,
+	}); !errors.Is(err, ErrConflict) {
 		t.Errorf("a clone of it: %v", err)
 	}
 	move(first, nil)

@@ -22,7 +22,8 @@ func placedCluster(tb testing.TB, disks, wanted int, copysets bool) *tables {
 		t.addHost(fmt.Sprint("d", i), 4<<40<<(i%3), map[string]string{"rack": fmt.Sprint(i % 20)})
 	}
 	for i := range 100 * disks {
-		id, set, bytes := fmt.Sprint(i), &schema.CopySetRecord{FailureDomain: "rack", WantedCopies: wanted}, (8+random.Int64N(25))<<30
+		id, set, bytes := fmt.Sprint(i), &schema.CopySetRecord{FailureDomain: "rack", WantedCopies: wanted},
+			(8+random.Int64N(25))<<30
 		r := t.copies.RequestExcluding(set, wanted, copies.PlacementHints{})
 		holders, _ := t.copies.NotFullIndex.Place(r, random.Uint64())
 		if copysets {

@@ -78,7 +78,8 @@ func (c *spreadVolume) rewrite(edit func(*schema.CopySetRecord)) {
 
 func (c *spreadVolume) toRemove() (ids []string) {
 	for _, d := range c.disks {
-		ids = append(ids, c.s.view.copies.DiskTasks(d.DaemonID, copies.Settings{RecoverAfter: c.s.opts.RecoverAfter}).Remove...)
+		ids = append(ids, c.s.view.copies.DiskTasks(d.DaemonID,
+			copies.Settings{RecoverAfter: c.s.opts.RecoverAfter}).Remove...)
 	}
 	return ids
 }
@@ -94,13 +95,16 @@ func TestPartIsPendingUntilACopyIsComplete(t *testing.T) {
 	interrupted := c.create()
 	c.reportStored(interrupted.Copies[0])
 	p := c.create()
-	if v, _ := c.s.View().Volume(c.v.VolumeID); !p.Pending || v.Parts != nil || !slices.Equal(c.toRemove(), copies.IDsOfCopies(interrupted.Copies[1:])) {
+	if v, _ := c.s.View().Volume(c.v.VolumeID); !p.Pending || v.Parts != nil ||
+		!slices.Equal(c.toRemove(), copies.IDsOfCopies(interrupted.Copies[1:])) {
 		t.Errorf("only the empty copy of the first attempt may go: %v, %+v, %+v", c.toRemove(), p, v.Parts)
 	}
 	for name, r := range map[string]ChangeCopiesRequest{
-		"a late request for the first attempt": {Part: interrupted.PartID, Number: interrupted.Number, Complete: copies.IDsOfCopies(interrupted.Copies)},
-		"a repeated creation":                  {Part: p.PartID, Create: true},
-		"an unknown part":                      {Part: partid.New(), Add: true},
+		"a late request for the first attempt": {
+			Part: interrupted.PartID, Number: interrupted.Number, Complete: copies.IDsOfCopies(interrupted.Copies),
+		},
+		"a repeated creation": {Part: p.PartID, Create: true},
+		"an unknown part":     {Part: partid.New(), Add: true},
 	} {
 		if _, err := c.try(r); !errors.Is(err, ErrConflict) {
 			t.Errorf("%s: %v", name, err)
@@ -134,7 +138,9 @@ func TestRestoredRecordGetsItsPartsBack(t *testing.T) {
 	if _, err := c.s.ChangeCopies(t.Context(), c.v.VolumeID, older); !errors.Is(err, ErrInvalid) {
 		t.Fatalf("an older gateway confirms the list: %v", err)
 	}
-	set = c.change(ChangeCopiesRequest{Number: set.Number, Complete: copies.IDsOfCopies(set.Copies), Parts: []string{named}, Discover: true})
+	set = c.change(ChangeCopiesRequest{
+		Number: set.Number, Complete: copies.IDsOfCopies(set.Copies), Parts: []string{named}, Discover: true,
+	})
 	if len(set.Parts) != 2 || len(set.Parts[0].Copies) != 1 || set.Parts[1].PartID != named {
 		t.Fatalf("%+v", set.Parts)
 	}
@@ -210,7 +216,9 @@ func TestJobGetsNoPartBeyondTheFillLimit(t *testing.T) {
 		_, err := tables.copies.PlacePart(id, tables.copies.SetsOf(id)[0], partid.New(), nil)
 		return err
 	}
-	tables.jobs.Queues[id] = &schema.JobQueueRecord{Jobs: []schema.QueuedJobRecord{{Kind: view.KindFlatten, Long: true}}}
+	tables.jobs.Queues[id] = &schema.JobQueueRecord{
+		Jobs: []schema.QueuedJobRecord{{Kind: view.KindFlatten, Long: true}},
+	}
 	if err := place(); err != nil {
 		t.Errorf("for a gateway: %v", err)
 	}

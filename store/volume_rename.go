@@ -57,8 +57,12 @@ func (s *Store) RenameVolume(ctx context.Context, idOrName, name string) error {
 }
 
 // tryRename commits the rename. free is the entry of the new name.
-func (s *Store) tryRename(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, name string, free etcd.Entry) error {
-	tx.Journal(s.records.EntryOfLog(l, JournalEntry{Kind: JournalVolumeRenamed, Volume: name, Detail: fmt.Sprintf("from %s to %s", v.Rec.Name, name)}))
+func (s *Store) tryRename(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, name string, free etcd.Entry,
+) error {
+	tx.Journal(s.records.EntryOfLog(l, JournalEntry{
+		Kind: JournalVolumeRenamed, Volume: name, Detail: fmt.Sprintf("from %s to %s", v.Rec.Name, name),
+	}))
 	if err := s.publications.LeaveName(ctx, tx, v); err != nil {
 		return err
 	}

@@ -36,7 +36,9 @@ func (s *Store) resizeVolume(ctx context.Context, idOrName string, task Snapshot
 		return err
 	}
 	task.TaskID, task.Kind = uuid.NewString(), VolumeResize
-	_, err = s.runGatewayTask(ctx, v, task, JournalEntry{Kind: JournalVolumeResized, Detail: resizeDetail(v.Rec.SizeBytes, bytes)})
+	_, err = s.runGatewayTask(ctx, v, task, JournalEntry{
+		Kind: JournalVolumeResized, Detail: resizeDetail(v.Rec.SizeBytes, bytes),
+	})
 	return err
 }
 

@@ -96,13 +96,17 @@ func (s *Store) keepForClones(ctx context.Context, tx *txn.Txn, end *volumeDelet
 		return nil, err
 	}
 	clones, seen := s.view.Clones(v.ID)
-	rec := &schema.RetiredRecord{Header: schema.NewHeader(), Name: v.Rec.Name, Origin: v.Rec.Origin, DeletedAt: time.Now().UTC(), AllClones: true}
+	rec := &schema.RetiredRecord{
+		Header: schema.NewHeader(), Name: v.Rec.Name, Origin: v.Rec.Origin, DeletedAt: time.Now().UTC(),
+		AllClones: true,
+	}
 	for _, c := range clones {
 		switch {
 		case c.Held:
 			rec.Clones = append(rec.Clones, c.VolumeID)
 		case c.Error == "":
-			return nil, fmt.Errorf("volume %s: no gateway of it keeps the snapshot for its clone %s yet: start one: %w", v.Rec.Name, c.Name, ErrConflict)
+			return nil, fmt.Errorf("volume %s: no gateway of it keeps the snapshot for its clone %s yet: start one: "+
+				"%w", v.Rec.Name, c.Name, ErrConflict)
 		}
 	}
 	if len(rec.Clones) == 0 {
@@ -160,7 +164,8 @@ func (s *Store) releaseOrigin(ctx context.Context, tx *txn.Txn, of etcd.Entry, o
 	case len(rec.Clones): // the snapshot was never held for this clone
 		return nil
 	case 0:
-		if err := s.view.WaitRevision(ctx, at.Revision); err != nil { // the client reads from the view which objects to remove
+		if err := s.view.WaitRevision(ctx, at.Revision); err != nil {
+			// the client reads from the view which objects to remove
 			return err
 		}
 		return &lastCloneError{rec.Name, o.VolumeID}
@@ -208,7 +213,8 @@ func (s *Store) DropOrigin(ctx context.Context, idOrName, originID string, ifMat
 		case ifMatch != 0 && ifMatch != v.Entry.ModRevision:
 			return fmt.Errorf("volume %s was changed: %w", v.Rec.Name, ErrPrecondition)
 		case v.Rec.DeletingSince.IsZero():
-			return fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove any objects: %w", v.Rec.Name, ErrConflict)
+			return fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove any objects: %w",
+				v.Rec.Name, ErrConflict)
 		}
 		return s.tryDropOrigin(ctx, tx, v, originID)
 	})

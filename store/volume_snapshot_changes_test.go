@@ -122,14 +122,16 @@ func guardedStore(t *testing.T) (s *Store, e *Embedded, previous func(runs bool)
 		t.Helper()
 		op, want := clientv3.OpDelete(schema.PrefixServers+"previous"), schema.GuardedVersion
 		if runs {
-			op, want = txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: view.ClonesLevel}), schema.Version
+			op, want = txn.Put(schema.PrefixServers+"previous",
+				schema.ServerRecord{Header: schema.NewHeader(), Level: view.ClonesLevel}), schema.Version
 		}
 		if err := handed(e.Client.Do(t.Context(), op)); err != nil {
 			t.Fatal(err)
 		}
 		await.Until(t, "the schema changes", func() bool { return recordedCluster(t, s).V == want })
 	}
-	if err := handed(e.Client.Do(t.Context(), txn.Put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()}))); err != nil {
+	if err := handed(e.Client.Do(t.Context(),
+		txn.Put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()}))); err != nil {
 		t.Fatal(err)
 	}
 	previous(false)
@@ -190,7 +192,9 @@ func TestSnapshotsBesideThePreviousRelease(t *testing.T) {
 	l.take()
 	l.all[0].AloneBytes = 2
 	l.number++
-	itsList := txn.Put(schema.PrefixSnapshots+l.v.VolumeID, schema.SnapshotsRecord{Header: schema.NewHeader(), Epoch: l.w.Epoch, Number: l.number, Snapshots: l.all})
+	itsList := txn.Put(schema.PrefixSnapshots+l.v.VolumeID, schema.SnapshotsRecord{
+		Header: schema.NewHeader(), Epoch: l.w.Epoch, Number: l.number, Snapshots: l.all,
+	})
 	if err := handed(e.Client.Do(t.Context(), itsList)); err != nil {
 		t.Fatal(err)
 	}
@@ -199,7 +203,10 @@ func TestSnapshotsBesideThePreviousRelease(t *testing.T) {
 	l.report()
 
 	// It deletes the volume.
-	for _, op := range (&records.Volume{ID: l.v.VolumeID, Entry: etcd.Entry{Key: schema.PrefixVolumes + l.v.VolumeID}}).Records() {
+	for _, op := range (&records.Volume{
+		ID:    l.v.VolumeID,
+		Entry: etcd.Entry{Key: schema.PrefixVolumes + l.v.VolumeID},
+	}).Records() {
 		if table, _ := schema.SplitKey(string(op.KeyBytes())); table == schema.TableVolumes || table == schema.TableSnapshots {
 			if err := handed(e.Client.Do(t.Context(), op)); err != nil {
 				t.Fatal(err)
@@ -254,14 +261,21 @@ func unsettled(t *testing.T) (edge, other *Store) {
 		t.Fatal(err)
 	}
 	putAll(t, other,
-		txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: view.ClonesLevel}),
-		txn.Put(schema.PrefixSnapshots+"v", schema.SnapshotsRecord{Header: schema.NewHeader(), Number: 1, Snapshots: []Snapshot{snapshot("a")}}), added(2))
+		txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{
+			Header: schema.NewHeader(), Level: view.ClonesLevel,
+		}),
+		txn.Put(schema.PrefixSnapshots+"v", schema.SnapshotsRecord{
+			Header: schema.NewHeader(), Number: 1,
+			Snapshots: []Snapshot{snapshot("a")},
+		}), added(2))
 	return edge, other
 }
 
 // added writes changes of the list of unsettled.
 func added(number int64) clientv3.Op {
-	return txn.Put(schema.PrefixSnapshotChanges+"v", schema.SnapshotChangesRecord{Header: schema.NewHeader(), BaseNumber: 1, Number: number, Added: []Snapshot{snapshot("b")}})
+	return txn.Put(schema.PrefixSnapshotChanges+"v", schema.SnapshotChangesRecord{
+		Header: schema.NewHeader(), BaseNumber: 1, Number: number, Added: []Snapshot{snapshot("b")},
+	})
 }
 
 func putAll(t *testing.T, s *Store, ops ...clientv3.Op) {
@@ -300,12 +314,16 @@ func snapshotChangeRaces() []race {
 			base, _ := recordOf[schema.SnapshotsRecord](t, schema.PrefixSnapshots+v.VolumeID)
 			next := *base
 			next.Epoch, next.Number, next.Deleting = w.Epoch, 9, []string{base.Snapshots[0].SnapshotID}
-			return handed(s.client.Do(t.Context(), txn.Put(schema.PrefixSnapshotChanges+v.VolumeID, schema.DiffSnapshots(base, &next))))
+			return handed(s.client.Do(t.Context(),
+				txn.Put(schema.PrefixSnapshotChanges+v.VolumeID, schema.DiffSnapshots(base, &next))))
 		}
 	}
 	return []race{
 		{"settle snapshots", "more changes", schema.TableSnapshotChanges, settles(added(3))},
-		{"settle snapshots", "a list of an older server", schema.TableSnapshots, settles(txn.Put(schema.PrefixSnapshots+"v", schema.SnapshotsRecord{Header: schema.NewHeader(), Number: 3}))},
+		{
+			"settle snapshots", "a list of an older server", schema.TableSnapshots,
+			settles(txn.Put(schema.PrefixSnapshots+"v", schema.SnapshotsRecord{Header: schema.NewHeader(), Number: 3})),
+		},
 		{"change schema", "a snapshot is taken", schema.TableSnapshotChanges, func(t *testing.T, p *plan) error {
 			edge, other := unsettled(t)
 			putAll(t, other, clientv3.OpDelete(schema.PrefixSnapshotChanges+"v"))

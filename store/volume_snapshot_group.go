@@ -43,7 +43,8 @@ func (s *Store) SnapshotGroupStep(ctx context.Context, idOrName string, task Sna
 	case err != nil || task.Kind != schema.SnapshotTake:
 		return nil, err
 	case taken == nil:
-		return nil, fmt.Errorf("snapshot %s of volume %s: its gateway has taken it, and does not list it: %w", task.Name, v.Rec.Name, ErrConflict)
+		return nil, fmt.Errorf("snapshot %s of volume %s: its gateway has taken it, and does not list it: %w",
+			task.Name, v.Rec.Name, ErrConflict)
 	}
 	return taken, nil
 }

@@ -108,7 +108,8 @@ func (r *SnapshotReport) check() error {
 		return nil
 	}
 	if len(r.Result.Error) > maxVolumeDetail {
-		return refuse.Invalid("result.error", "must have at most %d bytes, not %d", maxVolumeDetail, len(r.Result.Error))
+		return refuse.Invalid("result.error", "must have at most %d bytes, not %d", maxVolumeDetail,
+			len(r.Result.Error))
 	}
 	return refuse.CheckUUID("result.task_id", r.Result.TaskID)
 }
@@ -121,7 +122,9 @@ type reportedOn struct {
 }
 
 // trySnapshots writes what a report changes.
-func (s *Store) trySnapshots(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, on reportedOn, r *SnapshotReport) error {
+func (s *Store) trySnapshots(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, on reportedOn, r *SnapshotReport,
+) error {
 	before, task, clone, done := on.list, on.task, on.clone, on.task.Rec
 	after, size := r.apply(&before.SnapshotsRecord, l.Rec.Epoch, v.Rec.SizeBytes)
 	switch {
@@ -138,9 +141,11 @@ func (s *Store) trySnapshots(ctx context.Context, tx *txn.Txn, v *records.Volume
 		next.SizeBytes = size
 		tx.If(v.Entry.Unchanged())
 		tx.Put(v.Entry.Key, next)
-		entries = append(entries, snapshotTaskEntry(ctx, &done, JournalVolumeResized, resizeDetail(v.Rec.SizeBytes, size)))
+		entries = append(entries,
+			snapshotTaskEntry(ctx, &done, JournalVolumeResized, resizeDetail(v.Rec.SizeBytes, size)))
 	}
-	if r.RolledBackTo != "" && !l.Rec.Rewritten && l.Rec.Writer.Name == view.CommandName { // an older command did not announce the rollback
+	if r.RolledBackTo != "" && !l.Rec.Rewritten && l.Rec.Writer.Name == view.CommandName {
+		// an older command did not announce the rollback
 		next := l.Rec
 		next.Rewritten = true
 		tx.Put(l.Entry.Key, next)
@@ -224,7 +229,9 @@ func (r *SnapshotReport) entries(ctx context.Context, before, after []Snapshot, 
 		}
 	}
 	if r.RolledBackTo != "" {
-		all = append(all, txn.Signed(ctx, JournalEntry{Kind: JournalVolumeRolledBack, Detail: "to snapshot " + r.RolledBackTo}))
+		all = append(all, txn.Signed(ctx, JournalEntry{
+			Kind: JournalVolumeRolledBack, Detail: "to snapshot " + r.RolledBackTo,
+		}))
 	}
 	return all
 }

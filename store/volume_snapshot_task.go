@@ -50,7 +50,8 @@ func (s *Store) CreateSnapshot(ctx context.Context, idOrName, name, key string) 
 	}
 	switch {
 	case taken == nil:
-		return nil, fmt.Errorf("snapshot %s of volume %s: its gateway has taken it, and does not list it: %w", name, v.Rec.Name, ErrConflict)
+		return nil, fmt.Errorf("snapshot %s of volume %s: its gateway has taken it, and does not list it: %w", name,
+			v.Rec.Name, ErrConflict)
 	case taken.Name != name:
 		return nil, fmt.Errorf("%w: use a new key for a new snapshot", ErrIdempotencyMismatch)
 	}
@@ -99,7 +100,9 @@ func (s *Store) OwnVolume(ctx context.Context, idOrName string) (*Volume, error)
 
 // runGatewayTask submits a task to the volume's gateway and waits for its result. It returns the
 // snapshot that the gateway has taken, if any. e is the journal entry for the completed task.
-func (s *Store) runGatewayTask(ctx context.Context, v *records.OwnVolume, task SnapshotTask, e JournalEntry) (*Snapshot, error) {
+func (s *Store) runGatewayTask(
+	ctx context.Context, v *records.OwnVolume, task SnapshotTask, e JournalEntry,
+) (*Snapshot, error) {
 	if !v.Served {
 		return nil, fmt.Errorf("volume %s: %w", v.Rec.Name, ErrNotServed)
 	}
@@ -116,7 +119,8 @@ func (s *Store) runGatewayTask(ctx context.Context, v *records.OwnVolume, task S
 	case done.Result.NameTaken:
 		return nil, fmt.Errorf("snapshot %s of volume %s: %w", task.Name, v.Rec.Name, ErrNameTaken)
 	case done.Result.Error != "":
-		return nil, fmt.Errorf("volume %s: its gateway could not %s: %s: %w", v.Rec.Name, &task, done.Result.Error, ErrConflict)
+		return nil, fmt.Errorf("volume %s: its gateway could not %s: %s: %w", v.Rec.Name, &task, done.Result.Error,
+			ErrConflict)
 	}
 	return done.Taken, nil
 }
@@ -146,7 +150,9 @@ func (s *Store) dropSnapshotTask(ctx context.Context, v *records.OwnVolume, task
 }
 
 // snapshotResult waits until a task has its result.
-func (v *View) snapshotResult(ctx context.Context, of *records.OwnVolume, taskID string) (done *schema.SnapshotTaskRecord, err error) {
+func (v *View) snapshotResult(
+	ctx context.Context, of *records.OwnVolume, taskID string,
+) (done *schema.SnapshotTaskRecord, err error) {
 	ended := v.core.AwaitChange(ctx, of.ID, func(row *view.VolumeRow) bool {
 		if row == nil {
 			err = fmt.Errorf("volume %s: %w", of.Rec.Name, ErrNotFound)

@@ -124,7 +124,8 @@ func TestVolume(t *testing.T) {
 	if err := s.DeleteVolume(ctx, v.Name, 0, false); !errors.Is(err, ErrNotFound) {
 		t.Errorf("deleted again: %v", err)
 	}
-	es, _, err := s.db.Read(ctx, schema.PrefixVolumes+v.VolumeID, schema.PrefixVolumeNames+v.Name, schema.PrefixVolumeReports+v.VolumeID)
+	es, _, err := s.db.Read(ctx, schema.PrefixVolumes+v.VolumeID, schema.PrefixVolumeNames+v.Name,
+		schema.PrefixVolumeReports+v.VolumeID)
 	for _, e := range es {
 		if err != nil || e.Exists() {
 			t.Errorf("%s is left, %v", e.Key, err)

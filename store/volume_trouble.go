@@ -18,7 +18,8 @@ type LostGateway struct {
 // lostGateway returns nil while a gateway has the volume, and for a volume that is on no host.
 func (t *tables) lostGateway(id string, v *view.VolumeRow) *LostGateway {
 	l, hosts := t.Logs[v.Rec.LogID], v.Hosts.InGeneration(t.Generation).Entries
-	if l == nil || len(hosts) == 0 || v.Hosts.Publication != nil || !v.Rec.DeletingSince.IsZero() || l.Writer != nil && l.Writer.Rec.Name == view.GatewayName {
+	if l == nil || len(hosts) == 0 || v.Hosts.Publication != nil || !v.Rec.DeletingSince.IsZero() ||
+		l.Writer != nil && l.Writer.Rec.Name == view.GatewayName {
 		return nil
 	}
 	var lost LostGateway
@@ -41,7 +42,8 @@ const deletionTime = time.Minute
 
 func (t *tables) deletionStalls(id string) bool {
 	row := t.Volumes[id]
-	if row == nil || row.Rec == nil || row.Rec.DeletingSince.IsZero() || time.Since(row.Rec.DeletingSince) < deletionTime {
+	if row == nil || row.Rec == nil || row.Rec.DeletingSince.IsZero() ||
+		time.Since(row.Rec.DeletingSince) < deletionTime {
 		return false
 	}
 	return !t.jobs.HasLockOwner(id)
@@ -88,7 +90,8 @@ func (v *View) SumVolumes() VolumeSummary {
 			out.UsedBytes += r.UsedBytes
 		}
 		if r != nil && (reportsFailure(r) || r.WritesFail || r.WaitsFor != "" || r.UnstoredBytes > 0 && writer == nil) || v.t.lostGateway(id, row) != nil ||
-			v.t.Reconciliation(row).Due || len(v.t.restores.Differences(row)) > 0 || v.t.publications.RouteTo(id) != nil ||
+			v.t.Reconciliation(row).Due || len(v.t.restores.Differences(row)) > 0 ||
+			v.t.publications.RouteTo(id) != nil ||
 			v.t.deletionStalls(id) {
 			vol, _ := v.t.volume(id)
 			out.Notable = append(out.Notable, vol)

@@ -48,7 +48,8 @@ func (s *Service) ChangeCopies(ctx context.Context, idOrName string, r ChangeCop
 		v, err := s.ReadVolume(ctx, idOrName)
 		switch {
 		case errors.Is(err, refuse.ErrNotFound) && refuse.IsUUID(idOrName):
-			if c, err = s.retiredCopiesFor(ctx, tx, idOrName, &r, &use); errors.Is(err, refuse.ErrNotFound) && r.Unlisted && !r.changes() {
+			if c, err = s.retiredCopiesFor(ctx, tx, idOrName, &r, &use); errors.Is(err, refuse.ErrNotFound) &&
+				r.Unlisted && !r.changes() {
 				c, err = s.unlistedCopiesFor(ctx, idOrName, &use)
 			}
 		case err == nil:
@@ -84,21 +85,27 @@ type copyUse struct {
 
 // ownersAt returns the owners that a record names, as a grant has them.
 func (u *copyUse) ownersAt(record etcd.Entry, owner string, groups []string) grant.Owners {
-	return grant.Owners{Digest: grant.OwnersDigest(owner, groups), Generation: u.ident.Generation, Revision: record.ModRevision}
+	return grant.Owners{
+		Digest: grant.OwnersDigest(owner, groups), Generation: u.ident.Generation, Revision: record.ModRevision,
+	}
 }
 
 // copiesFor checks the client's rights, and changes the copies of a volume if the request has a
 // change.
-func (s *Service) copiesFor(ctx context.Context, tx *txn.Txn, v *records.Volume, r *ChangeCopiesRequest, use *copyUse) (*copyChange, error) {
+func (s *Service) copiesFor(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, r *ChangeCopiesRequest, use *copyUse,
+) (*copyChange, error) {
 	if !v.Rec.UsesStoreDisks() {
-		return nil, fmt.Errorf("volume %s has no copies on the cluster's own disks, its store is elsewhere: %w", v.Rec.Name, refuse.ErrNotFound)
+		return nil, fmt.Errorf("volume %s has no copies on the cluster's own disks, its store is elsewhere: %w",
+			v.Rec.Name, refuse.ErrNotFound)
 	}
 	if err := checkFormatLevel(r.ClientLevel, v.Rec.Name, v.Rec.InitialFormat); err != nil {
 		return nil, err
 	}
 	gateway := r.Writer.WriterID != ""
 	if r.changes() && !gateway {
-		return nil, refuse.Invalid("writer_id", "is required for a change: only the volume's gateway may change its copies")
+		return nil, refuse.Invalid("writer_id",
+			"is required for a change: only the volume's gateway may change its copies")
 	}
 	// There is no record if a server of an older release has cloned the volume.
 	stored := txn.At[schema.CopySetRecord](schema.PrefixCopies + v.ID)
@@ -117,7 +124,8 @@ func (s *Service) copiesFor(ctx context.Context, tx *txn.Txn, v *records.Volume,
 	if use.ident, err = s.Rollback.IdentityIn(ctx, l.AsOf); err != nil {
 		return nil, err
 	}
-	use.volumeID, use.logID, use.origin, use.write = v.ID, v.Rec.LogID, v.Rec.Origin, gateway || !v.Rec.DeletingSince.IsZero()
+	use.volumeID, use.logID, use.origin, use.write = v.ID, v.Rec.LogID, v.Rec.Origin, gateway ||
+		!v.Rec.DeletingSince.IsZero()
 	if use.origin != nil { // a clone takes an object for absent if no part in the answer has it
 		if err := s.view.WaitRevision(ctx, l.AsOf.Revision); err != nil {
 			return nil, err
@@ -138,13 +146,19 @@ func (s *Service) copySet(c *copyChange, use *copyUse) (*CopySet, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &CopySet{Number: c.record.Number, Wanted: c.record.Wanted(), MinCopies: c.record.MinCopies, NoDisk: c.noDisk, PartBytes: s.settings.PartBytes}
+	out := &CopySet{
+		Number: c.record.Number, Wanted: c.record.Wanted(), MinCopies: c.record.MinCopies, NoDisk: c.noDisk,
+		PartBytes: s.settings.PartBytes,
+	}
 	var snapshots map[string]string
 	s.view.RLock() // an origin's first part says whether its list of parts is complete, at the same revision
 	out.Copies, out.Origins, snapshots = s.view.t.copiesWithOrigins(use.volumeID, c.record, use.origin)
 	out.Parts = s.view.t.furtherParts(use.volumeID, c.record, slices.Sorted(maps.Keys(snapshots)))
 	s.view.RUnlock()
-	claims := grant.StoreClaims{Cluster: use.ident.ClusterID, VolumeID: use.volumeID, Read: IDsOfCopies(out.Origins), Owners: use.owners, ClientKey: use.key, Holder: use.holder}
+	claims := grant.StoreClaims{
+		Cluster: use.ident.ClusterID, VolumeID: use.volumeID, Read: IDsOfCopies(out.Origins), Owners: use.owners,
+		ClientKey: use.key, Holder: use.holder,
+	}
 	if own := IDsOfCopies(out.Copies); use.write {
 		claims.Write, claims.LogID = own, use.logID
 	} else {
@@ -170,7 +184,9 @@ func (s *Service) copySet(c *copyChange, use *copyUse) (*CopySet, error) {
 
 // claimsFor returns the client's rights to a further part. snapshot limits them if the part belongs to an origin.
 func (u *copyUse) claimsFor(p *VolumePart, snapshot string) grant.StoreClaims {
-	claims := grant.StoreClaims{Cluster: u.ident.ClusterID, VolumeID: u.volumeID, Owners: u.owners, ClientKey: u.key, Holder: u.holder}
+	claims := grant.StoreClaims{
+		Cluster: u.ident.ClusterID, VolumeID: u.volumeID, Owners: u.owners, ClientKey: u.key, Holder: u.holder,
+	}
 	switch ids := IDsOfCopies(p.Copies); {
 	case p.VolumeID != u.volumeID:
 		claims.Read, claims.Snapshots = ids, slices.Repeat([]string{snapshot}, len(ids))
@@ -185,7 +201,10 @@ func (u *copyUse) claimsFor(p *VolumePart, snapshot string) grant.StoreClaims {
 // furtherParts returns the further parts of a volume, whose record may be newer than the view's, and of its origins.
 func (t *Table) furtherParts(id string, rec *schema.CopySetRecord, origins []string) (all []VolumePart) {
 	for _, p := range rec.Parts {
-		all = append(all, VolumePart{VolumeID: id, PartID: p.PartID, Number: p.Number, Pending: p.Pending, Copies: t.PublicCopies(id, rec.Part(p.PartID))})
+		all = append(all, VolumePart{
+			VolumeID: id, PartID: p.PartID, Number: p.Number, Pending: p.Pending,
+			Copies: t.PublicCopies(id, rec.Part(p.PartID)),
+		})
 	}
 	for _, origin := range origins {
 		if parts := t.VolumeParts(origin); parts != nil {
@@ -207,7 +226,9 @@ func IDsOfCopies(cs []VolumeCopy) []string {
 // copiesWithOrigins returns the copies of a volume and of its origins, the nearest origin first. If
 // they exceed the limit of a grant, only the best copies of each origin are returned. snapshots
 // has, by the ID of each origin, the snapshot through which the volume descends from that origin.
-func (t *Table) copiesWithOrigins(id string, set *schema.CopySetRecord, o *schema.VolumeOrigin) (own, origins []VolumeCopy, snapshots map[string]string) {
+func (t *Table) copiesWithOrigins(
+	id string, set *schema.CopySetRecord, o *schema.VolumeOrigin,
+) (own, origins []VolumeCopy, snapshots map[string]string) {
 	own, snapshots = t.PublicCopies(id, set), map[string]string{}
 	var sets [][]VolumeCopy
 	for seen := map[string]bool{id: true}; o != nil && !seen[o.VolumeID]; o = t.OriginOf(o.VolumeID) {
@@ -243,7 +264,9 @@ func (v *View) checkOrigins(o *schema.VolumeOrigin, set *schema.CopySetRecord) e
 		n++
 	}
 	if most := grant.MaxCopies - set.Most() - 1; n > most {
-		return refuse.Invalid("from", "must not be a clone of a clone, and so on, over more than %d volumes: copy the snapshot (`graven volume export %s@%s | graven volume create NAME --from -`)", most, o.Volume, o.Snapshot)
+		return refuse.Invalid("from", "must not be a clone of a clone, and so on, over more than %d volumes: "+
+			"copy the snapshot (`graven volume export %s@%s | graven volume create NAME --from -`)", most, o.Volume,
+			o.Snapshot)
 	}
 	return nil
 }

@@ -29,7 +29,8 @@ func (t *Table) DiskBins() (bins []balance.Bin) {
 	}
 	for id, row := range t.Disks {
 		d, disk := t.Daemons[DaemonOfDisk(id)], &row.Rec.Disk
-		if !t.Offers(id) || d.Rec == nil || d.Rec.Draining || row.Rec.Draining || t.diskInMaintenance(id) || disk.Error != "" || disk.ZeroWeight || capacityOf(disk) == 0 {
+		if !t.Offers(id) || d.Rec == nil || d.Rec.Draining || row.Rec.Draining || t.diskInMaintenance(id) ||
+			disk.Error != "" || disk.ZeroWeight || capacityOf(disk) == 0 {
 			continue
 		}
 		used := row.Stored + row.incoming + change[id]
@@ -39,7 +40,8 @@ func (t *Table) DiskBins() (bins []balance.Bin) {
 			}
 		}
 		bins = append(bins, balance.Bin{
-			ID: id, Used: used, Capacity: capacityOf(disk), Weight: cmp.Or(disk.Weight, 1), Busy: busy[id] || len(row.Rec.Leaving) > 0,
+			ID: id, Used: used, Capacity: capacityOf(disk), Weight: cmp.Or(disk.Weight, 1), Busy: busy[id] ||
+				len(row.Rec.Leaving) > 0,
 		})
 	}
 	return bins
@@ -80,7 +82,8 @@ func (t *Table) MovableCopies(on string) (items []balance.Item) {
 	row, unreachable, inDomain := t.Disks[on], t.unreachableDisks(), t.allowsSuccessorInDomain()
 	for _, c := range row.Rec.Copies {
 		set, l := t.setOf(c.VolumeID, c.CopyID), t.LogOfVolume(c.VolumeID)
-		if set == nil || set.Find(c.CopyID) == nil || t.Tasks[CopyMoveID(c.CopyID)] != nil || t.whyImmovable(c.VolumeID, set) != "" || l != nil && !l.IsUndisturbedByMove() {
+		if set == nil || set.Find(c.CopyID) == nil || t.Tasks[CopyMoveID(c.CopyID)] != nil ||
+			t.whyImmovable(c.VolumeID, set) != "" || l != nil && !l.IsUndisturbedByMove() {
 			continue
 		}
 		r := t.RequestExcluding(set, 1, t.optionalHints(c.VolumeID, set, unreachable))

@@ -74,7 +74,9 @@ func (t *Table) hasCopyOn(set *schema.CopySetRecord, host string) bool {
 }
 
 // attract returns the move of one of a part's copies to one of the targets.
-func (t *Table) attract(a *balance.Attraction, s stay, set *schema.CopySetRecord, targets, unreachable []string) (balance.Move, bool) {
+func (t *Table) attract(
+	a *balance.Attraction, s stay, set *schema.CopySetRecord, targets, unreachable []string,
+) (balance.Move, bool) {
 	if t.hasCopyOn(set, s.host) {
 		return balance.Move{}, false
 	}

@@ -115,13 +115,17 @@ func (c *copyChange) apply(r *ChangeCopiesRequest, adopted []schema.CopyRecord) 
 }
 
 // tryChangeCopies makes the change. The transaction compares the log and the set already.
-func (s *Service) tryChangeCopies(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, rec *schema.CopySetRecord, r *ChangeCopiesRequest) (*copyChange, error) {
+func (s *Service) tryChangeCopies(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, rec *schema.CopySetRecord,
+	r *ChangeCopiesRequest,
+) (*copyChange, error) {
 	if err := checkClientLevel(r.ClientLevel, v.Rec.Name, rec); err != nil {
 		return nil, err
 	}
 	c := &copyChange{record: new(rec.InGeneration(rec.Generation)), set: rec.Part(r.Part)}
 	if !r.Create && (r.Number != c.set.Number || r.Part != partid.First && rec.FindPart(r.Part) == nil) {
-		return nil, fmt.Errorf("the list of copies of volume %s has the number %d now, not %d: %w", v.Rec.Name, c.set.Number, r.Number, refuse.ErrConflict)
+		return nil, fmt.Errorf("the list of copies of volume %s has the number %d now, not %d: %w", v.Rec.Name,
+			c.set.Number, r.Number, refuse.ErrConflict)
 	}
 	err := c.keepParts(s.view, v.ID, r)
 	switch {
@@ -145,7 +149,9 @@ func (s *Service) tryChangeCopies(ctx context.Context, tx *txn.Txn, v *records.V
 }
 
 // changeSet changes the copies of one part.
-func (s *Service) changeSet(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, c *copyChange, r *ChangeCopiesRequest) error {
+func (s *Service) changeSet(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, c *copyChange, r *ChangeCopiesRequest,
+) error {
 	c.added = s.view.findCopies(v.ID, c.set, r.Adopt)
 	if r.Discover && r.Part == partid.First && len(r.Adopt)+len(r.Complete) == 0 && c.set.CompleteCopies() == 0 {
 		c.added = s.view.laterCopies(v.ID, c.set)
@@ -166,7 +172,9 @@ func (s *Service) changeSet(ctx context.Context, tx *txn.Txn, v *records.Volume,
 	return err
 }
 
-func (s *Service) commitCopies(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, c *copyChange) (*copyChange, error) {
+func (s *Service) commitCopies(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, c *copyChange,
+) (*copyChange, error) {
 	exist, err := s.Remaining(ctx, tx, c.added)
 	if err != nil || len(exist) < len(c.added) { // the view still shows a daemon that was deleted
 		return nil, cmp.Or(err, txn.ErrAgain)
@@ -177,7 +185,9 @@ func (s *Service) commitCopies(ctx context.Context, tx *txn.Txn, v *records.Volu
 	tx.Put(schema.PrefixCopies+v.ID, c.record)
 	c.guard.Add(tx)
 	if len(c.details) > 0 {
-		tx.Journal(s.EntryOfLog(l, schema.JournalEntry{Kind: schema.JournalVolumeCopies, Volume: v.Rec.Name, Detail: strings.Join(c.details, "; ")}))
+		tx.Journal(s.EntryOfLog(l, schema.JournalEntry{
+			Kind: schema.JournalVolumeCopies, Volume: v.Rec.Name, Detail: strings.Join(c.details, "; "),
+		}))
 	}
 	if err := tx.Commit(ctx); err != nil {
 		return nil, err
@@ -199,7 +209,9 @@ func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *records.Log) error 
 	for i := range replicas {
 		replicas[i] = l.Rec.Replicas[i].DaemonID
 	}
-	added, guard, err := v.PlaceCopies(c.set, 1, PlacementHints{Prefer: replicas, older: r.ClientLevel < schema.SpreadLevel})
+	added, guard, err := v.PlaceCopies(c.set, 1, PlacementHints{
+		Prefer: replicas, older: r.ClientLevel < schema.SpreadLevel,
+	})
 	if e, ok := errors.AsType[*NoDiskError](err); ok {
 		c.noDisk = e.Error()
 		return nil

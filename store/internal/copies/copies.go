@@ -35,25 +35,26 @@ func (v *View) Show(t *Table) { v.t = t }
 type Table struct {
 	*view.Tables
 
-	Disks        map[string]*DiskRow                // by name; see DiskName
-	reports      map[string]storedReport            // the records from which these are made
-	disksOf      map[string][]string                // the names of each daemon's disks, in the order of their numbers
-	diskOwners   map[string]string                  // the name of each disk, by disk ID
-	Sets         map[string]*schema.CopySetRecord   // of each part, by setID
-	parts        map[string][]schema.PartRecord     // the further parts, by volume ID
-	older        map[string]bool                    // the names of the disks whose agents know no parts
-	WithDisks    []string                           // the keys of disksOf, sorted
-	complaints   map[string]bool                    // the disks whose reports name unreachable disks
-	Scatter      scatter.Graph                      // by disk ID
-	OnDisk       map[string]map[string]bool         // the IDs of the sets that have a copy on a disk, by disk ID
-	unneeded     map[string]map[string]unneededCopy // by daemon ID and copy ID
-	auditRound   int64                              // the highest round that any record has had
-	arrivals     map[string]uint64                  // by disk ID: how often a set was added to OnDisk
-	rebuilding   map[string]map[string]bool         // like OnDisk, for the copies that the disk has not yet reported as complete
-	CopyMoves    map[string]*schema.TaskRecord      // the running moves, by copy ID
-	departures   map[string][]departure             // by set ID
-	diskIndex    *placement.Index                   // the disks, with the room that rebuilds and moves may take
-	NotFullIndex *placement.Index                   // the same, with the space up to the nearly-full threshold
+	Disks      map[string]*DiskRow                // by name; see DiskName
+	reports    map[string]storedReport            // the records from which these are made
+	disksOf    map[string][]string                // the names of each daemon's disks, in the order of their numbers
+	diskOwners map[string]string                  // the name of each disk, by disk ID
+	Sets       map[string]*schema.CopySetRecord   // of each part, by setID
+	parts      map[string][]schema.PartRecord     // the further parts, by volume ID
+	older      map[string]bool                    // the names of the disks whose agents know no parts
+	WithDisks  []string                           // the keys of disksOf, sorted
+	complaints map[string]bool                    // the disks whose reports name unreachable disks
+	Scatter    scatter.Graph                      // by disk ID
+	OnDisk     map[string]map[string]bool         // the IDs of the sets that have a copy on a disk, by disk ID
+	unneeded   map[string]map[string]unneededCopy // by daemon ID and copy ID
+	auditRound int64                              // the highest round that any record has had
+	arrivals   map[string]uint64                  // by disk ID: how often a set was added to OnDisk
+	// like OnDisk, for the copies that the disk has not yet reported as complete
+	rebuilding   map[string]map[string]bool
+	CopyMoves    map[string]*schema.TaskRecord // the running moves, by copy ID
+	departures   map[string][]departure        // by set ID
+	diskIndex    *placement.Index              // the disks, with the room that rebuilds and moves may take
+	NotFullIndex *placement.Index              // the same, with the space up to the nearly-full threshold
 	neighbors    Neighbors
 	FullPercent  int           // see Options
 	Random       func() uint64 // the seeds of placements

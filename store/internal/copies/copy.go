@@ -108,7 +108,10 @@ func (t *Table) PublicCopies(volumeID string, set *schema.CopySetRecord) []Volum
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		state, on := t.stateIn(set, &a, i)
-		out[i] = VolumeCopy{CopyID: c.CopyID, VolumeID: volumeID, DaemonID: DaemonOfDisk(on), DiskID: c.DiskID, Complete: c.Complete, State: state}
+		out[i] = VolumeCopy{
+			CopyID: c.CopyID, VolumeID: volumeID, DaemonID: DaemonOfDisk(on), DiskID: c.DiskID, Complete: c.Complete,
+			State: state,
+		}
 		out[i].Retired, out[i].Counts = t.Retired[volumeID] != nil, a.Independent.Has(i)
 		out[i].Misplaced, out[i].Postponed = whyMisplaced(&rules, facts, &a, i), t.isCopyPostponed(set, i)
 		if state == CopyLost {

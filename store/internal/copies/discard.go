@@ -51,7 +51,9 @@ func discardMany(volumeID string, copies []schema.CopyRecord) (ops []clientv3.Op
 }
 
 func putUnneeded(volumeID string, c schema.CopyRecord) clientv3.Op {
-	return txn.Put(schema.UnneededKey(c.DaemonID, c.CopyID), schema.UnneededRecord{Header: schema.NewHeader(), VolumeID: volumeID, DiskID: c.DiskID, Since: time.Now().UTC()})
+	return txn.Put(schema.UnneededKey(c.DaemonID, c.CopyID), schema.UnneededRecord{
+		Header: schema.NewHeader(), VolumeID: volumeID, DiskID: c.DiskID, Since: time.Now().UTC(),
+	})
 }
 
 // located returns the copies with the daemons that offer their disks now.

@@ -59,10 +59,12 @@ func (r *DiskRow) audits(set *schema.CopySetRecord) bool {
 // are unknown, or if there are none.
 func (t *Table) auditOf(volumeID string) (a CopyAudit, known bool) {
 	if left := t.keptFor(volumeID); left != nil {
-		return CopyAudit{Checkpoint: left.Checkpoint, Clones: left.Clones, Prune: t.Retired[volumeID].AllClones}, len(left.Clones) > 0
+		return CopyAudit{Checkpoint: left.Checkpoint, Clones: left.Clones, Prune: t.Retired[volumeID].AllClones},
+			len(left.Clones) > 0
 	}
 	v := t.Volumes[volumeID]
-	if v == nil || v.Rec == nil || !v.Rec.DeletingSince.IsZero() || v.Rec.Stores[0].URL != schema.ClusterStore { // a move to the store disks has not finished
+	if v == nil || v.Rec == nil || !v.Rec.DeletingSince.IsZero() || v.Rec.Stores[0].URL != schema.ClusterStore {
+		// a move to the store disks has not finished
 		return a, false
 	}
 	if v.Report != nil {
@@ -129,10 +131,13 @@ func (t *Table) keptFor(volumeID string) *schema.RetiredVolume {
 	if retired == nil {
 		return nil
 	}
-	return &schema.RetiredVolume{Checkpoint: retired.Checkpoint, Clones: slices.DeleteFunc(slices.Clone(retired.Clones), func(id string) bool {
-		v := t.Volumes[id]
-		return v != nil && v.Rec != nil && !v.Rec.DeletingSince.IsZero() && len(v.Clones) == 0
-	})}
+	return &schema.RetiredVolume{
+		Checkpoint: retired.Checkpoint,
+		Clones: slices.DeleteFunc(slices.Clone(retired.Clones), func(id string) bool {
+			v := t.Volumes[id]
+			return v != nil && v.Rec != nil && !v.Rec.DeletingSince.IsZero() && len(v.Clones) == 0
+		}),
+	}
 }
 
 // copiesDiffer reports whether the complete copies of an idle volume differ in size, and a copy may

@@ -24,19 +24,25 @@ func (s *Service) DeleteDisk(ctx context.Context, tx *txn.Txn, daemonID string, 
 	switch {
 	case lost && len(on.Last) > 0:
 		return &refuse.DaemonError{DaemonID: daemonID, Err: refuse.ErrLastCopies, Detail: fmt.Sprintf(
-			"no other complete copy of %s can be read now; start this daemon again, or one with another copy, or mount the disk on another host and let an agent there have it (`graven store release`); or delete the volumes first", refuse.ListNames(on.Last))}
+			"no other complete copy of %s can be read now; start this daemon again, or one with another copy, "+
+				"or mount the disk on another host and let an agent there have it (`graven store release`); "+
+				"or delete the volumes first", refuse.ListNames(on.Last))}
 	case lost && !giveUp.AcceptLoss && len(on.Unaudited) > 0:
 		return ErrUnaudited
 	case lost && !giveUp.AcceptLoss && len(on.damaged) > 0:
 		return &refuse.DaemonError{DaemonID: daemonID, Err: refuse.ErrLastCopies, Detail: fmt.Sprintf(
-			"the remaining copy of %s has damaged or missing objects, which this disk may have intact; start this daemon again, or let another agent have the disk (`graven store release`); if the disk is permanently lost, add --accept-data-loss", refuse.ListNames(on.damaged))}
+			"the remaining copy of %s has damaged or missing objects, which this disk may have intact; "+
+				"start this daemon again, or let another agent have the disk (`graven store release`); "+
+				"if the disk is permanently lost, add --accept-data-loss", refuse.ListNames(on.damaged))}
 	case lost && len(on.Unknown) > 0:
 		return &refuse.DaemonError{DaemonID: daemonID, Err: refuse.ErrLastCopies, Detail: fmt.Sprintf(
 			"its disk may have the only complete copy of %s: since etcd was restored, it is not known which copies are complete. The other agents with copies find out: start them, wait until `graven volume show` lists a complete copy, and repeat this; "+
-				"if a volume's log has lost its quorum permanently, first run `graven volume recover NAME`; or delete the volumes", refuse.ListNames(on.Unknown))}
+				"if a volume's log has lost its quorum permanently, first run `graven volume recover NAME`; "+
+				"or delete the volumes", refuse.ListNames(on.Unknown))}
 	case !lost && len(on.all) > 0:
 		return &refuse.DaemonError{DaemonID: daemonID, Err: refuse.ErrDaemonBusy, Detail: fmt.Sprintf(
-			"its disk has copies of %s; drain it while it is up, until they are on other disks, or delete it as lost", refuse.ListNames(on.all))}
+			"its disk has copies of %s; drain it while it is up, until they are on other disks, or delete it as lost",
+			refuse.ListNames(on.all))}
 	}
 	tx.If(txn.NothingNewer(schema.PrefixCopies, on.Seen))
 	tx.Delete(schema.PrefixDisks + daemonID)
@@ -85,7 +91,8 @@ func (on *DiskVolumes) add(t *Table, row *DiskRow) {
 		}
 		switch {
 		case left.intact:
-		case set.CompleteCopies() == 0 && t.Retired[id] != nil && left.available: // no log names its copies; the remaining copies are compared with each other
+		case set.CompleteCopies() == 0 && t.Retired[id] != nil && left.available:
+			// no log names its copies; the remaining copies are compared with each other
 		case set.CompleteCopies() == 0 && t.mayHaveObjects(id):
 			on.Unknown = append(on.Unknown, name)
 		case left.damaged: // even an incomplete copy on this disk has older objects
@@ -106,7 +113,9 @@ type otherCopies struct {
 }
 
 func (t *Table) otherCopiesOf(volumeID string, set *schema.CopySetRecord, disk *DiskRow) (o otherCopies) {
-	here := &set.Copies[slices.IndexFunc(set.Copies, func(c schema.CopyRecord) bool { return c.DiskID == disk.Rec.DiskID })]
+	here := &set.Copies[slices.IndexFunc(set.Copies, func(c schema.CopyRecord) bool {
+		return c.DiskID == disk.Rec.DiskID
+	})]
 	_, audited := t.auditOf(volumeID)
 	o.hereComplete = here.Complete
 	for i := range set.Copies {
@@ -125,7 +134,8 @@ func (t *Table) otherCopiesOf(volumeID string, set *schema.CopySetRecord, disk *
 		stored := t.reported(c)
 		lacks := stored.Damaged > 0 || t.isSmaller(volumeID, c, here, disk)
 		o.damaged, o.intact = o.damaged || lacks, o.intact || !lacks
-		if audited && t.Disks[on].audits(set) && stored.Damaged <= stored.Missing { // an audit can only clear missing objects
+		if audited && t.Disks[on].audits(set) && stored.Damaged <= stored.Missing {
+			// an audit can only clear missing objects
 			o.unaudited = o.unaudited || !AuditSatisfies(stored.Audited, t.auditRoundOf(t.diskOwners[here.DiskID]))
 		}
 	}
@@ -137,7 +147,8 @@ func (t *Table) otherCopiesOf(volumeID string, set *schema.CopySetRecord, disk *
 // last segment, and older agents don't audit.
 func (t *Table) isSmaller(volumeID string, c, complete *schema.CopyRecord, disk *DiskRow) bool {
 	v, row := t.Volumes[volumeID], t.Disks[t.diskOwners[c.DiskID]]
-	if v == nil || v.Rec == nil || v.Report == nil || !complete.Complete || v.Report.LastSegment != "" && row.Rec.Audits {
+	if v == nil || v.Rec == nil || v.Report == nil || !complete.Complete ||
+		v.Report.LastSegment != "" && row.Rec.Audits {
 		return false
 	}
 	l := t.Logs[v.Rec.LogID]
@@ -145,7 +156,8 @@ func (t *Table) isSmaller(volumeID string, c, complete *schema.CopyRecord, disk 
 		return false
 	}
 	bytes := t.reported(c).Bytes // the other disk's report may be from before the gateway has freed space
-	return bytes < t.reported(complete).Bytes && (disk.Rec.ReportedAt.After(v.Report.At) || bytes < v.Report.StoredBytes-v.Report.FreeingBytes)
+	return bytes < t.reported(complete).Bytes &&
+		(disk.Rec.ReportedAt.After(v.Report.At) || bytes < v.Report.StoredBytes-v.Report.FreeingBytes)
 }
 
 // mayHaveObjects reports whether a gateway may have stored objects of a volume. After a restore of

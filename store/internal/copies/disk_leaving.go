@@ -90,7 +90,8 @@ func (t *Table) isLeaving(c *schema.CopyRecord) bool {
 // canEvict reports whether the volume's copies are healthy, and another disk can take this copy
 // without becoming nearly full.
 func (t *Table) canEvict(stored schema.StoredCopy) bool {
-	if v := t.Volumes[stored.VolumeID]; v != nil && v.Rec != nil && (v.Rec.IsMoving() || !v.Rec.DeletingSince.IsZero()) {
+	if v := t.Volumes[stored.VolumeID]; v != nil && v.Rec != nil &&
+		(v.Rec.IsMoving() || !v.Rec.DeletingSince.IsZero()) {
 		return false
 	}
 	set := t.setOf(stored.VolumeID, stored.CopyID).InGeneration(t.Generation)

@@ -75,7 +75,9 @@ func (v *View) nameFor(r *ReportDiskRequest) (string, error) {
 	// A disk that has left its folder to another disk may still be registered with that folder.
 	newestFirst := func(a, b string) int { return cmp.Compare(t.Disks[b].mod, t.Disks[a].mod) }
 	known = slices.SortedFunc(slices.Values(known), newestFirst)
-	for _, same := range []func(*schema.Disk) bool{func(d *schema.Disk) bool { return d.DiskID == r.DiskID }, func(d *schema.Disk) bool { return d.Dir == r.Dir }} {
+	for _, same := range []func(*schema.Disk) bool{func(d *schema.Disk) bool {
+		return d.DiskID == r.DiskID
+	}, func(d *schema.Disk) bool { return d.Dir == r.Dir }} {
 		if i := slices.IndexFunc(known, func(name string) bool { return same(&t.Disks[name].Rec.Disk) }); i >= 0 {
 			return known[i], nil
 		}
@@ -85,5 +87,8 @@ func (v *View) nameFor(r *ReportDiskRequest) (string, error) {
 			return name, t.RequireLevel(view.SpreadLevel)
 		}
 	}
-	return "", &refuse.DaemonError{DaemonID: r.DaemonID, Err: refuse.ErrConflict, Detail: fmt.Sprintf("it has %d store disks: remove a former disk with `graven store forget`", MaxDisks)}
+	return "", &refuse.DaemonError{
+		DaemonID: r.DaemonID, Err: refuse.ErrConflict,
+		Detail: fmt.Sprintf("it has %d store disks: remove a former disk with `graven store forget`", MaxDisks),
+	}
 }

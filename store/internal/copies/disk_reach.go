@@ -26,7 +26,8 @@ func checkUnreachable(ds []schema.UnreachableDisk) error {
 			return err
 		}
 		if len(d.Address) > maxDiskAddress || len(d.Error) > maxDiskError {
-			return refuse.Invalid("unreachable", "must have an address of at most %d and an error of at most %d bytes", maxDiskAddress, maxDiskError)
+			return refuse.Invalid("unreachable", "must have an address of at most %d and an error of at most %d bytes",
+				maxDiskAddress, maxDiskError)
 		}
 	}
 	return nil
@@ -113,5 +114,6 @@ func (t *Table) unreachableText(name string) string {
 		return ""
 	}
 	address := t.Disks[name].Rec.Address
-	return fmt.Sprintf("%s can't connect to %s: %s", refuse.ListNames(from), address, t.Disks[from[0]].Rec.UnreachableDisk(DaemonOfDisk(name), address).Error)
+	return fmt.Sprintf("%s can't connect to %s: %s", refuse.ListNames(from), address,
+		t.Disks[from[0]].Rec.UnreachableDisk(DaemonOfDisk(name), address).Error)
 }

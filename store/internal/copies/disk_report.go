@@ -58,7 +58,9 @@ func (s *Service) ReportDisk(ctx context.Context, r ReportDiskRequest) (*DiskTas
 	if err := errors.Join(checkStoredCopies(r.Copies), checkUnreachable(r.Unreachable), s.view.checkAgentLevel(r.ClientLevel)); err != nil {
 		return nil, err
 	}
-	r.Copies = slices.SortedFunc(slices.Values(r.Copies), func(a, b schema.StoredCopy) int { return strings.Compare(a.CopyID, b.CopyID) })
+	r.Copies = slices.SortedFunc(slices.Values(r.Copies), func(a, b schema.StoredCopy) int {
+		return strings.Compare(a.CopyID, b.CopyID)
+	})
 	var name string
 	err := s.DB.Run(ctx, "disk of "+r.DaemonID, func(ctx context.Context, tx *txn.Txn) (err error) {
 		if name, err = s.view.nameFor(&r); err != nil {
@@ -78,7 +80,10 @@ func (s *Service) tryReportDisk(ctx context.Context, tx *txn.Txn, name string, r
 		return err
 	}
 	if other := s.view.otherHolder(r.DiskID, r.DaemonID); other != "" {
-		return &refuse.DaemonError{DaemonID: r.DaemonID, Err: refuse.ErrConflict, Detail: fmt.Sprintf("daemon %s, which is up, has the disk %s, too: give each daemon a folder of its own", other, r.DiskID)}
+		return &refuse.DaemonError{
+			DaemonID: r.DaemonID, Err: refuse.ErrConflict, Detail: fmt.Sprintf("daemon %s, which is up, "+
+				"has the disk %s, too: give each daemon a folder of its own", other, r.DiskID),
+		}
 	}
 	disk := txn.Raw(schema.PrefixDisks + name)
 	changes := txn.Raw(schema.PrefixDiskChanges + name)
@@ -148,9 +153,12 @@ func (v *View) removedCopies(r *ReportDiskRequest, last int64) (gone []string, u
 	for id, mark := range v.t.unneeded[r.DaemonID] {
 		_, reportedBy := v.t.storedCopy(r.DaemonID, id)
 		diskID := cmp.Or(mark.diskID, reportedBy, r.DiskID)
-		_, listed := slices.BinarySearchFunc(r.Copies, id, func(c schema.StoredCopy, id string) int { return strings.Compare(c.CopyID, id) })
+		_, listed := slices.BinarySearchFunc(r.Copies, id, func(c schema.StoredCopy, id string) int {
+			return strings.Compare(c.CopyID, id)
+		})
 		switch {
-		case listed, diskID != r.DiskID && v.t.hasSeveralDisks(r.DaemonID) && DaemonOfDisk(v.t.diskOwners[diskID]) == r.DaemonID:
+		case listed, diskID != r.DiskID && v.t.hasSeveralDisks(r.DaemonID) &&
+			DaemonOfDisk(v.t.diskOwners[diskID]) == r.DaemonID:
 		case mark.since < last:
 			gone = append(gone, id)
 		default:
@@ -165,7 +173,9 @@ func (v *View) DiskTasks(name string, o Settings) *DiskTasks {
 	v.RLock()
 	defer v.RUnlock()
 	return &DiskTasks{
-		Remove: slices.Sorted(maps.Keys(v.t.unneeded[DaemonOfDisk(name)])), Tend: v.t.VolumesToRepair(name, o.RecoverAfter), Test: v.t.disksToProbe(name), ReportEvery: o.ReportEvery,
-		Audit: v.t.toAudit(name), SeveralDisks: v.t.RequireLevel(view.SpreadLevel) == nil, MaxFillPercent: v.t.maxFillPercent(),
+		Remove: slices.Sorted(maps.Keys(v.t.unneeded[DaemonOfDisk(name)])),
+		Tend:   v.t.VolumesToRepair(name, o.RecoverAfter), Test: v.t.disksToProbe(name), ReportEvery: o.ReportEvery,
+		Audit: v.t.toAudit(name), SeveralDisks: v.t.RequireLevel(view.SpreadLevel) == nil,
+		MaxFillPercent: v.t.maxFillPercent(),
 	}
 }

@@ -52,8 +52,11 @@ func (t *Table) placeDisk(on string) {
 		row.FailingAt = time.Now()
 	}
 	disk := placement.Daemon{
-		ID: on, Owner: DaemonOfDisk(on), Labels: d.Rec.Labels, Media: mediaDurable, CapacityBytes: max(1, capacityOf(&row.Rec.Disk)),
-		Up: t.Offers(on) && d.Reachable(), Unreachable: d.Live != nil && !d.Reachable(), Draining: d.Rec.Draining || row.Rec.Draining, ReadOnly: row.Rec.Error != "",
+		ID: on, Owner: DaemonOfDisk(on), Labels: d.Rec.Labels, Media: mediaDurable,
+		CapacityBytes: max(1, capacityOf(&row.Rec.Disk)),
+		Up:            t.Offers(on) && d.Reachable(), Unreachable: d.Live != nil && !d.Reachable(),
+		Draining: d.Rec.Draining ||
+			row.Rec.Draining, ReadOnly: row.Rec.Error != "",
 		Avoided: t.diskInMaintenance(on),
 	}
 	if row.Rec.Volatile {
@@ -61,8 +64,10 @@ func (t *Table) placeDisk(on string) {
 	}
 	row.incoming = t.incoming(row)
 	disk.Degraded = row.Rec.ZeroWeight
-	free, forGuests := row.Rec.FreeBytes-row.incoming, max(diskReserve(&row.Rec.Disk), headroom.ForGuests(disk.CapacityBytes, t.maxFillPercent()))
-	row.Placeable = row.withRoom(disk, max(min(1, row.Rec.FreeBytes), free-forGuests)) // an empty copy fits as long as anything is free
+	free, forGuests := row.Rec.FreeBytes-row.incoming,
+		max(diskReserve(&row.Rec.Disk), headroom.ForGuests(disk.CapacityBytes, t.maxFillPercent()))
+	// an empty copy fits as long as anything is free
+	row.Placeable = row.withRoom(disk, max(min(1, row.Rec.FreeBytes), free-forGuests))
 	t.diskIndex.Put(row.Placeable)
 	t.NotFullIndex.Put(row.withRoom(disk, max(0, free-max(forGuests, t.fullThreshold(&row.Rec.Disk)))))
 }
@@ -70,7 +75,8 @@ func (t *Table) placeDisk(on string) {
 // withRoom returns the disk for an index that may hand out this room. The bias makes the index compare the disk's
 // true fill, divided by its weight.
 func (r *DiskRow) withRoom(d placement.Daemon, room int64) placement.Daemon {
-	d.FreeBytes, d.FillBias = room, float64(r.Rec.UsedBytes+r.incoming)/r.share()-(1-float64(room)/float64(d.CapacityBytes))
+	d.FreeBytes, d.FillBias = room,
+		float64(r.Rec.UsedBytes+r.incoming)/r.share()-(1-float64(room)/float64(d.CapacityBytes))
 	return d
 }
 

@@ -36,7 +36,9 @@ func (s *Service) RemoveCopy(ctx context.Context, daemonID, copyID string) error
 	if err := refuse.CheckUUID("copy_id", copyID); err != nil {
 		return err
 	}
-	return s.DB.Run(ctx, "remove copy "+copyID, func(ctx context.Context, tx *txn.Txn) error { return s.tryRemoveCopy(ctx, tx, daemonID, copyID) })
+	return s.DB.Run(ctx, "remove copy "+copyID, func(ctx context.Context, tx *txn.Txn) error {
+		return s.tryRemoveCopy(ctx, tx, daemonID, copyID)
+	})
 }
 
 func (s *Service) tryRemoveCopy(ctx context.Context, tx *txn.Txn, daemonID, copyID string) error {
@@ -56,11 +58,13 @@ func (s *Service) tryRemoveCopy(ctx context.Context, tx *txn.Txn, daemonID, copy
 	if removing, err := s.view.mayRemove(daemonID, c); removing || err != nil {
 		return err
 	}
-	if err := s.discard(ctx, tx, c.VolumeID, []schema.CopyRecord{{CopyID: copyID, DaemonID: daemonID, DiskID: diskID}}); err != nil {
+	if err := s.discard(ctx, tx, c.VolumeID,
+		[]schema.CopyRecord{{CopyID: copyID, DaemonID: daemonID, DiskID: diskID}}); err != nil {
 		return err
 	}
 	tx.Journal(schema.JournalEntry{
-		Kind: schema.JournalVolumeCopies, DaemonID: daemonID, Detail: fmt.Sprintf("removed: %s on %s, which no volume lists; it was one of volume %s", copyID, daemonID, c.VolumeID),
+		Kind: schema.JournalVolumeCopies, DaemonID: daemonID, Detail: fmt.Sprintf("removed: %s on %s, "+
+			"which no volume lists; it was one of volume %s", copyID, daemonID, c.VolumeID),
 	})
 	tx.If(daemon.Unchanged(), stored.Unchanged())
 	return tx.Commit(ctx)
@@ -95,10 +99,13 @@ func (v *View) mayRemove(daemonID string, c *schema.StoredCopy) (removing bool, 
 		return false, nil
 	}
 	if v.t.IsListed(c) {
-		return false, fmt.Errorf("copy %s is one of %s: drain the daemon to move it: %w", c.CopyID, title, refuse.ErrConflict)
+		return false, fmt.Errorf("copy %s is one of %s: drain the daemon to move it: %w", c.CopyID, title,
+			refuse.ErrConflict)
 	}
 	if !v.t.knowsCompleteCopies(c.VolumeID) && v.t.mayHaveObjects(c.VolumeID) {
-		return false, fmt.Errorf("copy %s may have the only data of %s: since etcd was restored, it is not known which copies are complete. Start all agents with copies, and wait until `graven volume show` lists a complete one: %w", c.CopyID, title, refuse.ErrConflict)
+		return false, fmt.Errorf("copy %s may have the only data of %s: since etcd was restored, "+
+			"it is not known which copies are complete. Start all agents with copies, "+
+			"and wait until `graven volume show` lists a complete one: %w", c.CopyID, title, refuse.ErrConflict)
 	}
 	return false, nil
 }

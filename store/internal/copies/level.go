@@ -36,20 +36,25 @@ func checkClientLevel(level int, name string, set *schema.CopySetRecord) error {
 		return errPartsUnknown(name)
 	}
 	if set.Wanted() == schema.DefaultCopies {
-		return refuse.As(refuse.ErrInvalid, "a copy of volume %s is moving between the disks of one daemon, which this program can't maintain: upgrade it to 0.9.0 or later, or wait", name)
+		return refuse.As(refuse.ErrInvalid, "a copy of volume %s is moving between the disks of one daemon, "+
+			"which this program can't maintain: upgrade it to 0.9.0 or later, or wait", name)
 	}
-	return refuse.As(refuse.ErrInvalid, "volume %s has %d copies, which this program can't maintain: upgrade it to 0.9.0 or later", name, set.Wanted())
+	return refuse.As(refuse.ErrInvalid, "volume %s has %d copies, which this program can't maintain: "+
+		"upgrade it to 0.9.0 or later", name, set.Wanted())
 }
 
 func errPartsUnknown(name string) error {
-	return refuse.As(refuse.ErrInvalid, "volume %s, or its origin, has several parts, which this program can't read: upgrade it to 0.9.0 or later", name)
+	return refuse.As(refuse.ErrInvalid, "volume %s, or its origin, has several parts, which this program can't read: "+
+		"upgrade it to 0.9.0 or later", name)
 }
 
 // checkOriginsLevel refuses a client that can't read a volume's origins.
 func (v *View) checkOriginsLevel(volumeID string, level int) error {
 	v.RLock()
 	defer v.RUnlock()
-	if level < schema.SpreadLevel && slices.ContainsFunc(v.t.OriginIDs(volumeID), func(id string) bool { return len(v.t.SetsOf(id)) > 1 }) {
+	if level < schema.SpreadLevel && slices.ContainsFunc(v.t.OriginIDs(volumeID), func(id string) bool {
+		return len(v.t.SetsOf(id)) > 1
+	}) {
 		return errPartsUnknown(v.t.VolumeName(volumeID, ""))
 	}
 	return nil
@@ -60,7 +65,8 @@ func (s *Service) ProtectCopies(ctx context.Context, tx *txn.Txn, v *records.Vol
 	if v == nil || !asVolume {
 		return nil
 	}
-	if err := checkFormatLevel(level, v.Rec.Name, v.Rec.InitialFormat); err != nil || !v.Rec.UsesStoreDisks() || level >= schema.SpreadLevel {
+	if err := checkFormatLevel(level, v.Rec.Name, v.Rec.InitialFormat); err != nil || !v.Rec.UsesStoreDisks() ||
+		level >= schema.SpreadLevel {
 		return err
 	}
 	stored, err := txn.Get[schema.CopySetRecord](ctx, s.DB, schema.PrefixCopies+v.ID)
@@ -76,21 +82,24 @@ func CheckWriterLevel(l *records.Log, v *records.Volume, set *schema.CopySetReco
 	if l.WriterRec == nil && l.Unleased == nil || l.Rec.WriterLevel >= set.ClientLevel() {
 		return nil
 	}
-	return refuse.As(refuse.ErrConflict, "volume %s can't have %d copies yet: its gateway is older than 0.9.0, or was started before the API servers were upgraded; "+
+	return refuse.As(refuse.ErrConflict, "volume %s can't have %d copies yet: its gateway is older than 0.9.0, "+
+		"or was started before the API servers were upgraded; "+
 		"upgrade and restart the gateway", v.Rec.Name, set.Wanted())
 }
 
 // CheckClientLevel returns ErrInvalid if a client of this level can't open the volume.
 func (v *View) CheckClientLevel(idOrName string, level int) error {
 	id, vol := v.FindVolume(idOrName)
-	return cmp.Or(checkFormatLevel(level, vol.Name, vol.InitialFormat), checkClientLevel(level, vol.Name, new(v.CopySetOf(id))), v.checkOriginsLevel(id, level))
+	return cmp.Or(checkFormatLevel(level, vol.Name, vol.InitialFormat),
+		checkClientLevel(level, vol.Name, new(v.CopySetOf(id))), v.checkOriginsLevel(id, level))
 }
 
 // checkNoTarget returns an error during a live migration, because the level of the target's gateway is not known.
 func (s *Service) checkNoTarget(ctx context.Context, v *records.Volume) error {
 	h, err := s.ReadHosts(ctx, v.ID)
 	if err == nil && h.Now().Second {
-		return refuse.As(refuse.ErrConflict, "the guest of volume %s is migrating: repeat this when the migration has ended", v.Rec.Name)
+		return refuse.As(refuse.ErrConflict,
+			"the guest of volume %s is migrating: repeat this when the migration has ended", v.Rec.Name)
 	}
 	return err
 }
@@ -100,7 +109,8 @@ func checkFormatLevel(level int, name string, format int) error {
 	if level >= schema.StagedLevel || format < schema.StagedFormat {
 		return nil
 	}
-	return refuse.As(refuse.ErrInvalid, "volume %s has format %d, which this program can't read: upgrade it to 0.10.0 or later", name, format)
+	return refuse.As(refuse.ErrInvalid,
+		"volume %s has format %d, which this program can't read: upgrade it to 0.10.0 or later", name, format)
 }
 
 // checkAgentLevel refuses the disk of an agent that would take the objects of some volume for damaged.

@@ -50,7 +50,9 @@ func (s *Service) MoveCopy(ctx context.Context, idOrName, from, to string) (*sch
 }
 
 // requestedMove checks a user's request. It returns the move to start, or the task that makes this move already.
-func (v *View) requestedMove(vol *records.Volume, from, to string) (m balance.Move, running *schema.Operator, err error) {
+func (v *View) requestedMove(
+	vol *records.Volume, from, to string,
+) (m balance.Move, running *schema.Operator, err error) {
 	v.RLock()
 	defer v.RUnlock()
 	t, name := v.t, vol.Rec.Name
@@ -59,19 +61,22 @@ func (v *View) requestedMove(vol *records.Volume, from, to string) (m balance.Mo
 	}
 	set := t.setToMove(vol.ID, from, to)
 	if set == nil {
-		return m, nil, refuse.As(refuse.ErrConflict, "volume %s has no copies on the cluster's own disks; `graven volume move` changes its store", name)
+		return m, nil, refuse.As(refuse.ErrConflict,
+			"volume %s has no copies on the cluster's own disks; `graven volume move` changes its store", name)
 	}
 	holders := t.HoldersOf(set)
 	i := max(t.indexOfDisk(holders, from), slices.IndexFunc(set.Copies, func(c schema.CopyRecord) bool { return c.CopyID == from }))
 	if i < 0 {
-		return m, nil, refuse.Invalid("from", "must be a daemon with a copy of volume %s (%s), not %q", name, refuse.ListNames(t.HoldersOfVolume(vol.ID)), refuse.Clip(from))
+		return m, nil, refuse.Invalid("from", "must be a daemon with a copy of volume %s (%s), not %q", name,
+			refuse.ListNames(t.HoldersOfVolume(vol.ID)), refuse.Clip(from))
 	}
 	m = balance.Move{Item: set.Copies[i].CopyID, Owner: vol.ID, From: holders[i], Reason: view.ReasonRequested}
 	if o := t.CopyMoves[m.Item]; o != nil && (to == "" || slices.Contains(t.disksNamed(to), o.To)) {
 		return m, new(o.Operator), nil
 	}
 	if why := t.whyImmovable(vol.ID, set); why != "" {
-		return m, nil, refuse.As(refuse.ErrConflict, "no copy of volume %s can move now: %s; see `graven volume show %s`", name, why, name)
+		return m, nil, refuse.As(refuse.ErrConflict,
+			"no copy of volume %s can move now: %s; see `graven volume show %s`", name, why, name)
 	}
 	m.To, err = t.MoveTarget(set, m.From, to)
 	return m, nil, err
@@ -113,7 +118,8 @@ func (t *Table) MoveTarget(set *schema.CopySetRecord, from, to string) (string, 
 	}
 	name, err := t.roomiest(t.diskIndex, t.placementRequest(set, 1, PlacementHints{}), from, t.disksNamed(to))
 	if e, ok := errors.AsType[*placement.RefusedError](err); ok {
-		return "", refuse.As(refuse.ErrConflict, "daemon %s can't take the copy: %s; see `graven daemon ls`", refuse.Clip(to), diskRefusal(e))
+		return "", refuse.As(refuse.ErrConflict, "daemon %s can't take the copy: %s; see `graven daemon ls`",
+			refuse.Clip(to), diskRefusal(e))
 	}
 	return name, err
 }
@@ -206,7 +212,8 @@ func (s *Service) StartCopyMove(ctx context.Context, tx *txn.Txn, m balance.Move
 		return nil, err
 	}
 	tx.Journal(schema.JournalEntry{
-		Kind: schema.JournalVolumeCopies, Volume: rec.Volume, DaemonID: DaemonOfDisk(m.From), Detail: fmt.Sprintf("moving (%s): from %s (copy %.8s) to %s", m.Reason, m.From, m.Item, m.To),
+		Kind: schema.JournalVolumeCopies, Volume: rec.Volume, DaemonID: DaemonOfDisk(m.From),
+		Detail: fmt.Sprintf("moving (%s): from %s (copy %.8s) to %s", m.Reason, m.From, m.Item, m.To),
 	})
 	tx.If(task.Unchanged())
 	tx.Put(task.Key, rec)

@@ -22,7 +22,8 @@ type moveProgress struct {
 	bytes   int64
 }
 
-// Ends returns the running moves that are done, have failed, or must make way for a repair. now is the reading of a monotonic clock.
+// Ends returns the running moves that are done, have failed, or must make way for a
+// repair. now is the reading of a monotonic clock.
 func (w *MoveWatch) Ends(t *Table, now time.Duration) (ends []planner.End) {
 	before, timeout := w.seen, time.Duration(t.Planner.Limits.TimeoutSeconds)*time.Second
 	w.seen = map[moveProgress]time.Duration{}
@@ -79,7 +80,8 @@ func (t *Table) EndOfMove(o *schema.TaskRecord) (planner.State, string) {
 		if _, err := t.MoveTarget(set, o.DaemonID, fmt.Sprintf("%s:%d", daemonID, number)); err != nil {
 			return planner.Failed, err.Error()
 		}
-		if t.optionalMove(set) != "" && !t.takesMovedCopy(o.To, t.displacing(t.placementRequest(set, 1, PlacementHints{}), o.DaemonID, o.To)) {
+		if t.optionalMove(set) != "" &&
+			!t.takesMovedCopy(o.To, t.displacing(t.placementRequest(set, 1, PlacementHints{}), o.DaemonID, o.To)) {
 			return planner.Cancelled, "the target has become too full, or slow"
 		}
 	default:
@@ -88,7 +90,8 @@ func (t *Table) EndOfMove(o *schema.TaskRecord) (planner.State, string) {
 		}
 	}
 	for i := range set.Copies {
-		if why := cmp.Or(t.WhyBusy(o.VolumeID), t.whyUnhealthy(o.VolumeID, set, &set.Copies[i])); i != target && why != "" {
+		if why := cmp.Or(t.WhyBusy(o.VolumeID), t.whyUnhealthy(o.VolumeID, set, &set.Copies[i])); i != target &&
+			why != "" {
 			return planner.Cancelled, why
 		}
 	}

@@ -33,7 +33,8 @@ func (p *Misplacements) Plan(t *Table, l *planner.Limits, now planner.Duration) 
 		if len(targets) >= l.Cluster {
 			break
 		}
-		if now-p.since[id] < l.Grace || set == nil || t.whyImmovable(volumeOfSet(id), set) != "" || slices.ContainsFunc(t.HoldersOf(set), t.diskInMaintenance) {
+		if now-p.since[id] < l.Grace || set == nil || t.whyImmovable(volumeOfSet(id), set) != "" ||
+			slices.ContainsFunc(t.HoldersOf(set), t.diskInMaintenance) {
 			continue
 		}
 		m, err := t.correction(set, targets)

@@ -21,7 +21,9 @@ func (t *Table) addDependents(weak []WeakCopies) {
 	t.VolumeNames.Ascend("", func(name, id string) bool {
 		for _, origin := range t.OriginIDs(id) {
 			if w, rec := byID[origin], t.Volumes[id].Rec; w != nil && rec.DeletingSince.IsZero() {
-				w.Clones = append(w.Clones, Dependent{VolumeID: id, Name: name, LogID: rec.LogID, Served: t.IsServed(id)})
+				w.Clones = append(w.Clones, Dependent{
+					VolumeID: id, Name: name, LogID: rec.LogID, Served: t.IsServed(id),
+				})
 			}
 		}
 		return true

@@ -33,7 +33,9 @@ func (t *Table) VolumeParts(volumeID string) (all []VolumePart) {
 	}
 	for _, rec := range sets {
 		set := rec.InGeneration(t.Generation)
-		all = append(all, VolumePart{VolumeID: volumeID, PartID: set.PartID, Number: set.Number, Copies: t.PublicCopies(volumeID, &set)})
+		all = append(all, VolumePart{
+			VolumeID: volumeID, PartID: set.PartID, Number: set.Number, Copies: t.PublicCopies(volumeID, &set),
+		})
 	}
 	return all
 }
@@ -51,12 +53,15 @@ func (t *Table) weakestSet(volumeID string) *schema.CopySetRecord {
 		}
 		return n
 	}
-	return new(slices.MinFunc(sets, func(a, b *schema.CopySetRecord) int { return strength(a) - strength(b) }).InGeneration(t.Generation))
+	return new(slices.MinFunc(sets, func(a, b *schema.CopySetRecord) int {
+		return strength(a) - strength(b)
+	}).InGeneration(t.Generation))
 }
 
 func (r *ChangeCopiesRequest) checkParts() error {
 	if len(r.Parts) >= partid.MaxParts || len(r.FullDisks) > maxFullDisks {
-		return refuse.Invalid("parts", "must be fewer than %d, with at most %d full disks", partid.MaxParts, maxFullDisks)
+		return refuse.Invalid("parts", "must be fewer than %d, with at most %d full disks", partid.MaxParts,
+			maxFullDisks)
 	}
 	for _, id := range r.Parts {
 		if !partid.IsValid(id) {
@@ -156,10 +161,12 @@ func (c *copyChange) createPart(v *View, volumeID string, r *ChangeCopiesRequest
 // abandonPart gives up a part of which no copy can be read. A copy that returns is unlisted, so it keeps its objects.
 func (c *copyChange) abandonPart(set *schema.CopySetRecord) {
 	c.record.Parts = slices.DeleteFunc(c.record.Parts, func(p schema.PartRecord) bool { return p.PartID == set.PartID })
-	c.details = append(c.details, fmt.Sprintf("given up with its data: part %s %s", set.PartID, DescribeCopies(set.Copies)))
+	c.details = append(c.details,
+		fmt.Sprintf("given up with its data: part %s %s", set.PartID, DescribeCopies(set.Copies)))
 }
 
-// MayHideParts returns the daemons that have not reported since etcd was restored, if they could have all copies of a part that a
+// MayHideParts returns the daemons that have not reported since etcd was restored,
+// if they could have all copies of a part that a
 // volume's record lacks. Once the volume's log is gone, only reports can tell its parts.
 func (t *Table) MayHideParts(volumeID string) []string {
 	if t.knowsCompleteCopies(volumeID) {
@@ -179,7 +186,8 @@ func (v *View) CheckPartsKnown(vol *records.Volume) error {
 	v.RLock()
 	defer v.RUnlock()
 	if silent := v.t.MayHideParts(vol.ID); silent != nil {
-		return refuse.As(refuse.ErrConflict, "volume %s can't be deleted before its clones yet: %s may have parts of it, and have not reported since etcd was restored; "+
+		return refuse.As(refuse.ErrConflict, "volume %s can't be deleted before its clones yet: "+
+			"%s may have parts of it, and have not reported since etcd was restored; "+
 			"start these agents, or remove them", vol.Rec.Name, refuse.ListNames(silent))
 	}
 	return nil

@@ -31,7 +31,9 @@ const (
 )
 
 // PlacePart returns the copies for a new part, or says why the volume gets none.
-func (t *Table) PlacePart(volumeID string, rec *schema.CopySetRecord, part string, fullDisks []string) ([]schema.CopyRecord, error) {
+func (t *Table) PlacePart(
+	volumeID string, rec *schema.CopySetRecord, part string, fullDisks []string,
+) ([]schema.CopyRecord, error) {
 	set := rec.Part(part)
 	switch older := t.olderDisks(); {
 	case len(rec.PartIDs()) >= partid.MaxParts:
@@ -56,7 +58,8 @@ func (t *Table) PlacePart(volumeID string, rec *schema.CopySetRecord, part strin
 	full, forJob := w.Exclude, t.isFilledByJob(volumeID)
 	for id, row := range t.Disks { // a part for the guest's writes may take the room that background work leaves
 		d := &row.Rec.Disk
-		if guestsRoom(d) < LeastPartRoom || forJob && d.FreeBytes-headroom.ForGuests(capacityOf(d), t.maxFillPercent()) < LeastPartRoom {
+		if guestsRoom(d) < LeastPartRoom ||
+			forJob && d.FreeBytes-headroom.ForGuests(capacityOf(d), t.maxFillPercent()) < LeastPartRoom {
 			full = append(full, id)
 		}
 	}
@@ -66,7 +69,8 @@ func (t *Table) PlacePart(volumeID string, rec *schema.CopySetRecord, part strin
 		least = max(1, set.MinCopies)
 	}
 	for n := set.Wanted(); n >= least; n-- {
-		if ids := t.ChooseDisks(t.diskIndex, r, set.Wanted(), nil, n, bias); ids != nil && t.domainsWithAbsent(set, ids) >= set.Wanted() {
+		if ids := t.ChooseDisks(t.diskIndex, r, set.Wanted(), nil, n, bias); ids != nil &&
+			t.domainsWithAbsent(set, ids) >= set.Wanted() {
 			return t.NewCopies(part, ids), nil
 		}
 	}
@@ -80,7 +84,9 @@ func (t *Table) isFilledByJob(volumeID string) bool {
 	}
 	q := t.neighbors.QueueOf(volumeID)
 	return t.Volumes[volumeID].UnfinishedImport() != nil ||
-		q != nil && slices.ContainsFunc(q.Jobs, func(j schema.QueuedJobRecord) bool { return j.Kind == view.KindFlatten || j.Kind == "move" })
+		q != nil && slices.ContainsFunc(q.Jobs, func(j schema.QueuedJobRecord) bool {
+			return j.Kind == view.KindFlatten || j.Kind == "move"
+		})
 }
 
 // hasOpenPart reports whether a volume can still store objects in one of its parts.
@@ -107,7 +113,8 @@ func (t *Table) domainsWithAbsent(set *schema.CopySetRecord, chosen []string) in
 		shares := func(other string) bool {
 			return placement.Share(&row.Placeable, &t.Disks[other].Placeable, rules.FailureDomain)
 		}
-		if t.FailingFor(id) > 0 && placement.MissingLabel(&row.Placeable, rules.FailureDomain, rules.Labels) == "" && !slices.ContainsFunc(all, shares) {
+		if t.FailingFor(id) > 0 && placement.MissingLabel(&row.Placeable, rules.FailureDomain, rules.Labels) == "" &&
+			!slices.ContainsFunc(all, shares) {
 			all = append(all, id)
 		}
 	}
@@ -141,9 +148,12 @@ func (t *Table) partBias(volumeID string) map[string]float64 {
 	return bias
 }
 
-// ChooseDisks returns n disks for a part that wants this number of copies, or nil. Each is the emptiest disk that keeps the
+// ChooseDisks returns n disks for a part that wants this number of copies, or
+// nil. Each is the emptiest disk that keeps the
 // scatter width. partners are the disk IDs of the part's copies that stay.
-func (t *Table) ChooseDisks(index *placement.Index, r placement.Request, wanted int, partners []string, n int, bias map[string]float64) (ids []string) {
+func (t *Table) ChooseDisks(
+	index *placement.Index, r placement.Request, wanted int, partners []string, n int, bias map[string]float64,
+) (ids []string) {
 	r.Replicas, r.Beside, partners = 1, slices.Clone(r.Beside), slices.Clone(partners)
 	for range n {
 		best, least := "", math.Inf(1)
@@ -225,7 +235,9 @@ func (t *Table) widening(set *schema.CopySetRecord, copyID, to string) int {
 // NewCopies returns the records of a part's new copies on some disks.
 func (t *Table) NewCopies(part string, disks []string) (added []schema.CopyRecord) {
 	for _, id := range disks {
-		added = append(added, schema.CopyRecord{CopyID: partid.NewCopy(part), DaemonID: DaemonOfDisk(id), DiskID: t.Disks[id].Rec.DiskID})
+		added = append(added, schema.CopyRecord{
+			CopyID: partid.NewCopy(part), DaemonID: DaemonOfDisk(id), DiskID: t.Disks[id].Rec.DiskID,
+		})
 	}
 	return added
 }

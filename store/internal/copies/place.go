@@ -48,7 +48,8 @@ func (e *NoDiskError) Error() string {
 	case len(e.Disks) == 0:
 		return wanted + ", and no agent offers a disk: start agents with --store-dir"
 	case e.Err.Rule == placement.RuleDaemons && len(e.Disks) > 1:
-		return fmt.Sprintf("%s, and only the agents %s offer a disk: start one on another host with --store-dir", wanted, refuse.ListNames(e.Disks))
+		return fmt.Sprintf("%s, and only the agents %s offer a disk: start one on another host with --store-dir",
+			wanted, refuse.ListNames(e.Disks))
 	case e.Err.Rule == placement.RuleDaemons:
 		return fmt.Sprintf("%s, and only the agent %s offers a disk: start one on another host with --store-dir", wanted, e.Disks[0])
 	case e.Err.Rule == placement.RuleFailureDomain:
@@ -70,9 +71,11 @@ func (e *NoDiskError) Error() string {
 	if space := e.Err.Space(); space != "" {
 		why[len(why)-1] += " (" + space + ")"
 	}
-	text := fmt.Sprintf("%s, and too few of the agents with a disk (%s) can take one: %s; see `graven daemon ls`", wanted, refuse.ListNames(e.Disks), strings.Join(why, ", "))
+	text := fmt.Sprintf("%s, and too few of the agents with a disk (%s) can take one: %s; see `graven daemon ls`",
+		wanted, refuse.ListNames(e.Disks), strings.Join(why, ", "))
 	if len(e.CutOff) > 0 {
-		text += fmt.Sprintf("; others can't connect to the disk of %s, see `graven daemon show %s`", refuse.ListNames(e.CutOff), e.CutOff[0])
+		text += fmt.Sprintf("; others can't connect to the disk of %s, see `graven daemon show %s`",
+			refuse.ListNames(e.CutOff), e.CutOff[0])
 	}
 	return text
 }
@@ -100,7 +103,9 @@ type PlacementHints struct {
 // PlaceCopies adds n incomplete copies to a set, on disks in failure domains that the set does not
 // use yet. The error is a NoDiskError if too few disks are eligible. guard is for the transaction
 // that records the set.
-func (v *View) PlaceCopies(set *schema.CopySetRecord, n int, w PlacementHints) (added []schema.CopyRecord, guard PlaceGuard, err error) {
+func (v *View) PlaceCopies(
+	set *schema.CopySetRecord, n int, w PlacementHints,
+) (added []schema.CopyRecord, guard PlaceGuard, err error) {
 	v.RLock()
 	defer v.RUnlock()
 	daemons := w.Exclude // callers name daemons
@@ -155,7 +160,8 @@ func (t *Table) place(set *schema.CopySetRecord, n int, w PlacementHints) ([]str
 	}
 	r := t.placementRequest(set, n, w)
 	for _, c := range set.Copies {
-		if o := t.CopyMoves[c.CopyID]; o != nil && n == 1 && (widest.Check(r, o.To) == nil || !w.older && widest.Check(t.displacing(r, o.DaemonID, o.To), o.To) == nil) {
+		if o := t.CopyMoves[c.CopyID]; o != nil && n == 1 && (widest.Check(r, o.To) == nil ||
+			!w.older && widest.Check(t.displacing(r, o.DaemonID, o.To), o.To) == nil) {
 			return []string{o.To}, nil
 		}
 	}
@@ -167,7 +173,10 @@ func (t *Table) place(set *schema.CopySetRecord, n int, w PlacementHints) ([]str
 	if !refused {
 		return ids, err
 	}
-	noDisk := &NoDiskError{Disks: slices.Clone(t.WithDisks), CutOff: t.unreachableDisks(), Wanted: set.Wanted(), Err: e, rules: rulesOf(set)}
+	noDisk := &NoDiskError{
+		Disks: slices.Clone(t.WithDisks), CutOff: t.unreachableDisks(), Wanted: set.Wanted(), Err: e,
+		rules: rulesOf(set),
+	}
 	if bytes := r.ReplicaBytes; bytes > 0 && e.Removed[placement.RuleSpace] > 0 {
 		r.ReplicaBytes = 0
 		_, err := t.search(t.diskIndex, set, r, w)
@@ -220,7 +229,9 @@ func (v *View) HasDisks() bool {
 
 // Remaining adds the comparisons that no daemon of these copies is deleted concurrently, and returns
 // the copies whose daemons exist.
-func (s *Service) Remaining(ctx context.Context, tx *txn.Txn, copies []schema.CopyRecord) (exist []schema.CopyRecord, err error) {
+func (s *Service) Remaining(
+	ctx context.Context, tx *txn.Txn, copies []schema.CopyRecord,
+) (exist []schema.CopyRecord, err error) {
 	keys := make([]string, len(copies))
 	for i, c := range copies {
 		keys[i] = schema.PrefixDaemons + c.DaemonID
@@ -238,7 +249,10 @@ func (s *Service) Remaining(ctx context.Context, tx *txn.Txn, copies []schema.Co
 }
 
 // FirstCopies gives a new volume copies of its own.
-func (s *Service) FirstCopies(ctx context.Context, tx *txn.Txn, volumeID string, origin *schema.VolumeOrigin, set schema.CopySetRecord, w PlacementHints, generation uint64) error {
+func (s *Service) FirstCopies(
+	ctx context.Context, tx *txn.Txn, volumeID string, origin *schema.VolumeOrigin, set schema.CopySetRecord,
+	w PlacementHints, generation uint64,
+) error {
 	if err := s.view.RequireLevel(view.ClonesLevel); err != nil {
 		return err
 	}

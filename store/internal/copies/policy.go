@@ -49,13 +49,17 @@ func (s *Service) SetCopyPolicy(ctx context.Context, idOrName string, p CopyPoli
 			return err
 		}
 		if !stored.Exists() {
-			return refuse.Invalid("volume", "must have the store %s: %s has no copies on the cluster's own disks", schema.ClusterStore, v.Rec.Name)
+			return refuse.Invalid("volume", "must have the store %s: %s has no copies on the cluster's own disks",
+				schema.ClusterStore, v.Rec.Name)
 		}
 		return s.trySetCopyPolicy(ctx, tx, v, l, stored, p)
 	})
 }
 
-func (s *Service) trySetCopyPolicy(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, stored *txn.Row[schema.CopySetRecord], p CopyPolicy) error {
+func (s *Service) trySetCopyPolicy(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, stored *txn.Row[schema.CopySetRecord],
+	p CopyPolicy,
+) error {
 	set, before := stored.Rec, stored.Rec
 	if set.Want(cmp.Or(p.Copies, set.Wanted())); p.Locality != nil {
 		set.NoLocality = !*p.Locality
@@ -65,7 +69,8 @@ func (s *Service) trySetCopyPolicy(ctx context.Context, tx *txn.Txn, v *records.
 	}
 	set.Renumber() // a removal that was decided for the former count must fail
 	if set.Wanted() > before.Wanted() {
-		if err := cmp.Or(s.view.CheckServersFor(&set), CheckWriterLevel(l, v, &set), s.checkNoTarget(ctx, v), s.view.checkOrigins(v.Rec.Origin, &set), s.view.checkRoomFor(&set)); err != nil {
+		if err := cmp.Or(s.view.CheckServersFor(&set), CheckWriterLevel(l, v, &set), s.checkNoTarget(ctx, v),
+			s.view.checkOrigins(v.Rec.Origin, &set), s.view.checkRoomFor(&set)); err != nil {
 			return err
 		}
 	}
@@ -73,7 +78,9 @@ func (s *Service) trySetCopyPolicy(ctx context.Context, tx *txn.Txn, v *records.
 	if set.NoLocality {
 		detail += ", without locality"
 	}
-	tx.Journal(s.EntryOfLog(l, schema.JournalEntry{Kind: schema.JournalVolumeCopies, Volume: v.Rec.Name, Detail: detail}))
+	tx.Journal(s.EntryOfLog(l, schema.JournalEntry{
+		Kind: schema.JournalVolumeCopies, Volume: v.Rec.Name, Detail: detail,
+	}))
 	tx.If(l.Entry.Unchanged(), stored.Unchanged())
 	tx.Put(stored.Key, set)
 	return tx.Commit(ctx)

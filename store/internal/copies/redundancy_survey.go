@@ -100,7 +100,8 @@ func (s *redundancySurvey) addPart(volumeID string, set *schema.CopySetRecord) {
 		}
 	case a.OnOneHost < 0 && set.MinCopies < set.Wanted(), !s.keeps(volumeID), !s.t.needsCopies(volumeID):
 	case a.OnOneHost >= 0:
-		s.needs(volumeID, "host %s has the only usable copies of %s", s.t.HostOf(facts[a.OnOneHost].Disk.ID), s.t.TitleOfVolume(volumeID))
+		s.needs(volumeID, "host %s has the only usable copies of %s", s.t.HostOf(facts[a.OnOneHost].Disk.ID),
+			s.t.TitleOfVolume(volumeID))
 	case s.t.Volumes[volumeID] != nil:
 		if host := s.t.irreplaceableHost(set); host != "" {
 			s.needs(volumeID, "writes to %s would wait without host %s: it must have %d copies, and no other disk can take one",
@@ -148,16 +149,22 @@ func (s *redundancySurvey) addLog(id string, l *view.LogRow) {
 	var few [view.MaxReplicas + 1]redundancy.Copy
 	facts := few[:0]
 	for _, r := range l.Rec.Replicas {
-		if d := s.t.Daemons[r.DaemonID]; d != nil && d.Rec != nil && r.State != schema.ReplicaLearner && len(facts) < len(few) {
+		if d := s.t.Daemons[r.DaemonID]; d != nil && d.Rec != nil && r.State != schema.ReplicaLearner &&
+			len(facts) < len(few) {
 			daemons[len(facts)] = placement.Daemon{ID: r.DaemonID, Labels: d.Rec.Labels}
 			facts = append(facts, redundancy.Copy{Disk: &daemons[len(facts)], Available: true, Complete: true})
 		}
 	}
-	rules := redundancy.Rules{Wanted: len(facts), FailureDomain: placement.FailureDomain(l.Rec.Placement.FailureDomain), Labels: l.Rec.Placement.Labels}
+	rules := redundancy.Rules{
+		Wanted: len(facts), FailureDomain: placement.FailureDomain(l.Rec.Placement.FailureDomain),
+		Labels: l.Rec.Placement.Labels,
+	}
 	a := redundancy.Of(rules, facts)
 	for i := range facts {
 		if a.Misplaced.Has(i) {
-			s.out.Misplaced = append(s.out.Misplaced, MisplacedReplica{Log: s.t.Log(id, l), DaemonID: daemons[i].ID, Why: whyMisplaced(&rules, facts, &a, i)})
+			s.out.Misplaced = append(s.out.Misplaced, MisplacedReplica{
+				Log: s.t.Log(id, l), DaemonID: daemons[i].ID, Why: whyMisplaced(&rules, facts, &a, i),
+			})
 			break
 		}
 	}

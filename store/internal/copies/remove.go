@@ -14,10 +14,13 @@ import (
 // the remaining copies, which are in next. Such a gateway does not detect missing objects itself,
 // but it repairs the objects that a daemon reports, and repeats its request. Until then the error
 // is ErrConflict.
-func (s *Service) auditBeforeRemoval(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, rec, next *schema.CopySetRecord) error {
+func (s *Service) auditBeforeRemoval(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, rec, next *schema.CopySetRecord,
+) error {
 	set := rec.Part(next.PartID)
 	if l.Rec.WriterLevel >= schema.SpreadLevel && s.view.mayWantMore(v.ID, set) {
-		return fmt.Errorf("volume %s keeps its third copy until it has been compared with its store: %w", v.Rec.Name, refuse.ErrConflict)
+		return fmt.Errorf("volume %s keeps its third copy until it has been compared with its store: %w", v.Rec.Name,
+			refuse.ErrConflict)
 	}
 	if !s.view.removalWaits(v.ID, next) {
 		next.AuditRound = 0
@@ -31,7 +34,8 @@ func (s *Service) auditBeforeRemoval(ctx context.Context, tx *txn.Txn, v *record
 			return err
 		}
 	}
-	return fmt.Errorf("no copy of volume %s is removed before the daemons have found the remaining copies complete: %w", v.Rec.Name, refuse.ErrConflict)
+	return fmt.Errorf("no copy of volume %s is removed before the daemons have found the remaining copies complete: "+
+		"%w", v.Rec.Name, refuse.ErrConflict)
 }
 
 // removalWaits reports whether the remaining copies of a volume must be audited or repaired before
@@ -67,5 +71,6 @@ func (v *View) mayWantMore(volumeID string, set *schema.CopySetRecord) bool {
 	v.RLock()
 	defer v.RUnlock()
 	row := v.t.Volumes[volumeID]
-	return row != nil && v.t.Reconciliation(row).Due && len(set.Copies) == schema.MaxWanted && v.t.account(set).Whole.Len() == schema.MaxWanted
+	return row != nil && v.t.Reconciliation(row).Due && len(set.Copies) == schema.MaxWanted &&
+		v.t.account(set).Whole.Len() == schema.MaxWanted
 }

@@ -36,16 +36,19 @@ func (t *Table) VolumesToRepair(on string, after time.Duration) []string {
 			continue
 		}
 		l := t.Logs[v.Rec.LogID]
-		if l == nil || !t.Recoverable(l, after) || l.Writer != nil && t.neighbors.QueueOf(id) != nil { // a job's owner repairs the copies while it has the volume
+		if l == nil || !t.Recoverable(l, after) || l.Writer != nil && t.neighbors.QueueOf(id) != nil {
+			// a job's owner repairs the copies while it has the volume
 			continue
 		}
 		set := t.Sets[id].InGeneration(t.Generation)
-		if v.Rec.Stores[0].URL != schema.ClusterStore && set.CompleteCopies() == 0 { // a move to the store disks has not begun; only the log knows whether a move has finished
+		if v.Rec.Stores[0].URL != schema.ClusterStore && set.CompleteCopies() == 0 {
+			// a move to the store disks has not begun; only the log knows whether a move has finished
 			continue
 		}
 		r := t.Reconciliation(v)
 		unreconciled := r.Due && r.MovedFrom == "" && v.Rec.Stores[0].URL == schema.ClusterStore
-		if t.repairDisk(&set) == on && (unreconciled || t.somePartNeedsGateway(id, l.Rec.Epoch == 0 && !r.Due) || t.originNeedsGateway(id)) {
+		if t.repairDisk(&set) == on &&
+			(unreconciled || t.somePartNeedsGateway(id, l.Rec.Epoch == 0 && !r.Due) || t.originNeedsGateway(id)) {
 			ids = append(ids, id)
 		}
 	}
@@ -87,7 +90,8 @@ func (t *Table) repairDisk(set *schema.CopySetRecord) string {
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		state, on := t.copyState(c)
-		if state != CopyOK && state != CopyDraining || complete > 0 && !c.Complete || t.Disks[on].Rec.ClientLevel < set.ClientLevel() {
+		if state != CopyOK && state != CopyDraining || complete > 0 && !c.Complete ||
+			t.Disks[on].Rec.ClientLevel < set.ClientLevel() {
 			continue
 		}
 		late := state == CopyDraining
@@ -106,7 +110,8 @@ func (t *Table) NeedsGateway(set *schema.CopySetRecord, neverOpened bool) bool {
 		c := &set.Copies[i]
 		state, on := t.stateIn(set, &a, i)
 		switch {
-		case state == CopyOK && t.isRepairable(set, c), state == CopyFailed && t.FailingFor(on) == 0: // the disk is available, but has lost the copy
+		case state == CopyOK && t.isRepairable(set, c), state == CopyFailed && t.FailingFor(on) == 0:
+			// the disk is available, but has lost the copy
 			return true
 		case state == CopyOK && (c.Complete || neverOpened):
 			good[DaemonOfDisk(on)] = true
@@ -131,7 +136,8 @@ func (t *Table) NeedsGateway(set *schema.CopySetRecord, neverOpened bool) bool {
 // time and safety limit for replicas of logs apply.
 func (t *Table) isOverdue(on string) bool {
 	limits := t.Planner.Limits
-	return !t.Planner.Paused && t.Liveness.Brake(view.PlannerLimits(&limits, 0)) == "" && t.FailingFor(on) >= time.Duration(limits.GraceSeconds)*time.Second
+	return !t.Planner.Paused && t.Liveness.Brake(view.PlannerLimits(&limits, 0)) == "" &&
+		t.FailingFor(on) >= time.Duration(limits.GraceSeconds)*time.Second
 }
 
 // HasCopyOf says whether a daemon has reported a copy of the volume.

@@ -17,7 +17,9 @@ import (
 // retiredCopiesFor is copiesFor for a volume that was deleted before its clones. Such a volume has
 // no gateway, so its copies are changed without a writer, or by the writer of a clone.
 // mayRepairRetired checks the caller's rights.
-func (s *Service) retiredCopiesFor(ctx context.Context, tx *txn.Txn, id string, r *ChangeCopiesRequest, use *copyUse) (*copyChange, error) {
+func (s *Service) retiredCopiesFor(
+	ctx context.Context, tx *txn.Txn, id string, r *ChangeCopiesRequest, use *copyUse,
+) (*copyChange, error) {
 	retired := txn.At[schema.RetiredRecord](schema.PrefixRetired + id)
 	stored := txn.At[schema.CopySetRecord](schema.PrefixCopies + id)
 	at, err := s.DB.Load(ctx, retired, stored)
@@ -52,7 +54,8 @@ func (s *Service) retiredCopiesFor(ctx context.Context, tx *txn.Txn, id string, 
 		r = &ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Adopt: first[:min(len(first), set.Most())], Discover: true, ClientLevel: set.ClientLevel()}
 	}
 	tx.If(l.Entry.Unchanged(), stored.Unchanged())
-	return s.tryChangeCopies(ctx, tx, &records.Volume{ID: id, Rec: schema.VolumeRecord{Name: retired.Rec.Name}}, l, &set, r)
+	return s.tryChangeCopies(ctx, tx, &records.Volume{ID: id, Rec: schema.VolumeRecord{Name: retired.Rec.Name}}, l,
+		&set, r)
 }
 
 // movedCopies returns the reported copies of a deleted volume that are not in its copy set, if no
@@ -102,10 +105,13 @@ func (v *View) cloneServedBy(retiredID, writerID string) string {
 
 // cloneLogOf returns the log of the clone of a deleted volume that the caller serves as this
 // writer.
-func (s *Service) cloneLogOf(ctx context.Context, id string, retired *schema.RetiredRecord, w records.WriterRef) (*records.Log, error) {
+func (s *Service) cloneLogOf(
+	ctx context.Context, id string, retired *schema.RetiredRecord, w records.WriterRef,
+) (*records.Log, error) {
 	clone := s.view.cloneServedBy(id, w.WriterID)
 	if clone == "" {
-		return nil, fmt.Errorf("volume %s was deleted, and this gateway serves none of its clones: %w", retired.Name, refuse.ErrNotFound)
+		return nil, fmt.Errorf("volume %s was deleted, and this gateway serves none of its clones: %w", retired.Name,
+			refuse.ErrNotFound)
 	}
 	l, err := s.ReadLog(ctx, clone)
 	if err != nil {
@@ -117,13 +123,17 @@ func (s *Service) cloneLogOf(ctx context.Context, id string, retired *schema.Ret
 // mayRepairRetired returns an error unless the caller may read and change all copies of a deleted
 // volume. Its last owners may, and so may a daemon that holds a copy or has opened a clone for
 // repair. Owning a clone gives no such right, because other clients' clones need the same objects.
-func (s *Service) mayRepairRetired(ctx context.Context, id string, retired *schema.RetiredRecord, set *schema.CopySetRecord, repairsClone bool) error {
+func (s *Service) mayRepairRetired(
+	ctx context.Context, id string, retired *schema.RetiredRecord, set *schema.CopySetRecord, repairsClone bool,
+) error {
 	p, ok := caller.In(ctx)
 	former := schema.LogRecord{Owner: set.Owner, Groups: set.Groups}
-	if !ok || records.IsOwnedBy(&former, p) || p.Is(caller.RoleDaemon) && (repairsClone || s.view.isHolder(id, set, p.Name)) {
+	if !ok || records.IsOwnedBy(&former, p) ||
+		p.Is(caller.RoleDaemon) && (repairsClone || s.view.isHolder(id, set, p.Name)) {
 		return nil
 	}
-	return fmt.Errorf("%w: volume %s was deleted; %s is not one of its last owners, nor a daemon with one of its copies", refuse.ErrForeignLog, retired.Name, p)
+	return fmt.Errorf("%w: volume %s was deleted; %s is not one of its last owners, "+
+		"nor a daemon with one of its copies", refuse.ErrForeignLog, retired.Name, p)
 }
 
 // isHolder reports whether a daemon whose ID is bound to this name has a copy of a deleted volume.
@@ -135,7 +145,9 @@ func (v *View) isHolder(id string, set *schema.CopySetRecord, name string) bool 
 			continue
 		}
 		listed := slices.ContainsFunc(set.AllCopies(), func(c schema.CopyRecord) bool { return c.DiskID == diskID })
-		if listed || set.CompleteCopies() == 0 && slices.ContainsFunc(v.t.unlisted(on), func(c schema.StoredCopy) bool { return c.VolumeID == id }) {
+		if listed || set.CompleteCopies() == 0 && slices.ContainsFunc(v.t.unlisted(on), func(c schema.StoredCopy) bool {
+			return c.VolumeID == id
+		}) {
 			return true
 		}
 	}

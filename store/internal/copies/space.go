@@ -75,7 +75,8 @@ func (t *Table) Space(copies int) Space {
 	}
 	for _, o := range t.CopyMoves {
 		if o.Reason == planner.Balance { // otherwise the rules may allow no further move
-			out.Balance.Bytes += balance.Excess(t.DiskBins(), float64(cmp.Or(t.Planner.Limits.MaxImbalancePercent, view.DefaultImbalancePercent))/100)
+			out.Balance.Bytes += balance.Excess(t.DiskBins(),
+				float64(cmp.Or(t.Planner.Limits.MaxImbalancePercent, view.DefaultImbalancePercent))/100)
 			break
 		}
 	}

@@ -18,7 +18,9 @@ func (t *Table) allowsSuccessorInDomain() bool { return len(t.ServersBelow(view.
 
 // search returns disks of an index for a request. If each failure domain with room has a copy of the part, it
 // tries the domains of the copies that are being replaced.
-func (t *Table) search(index *placement.Index, set *schema.CopySetRecord, r placement.Request, w PlacementHints) ([]string, error) {
+func (t *Table) search(
+	index *placement.Index, set *schema.CopySetRecord, r placement.Request, w PlacementHints,
+) ([]string, error) {
 	ids, err := index.Place(r, t.Random())
 	if err == nil || r.Replicas > 1 || w.older {
 		return ids, err
@@ -61,10 +63,13 @@ func (t *Table) displacing(r placement.Request, from, to string) placement.Reque
 }
 
 // roomiest returns the candidate with the most room that can take over the copy on a disk. The error is the first refusal.
-func (t *Table) roomiest(index *placement.Index, r placement.Request, from string, candidates []string) (best string, err error) {
+func (t *Table) roomiest(
+	index *placement.Index, r placement.Request, from string, candidates []string,
+) (best string, err error) {
 	for _, to := range candidates {
 		refusal := index.Check(t.displacing(r, from, to), to)
-		if err = cmp.Or(err, refusal); refusal == nil && (best == "" || t.Disks[to].Placeable.FreeBytes > t.Disks[best].Placeable.FreeBytes) {
+		if err = cmp.Or(err, refusal); refusal == nil &&
+			(best == "" || t.Disks[to].Placeable.FreeBytes > t.Disks[best].Placeable.FreeBytes) {
 			best = to
 		}
 	}

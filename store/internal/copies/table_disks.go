@@ -58,7 +58,8 @@ func (t *Table) SetDisk(name string, rec *schema.DiskRecord, mod int64) {
 	if delete(t.older, name); rec.ClientLevel < schema.SpreadLevel {
 		t.older[name] = true
 	}
-	if other := t.Disks[t.diskOwners[rec.DiskID]]; other == nil || other.mod < mod { // the disk may have been moved to this daemon
+	if other := t.Disks[t.diskOwners[rec.DiskID]]; other == nil || other.mod < mod {
+		// the disk may have been moved to this daemon
 		t.diskOwners[rec.DiskID] = name
 	}
 	t.neighbors.DisksChanged(daemonID)
@@ -123,7 +124,10 @@ func (t *Table) disk(name string) *DaemonDisk {
 	if row == nil {
 		return nil
 	}
-	out := DaemonDisk{Disk: row.Rec.Disk, Copies: len(row.Rec.Copies), Offered: t.Offers(name), Unreachable: t.unreachableText(name), Unlisted: t.unlisted(name), ReportedAt: row.Rec.ReportedAt}
+	out := DaemonDisk{
+		Disk: row.Rec.Disk, Copies: len(row.Rec.Copies), Offered: t.Offers(name), Unreachable: t.unreachableText(name),
+		Unlisted: t.unlisted(name), ReportedAt: row.Rec.ReportedAt,
+	}
 	if out.Draining = row.Rec.Draining; t.hasSeveralDisks(DaemonOfDisk(name)) {
 		_, out.Number = SplitDiskName(name)
 	}
@@ -198,7 +202,8 @@ func (t *Table) FailingFor(name string) time.Duration {
 // InheritFailures keeps these times when the view is rebuilt.
 func (t *Table) InheritFailures(old *Table) {
 	for name, row := range t.Disks {
-		if o := old.Disks[name]; o != nil && o.Rec.DiskID == row.Rec.DiskID && !o.FailingAt.IsZero() && !row.FailingAt.IsZero() {
+		if o := old.Disks[name]; o != nil && o.Rec.DiskID == row.Rec.DiskID && !o.FailingAt.IsZero() &&
+			!row.FailingAt.IsZero() {
 			row.FailingAt = o.FailingAt
 		}
 	}

@@ -53,7 +53,8 @@ func (s *Service) announceAgent(ctx context.Context, r *ClaimJobRequest) (ready 
 // hasAgent reports whether an agent that is up takes a job.
 func (t *Table) hasAgent(kind string, stores []string) bool {
 	for id, a := range t.agents {
-		if d := t.Daemons[id]; d != nil && d.State() == view.DaemonUp && slices.Contains(a.rec.Kinds, kind) && ReachesAll(a.rec.Stores, stores) {
+		if d := t.Daemons[id]; d != nil && d.State() == view.DaemonUp && slices.Contains(a.rec.Kinds, kind) &&
+			ReachesAll(a.rec.Stores, stores) {
 			return true
 		}
 	}

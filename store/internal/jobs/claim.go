@@ -146,7 +146,8 @@ func (s *Service) claimAny(ctx context.Context, r *ClaimJobRequest) (*JobClaim, 
 			continue
 		}
 		claim, err := s.tryClaim(ctx, id, r)
-		if end(); claim != nil || err != nil && !errors.Is(err, refuse.ErrNotFound) && !errors.Is(err, etcd.ErrLeaseLost) {
+		if end(); claim != nil ||
+			err != nil && !errors.Is(err, refuse.ErrNotFound) && !errors.Is(err, etcd.ErrLeaseLost) {
 			return claim, err
 		}
 	}
@@ -182,7 +183,9 @@ func (s *Service) tryClaim(ctx context.Context, id string, r *ClaimJobRequest) (
 	next.Attempts++
 	next.Claimed, next.Owner, next.WaitsFor, next.Progress = true, r.Owner, "", nil
 	next.OwnerRole, next.OwnerHost, next.OwnerPID = r.role(), r.Host, r.PID
-	claim := schema.JobOwnerRecord{Header: schema.NewHeader(), ClaimID: r.ClaimID, Caller: records.CallerName(ctx), Agent: r.DaemonID != ""}
+	claim := schema.JobOwnerRecord{
+		Header: schema.NewHeader(), ClaimID: r.ClaimID, Caller: records.CallerName(ctx), Agent: r.DaemonID != "",
+	}
 	tx := s.DB.Begin()
 	tx.If(j.job.Unchanged()) // each claim rewrites the job, so this stands for the claim's comparison
 	tx.Put(j.job.Key, next)

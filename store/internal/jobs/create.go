@@ -68,11 +68,12 @@ func (s *Service) CreateJob(ctx context.Context, r CreateJobRequest) (*Job, erro
 	c.req.Volumes = slices.Clone(r.Volumes)
 	defer s.jobTurns.take(ctx, r.Volumes[0])()
 	var job *Job
-	err := s.DB.Run(ctx, "create a job for volume "+refuse.Clip(r.Volumes[0]), func(ctx context.Context, tx *txn.Txn) (err error) {
-		c.tx = tx
-		job, err = c.try(ctx)
-		return err
-	})
+	err := s.DB.Run(ctx, "create a job for volume "+refuse.Clip(r.Volumes[0]),
+		func(ctx context.Context, tx *txn.Txn) (err error) {
+			c.tx = tx
+			job, err = c.try(ctx)
+			return err
+		})
 	return job, err
 }
 
@@ -163,7 +164,8 @@ func (c *jobCreation) begin(ctx context.Context, at txn.Point, restored bool) er
 		return nil
 	}
 	if restored {
-		return refuse.As(ErrJobsUnavailable, "etcd was restored less than a minute ago, so it may not know all guests yet: repeat the request in a minute")
+		return refuse.As(ErrJobsUnavailable, "etcd was restored less than a minute ago, "+
+			"so it may not know all guests yet: repeat the request in a minute")
 	}
 	return lockOutOlderServers(c.tx, at.Cluster, seen)
 }
@@ -212,7 +214,8 @@ func (c *jobCreation) addOrigin(ctx context.Context) error {
 	c.rec.Store, c.rec.Related = v.Rec.Stores[0].URL, append(c.s.view.OriginIDs(v.ID), v.ID)
 	if from := records.FindSnapshot(v.Snapshots, c.req.From.Snapshot); from != nil && !v.Outdated {
 		if size := c.req.SizeBytes; size != 0 && size < from.SizeBytes {
-			return refuse.Invalid("size_bytes", "must be at least %d, the size of snapshot %s, not %d", from.SizeBytes, from.Name, size)
+			return refuse.Invalid("size_bytes", "must be at least %d, the size of snapshot %s, not %d", from.SizeBytes,
+				from.Name, size)
 		}
 	}
 	return chooseSnapshot(v, c.req.From.Snapshot, c.rec.Origin)
@@ -239,7 +242,9 @@ func (c *jobCreation) addVolumes(ctx context.Context) error {
 			c.tx.If(v.Entry.Unchanged())
 		}
 		r.Volumes[i], volumes[i] = v.ID, v // only once: another volume may take the name before a retry
-		c.rec.Volumes = append(c.rec.Volumes, schema.JobVolume{VolumeID: v.ID, Name: v.Rec.Name, SizeBytes: v.Rec.SizeBytes})
+		c.rec.Volumes = append(c.rec.Volumes, schema.JobVolume{
+			VolumeID: v.ID, Name: v.Rec.Name, SizeBytes: v.Rec.SizeBytes,
+		})
 		c.rec.Related = append(c.rec.Related, c.s.view.OriginIDs(v.ID)...)
 	}
 	if err := c.checkPrecondition(ctx, volumes[0]); err != nil {
@@ -293,7 +298,8 @@ func (c *jobCreation) enqueue(ctx context.Context) error {
 			}
 		}
 		if len(q.rec.Jobs) >= MaxVolumeJobs {
-			return refuse.As(ErrTooManyJobs, "volume %s has %d unfinished jobs, which is the limit: repeat the request when some have ended", name, MaxVolumeJobs)
+			return refuse.As(ErrTooManyJobs, "volume %s has %d unfinished jobs, which is the limit: "+
+				"repeat the request when some have ended", name, MaxVolumeJobs)
 		}
 		c.tx.If(q.entry.Unchanged())
 		c.tx.Put(q.entry.Key, schema.JobQueueRecord{Header: schema.NewHeader(), Jobs: append(q.rec.Jobs, mine)})
@@ -315,13 +321,16 @@ func (v *View) MayCreateJob(creator string) (int64, error) {
 	v.RLock()
 	defer v.RUnlock()
 	if older := v.t.ServersBelow(view.JobsLevel); len(older) > 0 || v.Downgrade || v.t.LowestLevel() < view.JobsLevel {
-		return 0, refuse.As(ErrJobsUnavailable, "%s", "jobs need 0.9.0 or later on all API servers, without --allow-downgrade: upgrade "+strings.Join(append(older, "and repeat the request"), ", "))
+		return 0, refuse.As(ErrJobsUnavailable, "%s", "jobs need 0.9.0 or later on all API servers, "+
+			"without --allow-downgrade: upgrade "+strings.Join(append(older, "and repeat the request"), ", "))
 	}
 	if v.t.unfinished.Len() >= MaxJobs {
-		return 0, refuse.As(ErrTooManyJobs, "the cluster has %d unfinished jobs, which is the limit: repeat the request when some have ended", MaxJobs)
+		return 0, refuse.As(ErrTooManyJobs, "the cluster has %d unfinished jobs, which is the limit: "+
+			"repeat the request when some have ended", MaxJobs)
 	}
 	if v.t.creators[creator] >= MaxClientJobs {
-		return 0, refuse.As(ErrTooManyJobs, "%q has %d unfinished jobs, which is the limit for one client: repeat the request when some have ended", creator, MaxClientJobs)
+		return 0, refuse.As(ErrTooManyJobs, "%q has %d unfinished jobs, which is the limit for one client: "+
+			"repeat the request when some have ended", creator, MaxClientJobs)
 	}
 	return v.At, nil
 }

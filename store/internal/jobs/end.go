@@ -92,11 +92,18 @@ func (s *Service) tryCancelJob(ctx context.Context, tx *txn.Txn, j *jobEntries, 
 	case rec.Attempts == 0, j.kind.stoppable && !j.owner.Exists():
 		return s.endJob(ctx, tx, j, endCancelled())
 	case abandon && j.kind.long: // the request does not say why
-		return s.endJob(ctx, tx, j, &jobEnd{JobFailed, problemUnknown, "a client has ended the job, or is deleting its volume, so its work may be done wholly, partly or not at all"})
+		return s.endJob(ctx, tx, j, &jobEnd{
+			JobFailed, problemUnknown, "a client has ended the job, or is deleting its volume, " +
+				"so its work may be done wholly, partly or not at all",
+		})
 	case abandon:
-		return s.endJob(ctx, tx, j, &jobEnd{JobFailed, problemUnknown, "a client has abandoned the job, so its work may be done wholly, partly or not at all: look at the volume"})
+		return s.endJob(ctx, tx, j, &jobEnd{
+			JobFailed, problemUnknown, "a client has abandoned the job, so its work may be done wholly, " +
+				"partly or not at all: look at the volume",
+		})
 	case !j.kind.stoppable:
-		return refuse.As(refuse.ErrConflict, "job %s (%s) has begun, and may have changed volume %s: wait for its end, or abandon it", j.id, rec.Kind, rec.Volumes[0].Name)
+		return refuse.As(refuse.ErrConflict, "job %s (%s) has begun, and may have changed volume %s: "+
+			"wait for its end, or abandon it", j.id, rec.Kind, rec.Volumes[0].Name)
 	case rec.Cancelling:
 		return nil
 	}
@@ -131,7 +138,10 @@ func (j *jobEntries) endWithoutOwner() *jobEnd {
 	case rec.Attempts > 1 && j.kind.once:
 		return endOfUpload(rec)
 	case rec.Claimed && rec.Lost+1 >= MaxLostOwners:
-		return &jobEnd{JobFailed, problemUnknown, fmt.Sprintf("%d owners have stopped during the job, the last being %s: look at their logs and at the volume", MaxLostOwners, rec.Owner)}
+		return &jobEnd{
+			JobFailed, problemUnknown, fmt.Sprintf("%d owners have stopped during the job, the last being %s: "+
+				"look at their logs and at the volume", MaxLostOwners, rec.Owner),
+		}
 	}
 	return nil
 }

@@ -67,7 +67,8 @@ func roomKeptBy(v *view.VolumeRow, kind string) string {
 	case kind == view.KindFlatten && v.Rec.Origin != nil:
 		return fmt.Sprintf("; the clone keeps the copies that a checkpoint names: `graven volume flatten %s` continues, and only `graven volume rm %[1]s` frees them", name)
 	case kind == "move" && v.Rec.IsMoving():
-		return fmt.Sprintf("; %s keeps what was copied: `graven volume move %s --store %s` calls the move off, and frees it", v.Rec.Stores[1].URL, name, v.Rec.Stores[0].URL)
+		return fmt.Sprintf("; %s keeps what was copied: `graven volume move %s --store %s` calls the move off, "+
+			"and frees it", v.Rec.Stores[1].URL, name, v.Rec.Stores[0].URL)
 	}
 	return ""
 }

@@ -95,24 +95,29 @@ func chooseSnapshot(v *records.OwnVolume, idOrName string, to *schema.JobVolume)
 
 func admitGrow(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
 	if r.SizeBytes < v.Rec.SizeBytes {
-		return refuse.As(ErrLosesData, "volume %s has %d bytes, which is more than %d: to cut off the end of its disk, use the kind shrink, or resize with \"shrink\": true", v.Rec.Name, v.Rec.SizeBytes, r.SizeBytes)
+		return refuse.As(ErrLosesData, "volume %s has %d bytes, which is more than %d: "+
+			"to cut off the end of its disk, use the kind shrink, or resize with \"shrink\": true", v.Rec.Name,
+			v.Rec.SizeBytes, r.SizeBytes)
 	}
 	return refuse.CheckVolumeSize(r.SizeBytes)
 }
 
 func admitShrink(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
 	if r.SizeBytes > v.Rec.SizeBytes {
-		return refuse.Invalid("size_bytes", "must be at most %d, the size of volume %s, not %d; to enlarge the volume, use the kind grow", v.Rec.SizeBytes, v.Rec.Name, r.SizeBytes)
+		return refuse.Invalid("size_bytes", "must be at most %d, the size of volume %s, not %d; "+
+			"to enlarge the volume, use the kind grow", v.Rec.SizeBytes, v.Rec.Name, r.SizeBytes)
 	}
 	return refuse.CheckVolumeSize(r.SizeBytes)
 }
 
 func admitFlatten(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
 	if v.Rec.Origin == nil {
-		return refuse.As(refuse.ErrConflict, "volume %s is no clone, or has been flattened: it depends on no other volume", v.Rec.Name)
+		return refuse.As(refuse.ErrConflict,
+			"volume %s is no clone, or has been flattened: it depends on no other volume", v.Rec.Name)
 	}
 	if w := v.Log.WriterRec; view.IsGateway(w) && !takesJobs(&v.Log.Rec, r.Kind) {
-		return refuse.As(ErrJobsUnavailable, "the gateway of volume %s on host %s can't flatten: upgrade it to 0.9.0 or later, or stop it", v.Rec.Name, w.Host)
+		return refuse.As(ErrJobsUnavailable, "the gateway of volume %s on host %s can't flatten: "+
+			"upgrade it to 0.9.0 or later, or stop it", v.Rec.Name, w.Host)
 	}
 	return nil
 }

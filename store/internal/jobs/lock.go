@@ -54,16 +54,20 @@ func (s *Service) CheckUnused(ctx context.Context, tx *txn.Txn, v *records.OwnVo
 	}
 	if w := l.WriterRec; w != nil && !w.Recovering {
 		return &JobError{Err: &refuse.InUseError{LogID: l.ID, Writer: w.Writer}, Text: fmt.Sprintf(
-			"volume %s is in use by %q, process %d on host %s: stop its guest and that process, and repeat the request", v.Rec.Name, w.Name, w.PID, w.Host)}
+			"volume %s is in use by %q, process %d on host %s: stop its guest and that process, "+
+				"and repeat the request", v.Rec.Name, w.Name, w.PID, w.Host)}
 	}
 	var crashed string
 	if host := view.UnclosedGateway(&l.Rec); host != nil {
 		crashed = *host
 	}
-	host, use := hosts.Rec.InGeneration(generation).User(crashed, func(hostlist.Entry) hostlist.Sight { return hostlist.Unseen })
+	host, use := hosts.Rec.InGeneration(generation).User(crashed, func(hostlist.Entry) hostlist.Sight {
+		return hostlist.Unseen
+	})
 	if use != hostlist.Unused && v.Rec.DeletingSince.IsZero() {
-		return refuse.As(refuse.ErrOtherHost, "a guest on host %s may be using volume %s: stop the guest and its gateway, "+
-			"then run `graven volume release %[2]s --hostname %[1]s`", host, v.Rec.Name)
+		return refuse.As(refuse.ErrOtherHost,
+			"a guest on host %s may be using volume %s: stop the guest and its gateway, "+
+				"then run `graven volume release %[2]s --hostname %[1]s`", host, v.Rec.Name)
 	}
 	tx.If(l.Entry.Unchanged(), l.Writer.Unchanged(), hosts.Unchanged())
 	return nil
@@ -86,7 +90,9 @@ func lockOutOlderServers(tx *txn.Txn, cluster etcd.Entry, seen int64) error {
 // CheckLock returns the job that keeps the caller from becoming the writer of a volume's log, or else
 // adds the comparison that guards this. A recovering writer may always open the log: it does not
 // change the disk, and gives way to the job's owner.
-func (s *Service) CheckLock(ctx context.Context, tx *txn.Txn, l *records.Log, recovering bool) (*schema.QueuedJobRecord, error) {
+func (s *Service) CheckLock(
+	ctx context.Context, tx *txn.Txn, l *records.Log, recovering bool,
+) (*schema.QueuedJobRecord, error) {
 	id := view.VolumeOfLogName(l.Rec.Name)
 	if id == "" || recovering {
 		return nil, nil
@@ -103,7 +109,9 @@ func (s *Service) CheckLock(ctx context.Context, tx *txn.Txn, l *records.Log, re
 }
 
 // PassLock is CheckLock for an open.
-func (s *Service) PassLock(ctx context.Context, tx *txn.Txn, l *records.Log, v *records.Volume, generation uint64, recovering bool) error {
+func (s *Service) PassLock(
+	ctx context.Context, tx *txn.Txn, l *records.Log, v *records.Volume, generation uint64, recovering bool,
+) error {
 	if c := ClaimIn(ctx); c != nil && c.rec.Generation != generation {
 		return lostClaim(c.JobID)
 	}
@@ -123,8 +131,13 @@ func (s *Service) PassLock(ctx context.Context, tx *txn.Txn, l *records.Log, v *
 // lockedError names a writer like a command, since clients expect a writer with ErrLogInUse.
 func lockedError(lock *schema.QueuedJobRecord, v *records.Volume, l *records.Log) error {
 	return &JobError{
-		JobID: lock.JobID, Err: &refuse.InUseError{LogID: l.ID, Writer: schema.Writer{WriterID: lock.JobID, Name: view.CommandName, Epoch: max(1, l.Rec.Epoch), Since: l.Rec.CreatedAt}},
-		Text: fmt.Sprintf("job %s (%s) has locked volume %s: wait until the job has ended", lock.JobID, lock.Kind, v.Rec.Name),
+		JobID: lock.JobID, Err: &refuse.InUseError{
+			LogID: l.ID, Writer: schema.Writer{
+				WriterID: lock.JobID, Name: view.CommandName, Epoch: max(1, l.Rec.Epoch), Since: l.Rec.CreatedAt,
+			},
+		},
+		Text: fmt.Sprintf("job %s (%s) has locked volume %s: wait until the job has ended", lock.JobID, lock.Kind,
+			v.Rec.Name),
 	}
 }
 
@@ -199,7 +212,8 @@ func (s *Service) CheckNotFlattening(ctx context.Context, tx *txn.Txn, v *record
 	}
 	for _, job := range queues[0].rec.Jobs {
 		if job.Kind == view.KindFlatten {
-			return refuse.As(refuse.ErrConflict, "job %s flattens volume %s: clone the volume when the job has ended, or cancel the job", job.JobID, v.Rec.Name)
+			return refuse.As(refuse.ErrConflict, "job %s flattens volume %s: "+
+				"clone the volume when the job has ended, or cancel the job", job.JobID, v.Rec.Name)
 		}
 	}
 	if w := v.Log.WriterRec; w != nil && w.Name == view.FlattenName {

@@ -76,7 +76,9 @@ func (t *Table) needsInTurn(rec *schema.JobRecord) (n jobNeeds) {
 			n.stores = append(n.stores, st.URL)
 		}
 	}
-	n.stores = slices.DeleteFunc(append(n.stores, rec.Store), func(url string) bool { return url == "" || url == schema.ClusterStore })
+	n.stores = slices.DeleteFunc(append(n.stores, rec.Store), func(url string) bool {
+		return url == "" || url == schema.ClusterStore
+	})
 	return n
 }
 
@@ -88,7 +90,8 @@ func (t *Table) logBlocks(l *view.LogRow, volume string, kind jobKind) string {
 	}
 	switch {
 	case w == nil && !kind.exclusive && t.awaitsGateway(l):
-		return fmt.Sprintf("the gateway of volume %s on host %s, which has lost its lease and may return", volume, l.Rec.Writer.Host)
+		return fmt.Sprintf("the gateway of volume %s on host %s, which has lost its lease and may return", volume,
+			l.Rec.Writer.Host)
 	case w == nil, w.Rec.Recovering, view.IsGateway(w.Rec) && !kind.exclusive:
 		return ""
 	}
@@ -158,7 +161,8 @@ func (t *Table) isOrphan(id string, row *JobRow) bool {
 	if needsCleanup(row.Rec) {
 		return t.claims[id] == "" && time.Since(view.Latest(row.Seen, row.Left)) >= CleanupTime
 	}
-	if kind, _ := jobKindOf(row.Rec.Kind); !kind.exclusive || !row.Rec.ByCaller || len(row.Rec.Volumes) > 1 || t.claims[id] != "" {
+	if kind, _ := jobKindOf(row.Rec.Kind); !kind.exclusive || !row.Rec.ByCaller || len(row.Rec.Volumes) > 1 ||
+		t.claims[id] != "" {
 		return false
 	}
 	_, needsOwner := t.waitsFor(id, row)
@@ -208,7 +212,8 @@ func (v *View) jobsFor(ctx context.Context, r *ClaimJobRequest) (ids []string) {
 func (t *Table) offersJob(id string, r *ClaimJobRequest, claimant string) bool {
 	row, _ := t.rows.Get(id)
 	switch {
-	case row == nil, row.Rec.Outcome != "", t.claims[id] != "", !slices.Contains(r.Kinds, claimedAs(row.Rec)), slices.Contains(r.Skip, id):
+	case row == nil, row.Rec.Outcome != "", t.claims[id] != "", !slices.Contains(r.Kinds, claimedAs(row.Rec)),
+		slices.Contains(r.Skip, id):
 		return false
 	case row.isReserved() && (r.JobID == "" || claimant != row.Rec.Creator.Name):
 		return false

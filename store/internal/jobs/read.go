@@ -60,7 +60,8 @@ func (s *Service) readOwnJob(ctx context.Context, id, claimID string) (*jobEntri
 }
 
 func (j *jobEntries) isOwnedBy(ctx context.Context, claimID string) bool {
-	return j.owner.Exists() && !j.outdated && j.claim.Caller == records.CallerName(ctx) && subtle.ConstantTimeCompare([]byte(j.claim.ClaimID), []byte(claimID)) == 1
+	return j.owner.Exists() && !j.outdated && j.claim.Caller == records.CallerName(ctx) &&
+		subtle.ConstantTimeCompare([]byte(j.claim.ClaimID), []byte(claimID)) == 1
 }
 
 // ReadJob returns a job as etcd has it now.
@@ -99,7 +100,8 @@ func (v *View) mayControl(ctx context.Context, id string, rec *schema.JobRecord)
 	defer v.RUnlock()
 	for _, one := range rec.Volumes {
 		if l := v.t.VolumeLog(one.VolumeID); l == nil || !records.IsOwnedBy(l.Rec, p) {
-			return refuse.As(refuse.ErrForeignLog, "%s has not created job %s, and does not own volume %s", p, id, one.Name)
+			return refuse.As(refuse.ErrForeignLog, "%s has not created job %s, and does not own volume %s", p, id,
+				one.Name)
 		}
 	}
 	return nil

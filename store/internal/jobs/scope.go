@@ -28,7 +28,8 @@ func (s *Service) JobScope(ctx context.Context, jobID, claimID string) (*JobScop
 	if err != nil {
 		return nil, err
 	}
-	if err := s.view.WaitRevision(ctx, j.asOf.Revision); err != nil { // the view must have what the owner has done so far
+	if err := s.view.WaitRevision(ctx, j.asOf.Revision); err != nil {
+		// the view must have what the owner has done so far
 		return nil, err
 	}
 	return &JobScope{JobID: jobID, rec: &j.rec, held: j.owner, agent: j.claim.Agent}, nil
@@ -89,7 +90,9 @@ func NewVolumeID(ctx context.Context, name string, from *view.SnapshotOf, adopts
 		return "", nil
 	}
 	v, origin := c.rec.Volumes[0], c.rec.Origin
-	same := origin == nil && from == nil || origin != nil && from != nil && *from == view.SnapshotOf{Volume: origin.VolumeID, Snapshot: origin.SnapshotID}
+	same := origin == nil && from == nil || origin != nil && from != nil && *from == view.SnapshotOf{
+		Volume: origin.VolumeID, Snapshot: origin.SnapshotID,
+	}
 	if !c.rec.Creates || name != v.Name || adopts || !same {
 		return "", refuse.Invalid("name", "job %s does not create this volume", c.JobID)
 	}

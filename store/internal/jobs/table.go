@@ -34,7 +34,9 @@ func (t *Table) Set(table, id string, e etcd.Entry, now time.Time) error {
 	defer t.jobChanged(id)
 	switch table {
 	case schema.TableJobs:
-		return view.Load(e, func(rec *schema.JobRecord) { t.PutJob(id, &JobRow{Rec: rec, Mod: e.ModRevision, Seen: now}) })
+		return view.Load(e, func(rec *schema.JobRecord) {
+			t.PutJob(id, &JobRow{Rec: rec, Mod: e.ModRevision, Seen: now})
+		})
 	case schema.TableJobOwners:
 		if row := t.JobRowOf(id); row != nil {
 			row.taken = now

@@ -51,14 +51,16 @@ type ClientChange struct {
 
 func (c *publicationChange) apply(volume string, change ClientChange) error {
 	if !roster.IsName(change.Client) {
-		return refuse.Invalid("client", "must have 1 to %d bytes and no control characters, not %q", roster.MaxName, refuse.Clip(change.Client))
+		return refuse.Invalid("client", "must have 1 to %d bytes and no control characters, not %q", roster.MaxName,
+			refuse.Clip(change.Client))
 	}
 	next, err := c.roster.Apply(change.Action, change.Client)
 	if err != nil {
 		return refuse.As(refuse.ErrOtherHost, "volume %s: %v", volume, err)
 	}
 	if !slices.Equal(next.Clients, c.roster.Clients) || !slices.Equal(next.Dormant, c.roster.Dormant) {
-		c.kind, c.detail = schema.JournalVolumeClient, fmt.Sprintf("%s %s; clients now: %s", change.Action, change.Client, cmp.Or(strings.Join(next.Active(), ", "), "none"))
+		c.kind, c.detail = schema.JournalVolumeClient, fmt.Sprintf("%s %s; clients now: %s", change.Action,
+			change.Client, cmp.Or(strings.Join(next.Active(), ", "), "none"))
 	}
 	c.roster = next
 	return nil
@@ -72,31 +74,35 @@ func isConnected(p *schema.Publication, client string) (found bool) {
 }
 
 // ChangeClient records a change, and returns when the log's writer has confirmed it.
-func (s *Service) ChangeClient(ctx context.Context, idOrName string, change ClientChange, wait <-chan struct{}) (*Clients, error) {
+func (s *Service) ChangeClient(
+	ctx context.Context, idOrName string, change ClientChange, wait <-chan struct{},
+) (*Clients, error) {
 	if change.Action == roster.Release {
 		s.awaitLeave(ctx, idOrName, func(rec *schema.HostsRecord) bool { return !isConnected(rec.Publication, change.Client) })
 	}
-	h, err := s.changePublication(ctx, idOrName, func(ctx context.Context, h *records.Hosts, c *publicationChange) error {
-		if err := cmp.Or(h.Log.MayOwn(ctx), checkPublicationSettled(h)); err != nil {
-			return err
-		}
-		if c.Publication == nil && change.Action != roster.Admit {
-			return refuse.As(refuse.ErrConflict, "volume %s is not published, so it has no clients", h.Rec.Name)
-		}
-		if err := s.inheritClients(ctx, h, c); err != nil {
-			return err
-		}
-		if c.Publication != nil {
-			c.Missed = true
-		}
-		switch {
-		case c.Publication == nil && c.roster.StateOf(change.Client) == "" && !c.roster.IsDormant(change.Client):
-			return nil
-		case change.Action == roster.Release && h.Log.WriterRec != nil && isConnected(c.Publication, change.Client): // so it has not stopped
-			return c.apply(h.Rec.Name, ClientChange{roster.Suspend, change.Client})
-		}
-		return c.apply(h.Rec.Name, change)
-	})
+	h, err := s.changePublication(ctx, idOrName,
+		func(ctx context.Context, h *records.Hosts, c *publicationChange) error {
+			if err := cmp.Or(h.Log.MayOwn(ctx), checkPublicationSettled(h)); err != nil {
+				return err
+			}
+			if c.Publication == nil && change.Action != roster.Admit {
+				return refuse.As(refuse.ErrConflict, "volume %s is not published, so it has no clients", h.Rec.Name)
+			}
+			if err := s.inheritClients(ctx, h, c); err != nil {
+				return err
+			}
+			if c.Publication != nil {
+				c.Missed = true
+			}
+			switch {
+			case c.Publication == nil && c.roster.StateOf(change.Client) == "" && !c.roster.IsDormant(change.Client):
+				return nil
+			case change.Action == roster.Release && h.Log.WriterRec != nil && isConnected(c.Publication, change.Client):
+				// so it has not stopped
+				return c.apply(h.Rec.Name, ClientChange{roster.Suspend, change.Client})
+			}
+			return c.apply(h.Rec.Name, change)
+		})
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +117,8 @@ func (s *Service) ChangeClient(ctx context.Context, idOrName string, change Clie
 	case err != nil:
 		return nil, err
 	case !confirmed:
-		return nil, refuse.As(refuse.ErrGatewaySilent, "the change is recorded, but no gateway of volume %s has confirmed it yet", h.Rec.Name)
+		return nil, refuse.As(refuse.ErrGatewaySilent,
+			"the change is recorded, but no gateway of volume %s has confirmed it yet", h.Rec.Name)
 	}
 	return clientsIn(now), nil
 }

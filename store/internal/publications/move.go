@@ -59,7 +59,8 @@ func (t *Table) whyGatewayMoves(id string) (why string, _ moveCause) {
 		return "etcd was restored, and no gateway has reported since", moveRestored
 	case p.Trouble != "" && !p.Stopping:
 		return "the gateway on " + agent + " is cut off: " + p.Trouble, moveCutOff
-	case !live, !present && (!t.isHosted(id) || t.ConnectedGateway(log) == nil): // an agent announces its proxy after it is back
+	case !live, !present && (!t.isHosted(id) || t.ConnectedGateway(log) == nil):
+		// an agent announces its proxy after it is back
 		return agent + " is down", unless(moveEnded)
 	case p.Gateway.Epoch > 0 && !t.isHosted(id):
 		return "the gateway on " + agent + " has lost its lease", unless(moveRestarting)
@@ -98,7 +99,8 @@ func (t *Table) gatewayHost(id string, except []string) (best string) {
 	}
 	t.proxies.Scan(func(daemonID string, p proxyRow) bool {
 		d := t.Daemons[daemonID]
-		able := d != nil && d.Rec != nil && d.State() == view.DaemonUp && t.hosted[daemonID] < p.Gateways && jobs.ReachesAll(p.Stores, stores) && !slices.Contains(except, daemonID)
+		able := d != nil && d.Rec != nil && d.State() == view.DaemonUp && t.hosted[daemonID] < p.Gateways &&
+			jobs.ReachesAll(p.Stores, stores) && !slices.Contains(except, daemonID)
 		if able && (best == "" || cmp.Or(near[best]-near[daemonID], t.hosted[daemonID]-t.hosted[best]) < 0) {
 			best = daemonID
 		}
@@ -163,12 +165,14 @@ func (v *View) GatewayMove(id string) *GatewayMove {
 	}
 	m, l := &GatewayMove{from: t.Volumes[id].Hosts, why: why, cause: cause}, t.Logs[t.Volumes[id].Rec.LogID]
 	switch p := m.from.Publication; {
-	case cause == moveRestored && (l.Writer != nil || t.ConnectedGateway(l.Rec) != nil): // the volume may have been unpublished after the backup
+	case cause == moveRestored && (l.Writer != nil || t.ConnectedGateway(l.Rec) != nil):
+		// the volume may have been unpublished after the backup
 		m.blocked = true
 	case p.Stopping:
 	default:
 		m.To = t.nextGatewayHost(id, p)
-		m.blocked = m.To == "" || len(t.Promises(l.Rec, t.Generation).Silent) >= l.Rec.AckQuorum // no gateway could open the log
+		// no gateway could open the log
+		m.blocked = m.To == "" || len(t.Promises(l.Rec, t.Generation).Silent) >= l.Rec.AckQuorum
 		t.findWitnesses(m, l.Rec)
 	}
 	return m
@@ -218,7 +222,10 @@ func (s *Service) moveGateway(ctx context.Context, id string, m *GatewayMove) er
 			return nil
 		}
 		p := m.from.Publication
-		c.Publication = &schema.Publication{Since: p.Since, DaemonID: m.To, EntryID: uuid.NewString(), Confirmed: p.Confirmed, Failed: p.Failed, Error: p.Error}
+		c.Publication = &schema.Publication{
+			Since: p.Since, DaemonID: m.To, EntryID: uuid.NewString(), Confirmed: p.Confirmed, Failed: p.Failed,
+			Error: p.Error,
+		}
 		if m.cause == moveCutOff {
 			c.Failed = withFailed(p.Failed, p.DaemonID)
 		}

@@ -25,11 +25,14 @@ func (s *Service) LeaveName(ctx context.Context, tx *txn.Txn, v *records.Volume)
 	if hosts.Rec.Roster.Len() == 0 {
 		return nil
 	}
-	tx.Put(key, schema.FormerClientsRecord{Header: schema.NewHeader(), Roster: hosts.Rec.Roster.Inherit(row.Rec.Roster)})
+	tx.Put(key, schema.FormerClientsRecord{
+		Header: schema.NewHeader(), Roster: hosts.Rec.Roster.Inherit(row.Rec.Roster),
+	})
 	if row.Exists() {
 		return nil
 	}
-	oldest, err := s.Etcd.Get(ctx, schema.PrefixFormerClients, append(clientv3.WithFirstCreate(), clientv3.WithKeysOnly())...)
+	oldest, err := s.Etcd.Get(ctx, schema.PrefixFormerClients,
+		append(clientv3.WithFirstCreate(), clientv3.WithKeysOnly())...)
 	if err == nil && oldest.Count >= MaxFormerNames {
 		tx.Delete(string(oldest.Kvs[0].Key))
 	}

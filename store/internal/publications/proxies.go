@@ -21,7 +21,9 @@ import (
 const unregisteredWait = 500 * time.Millisecond
 
 // AnnounceProxy records a proxy for as long as its daemon's lease lasts.
-func (s *Service) AnnounceProxy(ctx, wait context.Context, daemonID string, p schema.Proxy, known string) (version string, routes []*Route, err error) {
+func (s *Service) AnnounceProxy(
+	ctx, wait context.Context, daemonID string, p schema.Proxy, known string,
+) (version string, routes []*Route, err error) {
 	if _, _, err := net.SplitHostPort(p.Address); err != nil || !roster.IsName(p.Address) {
 		return "", nil, refuse.Invalid("proxy.address", "must be HOST:PORT, not %q", refuse.Clip(p.Address))
 	}
@@ -48,7 +50,9 @@ func (s *Service) AnnounceProxy(ctx, wait context.Context, daemonID string, p sc
 }
 
 // recordProxy returns the daemon's lease, or 0 if it has none.
-func (s *Service) recordProxy(ctx context.Context, daemonID string, p schema.Proxy) (lease clientv3.LeaseID, err error) {
+func (s *Service) recordProxy(
+	ctx context.Context, daemonID string, p schema.Proxy,
+) (lease clientv3.LeaseID, err error) {
 	s.view.RLock()
 	if d := s.view.t.Daemons[daemonID]; d != nil && d.Live != nil {
 		lease = d.Live.Lease
@@ -59,7 +63,8 @@ func (s *Service) recordProxy(ctx context.Context, daemonID string, p schema.Pro
 		return lease, nil
 	}
 	tx := s.DB.Begin()
-	tx.Put(schema.PrefixProxies+daemonID, schema.ProxyRecord{Header: schema.NewHeader(), Proxy: p}, clientv3.WithLease(lease))
+	tx.Put(schema.PrefixProxies+daemonID, schema.ProxyRecord{Header: schema.NewHeader(), Proxy: p},
+		clientv3.WithLease(lease))
 	err = tx.Commit(ctx)
 	if errors.Is(err, etcd.ErrLeaseLost) {
 		return 0, nil

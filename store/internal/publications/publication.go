@@ -27,7 +27,8 @@ const MaxPublications = 4096
 // leaveTime is how long a command waits for the gateway to report that a client has just disconnected.
 const leaveTime = time.Second
 
-// HostOfAgent returns the name of an agent in a volume's list of hosts. It differs from the name of a local gateway on that machine.
+// HostOfAgent returns the name of an agent in a volume's list of hosts. It differs
+// from the name of a local gateway on that machine.
 func HostOfAgent(daemonID string) string { return "agent " + daemonID }
 
 // HostsRecord returns the record of a volume's hosts. Older servers can't read one with a publication.
@@ -69,13 +70,17 @@ type publicationChange struct {
 }
 
 // changePublication calls change with the present state, and stores what it makes of that. It returns the entries after the change.
-func (s *Service) changePublication(ctx context.Context, idOrName string, change func(context.Context, *records.Hosts, *publicationChange) error) (h *records.Hosts, err error) {
+func (s *Service) changePublication(
+	ctx context.Context, idOrName string, change func(context.Context, *records.Hosts, *publicationChange) error,
+) (h *records.Hosts, err error) {
 	err = s.DB.Run(ctx, "publication of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		if h, err = s.ReadHosts(ctx, idOrName); err != nil {
 			return err
 		}
 		idOrName = h.ID // only once: another volume may take the name before a retry
-		c := publicationChange{Publication: h.Publication(), roster: h.Record.Roster, tx: tx, kind: schema.JournalVolumePublication}
+		c := publicationChange{
+			Publication: h.Publication(), roster: h.Record.Roster, tx: tx, kind: schema.JournalVolumePublication,
+		}
 		if err := change(ctx, h, &c); err != nil {
 			return err
 		}
@@ -110,7 +115,9 @@ func (s *Service) commitPublication(ctx context.Context, tx *txn.Txn, h *records
 }
 
 // awaitHosts reads a volume's entries after each change, until done returns true or wait is closed.
-func (s *Service) awaitHosts(ctx context.Context, volumeID string, wait <-chan struct{}, done func(*records.Hosts) bool) (*records.Hosts, bool, error) {
+func (s *Service) awaitHosts(
+	ctx context.Context, volumeID string, wait <-chan struct{}, done func(*records.Hosts) bool,
+) (*records.Hosts, bool, error) {
 	for {
 		changed := s.view.CheckOrSubscribe(volumeID, func(row *view.VolumeRow) bool { return row == nil })
 		call, cancel := s.DB.Deadline(ctx)
@@ -134,29 +141,37 @@ func (s *Service) awaitLeave(ctx context.Context, idOrName string, gone func(*sc
 	}
 	soon, cancel := context.WithTimeout(ctx, leaveTime)
 	defer cancel()
-	s.view.AwaitChange(soon, id, func(row *view.VolumeRow) bool { return row == nil || row.Hosts == nil || gone(row.Hosts) })
+	s.view.AwaitChange(soon, id, func(row *view.VolumeRow) bool {
+		return row == nil || row.Hosts == nil || gone(row.Hosts)
+	})
 }
 
 // Publish has an agent run the volume's gateway, and waits for that gateway until wait is closed.
-func (s *Service) Publish(ctx context.Context, idOrName string, shared *bool, wait <-chan struct{}) (*Publication, error) {
+func (s *Service) Publish(
+	ctx context.Context, idOrName string, shared *bool, wait <-chan struct{},
+) (*Publication, error) {
 	s.awaitFirstProxy(wait)
-	h, err := s.changePublication(ctx, idOrName, func(ctx context.Context, h *records.Hosts, c *publicationChange) (err error) {
-		if err := cmp.Or(h.Log.MayOwn(ctx), checkPublicationSettled(h)); err != nil {
-			return err
-		}
-		if shared != nil && *shared != c.roster.Shared {
-			if c.roster, err = c.roster.Share(*shared); err != nil {
-				return refuse.As(refuse.ErrConflict, "volume %s: %v", h.Rec.Name, err)
+	h, err := s.changePublication(ctx, idOrName,
+		func(ctx context.Context, h *records.Hosts, c *publicationChange) (err error) {
+			if err := cmp.Or(h.Log.MayOwn(ctx), checkPublicationSettled(h)); err != nil {
+				return err
 			}
-			c.detail = fmt.Sprint("shared: ", *shared)
-		}
-		if c.Publication != nil {
-			return nil
-		}
-		return s.beginPublication(ctx, h, c)
-	})
+			if shared != nil && *shared != c.roster.Shared {
+				if c.roster, err = c.roster.Share(*shared); err != nil {
+					return refuse.As(refuse.ErrConflict, "volume %s: %v", h.Rec.Name, err)
+				}
+				c.detail = fmt.Sprint("shared: ", *shared)
+			}
+			if c.Publication != nil {
+				return nil
+			}
+			return s.beginPublication(ctx, h, c)
+		})
 	if err == nil {
-		h, _, err = s.awaitHosts(ctx, h.ID, wait, func(h *records.Hosts) bool { p := h.Publication(); return p == nil || p.Gateway.Epoch > 0 })
+		h, _, err = s.awaitHosts(ctx, h.ID, wait, func(h *records.Hosts) bool {
+			p := h.Publication()
+			return p == nil || p.Gateway.Epoch > 0
+		})
 	}
 	if err == nil {
 		err = s.view.WaitRevision(ctx, h.Log.AsOf.Revision)
@@ -175,9 +190,11 @@ func (s *Service) Publish(ctx context.Context, idOrName string, shared *bool, wa
 func checkPublicationSettled(h *records.Hosts) error {
 	switch p := h.Publication(); {
 	case h.IsRestoredPublication():
-		return refuse.As(refuse.ErrConflict, "etcd was restored, and the gateway of volume %s has not reported its clients yet: repeat the request in a few seconds", h.Rec.Name)
+		return refuse.As(refuse.ErrConflict, "etcd was restored, and the gateway of volume %s has not reported its "+
+			"clients yet: repeat the request in a few seconds", h.Rec.Name)
 	case p != nil && p.Stopping:
-		return refuse.As(refuse.ErrConflict, "volume %s is being unpublished: repeat the request when that has ended", h.Rec.Name)
+		return refuse.As(refuse.ErrConflict, "volume %s is being unpublished: repeat the request when that has ended",
+			h.Rec.Name)
 	}
 	return nil
 }
@@ -187,7 +204,8 @@ func (s *Service) beginPublication(ctx context.Context, h *records.Hosts, c *pub
 	case !h.Rec.DeletingSince.IsZero():
 		return fmt.Errorf("volume %s is being deleted: %w", h.Rec.Name, refuse.ErrConflict)
 	case slices.ContainsFunc(h.List.Entries, func(e hostlist.Entry) bool { return e.Pinned }):
-		return refuse.As(refuse.ErrOtherHost, "volume %s is pinned to host %s: stop its guest and its gateway, then run `graven volume release %[1]s` there", h.Rec.Name, h.List.Entries[0].Host)
+		return refuse.As(refuse.ErrOtherHost, "volume %s is pinned to host %s: stop its guest and its gateway, "+
+			"then run `graven volume release %[1]s` there", h.Rec.Name, h.List.Entries[0].Host)
 	}
 	err := s.jobs.CheckUnused(ctx, c.tx, &records.OwnVolume{Volume: h.Volume, Log: h.Log}, h.Generation)
 	if err = cmp.Or(err, h.Log.CheckNotServed(), s.restores.CheckNoUnknownWriter(ctx, h.Log)); err != nil {
@@ -212,25 +230,31 @@ func (s *Service) Unpublish(ctx context.Context, idOrName string, force bool, wa
 	if !force {
 		s.awaitLeave(ctx, idOrName, func(rec *schema.HostsRecord) bool { return len(rec.Roster.Active()) == 0 })
 	}
-	h, err := s.changePublication(ctx, idOrName, func(ctx context.Context, h *records.Hosts, c *publicationChange) error {
-		active := strings.Join(c.roster.Active(), ", ")
-		switch err := h.Log.MayOwn(ctx); {
-		case err != nil, h.Record.Publication == nil, c.Publication != nil && c.Stopping:
-			return err
-		case c.Publication == nil && !force:
-			return checkPublicationSettled(h)
-		case active != "" && !force:
-			return refuse.As(refuse.ErrConflict, "volume %s has clients (%s): stop them, or evict them with --force", h.Rec.Name, active)
-		case c.Publication != nil:
-			c.Stopping = true
-		}
-		c.roster, c.detail = c.roster.EvictAll(), "unpublished; evicted clients: "+cmp.Or(active, "none")
-		return nil
-	})
+	h, err := s.changePublication(ctx, idOrName,
+		func(ctx context.Context, h *records.Hosts, c *publicationChange) error {
+			active := strings.Join(c.roster.Active(), ", ")
+			switch err := h.Log.MayOwn(ctx); {
+			case err != nil, h.Record.Publication == nil, c.Publication != nil && c.Stopping:
+				return err
+			case c.Publication == nil && !force:
+				return checkPublicationSettled(h)
+			case active != "" && !force:
+				return refuse.As(refuse.ErrConflict,
+					"volume %s has clients (%s): stop them, or evict them with --force",
+					h.Rec.Name, active)
+			case c.Publication != nil:
+				c.Stopping = true
+			}
+			c.roster, c.detail = c.roster.EvictAll(), "unpublished; evicted clients: "+cmp.Or(active, "none")
+			return nil
+		})
 	if err != nil {
 		return err
 	}
-	_, ended, err := s.awaitHosts(ctx, h.ID, wait, func(h *records.Hosts) bool { p := h.Publication(); return p == nil || !p.Stopping })
+	_, ended, err := s.awaitHosts(ctx, h.ID, wait, func(h *records.Hosts) bool {
+		p := h.Publication()
+		return p == nil || !p.Stopping
+	})
 	if err == nil && !ended {
 		return refuse.As(refuse.ErrGatewaySilent, "the gateway of volume %s is still stopping", h.Rec.Name)
 	}

@@ -56,13 +56,17 @@ func errNotHosted(volume string) error {
 }
 
 func errUnconfirmed(volume string) error {
-	return fmt.Errorf("etcd was restored, and the gateway of volume %s is not confirmed yet: %w", volume, refuse.ErrConflict)
+	return fmt.Errorf("etcd was restored, and the gateway of volume %s is not confirmed yet: %w", volume,
+		refuse.ErrConflict)
 }
 
 // ReportPublication records a report.
-func (s *Service) ReportPublication(ctx context.Context, idOrName string, r PublicationReport, wait <-chan struct{}) (*PublicationOrders, error) {
+func (s *Service) ReportPublication(
+	ctx context.Context, idOrName string, r PublicationReport, wait <-chan struct{},
+) (*PublicationOrders, error) {
 	if _, err := netip.ParseAddrPort(r.Gateway.Address); r.Gateway.Epoch > 0 && err != nil {
-		return nil, refuse.Invalid("gateway.address", "must be an IP address and a port, not %q", refuse.Clip(r.Gateway.Address))
+		return nil, refuse.Invalid("gateway.address", "must be an IP address and a port, not %q",
+			refuse.Clip(r.Gateway.Address))
 	}
 	id, err := s.Rollback.Require()
 	if err = cmp.Or(err, s.checkRegistered(ctx, r.DaemonID)); err != nil {
@@ -98,7 +102,8 @@ func (s *Service) ReportPublication(ctx context.Context, idOrName string, r Publ
 
 // takeComplaint ignores a complaint about a gateway that already has a successor.
 func (c *publicationChange) takeComplaint(h *records.Hosts, r *PublicationReport) {
-	if c.Publication != nil && c.EntryID == r.EntryID && r.Gateway.Epoch > 0 && c.Gateway == r.Gateway && r.Gateway.Epoch == h.Log.Rec.Epoch {
+	if c.Publication != nil && c.EntryID == r.EntryID && r.Gateway.Epoch > 0 && c.Gateway == r.Gateway &&
+		r.Gateway.Epoch == h.Log.Rec.Epoch {
 		c.Missed, c.Trouble = true, cmp.Or(c.Trouble, txn.ClipDetail(r.Error))
 	}
 }
@@ -124,7 +129,8 @@ func (c *publicationChange) takeReport(h *records.Hosts, r *PublicationReport) e
 		c.Publication = nil
 		return nil
 	case r.Exited && r.Error != "":
-		c.Error, c.Trouble, c.Gateway, c.Failed = txn.ClipDetail(r.Error), "", schema.HostedGateway{}, withFailed(c.Failed, r.DaemonID)
+		c.Error, c.Trouble, c.Gateway, c.Failed = txn.ClipDetail(r.Error), "", schema.HostedGateway{},
+			withFailed(c.Failed, r.DaemonID)
 		return nil
 	case r.Gateway.Epoch == 0:
 		c.Trouble = txn.ClipDetail(r.Error)
@@ -163,7 +169,8 @@ func (s *Service) reinstate(h *records.Hosts, c *publicationChange, r *Publicati
 	switch p := s.view.Promises(&h.Log.Rec, h.Generation); {
 	case r.Gateway.Epoch == 0, r.Gateway.Epoch < max(p.Epoch, h.Log.Rec.Epoch):
 		return errNotHosted(h.Rec.Name)
-	case r.Clients == nil, r.Clients.Number < r.Known, p.Epoch != r.Gateway.Epoch, len(p.Silent) >= h.Log.Rec.OpenQuorum():
+	case r.Clients == nil, r.Clients.Number < r.Known, p.Epoch != r.Gateway.Epoch,
+		len(p.Silent) >= h.Log.Rec.OpenQuorum():
 		return errUnconfirmed(h.Rec.Name)
 	}
 	c.Publication = &schema.Publication{Since: time.Now().UTC(), DaemonID: r.DaemonID, EntryID: r.EntryID, Gateway: r.Gateway, Connections: stamped(r.Clients.Connections, nil)}

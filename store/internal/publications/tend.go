@@ -111,7 +111,9 @@ func (s *Service) TendPublications(ctx context.Context, maxLag time.Duration) er
 	}
 }
 
-func (s *Service) moveDueGateways(ctx context.Context, ids []string, before map[string]gatewayTimer) map[string]gatewayTimer {
+func (s *Service) moveDueGateways(
+	ctx context.Context, ids []string, before map[string]gatewayTimer,
+) map[string]gatewayTimer {
 	timers, ages := make(map[string]gatewayTimer, len(ids)), s.leaseAges(ctx)
 	for _, id := range ids {
 		m, timer := s.view.GatewayMove(id), before[id]

@@ -23,7 +23,8 @@ func (s *Reader) CheckNoClones(ctx context.Context, tx *txn.Txn, v *Volume, l *L
 		return err
 	}
 	clones, seen := s.View.Clones(v.ID)
-	clones = slices.DeleteFunc(clones, func(c view.Clone) bool { return !c.Held && c.Error != "" }) // the snapshot was never held for them
+	// the snapshot was never held for them
+	clones = slices.DeleteFunc(clones, func(c view.Clone) bool { return !c.Held && c.Error != "" })
 	if len(clones) > 0 {
 		return fmt.Errorf("volume %s has %s, such as %s, and clones need its objects: "+
 			"delete it with with_snapshots=true, or retire it; both keep the clones: %w",
@@ -43,7 +44,8 @@ func NoNewerClone(volumeID string, seen int64) clientv3.Cmp {
 func (s *Reader) CheckFlattenable(ctx context.Context, tx *txn.Txn, v *Volume, l *Log) error {
 	err := s.CheckNoClones(ctx, tx, v, l)
 	if errors.Is(err, refuse.ErrConflict) {
-		err = fmt.Errorf("volume %s can't be flattened, because it has clones, which read the objects of its origins: flatten or delete them first: %w", v.Rec.Name, refuse.ErrConflict)
+		err = fmt.Errorf("volume %s can't be flattened, because it has clones, "+
+			"which read the objects of its origins: flatten or delete them first: %w", v.Rec.Name, refuse.ErrConflict)
 	}
 	return err
 }
@@ -52,12 +54,14 @@ func (s *Reader) CheckFlattenable(ctx context.Context, tx *txn.Txn, v *Volume, l
 // adds the comparison that no clone is created concurrently.
 func (s *Reader) CheckMovable(ctx context.Context, tx *txn.Txn, v *Volume, l *Log) error {
 	if v.Rec.Origin != nil {
-		return fmt.Errorf("volume %s can't be moved, because it was cloned, and reads objects of volume %s where they are: flatten it first: %w",
+		return fmt.Errorf("volume %s can't be moved, because it was cloned, "+
+			"and reads objects of volume %s where they are: flatten it first: %w",
 			v.Rec.Name, v.Rec.Origin.Volume, refuse.ErrConflict)
 	}
 	err := s.CheckNoClones(ctx, tx, v, l)
 	if errors.Is(err, refuse.ErrConflict) {
-		err = fmt.Errorf("volume %s can't be moved, because it has clones, which read its objects where they are: flatten or delete them first: %w", v.Rec.Name, refuse.ErrConflict)
+		err = fmt.Errorf("volume %s can't be moved, because it has clones, which read its objects where they are: "+
+			"flatten or delete them first: %w", v.Rec.Name, refuse.ErrConflict)
 	}
 	return err
 }

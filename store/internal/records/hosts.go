@@ -60,14 +60,18 @@ func (s *Reader) ReadHosts(ctx context.Context, idOrName string) (*Hosts, error)
 		return nil, err
 	}
 	rec := hosts.Rec
-	h := &Hosts{Volume: v, Log: l, HostsEntry: hosts.Entry, Record: rec, Generation: ident.Generation, List: rec.InGeneration(ident.Generation)}
+	h := &Hosts{
+		Volume: v, Log: l, HostsEntry: hosts.Entry, Record: rec, Generation: ident.Generation,
+		List: rec.InGeneration(ident.Generation),
+	}
 	h.Limits = limits.Rec.VolumeLimits
 	h.Tenure = s.TenureOf(l, ident.Generation) // while it is unknown, the open is refused
 	if rec.Generation < ident.Generation {
 		h.former = rec.List
 	}
 	if len(h.List.Entries) > 1 {
-		h.Gateways, _, err = s.DB.Read(ctx, schema.GatewayKey(v.ID, h.List.Entries[0].ID), schema.GatewayKey(v.ID, h.List.Entries[1].ID))
+		h.Gateways, _, err = s.DB.Read(ctx, schema.GatewayKey(v.ID, h.List.Entries[0].ID),
+			schema.GatewayKey(v.ID, h.List.Entries[1].ID))
 	}
 	return h, err
 }

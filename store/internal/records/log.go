@@ -125,5 +125,6 @@ func (l *Log) CheckNotServed() error {
 	if l.Unleased == nil {
 		return nil
 	}
-	return refuse.As(&refuse.InUseError{LogID: l.ID, Writer: *l.Unleased}, "%s", "the volume is in use by "+UnleasedText(l.Unleased))
+	return refuse.As(&refuse.InUseError{LogID: l.ID, Writer: *l.Unleased}, "%s",
+		"the volume is in use by "+UnleasedText(l.Unleased))
 }

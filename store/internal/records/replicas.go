@@ -29,7 +29,8 @@ func (s *Reader) Condemn(ctx context.Context, tx *txn.Txn, l *Log, gone ...schem
 			continue
 		}
 		tx.Put(schema.CondemnedKey(r.DaemonID, r.ReplicaID), schema.CondemnedRecord{
-			Header: schema.NewHeader(), LogID: l.ID, Bytes: l.Rec.ReplicaBytes, Since: time.Now().UTC(), SetVersion: l.Rec.SetVersion,
+			Header: schema.NewHeader(), LogID: l.ID, Bytes: l.Rec.ReplicaBytes, Since: time.Now().UTC(),
+			SetVersion: l.Rec.SetVersion,
 		})
 	}
 	return nil

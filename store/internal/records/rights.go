@@ -57,9 +57,11 @@ func (l *Log) MayChangeOwner(ctx context.Context) error {
 		return l.foreign(p)
 	}
 	if l.Rec.Owner == "" {
-		return fmt.Errorf("%w: only admins may set the owner of log %s, because it has no owner", refuse.ErrForeignLog, l.Rec.Name)
+		return fmt.Errorf("%w: only admins may set the owner of log %s, because it has no owner", refuse.ErrForeignLog,
+			l.Rec.Name)
 	}
-	return fmt.Errorf("%w: only %q, who owns log %s, and admins may change its owner; the members of its groups may not", refuse.ErrForeignLog, l.Rec.Owner, l.Rec.Name)
+	return fmt.Errorf("%w: only %q, who owns log %s, and admins may change its owner; "+
+		"the members of its groups may not", refuse.ErrForeignLog, l.Rec.Owner, l.Rec.Name)
 }
 
 // CallerName is part of request hashes, so that only the same caller gets a stored answer.
@@ -106,7 +108,8 @@ func (s *Reader) MayWrite(ctx context.Context, l *Log, recovering bool) error {
 		return l.foreign(p)
 	}
 	if !recovering {
-		return fmt.Errorf("%w: a daemon may open log %s only to recover it, and not take it over from a writer", refuse.ErrForeignLog, l.Rec.Name)
+		return fmt.Errorf("%w: a daemon may open log %s only to recover it, and not take it over from a writer",
+			refuse.ErrForeignLog, l.Rec.Name)
 	}
 	keys := make([]string, len(l.Rec.Replicas))
 	for i, r := range l.Rec.Replicas {
@@ -131,7 +134,8 @@ func (s *Reader) MayWrite(ctx context.Context, l *Log, recovering bool) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: no replica of log %s, and no copy of its volume, is on a daemon of %s", refuse.ErrForeignLog, l.Rec.Name, p)
+	return fmt.Errorf("%w: no replica of log %s, and no copy of its volume, is on a daemon of %s",
+		refuse.ErrForeignLog, l.Rec.Name, p)
 }
 
 // CheckOwnershipIfSet also accepts the zero value.

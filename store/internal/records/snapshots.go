@@ -105,7 +105,9 @@ func (s *Reader) ReadOwnVolume(ctx context.Context, idOrName string) (*OwnVolume
 	if err != nil {
 		return nil, err
 	}
-	out := &OwnVolume{Volume: v, Snapshots: list.Snapshots, Served: l.WriterRec != nil && !l.WriterRec.Recovering, Log: l, List: list}
+	out := &OwnVolume{
+		Volume: v, Snapshots: list.Snapshots, Served: l.WriterRec != nil && !l.WriterRec.Recovering, Log: l, List: list,
+	}
 	out.Outdated = restored.Due
 	if list.Waits {
 		out.TakesTasks = list.Epoch

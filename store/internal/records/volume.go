@@ -27,7 +27,9 @@ func (s *Reader) ReadLive(ctx context.Context, id string, incarnation uint64) (*
 		if gone.Exists() {
 			return nil, &refuse.DaemonError{DaemonID: id, Detail: "stop the daemon", Err: refuse.ErrGone}
 		}
-		return nil, &refuse.DaemonError{DaemonID: id, Detail: "it is not registered; register", Err: refuse.ErrLeaseExpired}
+		return nil, &refuse.DaemonError{
+			DaemonID: id, Detail: "it is not registered; register", Err: refuse.ErrLeaseExpired,
+		}
 	}
 	rec := daemon.Rec
 	if err := view.CheckDaemonCaller(ctx, &rec, id); err != nil {
@@ -49,7 +51,10 @@ func (s *Reader) ReadLive(ctx context.Context, id string, incarnation uint64) (*
 		}
 	}
 	if live.Rec.Outdated {
-		return nil, &refuse.DaemonError{DaemonID: id, Detail: "a quarantined replica in its pool belongs to a log again; register again", Err: refuse.ErrLeaseExpired}
+		return nil, &refuse.DaemonError{
+			DaemonID: id, Detail: "a quarantined replica in its pool belongs to a log again; register again",
+			Err: refuse.ErrLeaseExpired,
+		}
 	}
 	return NewLiveRow(&live.Rec, live.Entry, time.Now()), nil
 }
@@ -118,10 +123,14 @@ func (s *Reader) ReadVolume(ctx context.Context, idOrName string) (*Volume, erro
 // Records returns the writes that delete all records of a volume.
 func (v *Volume) Records() []clientv3.Op {
 	return []clientv3.Op{
-		clientv3.OpDelete(v.Entry.Key), clientv3.OpDelete(schema.PrefixVolumeNames + v.Rec.Name), clientv3.OpDelete(schema.PrefixVolumeReports + v.ID),
-		clientv3.OpDelete(schema.PrefixSnapshots + v.ID), clientv3.OpDelete(schema.SnapshotTaskKey(v.ID, ""), clientv3.WithPrefix()),
-		clientv3.OpDelete(schema.CloneKey(v.ID, ""), clientv3.WithPrefix()), clientv3.OpDelete(schema.PrefixHosts + v.ID),
-		clientv3.OpDelete(schema.GatewayKey(v.ID, ""), clientv3.WithPrefix()), clientv3.OpDelete(schema.PrefixSnapshotChanges + v.ID),
+		clientv3.OpDelete(v.Entry.Key), clientv3.OpDelete(schema.PrefixVolumeNames + v.Rec.Name),
+		clientv3.OpDelete(schema.PrefixVolumeReports + v.ID),
+		clientv3.OpDelete(schema.PrefixSnapshots + v.ID),
+		clientv3.OpDelete(schema.SnapshotTaskKey(v.ID, ""), clientv3.WithPrefix()),
+		clientv3.OpDelete(schema.CloneKey(v.ID, ""), clientv3.WithPrefix()),
+		clientv3.OpDelete(schema.PrefixHosts + v.ID),
+		clientv3.OpDelete(schema.GatewayKey(v.ID, ""), clientv3.WithPrefix()),
+		clientv3.OpDelete(schema.PrefixSnapshotChanges + v.ID),
 		clientv3.OpDelete(schema.PrefixBlockSizes + v.ID), clientv3.OpDelete(schema.PrefixReconciled + v.ID),
 		clientv3.OpDelete(schema.PrefixLimits + v.ID),
 	}

@@ -107,7 +107,8 @@ func MayAdopt(ctx context.Context) error {
 // CheckVolumeSize checks the size of a volume's disk.
 func CheckVolumeSize(bytes int64) error {
 	if bytes < VolumeBlock || bytes > MaxVolumeBytes || bytes%VolumeBlock != 0 {
-		return Invalid("size_bytes", "must be a multiple of %d up to %d, not %d", VolumeBlock, int64(MaxVolumeBytes), bytes)
+		return Invalid("size_bytes", "must be a multiple of %d up to %d, not %d", VolumeBlock, int64(MaxVolumeBytes),
+			bytes)
 	}
 	return nil
 }
@@ -117,7 +118,8 @@ var snapshotPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._:+-]{0,62}$`)
 // CheckSnapshotName checks the name of a snapshot.
 func CheckSnapshotName(field, name string) error {
 	if !snapshotPattern.MatchString(name) {
-		return Invalid(field, "must have 1 to 63 of A-Z a-z 0-9 . _ : + - and begin with a letter or a digit, not %q", Clip(name))
+		return Invalid(field, "must have 1 to 63 of A-Z a-z 0-9 . _ : + - and begin with a letter or a digit, not %q",
+			Clip(name))
 	}
 	return nil
 }

@@ -132,7 +132,8 @@ func newest(claims map[string]*witness, rec *schema.LogRecord) (*schema.SealRepo
 	}
 	if twice {
 		return nil, fmt.Errorf("log %s: %w: daemons report different sets of version %d; "+
-			"take its records from the replicas with `graven pool export`", rec.Name, refuse.ErrSetBehind, best.SetVersion)
+			"take its records from the replicas with `graven pool export`", rec.Name, refuse.ErrSetBehind,
+			best.SetVersion)
 	}
 	return best, nil
 }
@@ -231,7 +232,8 @@ func (s *Service) AdoptSet(ctx context.Context, l *records.Log, giveUp bool) (bo
 	c.tx.Put(l.Entry.Key, l.Rec)
 	err = c.tx.Commit(ctx)
 	if errors.Is(err, txn.ErrAgain) {
-		err = fmt.Errorf("log %s: adopt set version %d from its replicas: %w", l.Rec.Name, n.version, refuse.ErrConflict)
+		err = fmt.Errorf("log %s: adopt set version %d from its replicas: %w", l.Rec.Name, n.version,
+			refuse.ErrConflict)
 	}
 	return err == nil, err
 }
@@ -252,7 +254,9 @@ func (c *adoption) take(ctx context.Context, s *Service) error {
 	next := make([]schema.ReplicaRecord, 0, len(old))
 	for _, id := range c.members {
 		if r := c.Rec.Replica(id); r != nil && r.State != schema.ReplicaLearner {
-			next = append(next, schema.ReplicaRecord{ReplicaID: id, DaemonID: r.DaemonID, State: schema.ReplicaPresent, JoinedSet: r.JoinedSet})
+			next = append(next, schema.ReplicaRecord{
+				ReplicaID: id, DaemonID: r.DaemonID, State: schema.ReplicaPresent, JoinedSet: r.JoinedSet,
+			})
 			continue
 		}
 		r := schema.ReplicaRecord{ReplicaID: id, DaemonID: c.at[id], State: schema.ReplicaPresent, JoinedSet: c.version}
@@ -293,7 +297,8 @@ func (c *adoption) reserve(ctx context.Context, s *Service, replicaID, daemonID 
 		return err
 	}
 	if !daemon.Exists() || !live.Exists() || !space.Exists() {
-		return fmt.Errorf("log %s: daemon %s with replica %s went down meanwhile: %w", c.Rec.Name, daemonID, replicaID, refuse.ErrConflict)
+		return fmt.Errorf("log %s: daemon %s with replica %s went down meanwhile: %w", c.Rec.Name, daemonID, replicaID,
+			refuse.ErrConflict)
 	}
 	c.tx.If(daemon.Unchanged(), live.Unchanged(), space.Unchanged())
 	if condemned.Exists() {
@@ -324,7 +329,8 @@ func (c *adoption) release(daemon, live etcd.Entry, replicaID string) error {
 	if !slices.ContainsFunc(liveRec.Replicas, func(r schema.ReplicaSummary) bool {
 		return r.ReplicaID == replicaID && r.LogID == c.ID && r.Bytes == c.Rec.ReplicaBytes
 	}) {
-		return fmt.Errorf("log %s: replica %s is no longer on its daemon: %w", c.Rec.Name, replicaID, refuse.ErrConflict)
+		return fmt.Errorf("log %s: replica %s is no longer on its daemon: %w", c.Rec.Name, replicaID,
+			refuse.ErrConflict)
 	}
 	liveRec.Outdated = true
 	c.tx.Put(daemon.Key, rec)
@@ -338,7 +344,10 @@ func (c *adoption) leave(ctx context.Context, s *Service) error {
 		return err
 	}
 	for _, r := range c.gone {
-		if err := s.EndLearnerTask(ctx, c.tx, r, records.Outcome{State: planner.Cancelled, Why: "the replica that it was to replace is not in the log's newer set"}); err != nil {
+		if err := s.EndLearnerTask(ctx, c.tx, r, records.Outcome{
+			State: planner.Cancelled,
+			Why:   "the replica that it was to replace is not in the log's newer set",
+		}); err != nil {
 			return err
 		}
 	}

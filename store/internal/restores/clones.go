@@ -91,7 +91,8 @@ func (v *View) holdChanges(volumeID string, holds []Hold) (ops []clientv3.Op, se
 		held[h.CloneID] = true
 		if c := row.Clones[h.CloneID]; c == nil && !known || c != nil && c.AwaitsHold() {
 			o := &schema.VolumeOrigin{SnapshotID: h.SnapshotID, Snapshot: h.Snapshot}
-			ops = append(ops, txn.Put(schema.CloneKey(volumeID, h.CloneID), view.NewCloneRecord(o, v.t.VolumeName(h.CloneID, "volume-"+h.CloneID[:8]), schema.CloneHeld)))
+			ops = append(ops, txn.Put(schema.CloneKey(volumeID, h.CloneID),
+				view.NewCloneRecord(o, v.t.VolumeName(h.CloneID, "volume-"+h.CloneID[:8]), schema.CloneHeld)))
 		}
 	}
 	for _, id := range v.t.unknownClones(row) {

@@ -23,7 +23,8 @@ func (t *Table) Differences(v *view.VolumeRow) (all []records.Difference) {
 		add("deleted", "", "volume %s was deleted after etcd's backup, and its store has only what its clones need: repeat `graven volume rm %[1]s`", name)
 	}
 	if r.MovedFrom == v.Rec.Stores[0].StoreID {
-		add("store", "", "volume %s was moved away from %s after etcd's backup; nothing is lost: `graven volume set %[1]s --store` records where it is now", name, v.Rec.Stores[0].URL)
+		add("store", "", "volume %s was moved away from %s after etcd's backup; nothing is lost: "+
+			"`graven volume set %[1]s --store` records where it is now", name, v.Rec.Stores[0].URL)
 	}
 	if r.BlockSize != 0 {
 		add("block-size", strconv.Itoa(r.BlockSize), "volume %s has blocks of %d bytes in its store, and of %d in the restored etcd: choose with `graven volume set %[1]s --block-size`",

@@ -44,7 +44,8 @@ func (f *StoredVolume) check() error {
 		return refuse.Invalid("checkpoint", "must have at most %d bytes, not %d", view.MaxCheckpoint, len(f.Checkpoint))
 	}
 	for _, h := range f.Holds {
-		errs = append(errs, refuse.CheckUUID("holds.clone_id", h.CloneID), refuse.CheckUUID("holds.snapshot_id", h.SnapshotID), refuse.CheckSnapshotName("holds.snapshot", h.Snapshot))
+		errs = append(errs, refuse.CheckUUID("holds.clone_id", h.CloneID), refuse.CheckUUID("holds.snapshot_id",
+			h.SnapshotID), refuse.CheckSnapshotName("holds.snapshot", h.Snapshot))
 	}
 	return cmp.Or(errs...)
 }
@@ -53,7 +54,8 @@ func (f *StoredVolume) check() error {
 func (s *Service) CheckReconciled(ctx context.Context, v *records.Volume) error {
 	r, err := s.CheckName(ctx, v)
 	if err == nil && r.Due {
-		return refuse.As(refuse.ErrConflict, "etcd was restored, so volume %s may have clones, snapshots or a name that the cluster does not know: run `graven volume reconcile %[1]s` first", v.Rec.Name)
+		return refuse.As(refuse.ErrConflict, "etcd was restored, so volume %s may have clones, "+
+			"snapshots or a name that the cluster does not know: run `graven volume reconcile %[1]s` first", v.Rec.Name)
 	}
 	return err
 }
@@ -86,7 +88,10 @@ func (s *Service) ReconcileVolume(ctx context.Context, idOrName string, found St
 }
 
 // tryReconcile records the differences.
-func (s *Service) tryReconcile(ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, report *txn.Row[schema.VolumeReportRecord], found *StoredVolume) error {
+func (s *Service) tryReconcile(
+	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, report *txn.Row[schema.VolumeReportRecord],
+	found *StoredVolume,
+) error {
 	r, err := s.ReadReconciliation(ctx, v)
 	if err != nil || !r.Due {
 		return err
@@ -149,8 +154,9 @@ func (v *View) Tenure(l *records.Log, generation uint64) (hostlist.Tenure, error
 	defer v.RUnlock()
 	p := v.t.Promises(rec, generation)
 	if len(p.Silent) >= rec.AckQuorum {
-		return hostlist.Tenure{}, refuse.As(refuse.ErrSetBehind, "etcd was restored, and the daemons %s have not reported their replicas of log %s since: "+
-			"start them, or if they are lost, run `graven volume recover`", strings.Join(p.Silent, ", "), rec.Name)
+		return hostlist.Tenure{}, refuse.As(refuse.ErrSetBehind,
+			"etcd was restored, and the daemons %s have not reported their replicas of log %s since: "+
+				"start them, or if they are lost, run `graven volume recover`", strings.Join(p.Silent, ", "), rec.Name)
 	}
 	if newer, err := v.t.NewerSet(l.ID, rec, generation); newer != nil || err != nil {
 		return hostlist.Tenure{}, fmt.Errorf("log %s: %w", rec.Name, refuse.ErrSetBehind)

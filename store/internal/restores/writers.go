@@ -70,7 +70,8 @@ func (t *Table) writerOfUnknownLog() (f writerSearch) {
 			continue
 		}
 		for _, replicaID := range d.Rec.Quarantined {
-			if has := d.Live.Summaries[replicaID]; has != nil && has.Connected && t.Logs[has.LogID] == nil && cmp.Or(f.LogID, has.LogID) == has.LogID {
+			if has := d.Live.Summaries[replicaID]; has != nil && has.Connected && t.Logs[has.LogID] == nil &&
+				cmp.Or(f.LogID, has.LogID) == has.LogID {
 				f.UnknownWriter = UnknownWriter{has.LogID, has.Epoch, append(f.Daemons, id)}
 			}
 		}
@@ -103,7 +104,9 @@ const (
 
 // refuseUnknownWriter returns ErrLogInUse unless the search rules out a writer. Daemons report with
 // their next heartbeat, so it waits for them for most of the call's time.
-func (s *Service) refuseUnknownWriter(ctx context.Context, rev int64, search func(*Table) writerSearch, explain func(UnknownWriter) string) error {
+func (s *Service) refuseUnknownWriter(
+	ctx context.Context, rev int64, search func(*Table) writerSearch, explain func(UnknownWriter) string,
+) error {
 	if err := s.view.WaitRevision(ctx, rev); err != nil {
 		return err
 	}
@@ -120,7 +123,8 @@ func (s *Service) refuseUnknownWriter(ctx context.Context, rev int64, search fun
 		case len(f.Daemons) > 0:
 			return f.inUse(explain(f.UnknownWriter))
 		default:
-			return f.inUse(fmt.Sprintf("etcd was restored, and the daemons %s have not yet reported which logs are in use: try again in a few seconds", refuse.ListNames(f.pending)))
+			return f.inUse(fmt.Sprintf("etcd was restored, and the daemons %s have not yet reported which logs are "+
+				"in use: try again in a few seconds", refuse.ListNames(f.pending)))
 		}
 	}
 }
@@ -128,7 +132,10 @@ func (s *Service) refuseUnknownWriter(ctx context.Context, rev int64, search fun
 // inUse returns an InUseError with a text. It names a writer, since clients expect a writer with ErrLogInUse.
 func (w *UnknownWriter) inUse(text string) error {
 	const noID = "00000000-0000-0000-0000-000000000000"
-	return refuse.As(&refuse.InUseError{LogID: w.LogID, Writer: schema.Writer{WriterID: noID, Name: "a writer from before the restore of etcd", Epoch: max(1, w.Epoch)}}, "%s", text)
+	return refuse.As(&refuse.InUseError{LogID: w.LogID, Writer: schema.Writer{
+		WriterID: noID,
+		Name:     "a writer from before the restore of etcd", Epoch: max(1, w.Epoch),
+	}}, "%s", text)
 }
 
 // CheckNoUnknownWriter returns ErrLogInUse if a log may have a writer that etcd does not know.
@@ -136,7 +143,9 @@ func (s *Service) CheckNoUnknownWriter(ctx context.Context, l *records.Log) erro
 	if id := s.Rollback.Known(); id == nil || l.Rec.Generation >= id.Generation {
 		return nil
 	}
-	return s.refuseUnknownWriter(ctx, l.AsOf.Revision, func(t *Table) writerSearch { return t.unknownWriter(&l.Rec) }, func(w UnknownWriter) string {
+	return s.refuseUnknownWriter(ctx, l.AsOf.Revision, func(t *Table) writerSearch {
+		return t.unknownWriter(&l.Rec)
+	}, func(w UnknownWriter) string {
 		return fmt.Sprintf("%s is in use by a writer that the restored etcd does not know, and that is connected to %s: stop that gateway or program",
 			s.NameOf(l), strings.Join(w.Daemons, ", "))
 	})
@@ -154,7 +163,8 @@ func (v *View) HasNoReplicas(rec *schema.LogRecord) bool {
 	defer v.RUnlock()
 	return rec.Generation < v.t.Generation && !slices.ContainsFunc(rec.Replicas, func(r schema.ReplicaRecord) bool {
 		d := v.t.Daemons[r.DaemonID]
-		return d != nil && d.Live != nil && d.Live.Rec.Generation == v.t.Generation && d.Live.Summaries[r.ReplicaID] != nil
+		return d != nil && d.Live != nil && d.Live.Rec.Generation == v.t.Generation &&
+			d.Live.Summaries[r.ReplicaID] != nil
 	})
 }
 

@@ -79,7 +79,8 @@ func (s *Detector) checkRevision(ctx context.Context, before priorState, h *pb.R
 		return nil
 	}
 	s.log.Error("etcd was rolled back or replaced; starting a new cluster generation",
-		"etcd", EtcdName(h.ClusterId), "revision", h.Revision, "etcd_before", EtcdName(id.EtcdID), "revision_before", before.revision)
+		"etcd", EtcdName(h.ClusterId), "revision", h.Revision, "etcd_before", EtcdName(id.EtcdID), "revision_before",
+		before.revision)
 	if _, err := s.ReloadIdentity(ctx, NewGeneration{Least: id.Generation + 1}); err != nil {
 		return err
 	}

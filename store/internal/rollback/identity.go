@@ -75,14 +75,17 @@ func (s *Detector) LoadIdentity(ctx context.Context, due NewGeneration) (*Identi
 	if err != nil {
 		return nil, err
 	}
-	id.ClusterID, id.Generation, id.WatermarkKey, id.HighestRevision = cluster.ClusterID, cluster.Generation, marks.Secret, new(atomic.Int64)
+	id.ClusterID, id.Generation, id.WatermarkKey, id.HighestRevision = cluster.ClusterID, cluster.Generation,
+		marks.Secret, new(atomic.Int64)
 	return id, nil
 }
 
 // LoadCluster returns the cluster's record. If the record names another etcd, this etcd was created
 // from a backup; if its generation is too low, etcd was rolled back under the same ID. In both
 // cases a new generation starts: one server writes it, and all others read it.
-func (s *Detector) LoadCluster(ctx context.Context, due NewGeneration) (rec schema.ClusterRecord, id *Identity, err error) {
+func (s *Detector) LoadCluster(
+	ctx context.Context, due NewGeneration,
+) (rec schema.ClusterRecord, id *Identity, err error) {
 	id = &Identity{}
 	err = s.db.Run(ctx, "record etcd's ID", func(ctx context.Context, tx *txn.Txn) error {
 		var e etcd.Entry
@@ -113,7 +116,9 @@ func (s *Detector) LoadCluster(ctx context.Context, due NewGeneration) (rec sche
 }
 
 // startGeneration advances the record to the next generation, and adds the write of the journal entry.
-func (s *Detector) startGeneration(ctx context.Context, tx *txn.Txn, rec *schema.ClusterRecord, etcdID uint64, due NewGeneration) {
+func (s *Detector) startGeneration(
+	ctx context.Context, tx *txn.Txn, rec *schema.ClusterRecord, etcdID uint64, due NewGeneration,
+) {
 	how := fmt.Sprintf("etcd %s has replaced etcd %s: it was restored from a backup", EtcdName(etcdID), rec.EtcdID)
 	if due.proof != "" && rec.EtcdID == EtcdName(etcdID) {
 		how = due.proof
@@ -123,8 +128,12 @@ func (s *Detector) startGeneration(ctx context.Context, tx *txn.Txn, rec *schema
 	s.etcd.DropSharedLeases() // they belong to the previous generation
 	s.log.Warn("etcd was restored from a backup or rolled back; started a new cluster generation, with higher epochs",
 		"reason", how, "daemon", due.daemonID, "generation_before", before, "generation", rec.Generation)
-	e := schema.JournalEntry{At: time.Now().UTC(), Kind: schema.JournalEtcdRestored, DaemonID: due.daemonID, Detail: fmt.Sprintf(
-		"%s; cluster generation %d starts, with epochs from %d", how, rec.Generation, rec.Generation<<view.GenerationShift)}
+	e := schema.JournalEntry{
+		At: time.Now().UTC(), Kind: schema.JournalEtcdRestored, DaemonID: due.daemonID,
+		Detail: fmt.Sprintf(
+			"%s; cluster generation %d starts, with epochs from %d", how, rec.Generation,
+			rec.Generation<<view.GenerationShift),
+	}
 	if due.daemonID != "" {
 		e = txn.Signed(ctx, e)
 	} // otherwise the caller whose request revealed it is not the cause
@@ -178,7 +187,9 @@ func (s *Detector) SetIdentity(id *Identity) *Identity {
 
 // readOrMake returns the value of a key that is created once, and the ID of etcd. If several
 // servers find the key missing, one creates it and the others read its value.
-func readOrMake[T any](ctx context.Context, s *Detector, key string, fresh func() T, decode func(string, []byte) (T, error)) (T, etcd.Entry, uint64, error) {
+func readOrMake[T any](
+	ctx context.Context, s *Detector, key string, fresh func() T, decode func(string, []byte) (T, error),
+) (T, etcd.Entry, uint64, error) {
 	resp, err := etcd.OnAnyMember(ctx, s.etcd, func(ctx context.Context) (*clientv3.TxnResponse, error) {
 		return s.client.Txn(ctx).
 			If(txn.Absent(key)).
@@ -198,7 +209,11 @@ func readOrMake[T any](ctx context.Context, s *Detector, key string, fresh func(
 
 // FreshRing returns the grant keys of a new cluster.
 func FreshRing() schema.KeyRingRecord {
-	return schema.KeyRingRecord{Header: schema.Header{V: schema.KeyRingVersion}, KeysVersion: 1, Keys: []schema.RingKey{view.FreshKey(schema.KeySigning, 1)}}
+	return schema.KeyRingRecord{
+		Header: schema.Header{V: schema.KeyRingVersion}, KeysVersion: 1, Keys: []schema.RingKey{
+			view.FreshKey(schema.KeySigning, 1),
+		},
+	}
 }
 
 // Identity is the identity of the cluster, which all servers share.

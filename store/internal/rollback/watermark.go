@@ -101,7 +101,9 @@ func (i *Identity) Verifies(m *EtcdMark) bool {
 // DetectRollback reports whether a daemon's watermark proves that etcd was rolled back, and starts
 // a new cluster generation if so. id and revision must have been read after the watermark was
 // received, and the caller must have checked that the daemon may use its ID.
-func (s *Detector) DetectRollback(ctx context.Context, daemonID string, m EtcdMark, id *Identity, revision int64) (bool, error) {
+func (s *Detector) DetectRollback(
+	ctx context.Context, daemonID string, m EtcdMark, id *Identity, revision int64,
+) (bool, error) {
 	switch {
 	case !id.Precedes(&m, revision):
 		return false, nil

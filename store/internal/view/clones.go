@@ -58,7 +58,10 @@ func (v *View) Clones(volumeID string) (all []Clone, seen int64) {
 	if row := v.Tables.Volumes[volumeID]; row != nil {
 		for id, c := range row.Clones {
 			if c.State != schema.CloneDeleted {
-				all = append(all, Clone{VolumeID: id, Name: v.Tables.VolumeName(id, c.Name), SnapshotID: c.SnapshotID, Held: c.State == schema.CloneHeld, Error: c.Error})
+				all = append(all, Clone{
+					VolumeID: id, Name: v.Tables.VolumeName(id, c.Name), SnapshotID: c.SnapshotID,
+					Held: c.State == schema.CloneHeld, Error: c.Error,
+				})
 			}
 		}
 	}

@@ -15,7 +15,9 @@ import (
 // CheckAgent returns an error if the caller is not this daemon. The daemon may have yet to register.
 func (v *View) CheckAgent(ctx context.Context, daemonID string) error {
 	if p, ok := caller.In(ctx); ok && !p.Is(caller.RoleDaemon) {
-		return &refuse.DaemonError{DaemonID: daemonID, Err: refuse.ErrForeignDaemon, Detail: "only the role daemon may claim jobs as an agent"}
+		return &refuse.DaemonError{
+			DaemonID: daemonID, Err: refuse.ErrForeignDaemon, Detail: "only the role daemon may claim jobs as an agent",
+		}
 	}
 	v.RLock()
 	defer v.RUnlock()
@@ -79,7 +81,10 @@ func BoundName(ctx context.Context, d *schema.DaemonRecord, id string) (string, 
 func CheckDaemonCaller(ctx context.Context, d *schema.DaemonRecord, id string) error {
 	name, err := BoundName(ctx, d, id)
 	if err == nil && name != d.Identity {
-		return &refuse.DaemonError{DaemonID: id, Detail: "it registered without a certificate name; register again", Err: refuse.ErrLeaseExpired}
+		return &refuse.DaemonError{
+			DaemonID: id, Detail: "it registered without a certificate name; register again",
+			Err: refuse.ErrLeaseExpired,
+		}
 	}
 	return err
 }

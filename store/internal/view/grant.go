@@ -60,7 +60,9 @@ func (g *Granting) Rules(length time.Duration, has uint64) GrantRules {
 }
 
 // Write returns a grant to write the log in its newest epoch. key is the client's, or "".
-func (g *Granting) Write(ctx context.Context, cluster, logID string, rec *schema.LogRecord, key string) (string, error) {
+func (g *Granting) Write(
+	ctx context.Context, cluster, logID string, rec *schema.LogRecord, key string,
+) (string, error) {
 	c := claimsOf(ctx, cluster, logID, rec, key)
 	c.Rights, c.Epoch, c.Nonce = grant.RightWrite, rec.Epoch, rec.Nonce
 	return g.sign(c)

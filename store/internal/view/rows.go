@@ -34,17 +34,18 @@ func (d *DaemonRow) Reachable() bool { return d.Live != nil && !IsUnreachable(d.
 
 // DaemonRow has all records about one daemon.
 type DaemonRow struct {
-	Rec           *schema.DaemonRecord // nil if there are only other records about the daemon
-	RecMod        int64
-	Live          *LiveRow
-	UpAt          time.Time // when this view first saw that lease
-	Reserved      int64
-	SpaceMod      int64
-	Replicas      map[string]string             // replica ID to log ID, from the logs' records
-	Learners      map[string]string             // the same, for learners only
-	Work          map[string]*schema.TaskRecord // tasks that the daemon carries out
-	Counted       planner.Liveness              // its part of the tables' liveness
-	Session       int64                         // changes whenever the daemon comes up; 0 if it has not since the view was filled
+	Rec      *schema.DaemonRecord // nil if there are only other records about the daemon
+	RecMod   int64
+	Live     *LiveRow
+	UpAt     time.Time // when this view first saw that lease
+	Reserved int64
+	SpaceMod int64
+	Replicas map[string]string             // replica ID to log ID, from the logs' records
+	Learners map[string]string             // the same, for learners only
+	Work     map[string]*schema.TaskRecord // tasks that the daemon carries out
+	Counted  planner.Liveness              // its part of the tables' liveness
+	// changes whenever the daemon comes up; 0 if it has not since the view was filled
+	Session       int64
 	Condemned     map[string]schema.CondemnedRecord
 	LastHeartbeat time.Time    // when this server last renewed its lease
 	DownAt        time.Time    // when this server saw the lease expire
@@ -82,7 +83,8 @@ func (d *DaemonRow) Known() bool { return d.Rec != nil }
 
 // Empty reports whether no record names the daemon.
 func (d *DaemonRow) Empty() bool {
-	return d.Rec == nil && d.Live == nil && d.SpaceMod == 0 && len(d.Replicas) == 0 && len(d.Condemned) == 0 && len(d.Work) == 0
+	return d.Rec == nil && d.Live == nil && d.SpaceMod == 0 && len(d.Replicas) == 0 && len(d.Condemned) == 0 &&
+		len(d.Work) == 0
 }
 
 // State returns the daemon's state as users see it.
@@ -173,7 +175,8 @@ func (t *Tables) Replica(r schema.ReplicaRecord) Replica {
 		return out
 	}
 	out.Missing = slices.Contains(d.Live.Rec.Missing, r.ReplicaID)
-	if sum := d.Live.Summaries[r.ReplicaID]; sum != nil && !out.Missing { // otherwise the report is about another replica
+	if sum := d.Live.Summaries[r.ReplicaID]; sum != nil && !out.Missing {
+		// otherwise the report is about another replica
 		reported := *sum
 		out.Reported, out.ReportedAt = &reported, d.Live.Rec.ReportedAt
 	}
@@ -184,7 +187,10 @@ func (t *Tables) Replica(r schema.ReplicaRecord) Replica {
 func (t *Tables) Endpoints(replicas []schema.ReplicaRecord) []Endpoint {
 	out := make([]Endpoint, len(replicas))
 	for i, r := range replicas {
-		out[i] = Endpoint{ReplicaID: r.ReplicaID, DaemonID: r.DaemonID, State: r.State, Replaces: r.Replaces, Postponed: t.IsReplicaPostponed(replicas, i)}
+		out[i] = Endpoint{
+			ReplicaID: r.ReplicaID, DaemonID: r.DaemonID, State: r.State, Replaces: r.Replaces,
+			Postponed: t.IsReplicaPostponed(replicas, i),
+		}
 		if d := t.Daemons[r.DaemonID]; d != nil {
 			out[i].Live, out[i].Addresses = d.Live != nil, d.Addresses()
 		}

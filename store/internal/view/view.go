@@ -107,7 +107,8 @@ func (v *View) WaitRevision(ctx context.Context, rev int64) error {
 		select {
 		case <-advanced:
 		case <-ctx.Done():
-			return fmt.Errorf("%w: the view did not reach revision %d: %w", refuse.ErrUnavailable, rev, context.Cause(ctx))
+			return fmt.Errorf("%w: the view did not reach revision %d: %w", refuse.ErrUnavailable, rev,
+				context.Cause(ctx))
 		}
 	}
 }

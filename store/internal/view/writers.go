@@ -49,15 +49,19 @@ func (t *Tables) ConnectedGateway(rec *schema.LogRecord) *schema.Writer {
 		if d == nil || d.Live == nil || d.Live.Rec.Generation != t.Generation {
 			continue
 		}
-		if s := d.Live.Summaries[r.ReplicaID]; s != nil && (s.Epoch > newest.Epoch || s.Epoch == newest.Epoch && s.Connected) {
+		if s := d.Live.Summaries[r.ReplicaID]; s != nil &&
+			(s.Epoch > newest.Epoch || s.Epoch == newest.Epoch && s.Connected) {
 			newest = *s
 		}
 	}
 	switch w := rec.Writer; {
 	case !newest.Connected:
 	case newest.Epoch > rec.Epoch && newest.Epoch < t.Generation<<GenerationShift:
-		return &schema.Writer{WriterID: newest.LogID, Name: GatewayName, Host: UnknownHost, Epoch: newest.Epoch, Since: rec.CreatedAt}
-	case newest.Epoch == rec.Epoch && rec.ClosedEpoch != rec.Epoch && w != nil && w.Name == GatewayName && !w.Recovering:
+		return &schema.Writer{
+			WriterID: newest.LogID, Name: GatewayName, Host: UnknownHost, Epoch: newest.Epoch, Since: rec.CreatedAt,
+		}
+	case newest.Epoch == rec.Epoch && rec.ClosedEpoch != rec.Epoch && w != nil && w.Name == GatewayName &&
+		!w.Recovering:
 		return w
 	}
 	return nil
