@@ -154,6 +154,9 @@ func TestAlertRules(t *testing.T) {
 			t.Errorf("alarm %s has no series, or no row with its severity in the docs: %q", kind, m)
 			continue
 		}
+		if kind == "no-spare-room" { // GravenNoRoomToRebuild is its alert, and also works with servers of 0.9.0
+			continue
+		}
 		name := "Graven"
 		for word := range strings.SplitSeq(fmt.Sprint(kind), "-") {
 			name += strings.ToUpper(word[:1]) + word[1:]

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -19,7 +20,8 @@ func (d *disk) clone(snapshot string, size int64) *disk {
 // hasCopies reports whether copies of a volume are registered. The volume may have been deleted.
 func hasCopies(t *testing.T, volumeID string) bool {
 	t.Helper()
-	rsp, err := apicall.Checked(client(t).ChangeCopiesWithResponse(t.Context(), volumeID, openapi.ChangeCopiesRequest{}))
+	request := openapi.ChangeCopiesRequest{ClientLevel: release.ClientLevel}
+	rsp, err := apicall.Checked(client(t).ChangeCopiesWithResponse(t.Context(), volumeID, request))
 	if openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return false
 	}

@@ -263,7 +263,7 @@ func (w *world) heal() {
 
 // giveUp runs a command that gives up a daemon, and the commands that its refusal names.
 func (w *world) giveUp(args ...string) {
-	if _, errs, ok := w.run(w.hosts[0], args...); !ok && strings.Contains(errs, "graven volume recover") {
+	if out, errs, ok := w.run(w.hosts[0], args...); !ok && strings.Contains(out+errs, "graven volume recover") {
 		w.recover()
 	}
 }
