@@ -1,5 +1,7 @@
 package planner
 
+import "github.com/gravenio/graven/store/placement"
+
 // Pauses before a task may start again. They are not configurable.
 const (
 	cancelHold = Hour   // after a cancellation
@@ -42,7 +44,8 @@ func (r *round) stillNeeded(o *Operator) bool {
 	if o.Kind == Drain {
 		return d != nil && d.Draining
 	}
-	return d == nil || !d.Up || d.ReadOnly || rep.Missing || rep.Suspect || rep.Behind || r.shares(l, rep)
+	return d == nil || !d.Up || d.ReadOnly || rep.Missing || rep.Suspect || rep.Behind || r.shares(l, rep) ||
+		placement.MissingLabel(&d.Daemon, l.FailureDomain, l.Labels) != ""
 }
 
 // inBackoff says whether the task with this ID is running, or has ended too recently to start
