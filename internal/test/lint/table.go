@@ -284,7 +284,7 @@ func Table() []Package {
 			"volume/internal/fastread", "volume/internal/gather", "volume/internal/needs", "volume/internal/pace",
 			"volume/internal/readcache", "volume/internal/reserve", "volume/internal/staging", "volume/layout",
 			"volume/objects",
-		}, Tests: []string{"volume/internal/scope"}},
+		}, Tests: []string{"openapi", "volume/internal/adoption", "volume/internal/scope"}},
 		// A volume's store, which another one can take over while the volume is used.
 		{Path: "volume/move", Imports: []string{
 			"volume/format", "volume/internal/direct", "volume/internal/gather", "volume/internal/needs",
