@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -86,8 +87,8 @@ type checker struct {
 	recorded string
 	stored   map[format.Name]int64 // sizes
 	copies   *copyCheck
-	top      format.Number // the checkpoint that newest has last returned
-	afterMap format.Number // the checkpoint after the first map that newest has last skipped
+	top      format.Number   // the checkpoint that newest has last returned
+	lost     []format.Number // the committed checkpoints that newest has last passed over
 
 	mu       sync.Mutex
 	out      *Checked
@@ -120,7 +121,7 @@ func isFlattened(t *format.Trailer) bool { return t.End == 0 && t.Before == form
 func (c *checker) try(ctx context.Context, f func() error) error {
 	for i := 1; ; i++ {
 		err := f()
-		if err == nil || isLost(err) || i == attempts {
+		if err == nil || isWithheld(err) || i == attempts {
 			return err
 		}
 		select {
@@ -190,7 +191,7 @@ func (c *checker) object(ctx context.Context, n format.Name) error {
 	switch {
 	case err == nil:
 		return nil
-	case !isLost(err) && !errors.Is(err, format.ErrCorrupt) && !errors.Is(err, format.ErrVersion):
+	case !isBad(err):
 		return fmt.Errorf("read object %s: %w", n, err)
 	}
 	c.mu.Lock()
@@ -228,7 +229,7 @@ func (c *checker) classify(ctx context.Context) error {
 		}
 	}
 	recorded, _ := format.ParseNumber(c.recorded)
-	for _, n := range []format.Number{recorded, c.afterMap} {
+	for _, n := range append([]format.Number{recorded}, c.lost...) {
 		if n.Number > 0 && !c.hasCheckpointSince(n) {
 			c.out.Damaged = append(c.out.Damaged, Damage{format.Name{Volume: c.id, Kind: format.KindCheckpoint, Number: n}.String(), 0, objects.ErrNotExist})
 			break
@@ -295,7 +296,7 @@ func (c *checker) findGaps(last uint64) {
 // checkpoint.
 func (c *checker) hasCheckpointSince(at format.Number) bool {
 	for n := range c.stored {
-		if (n.Kind == format.KindCheckpoint || n.Kind == format.KindCopy) && cmp.Or(cmp.Compare(n.Epoch, at.Epoch), cmp.Compare(n.Number.Number, at.Number)) >= 0 {
+		if slices.Contains(lookup.Kinds, n.Kind) && lookup.Compare(n.Number, at) >= 0 {
 			return true
 		}
 	}
@@ -308,7 +309,7 @@ func (c *checker) needed(ctx context.Context) (top *format.Checkpoint, all map[f
 	stored := map[format.Name]int64{} // checkpoints
 	for i := 1; ; i++ {
 		clear(stored)
-		for _, kind := range checkpointKinds {
+		for _, kind := range lookup.Kinds {
 			if err := c.listInto(ctx, stored, string(rune(kind))+"/"); err != nil {
 				return nil, nil, err
 			}
@@ -341,39 +342,26 @@ func (c *checker) needed(ctx context.Context) (top *format.Checkpoint, all map[f
 // means that a checkpoint was deleted after the listing. A newer checkpoint then exists, and the
 // result may be the checkpoint of an old snapshot.
 func (c *checker) newest(ctx context.Context, stored map[format.Name]int64) (top *format.Checkpoint, gone bool, err error) {
-	var all []format.Name
-	var lost format.Number
-	c.afterMap = format.Number{}
-	for n := range stored {
-		second := n
-		second.Kind = format.KindCopy
-		if _, committed := stored[second]; n.Kind == format.KindCopy || n.Kind == format.KindCheckpoint && (committed || n.Number.String() == c.recorded) {
-			all = append(all, n)
+	var deleted []format.Number
+	object := func(ctx context.Context, n format.Name) (*format.Checkpoint, error) {
+		size, ok := stored[n]
+		if !ok {
+			return nil, objects.ErrNotExist
 		}
-	}
-	slices.SortFunc(all, func(a, b format.Name) int {
-		return cmp.Or(cmp.Compare(b.Epoch, a.Epoch), cmp.Compare(b.Number.Number, a.Number.Number), cmp.Compare(a.Kind, b.Kind))
-	})
-	for _, n := range all {
-		b := make([]byte, stored[n])
+		b := make([]byte, size)
 		if err := c.try(ctx, func() error { return c.store.Get(ctx, n.String(), 0, b) }); err != nil {
-			if isLost(err) {
-				if isMissing(err) {
-					lost = n.Number
-				}
-				continue
+			if isMissing(err) {
+				deleted = append(deleted, n.Number)
 			}
-			return nil, false, err
+			return nil, err
 		}
-		n.Kind = format.KindCheckpoint
-		if top, err := format.DecodeCheckpoint(b, n); err == nil {
-			c.top = n.Number
-			return top, lost.Number > 0 && lost != n.Number, nil
-		} else if errors.Is(err, format.ErrVersion) {
-			return nil, false, err
-		} else if errors.Is(err, format.ErrMapOnly) {
-			c.afterMap = cmp.Or(c.afterMap, format.AfterMap(n.Number))
-		}
+		return lookup.Decode(b, n)
 	}
-	return nil, lost.Number > 0, nil
+	recorded, _ := format.ParseNumber(c.recorded)
+	found, err := lookup.Search{
+		Reader: lookup.Reader{Volume: c.id, Object: object, Lost: unusable},
+		Listed: maps.Keys(stored), Committed: []format.Number{recorded}, Unproven: lookup.Never,
+	}.Newest(ctx)
+	c.top, c.lost = found.At, found.Lost
+	return found.Top, slices.ContainsFunc(deleted, func(n format.Number) bool { return n != found.At }), err
 }

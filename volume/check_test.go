@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -77,7 +78,7 @@ func TestCheck(t *testing.T) {
 		}
 
 		recorded, _ := format.ParseNumber(v.Stats().Checkpoint)
-		for _, kind := range checkpointKinds {
+		for _, kind := range lookup.Kinds {
 			_ = store.Delete(context.Background(), format.Name{Volume: v.opts.ID, Kind: kind, Number: recorded}.String())
 		}
 		lost := format.Name{Volume: v.opts.ID, Kind: format.KindCheckpoint, Number: recorded}.String()

@@ -3,7 +3,6 @@ package volume
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -89,7 +89,7 @@ func (c *copyCheck) from(ctx context.Context, one needs.Copy, n format.Name) (b 
 		return nil, 0, err
 	}
 	// An idle connection may have been closed.
-	if b, err = one.Read(ctx, n.String()); err != nil && !isLost(err) {
+	if b, err = one.Read(ctx, n.String()); err != nil && !isWithheld(err) {
 		b, err = one.Read(ctx, n.String())
 	}
 	if err == nil {
@@ -104,9 +104,7 @@ func (c *copyCheck) from(ctx context.Context, one needs.Copy, n format.Name) (b 
 }
 
 // isBad reports whether the store is available, but the object is damaged or missing.
-func isBad(err error) bool {
-	return isLost(err) || errors.Is(err, format.ErrCorrupt) || errors.Is(err, format.ErrVersion)
-}
+func isBad(err error) bool { return lookup.IsLost(err, unusable|lookup.Newer) }
 
 // classify reads the needed bad objects again, because a gateway may have been storing or deleting
 // them. The objects that are still bad get repaired.

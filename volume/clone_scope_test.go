@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/internal/scope"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -43,7 +44,7 @@ func (g *guarded) Get(ctx context.Context, name string, off int64, p []byte) err
 func (g *guarded) Tail(ctx context.Context, name string, most int64) ([]byte, error) {
 	n, _ := format.ParseName(name)
 	switch err := g.allows(name); {
-	case errors.Is(err, scope.ErrOutside) && slices.Contains(checkpointKinds[:], n.Kind):
+	case errors.Is(err, scope.ErrOutside) && slices.Contains(lookup.Kinds, n.Kind):
 		return g.guard.Excerpt(ctx, g.Store, scope.Snapshot{Volume: n.Volume, ID: g.snapshots[n.Volume]}, n)
 	case err != nil:
 		g.t.Errorf("a clone is refused %s: %v", name, err)
@@ -142,7 +143,7 @@ func cloneTwice(t *testing.T, random *rand.Rand, mapOnly bool) {
 		}
 		for text := range store.names() {
 			n, _ := format.ParseName(text)
-			if n.Volume != origin || slices.Contains(checkpointKinds[:], n.Kind) {
+			if n.Volume != origin || slices.Contains(lookup.Kinds, n.Kind) {
 				continue
 			}
 			_, needed := shared.sizes[n]

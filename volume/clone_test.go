@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 )
 
 // cloneOf returns a disk whose volume begins with a snapshot of v, which is in the same store.
@@ -125,7 +126,7 @@ func TestCloneAfterLostMap(t *testing.T) {
 		kill(c)
 		kill(v)
 		for _, s := range v.state.layout.Top().Snapshots {
-			for _, kind := range checkpointKinds {
+			for _, kind := range lookup.Kinds {
 				if s.ID == a {
 					_ = store.Delete(ctx, format.Name{Volume: v.opts.ID, Kind: kind, Number: s.Checkpoint}.String())
 				}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/layout"
@@ -240,7 +241,7 @@ func (f *flattener) readIntact(ctx context.Context, o layout.Object, buf []byte)
 	read := func(from objects.Store) error {
 		err := store.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
 			err := from.Get(ctx, name, 0, b)
-			return isLost(err), err
+			return isWithheld(err), err
 		})
 		if err == nil && !format.IsAsBuilt(b, o.Name) {
 			return fmt.Errorf("%w: some of its blocks", format.ErrCorrupt)
@@ -250,7 +251,7 @@ func (f *flattener) readIntact(ctx context.Context, o layout.Object, buf []byte)
 	if err = read(store.backend); errors.Is(err, format.ErrCorrupt) {
 		err = store.tryEachCopy(name, err, read)
 	}
-	if isLost(err) || errors.Is(err, format.ErrCorrupt) {
+	if lookup.IsLost(err, unusable) {
 		return nil, &DamagedError{name, err}
 	}
 	return b, err

@@ -30,7 +30,7 @@ func TestMutationOfFlatten(t *testing.T) {
 
 func TestMutationsFit(t *testing.T) {
 	t.Parallel()
-	for _, m := range flattenMutations() {
+	for _, m := range append(flattenMutations(), lookupMutations()...) {
 		mutate.Fit(t, "..", m)
 	}
 }

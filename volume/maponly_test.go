@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/internal/needs"
 )
 
@@ -32,7 +33,7 @@ func wantChange(t *testing.T, v *Volume, i int) {
 // lose removes both copies of a checkpoint.
 func lose(t *testing.T, store *memory, v *Volume, n format.Number) {
 	t.Helper()
-	for _, kind := range checkpointKinds {
+	for _, kind := range lookup.Kinds {
 		if err := store.Delete(t.Context(), format.Name{Volume: v.opts.ID, Kind: kind, Number: n}.String()); err != nil {
 			t.Fatal(err)
 		}

@@ -47,21 +47,21 @@ func TestWhichCheckpointIsNewest(t *testing.T) {
 		{"c1 d1 c2:unreadable d2:unreadable", 1, "1 1 1 ?2 1"},
 		{"c1 c2:damaged d2:damaged later", 0, "0 ! ! ?2 1"},
 		// Perhaps intact.
-		{"c1 d1 c2:refused d2", 1, "2 2 ! 2 2"},
+		{"c1 d1 c2:refused d2", 1, "2 2 2 2 2"},
 		{"c1 d1 c2:refused d2:refused", 1, "1 ! ! ?2 1"},
 		{"c1 d1 c2:refused d2:damaged", 1, "1 ! ! ?2 1"},
-		{"c1 d1 c2:damaged d2:refused", 1, "1 1 ! ?2 1"},
+		{"c1 d1 c2:damaged d2:refused", 1, "1 ! ! ?2 1"},
 		{"c1 d1 c2:newer d2:newer", 1, "! ! ! ! 1"},
-		{"c1 d1 d2:newer", 1, "! 1 ! ! 1"},
+		{"c1 d1 d2:newer", 1, "! ! ! ! 1"},
 		// Map-only.
 		{"c1 d1 c2:map", 1, "1 1 1 1 1"},
 		{"c1 d1 c2:map c3 later", 1, "1 1 1 1 3"},
 		{"c1 d1 c2:map d2:map c3 d3", 1, "3 3 3 3 3"},
-		{"c1 d1 c2:map d2:map c3 later", 1, "1 3 3 1 3"},
-		{"c1 d1 c2:map d2:map", 1, "1 1 1 1 1"},
-		{"c2:map d2:map", 0, "0 ! ! 0 0"},
+		{"c1 d1 c2:map d2:map c3 later", 1, "3 3 3 3 3"},
+		{"c1 d1 c2:map d2:map", 1, "1 1 1 ?3 1"},
+		{"c2:map d2:map", 0, "0 ! ! ?3 0"},
 		{"c2:map d2:map c4", 1, "0 ! 4 4 4"},
-		{"d1:map c2 d3:map later", 0, "0 2 ! 0 2"},
+		{"d1:map c2 d3:map later", 0, "2 2 2 ?4 2"},
 	} {
 		s := newCheckpointShelf(t, one.store, one.recorded)
 		got := strings.Join([]string{s.check(), s.recovery(), s.adoption(), s.audit(), s.guard()}, " ")

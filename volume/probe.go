@@ -37,7 +37,7 @@ func (p *prober) run() {
 		case u := <-p.abandoned:
 			_ = p.store.retry(p.life.ctx, "read from the store", func(ctx context.Context) (bool, error) { // any answer will do
 				err := p.store.backend.Get(ctx, u.object, 0, make([]byte, 1))
-				return isLost(err), err
+				return isWithheld(err), err
 			})
 			if p.life.ctx.Err() == nil {
 				p.store.health.ended(u.failing)

@@ -4,19 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/objects"
 )
 
 // pruneTime limits the search of snapshots' maps for objects that clones need. After a timeout, all
 // objects up to the newest held snapshot count as needed.
 const pruneTime = time.Minute
+
+// pruneReads is how many objects of these maps are read at a time.
+const pruneReads = 8
 
 // Retired is a volume that was deleted before its clones. No gateway can open it any more.
 type Retired struct {
@@ -42,132 +44,38 @@ func (r *Retired) Prune(ctx context.Context, store objects.Store, removed func()
 	if err != nil {
 		return err
 	}
-	held, err := heldFor(top, r.Clones)
-	if err != nil {
-		return err
+	held := needs.HeldFor(r.Volume, at, top, r.Clones)
+	if len(held.Unheld) > 0 || len(held.Snapshots) == 0 {
+		return fmt.Errorf("%w: %v", ErrNotHeld, held.Unheld)
 	}
 	if r.Gone != (format.ID{}) {
-		if before, err := heldFor(top, append([]format.ID{r.Gone}, r.Clones...)); err == nil && len(before) == len(held) {
+		before := needs.HeldFor(r.Volume, at, top, append([]format.ID{r.Gone}, r.Clones...))
+		if len(before.Unheld) == 0 && len(before.Snapshots) == len(held.Snapshots) {
 			return nil // other clones hold the same snapshot
 		}
 	}
-	p := &pruner{reader: rd, top: top, needed: map[format.Name]bool{}}
-	p.keep(at)
 	look, cancel := context.WithTimeout(ctx, pruneTime)
-	err = p.mark(look, held)
-	cancel()
-	if err != nil && ctx.Err() == nil {
-		p.markAll(&held[len(held)-1])
-	}
+	defer cancel()
+	found, err := held.Exactly(look, rd.store.readIntact, pruneReads)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return p.remove(ctx, removed)
+	if err != nil || len(found.Unusable) > 0 {
+		found = held.AtMost()
+	}
+	return r.remove(ctx, store, found.Set(), removed)
 }
 
-// heldFor returns the snapshots that the clones hold, the oldest first.
-func heldFor(top *format.Checkpoint, clones []format.ID) (held []format.Snapshot, err error) {
-	left := slices.Clone(clones)
-	for _, s := range top.Snapshots {
-		isHolder := func(c format.ID) bool { return slices.Contains(s.Holders, c) }
-		if slices.ContainsFunc(clones, isHolder) {
-			held = append(held, s)
-		}
-		left = slices.DeleteFunc(left, isHolder)
-	}
-	if len(left) > 0 || len(held) == 0 {
-		return nil, fmt.Errorf("%w: %v", ErrNotHeld, left)
-	}
-	return held, nil
-}
-
-type pruner struct {
-	reader *reader
-	top    *format.Checkpoint
-	needed map[format.Name]bool
-}
-
-func (p *pruner) keep(checkpoint format.Number) {
-	for _, kind := range checkpointKinds {
-		p.needed[format.Name{Volume: p.reader.id, Kind: kind, Number: checkpoint}] = true
-	}
-}
-
-// mark marks the objects that the snapshots' maps reference.
-func (p *pruner) mark(ctx context.Context, held []format.Snapshot) error {
-	var before []format.Ref
-	for i := range held {
-		p.keep(held[i].Checkpoint)
-	}
-	for i := range held {
-		tree, err := p.reader.treeOf(ctx, &held[i])
-		if err != nil {
-			return err
-		}
-		err = p.markTree(tree.Pages, before, func(refs []format.Ref) ([]*format.Page, error) { return p.reader.manyPages(inTree(ctx, p.top), refs) })
-		if err != nil {
-			return err
-		}
-		before = tree.Pages
-	}
-	return nil
-}
-
-// markTree marks the objects that a map references. It skips the pages that the map shares with
-// before, which is marked already.
-func (p *pruner) markTree(tree, before []format.Ref, read layout.Pages) error {
-	var refs []format.Ref
-	for at, ref := range tree {
-		if ref.Stored() && (at >= len(before) || before[at] != ref) {
-			refs = append(refs, ref)
-		}
-	}
-	p.need(refs)
-	for some := range slices.Chunk(refs, mergeStep) {
-		pages, err := read(some)
-		if err != nil {
-			return err
-		}
-		for _, page := range pages {
-			p.need(page[:])
-		}
-	}
-	return nil
-}
-
-// need marks the objects that have these blocks.
-func (p *pruner) need(refs []format.Ref) {
-	for i := 0; i < len(refs); i += format.Run(refs[i:]) {
-		if o, ok := layout.Find(p.top, refs[i]); ok && refs[i].Stored() {
-			p.needed[o.Name] = true
-		}
-	}
-}
-
-// markAll marks all objects that are not newer than a snapshot.
-func (p *pruner) markAll(s *format.Snapshot) {
-	for i := range p.top.Objects {
-		o, last := &p.top.Objects[i], s.LastSegment
-		if o.First.Kind() == format.KindPages {
-			last = s.LastObject
-		}
-		if o.First.Number() <= last {
-			author := p.top.Authors[o.Author]
-			p.needed[format.Name{Volume: author.Volume, Kind: o.Kind(), Number: format.Number{Number: o.Number, Term: author.Term}}] = true
-		}
-	}
-}
-
-// remove removes the volume's unmarked objects.
-func (p *pruner) remove(ctx context.Context, removed func()) error {
+// remove removes the volume's objects that are not needed.
+func (r *Retired) remove(ctx context.Context, store objects.Store, needed *needs.Set, removed func()) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(deletes)
-	err := p.reader.store.backend.List(ctx, p.reader.id.String()+"/", func(name string, _ int64) error {
-		if n, ok := format.ParseName(name); !ok || p.needed[n] {
+	err := store.List(ctx, r.Volume.String()+"/", func(name string, _ int64) error {
+		if n, ok := format.ParseName(name); !ok || needed.Keeps(n) {
 			return nil
 		}
 		g.Go(func() error {
-			err := objects.Remove(gctx, p.reader.store.backend, name)
+			err := objects.Remove(gctx, store, name)
 			if err == nil || errors.As(err, new(*objects.KeptError)) {
 				removed()
 				return nil

@@ -257,7 +257,7 @@ func (rd *reader) get(r *request, p []byte, o layout.Object, ref format.Ref, off
 	if r.from != nil {
 		return rd.retryRead(r, name, func(ctx context.Context) (bool, error) {
 			err := r.from.Get(ctx, name, off, p)
-			return isLost(err), err
+			return isWithheld(err), err
 		})
 	}
 	return rd.readUntilLost(r, o, ref, off, int64(len(p)), func(ctx context.Context) error {
@@ -283,12 +283,12 @@ func (rd *reader) readUntilLost(r *request, o layout.Object, ref format.Ref, off
 	err := rd.retryRead(r, name, func(ctx context.Context) (bool, error) {
 		err := f(ctx)
 		// The store may no longer know the origin of a flattened clone, so any error counts.
-		if isLost(err) || err != nil && o.Volume != rd.id {
+		if isWithheld(err) || err != nil && o.Volume != rd.id {
 			if rd.hasMoved(r, o, ref) {
 				return true, errMoved
 			}
 		}
-		if !isLost(err) {
+		if !isWithheld(err) {
 			since = time.Time{}
 			return false, err
 		}
@@ -297,7 +297,7 @@ func (rd *reader) readUntilLost(r *request, o layout.Object, ref format.Ref, off
 		}
 		return time.Since(since) > rd.absentAfter || rd.store.health.isKnown(name, off, n, err), err
 	})
-	if isLost(err) {
+	if isWithheld(err) {
 		rd.noteLost(r, o, off, n, err)
 		return rd.damaged(o, err)
 	}
@@ -360,7 +360,7 @@ func (rd *reader) retryRead(ctx context.Context, object string, f func(context.C
 		}
 		return final, err
 	})
-	if err == nil || ctx.Err() == nil || failed == nil || isLost(failed) || time.Since(begun) <= failingAfter {
+	if err == nil || ctx.Err() == nil || failed == nil || isWithheld(failed) || time.Since(begun) <= failingAfter {
 		return err
 	}
 	rd.prober.adopt(object, failed)

@@ -5,12 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/layout"
-	"github.com/gravenio/graven/volume/objects"
 )
 
 // Recovery is the state that the store can restore for a disk that can't be opened, because its log
@@ -55,12 +56,10 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 	if err := v.beginStore(ctx, head); err != nil {
 		return nil, err
 	}
-	known := map[format.Number]bool{} // checkpoints that a head has named
-	if at, ok := format.ParseNumber(recorded); ok {
-		known[at] = true
-	}
+	at, _ := format.ParseNumber(recorded)
+	committed := []format.Number{at}
 	if head != nil {
-		known[head.Checkpoint] = true
+		committed = append(committed, head.Checkpoint)
 	}
 	objects, segments := map[format.Name]bool{}, map[uint64][]format.Name{}
 	err = v.store.retry(ctx, "list the store", func(ctx context.Context) (bool, error) {
@@ -72,8 +71,8 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 				switch {
 				case n.Kind == format.KindSegment:
 					segments[n.Number.Number] = append(segments[n.Number.Number], n)
-				case n.Kind == format.KindCopy || isFirst: // a copy is stored when a head names the checkpoint
-					known[n.Number] = true
+				case isFirst:
+					committed = append(committed, n.Number)
 				}
 			}
 			return nil
@@ -82,7 +81,7 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 	if err != nil {
 		return nil, err
 	}
-	if err := r.findTop(ctx, known); err != nil {
+	if err := r.findTop(ctx, objects, committed); err != nil {
 		return nil, err
 	}
 	for i := range r.top.Objects {
@@ -118,39 +117,21 @@ func (r *Recovery) countShared(ctx context.Context) {
 }
 
 // findTop reads the newest checkpoint that can be read.
-func (r *Recovery) findTop(ctx context.Context, known map[format.Number]bool) error {
-	var all []format.Number
-	for n := range known {
-		if n.Number > 0 {
-			all, r.highest = append(all, n), max(r.highest, n.Number)
-		}
-	}
-	slices.SortFunc(all, func(a, b format.Number) int {
-		return cmp.Or(cmp.Compare(b.Epoch, a.Epoch), cmp.Compare(b.Number, a.Number))
-	})
-	var first error
-	for _, n := range all {
-		top, _, err := r.v.store.readCheckpointOrCopy(ctx, r.v.opts.ID, n, 0)
-		if errors.Is(err, format.ErrMapOnly) {
-			if n = format.AfterMap(n); known[n] { // it has been tried
-				continue
-			}
-			r.highest = max(r.highest, n.Number)
-			top, _, err = r.v.store.readCheckpointOrCopy(ctx, r.v.opts.ID, n, 0)
-		}
-		if err == nil {
-			r.top, r.number, r.version, r.Since, r.upto, r.Damaged = top, n, top.Version, time.UnixMilli(top.Time), top.Upto, first
-			return nil
-		}
-		if !isGone(err) {
-			return err
-		}
-		first = cmp.Or(first, err)
-	}
-	if first != nil {
-		return fmt.Errorf("no checkpoint can be read: %w", first)
-	}
-	if r.v.opts.Origin != nil {
+func (r *Recovery) findTop(ctx context.Context, listed map[format.Name]bool, committed []format.Number) error {
+	found, err := lookup.Search{
+		Reader: r.v.store.checkpoints(r.v.opts.ID, 0, beyondRepair),
+		Listed: maps.Keys(listed), Committed: committed, Unproven: lookup.Never,
+	}.Newest(ctx)
+	switch top := found.Top; {
+	case err != nil:
+		return err
+	case top != nil:
+		r.top, r.number, r.highest, r.Damaged = top, found.At, found.Highest, found.Why
+		r.version, r.Since, r.upto = top.Version, time.UnixMilli(top.Time), top.Upto
+		return nil
+	case found.Why != nil:
+		return fmt.Errorf("no checkpoint can be read: %w", found.Why)
+	case r.v.opts.Origin != nil:
 		return errors.New("the store has no checkpoint of the clone, which says what it shares")
 	}
 	r.top, r.version = layout.EmptyTop(r.v.opts.Size), r.v.opts.Version
@@ -164,8 +145,8 @@ func (r *Recovery) Keeps(clone format.ID) bool {
 	return slices.ContainsFunc(r.top.Snapshots, func(s format.Snapshot) bool { return slices.Contains(s.Holders, clone) })
 }
 
-// isGone reports whether an object is damaged or missing. Denied access is neither.
-func isGone(err error) bool { return errors.Is(err, ErrDamaged) && !errors.Is(err, objects.ErrRefused) }
+// isGone reports whether a read has failed because of damage. Denied access is none.
+func isGone(err error) bool { return errors.Is(err, ErrDamaged) && !lookup.IsLost(err, lookup.Refused) }
 
 // follow reads the directories of the segments after the checkpoint. Each segment names its
 // predecessor. If two segments have the same number, the segment of the later epoch counts.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -96,7 +97,7 @@ func TestRecoverGrown(t *testing.T) {
 		synctest.Wait() // for the checkpoint that the segment makes due
 		newest := v.state.layout.Head().Checkpoint
 		kill(v)
-		for _, kind := range checkpointKinds {
+		for _, kind := range lookup.Kinds {
 			_ = store.Delete(ctx, format.Name{Volume: v.opts.ID, Kind: kind, Number: newest}.String())
 		}
 		if _, err := d.tryOpen(); !errors.Is(err, ErrDamaged) {

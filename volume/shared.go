@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -33,39 +34,39 @@ func findShared(ctx context.Context, store objects.Store, id format.ID, top *for
 		return nil, err
 	}
 	defer rd.close()
-	p := &pruner{reader: rd, top: top, needed: map[format.Name]bool{}}
-	if err := s.mark(ctx, p); err != nil {
+	m := &marker{reader: rd, top: top, needed: map[format.Name]bool{}}
+	if err := s.mark(ctx, m); err != nil {
 		return nil, err
 	}
-	return s, s.measure(ctx, p)
+	return s, s.measure(ctx, m)
 }
 
 // mark marks the objects that the maps reference.
-func (s *sharing) mark(ctx context.Context, p *pruner) error {
+func (s *sharing) mark(ctx context.Context, m *marker) error {
 	read := func(refs []format.Ref) ([]*format.Page, error) {
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 		defer cancel()
-		pages, err := p.reader.manyPages(inTree(ctx, p.top), refs)
+		pages, err := m.reader.manyPages(inTree(ctx, m.top), refs)
 		if errors.Is(err, ErrDamaged) {
 			s.partial = true
-			return p.reader.pagesOrLost(inTree(ctx, p.top), refs)
+			return m.reader.pagesOrLost(inTree(ctx, m.top), refs)
 		}
 		return pages, err
 	}
-	if err := p.markTree(p.top.Pages, nil, read); err != nil {
+	if err := m.markTree(m.top.Pages, nil, read); err != nil {
 		return err
 	}
-	newer := p.top.Pages
-	for i := len(p.top.Snapshots) - 1; i >= 0; i-- {
+	newer := m.top.Pages
+	for i := len(m.top.Snapshots) - 1; i >= 0; i-- {
 		one, cancel := context.WithTimeout(ctx, storeTimeout)
-		tree, err := p.reader.treeOf(one, &p.top.Snapshots[i])
+		tree, err := m.reader.treeOf(one, &m.top.Snapshots[i])
 		cancel()
 		if errors.Is(err, ErrDamaged) {
 			s.partial = true
 			continue
 		}
 		if err == nil {
-			err = p.markTree(tree.Pages, newer, read)
+			err = m.markTree(tree.Pages, newer, read)
 		}
 		if err != nil {
 			return err
@@ -76,19 +77,19 @@ func (s *sharing) mark(ctx context.Context, p *pruner) error {
 }
 
 // measure reads the directories of the marked objects of other volumes.
-func (s *sharing) measure(ctx context.Context, p *pruner) error {
+func (s *sharing) measure(ctx context.Context, m *marker) error {
 	var mu sync.Mutex
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(gets)
-	for i := range p.top.Objects {
-		o, ok := layout.Find(p.top, p.top.Objects[i].First)
-		if !ok || o.Volume == p.reader.id || !p.needed[o.Name] {
+	for i := range m.top.Objects {
+		o, ok := layout.Find(m.top, m.top.Objects[i].First)
+		if !ok || o.Volume == m.reader.id || !m.needed[o.Name] {
 			continue
 		}
 		g.Go(func() error {
 			one, cancel := context.WithTimeout(gctx, storeTimeout)
 			defer cancel()
-			d, err := p.reader.store.directory(one, o)
+			d, err := m.reader.store.directory(one, o)
 			mu.Lock()
 			defer mu.Unlock()
 			if damage, ok := errors.AsType[*DamagedError](err); ok {
@@ -100,4 +101,42 @@ func (s *sharing) measure(ctx context.Context, p *pruner) error {
 		})
 	}
 	return g.Wait()
+}
+
+// marker collects the objects that maps reference.
+type marker struct {
+	reader *reader
+	top    *format.Checkpoint
+	needed map[format.Name]bool
+}
+
+// markTree marks the objects that a map references. It skips the pages that the map shares with
+// before, which is marked already.
+func (m *marker) markTree(tree, before []format.Ref, read layout.Pages) error {
+	var refs []format.Ref
+	for at, ref := range tree {
+		if ref.Stored() && (at >= len(before) || before[at] != ref) {
+			refs = append(refs, ref)
+		}
+	}
+	m.need(refs)
+	for some := range slices.Chunk(refs, mergeStep) {
+		pages, err := read(some)
+		if err != nil {
+			return err
+		}
+		for _, page := range pages {
+			m.need(page[:])
+		}
+	}
+	return nil
+}
+
+// need marks the objects that have these blocks.
+func (m *marker) need(refs []format.Ref) {
+	for i := 0; i < len(refs); i += format.Run(refs[i:]) {
+		if o, ok := layout.Find(m.top, refs[i]); ok && refs[i].Stored() {
+			m.needed[o.Name] = true
+		}
+	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 )
 
 func remove(t *testing.T, v *Volume, ids ...format.ID) {
@@ -29,7 +30,7 @@ func remove(t *testing.T, v *Volume, ids ...format.ID) {
 func loseMap(t *testing.T, v *Volume, store *memory, id format.ID) {
 	t.Helper()
 	for _, s := range v.state.layout.Snapshots() {
-		for _, kind := range checkpointKinds {
+		for _, kind := range lookup.Kinds {
 			if s.ID == id && store.Delete(context.Background(), format.Name{Volume: v.opts.ID, Kind: kind, Number: s.Checkpoint}.String()) != nil {
 				t.Fatal("the map can't be lost")
 			}

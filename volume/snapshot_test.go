@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -330,7 +331,7 @@ func TestDamagedSnapshot(t *testing.T) {
 		all := v.state.layout.Snapshots()
 		v.state.mu.Unlock()
 		var copies []string
-		for _, kind := range checkpointKinds {
+		for _, kind := range lookup.Kinds {
 			copies = append(copies, format.Name{Volume: v.opts.ID, Kind: kind, Number: all[0].Checkpoint}.String())
 		}
 		kill(v)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -42,9 +43,9 @@ func (st *stages) loadOne(ctx context.Context, c *layout.Change, giveUp time.Tim
 		if errors.Is(err, format.ErrCorrupt) {
 			err = l.store.tryEachCopy(l.name.String(), err, func(one objects.Store) error { return l.readFrom(ctx, one) })
 		}
-		return !lacksStage(err) || time.Now().After(giveUp), err
+		return !lookup.IsLost(err, beyondRepair) || time.Now().After(giveUp), err
 	})
-	if lacksStage(err) && ctx.Err() == nil {
+	if lookup.IsLost(err, beyondRepair) && ctx.Err() == nil {
 		l.store.noteDamage(l.name.String(), err)
 		err = nil
 	}
@@ -57,11 +58,6 @@ func (st *stages) loadOne(ctx context.Context, c *layout.Change, giveUp time.Tim
 	}
 	st.data[c.At.LSN], s.records, s.end = l.stagedData, append(s.records, c.At.LSN), max(s.end, c.End)
 	return err
-}
-
-// lacksStage reports whether a store has answered that it lacks some data. Denied access says nothing about them.
-func lacksStage(err error) bool {
-	return isLost(err) && !errors.Is(err, objects.ErrRefused) || errors.Is(err, format.ErrCorrupt)
 }
 
 // stageLoader puts the data of one record together from the copies.
@@ -77,7 +73,7 @@ func (l *stageLoader) readFrom(ctx context.Context, from objects.Store) error {
 	err := l.read(ctx, from, 0, len(l.lost))
 	if errors.Is(err, objects.ErrUnreadable) || errors.Is(err, objects.ErrShort) { // other blocks may be readable
 		for i := range l.lost {
-			if err = l.read(ctx, from, i, 1); err != nil && !lacksStage(err) {
+			if err = l.read(ctx, from, i, 1); err != nil && !lookup.IsLost(err, beyondRepair) {
 				return err
 			}
 		}
@@ -94,7 +90,7 @@ func (l *stageLoader) read(ctx context.Context, from objects.Store, first, block
 	p := make([]byte, blocks*block)
 	err := l.store.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
 		err := from.Get(ctx, l.name.String(), (int64(l.record.Block)+int64(first))*block, p)
-		return isLost(err), err
+		return isWithheld(err), err
 	})
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
@@ -105,12 +106,12 @@ func (s *storeClient) tailOf(ctx context.Context, store objects.Store, name form
 	err := s.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
 		var err error
 		b, err = store.Tail(ctx, name.String(), most)
-		return isLost(err), err
+		return isWithheld(err), err
 	})
 	if err == nil {
 		err = decode(b)
 	}
-	if isLost(err) || errors.Is(err, format.ErrCorrupt) {
+	if lookup.IsLost(err, unusable) {
 		return &DamagedError{name.String(), err}
 	}
 	return err
@@ -128,7 +129,7 @@ func (s *storeClient) tryEachCopy(name string, why error, f func(one objects.Sto
 		changed = false
 		for _, one := range s.copies.Each(name) {
 			err := f(one)
-			if !errors.Is(err, format.ErrCorrupt) && !isLost(err) {
+			if !lookup.IsLost(err, unusable) {
 				return err
 			}
 			if errors.Is(err, format.ErrCorrupt) {
@@ -139,6 +140,17 @@ func (s *storeClient) tryEachCopy(name string, why error, f func(one objects.Sto
 		}
 	}
 	return why
+}
+
+// readIntact is a [needs.Reader] for whole objects. It looks for a copy of the store that has the object intact.
+func (s *storeClient) readIntact(ctx context.Context, text string, most int64) (object []byte, err error) {
+	name, _ := format.ParseName(text)
+	err = s.tail(ctx, name, most, func(b []byte) error {
+		object = b
+		_, err := format.Verify(b, name)
+		return err
+	})
+	return object, err
 }
 
 // firstTail is the size of the first read of a directory. Most directories are short.
@@ -157,13 +169,6 @@ func (s *storeClient) directory(ctx context.Context, o layout.Object) (*layout.D
 	return d, s.tail(ctx, o.Name, format.MaxTail, decode)
 }
 
-// A disk can't be opened without its checkpoint, and the objects of older checkpoints get deleted.
-// Each checkpoint therefore has a second copy. That copy is stored only after a head names the
-// checkpoint, so its existence proves that the checkpoint was committed.
-
-// checkpointKinds are the kinds of the two copies; read-only.
-var checkpointKinds = [...]format.Kind{format.KindCheckpoint, format.KindCopy}
-
 // readCheckpointOrCopy reads a checkpoint, or its second copy if the first copy is damaged or
 // missing. first is then the error of the first copy.
 func (s *storeClient) readCheckpointOrCopy(ctx context.Context, volume format.ID, number format.Number, size uint64) (top *format.Checkpoint, first, err error) {
@@ -175,21 +180,23 @@ func (s *storeClient) readCheckpointOrCopy(ctx context.Context, volume format.ID
 
 // readMapOrCopy is readCheckpointOrCopy for the checkpoint of a snapshot, which may be map-only.
 func (s *storeClient) readMapOrCopy(ctx context.Context, volume format.ID, number format.Number, size uint64) (top *format.Checkpoint, first, err error) {
-	top, _, err = s.readCheckpoint(ctx, format.Name{Volume: volume, Kind: format.KindCheckpoint, Number: number}, size)
-	if errors.Is(err, ErrDamaged) {
-		first = err
-		if second, _, cerr := s.readCheckpoint(ctx, format.Name{Volume: volume, Kind: format.KindCopy, Number: number}, size); cerr == nil {
-			return second, first, nil
-		}
+	return s.checkpoints(volume, size, unusable).Read(ctx, number)
+}
+
+// checkpoints returns a reader of a volume's checkpoints. Unless size is 0, the disk must have that size.
+func (s *storeClient) checkpoints(volume format.ID, size uint64, lost lookup.Loss) lookup.Reader {
+	object := func(ctx context.Context, n format.Name) (*format.Checkpoint, error) {
+		top, _, err := s.readCheckpoint(ctx, n, size)
+		return top, err
 	}
-	return top, first, err
+	return lookup.Reader{Volume: volume, Object: object, Lost: lost}
 }
 
 // readCheckpoint reads one copy of any checkpoint. Unless size is 0, the disk must have that size.
 func (s *storeClient) readCheckpoint(ctx context.Context, name format.Name, size uint64) (top *format.Checkpoint, object []byte, err error) {
 	err = s.tail(ctx, name, 1<<40, func(b []byte) (err error) {
-		object, name.Kind = b, format.KindCheckpoint
-		if top, err = format.DecodeMap(b, name); err == nil && size > 0 && top.Size != size {
+		object = b
+		if top, err = lookup.Decode(b, name); err == nil && size > 0 && top.Size != size {
 			err = errWrongSize(top.Size, size)
 		}
 		return err
@@ -201,10 +208,15 @@ func errWrongSize(is, want uint64) error {
 	return fmt.Errorf("%w: it is of a disk of %d bytes, not %d", format.ErrCorrupt, is, want)
 }
 
-// isLost reports whether the store is available, but does not return the requested bytes.
-func isLost(err error) bool {
-	return isMissing(err) || errors.Is(err, objects.ErrLeft) || errors.Is(err, objects.ErrShort) || errors.Is(err, objects.ErrUnreadable) || errors.Is(err, objects.ErrRefused)
-}
+const (
+	// unusable has the reasons of a [DamagedError].
+	unusable = lookup.Withheld | lookup.Corrupt
+	// beyondRepair has the reasons for which data is given up. Denied access says nothing about the data.
+	beyondRepair = unusable &^ lookup.Refused
+)
+
+// isWithheld reports whether the store is available, but does not return the requested bytes.
+func isWithheld(err error) bool { return lookup.IsLost(err, lookup.Withheld) }
 
 func isMissing(err error) bool { return errors.Is(err, objects.ErrNotExist) }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -96,7 +97,7 @@ func (sw *sweeper) sweep(again bool, isUncounted func(format.Name) bool) {
 			if isOwn := again && ok && n.Volume == sw.id && n.Term == sw.term; (isOld(n, ok) || isOwn) && !keeps(n) && !known[n] {
 				left = append(left, layout.Dropped{Name: n, Size: size})
 			}
-			if ok && slices.Contains(checkpointKinds[:], n.Kind) && (n.Number != checkpoint || size == top.Bytes()) {
+			if ok && slices.Contains(lookup.Kinds, n.Kind) && (n.Number != checkpoint || size == top.Bytes()) {
 				copies[n.Number]++
 			}
 			return nil
@@ -104,12 +105,12 @@ func (sw *sweeper) sweep(again bool, isUncounted func(format.Name) bool) {
 	})
 	if err == nil {
 		sw.upload.storedBytes.Add(sum)
-		if sw.checkpointDamaged || copies[checkpoint] < len(checkpointKinds) {
+		if sw.checkpointDamaged || copies[checkpoint] < len(lookup.Kinds) {
 			sw.repairCheckpoint(checkpoint)
 		}
 		for _, s := range top.Snapshots {
 			for _, n := range s.Checkpoints() {
-				if copies[n] < len(checkpointKinds) {
+				if copies[n] < len(lookup.Kinds) {
 					sw.repairCheckpoint(n)
 				}
 			}
@@ -134,7 +135,7 @@ func (sw *sweeper) repairCheckpoint(checkpoint format.Number) {
 	}
 	var whole []byte
 	var lost []format.Kind
-	for _, kind := range checkpointKinds {
+	for _, kind := range lookup.Kinds {
 		_, object, err := sw.store.readCheckpoint(sw.life.ctx, format.Name{Volume: sw.id, Kind: kind, Number: checkpoint}, 0)
 		switch {
 		case err == nil:

@@ -199,6 +199,7 @@ func Table() []Package {
 		}, Tests: []string{".", "pmemlog/format"}},
 		// Which volumes a store has that the cluster does not know, and in which order they are adopted.
 		{Path: "volume/internal/adoption", Imports: []string{
+			"volume/internal/lookup",
 			"internal/volumes/description", "internal/volumes/partid", "openapi", "volume/copies", "volume/format",
 			"volume/objects",
 		}},
@@ -280,6 +281,7 @@ func Table() []Package {
 		}},
 		// Block volumes: the gateway that keeps a disk in a log and a store.
 		{Path: "volume", Imports: []string{
+			"volume/internal/lookup",
 			"internal/files/aio", "pmemlog/format", "replog", "volume/format", "volume/internal/direct",
 			"volume/internal/fastread", "volume/internal/gather", "volume/internal/needs", "volume/internal/pace",
 			"volume/internal/readcache", "volume/internal/reserve", "volume/internal/staging", "volume/layout",
@@ -325,9 +327,11 @@ func Table() []Package {
 		// What a copy set knows of its volume's other parts.
 		{Path: "volume/internal/parts", Imports: []string{"volume/format", "volume/internal/needs"}},
 		// Which objects a volume needs: what each copy is measured against.
-		{Path: "volume/internal/needs", Imports: []string{"volume/format", "volume/layout", "volume/objects"}},
+		{Path: "volume/internal/needs", Imports: []string{"volume/internal/lookup", "volume/format", "volume/layout", "volume/objects"}},
 		// Which objects of its origin a clone may read.
-		{Path: "volume/internal/scope", Imports: []string{"volume/format", "volume/layout", "volume/objects"}},
+		{Path: "volume/internal/scope", Imports: []string{"volume/internal/lookup", "volume/format", "volume/layout", "volume/objects"}},
+		// Finds and reads stored checkpoints, and says which errors mean that an object is lost.
+		{Path: "volume/internal/lookup", Imports: []string{"volume/format", "volume/objects"}},
 		// Where each block of a volume is, and what is stored next: decisions without I/O.
 		{Path: "volume/layout", Pure: true, Imports: []string{"volume/format"}},
 		// The bytes of a volume's records and objects.

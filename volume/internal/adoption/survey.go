@@ -1,16 +1,15 @@
 package adoption
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -89,7 +88,7 @@ func (h *holding) describe(text []byte, at time.Time) {
 }
 
 // errDamaged means that no store has an object intact.
-var errDamaged = errors.New("it is damaged")
+var errDamaged = fmt.Errorf("no store has it intact: %w", format.ErrCorrupt)
 
 // read decodes the end of an object, from the first store that has it intact.
 func (h *holding) read(ctx context.Context, n format.Name, most int64, decode func([]byte) error) error {
@@ -103,7 +102,7 @@ func (h *holding) read(ctx context.Context, n format.Name, most int64, decode fu
 			if err == nil {
 				return nil
 			}
-			if !errors.Is(err, format.ErrCorrupt) && !errors.Is(err, objects.ErrNotExist) && !errors.Is(err, objects.ErrUnreadable) {
+			if !lookup.IsLost(err, lookup.Damaged) {
 				failed = err
 			}
 		}
@@ -137,65 +136,27 @@ func (h *holding) survey(ctx context.Context) *Volume {
 	return v
 }
 
-// checkpoints returns those that count, the newest first. One that a head has named gets a second copy, but a gateway may end before that. The next one then stores
-// the copy, or removes the checkpoint. So one without a copy counts only if no later gateway has stored anything, or if there is no other.
-// The given maps of snapshots don't count, but the checkpoint after the first that has a copy does.
-func (h *holding) checkpoints(epoch uint64, mapOnly []format.Number) []format.Number {
-	all, named := map[format.Number]bool{}, map[format.Number]bool{}
-	for n := range h.objects {
-		if (n.Kind == format.KindCheckpoint || n.Kind == format.KindCopy) && !slices.Contains(mapOnly, n.Number) {
-			if all[n.Number] = true; n.Kind == format.KindCopy || n.Epoch == epoch {
-				named[n.Number] = true
-			}
-		}
-	}
-	if i := slices.IndexFunc(mapOnly, func(n format.Number) bool { return h.has(format.KindCopy, n) }); i >= 0 {
-		named[format.AfterMap(mapOnly[i])] = true
-	}
-	if len(named) == 0 {
-		named = all
-	}
-	return slices.SortedFunc(maps.Keys(named), func(a, b format.Number) int {
-		return cmp.Or(cmp.Compare(b.Epoch, a.Epoch), cmp.Compare(b.Number, a.Number))
-	})
-}
-
 // newest returns the newest full checkpoint that is intact, or nil if the volume has none at all.
 func (h *holding) newest(ctx context.Context, v *Volume) (*format.Checkpoint, error) {
-	var mapOnly, damaged []format.Number
-	var failed error
-	for {
-		left := slices.DeleteFunc(h.checkpoints(v.epoch, mapOnly), func(n format.Number) bool { return slices.Contains(damaged, n) })
-		if len(left) == 0 {
-			return nil, failed
-		}
-		switch top, err := h.checkpoint(ctx, left[0]); {
-		case err == nil:
-			v.Checkpoint = left[0].String()
-			return top, nil
-		case errors.Is(err, format.ErrMapOnly) && !slices.Contains(mapOnly, left[0]):
-			mapOnly = append(mapOnly, left[0])
-		case errors.Is(err, errDamaged):
-			damaged, failed = append(damaged, left[0]), fmt.Errorf("no checkpoint can be read: %w", err)
-			v.Missing++
-		default:
-			return nil, err
-		}
+	found, err := lookup.Search{
+		Reader: lookup.Reader{Volume: h.id, Object: h.checkpoint, Lost: lookup.Damaged},
+		Listed: maps.Keys(h.objects), Unproven: lookup.OfLastGateway,
+	}.Newest(ctx)
+	v.Missing += len(found.Lost)
+	if found.Top != nil {
+		v.Checkpoint = found.At.String()
+	} else if err == nil && found.Why != nil {
+		err = fmt.Errorf("no checkpoint can be read: %w", found.Why)
 	}
+	return found.Top, err
 }
 
-// checkpoint reads a checkpoint, or its second copy if the first is damaged.
-func (h *holding) checkpoint(ctx context.Context, at format.Number) (top *format.Checkpoint, err error) {
-	name := format.Name{Volume: h.id, Kind: format.KindCheckpoint, Number: at}
-	for _, kind := range []format.Kind{format.KindCheckpoint, format.KindCopy} {
-		err = h.read(ctx, format.Name{Volume: h.id, Kind: kind, Number: at}, 1<<40, func(b []byte) (err error) {
-			top, err = format.DecodeCheckpoint(b, name)
-			return err
-		})
-		if !errors.Is(err, errDamaged) {
-			break
-		}
-	}
+// checkpoint reads one object of a checkpoint.
+func (h *holding) checkpoint(ctx context.Context, n format.Name) (top *format.Checkpoint, err error) {
+	err = h.read(ctx, n, 1<<40, func(b []byte) (err error) {
+		top, err = lookup.Decode(b, n)
+		return err
+	})
 	return top, err
 }
 

@@ -1,12 +1,11 @@
 package needs
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"maps"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 )
 
 // Reported is how far a volume had come when its gateway last reported. A number is zero if there is no such object.
@@ -20,69 +19,30 @@ type Reported struct {
 // a newer one is registered, and etcd may have been restored. So a newer checkpoint in the copy counts instead of the report.
 func OfCopy(ctx context.Context, read Reader, volume format.ID, listed map[format.Name]int64, r Reported) (*Found, error) {
 	f, last := newFinder(volume, read), uint64(0)
-	at, top, err := f.newest(ctx, listed, r.Checkpoint)
-	if at.Number > 0 {
-		if top == nil {
-			return &f.Found, err
-		}
-		maps.Insert(f.Sizes, ofCheckpoint(volume, at, top))
-		last = top.LastSegment
+	newest, err := lookup.Search{
+		Reader: f.checkpoints(), Listed: maps.Keys(listed), Committed: []format.Number{r.Checkpoint},
+		Unproven: lookup.IfProvenIsGone, NoFallback: true,
+	}.Newest(ctx)
+	switch {
+	case err != nil:
+		return &f.Found, err
+	case len(newest.Lost) > 0:
+		f.lacks(newest.Lost[0])
+		return &f.Found, nil
+	case newest.Top != nil:
+		maps.Insert(f.Sizes, ofCheckpoint(volume, newest.At, newest.Top))
+		last = newest.Top.LastSegment
 	}
 	if r.NoSegment {
 		for n := range listed {
-			if n.Kind == format.KindSegment && isAfter(n.Number, r.Segment) {
+			if n.Kind == format.KindSegment && lookup.Compare(n.Number, r.Segment) > 0 {
 				r.Segment = n.Number
 			}
 		}
-	} else if at != r.Checkpoint {
+	} else if newest.At != r.Checkpoint {
 		return &f.Found, nil
 	}
 	return &f.Found, f.segments(ctx, r.Segment, last)
-}
-
-// newest reads the newest checkpoint that is not map-only. The number is zero if the volume has no checkpoint.
-func (f *finder) newest(ctx context.Context, listed map[format.Name]int64, reported format.Number) (format.Number, *format.Checkpoint, error) {
-	left := maps.Clone(listed)
-	maps.DeleteFunc(left, func(n format.Name, _ int64) bool { return n.Kind != format.KindCheckpoint && n.Kind != format.KindCopy })
-	for {
-		at := newest(left, reported)
-		if at.Number == 0 {
-			return at, nil, nil
-		}
-		top, err := f.checkpoint(ctx, at, format.DecodeCheckpoint)
-		if at == reported || !errors.Is(err, format.ErrMapOnly) {
-			return at, top, err
-		}
-		clear(f.Sizes)
-		maps.DeleteFunc(left, func(n format.Name, _ int64) bool { return n.Number == at })
-	}
-}
-
-// newest returns the newest checkpoint that a head is known to have named: the reported one, or one with a second copy. A full store has no second copies, so
-// a newer first copy counts if the known checkpoint has gone.
-func newest(listed map[format.Name]int64, reported format.Number) format.Number {
-	known, some := reported, reported
-	for n := range listed {
-		if n.Kind == format.KindCopy && isAfter(n.Number, known) {
-			known = n.Number
-		}
-		if n.Kind == format.KindCheckpoint && isAfter(n.Number, some) {
-			some = n.Number
-		}
-	}
-	for n := range listed {
-		if (n.Kind == format.KindCheckpoint || n.Kind == format.KindCopy) && n.Number == known {
-			return known
-		}
-	}
-	if known.Number == 0 {
-		return known
-	}
-	return some
-}
-
-func isAfter(a, b format.Number) bool {
-	return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Number, b.Number)) > 0
 }
 
 // segments adds the segments from one back to the checkpoint, whose last segment is given. Each segment names the one before it.
@@ -95,7 +55,7 @@ func (f *finder) segments(ctx context.Context, at format.Number, last uint64) er
 		if err == nil {
 			t, _, err = format.DecodeTail(b, n)
 		}
-		if isLost(err) {
+		if lookup.IsLost(err, unusable) {
 			f.Unusable = append(f.Unusable, n)
 			return nil
 		}

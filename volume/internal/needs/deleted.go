@@ -2,31 +2,91 @@ package needs
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/layout"
 )
 
-// OfDeleted returns what these clones need of a deleted volume, whose last checkpoint is given. It reads the maps of their snapshots, which is a 500th of
-// the snapshots' data.
-func OfDeleted(ctx context.Context, read Reader, volume format.ID, at format.Number, clones []format.ID) (*Found, error) {
+// OfDeleted returns what these clones need of a deleted volume, whose last checkpoint is given.
+func OfDeleted(
+	ctx context.Context, read Reader, volume format.ID, at format.Number, clones []format.ID,
+) (*Found, error) {
 	f := newFinder(volume, read)
-	top, err := f.checkpoint(ctx, at, format.DecodeCheckpoint)
+	top, err := f.checkpoint(ctx, at)
 	if top == nil {
 		return &f.Found, err
 	}
-	f.Unheld = slices.ContainsFunc(clones, func(c format.ID) bool {
-		return !slices.ContainsFunc(top.Snapshots, func(s format.Snapshot) bool { return slices.Contains(s.Holders, c) })
-	})
-	pages := map[layout.Object]map[format.Ref]bool{} // of the maps, by the object that has them
-	for i := range top.Snapshots {
-		s := &top.Snapshots[i]
-		if !slices.ContainsFunc(clones, func(c format.ID) bool { return slices.Contains(s.Holders, c) }) {
-			continue
+	if top.MapOnly {
+		return nil, fmt.Errorf("%w: %v", format.ErrMapOnly, at)
+	}
+	return HeldFor(volume, at, top, clones).Exactly(ctx, read, 1)
+}
+
+// Held is what the last checkpoint of a deleted volume keeps for some clones.
+type Held struct {
+	Snapshots []format.Snapshot // the oldest first
+	Unheld    []format.ID       // the clones for which it keeps none
+
+	volume format.ID
+	at     format.Number
+	top    *format.Checkpoint
+}
+
+// HeldFor returns what the checkpoint top, whose number is at, keeps for these clones.
+func HeldFor(volume format.ID, at format.Number, top *format.Checkpoint, clones []format.ID) *Held {
+	h := &Held{Unheld: slices.Clone(clones), volume: volume, at: at, top: top}
+	for _, s := range top.Snapshots {
+		isHolder := func(c format.ID) bool { return slices.Contains(s.Holders, c) }
+		if slices.ContainsFunc(clones, isHolder) {
+			h.Snapshots = append(h.Snapshots, s)
 		}
-		tree, err := f.checkpoint(ctx, s.Checkpoint, format.DecodeMap)
+		h.Unheld = slices.DeleteFunc(h.Unheld, isHolder)
+	}
+	return h
+}
+
+// finder returns a finder that has the checkpoints which the clones need.
+func (h *Held) finder(read Reader) *finder {
+	f := newFinder(h.volume, read)
+	f.Unheld = len(h.Unheld) > 0
+	f.Sizes[checkpoint(h.volume, h.at)] = format.TrailerSize
+	for i := range h.Snapshots {
+		f.Sizes[checkpoint(h.volume, h.Snapshots[i].Checkpoint)] = format.TrailerSize
+	}
+	return f
+}
+
+// AtMost returns all that the clones may need, without reading: the objects that are not newer than
+// the newest snapshot. There must be a snapshot.
+func (h *Held) AtMost() *Found {
+	f, s := h.finder(nil), &h.Snapshots[len(h.Snapshots)-1]
+	for i := range h.top.Objects {
+		o, last := &h.top.Objects[i], s.LastSegment
+		if o.First.Kind() == format.KindPages {
+			last = s.LastObject
+		}
+		if a := h.top.Authors[o.Author]; a.Volume == h.volume && o.First.Number() <= last {
+			n := format.Name{Volume: a.Volume, Kind: o.Kind(), Number: format.Number{Number: o.Number, Term: a.Term}}
+			f.Sizes[n] = leastSize(uint32(o.Version), n.Kind, int(o.Blocks))
+		}
+	}
+	return &f.Found
+}
+
+// Exactly returns what the clones need. It reads the snapshots' maps, which are a 500th of their
+// data, with this many requests at a time.
+func (h *Held) Exactly(ctx context.Context, read Reader, requests int) (*Found, error) {
+	f := h.finder(read)
+	pages := map[layout.Object]map[format.Ref]bool{} // of the maps, by the object that has them
+	for i := range h.Snapshots {
+		s := &h.Snapshots[i]
+		tree, err := f.checkpoint(ctx, s.Checkpoint)
 		if err != nil {
 			return nil, err
 		}
@@ -34,7 +94,7 @@ func OfDeleted(ctx context.Context, read Reader, volume format.ID, at format.Num
 			continue
 		}
 		for _, ref := range tree.Pages[:min(uint64(len(tree.Pages)), format.PagesOf(s.Size))] {
-			if o, own := f.need(top, ref); own {
+			if o, own := f.need(h.top, ref); own {
 				if pages[o] == nil {
 					pages[o] = map[format.Ref]bool{}
 				}
@@ -42,10 +102,13 @@ func OfDeleted(ctx context.Context, read Reader, volume format.ID, at format.Num
 			}
 		}
 	}
+	g, reading := errgroup.WithContext(ctx)
+	g.SetLimit(requests)
 	for o, refs := range pages {
-		if err := f.pages(ctx, top, o, refs); err != nil {
-			return nil, err
-		}
+		g.Go(func() error { return f.pages(reading, h.top, o, refs) })
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
 	}
 	return &f.Found, nil
 }
@@ -64,10 +127,15 @@ func (f *finder) need(top *format.Checkpoint, ref format.Ref) (o layout.Object, 
 
 // pages adds the objects to which some pages of an object lead.
 func (f *finder) pages(ctx context.Context, top *format.Checkpoint, o layout.Object, refs map[format.Ref]bool) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 	b, err := f.read(ctx, o.String(), math.MaxInt32)
 	if err == nil {
 		_, err = format.Verify(b, o.Name)
 	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	var page format.Page
 	for ref := range refs {
 		at := o.Offset(ref.Block())
@@ -84,7 +152,7 @@ func (f *finder) pages(ctx context.Context, top *format.Checkpoint, o layout.Obj
 			f.need(top, page[i])
 		}
 	}
-	if isLost(err) {
+	if lookup.IsLost(err, unusable) {
 		f.Unusable = append(f.Unusable, o.Name)
 		return nil
 	}

@@ -2,12 +2,12 @@ package needs
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"math"
+	"sync"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/internal/lookup"
 )
 
 // Reader reads the last bytes of an object, up to most of them, as [objects.Store] does.
@@ -39,36 +39,39 @@ type finder struct {
 	Found
 	volume format.ID
 	read   Reader
+	mu     sync.Mutex // guards Found while pages are read
 }
 
 func newFinder(volume format.ID, read Reader) *finder {
 	return &finder{Found: Found{Sizes: map[format.Name]int64{}}, volume: volume, read: read}
 }
 
-// isLost reports whether the store works, and does not have an object intact.
-func isLost(err error) bool {
-	for _, kind := range []error{objects.ErrNotExist, objects.ErrShort, objects.ErrUnreadable, objects.ErrRefused, format.ErrCorrupt} {
-		if errors.Is(err, kind) {
-			return true
+// unusable has the reasons for which an object must be repaired.
+const unusable = lookup.Damaged | lookup.Refused
+
+func (f *finder) checkpoints() lookup.Reader {
+	object := func(ctx context.Context, n format.Name) (*format.Checkpoint, error) {
+		b, err := f.read(ctx, n.String(), math.MaxInt32)
+		if err != nil {
+			return nil, err
 		}
+		return lookup.Decode(b, n)
 	}
-	return false
+	return lookup.Reader{Volume: f.volume, Object: object, Lost: unusable}
 }
 
-// checkpoint reads a needed checkpoint, or its second copy. It returns nil if both are lost.
-func (f *finder) checkpoint(ctx context.Context, at format.Number, decode func([]byte, format.Name) (*format.Checkpoint, error)) (*format.Checkpoint, error) {
-	first := checkpoint(f.volume, at)
-	f.Sizes[first] = format.TrailerSize
-	for _, kind := range []format.Kind{format.KindCheckpoint, format.KindCopy} {
-		b, err := f.read(ctx, format.Name{Volume: f.volume, Kind: kind, Number: at}.String(), math.MaxInt32)
-		var top *format.Checkpoint
-		if err == nil {
-			top, err = decode(b, first)
-		}
-		if !isLost(err) {
-			return top, err
-		}
+// checkpoint reads a needed checkpoint or map. It returns nil if that is lost.
+func (f *finder) checkpoint(ctx context.Context, at format.Number) (*format.Checkpoint, error) {
+	top, _, err := f.checkpoints().Read(ctx, at)
+	if lookup.IsLost(err, unusable) {
+		f.lacks(at)
+		return nil, nil
 	}
-	f.Unusable = append(f.Unusable, first)
-	return nil, nil
+	return top, err
+}
+
+// lacks adds a checkpoint that is needed and lost.
+func (f *finder) lacks(at format.Number) {
+	n := checkpoint(f.volume, at)
+	f.Sizes[n], f.Unusable = format.TrailerSize, append(f.Unusable, n)
 }

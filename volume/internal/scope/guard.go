@@ -9,6 +9,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 )
 
 const (
@@ -107,7 +108,7 @@ func (g *Guard) examine(ctx context.Context, store Objects, s Snapshot, name for
 		return needless, err
 	}
 	v, err := g.judge(ctx, store, t, name)
-	if err != nil || v != needless || t != known || t.top == nil || !t.top.Shares || slices.Contains(checkpointKinds, name.Kind) {
+	if err != nil || v != needless || t != known || t.top == nil || !t.top.Shares || slices.Contains(lookup.Kinds, name.Kind) {
 		return v, err
 	}
 	g.trees.Remove(s)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/layout"
 )
 
@@ -29,7 +30,7 @@ func (g *Guard) judge(ctx context.Context, store Objects, t *tree, name format.N
 	switch {
 	case name.Volume != t.volume, name.Kind == format.KindStage:
 		return needless, nil
-	case slices.Contains(checkpointKinds, name.Kind):
+	case slices.Contains(lookup.Kinds, name.Kind):
 		return neededIf(name.Number == t.Checkpoint), nil
 	case name.Kind != format.KindMerged && !t.had(name):
 		return needless, nil
@@ -42,9 +43,9 @@ func (g *Guard) judge(ctx context.Context, store Objects, t *tree, name format.N
 		_, extents, err = format.DecodeTail(tail, name)
 	}
 	switch {
-	case isLost(err) && name.Kind == format.KindMerged: // its blocks can be read without the directory
+	case lookup.IsLost(err, unusable) && name.Kind == format.KindMerged: // its blocks can be read without the directory
 		return g.judgeByTable(ctx, store, t, name)
-	case isLost(err):
+	case lookup.IsLost(err, unusable):
 		return perhaps, nil
 	case err != nil:
 		return needless, err
@@ -89,7 +90,7 @@ func (t *tree) leadsTo(ctx context.Context, store Objects, extents []format.Exte
 			if place/format.PageRefs != number {
 				var err error
 				number = place / format.PageRefs
-				if page, err = t.page(ctx, store, number); isLost(err) {
+				if page, err = t.page(ctx, store, number); lookup.IsLost(err, unusable) {
 					least = perhaps
 				} else if err != nil {
 					return needless, err

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -152,7 +153,7 @@ func (o *outdated) List(ctx context.Context, prefix string, visit func(string, i
 
 func TestCheckpointGoesAfterTheListing(t *testing.T) {
 	t.Parallel()
-	if err := New().Allows(t.Context(), &outdated{snapshotAt(2), len(checkpointKinds)}, Snapshot{}, nameOf(format.KindSegment, 2)); err != nil {
+	if err := New().Allows(t.Context(), &outdated{snapshotAt(2), len(lookup.Kinds)}, Snapshot{}, nameOf(format.KindSegment, 2)); err != nil {
 		t.Error(err)
 	}
 }

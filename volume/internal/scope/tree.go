@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/layout"
-	"github.com/gravenio/graven/volume/objects"
 )
 
 // maxCheckpoint is the size of the largest checkpoint, in bytes.
@@ -53,7 +53,8 @@ func (g *Guard) treeOf(ctx context.Context, store Objects, s Snapshot) (*tree, e
 	}
 	t := &tree{Snapshot: *entry, volume: s.Volume}
 	t.Holders = nil
-	if t.top, err = readEither(ctx, store, s.Volume, entry.Checkpoint); err != nil && !isLost(err) {
+	t.top, _, err = checkpoints(store, s.Volume).Read(ctx, entry.Checkpoint)
+	if err != nil && !lookup.IsLost(err, unusable) {
 		return nil, err
 	}
 	for i := range top.Objects {
@@ -97,7 +98,7 @@ func (t *tree) takeFlattened(newest *format.Checkpoint) {
 // isCurrent reports whether a tree that was read earlier can be used. Its checkpoint goes if a crashed gateway had not committed it, or if the
 // snapshot is deleted: then the ID may name another one. A checkpoint that was missing may have been copied since.
 func (t *tree) isCurrent(ctx context.Context, store Objects) bool {
-	exists := slices.ContainsFunc(checkpointKinds, func(kind format.Kind) bool {
+	exists := slices.ContainsFunc(lookup.Kinds, func(kind format.Kind) bool {
 		_, err := store.Tail(ctx, format.Name{Volume: t.volume, Kind: kind, Number: t.Checkpoint}.String(), 1)
 		return err == nil
 	})
@@ -126,9 +127,6 @@ func find(top *format.Checkpoint, id format.ID) *format.Snapshot {
 	return &top.Snapshots[i]
 }
 
-// checkpointKinds are the kinds of a checkpoint's two objects. Read-only.
-var checkpointKinds = []format.Kind{format.KindCheckpoint, format.KindCopy}
-
 // newest returns the newest full checkpoint of a volume that can be read. The gateway may delete it between the listing and the read. If no snapshot keeps a
 // full checkpoint then, only another listing helps.
 func newest(ctx context.Context, store Objects, volume format.ID) (top *format.Checkpoint, err error) {
@@ -142,11 +140,11 @@ func newest(ctx context.Context, store Objects, volume format.ID) (top *format.C
 
 // newestListed lists the checkpoints once. If the newest is gone, the next full checkpoint is that of a snapshot, which lists that snapshot and all before it.
 func newestListed(ctx context.Context, store Objects, volume format.ID) (*format.Checkpoint, error) {
-	var all []format.Number
-	for _, kind := range checkpointKinds {
+	var all []format.Name
+	for _, kind := range lookup.Kinds {
 		err := store.List(ctx, fmt.Sprintf("%v/%c/", volume, kind), func(text string, _ int64) error {
 			if n, ok := format.ParseName(text); ok {
-				all = append(all, n.Number)
+				all = append(all, n)
 			}
 			return nil
 		})
@@ -154,25 +152,19 @@ func newestListed(ctx context.Context, store Objects, volume format.ID) (*format
 			return nil, err
 		}
 	}
-	slices.SortFunc(all, func(a, b format.Number) int {
-		return cmp.Or(cmp.Compare(b.Epoch, a.Epoch), cmp.Compare(b.Number, a.Number), cmp.Compare(b.Nonce, a.Nonce))
-	})
-	for _, n := range slices.Compact(all) {
-		if top, err := readEither(ctx, store, volume, n); !isLost(err) && (err != nil || !top.MapOnly) {
-			return top, err
-		}
+	search := lookup.Search{Reader: checkpoints(store, volume), Listed: slices.Values(all), Unproven: lookup.Always}
+	if found, err := search.Newest(ctx); err != nil || found.Top != nil {
+		return found.Top, err
 	}
 	return nil, fmt.Errorf("%w, and the copy has no intact checkpoint that says what that is", ErrOutside)
 }
 
-// readEither reads a checkpoint from the first of its two objects that is intact.
-func readEither(ctx context.Context, store Objects, volume format.ID, n format.Number) (top *format.Checkpoint, err error) {
-	for _, kind := range checkpointKinds {
-		if top, err = read(ctx, store, format.Name{Volume: volume, Kind: kind, Number: n}); !isLost(err) {
-			break
-		}
-	}
-	return top, err
+// unusable has the reasons for which the guard judges without an object.
+const unusable = lookup.Damaged | lookup.Refused | lookup.Newer
+
+func checkpoints(store Objects, volume format.ID) lookup.Reader {
+	object := func(ctx context.Context, n format.Name) (*format.Checkpoint, error) { return read(ctx, store, n) }
+	return lookup.Reader{Volume: volume, Object: object, Lost: unusable}
 }
 
 // read reads one object of a checkpoint.
@@ -181,16 +173,5 @@ func read(ctx context.Context, store Objects, name format.Name) (*format.Checkpo
 	if err != nil {
 		return nil, err
 	}
-	name.Kind = format.KindCheckpoint
-	top, err := format.DecodeMap(b, name)
-	if err != nil {
-		return nil, err
-	}
-	return top, nil
-}
-
-// isLost reports whether an error says that an object is missing, damaged, or of a newer release.
-func isLost(err error) bool {
-	return slices.ContainsFunc([]error{objects.ErrNotExist, objects.ErrShort, objects.ErrUnreadable, objects.ErrRefused, format.ErrCorrupt, format.ErrVersion},
-		func(kind error) bool { return errors.Is(err, kind) })
+	return lookup.Decode(b, name)
 }
