@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/replog/control"
@@ -93,7 +94,7 @@ func (q *recoveries) open(ctx context.Context, s *task, capacity uint64) (*replo
 	dialing.TLS, dialing.Key = nil, key // TLS is for serving; DialTLS is for dialling
 	name := "agent " + q.a.id
 	return replog.Open(ctx, control.New(q.api.API(), name[:min(len(name), maxWriterName)], 0).Proving(key.Digest()),
-		replog.OpenRequest{Log: s.log.String(), Recovering: true},
+		replog.OpenRequest{Log: s.log.String(), Recovering: true, Role: apicall.RoleRepair},
 		replog.Options{Dial: replog.DialTCP(dialing), Log: q.a.log, ReplaceAfter: -1})
 }
 

@@ -111,7 +111,7 @@ func (v *Volumes) Delete(ctx context.Context, volume string, withSnapshots bool)
 
 // Run creates any job, and waits for its end.
 func (v *Volumes) Run(ctx context.Context, r openapi.JobRequest) (*openapi.Job, error) {
-	job, err := v.start(ctx, r)
+	job, err := v.Start(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -134,9 +134,11 @@ const (
 	etagPause    = 100 * time.Millisecond
 )
 
-// start creates a job. An exclusive job gets the volume's ETag: a restore of etcd forgets the
+// Start creates any job, and returns it without waiting. The job may have ended already; see [JobError].
+//
+// An exclusive job gets the volume's ETag: a restore of etcd forgets the
 // idempotency key, so without the ETag a repeated request could destroy later writes.
-func (v *Volumes) start(ctx context.Context, r openapi.JobRequest) (*openapi.Job, error) {
+func (v *Volumes) Start(ctx context.Context, r openapi.JobRequest) (*openapi.Job, error) {
 	switch r.Kind { //nolint:exhaustive // the other kinds are not exclusive
 	case openapi.JobRollback, openapi.JobShrink, openapi.JobImport, openapi.JobUpgrade, openapi.JobRecover, openapi.JobDelete:
 	default:

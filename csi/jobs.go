@@ -3,24 +3,18 @@ package csi
 import (
 	"context"
 	"errors"
-	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
-	"github.com/gravenio/graven/volume/objects"
 )
-
-// claimPause is the time between two attempts to become a job's owner.
-const claimPause = time.Second
 
 // jobs implements volumes with the cluster's jobs, which gateways and agents do. The library does
 // the work if the cluster has no jobs, or if a job has no other owner.
@@ -34,39 +28,16 @@ func (j jobs) create(ctx context.Context, name string, size int64, from manage.S
 	if err != nil {
 		return nil, err
 	}
-	r := openapi.JobRequest{
-		Kind: openapi.JobCreate, Volume: name, SizeBytes: size, BlockSizeBytes: o.BlockSize, Copies: o.Copies, MinCopies: o.MinCopies,
-		Replicas: o.Replicas, AckQuorum: o.AckQuorum, LogCapacityBytes: o.LogCapacity, Placement: o.Placement,
-	}
-	if r.Store, err = storeURL(o.Store); err != nil {
-		return nil, err
-	}
-	if from != (manage.SnapshotName{}) {
-		r.Kind, r.From = openapi.JobClone, &openapi.SnapshotOf{Volume: from.Volume, Snapshot: from.Snapshot}
+	o.Size, o.From = size, from
+	r, err := o.JobRequest(name)
+	if err != nil {
+		return nil, status.Errorf(codes.InvalidArgument, "the StorageClass has a wrong parameter store: %s", err)
 	}
 	warnings, err := j.run(ctx, r)
 	if errors.Is(err, apiclient.ErrNoJobs) {
 		return j.library.create(ctx, name, size, from, class)
 	}
 	return warnings, err
-}
-
-// storeURL completes the parameter store, because a job's owner has other environment variables.
-func storeURL(text string) (string, error) {
-	switch {
-	case text == "":
-		return "", nil
-	case strings.EqualFold(text, apicall.ClusterStore):
-		return apicall.ClusterStore, nil
-	}
-	where, err := objects.ParseLocation(text)
-	if err == nil {
-		where, err = where.Complete(os.Getenv)
-	}
-	if err != nil {
-		return "", status.Errorf(codes.InvalidArgument, "the StorageClass has a wrong parameter store: %s", err)
-	}
-	return where.String(), nil
 }
 
 func (j jobs) resize(ctx context.Context, id string, size int64) error {
@@ -113,19 +84,16 @@ func (j jobs) delete(ctx context.Context, id string, withSnapshots bool) error {
 // endJobs ends the jobs that would keep a volume from being deleted for long. If the volume stays
 // for its snapshots, so do the jobs of other calls.
 func (j jobs) endJobs(ctx context.Context, id string, stays bool) error {
-	all, err := j.unfinished(ctx, id)
+	all, err := jobclient.Unfinished(ctx, j.api, id)
 	if err != nil || len(all) == 0 {
-		return err
+		return orUnavailable(err)
 	}
 	v, err := j.m.Find(ctx, id)
 	for i := 0; i < len(all) && err == nil; i++ {
 		if !apicall.YieldsToDeletion(v, &all[i]) || stays && isOfDriver(&all[i]) {
 			continue
 		}
-		_, err = apiclient.NewJobs(j.api).Cancel(ctx, all[i].JobID, true)
-		if openapi.IsProblem(err, openapi.ProblemConflict) { // it has just ended
-			err = nil
-		}
+		_, err = jobclient.Abandon(ctx, j.api, all[i].JobID)
 	}
 	return err
 }
@@ -161,10 +129,8 @@ func (j jobs) run(ctx context.Context, r openapi.JobRequest) ([]string, error) {
 			return nil, status.Errorf(codes.Aborted, "an earlier job of volume %s has just ended: repeat the call", volume)
 		}
 	}
-	untilCreated, created := context.WithCancel(ctx)
-	defer created()
-	job, err := apiclient.NewVolumes(j.api, func(*openapi.Job) { created() }).Run(untilCreated, r)
-	if job == nil {
+	job, err := apiclient.NewVolumes(j.api, nil).Start(ctx, r)
+	if err != nil {
 		return nil, orUnavailable(err)
 	}
 	return j.await(ctx, job)
@@ -184,26 +150,12 @@ func isOfDriver(job *openapi.Job) bool {
 	}, job.Kind)
 }
 
-// unfinished returns the unfinished jobs of a volume, the newest first.
-func (j jobs) unfinished(ctx context.Context, volume string) ([]openapi.Job, error) {
-	params := &openapi.ListJobsParams{Volume: volume, Unfinished: true}
-	rsp, err := apicall.Checked(apiclient.VolumeOps(j.api).ListJobsWithResponse(ctx, params))
-	if openapi.IsProblem(err, openapi.ProblemNotFound) || errors.Is(err, apiclient.ErrNoJobs) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, orUnavailable(err)
-	}
-	list, err := apicall.Decoded[openapi.JobList](rsp.Body)
-	return list.Items, err
-}
-
 // finish waits for the end of some unfinished jobs of a volume, and reports whether there were any.
 func (j jobs) finish(ctx context.Context, volume string, wanted func(*openapi.Job) bool) (found bool, _ error) {
 	if volume == "" {
 		return false, nil
 	}
-	all, err := j.unfinished(ctx, volume)
+	all, err := jobclient.Unfinished(ctx, j.api, volume)
 	for i := range slices.Backward(all) { // the oldest first
 		if job := &all[i]; wanted(job) {
 			if _, err := j.await(ctx, job); !apiclient.JobEnded(job) {
@@ -212,20 +164,16 @@ func (j jobs) finish(ctx context.Context, volume string, wanted func(*openapi.Jo
 			found = true
 		}
 	}
-	return found, err
+	return found, orUnavailable(err)
 }
 
 // await updates a job until it has ended, and does the job here if it needs an owner. It logs the
 // job's warnings, and returns them.
 func (j jobs) await(ctx context.Context, job *openapi.Job) ([]string, error) {
-	for !apiclient.JobEnded(job) {
-		now, err := j.advance(ctx, job)
-		if now != nil {
-			*job = *now
-		}
-		if err != nil && !apiclient.JobEnded(job) { // Kubernetes must ask again
-			return nil, status.Errorf(codes.Unavailable, "job %s is %s, and goes on: %v", job.JobID, strings.TrimSuffix(string(job.State)+": "+job.WaitsFor, ": "), err)
-		}
+	now, err := jobclient.Follower{API: j.api, Run: j.m.RunJob}.Follow(ctx, job.JobID, job)
+	if *job = *now; !apiclient.JobEnded(job) { // Kubernetes must ask again
+		state := strings.TrimSuffix(string(job.State)+": "+job.WaitsFor, ": ")
+		return nil, status.Errorf(codes.Unavailable, "job %s is %s, and goes on: %v", job.JobID, state, err)
 	}
 	var warnings []string
 	if job.Result != nil {
@@ -242,32 +190,10 @@ func (j jobs) await(ctx context.Context, job *openapi.Job) ([]string, error) {
 	return warnings, apiclient.JobError(job)
 }
 
-// advance tries once to do a job that needs an owner. It waits for any other job until that job
-// ends or needs an owner.
-func (j jobs) advance(ctx context.Context, job *openapi.Job) (*openapi.Job, error) {
-	if job.NeedsOwner {
-		now, err := j.m.RunJob(ctx, job.JobID)
-		if err == nil && !apiclient.JobEnded(now) {
-			err = wait.Sleep(ctx, claimPause)
-		}
-		return now, err
-	}
-	owned, stop := context.WithCancel(ctx)
-	defer stop()
-	now, err := apiclient.NewJobs(j.api).Wait(owned, job.JobID, func(now *openapi.Job) {
-		if now.NeedsOwner {
-			stop()
-		}
-	})
-	if ctx.Err() == nil && owned.Err() != nil {
-		return now, nil
-	}
-	return now, err
-}
-
 // orUnavailable gives the code UNAVAILABLE to the error of a request that no server has answered.
 func orUnavailable(err error) error {
-	if _, answered := errors.AsType[*openapi.ProblemError](err); answered || errors.Is(err, apiclient.ErrNoJobs) {
+	_, answered := errors.AsType[*openapi.ProblemError](err)
+	if err == nil || answered || errors.Is(err, apiclient.ErrNoJobs) {
 		return err
 	}
 	return status.Error(codes.Unavailable, err.Error())

@@ -89,6 +89,9 @@ type OpenRequest struct {
 	// without Takeover.
 	Recovering bool
 
+	// Role tells other clients why a recovering writer has the log open. The API's contract lists the values.
+	Role string
+
 	// Reading opens the log only to read what is committed. As with Recovering, another writer
 	// may take it over at any time; the records found by the open stay readable.
 	Reading bool

@@ -16,7 +16,16 @@ func Checked[R openapi.Response](rsp R, err error) (R, error) {
 	return rsp, openapi.Check(rsp)
 }
 
-// Decoded decodes the body of an answer.
+// Answer is [Checked], and returns the decoded body.
+func Answer[T any](rsp openapi.Response, err error) (T, error) {
+	if _, err := Checked(rsp, err); err != nil {
+		var none T
+		return none, err
+	}
+	return Decoded[T](rsp.GetBody())
+}
+
+// Decoded decodes the body of an answer, for callers that also need its bytes or headers.
 func Decoded[T any](body []byte) (T, error) {
 	var v T
 	if err := json.Unmarshal(body, &v); err != nil {

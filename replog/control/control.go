@@ -90,13 +90,14 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 		Rewrites:        r.Rewrites,
 		Upgrades:        r.Upgrades,
 		Recovering:      r.Recovering || r.Reading,
+		Role:            r.Role,
 		ClientKey:       c.key,
 		Writer:          openapi.WriterInfo{Host: cmp.Or(r.Host, host), PID: int32(os.Getpid()), Name: c.name},
 	}
 	if r.Volume {
 		body.ClientLevel = release.ClientLevel
 	}
-	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone", "keeps_clones", "host_entry", "writes", "socket", "rewrites", "upgrades", "client_level"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, body)
+	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "role", "clone", "keeps_clones", "host_entry", "writes", "socket", "rewrites", "upgrades", "client_level"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, body)
 	if err != nil {
 		return replog.Grant{}, err
 	}
@@ -106,6 +107,7 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 	if res.JSON200 == nil {
 		return replog.Grant{}, fmt.Errorf("the server answered %s without a body", res.Status())
 	}
+	body.Role = "" // a renewal repeats the request, and can't leave a part of it out for a server of 0.9.0
 	c.last.Store(&opened{res.JSON200.WriterID, body})
 	return grantOf(res.JSON200)
 }

@@ -127,11 +127,11 @@ func (o *caller) start(ctx context.Context) (*openapi.Job, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	asking, created := outlasting(ctx)
-	defer created()
+	asking, cancel := outlasting(ctx)
+	defer cancel()
 	r := o.request
 	r.ByCaller = true
-	job, err := apiclient.NewVolumes(o.API, func(*openapi.Job) { created() }).Run(asking, r)
+	job, err := apiclient.NewVolumes(o.API, nil).Start(asking, r)
 	if job != nil {
 		return job, nil
 	}
@@ -145,7 +145,8 @@ func (o *caller) start(ctx context.Context) (*openapi.Job, error) {
 func (o *caller) own(ctx context.Context, job *openapi.Job) error {
 	var ran, lost bool
 	var failed error
-	r := openapi.ClaimJobRequest{JobID: job.JobID, Owner: o.m.process(commandRole), Kinds: []string{string(job.Kind)}, WaitSeconds: turnSeconds}
+	r := o.m.commandClaim(job.JobID, string(job.Kind))
+	r.WaitSeconds = turnSeconds
 	after, err := owner.One(ctx, o.API, r, func(working context.Context, c *owner.Claim) (result *openapi.JobResult, _ error) {
 		defer o.under(c)()
 		result, failed = o.work(working, c.Job)
@@ -238,21 +239,15 @@ func (o *caller) unclaimed(ctx context.Context, job *openapi.Job) error {
 
 // follow waits for a job of the operation that this process does not own, and does the job if no other owner can.
 func (o *caller) follow(ctx context.Context, job *openapi.Job) error {
-	for {
-		last, err := o.await(ctx, job, func(now *openapi.Job) bool { return now.NeedsOwner })
-		if err == nil && !apiclient.JobEnded(last) {
-			last, err = o.m.RunJob(ctx, job.JobID)
-		}
-		switch {
-		case last != nil && last.State == openapi.JobDone:
-			return o.takeResult(ctx, last)
-		case last != nil && apiclient.JobEnded(last):
-			return apiclient.JobError(last)
-		case err != nil:
-			o.sayFate(job, last)
-			return err
-		}
+	last, err := o.follower().Follow(ctx, job.JobID, nil)
+	switch {
+	case last == nil || !apiclient.JobEnded(last):
+		o.sayFate(job, last)
+		return err
+	case last.State == openapi.JobDone:
+		return o.takeResult(ctx, last)
 	}
+	return apiclient.JobError(last)
 }
 
 // takeResult completes the operation with a job that another owner has done.

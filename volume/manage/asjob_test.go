@@ -7,9 +7,11 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/google/uuid"
@@ -155,8 +157,28 @@ func TestOperationsAreJobs(t *testing.T) {
 		if job.Kind == openapi.JobSnapshot && job.Result.Snapshots[0].SnapshotID != job.Volumes[0].SnapshotID {
 			return false
 		}
-		return strings.HasPrefix(job.Owner, "command") && job.Attempts == 1
+		return strings.HasPrefix(job.Owner, "command") && job.Attempts == 1 &&
+			job.OwnerRole == "command" && job.OwnerHost == "h1" && int(job.OwnerPID) == os.Getpid()
 	})
+}
+
+func TestWriterOfAJobHasItsRole(t *testing.T) {
+	t.Parallel()
+	plain := newDisk(t, small(8<<20))
+	var role atomic.Value
+	d, _ := plain.asJobs(func(_ http.ResponseWriter, r *http.Request) bool {
+		if strings.HasSuffix(r.URL.Path, "/close") {
+			if v, err := plain.Find(r.Context(), plain.name); err == nil && v.Log.Writer != nil {
+				role.Store(v.Log.Writer.Role)
+			}
+		}
+		return false
+	})
+	r := openapi.JobRequest{Kind: openapi.JobSnapshot, Volume: d.name, Snapshot: "a", ByCaller: true}
+	get(d.RunJob(t.Context(), get(jobsOf(t).Start(t.Context(), r, ""))(t).JobID))(t)
+	if got := role.Load(); got != "job" {
+		t.Errorf("the role is %q", got)
+	}
 }
 
 func TestOperationsOutlastTheirClaims(t *testing.T) {

@@ -13,14 +13,12 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/internal/gateway"
 )
-
-// commandRole begins the name of a command as a job's owner.
-const commandRole = "command"
 
 // stance is what an operation does about an earlier job of its volume that has not ended.
 type stance int
@@ -37,11 +35,11 @@ func (o *caller) makeWay(ctx context.Context) (joined *openapi.Job, _ error) {
 	if err := o.load(ctx); err != nil {
 		return nil, err
 	}
-	list, err := o.unfinishedJobs(ctx)
-	if err != nil || len(list.Items) == 0 {
+	list, err := jobclient.Unfinished(ctx, o.API, o.request.Volume)
+	if err != nil || len(list) == 0 {
 		return nil, err
 	}
-	for _, listed := range slices.Backward(list.Items) {
+	for _, listed := range slices.Backward(list) {
 		if joined, err = o.settle(ctx, listed.JobID); err != nil {
 			return nil, err
 		}
@@ -52,23 +50,16 @@ func (o *caller) makeWay(ctx context.Context) (joined *openapi.Job, _ error) {
 	return nil, o.load(ctx)
 }
 
-func (o *caller) unfinishedJobs(ctx context.Context) (openapi.JobList, error) {
-	rsp, err := apicall.Checked(apiclient.VolumeOps(o.API).ListJobsWithResponse(ctx, &openapi.ListJobsParams{Volume: o.request.Volume, Unfinished: true}))
-	if err != nil {
-		return openapi.JobList{}, err
-	}
-	return apicall.Decoded[openapi.JobList](rsp.Body)
-}
-
 // endCreation ends the job that is to create a volume that does not exist yet. It reports whether it has done so.
 func (m *Manager) endCreation(ctx context.Context, c *gateway.Cluster, name string) (bool, error) {
 	o := &caller{operation: operation{request: openapi.JobRequest{Volume: name}}, Cluster: c, m: m, jobs: apiclient.NewJobs(c.API)}
-	list, err := o.unfinishedJobs(ctx)
-	if err != nil && !openapi.IsProblem(err, openapi.ProblemNotFound) { // older servers have no jobs
+	list, err := jobclient.Unfinished(ctx, c.API, name)
+	if err != nil {
 		return false, fmt.Errorf("volume %s does not exist, but a job may be about to create it: list the jobs: %w", name, err)
 	}
-	for i := range list.Items {
-		if job := &list.Items[i]; (job.Kind == openapi.JobCreate || job.Kind == openapi.JobClone) && job.Request.Volume == name {
+	for i := range list {
+		job := &list[i]
+		if (job.Kind == openapi.JobCreate || job.Kind == openapi.JobClone) && job.Request.Volume == name {
 			if err := o.replace(ctx, job); err != nil && !openapi.IsProblem(err, openapi.ProblemNotFound) {
 				return false, fmt.Errorf("end job %s, which would create volume %s: %w", job.JobID, name, err)
 			}
@@ -101,7 +92,8 @@ func (o *caller) settle(ctx context.Context, id string) (joined *openapi.Job, _ 
 	}
 	if o.stanceOn(job) == awaits {
 		earlier := job
-		if job, err = o.await(ctx, earlier, func(now *openapi.Job) bool { return o.stanceOn(now) != awaits }); err != nil {
+		job, err = o.follower().Until(ctx, id, func(now *openapi.Job) bool { return o.stanceOn(now) != awaits })
+		if err != nil {
 			o.sayFate(earlier, job)
 			return nil, err
 		}
@@ -119,7 +111,7 @@ func (o *caller) settle(ctx context.Context, id string) (joined *openapi.Job, _ 
 
 func (o *caller) stanceOn(job *openapi.Job) stance {
 	kind, same := o.request.Kind, o.repeats(job)
-	byCommand := job.State == openapi.JobRunning && strings.HasPrefix(job.Owner, commandRole+",")
+	byCommand := job.State == openapi.JobRunning && apicall.OwnerOf(job).Role == apicall.RoleCommand
 	killed := byCommand && o.wasKilledHere(job)
 	switch {
 	case kind == openapi.JobCheck && !same: // a check changes nothing
@@ -188,9 +180,8 @@ func (o *caller) movesBack(job *openapi.Job) bool {
 
 // wasKilledHere reports whether a job's owner was a command on this host that no longer runs.
 func (o *caller) wasKilledHere(job *openapi.Job) bool {
-	var pid int
-	_, err := fmt.Sscanf(job.Owner, commandRole+", process %d on ", &pid)
-	return err == nil && pid > 0 && strings.HasSuffix(job.Owner, " on "+o.Hostname) && errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
+	p := apicall.OwnerOf(job)
+	return p.PID > 0 && p.Host == o.Hostname && errors.Is(syscall.Kill(p.PID, 0), syscall.ESRCH)
 }
 
 // yieldTime is how long an agent may need to learn that its job has ended, and to close the volume.
@@ -198,15 +189,12 @@ const yieldTime = 20 * time.Second
 
 // replace abandons a job. The operation then finds the volume as after an interrupted command without a job.
 func (o *caller) replace(ctx context.Context, job *openapi.Job) error {
-	_, err := o.jobs.Cancel(ctx, job.JobID, true)
-	switch {
-	case openapi.IsProblem(err, openapi.ProblemConflict): // it has just ended
-		return nil
-	case err != nil:
+	ended, err := jobclient.Abandon(ctx, o.API, job.JobID)
+	if !ended {
 		return err
 	}
 	o.say(fmt.Sprintf("job %s (%s) was unfinished, and this command has ended it", job.JobID, job.Kind))
-	if job.State != openapi.JobRunning || !strings.HasPrefix(job.Owner, "agent ") {
+	if job.State != openapi.JobRunning || apicall.OwnerOf(job).Role != apicall.RoleAgent {
 		return nil
 	}
 	for begun := time.Now(); err == nil && time.Since(begun) < yieldTime; err = wait.Sleep(ctx, pollTime) {
@@ -217,36 +205,27 @@ func (o *caller) replace(ctx context.Context, job *openapi.Job) error {
 	return err
 }
 
-var errStopsWaiting = errors.New("the job is no longer awaited")
-
-// await shows a job's progress until the job has ended, or until stop says so. A job that has failed is no error.
-func (o *caller) await(ctx context.Context, job *openapi.Job, stop func(*openapi.Job) bool) (*openapi.Job, error) {
-	waiting, end := context.WithCancelCause(ctx)
-	defer end(nil)
+// follower returns a follower that shows a job's progress as the operation's feedback.
+func (o *caller) follower() jobclient.Follower {
 	var shown feedback.Step
-	defer func() {
-		if shown != "" {
-			o.Feedback.End(shown)
-		}
-	}()
-	last, err := o.jobs.Wait(waiting, job.JobID, func(now *openapi.Job) {
-		if stop(now) {
-			end(errStopsWaiting)
-			return
-		}
+	show := func(now *openapi.Job) {
 		p := progressOf(now)
 		if shown == "" {
-			o.say(fmt.Sprintf("job %s (%s) of volume %s has not ended; waiting for it. `graven job cancel %[1]s --abandon` ends it", now.JobID, now.Kind, now.Volume))
+			o.say(fmt.Sprintf("job %s (%s) of volume %s has not ended; waiting for it. "+
+				"`graven job cancel %[1]s --abandon` ends it", now.JobID, now.Kind, now.Volume))
 		} else if shown != p.Step {
 			o.Feedback.End(shown)
 		}
 		shown = p.Step
 		o.Feedback.Report(p)
-	})
-	if errors.Is(err, errStopsWaiting) || last != nil && apiclient.JobEnded(last) {
-		return last, nil
 	}
-	return last, err
+	waited := func(*openapi.Job) {
+		if shown != "" {
+			o.Feedback.End(shown)
+		}
+		shown = ""
+	}
+	return jobclient.Follower{API: o.API, Run: o.m.RunJob, Show: show, Waited: waited}
 }
 
 func progressOf(job *openapi.Job) feedback.Progress {

@@ -118,27 +118,13 @@ type creation struct {
 	body    []byte // from which made was decoded
 }
 
-// jobRequest returns the job that does the same as the creation. No other owner could read an image.
+// jobRequest returns the job that does the same as the creation, or zero if there is none.
 func (c *creation) jobRequest() openapi.JobRequest {
-	q, o := &c.request, &c.o
-	r := openapi.JobRequest{
-		Kind: openapi.JobCreate, Volume: q.Name, SizeBytes: o.Size, BlockSizeBytes: q.BlockSizeBytes, Copies: q.Copies, MinCopies: q.MinCopies,
-		Replicas: q.Replicas, AckQuorum: q.AckQuorum, LogCapacityBytes: q.LogCapacityBytes, Placement: q.Placement,
-	}
-	switch {
-	case o.Image != nil:
+	r, err := c.o.JobRequest(c.request.Name)
+	if err != nil { // the creation says what is wrong with a store
 		return openapi.JobRequest{}
-	case o.isClone():
-		r.Kind, r.From = openapi.JobClone, &openapi.SnapshotOf{Volume: o.From.Volume, Snapshot: o.From.Snapshot}
-	case gateway.NamesCluster(o.Store):
-		r.Store = apicall.ClusterStore
-	case o.Store != "":
-		where, err := locate(o.Store)
-		if err != nil { // the creation says what is wrong
-			return openapi.JobRequest{}
-		}
-		r.Store = where.String()
 	}
+	r.Replicas, r.LogCapacityBytes = c.request.Replicas, c.request.LogCapacityBytes
 	return r
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/internal/wait"
@@ -51,15 +52,21 @@ func (m *Manager) RunJob(ctx context.Context, jobID string) (_ *openapi.Job, err
 	if err := reachStores(ctx, m.begin(), found); err != nil {
 		return found, err
 	}
-	r := openapi.ClaimJobRequest{JobID: jobID, Owner: m.process(commandRole), Kinds: kindsWhere(func(jobKind) bool { return true })}
+	r := m.commandClaim(jobID, kindsWhere(func(jobKind) bool { return true })...)
 	return owner.One(ctx, m.cluster.API, r, func(ctx context.Context, c *owner.Claim) (*openapi.JobResult, error) {
 		return m.doJob(ctx, c, &gateway.Owner{Name: "command"}, nil)
 	})
 }
 
-// process names this process as a job's owner.
-func (m *Manager) process(role string) string {
-	return fmt.Sprintf("%s, process %d on %s", role, os.Getpid(), m.cluster.Hostname)
+// process returns this process as a job's owner.
+func (m *Manager) process(role string) apicall.Process {
+	return apicall.Process{Role: role, Host: m.cluster.Hostname, PID: os.Getpid()}
+}
+
+// commandClaim returns the request with which a command claims a job.
+func (m *Manager) commandClaim(jobID string, kinds ...string) openapi.ClaimJobRequest {
+	p := m.process(apicall.RoleCommand)
+	return openapi.ClaimJobRequest{JobID: jobID, Kinds: kinds, Owner: p.String(), Host: p.Host, PID: int32(p.PID)}
 }
 
 // takeServedJobs does the jobs and the downloads of a volume that this process serves, until ctx ends.
@@ -68,7 +75,9 @@ func (m *Manager) takeServedJobs(ctx context.Context, g *gateway.Gateway) {
 	reaches := cmp.Or(g.Owner, &gateway.Owner{}).Reaches // an agent's gateway uses only the agent's places
 	loop := &owner.Loop{
 		API: m.cluster.API, Logger: m.cluster.Logger,
-		Request: openapi.ClaimJobRequest{Owner: m.process("gateway"), VolumeID: g.Record.VolumeID, WriterID: g.WriterID()},
+		Request: openapi.ClaimJobRequest{
+			Owner: m.process(apicall.RoleGateway).String(), VolumeID: g.Record.VolumeID, WriterID: g.WriterID(),
+		},
 		// The control plane hands out one short and one long job at a time.
 		Lanes: []owner.Lane{{Kinds: kindsWhere(func(k jobKind) bool { return k.served }), Slots: 3}},
 		Work: func(ctx context.Context, c *owner.Claim) (*openapi.JobResult, error) {

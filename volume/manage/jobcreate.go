@@ -4,9 +4,32 @@ import (
 	"context"
 	"errors"
 
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/openapi"
 )
 
+// JobRequest returns the job that creates a volume with these options; see apiclient.Volumes.Start.
+// It fails for an invalid Store, and for an Image, which no other process could read.
+func (o *CreateOptions) JobRequest(name string) (r openapi.JobRequest, err error) {
+	if o.Image != nil {
+		return r, fault.Invalidf("a job can't read an image")
+	}
+	r = openapi.JobRequest{
+		Kind: openapi.JobCreate, Volume: name, SizeBytes: o.Size, BlockSizeBytes: o.BlockSize, Copies: o.Copies,
+		Replicas: o.Replicas, AckQuorum: o.AckQuorum, LogCapacityBytes: o.LogCapacity, Placement: o.Placement,
+	}
+	if o.MinCopies > 1 { // so that equal jobs have equal requests
+		r.MinCopies = o.MinCopies
+	}
+	if o.isClone() {
+		r.Kind, r.From = openapi.JobClone, &openapi.SnapshotOf{Volume: o.From.Volume, Snapshot: o.From.Snapshot}
+	}
+	r.Store, err = jobclient.StoreURL(o.Store)
+	return r, err
+}
+
+// createOptions is the reverse of JobRequest.
 func (j *job) createOptions() CreateOptions {
 	q := &j.request
 	return CreateOptions{

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/internal/owner"
 )
 
@@ -74,20 +71,7 @@ func (j *job) snapshotIdle(ctx context.Context, c *target) (openapi.Snapshot, er
 		return openapi.Snapshot{}, err
 	}
 	id, _ := format.ParseID(j.volume.SnapshotID)
-	var made volume.SnapshotInfo
-	c.upgrades = true
-	err := c.open(ctx, "", func(v *volume.Volume) (err error) {
-		if u := gateway.UnfinishedImport(v); u != nil {
-			return gateway.RefuseUnfinished(c.volume.Name, u)
-		}
-		exists := slices.ContainsFunc(v.Snapshots(), func(s volume.SnapshotInfo) bool { return s.ID == id })
-		if err := j.inTime(); err != nil && !exists {
-			return err
-		}
-		made, err = v.TakeSnapshot(ctx, id, j.volume.Snapshot)
-		return err
-	})
-	return snapshotOf(made), err
+	return c.snapshotIdle(ctx, id, j.volume.Snapshot, j.inTime)
 }
 
 // deleteSnapshot is done if the snapshot is gone.

@@ -170,11 +170,11 @@ func (m *volumeMove) wait(ctx context.Context, id string) error {
 		case len(v.Stores) == 1 && v.Report != nil && v.Report.CopyError != "" && !m.isStale(v.Report.CopyError):
 			m.Feedback.Notef("%s still has objects of the volume, which its gateway will remove: %s", v.FormerStores[left].URL, v.Report.CopyError)
 			return nil
-		case isUnderRepair(&v):
+		case isOpenBriefly(&v):
 			m.Feedback.Report(feedback.Progress{Step: feedback.Move, Text: "waiting for the agent that repairs " + v.Name})
 		case v.State == openapi.VolumeIdle:
 			if err = m.here(ctx, id); err != nil {
-				if now, ferr := m.Find(ctx, id); ferr == nil && isUnderRepair(&now) { // since the last request
+				if now, ferr := m.Find(ctx, id); ferr == nil && isOpenBriefly(&now) { // since the last request
 					err = nil
 				}
 			}
@@ -192,11 +192,8 @@ func (m *volumeMove) wait(ctx context.Context, id string) error {
 	}
 }
 
-// isUnderRepair reports whether an agent has the volume open to repair its copies.
-func isUnderRepair(v *openapi.Volume) bool {
-	w := v.Log.Writer
-	return w != nil && w.Recovering && strings.HasPrefix(w.Name, "agent ")
-}
+// isOpenBriefly reports whether the volume is open for a repair or a short job, which end by themselves.
+func isOpenBriefly(v *openapi.Volume) bool { return apicall.RoleOf(v.Log.Writer) != "" }
 
 func (m *volumeMove) interrupted(ctx context.Context, err error) error {
 	if errors.Is(err, gateway.ErrDeleting) {

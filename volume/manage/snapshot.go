@@ -65,11 +65,22 @@ func (c *target) createSnapshot(ctx context.Context, id format.ID, name string) 
 			return made, err
 		}
 	}
+	return c.snapshotIdle(ctx, id, name, func() error { return nil })
+}
+
+// snapshotIdle opens the volume, and takes the snapshot unless it exists. inTime may refuse a new snapshot.
+func (c *target) snapshotIdle(
+	ctx context.Context, id format.ID, name string, inTime func() error,
+) (openapi.Snapshot, error) {
 	var made volume.SnapshotInfo
 	c.upgrades = true
 	err := c.open(ctx, "", func(v *volume.Volume) (err error) {
 		if u := gateway.UnfinishedImport(v); u != nil {
 			return gateway.RefuseUnfinished(c.volume.Name, u)
+		}
+		exists := slices.ContainsFunc(v.Snapshots(), func(s volume.SnapshotInfo) bool { return s.ID == id })
+		if err := inTime(); err != nil && !exists {
+			return err
 		}
 		made, err = v.TakeSnapshot(ctx, id, name)
 		return err

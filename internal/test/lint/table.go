@@ -86,6 +86,7 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/hosts/jointoken", Imports: []string{"internal/fault"}},
 		// `graven volume`, `top` and `quota`.
 		{Path: "cmd/graven/internal/volumecmd", Imports: []string{
+			"internal/volumes/jobclient",
 			"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd",
 			"cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/network/ports",
 			"internal/settings", "internal/socket", "internal/volumes/limits", "internal/volumes/volumeorder",
@@ -94,6 +95,7 @@ func Table() []Package {
 		}, Tests: []string{"store", "store/history"}},
 		// `graven job`, and how other commands create and follow jobs.
 		{Path: "cmd/graven/internal/jobcmd", Imports: []string{
+			"internal/volumes/jobclient",
 			"apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "openapi", "rdmaio/verbs",
 			"volume/manage",
 		}},
@@ -177,18 +179,21 @@ func Table() []Package {
 		}},
 		// The agent: registers its pool, serves the replicas in it, and carries out removals and recoveries.
 		{Path: "agent", Imports: []string{
+			"internal/apicall",
 			"apiclient", "grant", "identity", "internal/files/atomicfile", "internal/labels",
 			"internal/network/httplog", "internal/release", "openapi", "pmemlog", "pmemlog/format", "pmemlog/media",
 			"rdmaio", "rdmaio/card", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control", "volume/copies",
 		}, Tests: []string{"server", "store", "store/placement"}},
 		// The driver for Kubernetes: controller, node, and the taint for lost nodes.
 		{Path: "csi", Imports: []string{
+			"internal/volumes/jobclient",
 			"internal/network/transfer",
 			"apiclient", "internal/apicall", "internal/fault", "internal/labels", "internal/release",
 			"internal/volumes/limits", "openapi", "volume/manage", "volume/objects",
 		}, Tests: []string{".", "volume/nbd"}},
 		// Every operation on volumes, for the commands, the CSI driver, the agents and other programs.
 		{Path: "volume/manage", Imports: []string{
+			"internal/volumes/jobclient",
 			"apiclient", "identity", "internal/apicall", "internal/fault", "internal/logopen", "internal/network/ports",
 			"internal/network/transfer", "internal/release", "internal/socket", "internal/volumes/description",
 			"internal/volumes/headroom", "internal/volumes/imported", "internal/volumes/limits", "openapi", "rdmaio",
@@ -327,11 +332,19 @@ func Table() []Package {
 		// What a copy set knows of its volume's other parts.
 		{Path: "volume/internal/parts", Imports: []string{"volume/format", "volume/internal/needs"}},
 		// Which objects a volume needs: what each copy is measured against.
-		{Path: "volume/internal/needs", Imports: []string{"volume/internal/lookup", "volume/format", "volume/layout", "volume/objects"}},
+		{Path: "volume/internal/needs", Imports: []string{
+			"volume/internal/lookup", "volume/format", "volume/layout", "volume/objects",
+		}},
 		// Which objects of its origin a clone may read.
-		{Path: "volume/internal/scope", Imports: []string{"volume/internal/lookup", "volume/format", "volume/layout", "volume/objects"}},
+		{Path: "volume/internal/scope", Imports: []string{
+			"volume/internal/lookup", "volume/format", "volume/layout", "volume/objects",
+		}},
 		// Finds and reads stored checkpoints, and says which errors mean that an object is lost.
 		{Path: "volume/internal/lookup", Imports: []string{"volume/format", "volume/objects"}},
+		// Follows jobs for the library, the commands and the CSI driver.
+		{Path: "internal/volumes/jobclient", Imports: []string{
+			"apiclient", "internal/apicall", "openapi", "volume/objects",
+		}},
 		// Where each block of a volume is, and what is stored next: decisions without I/O.
 		{Path: "volume/layout", Pure: true, Imports: []string{"volume/format"}},
 		// The bytes of a volume's records and objects.

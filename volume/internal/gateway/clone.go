@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
@@ -81,7 +82,7 @@ func (c *Cluster) holdHere(ctx context.Context, from *openapi.ClonedFrom) error 
 	if err != nil || other.State != openapi.VolumeIdle {
 		return err
 	}
-	if w := other.Log.Writer; c.Owner != nil && w != nil && strings.HasSuffix(w.Name, shortJob) {
+	if c.Owner != nil && apicall.RoleOf(other.Log.Writer) == apicall.RoleJob {
 		return nil
 	}
 	err = c.Use(ctx, other.VolumeID, Options{Mode: Command}, func(o *Gateway) error {

@@ -70,6 +70,9 @@ func (g *Gateway) openRequest() (writer string, r replog.OpenRequest) {
 		return control.GatewayName, r
 	case Background:
 		r.Recovering = true // any gateway takes the log over
+		if g.o.endRepair != nil {
+			r.Role = apicall.RoleRepair
+		}
 		return g.o.Writer, r
 	default:
 		if g.Owner != nil && g.o.Mode == Command && !g.o.Shorten { // an upgrade has locked the volume

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -20,8 +19,6 @@ import (
 )
 
 const (
-	// shortJob ends the name of a writer that has a volume open for a moment.
-	shortJob = " (job)"
 	// ownerOpenTime is how long a job's owner waits for the replicas of a log before it gives the job back.
 	ownerOpenTime = 20 * time.Second
 	// ownerPatience is how long a job's owner waits for replicas or a store that don't answer, and then for its probe.
@@ -80,11 +77,11 @@ func (c *Cluster) MayUse(url string) error {
 // yield makes the request of a job's owner one that any gateway takes over. The request itself
 // takes the log from a repair or a move, which can last for hours and is continued later.
 func (g *Gateway) yield(r *replog.OpenRequest) (writer string) {
-	r.Recovering, r.KeepsClones = true, true
-	if w := g.Record.Log.Writer; w != nil && w.Recovering && !strings.HasSuffix(w.Name, shortJob) {
+	r.Recovering, r.KeepsClones, r.Role = true, true, apicall.RoleJob
+	if w := g.Record.Log.Writer; w != nil && w.Recovering && apicall.RoleOf(w) != apicall.RoleJob {
 		r.TakeoverFrom = w.WriterID
 	}
-	return g.Owner.Name + shortJob
+	return g.Owner.Name + apicall.JobWriterSuffix
 }
 
 // IsTakenOver reports whether an operation has failed because another writer has the volume's log.

@@ -9,13 +9,10 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
-
-// claimPause is the time between two attempts to become a job's owner.
-const claimPause = time.Second
 
 // Start creates a job, with If-Match if the job is exclusive. It does not wait.
 func Start(ctx context.Context, a *ui.App, r openapi.JobRequest) (*openapi.Job, error) {
@@ -23,9 +20,7 @@ func Start(ctx context.Context, a *ui.App, r openapi.JobRequest) (*openapi.Job, 
 	if err != nil {
 		return nil, err
 	}
-	untilCreated, created := context.WithCancel(ctx)
-	defer created()
-	job, err := apiclient.NewVolumes(api, func(*openapi.Job) { created() }).Run(untilCreated, r)
+	job, err := apiclient.NewVolumes(api, nil).Start(ctx, r)
 	switch {
 	case job != nil:
 		return job, apiclient.JobError(job)
@@ -79,10 +74,10 @@ func Await(ctx context.Context, a *ui.App, owner Owner, id string) (*openapi.Job
 	if err != nil {
 		return nil, err
 	}
-	f := &follower{app: a, jobs: apiclient.NewJobs(api), progress: a.ProgressLines(), said: map[string]bool{}, mayOwn: true}
-	job, err := f.await(ctx, owner, id)
+	f := &follower{app: a, owner: owner, progress: a.ProgressLines(), said: map[string]bool{}}
+	job, err := jobclient.Follower{API: api, Run: f.run, Show: f.show, Waited: f.waited}.Follow(ctx, id, nil)
 	if ctx.Err() != nil && job != nil && !apiclient.JobEnded(job) {
-		job = f.latest(ctx, job)
+		job = latest(ctx, api, job)
 	}
 	switch {
 	case err == nil:
@@ -110,68 +105,47 @@ func cancelCommand(j *openapi.Job) string {
 // follower shows what the owners of a job report.
 type follower struct {
 	app      *ui.App
-	jobs     *apiclient.Jobs
+	owner    Owner
 	progress func(manage.Progress)
 	step     manage.Step     // whose line is shown, or ""
 	said     map[string]bool // notices
-	mayOwn   bool            // the control plane has not refused a claim
 }
 
-var errNeedsOwner = errors.New("the job needs an owner")
-
-func (f *follower) await(ctx context.Context, owner Owner, id string) (*openapi.Job, error) {
-	for {
-		job, err := f.watch(ctx, id)
-		if !errors.Is(err, errNeedsOwner) {
-			return job, err
-		}
-		after, err := owner.RunJob(ctx, id)
-		if after != nil {
-			job = after
-		}
-		switch {
-		case apiclient.JobEnded(job):
-			return job, err
-		case openapi.IsProblem(err, openapi.ProblemForbidden), openapi.IsProblem(err, openapi.ProblemForeignLog):
-			f.mayOwn = false
-		case openapi.IsProblem(err, openapi.ProblemStoreUnreachable):
-			f.say(manage.LevelNote, fmt.Sprintf("%s. The job waits: run `graven job wait %s` on a host that reaches the store, or `%s`", err, id, cancelCommand(job)))
-		case err != nil:
-			return job, err
-		}
-		if err := wait.Sleep(ctx, claimPause); err != nil {
-			return job, err
-		}
+// run tries to do the job here. A command that can't goes on waiting for another owner.
+func (f *follower) run(ctx context.Context, id string) (*openapi.Job, error) {
+	job, err := f.owner.RunJob(ctx, id)
+	switch {
+	case job != nil && apiclient.JobEnded(job):
+	case openapi.IsProblem(err, openapi.ProblemForbidden), openapi.IsProblem(err, openapi.ProblemForeignLog):
+		return job, jobclient.ErrNotOwner
+	case job != nil && openapi.IsProblem(err, openapi.ProblemStoreUnreachable):
+		const text = "%s. The job waits: run `graven job wait %s` on a host that reaches the store, or `%s`"
+		f.say(manage.LevelNote, fmt.Sprintf(text, err, id, cancelCommand(job)))
+		return job, nil
 	}
+	return job, err
 }
 
 // latest returns a job as it is after an interruption. A job that this command has just given back may need an owner.
-func (f *follower) latest(ctx context.Context, last *openapi.Job) *openapi.Job {
+func latest(ctx context.Context, api *openapi.ClientWithResponses, last *openapi.Job) *openapi.Job {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
-	if now, err := f.jobs.Get(ctx, last.JobID); err == nil && !apiclient.JobEnded(now) {
+	if now, err := apiclient.NewJobs(api).Get(ctx, last.JobID); err == nil && !apiclient.JobEnded(now) {
 		return now
 	}
 	return last
 }
 
-// watch returns when the job has ended, or with errNeedsOwner.
-func (f *follower) watch(ctx context.Context, id string) (*openapi.Job, error) {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	defer f.endLine()
-	job, err := f.jobs.Wait(ctx, id, func(j *openapi.Job) {
-		if j.NeedsOwner && f.mayOwn {
-			stop(errNeedsOwner)
-			return
-		}
+func (f *follower) show(j *openapi.Job) {
+	f.showNotices(j)
+	f.showProgress(j)
+}
+
+func (f *follower) waited(j *openapi.Job) {
+	if j != nil {
 		f.showNotices(j)
-		f.showProgress(j)
-	})
-	if job != nil {
-		f.showNotices(job)
 	}
-	return job, err
+	f.endLine()
 }
 
 func (f *follower) showNotices(j *openapi.Job) {

@@ -110,9 +110,9 @@ volume is deleted; if the command is killed, repeat it.`,
 			return err
 		}
 		if job.noWait {
-			request, err := createRequest(args[0], &o)
+			request, err := o.JobRequest(args[0])
 			if err != nil {
-				return err
+				return fault.Invalidf("--store: %s", err)
 			}
 			return r.Explain(job.leave(cmd.Context(), a, request))
 		}

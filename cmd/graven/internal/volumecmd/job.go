@@ -3,8 +3,6 @@ package volumecmd
 import (
 	"context"
 	"errors"
-	"os"
-	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -15,7 +13,6 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
-	"github.com/gravenio/graven/volume/objects"
 )
 
 // jobFlags are the flags of a command that can leave its work to a job.
@@ -60,40 +57,4 @@ func (j *jobFlags) confirmed(answer error) error {
 		return errLeftToJob
 	}
 	return answer
-}
-
-// storeURL returns the URL of the store that the user has named. The job's owner has another working
-// folder and other variables, so the URL must not depend on them.
-func storeURL(text string) (string, error) {
-	if text == "" {
-		return "", nil
-	}
-	if strings.EqualFold(strings.TrimSpace(text), apicall.ClusterStore) {
-		return apicall.ClusterStore, nil
-	}
-	where, err := objects.ParseLocation(text)
-	if err == nil {
-		where, err = where.Complete(os.Getenv)
-	}
-	if err != nil {
-		return "", fault.Invalidf("--store: %s", err)
-	}
-	return where.String(), nil
-}
-
-// createRequest returns the job that creates an empty volume or a clone.
-func createRequest(name string, o *manage.CreateOptions) (r openapi.JobRequest, err error) {
-	r = openapi.JobRequest{
-		Kind: openapi.JobCreate, Volume: name, SizeBytes: o.Size, BlockSizeBytes: o.BlockSize,
-		Replicas: o.Replicas, AckQuorum: o.AckQuorum, LogCapacityBytes: o.LogCapacity, Placement: o.Placement,
-	}
-	r.Copies = o.Copies
-	if o.MinCopies > 1 {
-		r.MinCopies = o.MinCopies
-	}
-	if o.From.Volume != "" {
-		r.Kind, r.From = openapi.JobClone, &openapi.SnapshotOf{Volume: o.From.Volume, Snapshot: o.From.Snapshot}
-	}
-	r.Store, err = storeURL(o.Store)
-	return r, err
 }

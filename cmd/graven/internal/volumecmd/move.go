@@ -5,6 +5,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
 )
@@ -49,9 +50,9 @@ records its new place, as ` + "`graven volume set`" + ` does.`,
 			return err
 		}
 		if job.noWait {
-			url, err := storeURL(store)
+			url, err := jobclient.StoreURL(store)
 			if err != nil {
-				return err
+				return fault.Invalidf("--store: %s", err)
 			}
 			return job.leave(cmd.Context(), a, openapi.JobRequest{Kind: openapi.JobMove, Volume: args[0], Store: url, BytesPerSecond: int64(copyRate)})
 		}
