@@ -12,7 +12,7 @@ func lookupMutations() (all []mutate.Mutation) {
 	for _, m := range []struct{ rule, file, old, weak string }{
 		{"only a second copy proves a commit", search, "n.Kind == format.KindCopy", "true"},
 		{"a map is no checkpoint", search, "case top.MapOnly:", "case false:"},
-		{"a checkpoint is lost if both copies are", "internal/lookup/read.go", "case IsLost(err, r.Lost):", "case true:"},
+		{"one lost copy is no loss", "internal/lookup/read.go", "case IsLost(err, r.Lost):", "case true:"},
 		{"an unread map keeps what it may need", "internal/needs/deleted.go", "Number() <= last", "Number() < last"},
 	} {
 		patch := mutate.Patch{File: "volume/" + m.file, Old: m.old, New: m.weak}

@@ -291,11 +291,10 @@ func snapshotNames(ctx context.Context, api *openapi.ClientWithResponses, begun 
 		}
 		return names
 	}
-	rsp, err := apicall.Checked(api.ListSnapshotsWithResponse(ctx, begun.Volume))
+	list, err := apicall.Answer[openapi.SnapshotList](api.ListSnapshotsWithResponse(ctx, begun.Volume))
 	if err != nil {
 		return nil
 	}
-	list, _ := apicall.Decoded[openapi.SnapshotList](rsp.Body)
 	for _, s := range list.Items {
 		names = append(names, begun.Volume+"@"+s.Name)
 	}

@@ -92,9 +92,5 @@ func setOwner(
 	case err != nil:
 		return openapi.Log{}, err
 	}
-	rsp, err := Checked(api.GetLogWithResponse(ctx, log))
-	if err != nil {
-		return openapi.Log{}, err
-	}
-	return Decoded[openapi.Log](rsp.Body)
+	return Answer[openapi.Log](api.GetLogWithResponse(ctx, log))
 }

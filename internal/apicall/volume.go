@@ -19,11 +19,11 @@ func FindVolume(ctx context.Context, api *openapi.ClientWithResponses, name stri
 	if name == "" {
 		return openapi.Volume{}, fault.Invalidf("the volume's name is empty")
 	}
-	rsp, err := Checked(api.GetVolumeWithResponse(ctx, name))
+	got, err := Answer[openapi.Volume](api.GetVolumeWithResponse(ctx, name))
 	if err != nil {
 		return openapi.Volume{}, VolumeHint(err)
 	}
-	return Decoded[openapi.Volume](rsp.Body)
+	return got, nil
 }
 
 // AwaitCommand is the hint for a volume that another command has open.

@@ -97,7 +97,8 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 	if r.Volume {
 		body.ClientLevel = release.ClientLevel
 	}
-	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "role", "clone", "keeps_clones", "host_entry", "writes", "socket", "rewrites", "upgrades", "client_level"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, body)
+	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "role", "clone", "keeps_clones", "host_entry",
+		"writes", "socket", "rewrites", "upgrades", "client_level"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, body)
 	if err != nil {
 		return replog.Grant{}, err
 	}

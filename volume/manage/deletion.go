@@ -84,19 +84,17 @@ func untilDeleted(ctx context.Context, c *gateway.Cluster, id string) (_ context
 
 // retire deletes a volume that has clones, and removes the objects that they don't need.
 func (d *deletion) retire(ctx context.Context) error {
-	rsp, err := apicall.Checked(d.API.RetireVolumeWithResponse(apiclient.Repeatable(ctx), d.v.VolumeID, nil))
+	left, err := apicall.Answer[openapi.RetiredVolume](
+		d.API.RetireVolumeWithResponse(apiclient.Repeatable(ctx), d.v.VolumeID, nil))
 	for d.waitsForAgent(ctx, err) {
-		rsp, err = apicall.Checked(d.API.RetireVolumeWithResponse(apiclient.Repeatable(ctx), d.v.VolumeID, nil))
+		left, err = apicall.Answer[openapi.RetiredVolume](
+			d.API.RetireVolumeWithResponse(apiclient.Repeatable(ctx), d.v.VolumeID, nil))
 	}
 	if i := slices.IndexFunc(d.v.Clones, func(c openapi.Clone) bool { return !c.Held }); i >= 0 && openapi.IsProblem(err, openapi.ProblemConflict) {
 		return fault.WithHint(err, "`graven volume serve %s` makes its disk, and `graven volume rm %s` deletes it; then repeat the command", d.v.Clones[i].Name, d.v.Clones[i].Name)
 	}
 	if err != nil {
 		return apicall.OlderServer(err)
-	}
-	left, err := apicall.Decoded[openapi.RetiredVolume](rsp.Body)
-	if err != nil {
-		return err
 	}
 	d.describeDeleted(ctx)
 	return d.prune(ctx, d.v.VolumeID, &left, "")

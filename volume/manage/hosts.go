@@ -39,7 +39,8 @@ func (m *Manager) AddHost(ctx context.Context, name, host string, action openapi
 		return changeHostAsClient(ctx, c, &v, openapi.ClientAction(action), cmp.Or(host, c.Hostname))
 	}
 	r := openapi.ListHostRequest{Action: action, EntryID: uuid.NewString(), Host: cmp.Or(host, c.Hostname), Pin: true, ClientLevel: release.ClientLevel, Wanted: true}
-	rsp, err := apicall.Checked(c.API.ListHostWithResponse(apiclient.Optional(apiclient.Repeatable(ctx), "client_level"), v.VolumeID, r))
+	now, err := apicall.Answer[openapi.VolumeHosts](
+		c.API.ListHostWithResponse(apiclient.Optional(apiclient.Repeatable(ctx), "client_level"), v.VolumeID, r))
 	switch {
 	case action == openapi.HostJoin && openapi.IsProblem(err, openapi.ProblemOtherHost):
 		return nil, fault.WithHint(err, "wait until the migration has ended; then stop the gateway on the host that the guest is not on, and run `graven volume release %s` there", v.Name)
@@ -49,10 +50,6 @@ func (m *Manager) AddHost(ctx context.Context, name, host string, action openapi
 		return nil, fault.WithHint(err, "join on the target of a live migration, while a gateway of 0.4.0 or later serves the source; for a guest that is off, run `graven volume takeover %s`", v.Name)
 	case err != nil:
 		return nil, apicall.OlderServer(err)
-	}
-	now, err := apicall.Decoded[openapi.VolumeHosts](rsp.Body)
-	if err != nil {
-		return nil, err
 	}
 	return &HostsResult{resultOf(c, &v), r.Host, r.EntryID, now.Hosts, nil}, nil
 }
@@ -70,13 +67,9 @@ func (m *Manager) RemoveHost(ctx context.Context, name, host, entryID string) (_
 	if v.Publication != nil && entryID == "" {
 		return changeHostAsClient(ctx, c, &v, openapi.ClientRelease, host)
 	}
-	rsp, err := apicall.Checked(c.API.GetVolumeHostsWithResponse(ctx, v.VolumeID, nil))
+	now, err := apicall.Answer[openapi.VolumeHosts](c.API.GetVolumeHostsWithResponse(ctx, v.VolumeID, nil))
 	if err != nil {
 		return nil, apicall.OlderServer(err)
-	}
-	now, err := apicall.Decoded[openapi.VolumeHosts](rsp.Body)
-	if err != nil {
-		return nil, err
 	}
 	i := slices.IndexFunc(now.Hosts, func(h openapi.VolumeHost) bool { return h.EntryID == entryID || entryID == "" && h.Host == host })
 	if i < 0 {

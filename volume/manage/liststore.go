@@ -100,17 +100,16 @@ func storedVolumeOf(c *adoption.Catalog, v *adoption.Volume, asked bool) StoredV
 // knownVolumes returns all volumes of the cluster, with what can be adopted.
 func knownVolumes(ctx context.Context, c *gateway.Cluster) (all openapi.VolumeList, err error) {
 	for params := (openapi.ListVolumesParams{Unlisted: new(true)}); ; {
-		rsp, err := apicall.Checked(c.API.ListVolumesWithResponse(ctx, &params))
+		page, err := apicall.Answer[openapi.VolumeList](c.API.ListVolumesWithResponse(ctx, &params))
 		if openapi.IsProblem(err, openapi.ProblemInvalidRequest) {
 			return all, errors.New("an API server older than 0.7.0 answers, which can't adopt volumes: upgrade all API servers")
 		}
 		if err != nil {
 			return all, err
 		}
-		page, err := apicall.Decoded[openapi.VolumeList](rsp.Body)
 		all.Items, all.Unlisted, all.Retired = append(all.Items, page.Items...), page.Unlisted, page.Retired
-		if err != nil || page.Continue == "" {
-			return all, err
+		if page.Continue == "" {
+			return all, nil
 		}
 		params.Continue = &page.Continue
 	}
@@ -126,12 +125,12 @@ func readCatalog(ctx context.Context, c *gateway.Cluster, known *openapi.VolumeL
 	if place == apicall.ClusterStore {
 		key, config := c.Daemons.Proof()
 		return catalog, at, catalog.ReadDisks(ctx, adoption.Disks{TLS: config, Copies: func(ctx context.Context, id string) (*openapi.CopySet, error) {
-			rsp, err := apicall.Checked(c.API.ChangeCopiesWithResponse(apiclient.Repeatable(ctx), id, openapi.ChangeCopiesRequest{ClientLevel: release.ClientLevel, ClientKey: key, Unlisted: true}))
+			set, err := apicall.Answer[openapi.CopySet](c.API.ChangeCopiesWithResponse(apiclient.Repeatable(ctx), id,
+				openapi.ChangeCopiesRequest{ClientLevel: release.ClientLevel, ClientKey: key, Unlisted: true}))
 			if err != nil {
 				return nil, err
 			}
-			set, err := apicall.Decoded[openapi.CopySet](rsp.Body)
-			return &set, err
+			return &set, nil
 		}}, known.Unlisted)
 	}
 	where, _, err := gateway.ParseStore(place)

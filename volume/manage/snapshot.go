@@ -91,12 +91,9 @@ func (c *target) snapshotIdle(
 // askForSnapshot has the volume's gateway take a snapshot.
 func (c *target) askForSnapshot(ctx context.Context, name string) (openapi.Snapshot, error) {
 	key := uuid.NewString()
-	rsp, err := apicall.Checked(c.API.CreateSnapshotWithResponse(ctx, c.volume.VolumeID,
+	got, err := apicall.Answer[openapi.Snapshot](c.API.CreateSnapshotWithResponse(ctx, c.volume.VolumeID,
 		&openapi.CreateSnapshotParams{IdempotencyKey: &key}, openapi.CreateSnapshotRequest{Name: name}, apicall.AsStep))
-	if err != nil {
-		return openapi.Snapshot{}, apicall.OlderServer(err)
-	}
-	return apicall.Decoded[openapi.Snapshot](rsp.Body)
+	return got, apicall.OlderServer(err)
 }
 
 func snapshotOf(s volume.SnapshotInfo) openapi.Snapshot {
@@ -195,12 +192,11 @@ func (c *target) refresh(ctx context.Context) error {
 }
 
 func (c *target) listSnapshots(ctx context.Context) ([]openapi.Snapshot, error) {
-	rsp, err := apicall.Checked(c.API.ListSnapshotsWithResponse(ctx, c.volume.VolumeID))
+	list, err := apicall.Answer[openapi.SnapshotList](c.API.ListSnapshotsWithResponse(ctx, c.volume.VolumeID))
 	if err != nil {
 		return nil, apicall.OlderServer(err)
 	}
-	list, err := apicall.Decoded[openapi.SnapshotList](rsp.Body)
-	return list.Items, err
+	return list.Items, nil
 }
 
 func (c *target) listedSnapshot(ctx context.Context, name string) (*openapi.Snapshot, error) {

@@ -95,11 +95,7 @@ func (r *routes) identify(conn *tls.ConnectionState) (identity.Principal, error)
 
 func (o *Options) announce(ctx context.Context, a openapi.ProxyAnnouncement) (openapi.ProxyRoutes, error) {
 	ctx = apiclient.Optional(apiclient.WithTimeout(apiclient.Repeatable(ctx), pollTime), "expiring")
-	rsp, err := apicall.Checked(apiclient.VolumeOps(o.API).AnnounceProxyWithResponse(ctx, o.DaemonID, a))
-	if err != nil {
-		return openapi.ProxyRoutes{}, err
-	}
-	return apicall.Decoded[openapi.ProxyRoutes](rsp.Body)
+	return apicall.Answer[openapi.ProxyRoutes](apiclient.VolumeOps(o.API).AnnounceProxyWithResponse(ctx, o.DaemonID, a))
 }
 
 // follow calls changed with each new version of the routes, until ctx ends.

@@ -68,11 +68,7 @@ func canUse(ctx context.Context, v *openapi.Volume, at *openapi.VolumeStore) err
 }
 
 func canReach(ctx context.Context, api *openapi.ClientWithResponses, daemon string) error {
-	rsp, err := apicall.Checked(api.GetDaemonWithResponse(ctx, daemon))
-	if err != nil {
-		return err
-	}
-	d, err := apicall.Decoded[openapi.Daemon](rsp.Body)
+	d, err := apicall.Answer[openapi.Daemon](api.GetDaemonWithResponse(ctx, daemon))
 	if err != nil {
 		return err
 	}

@@ -12,11 +12,12 @@ import (
 
 // ChangeClient changes a client of a published volume, and waits until the volume's gateway has confirmed that.
 func (c *Cluster) ChangeClient(ctx context.Context, volumeID string, action openapi.ClientAction, client string) (*openapi.VolumeClients, error) {
+	change := openapi.ClientChange{Action: action, Client: client}
 	for {
-		rsp, err := apicall.Checked(apiclient.VolumeOps(c.API).ChangeVolumeClientWithResponse(Patient(ctx), volumeID, openapi.ClientChange{Action: action, Client: client}))
+		all, err := apicall.Answer[openapi.VolumeClients](
+			apiclient.VolumeOps(c.API).ChangeVolumeClientWithResponse(Patient(ctx), volumeID, change))
 		if err == nil {
-			all, err := apicall.Decoded[openapi.VolumeClients](rsp.Body)
-			return &all, err
+			return &all, nil
 		}
 		if !c.WaitsForGateway(ctx, err) {
 			return nil, HintAtPublication(err, volumeID)

@@ -17,11 +17,11 @@ import (
 // an error unless f has succeeded for a copy, or no disk has its copy any more.
 func (c *Cluster) EachCopy(ctx context.Context, volumeID string, f func(*copies.Client) error) error {
 	key, config := c.Daemons.Proof()
-	rsp, err := apicall.Checked(c.API.ChangeCopiesWithResponse(apiclient.Repeatable(ctx), volumeID, openapi.ChangeCopiesRequest{ClientLevel: release.ClientLevel, ClientKey: key}))
+	set, err := apicall.Answer[openapi.CopySet](c.API.ChangeCopiesWithResponse(apiclient.Repeatable(ctx), volumeID,
+		openapi.ChangeCopiesRequest{ClientLevel: release.ClientLevel, ClientKey: key}))
 	if err != nil {
 		return err
 	}
-	set, err := apicall.Decoded[openapi.CopySet](rsp.Body)
 	read := false
 	for i := range set.Copies {
 		at := &set.Copies[i]

@@ -43,14 +43,14 @@ func (r *hostReporter) send(ctx context.Context, report openapi.PublicationRepor
 	if ctx = apiclient.Optional(apiclient.Repeatable(ctx), "dormant", "refined"); report.Wait {
 		ctx = apiclient.WithTimeout(ctx, ordersTime)
 	}
-	rsp, err := apicall.Checked(apiclient.VolumeOps(r.API).ReportPublicationWithResponse(ctx, r.VolumeID, report))
+	orders, err := apicall.Answer[openapi.PublicationOrders](
+		apiclient.VolumeOps(r.API).ReportPublicationWithResponse(ctx, r.VolumeID, report))
 	if report.Change == nil && openapi.IsProblem(err, openapi.ProblemOtherHost) || r.gateway == nil && openapi.IsProblem(err, openapi.ProblemNotFound) {
 		r.end(errReassigned) // an open volume that is not found may be newer than a restored etcd
 	}
 	if err != nil {
 		return now, "", err
 	}
-	orders, err := apicall.Decoded[openapi.PublicationOrders](rsp.Body)
 	if orders.Stop {
 		r.end(errUnpublished)
 	}

@@ -49,13 +49,12 @@ func (r *Recovery) replaceLog(ctx context.Context, g *Gateway) error {
 		return err
 	}
 	key := uuid.NewString()
-	rsp, err := apicall.Checked(g.API.ReplaceVolumeLogWithResponse(ctx, g.Record.VolumeID, &openapi.ReplaceVolumeLogParams{IdempotencyKey: &key}, openapi.ReplaceVolumeLogRequest{LogID: old.LogID}))
+	now, err := apicall.Answer[openapi.Volume](g.API.ReplaceVolumeLogWithResponse(ctx, g.Record.VolumeID,
+		&openapi.ReplaceVolumeLogParams{IdempotencyKey: &key}, openapi.ReplaceVolumeLogRequest{LogID: old.LogID}))
 	if err != nil {
 		return fmt.Errorf("replace the log of volume %s: %w", g.Record.Name, err)
 	}
-	if g.Record, err = apicall.Decoded[openapi.Volume](rsp.Body); err != nil {
-		return err
-	}
+	g.Record = now
 	r.replaced = true
 	return nil
 }

@@ -130,14 +130,15 @@ func (c *Cluster) Reconcile(ctx context.Context, v *openapi.Volume, store object
 
 // SendFindings sends what was found in a volume's store, and returns the new record.
 func (c *Cluster) SendFindings(ctx context.Context, v *openapi.Volume, found openapi.ReconcileVolumeRequest) (openapi.Volume, error) {
-	rsp, err := apicall.Checked(apiclient.VolumeOps(c.API).ReconcileVolumeWithResponse(apiclient.Repeatable(ctx), v.VolumeID, found))
+	now, err := apicall.Answer[openapi.Volume](
+		apiclient.VolumeOps(c.API).ReconcileVolumeWithResponse(apiclient.Repeatable(ctx), v.VolumeID, found))
 	if openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return *v, fault.Mark(apicall.OlderServer(err), ErrOlderServer)
 	}
 	if err != nil {
 		return *v, err
 	}
-	return apicall.Decoded[openapi.Volume](rsp.Body)
+	return now, nil
 }
 
 // noteMoved raises the alarm for a volume that is not in the store that its record names.

@@ -55,13 +55,12 @@ type Claim struct {
 func claim(ctx context.Context, api *openapi.ClientWithResponses, r *openapi.ClaimJobRequest) (*Claim, error) {
 	ctx = apiclient.WithTimeout(apiclient.Repeatable(ctx), time.Duration(r.WaitSeconds)*time.Second+answerTime)
 	ctx = apiclient.Optional(ctx, "host", "pid")
-	rsp, err := apicall.Checked(apiclient.VolumeOps(api).ClaimJobWithResponse(ctx, *r))
+	got, err := apicall.Answer[openapi.JobClaim](apiclient.VolumeOps(api).ClaimJobWithResponse(ctx, *r))
 	if err != nil {
 		return nil, fmt.Errorf("claim a job: %w", err)
 	}
-	got, err := apicall.Decoded[openapi.JobClaim](rsp.Body)
-	if err != nil || got.Job == nil {
-		return nil, err
+	if got.Job == nil {
+		return nil, nil //nolint:nilnil // there is no job
 	}
 	c := &Claim{
 		Job: got.Job, API: apicall.WithHeader(api, "Graven-Job", got.Job.JobID+"."+r.ClaimID),
@@ -164,11 +163,8 @@ func (c *Claim) report(ctx context.Context, r openapi.JobReport) (*openapi.Job, 
 	c.mu.Lock()
 	r.ClaimID, r.Progress, r.Notices = c.id, c.progress, slices.Clone(c.notices)
 	c.mu.Unlock()
-	rsp, err := apicall.Checked(apiclient.VolumeOps(c.plain).ReportJobWithResponse(apiclient.WithTimeout(apiclient.Repeatable(ctx), answerTime), c.Job.JobID, r))
-	if err != nil {
-		return nil, err
-	}
-	job, err := apicall.Decoded[openapi.Job](rsp.Body)
+	ctx = apiclient.WithTimeout(apiclient.Repeatable(ctx), answerTime)
+	job, err := apicall.Answer[openapi.Job](apiclient.VolumeOps(c.plain).ReportJobWithResponse(ctx, c.Job.JobID, r))
 	if err != nil {
 		return nil, err
 	}

@@ -108,7 +108,8 @@ func (g *Guard) examine(ctx context.Context, store Objects, s Snapshot, name for
 		return needless, err
 	}
 	v, err := g.judge(ctx, store, t, name)
-	if err != nil || v != needless || t != known || t.top == nil || !t.top.Shares || slices.Contains(lookup.Kinds, name.Kind) {
+	if err != nil || v != needless || t != known || t.top == nil || !t.top.Shares ||
+		slices.Contains(lookup.Kinds, name.Kind) {
 		return v, err
 	}
 	g.trees.Remove(s)

@@ -153,7 +153,8 @@ func (o *outdated) List(ctx context.Context, prefix string, visit func(string, i
 
 func TestCheckpointGoesAfterTheListing(t *testing.T) {
 	t.Parallel()
-	if err := New().Allows(t.Context(), &outdated{snapshotAt(2), len(lookup.Kinds)}, Snapshot{}, nameOf(format.KindSegment, 2)); err != nil {
+	store := &outdated{snapshotAt(2), len(lookup.Kinds)}
+	if err := New().Allows(t.Context(), store, Snapshot{}, nameOf(format.KindSegment, 2)); err != nil {
 		t.Error(err)
 	}
 }

@@ -54,17 +54,14 @@ be rebuilt or balanced.`,
 }
 
 func fetchDiskUsage(ctx context.Context, api *openapi.ClientWithResponses) (*diskUsage, error) {
-	rsp, err := apicall.Checked(apiclient.VolumeOps(api).GetSpaceWithResponse(ctx))
+	space, err := apicall.Answer[openapi.Space](apiclient.VolumeOps(api).GetSpaceWithResponse(ctx))
 	if openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return nil, fault.WithHint(err, "upgrade the API servers to 0.9.0 or later, or use `graven daemon ls`")
 	}
 	if err != nil {
 		return nil, err
 	}
-	u := &diskUsage{Disks: []usedDisk{}}
-	if u.Space, err = apicall.Decoded[openapi.Space](rsp.Body); err != nil {
-		return nil, err
-	}
+	u := &diskUsage{Disks: []usedDisk{}, Space: space}
 	body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 		return api.ListDaemonsWithResponse(ctx, &openapi.ListDaemonsParams{Limit: limit, Continue: from})
 	})

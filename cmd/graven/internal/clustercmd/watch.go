@@ -69,11 +69,7 @@ type shownLine struct {
 // follow returns only errors that a retry does not solve.
 func (w *watcher) follow(ctx context.Context) error {
 	if w.rev < 0 {
-		rsp, err := apicall.Checked(w.api.GetStatusWithResponse(ctx))
-		if err != nil {
-			return err
-		}
-		status, err := apicall.Decoded[openapi.Status](rsp.Body)
+		status, err := apicall.Answer[openapi.Status](w.api.GetStatusWithResponse(ctx))
 		if err != nil {
 			return err
 		}

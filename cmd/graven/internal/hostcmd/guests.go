@@ -32,11 +32,7 @@ func volumesUsedOn(ctx context.Context, api *openapi.ClientWithResponses, c mana
 }
 
 func fetchDaemon(ctx context.Context, api *openapi.ClientWithResponses, id string) (openapi.Daemon, error) {
-	rsp, err := apicall.Checked(api.GetDaemonWithResponse(ctx, id))
-	if err != nil {
-		return openapi.Daemon{}, err
-	}
-	return apicall.Decoded[openapi.Daemon](rsp.Body)
+	return apicall.Answer[openapi.Daemon](api.GetDaemonWithResponse(ctx, id))
 }
 
 // guestHost recognizes a host's gateways by their certificates, and its NBD clients by their

@@ -227,12 +227,9 @@ func (a app) awaitServing(ctx context.Context, h *manager.Host) error {
 // awaitDaemon waits until check accepts a daemon, and else returns the last reason.
 func awaitDaemon(ctx context.Context, api *openapi.ClientWithResponses, id string, check func(*openapi.Daemon) error) error {
 	for begun := time.Now(); ; {
-		rsp, err := apicall.Checked(api.GetDaemonWithResponse(ctx, id))
+		d, err := apicall.Answer[openapi.Daemon](api.GetDaemonWithResponse(ctx, id))
 		if err == nil {
-			var d openapi.Daemon
-			if d, err = apicall.Decoded[openapi.Daemon](rsp.Body); err == nil {
-				err = check(&d)
-			}
+			err = check(&d)
 		}
 		if err == nil || time.Since(begun) > daemonTimeout || wait.Sleep(ctx, wait.PollPause(begun)) != nil {
 			return err

@@ -142,13 +142,12 @@ func (m *maintenance) prepare(ctx context.Context, lasts time.Duration) (done ma
 // obstacle returns why the host may not go down, unless that ends within a time.
 func (m *maintenance) obstacle(ctx context.Context, patience time.Duration) (string, error) {
 	for begun := time.Now(); !m.isDown; {
-		rsp, err := apicall.Checked(m.client.GetStatusWithResponse(ctx))
+		s, err := apicall.Answer[openapi.Status](m.client.GetStatusWithResponse(ctx))
 		if err != nil {
 			return "", err
 		}
-		s, err := apicall.Decoded[openapi.Status](rsp.Body)
-		if why := obstacleIn(&s, m.target.Daemon); why == "" || err != nil || time.Since(begun) >= patience {
-			return ui.Printable(why), err
+		if why := obstacleIn(&s, m.target.Daemon); why == "" || time.Since(begun) >= patience {
+			return ui.Printable(why), nil
 		}
 		if err := wait.Sleep(ctx, wait.PollPause(begun)); err != nil {
 			return "", err

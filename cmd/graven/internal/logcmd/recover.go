@@ -107,11 +107,7 @@ func recoverLog(ctx context.Context, a *ui.App, name string, fl recoverFlags) er
 	if err != nil {
 		return err
 	}
-	rsp, err := apicall.Checked(api.GetLogWithResponse(ctx, name))
-	if err != nil {
-		return err
-	}
-	l, err := apicall.Decoded[openapi.Log](rsp.Body)
+	l, err := apicall.Answer[openapi.Log](api.GetLogWithResponse(ctx, name))
 	if err != nil {
 		return err
 	}

@@ -36,11 +36,7 @@ func findDisk(ctx context.Context, api *openapi.ClientWithResponses, text string
 	if daemonID == "" || strings.Contains(daemonID, "/") {
 		return nil, fault.Invalidf("the disk is %q: must be DAEMON:NUMBER or DAEMON:FOLDER, such as d1:2", text)
 	}
-	rsp, err := apicall.Checked(api.GetDaemonWithResponse(ctx, daemonID))
-	if err != nil {
-		return nil, err
-	}
-	daemon, err := apicall.Decoded[openapi.Daemon](rsp.Body)
+	daemon, err := apicall.Answer[openapi.Daemon](api.GetDaemonWithResponse(ctx, daemonID))
 	if err != nil {
 		return nil, err
 	}

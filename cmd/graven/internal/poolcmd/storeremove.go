@@ -38,11 +38,7 @@ copy's ID.`,
 			return err
 		}
 		if !yes {
-			rsp, err := apicall.Checked(api.GetDaemonWithResponse(cmd.Context(), args[0]))
-			if err != nil {
-				return err
-			}
-			d, err := apicall.Decoded[openapi.Daemon](rsp.Body)
+			d, err := apicall.Answer[openapi.Daemon](api.GetDaemonWithResponse(cmd.Context(), args[0]))
 			if err != nil {
 				return err
 			}

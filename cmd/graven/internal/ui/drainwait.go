@@ -88,11 +88,7 @@ func (d *Drain) look(ctx context.Context, api *openapi.ClientWithResponses) ([]b
 
 // diskAlarms returns the alarms about the daemon's store disks, which say why copies can't move.
 func (d *Drain) diskAlarms(ctx context.Context, api *openapi.ClientWithResponses) (text string) {
-	rsp, err := apicall.Checked(api.GetStatusWithResponse(ctx))
-	var status openapi.Status
-	if err == nil {
-		status, err = apicall.Decoded[openapi.Status](rsp.Body)
-	}
+	status, err := apicall.Answer[openapi.Status](api.GetStatusWithResponse(ctx))
 	if err != nil {
 		return "; the alarms of its disks are unknown: " + Printable(err.Error())
 	}

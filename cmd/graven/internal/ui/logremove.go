@@ -19,11 +19,7 @@ func RemoveLog(ctx context.Context, api *openapi.ClientWithResponses, name strin
 
 // FindLog returns the log with the name.
 func FindLog(ctx context.Context, api *openapi.ClientWithResponses, name string) (openapi.Log, error) {
-	rsp, err := apicall.Checked(api.GetLogWithResponse(ctx, name))
-	if err != nil {
-		return openapi.Log{}, err
-	}
-	return apicall.Decoded[openapi.Log](rsp.Body)
+	return apicall.Answer[openapi.Log](api.GetLogWithResponse(ctx, name))
 }
 
 // DeleteLog deletes the log with the ID. It succeeds if the log does not exist.

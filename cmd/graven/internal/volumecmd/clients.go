@@ -121,10 +121,10 @@ func findClients(ctx context.Context, api *openapi.ClientWithResponses, name str
 	if err != nil {
 		return nil, err
 	}
-	rsp, err := apicall.Checked(apiclient.VolumeOps(api).GetVolumeClientsWithResponse(ctx, v.VolumeID))
+	all, err := apicall.Answer[openapi.VolumeClients](apiclient.VolumeOps(api).GetVolumeClientsWithResponse(ctx,
+		v.VolumeID))
 	if err != nil {
 		return nil, apicall.OlderServer(err)
 	}
-	all, err := apicall.Decoded[openapi.VolumeClients](rsp.Body)
-	return &all, err
+	return &all, nil
 }

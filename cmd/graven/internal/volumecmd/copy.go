@@ -51,12 +51,12 @@ same task, and ` + "`graven operator cancel`" + ` stops it.`,
 			return apicall.VolumeHint(err)
 		}
 		request := openapi.MoveCopyRequest{From: strings.TrimSpace(args[1]), To: strings.TrimSpace(to)}
-		rsp, err := apicall.Checked(apiclient.VolumeOps(api).MoveCopyWithResponse(apiclient.Repeatable(cmd.Context()), args[0], request))
+		task, err := apicall.Answer[openapi.OperatorStatus](
+			apiclient.VolumeOps(api).MoveCopyWithResponse(apiclient.Repeatable(cmd.Context()), args[0], request))
 		if err != nil {
 			return apicall.OlderServer(err)
 		}
-		task, err := apicall.Decoded[openapi.OperatorStatus](rsp.Body)
-		if err == nil && !noWait {
+		if !noWait {
 			line := ui.WaitLine{App: a}
 			line.Progress(fmt.Sprintf("moving the copy of %s from %s to %s", task.Volume, task.DaemonID, task.To))
 			err = line.Ended(awaitCopyMove(cmd.Context(), api, &task))

@@ -113,10 +113,7 @@ func parseCount(text string) (int64, bool) {
 func setQuota(
 	ctx context.Context, api *manageops.ClientWithResponses, kind openapi.QuotaKind, name string, size, count *int64,
 ) (q openapi.Quota, _ error) {
-	before, err := apicall.Checked(api.GetQuotaWithResponse(ctx, kind, name))
-	if err == nil {
-		q, err = apicall.Decoded[openapi.Quota](before.Body)
-	}
+	q, err := apicall.Answer[openapi.Quota](api.GetQuotaWithResponse(ctx, kind, name))
 	if err != nil && !openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return q, err
 	}
@@ -125,11 +122,11 @@ func setQuota(
 		return q, fault.Invalidf("the quota would bound nothing: `graven quota rm --%s %s` removes it",
 			kind, words.Shell(name))
 	}
-	rsp, err := apicall.Checked(api.SetQuotaWithResponse(ctx, kind, name, to))
+	got, err := apicall.Answer[openapi.Quota](api.SetQuotaWithResponse(ctx, kind, name, to))
 	if err != nil {
 		return q, olderForQuotas(err)
 	}
-	return apicall.Decoded[openapi.Quota](rsp.Body)
+	return got, nil
 }
 
 // noteEffect warns of a quota that is exceeded already, or that no new volume will count against.
