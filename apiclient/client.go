@@ -105,6 +105,7 @@ func (c *Client) failOver(r *http.Request) (*http.Response, error) {
 			c.servers.answered(n)
 			c.o.Named.note(c.servers.url(n), a.response.Header.Get("Graven-Servers"))
 			c.servers.learn(c.o.Named.URLs())
+			c.explainOutdated(r.Context(), n, a.response)
 			return a.response, nil
 		}
 		c.servers.failed(n, time.Now())

@@ -396,6 +396,9 @@ func TestOptionalMembers(t *testing.T) {
 	for _, rule := range []string{"there is no such member", "is not a known field"} {
 		var bodies []string
 		old := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/v1/status" {
+				return
+			}
 			b, _ := io.ReadAll(r.Body)
 			bodies = append(bodies, string(b))
 			if !bytes.Contains(b, []byte("copies")) && !bytes.Contains(b, []byte("other")) {

@@ -32,7 +32,8 @@
 // then answers 404. [NoteLost] lets the caller recognize this case.
 //
 // A server of an older release refuses a request with members that it does not know. It gets the
-// request again without those that the caller has marked as [Optional].
+// request again without those that the caller has marked as [Optional]. If a server before 0.8.0
+// refuses a member or a path, the problem's detail says that the server must be upgraded.
 //
 // Requests go through the proxy that HTTP_PROXY or HTTPS_PROXY names, except to loopback and to
 // the hosts in NO_PROXY. What fails there is a [ProxyError].

@@ -46,6 +46,16 @@ func IsEarlier(reported string) bool {
 	return slices.ContainsFunc(all[:len(all)-1], func(r Release) bool { return r.Version == Number(reported) })
 }
 
+// OldestServer is the oldest release of API servers for which clients and gateways have fallbacks.
+const OldestServer = "0.8.0"
+
+// IsOutdated reports whether a server has reported the version of a release before [OldestServer].
+func IsOutdated(reported string) bool {
+	all := All()
+	oldest := slices.IndexFunc(all, func(r Release) bool { return r.Version == OldestServer })
+	return slices.ContainsFunc(all[:oldest], func(r Release) bool { return r.Version == Number(reported) })
+}
+
 // byCommit matches how programs before 0.7.0 report their version: as a commit if make built them,
 // or as Go's pseudo-version of a commit.
 var byCommit = regexp.MustCompile(`^(?:v0\.0\.0-[0-9]{14}-)?([0-9a-f]{7,40})$`)

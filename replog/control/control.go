@@ -97,8 +97,8 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 	if r.Volume {
 		body.ClientLevel = release.ClientLevel
 	}
-	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "role", "clone", "keeps_clones", "host_entry",
-		"writes", "socket", "rewrites", "upgrades", "client_level"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, body)
+	ctx = apiclient.Optional(ctx, "role", "upgrades", "client_level")
+	res, err := c.api.OpenLogWithResponse(ctx, r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, body)
 	if err != nil {
 		return replog.Grant{}, err
 	}
@@ -117,10 +117,10 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 func (c *Client) Renew(ctx context.Context, g replog.Grant) (replog.Renewed, error) {
 	body := statusOf(g)
 	body.ClientKey = c.key
-	res, err := c.api.RenewLogWithResponse(asWriter(ctx), g.Log.String(), body)
+	res, err := c.api.RenewLogWithResponse(apiclient.Repeatable(ctx), g.Log.String(), body)
 	if last := c.last.Load(); err == nil && openapi.IsProblem(openapi.Check(res), openapi.ProblemConflict) && last != nil && last.writerID == g.Writer {
 		body.OpenedAs = &last.request // a restored etcd may have forgotten the open
-		res, err = c.api.RenewLogWithResponse(asWriter(ctx), g.Log.String(), body)
+		res, err = c.api.RenewLogWithResponse(apiclient.Repeatable(ctx), g.Log.String(), body)
 	}
 	if err != nil {
 		return replog.Renewed{}, err
@@ -138,7 +138,7 @@ func (c *Client) Renew(ctx context.Context, g replog.Grant) (replog.Renewed, err
 
 // Close implements replog.Control.
 func (c *Client) Close(ctx context.Context, g replog.Grant) error {
-	res, err := c.api.CloseLogWithResponse(asWriter(ctx), g.Log.String(), statusOf(g))
+	res, err := c.api.CloseLogWithResponse(apiclient.Repeatable(ctx), g.Log.String(), statusOf(g))
 	if err != nil {
 		return err
 	}
@@ -316,11 +316,6 @@ func writerOf(g replog.Grant) openapi.WriterRequest {
 	return openapi.WriterRequest{
 		Epoch: int64(g.Term.Epoch), Nonce: fmt.Sprintf("%016x", g.Term.Nonce), WriterID: g.Writer,
 	}
-}
-
-// asWriter returns the context for a request with a statusOf. Servers of release 0.1.0 don't know which replicas are complete.
-func asWriter(ctx context.Context) context.Context {
-	return apiclient.Optional(apiclient.Repeatable(ctx), "copies", "untouched", "activity")
 }
 
 // The contract's limits on a writer's activity. A renewal must not fail because of them,

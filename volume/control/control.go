@@ -72,7 +72,7 @@ func New(api API, g Gateway, stats func() volume.Stats, log *slog.Logger) *Repor
 }
 
 // Recorded has tell called with each checkpoint that the control plane has on record, such as a volume's Reported. find returns the volume as
-// the control plane knows it: a report that was taken proves nothing, since a server of an older release leaves out what it does not know.
+// the control plane knows it: objects are deleted on this word, so a report that was taken is not enough.
 func (r *Reporter) Recorded(find func(context.Context) (*openapi.Volume, error), tell func(checkpoint string)) {
 	r.find, r.tell = find, tell
 }
@@ -98,7 +98,7 @@ func (r *Reporter) confirm(ctx context.Context) {
 		r.told = r.last.Checkpoint
 		r.tell(r.told)
 	default:
-		r.last.Checkpoint, r.old = "", time.Now() // the server is of an older release, and may be upgraded: report it again
+		r.last.Checkpoint, r.old = "", time.Now() // etcd may have been restored: report it again
 	}
 }
 
@@ -173,7 +173,8 @@ func (r *Reporter) Record(ctx context.Context) error {
 			r.tell(r.told)
 			return nil
 		case pause > troubleEvery/2:
-			return fmt.Errorf("volume %s: the control plane has not registered checkpoint %s: its server may be older than 0.3.0", r.g.Volume, now.Checkpoint)
+			return fmt.Errorf("volume %s: the control plane has not registered checkpoint %s",
+				r.g.Volume, now.Checkpoint)
 		}
 		_ = wait.Sleep(ctx, pause)
 	}
@@ -196,9 +197,7 @@ func (g *Gateway) request() openapi.ReportVolumeRequest {
 func (g *Gateway) send(ctx context.Context, api API, now openapi.ReportVolumeRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	ctx = apiclient.Optional(apiclient.Repeatable(ctx), "freeing_bytes", "checkpoint", "format_version", "uncopied_bytes", "uncopied_seconds", "copy_error",
-		"waits_for", "writes_fail", "waiting_seconds", "last_segment")
-	rsp, err := api.ReportVolumeWithResponse(ctx, g.Volume, now)
+	rsp, err := api.ReportVolumeWithResponse(apiclient.Repeatable(ctx), g.Volume, now)
 	if err == nil {
 		err = openapi.Check(rsp)
 	}

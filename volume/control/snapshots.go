@@ -152,7 +152,7 @@ func (s *Snapshots) next(ctx context.Context, wait time.Duration, rolledBackTo s
 		}
 		r.Snapshots, r.SizeBytes, r.ListNumber, s.taken = reported(now), int64(size), s.number, time.Time{}
 	}
-	ctx = apiclient.WithTimeout(apiclient.Optional(apiclient.Repeatable(ctx), "deleting"), wait+answerTime)
+	ctx = apiclient.WithTimeout(apiclient.Repeatable(ctx), wait+answerTime)
 	rsp, err := s.api.NextSnapshotTaskWithResponse(ctx, s.g.Volume, r)
 	if err == nil {
 		err = openapi.Check(rsp)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/limits"
@@ -92,7 +91,7 @@ func (m *Manager) Create(ctx context.Context, name string, o CreateOptions) (_ *
 		LogCapacityBytes: cmp.Or(o.LogCapacity, limits.DefaultLogCapacity), BlockSizeBytes: o.BlockSize,
 	}}
 	c.request.Copies = o.Copies
-	if o.MinCopies > 1 { // servers of older releases refuse the member
+	if o.MinCopies > 1 { // 1 is the default
 		c.request.MinCopies = o.MinCopies
 	}
 	if err := m.do(ctx, c.Cluster, operation{request: c.jobRequest(), work: c.work, adopt: c.adopt}); err != nil {
@@ -177,11 +176,9 @@ func (c *creation) record(ctx context.Context) error {
 }
 
 func (c *creation) post(ctx context.Context) error {
-	if c.o.BlockSize == apicall.FormerBlockSize { // the only block size of older servers
-		ctx = apiclient.Optional(ctx, "block_size_bytes")
-	}
 	key := uuid.NewString()
-	rsp, err := apicall.Checked(c.API.CreateVolumeWithResponse(apiclient.Optional(ctx, "for_import"), &openapi.CreateVolumeParams{IdempotencyKey: &key}, c.request, apicall.AsStep))
+	rsp, err := apicall.Checked(c.API.CreateVolumeWithResponse(ctx,
+		&openapi.CreateVolumeParams{IdempotencyKey: &key}, c.request, apicall.AsStep))
 	if err != nil {
 		return apicall.NameHint(apicall.VolumeHint(err), c.request.Name)
 	}

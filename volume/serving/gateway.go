@@ -17,8 +17,8 @@ import (
 const (
 	firstPause   = 20 * time.Millisecond
 	longestPause = time.Second
-	noListsPause = 30 * time.Second // its servers may be upgraded
-	keepTime     = 2 * time.Second  // for the last request
+
+	keepTime = 2 * time.Second // for the last request
 )
 
 // Gateway is a disk for nbd.Serve. Make it with New.
@@ -76,7 +76,7 @@ func (g *Gateway) Begin(ctx context.Context) (Place, error) {
 	}
 	for range takeoverAttempts {
 		if g.o.Takeover {
-			if err := g.o.Control.TakeOver(ctx); err != nil && !errors.Is(err, ErrNoLists) {
+			if err := g.o.Control.TakeOver(ctx); err != nil {
 				return Place{}, err
 			}
 		}
@@ -91,11 +91,7 @@ func (g *Gateway) Begin(ctx context.Context) (Place, error) {
 		}
 	}
 	g.starting, g.o.Takeover = false, false
-	p := Place{Open: g.own != nil}
-	if s := g.state; s != nil {
-		p.Joined, p.Host = s.Index(g.o.Host) > 0, g.otherHost(s)
-	}
-	return p, nil
+	return Place{Open: g.own != nil, Joined: g.state.Index(g.o.Host) > 0, Host: g.otherHost(g.state)}, nil
 }
 
 // Run follows the volume until ctx ends. It returns an error if the volume was deleted, or has ended for another reason than that another host has it.
@@ -158,8 +154,6 @@ func (g *Gateway) watch(ctx context.Context) {
 	for backoff := firstPause; ctx.Err() == nil; {
 		begun, pause := time.Now(), time.Duration(0)
 		switch s, err := g.o.Control.Hosts(ctx, known); {
-		case errors.Is(err, ErrNoLists):
-			pause = noListsPause
 		case err != nil, s.Version == known: // a server that stops answers at once
 			if errors.Is(err, ErrGone) {
 				g.wake.Notify()

@@ -16,8 +16,8 @@ import (
 var (
 	// ErrElsewhere: the volume is on another host.
 	ErrElsewhere = errors.New("the volume is on another host")
-	// ErrNoLists: the API server is of a release without lists of hosts.
-	ErrNoLists = errors.New("the API server knows no lists of hosts")
+	// ErrNoLists: the API server is of a release without lists of hosts. A gateway does not begin with it.
+	ErrNoLists = errors.New("the API server knows no lists of hosts: upgrade all API servers to 0.8.0 or later")
 	// ErrGone: the volume was deleted or renamed.
 	ErrGone = errors.New("there is no such volume any more")
 	// ErrFenced: another process has opened the volume's log.

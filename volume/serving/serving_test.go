@@ -395,10 +395,14 @@ func TestOlderServer(t *testing.T) {
 	w := newWorld(t)
 	w.start("b").stop()
 	w.do(func() { w.noLists = true })
+	c := control{w, "a"}
+	refused := New(Options{Name: "v1", Host: "a", Control: c, Open: c.open, Remember: func(Memory) {}})
+	if place, err := refused.Begin(t.Context()); place.Open || !errors.Is(err, ErrNoLists) {
+		t.Errorf("at the older server: %+v, %v", place, err)
+	}
+	w.do(func() { w.noLists = false })
 	a := w.start("a")
 	a.connect(os.Getpid())
-	w.do(func() { w.noLists = false })
-	a.wake.Notify() // else it asks again after half a minute
 	w.until("it enters its host", func() bool { return w.hosts() == "a" })
 	a.writes(1)
 	var old *fakeVolume
@@ -441,20 +445,17 @@ func TestRestore(t *testing.T) {
 	w.has("b", 3)
 }
 
-// A gateway ends if one on its own host takes its place, and if the servers know no hosts.
+// A gateway ends if one on its own host takes its place.
 func TestTakeover(t *testing.T) {
 	t.Parallel()
-	for _, noLists := range []bool{false, true} {
-		w := newWorld(t)
-		w.noLists = noLists
-		first := w.start("a")
-		first.writes(1)
-		old := w.writer
-		w.start("a", func(o *Options) { o.Takeover = true }).reads(1)
-		_ = old.Confirm(t.Context()) // it learns of it
-		if err := <-first.ended; !errors.Is(err, ErrFenced) {
-			t.Errorf("without lists %v: %v", noLists, err)
-		}
+	w := newWorld(t)
+	first := w.start("a")
+	first.writes(1)
+	old := w.writer
+	w.start("a", func(o *Options) { o.Takeover = true }).reads(1)
+	_ = old.Confirm(t.Context()) // it learns of it
+	if err := <-first.ended; !errors.Is(err, ErrFenced) {
+		t.Error(err)
 	}
 }
 

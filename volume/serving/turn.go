@@ -21,9 +21,7 @@ func (g *Gateway) turn(ctx context.Context) (again bool, err error) {
 	askers := g.askers.take() // before the state is read: a client may have come with a newer one
 	s, err := g.o.Control.Hosts(ctx, "")
 	switch {
-	case errors.Is(err, ErrNoLists) && g.state == nil:
-		return false, g.turnWithoutList(ctx)
-	case errors.Is(err, ErrNoLists) && g.own == nil: // the next gateway does without
+	case errors.Is(err, ErrNoLists) && g.own == nil:
 		return false, ended{errors.Join(g.fenced, err)}
 	case err != nil:
 		return false, err
@@ -49,7 +47,7 @@ func (g *Gateway) noticeEnd() error {
 	}
 	why := g.own.Err()
 	err := g.closeLog(false)
-	if !errors.Is(why, ErrFenced) || g.state == nil {
+	if !errors.Is(why, ErrFenced) {
 		return ended{errors.Join(why, err)}
 	}
 	g.fenced = why
@@ -68,17 +66,6 @@ func (g *Gateway) otherHost(s *State) string {
 		}
 	}
 	return ""
-}
-
-func (g *Gateway) turnWithoutList(ctx context.Context) (err error) {
-	if g.own == nil {
-		if g.own, err = g.o.Open(ctx, Opening{Takeover: g.o.Takeover}); err != nil {
-			return err
-		}
-		g.clients.change(func(m *Memory) { m.Entry = "" })
-	}
-	g.direct(way{own: g.own, first: true})
-	return nil
 }
 
 // facts notes the host's place and its clients that were left behind, and returns what the gateway knows of itself.

@@ -525,6 +525,7 @@ func Table() []Package {
 		{Path: "internal/volumes/volumeorder", Imports: []string{"openapi"}},
 		// Requests to the API servers, and which requests may be repeated at another server.
 		{Path: "apiclient", Imports: []string{
+			"internal/release",
 			"openapi", "openapi/manageops", "openapi/volumeops",
 		}},
 		// Certificates, tokens and roles of callers, and a certificate authority.

@@ -55,7 +55,7 @@ func (r *hostReporter) send(ctx context.Context, report openapi.PublicationRepor
 		r.end(errUnpublished)
 	}
 	now, _ = apicall.RosterOf(&orders.Clients)
-	return now, orders.Ticket, err
+	return now, orders.Ticket, nil
 }
 
 // insist repeats a report until it is answered. No other report may be running.

@@ -38,9 +38,10 @@ func TestServerTakenBack(t *testing.T) {
 	s.Up()
 	image, want := filepath.Join(t.TempDir(), "disk.raw"), e2e.RandomBytes(1, 1<<20)
 	e2e.WriteFile(t, image, string(want))
-	s.Graven("volume", "create", "v1", "--from", image, "--capacity", "64MiB", "--store", t.TempDir())
-	s.Graven("volume", "snapshot", "create", "v1@monday")
-	s.Graven("volume", "create", "v2", "--from", "v1@monday", "--capacity", "64MiB")
+	asPrevious := func(args ...string) { e2e.Output(t, previous, append(args, "--api", first.URL)...) }
+	asPrevious("volume", "create", "v1", "--from", image, "--capacity", "64MiB", "--store", t.TempDir())
+	asPrevious("volume", "snapshot", "create", "v1@monday")
+	asPrevious("volume", "create", "v2", "--from", "v1@monday", "--capacity", "64MiB")
 	s.Serves(first, today)
 	s.Until("older servers are locked out", func() bool { // a moment after the server is ready, or when the previous server's lease has expired
 		text, err := os.ReadFile(first.Log())
