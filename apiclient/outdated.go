@@ -29,7 +29,7 @@ func (c *Client) explainOutdated(ctx context.Context, n int, answer *http.Respon
 	if !release.IsOutdated(version) {
 		return
 	}
-	p.Detail += fmt.Sprintf("; the API server at %s has release %s, and this program needs %s or later: "+
+	p.Detail += fmt.Sprintf("; the API server at %s is too old (version %s), and this program needs %s or later: "+
 		"upgrade the servers, one release at a time", c.servers.url(n), release.Number(version), release.OldestServer)
 	if text, err := json.Marshal(p); err == nil {
 		answer.Body, answer.ContentLength = &buffered{bytes.NewReader(text), text}, int64(len(text))

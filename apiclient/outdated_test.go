@@ -22,6 +22,8 @@ func TestOutdatedServerIsNamed(t *testing.T) {
 		named   bool
 	}{
 		{"0.7.0", path, true},
+		{"0.7.0+1250.g826dd26", path, true},
+		{"unknown", member, true},
 		{"453564f", member, true},
 		{"0.7.0", openapi.Problem{Type: openapi.ProblemNotFound, Status: 404, Detail: "no such volume"}, false},
 		{"0.8.0", member, false},

@@ -50,10 +50,15 @@ func IsEarlier(reported string) bool {
 const OldestServer = "0.8.0"
 
 // IsOutdated reports whether a server has reported the version of a release before [OldestServer].
+// Releases before 0.7.0 report a commit, or "unknown".
 func IsOutdated(reported string) bool {
+	if reported == "unknown" || byCommit.MatchString(reported) {
+		return true
+	}
+	number, _, _ := strings.Cut(reported, "+")
 	all := All()
 	oldest := slices.IndexFunc(all, func(r Release) bool { return r.Version == OldestServer })
-	return slices.ContainsFunc(all[:oldest], func(r Release) bool { return r.Version == Number(reported) })
+	return slices.ContainsFunc(all[:oldest], func(r Release) bool { return r.Version == number })
 }
 
 // byCommit matches how programs before 0.7.0 report their version: as a commit if make built them,

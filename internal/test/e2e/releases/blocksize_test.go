@@ -35,7 +35,7 @@ func TestBlockSizeAcrossReleases(t *testing.T) {
 		}
 	}
 	store := " --store " + t.TempDir()
-	run("create old --block-size 4K"+store, e2e.ExitUsage, "has release 0.6.0, and this program needs 0.8.0")
+	run("create old --block-size 4K"+store, e2e.ExitUsage, "is too old .*, and this program needs 0.8.0")
 	run("create old"+store, e2e.ExitOK, "")
 	run("create new --block-size 512"+store, e2e.ExitUsage, "block_size_bytes")
 	run("set old --block-size 512", e2e.ExitFailed, "too old")
