@@ -66,7 +66,8 @@ func (c cluster) waysToVolumes() []way {
 	}
 	through := func(proxy int, args string) gateway {
 		v := e2e.Decoded[openapi.Volume](c.b, c.graven("volume publish -o json %s", args))
-		return gateway{c.Process, c.b, fmt.Sprintf("%s://%s/%s", scheme, v.Publication.Proxies[proxy].Address, v.Name)}
+		name := strings.Fields(args)[0]
+		return gateway{c.Process, c.b, fmt.Sprintf("%s://%s/%s", scheme, v.Publication.Proxies[proxy].Address, name)}
 	}
 	ways := []way{
 		{"local", c.serve("local")},
