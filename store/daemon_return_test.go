@@ -29,6 +29,9 @@ import (
 // their own records has changed, no operator was ever written, and nobody is asked
 // for anything that was not asked for before.
 func TestAThousandDaemonsReturn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("registers a thousand agents")
+	}
 	t.Parallel()
 	f := newReturning(t)
 	rev, before := etcdRevision(t, f.s), lasting(t, f.etcd.Client)

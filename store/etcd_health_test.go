@@ -53,6 +53,9 @@ func etcdParty(t *testing.T, ca *caller.Authority, root caller.PEM, name string)
 }
 
 func TestEtcdWithTLS(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for time-outs")
+	}
 	t.Parallel()
 	ca, root, err := caller.NewAuthority("etcd", time.Hour)
 	if err != nil {

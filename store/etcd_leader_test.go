@@ -92,6 +92,9 @@ func (c *threeMembers) move(t *testing.T) {
 // TestEtcdsLeaderMoves: one stream carries all renewals and goes where the leader
 // goes; no lease is lost by it, and no transaction is half done.
 func TestEtcdsLeaderMoves(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for time-outs and elections of etcd")
+	}
 	t.Parallel()
 	c := newThreeMembers(t)
 	t.Run("renewals follow", c.renewalsFollow)

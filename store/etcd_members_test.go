@@ -34,6 +34,9 @@ func awaitMembers(t *testing.T, s *Store, want ...EtcdMemberState) {
 
 // A server that follows the members outlives the only member that it was told about.
 func TestServerFollowsMembers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for time-outs and elections of etcd")
+	}
 	t.Parallel()
 	_, endpoints, closers := cluster(t)
 	following, fixed := storeOn(t, DialOptions{FollowEvery: 200 * time.Millisecond}, endpoints[0]), storeOn(t, DialOptions{}, endpoints[1])

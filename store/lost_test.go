@@ -339,6 +339,9 @@ func TestLostAnswers(t *testing.T) {
 // A member that is lost with its answer costs the caller nothing, if the transaction
 // can't be made twice: the next member says what became of it.
 func TestAnswersLostWithAMember(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for time-outs and elections of etcd")
+	}
 	t.Parallel()
 	for _, l := range lostAnswers() {
 		if l.action == "SetOperatorLimits" {

@@ -66,6 +66,9 @@ func awaitNoOutages(t *testing.T, s *Store) {
 
 // The next leader tells what happened without one, and the end of what the last one has told.
 func TestOutageAcrossLeaders(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for time-outs and elections of etcd")
+	}
 	t.Parallel()
 	e := own(t, t.TempDir())
 	silent, stopSilent := leading(t, e, time.Hour)
@@ -181,6 +184,9 @@ func lostOfOutages() []lostAnswer {
 }
 
 func TestLostGateway(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for time-outs")
+	}
 	t.Parallel()
 	s, _ := leading(t, own(t, t.TempDir()), time.Second)
 	v, ctx := makeVolume(t, s), t.Context()

@@ -80,6 +80,9 @@ func TestRaces(t *testing.T) {
 // TestMutation takes the comparisons away one at a time, on their way to etcd,
 // and expects the race that each stands against to be lost.
 func TestMutation(t *testing.T) {
+	if testing.Short() {
+		t.Skip("plays each race again without its comparison")
+	}
 	t.Parallel()
 	for _, r := range races() {
 		if r.guard == "" {
