@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/openapi/volumeops"
 )
@@ -115,10 +116,8 @@ func (j *Jobs) Wait(ctx context.Context, id string, progress func(*openapi.Job))
 		case ctx.Err() == nil && (!isTransient(err) || time.Since(answered) > jobPatience):
 			return last, err
 		}
-		select {
-		case <-ctx.Done():
-			return last, context.Cause(ctx)
-		case <-time.After(pause):
+		if err := wait.Sleep(ctx, pause); err != nil {
+			return last, err
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/objects"
@@ -124,10 +125,8 @@ func (c *checker) try(ctx context.Context, f func() error) error {
 		if err == nil || isWithheld(err) || i == attempts {
 			return err
 		}
-		select {
-		case <-time.After(time.Duration(i) * time.Second):
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := wait.Sleep(ctx, time.Duration(i)*time.Second); err != nil {
+			return err
 		}
 	}
 }
