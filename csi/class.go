@@ -22,7 +22,7 @@ import (
 // parameters are what a StorageClass can set. They have the names and the values of the flags of
 // `graven volume create` and `set`.
 const parameters = "ack block-size capacity copies failure-domain label media min-copies replicas shared store transport " +
-	limits.RateNames
+	limits.RateNames + " " + protectionNames
 
 // kubernetesPrefix begins the parameters that the sidecars add.
 const kubernetesPrefix = "csi.storage.k8s.io/"
@@ -33,7 +33,7 @@ func classOf(r *spec.CreateVolumeRequest) (map[string]string, error) {
 	for _, key := range slices.Sorted(maps.Keys(r.GetParameters())) {
 		switch {
 		case strings.HasPrefix(key, kubernetesPrefix), (key == "store" || key == "block-size") && r.GetVolumeContentSource() != nil: // a clone has its origin's
-		case key == "shared", isLimit(key): // see wantsSharing and firstLimits
+		case key == "shared", isLimit(key), isProtection(key): // see wantsSharing, firstLimits and protectionOf
 		case slices.Contains(strings.Fields(parameters), key):
 			class[key] = strings.TrimSpace(r.GetParameters()[key])
 		default:

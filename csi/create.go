@@ -42,7 +42,8 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 		return nil, err
 	}
 	rates, err := firstLimits(r)
-	if err != nil {
+	protection, wrongPolicy := c.protectionOf(ctx, r.GetParameters(), r.GetMutableParameters())
+	if err := cmp.Or(err, wrongPolicy); err != nil {
 		return nil, err
 	}
 	name := volumeName(r.GetName())
@@ -60,7 +61,7 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 		err = c.complete(ctx, v, r)
 	}
 	if err == nil {
-		err = c.limit(ctx, v, rates)
+		err = cmp.Or(c.limit(ctx, v, rates), c.protect(ctx, v, protection))
 	}
 	if err == nil && shared {
 		_, err = c.Volumes.Publish(ctx, v.VolumeID, manage.PublishOptions{Shared: &shared})

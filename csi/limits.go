@@ -22,7 +22,7 @@ func isLimit(parameter string) bool {
 
 // parseLimits reads the parameters of a class into a change.
 func parseLimits(change *limits.Change, class string, parameters map[string]string) error {
-	for _, key := range slices.Sorted(maps.Keys(parameters)) {
+	for _, key := range slices.DeleteFunc(slices.Sorted(maps.Keys(parameters)), isProtection) {
 		if err := limits.Parse(change, key, parameters[key]); err != nil && !strings.HasPrefix(key, kubernetesPrefix) {
 			return status.Errorf(codes.InvalidArgument, "the %s has the parameter %.80q with the value %.80q: %s",
 				class, key, parameters[key], err)
@@ -56,18 +56,19 @@ func (c *Controller) limit(ctx context.Context, v *openapi.Volume, change limits
 	return err
 }
 
-// ControllerModifyVolume implements the CSI. A limit that the request does not name stays as it is.
+// ControllerModifyVolume implements the CSI. A setting that the request does not name stays as it is.
 func (c *Controller) ControllerModifyVolume(
 	ctx context.Context, r *spec.ControllerModifyVolumeRequest,
 ) (*spec.ControllerModifyVolumeResponse, error) {
 	var change limits.Change
 	wrong := parseLimits(&change, "VolumeAttributesClass", r.GetMutableParameters())
-	if err := cmp.Or(need("volume_id", r.GetVolumeId()), wrong); err != nil {
+	protection, wrongPolicy := c.protectionOf(ctx, r.GetMutableParameters())
+	if err := cmp.Or(need("volume_id", r.GetVolumeId()), wrong, wrongPolicy); err != nil {
 		return nil, err
 	}
 	v, err := c.volume(ctx, r.GetVolumeId())
 	if err != nil {
 		return nil, err
 	}
-	return &spec.ControllerModifyVolumeResponse{}, c.limit(ctx, v, change)
+	return &spec.ControllerModifyVolumeResponse{}, cmp.Or(c.limit(ctx, v, change), c.protect(ctx, v, protection))
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/network/transfer"
+	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -47,11 +48,12 @@ func (c *Controller) reconcile(ctx context.Context, v *openapi.Volume) error {
 	return status.Errorf(codes.Unavailable, text, v.Name, why)
 }
 
-// snapshotsOf leaves out those that were taken for clones and downloads.
+// snapshotsOf leaves out those that were taken for clones and downloads, or by policies.
 func (c *Controller) snapshotsOf(ctx context.Context, v *openapi.Volume) ([]openapi.Snapshot, error) {
 	all, err := c.allSnapshots(ctx, v)
 	return slices.DeleteFunc(all, func(s openapi.Snapshot) bool {
-		return strings.HasPrefix(s.Name, clonePrefix) || strings.HasPrefix(s.Name, transfer.SnapshotPrefix)
+		return strings.HasPrefix(s.Name, clonePrefix) || strings.HasPrefix(s.Name, transfer.SnapshotPrefix) ||
+			schedule.IsAutomatic(s.Name)
 	}), err
 }
 

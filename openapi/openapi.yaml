@@ -127,6 +127,8 @@ tags:
     description: Block volumes, which keep a disk in a log and a store.
   - name: jobs
     description: Changes of volumes, which the volume's gateway or an agent carries out.
+  - name: protection
+    description: Policies for snapshots and backups, backup targets, and standbys.
   - name: quotas
     description: Bounds on the size and the number of an owner's or a group's volumes.
   - name: operators
@@ -2730,6 +2732,176 @@ paths:
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
+  /v1/policies:
+    get:
+      operationId: listPolicies
+      x-roles: [viewer, client, daemon]
+      tags: [protection]
+      summary: List the policies for snapshots and backups
+      responses:
+        '200':
+          description: All policies, sorted by name.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/PolicyList'}
+              examples: {PolicyList: {$ref: '#/components/examples/PolicyList'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/policies/{policy}:
+    parameters:
+      - name: policy
+        in: path
+        required: true
+        description: The policy's name.
+        schema: {$ref: '#/components/schemas/PolicyName'}
+    get:
+      operationId: getPolicy
+      x-roles: [viewer, client, daemon]
+      tags: [protection]
+      summary: Get a policy
+      responses:
+        '200':
+          description: The policy.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+              examples: {Policy: {$ref: '#/components/examples/Policy'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        default: {$ref: '#/components/responses/Other'}
+    put:
+      operationId: setPolicy
+      x-roles: [admin]
+      tags: [protection]
+      summary: Create or replace a policy
+      description: |
+        The policy takes a snapshot of each of its volumes once in each interval, and backs it up if it names a
+        target. It deletes its own snapshots and backups that no count keeps, so a lower count takes effect at once.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/SetPolicyRequest'}
+      responses:
+        '200':
+          description: The policy.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+              examples: {Policy: {$ref: '#/components/examples/Policy'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '409':
+          description: An API server is older than 0.10.0, or another change was made at the same time.
+          x-problem-types: [conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+    delete:
+      operationId: deletePolicy
+      x-roles: [admin]
+      tags: [protection]
+      summary: Delete a policy
+      description: |
+        Its snapshots and backups stay.
+      responses:
+        '204':
+          description: Deleted.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: A volume has the policy.
+          x-problem-types: [conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/targets:
+    get:
+      operationId: listTargets
+      x-roles: [viewer, client, daemon]
+      tags: [protection]
+      summary: List the backup targets
+      description: |
+        A target is a file on the agents' hosts. The cluster knows only its name.
+      responses:
+        '200':
+          description: The targets that an agent has or a policy names, sorted by name.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/TargetList'}
+              examples: {TargetList: {$ref: '#/components/examples/TargetList'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/protection:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    get:
+      operationId: getProtection
+      x-roles: [viewer, client, daemon]
+      tags: [protection]
+      summary: Get a volume's policies, role and newest backups
+      responses:
+        '200':
+          description: The volume's protection.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Protection'}
+              examples: {Protection: {$ref: '#/components/examples/Protection'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        default: {$ref: '#/components/responses/Other'}
+    patch:
+      operationId: setProtection
+      x-roles: [client]
+      tags: [protection]
+      summary: Change a volume's policies
+      description: |
+        A policy that is taken away leaves its snapshots and backups. A clone does not inherit policies.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/SetProtectionRequest'}
+      responses:
+        '200':
+          description: The volume's protection.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Protection'}
+              examples: {Protection: {$ref: '#/components/examples/Protection'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: An API server is older than 0.10.0, or another change was made at the same time.
+          x-problem-types: [conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/protection/report:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: reportProtection
+      x-roles: [client]
+      tags: [protection]
+      summary: Report a volume's newest backup, or its role
+      description: |
+        For the owners of jobs, and for commands that use a target themselves.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ReportProtectionRequest'}
+      responses:
+        '204':
+          description: Recorded.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: An API server is older than 0.10.0, or the caller owns no job that may change the role.
+          x-problem-types: [conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
   /v1/quotas:
     get:
       operationId: listQuotas
@@ -3685,6 +3857,17 @@ components:
         used_size_bytes: 107374182400
         used_volumes: 3
         exceeded: false
+    Policy:
+      value: &policy {name: nightly, every_seconds: 86400, at: '02:00', keep_daily: 7, backup: offsite, volumes: 12}
+    PolicyList:
+      value: {items: [*policy]}
+    TargetList:
+      value: {items: [{name: offsite, daemons: [d1, d2, d3]}]}
+    Protection:
+      value:
+        policies: [nightly]
+        next_snapshot_at: '2027-01-03T02:04:10Z'
+        backups: [{target: offsite, snapshot: 'auto:nightly:20270102T020410Z', taken_at: '2027-01-02T02:04:10Z'}]
     QuotaList:
       value: {items: [*quota]}
     History:
@@ -4421,8 +4604,10 @@ components:
         length_bytes: {type: integer, format: int64, description: 'The `Content-Length`, if the request had one.'}
     JobKind:
       type: string
-      enum: [create, clone, snapshot, delete_snapshot, rollback, grow, shrink, flatten, move, import, check, upgrade, recover, delete]
-      x-enum-varnames: [JobCreate, JobClone, JobSnapshot, JobDeleteSnapshot, JobRollback, JobGrow, JobShrink, JobFlatten, JobMove, JobImport, JobCheck, JobUpgrade, JobRecover, JobDelete]
+      enum: [create, clone, snapshot, delete_snapshot, rollback, grow, shrink, flatten, move, import, check, upgrade, recover, delete,
+        backup, restore, verify, delete_backup, follow, demote, promote]
+      x-enum-varnames: [JobCreate, JobClone, JobSnapshot, JobDeleteSnapshot, JobRollback, JobGrow, JobShrink, JobFlatten, JobMove, JobImport, JobCheck, JobUpgrade, JobRecover, JobDelete,
+        JobBackup, JobRestore, JobVerify, JobDeleteBackup, JobFollow, JobDemote, JobPromote]
     JobState:
       type: string
       enum: [waiting, running, done, failed, cancelled]
@@ -4444,8 +4629,15 @@ components:
         | `upgrade` | | `format_version` |
         | `recover` | | `new_log`, `confirms` |
         | `delete` | | `with_snapshots`, `keep_objects` |
+        | `backup` | `target` | `snapshot` |
+        | `restore` | `target`, `backup` | `standby`, and what `create` takes |
+        | `verify` | `target` | `snapshot` |
+        | `delete_backup` | `target`, `snapshot` | |
+        | `follow` | `target` | |
+        | `demote` | | `target`, `discard` |
+        | `promote` | | `target`, `force` |
 
-        `snapshot` and `rollback` take `volumes` instead of `volume`.
+        `snapshot`, `rollback` and `promote` take `volumes` instead of `volume`.
       required: &jobRequestRequired [kind]
       additionalProperties: false
       example: {kind: create, volume: v1, size_bytes: 10737418240}
@@ -4518,6 +4710,18 @@ components:
             accepts these losses.
           allOf:
             - $ref: '#/components/schemas/UUID'
+        target:
+          description: A backup target. For `demote` and `promote`, the default is that of the volume's policy.
+          allOf:
+            - $ref: '#/components/schemas/PolicyName'
+        backup:
+          type: string
+          description: The backup to restore, as `VOLUME` for the newest or as `VOLUME@SNAPSHOT`.
+          minLength: 1
+          maxLength: 256
+        standby: {type: boolean, description: The new volume is a standby that can follow later backups.}
+        discard: {type: boolean, description: 'Keep the disk as a snapshot, and follow the other site.'}
+        force: {type: boolean, description: 'Promote without the last writes of the other site, which is lost.'}
         by_caller:
           type: boolean
           description: The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds.
@@ -4551,6 +4755,9 @@ components:
         created_by:
           type: string
           description: The client that has created the job; absent without authentication.
+        creator_groups: {type: array, items: {type: string}, description: The groups of that client.}
+        creator_is_admin: {type: boolean}
+        policy: {$ref: '#/components/schemas/Policy'}
         owner:
           type: string
           description: The gateway, agent or command that works on the job, or that was the last to do so.
@@ -4695,6 +4902,11 @@ components:
           maxItems: 32
           items: {type: string, maxLength: 32}
         daemon_id: {$ref: '#/components/schemas/ID'}
+        targets:
+          type: array
+          description: The backup targets whose files the agent has.
+          maxItems: 64
+          items: {$ref: '#/components/schemas/PolicyName'}
         stores:
           type: array
           description: The folders and buckets that an agent reaches, as URLs. Each includes the places below it.
@@ -5845,6 +6057,7 @@ components:
           type: string
           description: The `Severity` of the volume's worst alarm; absent without alarms. Only in a list with `sort`.
         limits: {$ref: '#/components/schemas/VolumeLimits'}
+        protection: {$ref: '#/components/schemas/Protection'}
         guest: {$ref: '#/components/schemas/GuestRates'}
         recent_iops:
           type: array
@@ -7313,6 +7526,167 @@ components:
         used_size_bytes: {type: integer, format: int64, description: "The sum of the sizes, with pending growth."}
         used_volumes: {type: integer, format: int64, description: The number of volumes.}
         exceeded: {type: boolean, description: The use is above a bound.}
+    PolicyName:
+      type: string
+      description: The name of a policy, or of a backup target.
+      pattern: '^[a-z0-9][a-z0-9._-]{0,39}$'
+      example: nightly
+    SetPolicyRequest:
+      type: object
+      description: |
+        At least one count is required, and the counts add up to at most 1000. Each counts only periods that have a
+        snapshot, so nothing expires by age. One snapshot can serve several counts.
+      required: [every_seconds]
+      additionalProperties: false
+      example: {every_seconds: 86400, at: '02:00', zone: Europe/Berlin, keep_daily: 7, keep_weekly: 4}
+      properties: &policySettings
+        every_seconds:
+          type: integer
+          format: int64
+          description: The interval. From one day up it is whole days; weeks begin on Monday.
+          minimum: 5
+          maximum: 31622400
+        at:
+          type: string
+          description: The time of day at which an interval begins, as HH:MM; midnight if absent.
+          maxLength: 16
+        zone: {type: string, maxLength: 64, description: A time zone of the IANA database; UTC if absent.}
+        keep_last:
+          type: integer
+          format: int32
+          description: How many of the newest snapshots stay.
+          minimum: 0
+          maximum: 1000
+        keep_hourly:
+          type: integer
+          format: int32
+          description: For how many hours the newest snapshot stays.
+          minimum: 0
+          maximum: 1000
+        keep_daily:
+          type: integer
+          format: int32
+          description: For how many days the newest snapshot stays.
+          minimum: 0
+          maximum: 1000
+        keep_weekly:
+          type: integer
+          format: int32
+          description: For how many weeks the newest snapshot stays.
+          minimum: 0
+          maximum: 1000
+        keep_monthly:
+          type: integer
+          format: int32
+          description: For how many months the newest snapshot stays.
+          minimum: 0
+          maximum: 1000
+        backup:
+          description: The target that gets a backup of each snapshot, and that a standby follows.
+          allOf:
+            - $ref: '#/components/schemas/PolicyName'
+        refresh_seconds:
+          type: integer
+          format: int64
+          description: The age at which a backup sends unchanged data again, for a bucket with object lock.
+          minimum: 0
+          maximum: 3162240000
+    Policy:
+      type: object
+      description: A policy for snapshots and backups. Its snapshots are called `auto:POLICY:TIME`.
+      x-go-type-skip-optional-pointer: false
+      required: [name, every_seconds]
+      properties:
+        <<: *policySettings
+        name: {$ref: '#/components/schemas/PolicyName'}
+        volumes: {type: integer, format: int32, description: How many volumes have the policy; absent if none.}
+    PolicyList:
+      type: object
+      required: [items]
+      properties:
+        items:
+          type: array
+          items: {$ref: '#/components/schemas/Policy'}
+    Target:
+      type: object
+      required: [name, daemons]
+      properties:
+        name: {$ref: '#/components/schemas/PolicyName'}
+        daemons:
+          type: array
+          description: The daemons that are up, and whose agents have the target's file.
+          items: {$ref: '#/components/schemas/ID'}
+    TargetList:
+      type: object
+      required: [items]
+      properties:
+        items:
+          type: array
+          items: {$ref: '#/components/schemas/Target'}
+    Protection:
+      type: object
+      x-go-type-skip-optional-pointer: false
+      properties:
+        policies:
+          type: array
+          items: {$ref: '#/components/schemas/PolicyName'}
+        together: {type: string, description: As in `SetProtectionRequest`.}
+        next_snapshot_at: {type: string, format: date-time, x-go-type-skip-optional-pointer: false}
+        backups:
+          type: array
+          description: The newest backup in each target. For a standby, it is the backup that the disk equals.
+          items: {$ref: '#/components/schemas/NewestBackup'}
+        standby: {type: boolean, description: No gateway may serve the volume. It follows the backups of another one.}
+        target: {type: string, description: The target that the volume shares with its other site.}
+        series: {type: string, description: The ID under which targets keep the backups; `volume_id` if absent.}
+        followed: {type: string, description: The identity of the snapshot that the volume has followed last.}
+        discard: {type: boolean, description: The next follow replaces the disk although it was written.}
+        split: {type: string, description: Says that both sites were written; absent if they were not.}
+    NewestBackup:
+      type: object
+      required: [target]
+      properties:
+        target: {$ref: '#/components/schemas/PolicyName'}
+        snapshot_id: {$ref: '#/components/schemas/UUID'}
+        snapshot: {$ref: '#/components/schemas/SnapshotName'}
+        taken_at: {type: string, format: date-time, x-go-type-skip-optional-pointer: false}
+        damage: {type: string, description: Which backups in the target can't be restored; absent if none is known.}
+    SetProtectionRequest:
+      type: object
+      description: An absent member keeps its value.
+      additionalProperties: false
+      example: {policies: [nightly], together: vm1}
+      properties:
+        policies:
+          type: array
+          description: All policies of the volume.
+          x-go-type-skip-optional-pointer: false
+          maxItems: 8
+          items: {$ref: '#/components/schemas/PolicyName'}
+        together:
+          type: string
+          description: A policy takes one owner's volumes with this group's name at one moment; empty for no group.
+          x-go-type-skip-optional-pointer: false
+          maxLength: 63
+    ReportProtectionRequest:
+      type: object
+      description: |
+        The members are as in `Protection` and `NewestBackup`. An absent member keeps its value. An empty `snapshot`
+        says that the target has no backup. `standby`, `series`, `followed` and `discard` need the claim on a job of
+        the kind `restore`, `follow`, `demote` or `promote`.
+      additionalProperties: false
+      example: {target: offsite, damage: ''}
+      properties:
+        target: {$ref: '#/components/schemas/PolicyName'}
+        snapshot: {type: string, maxLength: 63, x-go-type-skip-optional-pointer: false}
+        snapshot_id: {$ref: '#/components/schemas/UUID'}
+        taken_at: {type: string, format: date-time, x-go-type-skip-optional-pointer: false}
+        damage: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}
+        split: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}
+        standby: {type: boolean, x-go-type-skip-optional-pointer: false}
+        discard: {type: boolean, x-go-type-skip-optional-pointer: false}
+        series: {type: string, maxLength: 64, x-go-type-skip-optional-pointer: false}
+        followed: {type: string, maxLength: 128, x-go-type-skip-optional-pointer: false}
     QuotaList:
       type: object
       required: [items]
@@ -7452,8 +7826,8 @@ components:
         | `grant-key-rotated` | a key for signing grants was published, started to sign, or was retired |
         | `set-adopted` | after etcd was rolled back, a log's newer replica set was restored from the seals that daemons reported |
         | `etcd-restored` | etcd was rolled back or replaced, as a server or a daemon's revision watermark showed; new epochs start far above the old ones |
-      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, volume-renamed, volume-hosts-changed, volume-taken-over, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored, daemon-down, daemon-up, daemon-restarted, quorum-lost, quorum-back, gateway-lost, gateway-back, store-failing, store-back, volume-publication-changed, volume-client-changed, maintenance-begun, maintenance-ended, volume-limits-changed, quota-changed]
-      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumeTakenOver, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored, JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack, JournalVolumePublication, JournalVolumeClient, JournalMaintenanceBegun, JournalMaintenanceEnded, JournalVolumeLimits, JournalQuotaChanged]
+      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, volume-renamed, volume-hosts-changed, volume-taken-over, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored, daemon-down, daemon-up, daemon-restarted, quorum-lost, quorum-back, gateway-lost, gateway-back, store-failing, store-back, volume-publication-changed, volume-client-changed, maintenance-begun, maintenance-ended, volume-limits-changed, quota-changed, policy-changed, volume-protection-changed]
+      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumeTakenOver, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored, JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack, JournalVolumePublication, JournalVolumeClient, JournalMaintenanceBegun, JournalMaintenanceEnded, JournalVolumeLimits, JournalQuotaChanged, JournalPolicyChanged, JournalVolumeProtectionChanged]
       example: log-taken-over
     JournalEntry:
       type: object
@@ -7925,8 +8299,8 @@ components:
         promised_bytes: {type: integer, format: int64, description: The sum of all volumes' sizes.}
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, volume-split]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmVolumeSplit]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.

@@ -9,6 +9,7 @@ import (
 
 // Defines values for AlarmKind.
 const (
+	AlarmBackupDamaged      AlarmKind = "backup-damaged"
 	AlarmCertificate        AlarmKind = "certificate"
 	AlarmClientContested    AlarmKind = "client-contested"
 	AlarmCredentialFile     AlarmKind = "credential-file"
@@ -28,6 +29,7 @@ const (
 	AlarmNotReady           AlarmKind = "not-ready"
 	AlarmOperatorsBraked    AlarmKind = "operators-braked"
 	AlarmOperatorsPaused    AlarmKind = "operators-paused"
+	AlarmPolicyLate         AlarmKind = "policy-late"
 	AlarmPublicationDown    AlarmKind = "publication-down"
 	AlarmQuarantine         AlarmKind = "quarantine"
 	AlarmRecordOutdated     AlarmKind = "record-outdated"
@@ -38,6 +40,7 @@ const (
 	AlarmVolatileMedia      AlarmKind = "volatile-media"
 	AlarmVolumeCopies       AlarmKind = "volume-copies"
 	AlarmVolumeDamaged      AlarmKind = "volume-damaged"
+	AlarmVolumeSplit        AlarmKind = "volume-split"
 	AlarmVolumeStore        AlarmKind = "volume-store"
 	AlarmVolumeUnavailable  AlarmKind = "volume-unavailable"
 	AlarmVolumeUndeleted    AlarmKind = "volume-undeleted"
@@ -50,6 +53,8 @@ const (
 // Valid indicates whether the value is a known member of the AlarmKind enum.
 func (e AlarmKind) Valid() bool {
 	switch e {
+	case AlarmBackupDamaged:
+		return true
 	case AlarmCertificate:
 		return true
 	case AlarmClientContested:
@@ -88,6 +93,8 @@ func (e AlarmKind) Valid() bool {
 		return true
 	case AlarmOperatorsPaused:
 		return true
+	case AlarmPolicyLate:
+		return true
 	case AlarmPublicationDown:
 		return true
 	case AlarmQuarantine:
@@ -107,6 +114,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmVolumeCopies:
 		return true
 	case AlarmVolumeDamaged:
+		return true
+	case AlarmVolumeSplit:
 		return true
 	case AlarmVolumeStore:
 		return true
@@ -423,25 +432,34 @@ func (e HostAction) Valid() bool {
 
 // Defines values for JobKind.
 const (
+	JobBackup         JobKind = "backup"
 	JobCheck          JobKind = "check"
 	JobClone          JobKind = "clone"
 	JobCreate         JobKind = "create"
 	JobDelete         JobKind = "delete"
+	JobDeleteBackup   JobKind = "delete_backup"
 	JobDeleteSnapshot JobKind = "delete_snapshot"
+	JobDemote         JobKind = "demote"
 	JobFlatten        JobKind = "flatten"
+	JobFollow         JobKind = "follow"
 	JobGrow           JobKind = "grow"
 	JobImport         JobKind = "import"
 	JobMove           JobKind = "move"
+	JobPromote        JobKind = "promote"
 	JobRecover        JobKind = "recover"
+	JobRestore        JobKind = "restore"
 	JobRollback       JobKind = "rollback"
 	JobShrink         JobKind = "shrink"
 	JobSnapshot       JobKind = "snapshot"
 	JobUpgrade        JobKind = "upgrade"
+	JobVerify         JobKind = "verify"
 )
 
 // Valid indicates whether the value is a known member of the JobKind enum.
 func (e JobKind) Valid() bool {
 	switch e {
+	case JobBackup:
+		return true
 	case JobCheck:
 		return true
 	case JobClone:
@@ -450,9 +468,15 @@ func (e JobKind) Valid() bool {
 		return true
 	case JobDelete:
 		return true
+	case JobDeleteBackup:
+		return true
 	case JobDeleteSnapshot:
 		return true
+	case JobDemote:
+		return true
 	case JobFlatten:
+		return true
+	case JobFollow:
 		return true
 	case JobGrow:
 		return true
@@ -460,7 +484,11 @@ func (e JobKind) Valid() bool {
 		return true
 	case JobMove:
 		return true
+	case JobPromote:
+		return true
 	case JobRecover:
+		return true
+	case JobRestore:
 		return true
 	case JobRollback:
 		return true
@@ -469,6 +497,8 @@ func (e JobKind) Valid() bool {
 	case JobSnapshot:
 		return true
 	case JobUpgrade:
+		return true
+	case JobVerify:
 		return true
 	default:
 		return false
@@ -504,58 +534,60 @@ func (e JobState) Valid() bool {
 
 // Defines values for JournalKind.
 const (
-	JournalDaemonDeleted         JournalKind = "daemon-deleted"
-	JournalDaemonDown            JournalKind = "daemon-down"
-	JournalDaemonDraining        JournalKind = "daemon-draining"
-	JournalDaemonLost            JournalKind = "daemon-lost"
-	JournalDaemonRefused         JournalKind = "daemon-refused"
-	JournalDaemonRegistered      JournalKind = "daemon-registered"
-	JournalDaemonRestarted       JournalKind = "daemon-restarted"
-	JournalDaemonUndrained       JournalKind = "daemon-undrained"
-	JournalDaemonUp              JournalKind = "daemon-up"
-	JournalDataLossAccepted      JournalKind = "data-loss-accepted"
-	JournalEtcdRestored          JournalKind = "etcd-restored"
-	JournalGatewayBack           JournalKind = "gateway-back"
-	JournalGatewayLost           JournalKind = "gateway-lost"
-	JournalGrantKeyRotated       JournalKind = "grant-key-rotated"
-	JournalLogCreated            JournalKind = "log-created"
-	JournalLogDeleted            JournalKind = "log-deleted"
-	JournalLogOpened             JournalKind = "log-opened"
-	JournalLogOwnerChanged       JournalKind = "log-owner-changed"
-	JournalLogRecovered          JournalKind = "log-recovered"
-	JournalLogRecovering         JournalKind = "log-recovering"
-	JournalLogTakenOver          JournalKind = "log-taken-over"
-	JournalMaintenanceBegun      JournalKind = "maintenance-begun"
-	JournalMaintenanceEnded      JournalKind = "maintenance-ended"
-	JournalOperatorCancelled     JournalKind = "operator-cancelled"
-	JournalOperatorLimits        JournalKind = "operator-limits"
-	JournalOperatorsPaused       JournalKind = "operators-paused"
-	JournalOperatorsResumed      JournalKind = "operators-resumed"
-	JournalQuorumBack            JournalKind = "quorum-back"
-	JournalQuorumLost            JournalKind = "quorum-lost"
-	JournalQuotaChanged          JournalKind = "quota-changed"
-	JournalReplacementAbandoned  JournalKind = "replacement-abandoned"
-	JournalReplacementDone       JournalKind = "replacement-done"
-	JournalReplacementStarted    JournalKind = "replacement-started"
-	JournalSetAdopted            JournalKind = "set-adopted"
-	JournalStoreBack             JournalKind = "store-back"
-	JournalStoreFailing          JournalKind = "store-failing"
-	JournalVolumeClient          JournalKind = "volume-client-changed"
-	JournalVolumeCopies          JournalKind = "volume-copies-changed"
-	JournalVolumeCreated         JournalKind = "volume-created"
-	JournalVolumeDeleted         JournalKind = "volume-deleted"
-	JournalVolumeDeleting        JournalKind = "volume-deleting"
-	JournalVolumeHosts           JournalKind = "volume-hosts-changed"
-	JournalVolumeLimits          JournalKind = "volume-limits-changed"
-	JournalVolumeLogReplaced     JournalKind = "volume-log-replaced"
-	JournalVolumePublication     JournalKind = "volume-publication-changed"
-	JournalVolumeRenamed         JournalKind = "volume-renamed"
-	JournalVolumeResized         JournalKind = "volume-resized"
-	JournalVolumeRolledBack      JournalKind = "volume-rolled-back"
-	JournalVolumeSnapshotCreated JournalKind = "volume-snapshot-created"
-	JournalVolumeSnapshotDeleted JournalKind = "volume-snapshot-deleted"
-	JournalVolumeStoreMoved      JournalKind = "volume-store-moved"
-	JournalVolumeTakenOver       JournalKind = "volume-taken-over"
+	JournalDaemonDeleted           JournalKind = "daemon-deleted"
+	JournalDaemonDown              JournalKind = "daemon-down"
+	JournalDaemonDraining          JournalKind = "daemon-draining"
+	JournalDaemonLost              JournalKind = "daemon-lost"
+	JournalDaemonRefused           JournalKind = "daemon-refused"
+	JournalDaemonRegistered        JournalKind = "daemon-registered"
+	JournalDaemonRestarted         JournalKind = "daemon-restarted"
+	JournalDaemonUndrained         JournalKind = "daemon-undrained"
+	JournalDaemonUp                JournalKind = "daemon-up"
+	JournalDataLossAccepted        JournalKind = "data-loss-accepted"
+	JournalEtcdRestored            JournalKind = "etcd-restored"
+	JournalGatewayBack             JournalKind = "gateway-back"
+	JournalGatewayLost             JournalKind = "gateway-lost"
+	JournalGrantKeyRotated         JournalKind = "grant-key-rotated"
+	JournalLogCreated              JournalKind = "log-created"
+	JournalLogDeleted              JournalKind = "log-deleted"
+	JournalLogOpened               JournalKind = "log-opened"
+	JournalLogOwnerChanged         JournalKind = "log-owner-changed"
+	JournalLogRecovered            JournalKind = "log-recovered"
+	JournalLogRecovering           JournalKind = "log-recovering"
+	JournalLogTakenOver            JournalKind = "log-taken-over"
+	JournalMaintenanceBegun        JournalKind = "maintenance-begun"
+	JournalMaintenanceEnded        JournalKind = "maintenance-ended"
+	JournalOperatorCancelled       JournalKind = "operator-cancelled"
+	JournalOperatorLimits          JournalKind = "operator-limits"
+	JournalOperatorsPaused         JournalKind = "operators-paused"
+	JournalOperatorsResumed        JournalKind = "operators-resumed"
+	JournalPolicyChanged           JournalKind = "policy-changed"
+	JournalQuorumBack              JournalKind = "quorum-back"
+	JournalQuorumLost              JournalKind = "quorum-lost"
+	JournalQuotaChanged            JournalKind = "quota-changed"
+	JournalReplacementAbandoned    JournalKind = "replacement-abandoned"
+	JournalReplacementDone         JournalKind = "replacement-done"
+	JournalReplacementStarted      JournalKind = "replacement-started"
+	JournalSetAdopted              JournalKind = "set-adopted"
+	JournalStoreBack               JournalKind = "store-back"
+	JournalStoreFailing            JournalKind = "store-failing"
+	JournalVolumeClient            JournalKind = "volume-client-changed"
+	JournalVolumeCopies            JournalKind = "volume-copies-changed"
+	JournalVolumeCreated           JournalKind = "volume-created"
+	JournalVolumeDeleted           JournalKind = "volume-deleted"
+	JournalVolumeDeleting          JournalKind = "volume-deleting"
+	JournalVolumeHosts             JournalKind = "volume-hosts-changed"
+	JournalVolumeLimits            JournalKind = "volume-limits-changed"
+	JournalVolumeLogReplaced       JournalKind = "volume-log-replaced"
+	JournalVolumeProtectionChanged JournalKind = "volume-protection-changed"
+	JournalVolumePublication       JournalKind = "volume-publication-changed"
+	JournalVolumeRenamed           JournalKind = "volume-renamed"
+	JournalVolumeResized           JournalKind = "volume-resized"
+	JournalVolumeRolledBack        JournalKind = "volume-rolled-back"
+	JournalVolumeSnapshotCreated   JournalKind = "volume-snapshot-created"
+	JournalVolumeSnapshotDeleted   JournalKind = "volume-snapshot-deleted"
+	JournalVolumeStoreMoved        JournalKind = "volume-store-moved"
+	JournalVolumeTakenOver         JournalKind = "volume-taken-over"
 )
 
 // Valid indicates whether the value is a known member of the JournalKind enum.
@@ -615,6 +647,8 @@ func (e JournalKind) Valid() bool {
 		return true
 	case JournalOperatorsResumed:
 		return true
+	case JournalPolicyChanged:
+		return true
 	case JournalQuorumBack:
 		return true
 	case JournalQuorumLost:
@@ -648,6 +682,8 @@ func (e JournalKind) Valid() bool {
 	case JournalVolumeLimits:
 		return true
 	case JournalVolumeLogReplaced:
+		return true
+	case JournalVolumeProtectionChanged:
 		return true
 	case JournalVolumePublication:
 		return true
@@ -1604,6 +1640,9 @@ type ClaimJobRequest struct {
 
 	// Stores The folders and buckets that an agent reaches, as URLs. Each includes the places below it.
 	Stores []string `json:"stores,omitempty,omitzero"`
+
+	// Targets The backup targets whose files the agent has.
+	Targets []PolicyName `json:"targets,omitempty,omitzero"`
 
 	// VolumeID A UUID in lower-case hexadecimal with dashes.
 	//
@@ -2633,8 +2672,12 @@ type Job struct {
 	CreatedAt  time.Time `json:"created_at"`
 
 	// CreatedBy The client that has created the job; absent without authentication.
-	CreatedBy string     `json:"created_by,omitempty,omitzero"`
-	EndedAt   *time.Time `json:"ended_at,omitempty"`
+	CreatedBy string `json:"created_by,omitempty,omitzero"`
+
+	// CreatorGroups The groups of that client.
+	CreatorGroups  []string   `json:"creator_groups,omitempty,omitzero"`
+	CreatorIsAdmin bool       `json:"creator_is_admin,omitempty,omitzero"`
+	EndedAt        *time.Time `json:"ended_at,omitempty"`
 
 	// JobID A UUID in lower-case hexadecimal with dashes.
 	//
@@ -2662,6 +2705,9 @@ type Job struct {
 
 	// OwnerRole What `owner` is, `gateway`, `agent` or `command`. Absent if a server before 0.10.0 has changed the job.
 	OwnerRole string `json:"owner_role,omitempty,omitzero"`
+
+	// Policy A policy for snapshots and backups. Its snapshots are called `auto:POLICY:TIME`.
+	Policy *Policy `json:"policy,omitempty"`
 
 	// Problem Why the job has failed or was cancelled. Its `detail` also says which room the job keeps now, so it can change.
 	Problem *Problem `json:"problem,omitempty"`
@@ -2791,13 +2837,23 @@ type JobReport struct {
 // | `upgrade` | | `format_version` |
 // | `recover` | | `new_log`, `confirms` |
 // | `delete` | | `with_snapshots`, `keep_objects` |
+// | `backup` | `target` | `snapshot` |
+// | `restore` | `target`, `backup` | `standby`, and what `create` takes |
+// | `verify` | `target` | `snapshot` |
+// | `delete_backup` | `target`, `snapshot` | |
+// | `follow` | `target` | |
+// | `demote` | | `target`, `discard` |
+// | `promote` | | `target`, `force` |
 //
-// `snapshot` and `rollback` take `volumes` instead of `volume`.
+// `snapshot`, `rollback` and `promote` take `volumes` instead of `volume`.
 //
 // Example: {"kind":"create","size_bytes":10737418240,"volume":"v1"}
 type JobRequest struct {
 	// AckQuorum As in `CreateVolumeRequest`.
 	AckQuorum int32 `json:"ack_quorum,omitempty,omitzero"`
+
+	// Backup The backup to restore, as `VOLUME` for the newest or as `VOLUME@SNAPSHOT`.
+	Backup string `json:"backup,omitempty,omitzero"`
 
 	// BlockSizeBytes The logical block size, 512 or 4096, of the disk that `graven volume attach` makes. Virtual machines see what QEMU is told.
 	//
@@ -2820,6 +2876,12 @@ type JobRequest struct {
 
 	// DeadlineSeconds The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent. Owners round the remaining time down to whole seconds.
 	DeadlineSeconds int32 `json:"deadline_seconds,omitempty,omitzero"`
+
+	// Discard Keep the disk as a snapshot, and follow the other site.
+	Discard bool `json:"discard,omitempty,omitzero"`
+
+	// Force Promote without the last writes of the other site, which is lost.
+	Force bool `json:"force,omitempty,omitzero"`
 
 	// FormatVersion The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks, and releases before 0.10.0 can't open it.
 	FormatVersion int32 `json:"format_version,omitempty,omitzero"`
@@ -2855,9 +2917,15 @@ type JobRequest struct {
 	// Snapshot The snapshot's `snapshot_id` or name; for the kind `snapshot`, the new snapshot's name.
 	Snapshot SnapshotName `json:"snapshot,omitempty,omitzero"`
 
+	// Standby The new volume is a standby that can follow later backups.
+	Standby bool `json:"standby,omitempty,omitzero"`
+
 	// Store `cluster://` for the daemons' disks, or the URL of a folder or a bucket. For `create`, the default is the `default_store`
 	// of the list of volumes. An agent takes a job in a folder or a bucket only if its settings name that place.
 	Store string `json:"store,omitempty,omitzero"`
+
+	// Target A backup target. For `demote` and `promote`, the default is that of the volume's policy.
+	Target PolicyName `json:"target,omitempty,omitzero"`
 
 	// Upload The parameters of the upload that has created an `import` job. A client can't post this member.
 	Upload *JobUpload `json:"upload,omitempty"`
@@ -3264,6 +3332,28 @@ type NewReplica struct {
 
 // NewVolumeStore A `VolumeStore` in a request, which takes no other members.
 type NewVolumeStore = VolumeStore
+
+// NewestBackup defines model for NewestBackup.
+type NewestBackup struct {
+	// Damage Which backups in the target can't be restored; absent if none is known.
+	Damage string `json:"damage,omitempty,omitzero"`
+
+	// Snapshot Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
+	//
+	// Example: monday
+	Snapshot SnapshotName `json:"snapshot,omitempty,omitzero"`
+
+	// SnapshotID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	SnapshotID UUID       `json:"snapshot_id,omitempty,omitzero"`
+	TakenAt    *time.Time `json:"taken_at,omitempty"`
+
+	// Target The name of a policy, or of a backup target.
+	//
+	// Example: nightly
+	Target PolicyName `json:"target"`
+}
 
 // NextSnapshotTask defines model for NextSnapshotTask.
 type NextSnapshotTask struct {
@@ -3715,6 +3805,57 @@ type PlacementRules struct {
 	Transport Transport `json:"transport,omitempty,omitzero"`
 }
 
+// Policy A policy for snapshots and backups. Its snapshots are called `auto:POLICY:TIME`.
+type Policy struct {
+	// At The time of day at which an interval begins, as HH:MM; midnight if absent.
+	At string `json:"at,omitempty,omitzero"`
+
+	// Backup The target that gets a backup of each snapshot, and that a standby follows.
+	Backup PolicyName `json:"backup,omitempty,omitzero"`
+
+	// EverySeconds The interval. From one day up it is whole days; weeks begin on Monday.
+	EverySeconds int64 `json:"every_seconds"`
+
+	// KeepDaily For how many days the newest snapshot stays.
+	KeepDaily int32 `json:"keep_daily,omitempty,omitzero"`
+
+	// KeepHourly For how many hours the newest snapshot stays.
+	KeepHourly int32 `json:"keep_hourly,omitempty,omitzero"`
+
+	// KeepLast How many of the newest snapshots stay.
+	KeepLast int32 `json:"keep_last,omitempty,omitzero"`
+
+	// KeepMonthly For how many months the newest snapshot stays.
+	KeepMonthly int32 `json:"keep_monthly,omitempty,omitzero"`
+
+	// KeepWeekly For how many weeks the newest snapshot stays.
+	KeepWeekly int32 `json:"keep_weekly,omitempty,omitzero"`
+
+	// Name The name of a policy, or of a backup target.
+	//
+	// Example: nightly
+	Name PolicyName `json:"name"`
+
+	// RefreshSeconds The age at which a backup sends unchanged data again, for a bucket with object lock.
+	RefreshSeconds int64 `json:"refresh_seconds,omitempty,omitzero"`
+
+	// Volumes How many volumes have the policy; absent if none.
+	Volumes int32 `json:"volumes,omitempty,omitzero"`
+
+	// Zone A time zone of the IANA database; UTC if absent.
+	Zone string `json:"zone,omitempty,omitzero"`
+}
+
+// PolicyList defines model for PolicyList.
+type PolicyList struct {
+	Items []Policy `json:"items"`
+}
+
+// PolicyName The name of a policy, or of a backup target.
+//
+// Example: nightly
+type PolicyName = string
+
 // Port Example: 7001
 type Port = int32
 
@@ -3752,6 +3893,35 @@ type Problem struct {
 
 // ProblemType defines model for ProblemType.
 type ProblemType string
+
+// Protection defines model for Protection.
+type Protection struct {
+	// Backups The newest backup in each target. For a standby, it is the backup that the disk equals.
+	Backups []NewestBackup `json:"backups,omitempty,omitzero"`
+
+	// Discard The next follow replaces the disk although it was written.
+	Discard bool `json:"discard,omitempty,omitzero"`
+
+	// Followed The identity of the snapshot that the volume has followed last.
+	Followed       string       `json:"followed,omitempty,omitzero"`
+	NextSnapshotAt *time.Time   `json:"next_snapshot_at,omitempty"`
+	Policies       []PolicyName `json:"policies,omitempty,omitzero"`
+
+	// Series The ID under which targets keep the backups; `volume_id` if absent.
+	Series string `json:"series,omitempty,omitzero"`
+
+	// Split Says that both sites were written; absent if they were not.
+	Split string `json:"split,omitempty,omitzero"`
+
+	// Standby No gateway may serve the volume. It follows the backups of another one.
+	Standby bool `json:"standby,omitempty,omitzero"`
+
+	// Target The target that the volume shares with its other site.
+	Target string `json:"target,omitempty,omitzero"`
+
+	// Together As in `SetProtectionRequest`.
+	Together string `json:"together,omitempty,omitzero"`
+}
 
 // Proxy An agent's address for NBD clients.
 type Proxy struct {
@@ -4353,6 +4523,32 @@ type ReplicaVerdict struct {
 // ReplicaVerdictAction `quarantine`: keep the replica and count its space, but serve it to no client, until an operator removes it.
 type ReplicaVerdictAction string
 
+// ReportProtectionRequest The members are as in `Protection` and `NewestBackup`. An absent member keeps its value. An empty `snapshot`
+// says that the target has no backup. `standby`, `series`, `followed` and `discard` need the claim on a job of
+// the kind `restore`, `follow`, `demote` or `promote`.
+//
+// Example: {"damage":"","target":"offsite"}
+type ReportProtectionRequest struct {
+	Damage   *string `json:"damage,omitempty"`
+	Discard  *bool   `json:"discard,omitempty"`
+	Followed *string `json:"followed,omitempty"`
+	Series   *string `json:"series,omitempty"`
+	Snapshot *string `json:"snapshot,omitempty"`
+
+	// SnapshotID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	SnapshotID UUID       `json:"snapshot_id,omitempty,omitzero"`
+	Split      *string    `json:"split,omitempty"`
+	Standby    *bool      `json:"standby,omitempty"`
+	TakenAt    *time.Time `json:"taken_at,omitempty"`
+
+	// Target The name of a policy, or of a backup target.
+	//
+	// Example: nightly
+	Target PolicyName `json:"target,omitempty,omitzero"`
+}
+
 // ReportStoreRequest defines model for ReportStoreRequest.
 type ReportStoreRequest struct {
 	// Address Host and port at which gateways reach it.
@@ -4598,6 +4794,53 @@ type SetLogOwnerRequest struct {
 
 	// Owner Name in the certificate or token of the new owner.
 	Owner string `json:"owner,omitempty,omitzero"`
+}
+
+// SetPolicyRequest At least one count is required, and the counts add up to at most 1000. Each counts only periods that have a
+// snapshot, so nothing expires by age. One snapshot can serve several counts.
+//
+// Example: {"at":"02:00","every_seconds":86400,"keep_daily":7,"keep_weekly":4,"zone":"Europe/Berlin"}
+type SetPolicyRequest struct {
+	// At The time of day at which an interval begins, as HH:MM; midnight if absent.
+	At string `json:"at,omitempty,omitzero"`
+
+	// Backup The target that gets a backup of each snapshot, and that a standby follows.
+	Backup PolicyName `json:"backup,omitempty,omitzero"`
+
+	// EverySeconds The interval. From one day up it is whole days; weeks begin on Monday.
+	EverySeconds int64 `json:"every_seconds"`
+
+	// KeepDaily For how many days the newest snapshot stays.
+	KeepDaily int32 `json:"keep_daily,omitempty,omitzero"`
+
+	// KeepHourly For how many hours the newest snapshot stays.
+	KeepHourly int32 `json:"keep_hourly,omitempty,omitzero"`
+
+	// KeepLast How many of the newest snapshots stay.
+	KeepLast int32 `json:"keep_last,omitempty,omitzero"`
+
+	// KeepMonthly For how many months the newest snapshot stays.
+	KeepMonthly int32 `json:"keep_monthly,omitempty,omitzero"`
+
+	// KeepWeekly For how many weeks the newest snapshot stays.
+	KeepWeekly int32 `json:"keep_weekly,omitempty,omitzero"`
+
+	// RefreshSeconds The age at which a backup sends unchanged data again, for a bucket with object lock.
+	RefreshSeconds int64 `json:"refresh_seconds,omitempty,omitzero"`
+
+	// Zone A time zone of the IANA database; UTC if absent.
+	Zone string `json:"zone,omitempty,omitzero"`
+}
+
+// SetProtectionRequest An absent member keeps its value.
+//
+// Example: {"policies":["nightly"],"together":"vm1"}
+type SetProtectionRequest struct {
+	// Policies All policies of the volume.
+	Policies *[]PolicyName `json:"policies,omitempty"`
+
+	// Together A policy takes one owner's volumes with this group's name at one moment; empty for no group.
+	Together *string `json:"together,omitempty"`
 }
 
 // SetQuotaRequest At least one member is required.
@@ -5053,6 +5296,22 @@ type StoredCopy struct {
 	VolumeID UUID `json:"volume_id"`
 }
 
+// Target defines model for Target.
+type Target struct {
+	// Daemons The daemons that are up, and whose agents have the target's file.
+	Daemons []ID `json:"daemons"`
+
+	// Name The name of a policy, or of a backup target.
+	//
+	// Example: nightly
+	Name PolicyName `json:"name"`
+}
+
+// TargetList defines model for TargetList.
+type TargetList struct {
+	Items []Target `json:"items"`
+}
+
 // Tenure Names a writer that was allowed to change a volume's disk. A gateway refuses its earlier clients if another writer has come between.
 type Tenure struct {
 	// Epoch The epoch in which the writer opened the volume's log.
@@ -5264,7 +5523,8 @@ type Volume struct {
 	Origins []OriginCopies `json:"origins,omitempty,omitzero"`
 
 	// Parts All of its parts; absent unless it has several.
-	Parts []VolumePart `json:"parts,omitempty,omitzero"`
+	Parts      []VolumePart `json:"parts,omitempty,omitzero"`
+	Protection *Protection  `json:"protection,omitempty"`
 
 	// Publication How a published volume is served.
 	Publication *Publication `json:"publication,omitempty"`
@@ -6428,6 +6688,9 @@ type ChangeReplicasJSONRequestBody = ChangeReplicasRequest
 // SetOperatorLimitsJSONRequestBody defines body for SetOperatorLimits for application/json ContentType.
 type SetOperatorLimitsJSONRequestBody = NewOperatorLimits
 
+// SetPolicyJSONRequestBody defines body for SetPolicy for application/json ContentType.
+type SetPolicyJSONRequestBody = SetPolicyRequest
+
 // SetQuotaJSONRequestBody defines body for SetQuota for application/json ContentType.
 type SetQuotaJSONRequestBody = SetQuotaRequest
 
@@ -6478,6 +6741,12 @@ type MoveVolumeJSONRequestBody = NewVolumeStore
 
 // RenameVolumeJSONRequestBody defines body for RenameVolume for application/json ContentType.
 type RenameVolumeJSONRequestBody = RenameVolumeRequest
+
+// SetProtectionJSONRequestBody defines body for SetProtection for application/json ContentType.
+type SetProtectionJSONRequestBody = SetProtectionRequest
+
+// ReportProtectionJSONRequestBody defines body for ReportProtection for application/json ContentType.
+type ReportProtectionJSONRequestBody = ReportProtectionRequest
 
 // PublishVolumeJSONRequestBody defines body for PublishVolume for application/json ContentType.
 type PublishVolumeJSONRequestBody = PublishRequest

@@ -146,6 +146,26 @@ var alarmKinds = []alarmRules{
 		steps: steps{do("graven volume serve {volume}", "moves the log's writes to the store; stop the gateway afterwards if no guest needs the volume")},
 	},
 	{
+		kind: openapi.AlarmVolumeSplit, severity: critical,
+		one: "volume {volume} has been written at two sites", many: "{n} volumes have been written at two sites",
+		steps: steps{
+			do("graven volume demote {volume} --discard",
+				"at the site whose writes you give up; a snapshot keeps them"),
+		},
+	},
+	{
+		kind: openapi.AlarmBackupDamaged, severity: warning,
+		one: "a backup of volume {volume} has been damaged", many: "backups of {n} volumes have been damaged",
+		steps: steps{
+			do("graven volume show {volume}", "names the target; the next backup sends the damaged data again"),
+		},
+	},
+	{
+		kind: openapi.AlarmPolicyLate, severity: warning,
+		one: "the policy of volume {volume} has been late", many: "the policies of {n} volumes have been late",
+		steps: steps{do("graven job ls --volume {volume}", "shows why the policy's jobs fail or wait")},
+	},
+	{
 		kind: openapi.AlarmVolumeUndeleted, severity: warning,
 		one: "the deletion of volume {volume} has been unfinished", many: "the deletions of {n} volumes have been unfinished",
 		steps: steps{do("graven volume rm {volume}", "on a host that reaches its store: completes the deletion")},

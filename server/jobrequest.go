@@ -34,6 +34,13 @@ func membersOf(kind openapi.JobKind) (needs, takes []string, known bool) {
 		openapi.JobUpgrade:        {"", "format_version"},
 		openapi.JobRecover:        {"", "new_log confirms"},
 		openapi.JobDelete:         {"", "with_snapshots keep_objects"},
+		openapi.JobBackup:         {"target", "snapshot"},
+		openapi.JobRestore:        {"target backup", "standby store " + ofNewVolumes},
+		openapi.JobVerify:         {"target", "snapshot"},
+		openapi.JobDeleteBackup:   {"target snapshot"},
+		openapi.JobFollow:         {"target"},
+		openapi.JobDemote:         {"", "target discard"},
+		openapi.JobPromote:        {"", "target force"},
 	}[kind]
 	return strings.Fields("kind volume " + m[0]), strings.Fields("by_caller " + m[1]), known
 }
@@ -42,9 +49,12 @@ func membersOf(kind openapi.JobKind) (needs, takes []string, known bool) {
 func checkMembers(b *openapi.JobRequest) error {
 	needs, takes, known := membersOf(b.Kind)
 	if !known {
-		return invalid("kind", "must be create, clone, snapshot, delete_snapshot, rollback, grow, shrink, flatten, move, check, upgrade, recover or delete, not %q", clip(string(b.Kind)))
+		return invalid("kind", "must be create, clone, snapshot, delete_snapshot, rollback, grow, shrink, flatten, "+
+			"move, check, upgrade, recover, delete, backup, restore, verify, delete_backup, follow, "+
+			"demote or promote, not %q", clip(string(b.Kind)))
 	}
-	if len(b.Volumes) > 0 && (b.Kind == openapi.JobSnapshot || b.Kind == openapi.JobRollback) {
+	if len(b.Volumes) > 0 &&
+		(b.Kind == openapi.JobSnapshot || b.Kind == openapi.JobRollback || b.Kind == openapi.JobPromote) {
 		if b.Volume != "" {
 			return invalid("volumes", "can't be combined with volume: name all volumes in volumes")
 		}
@@ -76,7 +86,8 @@ func (s *Server) jobRequest(b openapi.JobRequest) (store.CreateJobRequest, error
 	if err != nil {
 		return store.CreateJobRequest{}, err
 	}
-	creates := b.Kind == openapi.JobCreate || b.Kind == openapi.JobClone || b.Upload != nil && b.Upload.Create
+	creates := b.Kind == openapi.JobCreate || b.Kind == openapi.JobClone || b.Kind == openapi.JobRestore ||
+		b.Upload != nil && b.Upload.Create
 	if creates {
 		if err := s.completeNewVolume(&b); err != nil {
 			return store.CreateJobRequest{}, err
@@ -96,10 +107,15 @@ func (s *Server) jobRequest(b openapi.JobRequest) (store.CreateJobRequest, error
 	if len(volumes) == 0 {
 		volumes = []string{b.Volume}
 	}
+	if b.Target == "" && (b.Kind == openapi.JobDemote || b.Kind == openapi.JobPromote && !b.Force) {
+		if b.Target, err = s.targetOfSites(volumes[0]); err != nil {
+			return store.CreateJobRequest{}, err
+		}
+	}
 	return store.CreateJobRequest{
 		Kind: string(b.Kind), Volumes: volumes, Creates: creates, From: snapshotOf(b.From), Snapshot: b.Snapshot, SizeBytes: b.SizeBytes,
 		WithSnapshots: b.WithSnapshots, Store: b.Store, Deadline: deadline, ByCaller: b.ByCaller,
-		Request: encoded(b), RequestHash: hash,
+		Request: encoded(b), RequestHash: hash, Target: b.Target,
 	}, checkStoreURL(b.Store)
 }
 

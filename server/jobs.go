@@ -120,6 +120,7 @@ func (s volumeOps) ClaimJob(ctx context.Context, r volumeops.ClaimJobRequestObje
 	wait, cancel := s.held(ctx, time.Duration(b.WaitSeconds)*time.Second)
 	defer cancel()
 	claim, err := s.store.ClaimJob(ctx, store.ClaimJobRequest{
+		Targets: b.Targets,
 		ClaimID: b.ClaimID, Owner: b.Owner, Kinds: b.Kinds, Skip: b.Skip, DaemonID: b.DaemonID, Stores: b.Stores, Busy: b.Busy,
 		VolumeID: b.VolumeID, WriterID: b.WriterID, JobID: b.JobID, Host: b.Host, PID: int(b.PID),
 	}, wait.Done())
@@ -199,6 +200,7 @@ func (e *failedJobError) Error() string { return e.problem.Detail }
 func job(j *store.Job) *openapi.Job {
 	out := &openapi.Job{
 		JobID: j.JobID, Kind: openapi.JobKind(j.Kind), State: openapi.JobState(j.State), Volume: j.Volumes[0].Name, Volumes: make([]openapi.JobVolume, len(j.Volumes)),
+		CreatorGroups: j.CreatorGroups, CreatorIsAdmin: j.CreatorIsAdmin, Policy: policyOfJob(j),
 		CreatedBy: j.Creator, Owner: j.Owner, WaitsFor: j.WaitsFor, NeedsOwner: j.NeedsOwner, Attempts: int32(j.Attempts), Cancelling: j.Cancelling,
 		OwnerRole: j.OwnerRole, OwnerHost: j.OwnerHost, OwnerPID: int32(j.OwnerPID),
 		Request: decoded[openapi.JobRequest](j.Request), Progress: decoded[*openapi.JobProgress](j.Progress),

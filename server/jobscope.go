@@ -22,14 +22,15 @@ func forOwners(operation string) (kinds []string, ok bool) {
 	needs, ok := map[string]string{
 		"openLog": "", "renewLog": "", "closeLog": "", "changeReplicas": "", "startReplacement": "", "recordLogEvent": "",
 		"reportVolume": "", "changeCopies": "", "volumeArrived": "", "volumeFlattened": "", "reconcileVolume": "", "nextSnapshotTask": "", "claimTransfer": "",
-		"createVolume":     "",                           // see enterJob
-		"deleteVolume":     "delete create clone import", // a creation that fails removes its volume
+		"createVolume":     "",                                   // see enterJob
+		"deleteVolume":     "delete create clone import restore", // a creation that fails removes its volume
 		"retireVolume":     "delete",
 		"replaceVolumeLog": "recover",
 		"moveVolume":       "move",
 		"resizeVolume":     "grow clone",
-		"reserveGrowth":    "grow clone import",
-		"createSnapshot":   "snapshot",
+		"reserveGrowth":    "grow clone import restore follow promote",
+		"createSnapshot":   "snapshot backup",
+		"reportProtection": "backup restore verify delete_backup follow demote promote",
 		"deleteSnapshot":   "delete_snapshot snapshot", // a group's second owner removes the first owner's snapshots
 	}[operation]
 	if needs != "" {

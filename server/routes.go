@@ -97,6 +97,15 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Put("/v1/quotas/{kind}/{name}", manageAPI.SetQuota)
 	r.Delete("/v1/quotas/{kind}/{name}", manageAPI.DeleteQuota)
 
+	r.Get("/v1/policies", manageAPI.ListPolicies)
+	r.Get("/v1/policies/{policy}", manageAPI.GetPolicy)
+	r.Put("/v1/policies/{policy}", manageAPI.SetPolicy)
+	r.Delete("/v1/policies/{policy}", manageAPI.DeletePolicy)
+	r.Get("/v1/targets", manageAPI.ListTargets)
+	r.Get("/v1/volumes/{volume}/protection", manageAPI.GetProtection)
+	r.Patch("/v1/volumes/{volume}/protection", manageAPI.SetProtection)
+	r.Post("/v1/volumes/{volume}/protection/report", manageAPI.ReportProtection)
+
 	r.Get(jobsPath, volumeAPI.ListJobs)
 	r.Post(jobsPath, volumeAPI.CreateJob)
 	r.Get(jobsPath+"/{job_id}", volumeAPI.GetJob)

@@ -104,7 +104,8 @@ func (s *Server) survey(now time.Time) *survey {
 	}
 	all.found = slices.Concat(serverAlarms(ready, s.store.Health()), s.certificates.alarms(), all.alarms,
 		unavailable, volumeAlarms(view, all.volumes.Notable), unknownWriterAlarms(view), weak, placementAlarms(&safety), flapping,
-		memberAlarms(s.store.EtcdMembers()), s.managers.alarms(all.members), taskAlarms(view))
+		memberAlarms(s.store.EtcdMembers()), s.managers.alarms(all.members), taskAlarms(view),
+		protectionAlarms(view))
 	if all.neededHost = safety.NeededHost; firstLessRedundant(all.found) == nil { // else each restart of a host would raise it
 		all.found = append(all.found, spareRoomAlarm(s.hostLoss.get(view.HostLoss))...)
 	}

@@ -131,6 +131,7 @@ func volume(v *store.Volume) openapi.Volume {
 	}
 	out.BlockSizeBytes = int32(v.BlockSize)
 	out.NoLocality = v.NoLocality
+	out.Protection = protection(v.Protection)
 	out.Host, out.Guest, out.Limits = v.Host, guestRates(v.Guest), volumeLimits(v.Limits)
 	if v.IndependentCopies != nil {
 		out.IndependentCopies = new(int32(*v.IndependentCopies))

@@ -14,7 +14,8 @@
 //
 // No decision depends on a wall clock; times in values are for display. etcd's leases
 // determine when something expires. One exception errs on the safe side: the leader's clock may end
-// a maintenance before its lease does (daemon_maintenance.go).
+// a maintenance before its lease does (daemon_maintenance.go). Policies take snapshots by the
+// leader's clock, but nothing expires by it.
 //
 // When a lease expires, etcd deletes only the keys attached to it: the live record of a daemon
 // or of a writer. No replica is deleted.
@@ -33,6 +34,7 @@
 //
 // Each package below store/internal imports only those that follow it:
 //
+//	protection    policies, the jobs that they create, and standbys
 //	publications  published volumes: their agents, gateways and clients
 //	jobs          jobs: their kinds, creation, claims, locks, reports and ends
 //	restores      what a restored etcd has forgotten
@@ -44,7 +46,7 @@
 //	txn           the transaction: deadline, retries, decoding, journal and commit
 //	schema, etcd  the keys and the records; dialing, failover and leases
 //
-// The first four are subjects. Each has a Table, its part of the view, and a Service with its
+// The first five are subjects. Each has a Table, its part of the view, and a Service with its
 // transactions. [Store] and [View] only delegate to them. This package has daemons, logs and volumes,
 // whose transactions span the subjects: each subject adds its comparisons and writes to the same Txn.
 //
@@ -153,6 +155,8 @@
 //	RenameVolume        volume and writer unchanged, the new name absent
 //	SetBlockSize        volume and writer unchanged
 //	SetLimits           volume unchanged
+//	SetProtection       volume and its protection unchanged; each new policy not deleted
+//	DeletePolicy        the policy unchanged; a volume that gets it rewrites it
 //	ReserveGrowth       log (and with it the owners), the reserved growth and the quotas unchanged
 //	SetLogOwner         log and writer unchanged; a volume's: the volume, its reserved growth and the quotas
 //	                    of the new owner and groups unchanged

@@ -183,7 +183,7 @@ func subjectOf(key string) subject {
 	case schema.TableLogs, schema.TableWriters:
 		return subject{kind: EventLog, id: id}
 	case schema.TableVolumes, schema.TableVolumeReports, schema.TableSnapshots, schema.TableSnapshotChanges, schema.TableCopies, schema.TableHosts,
-		schema.TableLimits:
+		schema.TableLimits, schema.TableProtection:
 		return subject{kind: EventVolume, id: id}
 	case schema.TableClones:
 		volumeID, _, _ := strings.Cut(id, "/")

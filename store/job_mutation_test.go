@@ -1,6 +1,7 @@
 package store
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/mutate"
@@ -55,7 +56,7 @@ func TestMutationOfJobs(t *testing.T) {
 
 func TestMutationsFit(t *testing.T) {
 	t.Parallel()
-	for _, m := range append(jobMutations(), repairMutations()...) {
+	for _, m := range slices.Concat(jobMutations(), repairMutations(), protectionMutations()) {
 		mutate.Fit(t, "..", m)
 	}
 }

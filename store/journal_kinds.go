@@ -30,13 +30,15 @@ const (
 	JournalVolumeCopies                      = schema.JournalVolumeCopies
 	JournalVolumeRenamed         JournalKind = "volume-renamed"
 	JournalVolumeLimits          JournalKind = "volume-limits-changed"
+	JournalPolicyChanged                     = schema.JournalPolicyChanged
+	JournalVolumeProtection                  = schema.JournalVolumeProtection
 	JournalQuotaChanged          JournalKind = "quota-changed"
 	JournalVolumeHosts           JournalKind = "volume-hosts-changed"
 	JournalVolumeTakenOver       JournalKind = "volume-taken-over"
 	JournalVolumePublication                 = schema.JournalVolumePublication
 	JournalVolumeClient                      = schema.JournalVolumeClient
 	JournalLogOwnerChanged       JournalKind = "log-owner-changed"
-	JournalLogOpened             JournalKind = "log-opened"
+	JournalLogOpened                         = schema.JournalLogOpened
 	JournalLogTakenOver          JournalKind = "log-taken-over"
 	JournalLogRecovering         JournalKind = "log-recovering"
 	JournalLogRecovered          JournalKind = "log-recovered"
@@ -89,7 +91,7 @@ func classOf(k JournalKind) journalClass {
 	case JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack:
 		return classOutage
 	case JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumePublication, JournalVolumeClient, JournalLogOpened, JournalLogRecovering, JournalLogRecovered, JournalLogOwnerChanged, JournalDaemonRegistered,
-		JournalVolumeLimits:
+		JournalVolumeLimits, JournalVolumeProtection:
 		return classRoutine
 	}
 	return classRare

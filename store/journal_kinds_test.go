@@ -32,7 +32,7 @@ type telling struct {
 
 func tellings() []telling {
 	return slices.Concat(tellingsOfLogs(), tellingsOfReplacements(), tellingsOfDaemons(), tellingsOfTheCluster(), tellingsOfVolumes(), tellingsOfSnapshots(), tellingsOfCopies(), tellingsOfHosts(), tellingsOfOutages(), tellingsOfPublications(), tellingsOfMaintenance(),
-		tellingsOfQuotas())
+		tellingsOfQuotas(), tellingsOfProtection())
 }
 
 func tellingsOfLogs() []telling {

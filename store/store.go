@@ -16,6 +16,7 @@ import (
 	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/jobs"
+	"github.com/gravenio/graven/store/internal/protection"
 	"github.com/gravenio/graven/store/internal/publications"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
@@ -36,6 +37,7 @@ type Store struct {
 	restores     *restores.Service
 	jobs         *jobs.Service
 	publications *publications.Service
+	protection   *protection.Service
 
 	etcd              *etcd.Client
 	db                *txn.DB
@@ -109,6 +111,7 @@ func (s *Store) connect(o etcd.Options) {
 	})
 	s.restores = restores.NewService(s.records, v.restores, s.copies, s.opts.CallTimeout*3/4)
 	s.jobs = jobs.NewService(s.records, v.jobs, s.checkQuotasOfJob)
+	s.protection = protection.NewService(s.records, v.protection, s.jobs)
 	s.publications = publications.NewService(s.records, v.publications, s.restores, s.jobs)
 }
 

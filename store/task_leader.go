@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -13,7 +14,9 @@ import (
 
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -75,6 +78,11 @@ func (s *Store) serveTerm(ctx context.Context) error {
 		s: s, term: &term{key: e.Key(), rev: e.Rev()}, begun: time.Now(), planner: planner.New(rand.Uint64()),
 	}
 	defer s.outages.pause()
+	if !s.markOnly {
+		var policies sync.WaitGroup
+		defer policies.Wait() // run returns only when ctx has ended
+		policies.Go(func() { s.protection.NewScheduler().Run(l.term.within(ctx)) })
+	}
 	return l.run(ctx)
 }
 
@@ -189,4 +197,10 @@ func (l *leader) adoptStranded(ctx context.Context) {
 			l.s.log.Debug("the newer replica set of a log could not be adopted; the next plan retries", "log", id, "error", err)
 		}
 	}
+}
+
+// within returns a context whose transactions fail after the term.
+func (t *term) within(ctx context.Context) context.Context {
+	ended := refuse.As(ErrConflict, "another server leads")
+	return txn.While(ctx, etcd.Entry{Key: t.key, ModRevision: t.rev}, ended)
 }

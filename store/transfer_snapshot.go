@@ -9,8 +9,8 @@ import (
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
@@ -83,16 +83,11 @@ func (s *Store) dropDownload(ctx context.Context, of SnapshotOf) error {
 	}
 	const kind = "delete_snapshot"
 	request := json.RawMessage(schema.Encode(map[string]string{"kind": kind, "volume": of.Volume, "snapshot": of.Snapshot}))
-	_, err = s.CreateJob(asCluster(ctx), CreateJobRequest{
+	_, err = s.CreateJob(jobs.AsCluster(ctx), CreateJobRequest{
 		Kind: kind, Volumes: []string{of.Volume}, Snapshot: of.Snapshot, Request: request, NeedsTaker: true,
 		IdempotencyKey: of.Snapshot, // one job for all servers; after a failure, the next when the key has expired
 	})
 	return err
-}
-
-// asCluster returns the context for a job that no client has asked for. Its owner acts with an admin's rights.
-func asCluster(ctx context.Context) context.Context {
-	return caller.With(ctx, caller.Principal{Name: "graven", Roles: []caller.Role{caller.RoleAdmin}})
 }
 
 func (v *View) downloadSnapshots() (found []SnapshotOf) {

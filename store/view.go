@@ -8,6 +8,7 @@ import (
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/jobs"
+	"github.com/gravenio/graven/store/internal/protection"
 	"github.com/gravenio/graven/store/internal/publications"
 	"github.com/gravenio/graven/store/internal/restores"
 	"github.com/gravenio/graven/store/internal/view"
@@ -23,6 +24,7 @@ type View struct {
 	restores     *restores.View
 	jobs         *jobs.View
 	publications *publications.View
+	protection   *protection.View
 
 	grown     wait.Signal // the journal exceeds its limits
 	stalled   wait.Signal // the watch lags behind etcd
@@ -39,6 +41,7 @@ func newView(maxLag time.Duration) *View {
 		restores:     &restores.View{View: core},
 		jobs:         &jobs.View{View: core},
 		publications: &publications.View{View: core},
+		protection:   &protection.View{View: core},
 		grown:        wait.NewSignal(), stalled: wait.NewSignal(), schemaDue: wait.NewSignal(),
 	}
 	return v.show(newTables())
@@ -50,6 +53,7 @@ func (v *View) show(t *tables) *View {
 	v.copies.Show(t.copies)
 	v.restores.Show(t.restores)
 	v.jobs.Show(t.jobs)
+	v.protection.Show(t.protection)
 	v.publications.Show(t.publications)
 	return v
 }

@@ -71,6 +71,8 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 			t.volumeRow(id).Limits = rec.VolumeLimits
 			t.Wake(id)
 		})
+	case schema.TablePolicies, schema.TableProtection:
+		return t.protection.Set(table, id, e)
 	case schema.TableQuotas:
 		return view.Load(e, func(rec *schema.QuotaRecord) { t.quotas[holderOf(id)] = rec.QuotaAmount })
 	case schema.TableGrowth:
@@ -213,6 +215,8 @@ func (t *tables) remove(key string, now time.Time) {
 		if v := t.Volumes[id]; v != nil {
 			v.BlockSize = 0
 		}
+	case schema.TablePolicies, schema.TableProtection:
+		t.protection.Remove(table, id)
 	case schema.TableQuotas:
 		delete(t.quotas, holderOf(id))
 	case schema.TableGrowth:

@@ -9,6 +9,7 @@ import (
 	"github.com/gravenio/graven/store/history"
 	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/jobs"
+	"github.com/gravenio/graven/store/internal/protection"
 	"github.com/gravenio/graven/store/internal/publications"
 	"github.com/gravenio/graven/store/internal/restores"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -24,6 +25,7 @@ type tables struct {
 	restores     *restores.Table
 	jobs         *jobs.Table
 	publications *publications.Table
+	protection   *protection.Table
 
 	names map[string]string // log name to ID
 	index *placement.Index
@@ -71,6 +73,7 @@ func newTables() *tables {
 	})
 	t.restores = restores.NewTable(t.Tables, t.copies)
 	t.jobs = jobs.NewTable(t.Tables, t.copies)
+	t.protection = protection.NewTable(t.Tables, t.jobs)
 	t.publications = publications.NewTable(t.Tables, t.copies)
 	return t
 }

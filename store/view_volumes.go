@@ -87,6 +87,7 @@ func (t *tables) volumeWithoutCopies(id string) (Volume, bool) {
 	out.Publication, out.Clients = t.publications.PublicationOf(id), t.publications.ClientsOf(id)
 	out.BlockSize = cmp.Or(v.BlockSize, VolumeBlock)
 	out.LostGateway = t.lostGateway(id, v)
+	out.Protection = t.protection.Of(id, time.Now())
 	out.Host, out.Guest, out.Limits = t.servingHost(id, l), t.guestRates(v.Rec.LogID), v.Limits
 	out.Adopting = v.Rec.Adopted && v.Report == nil
 	out.Unreconciled, out.Differences = t.Reconciliation(v).Due, t.restores.Differences(v)

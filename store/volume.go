@@ -81,6 +81,8 @@ type Volume struct {
 	// Guest has the newest rates of the volume's clients, and Limits their limits.
 	Guest  history.GuestRates
 	Limits VolumeLimits
+	// Protection is nil if the volume has never had a policy or a backup.
+	Protection *Protection
 	// Publication is nil unless the volume is published, and Clients unless it is published, shared or refuses a client.
 	Publication *Publication
 	Clients     *Clients

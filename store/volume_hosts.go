@@ -128,6 +128,9 @@ func (s *Store) changeHosts(
 		if err != nil {
 			return hostsError(h.Rec.Name, err)
 		}
+		if err := h.CheckPrimary(); err != nil && len(next.Entries) > len(h.List.Entries) {
+			return err
+		}
 		if !next.Equal(h.List) {
 			err = s.commitHosts(ctx, tx, h, next)
 		}

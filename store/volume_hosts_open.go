@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/publications"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
@@ -24,6 +25,9 @@ type hostOpen struct {
 // openAsHost returns the change to the list of hosts, or nil unless a gateway opens the log.
 func (s *Store) openAsHost(ctx context.Context, o *opening, l *records.Log, v *records.Volume) (*hostOpen, error) {
 	r := &o.req
+	if err := v.CheckPrimary(); err != nil && o.changesDisk() && jobs.ClaimIn(ctx) == nil {
+		return nil, err
+	}
 	if v != nil && r.HostEntry == "" && r.Name != view.GatewayName && o.mayRewrite() {
 		return nil, s.publications.CheckNotPublished(ctx, v)
 	}

@@ -9,6 +9,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -224,7 +225,8 @@ func (r *SnapshotReport) entries(ctx context.Context, before, after []Snapshot, 
 		{JournalVolumeSnapshotCreated, newIn(after, before)},
 		{JournalVolumeSnapshotDeleted, newIn(before, after)},
 	} {
-		if len(c.names) > 0 {
+		// The snapshots of policies would displace the users' entries.
+		if c.names = slices.DeleteFunc(c.names, schedule.IsAutomatic); len(c.names) > 0 {
 			all = append(all, snapshotTaskEntry(ctx, task, c.kind, txn.ClipDetail(strings.Join(c.names, ", "))))
 		}
 	}

@@ -51,3 +51,8 @@ func (o *opening) beginTenure(l *records.Log, rec *schema.LogRecord) {
 		h.next = h.next.Begin(entry, rec.Tenure, l.Rec.RewrittenIn(o.ident.Generation))
 	}
 }
+
+// changesDisk reports whether the writer is a gateway, or may rewrite the disk.
+func (o *opening) changesDisk() bool {
+	return o.mayRewrite() || !o.req.Recovering && o.req.HostEntry != ""
+}

@@ -29,7 +29,7 @@ func TestPlainAnswers(t *testing.T) {
 		"volume PS":      `did you mean ls\?`,
 		"Resize v1":      `did you mean volume resize\?`,
 		"log resize l1":  "a log keeps its capacity",
-		"--help":         `(?s)^Graven serves block volumes.*Examples:.*Volumes:\n  job [^\n]*\n  quota [^\n]*\n  volume `,
+		"--help":         `(?s)^Graven serves block volumes.*Examples:.*Volumes:\n(  \w+ [^\n]*\n)+  volume `,
 	} {
 		if out := s.Command(run, strings.Fields(command)...); !regexp.MustCompile(want).MatchString(out) {
 			t.Errorf("graven %s: want %s in\n%s", command, want, out)

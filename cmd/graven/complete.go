@@ -148,6 +148,7 @@ func flagValues(c *cobra.Command, flag string) []string {
 				openapi.JournalSetAdopted, openapi.JournalVolumeCopies, openapi.JournalVolumeCreated, openapi.JournalVolumeDeleted,
 				openapi.JournalVolumeDeleting, openapi.JournalVolumeLogReplaced, openapi.JournalVolumeResized, openapi.JournalVolumeRolledBack, openapi.JournalVolumeSnapshotCreated, openapi.JournalVolumeSnapshotDeleted,
 				openapi.JournalVolumeStoreMoved, openapi.JournalVolumeLimits, openapi.JournalQuotaChanged,
+				openapi.JournalPolicyChanged, openapi.JournalVolumeProtectionChanged,
 			)
 		}
 	case "state":

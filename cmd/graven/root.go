@@ -46,7 +46,7 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	}
 	a.Build = thisBuild()
 	a.InitRoot(root)
-	ui.AddTitled(root, "Volumes", volumecmd.New(a), jobcmd.New(a), volumecmd.NewQuota(a))
+	ui.AddTitled(root, "Volumes", volumecmd.New(a), jobcmd.New(a), volumecmd.NewPolicy(a), volumecmd.NewQuota(a))
 	ui.AddTitled(root, "Logs", logcmd.New(a), logcmd.NewPlace(a))
 	ui.AddTitled(root, "Look at a cluster", clustercmd.NewStatus(a), volumecmd.NewTop(a), clustercmd.NewDF(a),
 		clustercmd.NewEvents(a), clustercmd.NewWatch(a), doctorcmd.New(a), doctorcmd.NewSupport(a))

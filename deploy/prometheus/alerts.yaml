@@ -172,6 +172,27 @@ groups:
           summary: Volumes without a gateway have writes that are only in their logs
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-unstored
+      - alert: GravenVolumeSplit
+        expr: max by (job, kind, severity) (graven_alarms{kind="volume-split"}) > 0
+        for: 5m
+        annotations:
+          summary: Volumes were written at two sites
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-split
+      - alert: GravenBackupDamaged
+        expr: max by (job, kind, severity) (graven_alarms{kind="backup-damaged"}) > 0
+        for: 5m
+        annotations:
+          summary: Backups can't be restored
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#backup-damaged
+      - alert: GravenPolicyLate
+        expr: max by (job, kind, severity) (graven_alarms{kind="policy-late"}) > 0
+        for: 5m
+        annotations:
+          summary: Snapshots, backups or standbys are late
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#policy-late
       - alert: GravenVolumeUndeleted
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-undeleted"}) > 0
         for: 15m

@@ -582,6 +582,11 @@ sub properties {
             minimum => SMALLEST_LOG_MIB,
             default => 256,
         },
+        graven_policy => {
+            description => "Graven's policies for each guest's disks, with commas; none removes them.",
+            type => 'string',
+            pattern => '[a-z0-9][a-z0-9._,-]*',
+        },
         graven_iops => {
             description => 'Limit on the requests of each disk in a second; 0 removes it.',
             type => 'integer',
@@ -607,7 +612,7 @@ sub options {
     return {
         graven_prefix => { optional => 1, fixed => 1 },
         map { $_ => { optional => 1 } } qw(graven_store graven_replicas graven_log_size nodes disable content bwlimit),
-            qw(graven_iops graven_bandwidth graven_burst),
+            qw(graven_iops graven_bandwidth graven_burst graven_policy),
     };
 }
 
@@ -666,21 +671,35 @@ sub limit_flags {
     return @flags;
 }
 
-sub set_limits {
+# policy_flags is limit_flags for the storage's policies. The disks of one guest form a group.
+sub policy_flags {
     my ($scfg, $disk, $present) = @_;
-    my @flags = limit_flags($scfg, $disk, $present) or return;
+    my ($policies) = ($scfg->{graven_policy} // '') =~ /\A([a-z0-9._,-]+)\z/ or return;
+    my ($vmid) = $disk->{name} =~ /\Avm-([0-9]+)-(?!state-|fleece-|cloudinit)/ or return;
+    my %wanted = map { $_ => 1 } grep { length && $_ ne 'none' } split /,/, $policies;
+    my $wanted = join(',', sort keys %wanted);
+    my $group = $wanted ? "pve-$vmid" : '';
+    return if $present && join(',', @{ $present->{policies} // [] }) eq $wanted && ($present->{together} // '') eq $group;
+    return "--policy=$wanted", "--together=$group";
+}
+
+# pass_settings gives a disk the storage's limits and policies. With the volume's record, it sets only what differs.
+sub pass_settings {
+    my ($scfg, $disk, $record) = @_;
+    my ($limits, $protection) = map { $record && ($record->{$_} // {}) } qw(limits protection);
+    my @flags = (limit_flags($scfg, $disk, $limits), policy_flags($scfg, $disk, $protection)) or return;
     graven($disk->{volume}, ['volume', 'set', $disk->{volume}, @flags], timeout => STATUS_TIME);
     return;
 }
 
-# follow_limits passes a change of the storage's limits on to the disks that this node uses.
-sub follow_limits {
+# follow_settings passes a change of the storage's settings on to the disks that this node uses.
+sub follow_settings {
     my ($scfg, $records) = @_;
     my ($begun, %is_here) = (time, map { $_ => 1 } remembered_volumes('state'));
     for my $record (grep { $is_here{ $_->{name} } } @$records) {
         last if time - $begun >= STATUS_TIME;    # the next call continues
         my $name = disk_name($scfg, $record->{name}) // next;
-        eval { set_limits($scfg, disk($scfg, $name), $record->{limits} // {}); 1 } or warn $@;
+        eval { pass_settings($scfg, disk($scfg, $name), $record); 1 } or warn $@;
     }
     return;
 }
@@ -690,7 +709,7 @@ sub status {
     my $volumes = graven(undef, ['volume', 'ls'], timeout => STATUS_TIME);
     eval { tidy($volumes->{items}); 1 } or warn $@;
     eval { tidy_views($volumes->{items}); 1 } or warn $@;
-    follow_limits($scfg, $volumes->{items});
+    follow_settings($scfg, $volumes->{items});
     # The size of a bucket or a shared folder is not known here.
     return (0, 0, 0, 1) if ($scfg->{graven_store} // $volumes->{default_store} // 'cluster://') !~ /\Acluster:/;
 
@@ -878,7 +897,7 @@ sub activate_volume {
     my ($class, $storeid, $scfg, $volname) = @_;
     my $disk = disk($scfg, $volname);
     serve($disk);
-    eval { set_limits($scfg, $disk); 1 } or warn "disk $disk->{name} gets its limits later: $@";
+    eval { pass_settings($scfg, $disk); 1 } or warn "disk $disk->{name} gets its limits and policies later: $@";
     return 1;
 }
 

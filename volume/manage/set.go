@@ -34,6 +34,8 @@ type SetOptions struct {
 	Groups *GroupsChange
 	// Limits apply at once, also while the volume is served.
 	Limits LimitsChange
+	// Protection has the volume's policies and its group.
+	Protection openapi.SetProtectionRequest
 }
 
 // GroupsChange names the groups that a volume gains and loses.
@@ -56,6 +58,9 @@ func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *Record
 	if err == nil && o.Limits != (LimitsChange{}) {
 		err = setLimits(ctx, c, &v, o.Limits)
 	}
+	if err == nil {
+		err = setProtection(ctx, c, &v, o.Protection)
+	}
 	if err == nil && o.BlockSize != 0 {
 		err = setBlockSize(ctx, c, &v, o.BlockSize)
 		settled(&v, openapi.DifferenceBlockSize)
@@ -77,10 +82,21 @@ func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *Record
 	if err != nil {
 		return nil, err
 	}
-	if onlyLimits := o != (SetOptions{}) && o == (SetOptions{Limits: o.Limits}); !onlyLimits { // descriptions have none
+	undescribed := SetOptions{Limits: o.Limits, Protection: o.Protection}
+	if o == (SetOptions{}) || o != undescribed {
 		c.Describe(ctx, &v)
 	}
 	return &RecordResult{resultOf(c, &v), v}, nil
+}
+
+func setProtection(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, r openapi.SetProtectionRequest) error {
+	if r == (openapi.SetProtectionRequest{}) {
+		return nil
+	}
+	p, err := apicall.Answer[openapi.Protection](apiclient.ManageOps(c.API).SetProtectionWithResponse(ctx, v.VolumeID,
+		r))
+	v.Protection = &p
+	return apicall.OlderServer(err)
 }
 
 func changeGroups(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, change *GroupsChange) (err error) {

@@ -86,6 +86,7 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/hosts/jointoken", Imports: []string{"internal/fault"}},
 		// `graven volume`, `top` and `quota`.
 		{Path: "cmd/graven/internal/volumecmd", Imports: []string{
+			"internal/volumes/schedule",
 			"internal/volumes/jobclient",
 			"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd",
 			"cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/network/ports",
@@ -186,6 +187,7 @@ func Table() []Package {
 		}, Tests: []string{"server", "store", "store/placement"}},
 		// The driver for Kubernetes: controller, node, and the taint for lost nodes.
 		{Path: "csi", Imports: []string{
+			"internal/volumes/schedule",
 			"internal/volumes/jobclient",
 			"internal/network/transfer",
 			"apiclient", "internal/apicall", "internal/fault", "internal/labels", "internal/release",
@@ -399,12 +401,19 @@ func Table() []Package {
 		}, Tests: []string{"grant"}},
 		// The control state in etcd, and the comparisons that guard each change.
 		{Path: "store", Imports: []string{
+			"internal/volumes/schedule", "store/internal/protection",
 			"grant", "identity", "internal/hostreport", "internal/labels", "internal/published/roster",
 			"internal/volumes/headroom", "internal/volumes/imported", "internal/volumes/partid", "store/history",
 			"store/internal/balance", "store/internal/copies", "store/internal/etcd", "store/internal/jobs",
 			"store/internal/publications", "store/internal/records", "store/internal/refuse",
 			"store/internal/restores", "store/internal/rollback", "store/internal/scatter", "store/internal/schema",
 			"store/internal/txn", "store/internal/view", "store/placement", "store/planner", "volume/hostlist",
+		}},
+		// Policies for snapshots and backups, the jobs that they create, and standbys.
+		{Path: "store/internal/protection", Imports: []string{
+			"identity", "internal/volumes/schedule", "store/internal/etcd", "store/internal/jobs",
+			"store/internal/records",
+			"store/internal/refuse", "store/internal/schema", "store/internal/txn", "store/internal/view",
 		}},
 		// Assigns published volumes to agents, and keeps their routes and their clients.
 		{Path: "store/internal/publications", Imports: []string{
@@ -415,6 +424,7 @@ func Table() []Package {
 		}},
 		// Creates, offers, claims and ends the jobs of volumes.
 		{Path: "store/internal/jobs", Imports: []string{
+			"internal/volumes/schedule",
 			"identity", "internal/volumes/imported", "store/internal/copies", "store/internal/etcd",
 			"store/internal/records", "store/internal/refuse", "store/internal/schema", "store/internal/txn",
 			"store/internal/view", "volume/hostlist",
@@ -464,6 +474,7 @@ func Table() []Package {
 		{Path: "store/internal/etcd", Imports: []string{"identity"}},
 		// The keys in etcd, and the records with their encodings.
 		{Path: "store/internal/schema", Imports: []string{
+			"internal/volumes/schedule",
 			"grant", "internal/published/roster", "internal/volumes/partid", "store/planner", "volume/hostlist",
 		}},
 		// Checks and decodes the API's answers.
@@ -644,6 +655,8 @@ func Table() []Package {
 		{Path: "volume/internal/diskimage"},
 		// The IDs and the size of a volume's parts.
 		{Path: "internal/volumes/partid"},
+		// When a policy takes a snapshot, and which snapshots and backups it keeps.
+		{Path: "internal/volumes/schedule"},
 		// How much of a store stays free for garbage collection.
 		{Path: "internal/volumes/headroom", Pure: true},
 		// What a snapshot's ID says: where it was exported from, or that an import is unfinished.

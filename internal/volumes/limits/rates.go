@@ -23,6 +23,14 @@ type Change struct {
 	Burst                *time.Duration
 }
 
+// UnlessNone returns a value without the spaces around it, or "" if it means none.
+func UnlessNone(text string) string {
+	if IsNone(text) {
+		return ""
+	}
+	return strings.TrimSpace(text)
+}
+
 // IsNone reports whether a text asks for no limit. 0 does not, because it could also mean that nothing is allowed.
 func IsNone(text string) bool {
 	return slices.Contains([]string{"none", "off", "unlimited"}, strings.ToLower(strings.TrimSpace(text)))

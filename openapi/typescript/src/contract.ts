@@ -1647,6 +1647,125 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/policies": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the policies for snapshots and backups */
+        get: operations["listPolicies"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/policies/{policy}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The policy's name. */
+                policy: components["schemas"]["PolicyName"];
+            };
+            cookie?: never;
+        };
+        /** Get a policy */
+        get: operations["getPolicy"];
+        /**
+         * Create or replace a policy
+         * @description The policy takes a snapshot of each of its volumes once in each interval, and backs it up if it names a
+         *     target. It deletes its own snapshots and backups that no count keeps, so a lower count takes effect at once.
+         */
+        put: operations["setPolicy"];
+        post?: never;
+        /**
+         * Delete a policy
+         * @description Its snapshots and backups stay.
+         */
+        delete: operations["deletePolicy"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/targets": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the backup targets
+         * @description A target is a file on the agents' hosts. The cluster knows only its name.
+         */
+        get: operations["listTargets"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/protection": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        /** Get a volume's policies, role and newest backups */
+        get: operations["getProtection"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        /**
+         * Change a volume's policies
+         * @description A policy that is taken away leaves its snapshots and backups. A clone does not inherit policies.
+         */
+        patch: operations["setProtection"];
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/protection/report": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Report a volume's newest backup, or its role
+         * @description For the owners of jobs, and for commands that use a target themselves.
+         */
+        post: operations["reportProtection"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/quotas": {
         parameters: {
             query?: never;
@@ -2638,7 +2757,7 @@ export interface components {
             length_bytes?: number;
         };
         /** @enum {string} */
-        JobKind: "create" | "clone" | "snapshot" | "delete_snapshot" | "rollback" | "grow" | "shrink" | "flatten" | "move" | "import" | "check" | "upgrade" | "recover" | "delete";
+        JobKind: "create" | "clone" | "snapshot" | "delete_snapshot" | "rollback" | "grow" | "shrink" | "flatten" | "move" | "import" | "check" | "upgrade" | "recover" | "delete" | "backup" | "restore" | "verify" | "delete_backup" | "follow" | "demote" | "promote";
         /** @enum {string} */
         JobState: "waiting" | "running" | "done" | "failed" | "cancelled";
         /**
@@ -2656,8 +2775,15 @@ export interface components {
          *     | `upgrade` | | `format_version` |
          *     | `recover` | | `new_log`, `confirms` |
          *     | `delete` | | `with_snapshots`, `keep_objects` |
+         *     | `backup` | `target` | `snapshot` |
+         *     | `restore` | `target`, `backup` | `standby`, and what `create` takes |
+         *     | `verify` | `target` | `snapshot` |
+         *     | `delete_backup` | `target`, `snapshot` | |
+         *     | `follow` | `target` | |
+         *     | `demote` | | `target`, `discard` |
+         *     | `promote` | | `target`, `force` |
          *
-         *     `snapshot` and `rollback` take `volumes` instead of `volume`.
+         *     `snapshot`, `rollback` and `promote` take `volumes` instead of `volume`.
          * @example {
          *       "kind": "create",
          *       "volume": "v1",
@@ -2733,6 +2859,16 @@ export interface components {
              *     accepts these losses.
              */
             confirms?: components["schemas"]["UUID"];
+            /** @description A backup target. For `demote` and `promote`, the default is that of the volume's policy. */
+            target?: components["schemas"]["PolicyName"];
+            /** @description The backup to restore, as `VOLUME` for the newest or as `VOLUME@SNAPSHOT`. */
+            backup?: string;
+            /** @description The new volume is a standby that can follow later backups. */
+            standby?: boolean;
+            /** @description Keep the disk as a snapshot, and follow the other site. */
+            discard?: boolean;
+            /** @description Promote without the last writes of the other site, which is lost. */
+            force?: boolean;
             /** @description The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds. */
             by_caller?: boolean;
             upload?: components["schemas"]["JobUpload"];
@@ -2812,6 +2948,16 @@ export interface components {
              *     accepts these losses.
              */
             confirms?: components["schemas"]["UUID"];
+            /** @description A backup target. For `demote` and `promote`, the default is that of the volume's policy. */
+            target?: components["schemas"]["PolicyName"];
+            /** @description The backup to restore, as `VOLUME` for the newest or as `VOLUME@SNAPSHOT`. */
+            backup?: string;
+            /** @description The new volume is a standby that can follow later backups. */
+            standby?: boolean;
+            /** @description Keep the disk as a snapshot, and follow the other site. */
+            discard?: boolean;
+            /** @description Promote without the last writes of the other site, which is lost. */
+            force?: boolean;
             /** @description The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds. */
             by_caller?: boolean;
             /** @description As in `JobRequest`. */
@@ -2829,6 +2975,10 @@ export interface components {
             request: components["schemas"]["RecordedJobRequest"];
             /** @description The client that has created the job; absent without authentication. */
             created_by?: string;
+            /** @description The groups of that client. */
+            creator_groups?: string[];
+            creator_is_admin?: boolean;
+            policy?: components["schemas"]["Policy"];
             /** @description The gateway, agent or command that works on the job, or that was the last to do so. */
             owner?: string;
             /** @description What `owner` is, `gateway`, `agent` or `command`. Absent if a server before 0.10.0 has changed the job. */
@@ -2989,6 +3139,8 @@ export interface components {
             /** @description The kinds of jobs that the caller can do. With `import_cleanup`, an agent also discards the data of an upload whose owner has gone. */
             kinds: string[];
             daemon_id?: components["schemas"]["ID"];
+            /** @description The backup targets whose files the agent has. */
+            targets?: components["schemas"]["PolicyName"][];
             /** @description The folders and buckets that an agent reaches, as URLs. Each includes the places below it. */
             stores?: string[];
             /** @description The agent takes no job now, and only says which jobs it can take later. */
@@ -3944,6 +4096,7 @@ export interface components {
             /** @description The `Severity` of the volume's worst alarm; absent without alarms. Only in a list with `sort`. */
             severity?: string;
             limits?: components["schemas"]["VolumeLimits"];
+            protection?: components["schemas"]["Protection"];
             guest?: components["schemas"]["GuestRates"];
             /** @description Only in a list with `recent`. Reads and writes a second in up to 20 steps, the oldest first. */
             recent_iops?: number[];
@@ -5313,6 +5466,193 @@ export interface components {
             /** @description The use is above a bound. */
             exceeded: boolean;
         };
+        /**
+         * @description The name of a policy, or of a backup target.
+         * @example nightly
+         */
+        PolicyName: string;
+        /**
+         * @description At least one count is required, and the counts add up to at most 1000. Each counts only periods that have a
+         *     snapshot, so nothing expires by age. One snapshot can serve several counts.
+         * @example {
+         *       "every_seconds": 86400,
+         *       "at": "02:00",
+         *       "zone": "Europe/Berlin",
+         *       "keep_daily": 7,
+         *       "keep_weekly": 4
+         *     }
+         */
+        SetPolicyRequest: {
+            /**
+             * Format: int64
+             * @description The interval. From one day up it is whole days; weeks begin on Monday.
+             */
+            every_seconds: number;
+            /** @description The time of day at which an interval begins, as HH:MM; midnight if absent. */
+            at?: string;
+            /** @description A time zone of the IANA database; UTC if absent. */
+            zone?: string;
+            /**
+             * Format: int32
+             * @description How many of the newest snapshots stay.
+             */
+            keep_last?: number;
+            /**
+             * Format: int32
+             * @description For how many hours the newest snapshot stays.
+             */
+            keep_hourly?: number;
+            /**
+             * Format: int32
+             * @description For how many days the newest snapshot stays.
+             */
+            keep_daily?: number;
+            /**
+             * Format: int32
+             * @description For how many weeks the newest snapshot stays.
+             */
+            keep_weekly?: number;
+            /**
+             * Format: int32
+             * @description For how many months the newest snapshot stays.
+             */
+            keep_monthly?: number;
+            /** @description The target that gets a backup of each snapshot, and that a standby follows. */
+            backup?: components["schemas"]["PolicyName"];
+            /**
+             * Format: int64
+             * @description The age at which a backup sends unchanged data again, for a bucket with object lock.
+             */
+            refresh_seconds?: number;
+        };
+        /** @description A policy for snapshots and backups. Its snapshots are called `auto:POLICY:TIME`. */
+        Policy: {
+            /**
+             * Format: int64
+             * @description The interval. From one day up it is whole days; weeks begin on Monday.
+             */
+            every_seconds: number;
+            /** @description The time of day at which an interval begins, as HH:MM; midnight if absent. */
+            at?: string;
+            /** @description A time zone of the IANA database; UTC if absent. */
+            zone?: string;
+            /**
+             * Format: int32
+             * @description How many of the newest snapshots stay.
+             */
+            keep_last?: number;
+            /**
+             * Format: int32
+             * @description For how many hours the newest snapshot stays.
+             */
+            keep_hourly?: number;
+            /**
+             * Format: int32
+             * @description For how many days the newest snapshot stays.
+             */
+            keep_daily?: number;
+            /**
+             * Format: int32
+             * @description For how many weeks the newest snapshot stays.
+             */
+            keep_weekly?: number;
+            /**
+             * Format: int32
+             * @description For how many months the newest snapshot stays.
+             */
+            keep_monthly?: number;
+            /** @description The target that gets a backup of each snapshot, and that a standby follows. */
+            backup?: components["schemas"]["PolicyName"];
+            /**
+             * Format: int64
+             * @description The age at which a backup sends unchanged data again, for a bucket with object lock.
+             */
+            refresh_seconds?: number;
+            name: components["schemas"]["PolicyName"];
+            /**
+             * Format: int32
+             * @description How many volumes have the policy; absent if none.
+             */
+            volumes?: number;
+        };
+        PolicyList: {
+            items: components["schemas"]["Policy"][];
+        };
+        Target: {
+            name: components["schemas"]["PolicyName"];
+            /** @description The daemons that are up, and whose agents have the target's file. */
+            daemons: components["schemas"]["ID"][];
+        };
+        TargetList: {
+            items: components["schemas"]["Target"][];
+        };
+        Protection: {
+            policies?: components["schemas"]["PolicyName"][];
+            /** @description As in `SetProtectionRequest`. */
+            together?: string;
+            /** Format: date-time */
+            next_snapshot_at?: string;
+            /** @description The newest backup in each target. For a standby, it is the backup that the disk equals. */
+            backups?: components["schemas"]["NewestBackup"][];
+            /** @description No gateway may serve the volume. It follows the backups of another one. */
+            standby?: boolean;
+            /** @description The target that the volume shares with its other site. */
+            target?: string;
+            /** @description The ID under which targets keep the backups; `volume_id` if absent. */
+            series?: string;
+            /** @description The identity of the snapshot that the volume has followed last. */
+            followed?: string;
+            /** @description The next follow replaces the disk although it was written. */
+            discard?: boolean;
+            /** @description Says that both sites were written; absent if they were not. */
+            split?: string;
+        };
+        NewestBackup: {
+            target: components["schemas"]["PolicyName"];
+            snapshot_id?: components["schemas"]["UUID"];
+            snapshot?: components["schemas"]["SnapshotName"];
+            /** Format: date-time */
+            taken_at?: string;
+            /** @description Which backups in the target can't be restored; absent if none is known. */
+            damage?: string;
+        };
+        /**
+         * @description An absent member keeps its value.
+         * @example {
+         *       "policies": [
+         *         "nightly"
+         *       ],
+         *       "together": "vm1"
+         *     }
+         */
+        SetProtectionRequest: {
+            /** @description All policies of the volume. */
+            policies?: components["schemas"]["PolicyName"][];
+            /** @description A policy takes one owner's volumes with this group's name at one moment; empty for no group. */
+            together?: string;
+        };
+        /**
+         * @description The members are as in `Protection` and `NewestBackup`. An absent member keeps its value. An empty `snapshot`
+         *     says that the target has no backup. `standby`, `series`, `followed` and `discard` need the claim on a job of
+         *     the kind `restore`, `follow`, `demote` or `promote`.
+         * @example {
+         *       "target": "offsite",
+         *       "damage": ""
+         *     }
+         */
+        ReportProtectionRequest: {
+            target?: components["schemas"]["PolicyName"];
+            snapshot?: string;
+            snapshot_id?: components["schemas"]["UUID"];
+            /** Format: date-time */
+            taken_at?: string;
+            damage?: string;
+            split?: string;
+            standby?: boolean;
+            discard?: boolean;
+            series?: string;
+            followed?: string;
+        };
         QuotaList: {
             items: components["schemas"]["Quota"][];
         };
@@ -5439,7 +5779,7 @@ export interface components {
          * @example log-taken-over
          * @enum {string}
          */
-        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "volume-renamed" | "volume-hosts-changed" | "volume-taken-over" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored" | "daemon-down" | "daemon-up" | "daemon-restarted" | "quorum-lost" | "quorum-back" | "gateway-lost" | "gateway-back" | "store-failing" | "store-back" | "volume-publication-changed" | "volume-client-changed" | "maintenance-begun" | "maintenance-ended" | "volume-limits-changed" | "quota-changed";
+        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "volume-renamed" | "volume-hosts-changed" | "volume-taken-over" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored" | "daemon-down" | "daemon-up" | "daemon-restarted" | "quorum-lost" | "quorum-back" | "gateway-lost" | "gateway-back" | "store-failing" | "store-back" | "volume-publication-changed" | "volume-client-changed" | "maintenance-begun" | "maintenance-ended" | "volume-limits-changed" | "quota-changed" | "policy-changed" | "volume-protection-changed";
         /**
          * @description An event that operators may need to look up later. The control plane makes no decisions by the journal. Repeated
          *     refusals of the same client share one entry, which counts them.
@@ -5774,7 +6114,7 @@ export interface components {
             promised_bytes: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "volume-split";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */
@@ -9894,6 +10234,262 @@ export interface operations {
                 };
             };
             412: components["responses"]["PreconditionFailed"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    listPolicies: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description All policies, sorted by name. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PolicyList"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            default: components["responses"]["Other"];
+        };
+    };
+    getPolicy: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The policy's name. */
+                policy: components["schemas"]["PolicyName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The policy. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Policy"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            default: components["responses"]["Other"];
+        };
+    };
+    setPolicy: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The policy's name. */
+                policy: components["schemas"]["PolicyName"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SetPolicyRequest"];
+            };
+        };
+        responses: {
+            /** @description The policy. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Policy"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            /** @description An API server is older than 0.10.0, or another change was made at the same time. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    deletePolicy: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The policy's name. */
+                policy: components["schemas"]["PolicyName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Deleted. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description A volume has the policy. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    listTargets: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The targets that an agent has or a policy names, sorted by name. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TargetList"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            default: components["responses"]["Other"];
+        };
+    };
+    getProtection: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The volume's protection. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Protection"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            default: components["responses"]["Other"];
+        };
+    };
+    setProtection: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SetProtectionRequest"];
+            };
+        };
+        responses: {
+            /** @description The volume's protection. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Protection"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description An API server is older than 0.10.0, or another change was made at the same time. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    reportProtection: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ReportProtectionRequest"];
+            };
+        };
+        responses: {
+            /** @description Recorded. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description An API server is older than 0.10.0, or the caller owns no job that may change the role. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };

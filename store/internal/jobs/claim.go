@@ -37,6 +37,8 @@ type ClaimJobRequest struct {
 	DaemonID string
 	// Stores are the URLs of the folders and buckets that the agent reaches, each with all below it.
 	Stores []string
+	// Targets are the names of the backup targets whose files the agent has.
+	Targets []string
 	// Busy only records which jobs the agent takes.
 	Busy bool
 
@@ -75,6 +77,9 @@ func (r *ClaimJobRequest) role() string {
 func (s *Service) ClaimJob(ctx context.Context, r ClaimJobRequest, until <-chan struct{}) (*JobClaim, error) {
 	if err := r.check(); err != nil {
 		return nil, err
+	}
+	for _, name := range r.Targets {
+		r.Stores = append(slices.Clip(r.Stores), targetScheme+name)
 	}
 	watched, err := s.admitClaimant(ctx, &r)
 	if err != nil {

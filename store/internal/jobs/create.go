@@ -34,6 +34,8 @@ type CreateJobRequest struct {
 	WithSnapshots bool
 	// Store is the URL of the new volume's store, or the destination of a move.
 	Store string
+	// Target names a backup target, and Policy the policy that creates the job.
+	Target, Policy string
 	// Deadline is the time within which the job must begin; 0 for no limit.
 	Deadline time.Duration
 	// ByCaller keeps agents and gateways from the job at first.
@@ -56,12 +58,20 @@ func (s *Service) CreateJob(ctx context.Context, r CreateJobRequest) (*Job, erro
 	switch {
 	case !known:
 		return nil, refuse.Invalid("kind", "%q is no kind of job", refuse.Clip(r.Kind))
-	case len(r.Volumes) == 0 || len(r.Volumes) > maxJobVolumes || r.Creates && len(r.Volumes) > 1:
-		return nil, refuse.Invalid("volumes", "must be 1 to %d volumes, not %d", maxJobVolumes, len(r.Volumes))
+	case len(r.Volumes) == 0 || len(r.Volumes) > MaxJobVolumes || r.Creates && len(r.Volumes) > 1:
+		return nil, refuse.Invalid("volumes", "must be 1 to %d volumes, not %d", MaxJobVolumes, len(r.Volumes))
 	}
 	if err := refuse.CheckIdempotencyKey(r.IdempotencyKey); err != nil {
 		return nil, err
 	}
+	job, err := s.create(ctx, r, kind)
+	if r.Policy == "" && s.view.outwaits(ctx, err) {
+		return s.create(ctx, r, kind)
+	}
+	return job, err
+}
+
+func (s *Service) create(ctx context.Context, r CreateJobRequest, kind jobKind) (*Job, error) {
 	ctx, cancel := s.DB.Deadline(ctx)
 	defer cancel()
 	c := &jobCreation{s: s, req: r, kind: kind, hash: records.RequestHash(ctx, "job", r.RequestHash)}
@@ -114,6 +124,8 @@ func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 	add := c.addVolumes
 	if r.Creates {
 		add = c.addNewVolume
+	} else if c.kind.inTarget {
+		add = c.addStoredVolume
 	}
 	if err := add(ctx); err != nil {
 		return nil, s.UnlessOvertaken(ctx, idem, err)
@@ -160,8 +172,9 @@ func (c *jobCreation) begin(ctx context.Context, at txn.Point, restored bool) er
 		Creator:    schema.JobCreator{Name: p.Name, Groups: p.Groups, Admin: p.Is(caller.RoleAdmin)},
 		Generation: ident.Generation, DeadlineSeconds: etcd.WholeSeconds(r.Deadline), CreatedAt: time.Now().UTC(),
 	}
-	if !c.kind.exclusive {
-		return nil
+	c.rec.Policy = r.Policy
+	if err := c.addTarget(); err != nil || !c.kind.exclusive {
+		return err
 	}
 	if restored {
 		return refuse.As(ErrJobsUnavailable, "etcd was restored less than a minute ago, "+
@@ -232,6 +245,8 @@ func (c *jobCreation) addVolumes(ctx context.Context) error {
 			return err
 		case !v.Rec.DeletingSince.IsZero() && r.Kind != KindDelete:
 			return fmt.Errorf("volume %s is being deleted: %w", v.Rec.Name, refuse.ErrConflict)
+		case v.Rec.Standby && c.kind.onPrimary:
+			return v.CheckPrimary()
 		case v.Log.Unleased != nil: // the job would wait for an operator
 			return v.Log.CheckNotServed()
 		case c.rec.Volume(v.ID) != nil:

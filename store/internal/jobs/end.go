@@ -39,7 +39,7 @@ func (s *Service) endJob(ctx context.Context, tx *txn.Txn, j *jobEntries, end *j
 	}
 	rec := &j.rec
 	rec.Outcome, rec.Problem, rec.Detail, rec.EndedAt = string(end.state), end.problem, end.detail, time.Now().UTC()
-	rec.Progress, rec.WaitsFor = nil, ""
+	rec.Progress, rec.WaitsFor, rec.Header = nil, "", schema.NewHeader()
 	tx.If(j.job.Unchanged())
 	tx.PutShared(j.job.Key, rec, s.jobLease)
 	tx.Delete(j.owner.Key)

@@ -44,7 +44,8 @@ func endOfUpload(rec *schema.JobRecord) *jobEnd {
 // detailOf returns why a job has not succeeded. If no owner has said what has become of the volume, it adds
 // which room the job's work still takes, and the command that frees that room.
 func (t *Table) detailOf(rec *schema.JobRecord) string {
-	if rec.Problem == "" || rec.Problem != problemCancelled && rec.EndedBy != "" || len(rec.Volumes) != 1 {
+	if rec.Problem == "" || rec.Problem != problemCancelled && rec.EndedBy != "" || len(rec.Volumes) != 1 ||
+		rec.Apart {
 		return rec.Detail
 	}
 	v := t.Volumes[rec.Volumes[0].VolumeID]

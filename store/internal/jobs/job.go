@@ -19,7 +19,8 @@ const (
 
 	// MaxClientJobs limits the unfinished jobs of a client that is no admin, so that it can't stop all others.
 	MaxClientJobs = MaxJobs / 4
-	maxJobVolumes = 16
+	// MaxJobVolumes limits the volumes of one job.
+	MaxJobVolumes = 16
 	// jobTTL is how long a finished job is kept, at least.
 	jobTTL = 24 * time.Hour
 	// callerTime is how long a job is reserved for a creator that wants to claim it.
@@ -86,6 +87,9 @@ type Job struct {
 	Volumes []schema.JobVolume
 	Origin  *schema.JobVolume // of a clone
 	Creator string
+	// CreatorGroups and CreatorIsAdmin are the rights of the creator.
+	CreatorGroups  []string
+	CreatorIsAdmin bool
 	// Owner and WaitsFor are texts for users.
 	Owner, WaitsFor string
 	// OwnerRole is "agent", "gateway" or "command", or "" if an older server has changed the job.
@@ -122,6 +126,7 @@ func publicJob(id string, rec *schema.JobRecord, owned bool) Job {
 		OwnerRole: rec.OwnerRole, OwnerHost: rec.OwnerHost, OwnerPID: rec.OwnerPID,
 		Attempts: rec.Attempts, Cancelling: rec.Cancelling && !state.Ended(),
 		Request: rec.Request, Progress: rec.Progress, Notices: rec.Notices, Result: rec.Result, Problem: rec.Problem, Detail: rec.Detail,
+		CreatorGroups: rec.Creator.Groups, CreatorIsAdmin: rec.Creator.Admin,
 		CreatedAt: rec.CreatedAt, StartedAt: rec.StartedAt, EndedAt: rec.EndedAt,
 	}
 }

@@ -52,19 +52,23 @@ type Table struct {
 	deadlines  map[string]bool                   // the jobs whose deadline has not passed
 	Queues     map[string]*schema.JobQueueRecord // by volume ID
 	creators   map[string]int                    // how many unfinished jobs each client has, except admins
-	locks      int                               // how many queues have a lock
-	agents     map[string]agentRow               // by daemon ID
+	readers    map[string]int                    // how many unfinished jobs read each snapshot, by its ID
+	ofPolicies policyJobs
+	locks      int                 // how many queues have a lock
+	agents     map[string]agentRow // by daemon ID
 }
 
 // NewTable returns an empty table.
 func NewTable(shared *view.Tables, copies *copies.Table) *Table {
 	return &Table{
 		Tables: shared, copies: copies,
-		claims:    make(map[string]string),
-		claimed:   make(map[string]string),
-		deadlines: make(map[string]bool),
-		Queues:    make(map[string]*schema.JobQueueRecord),
-		agents:    make(map[string]agentRow),
-		creators:  make(map[string]int),
+		claims:     make(map[string]string),
+		claimed:    make(map[string]string),
+		deadlines:  make(map[string]bool),
+		Queues:     make(map[string]*schema.JobQueueRecord),
+		agents:     make(map[string]agentRow),
+		readers:    make(map[string]int),
+		ofPolicies: policyJobs{newest: map[policyWork]*JobRow{}, superseded: map[string]bool{}},
+		creators:   make(map[string]int),
 	}
 }

@@ -23,6 +23,10 @@ type jobKind struct {
 	// byTask says that any gateway does the work as a task, so an agent needs no access to the store
 	// of a served volume. beside says that an agent with that access does the work beside a gateway.
 	byTask, beside bool
+	// hasTarget says that the job uses a backup target. apart gives it a queue of its own, so that it is in the way
+	// of no other kind. inTarget says that it needs nothing of the volume.
+	hasTarget, apart, inTarget bool
+	onPrimary                  bool // it is refused on a standby
 	// admit checks the request against one existing volume, and completes the job's entry for it.
 	admit func(*CreateJobRequest, *records.OwnVolume, *schema.JobVolume) error
 }
@@ -37,7 +41,7 @@ func jobKindOf(kind string) (jobKind, bool) {
 	case "delete_snapshot":
 		return jobKind{byTask: true, admit: admitSnapshotDeletion}, true
 	case "grow":
-		return jobKind{byTask: true, admit: admitGrow}, true
+		return jobKind{byTask: true, onPrimary: true, admit: admitGrow}, true
 	case "move":
 		return jobKind{long: true, byTask: true}, true
 	case "check":
@@ -45,13 +49,26 @@ func jobKindOf(kind string) (jobKind, bool) {
 	case view.KindFlatten:
 		return jobKind{long: true, stoppable: true, admit: admitFlatten}, true
 	case "rollback":
-		return jobKind{exclusive: true, admit: admitSnapshot}, true
+		return jobKind{onPrimary: true, exclusive: true, admit: admitSnapshot}, true
 	case "shrink":
-		return jobKind{exclusive: true, admit: admitShrink}, true
+		return jobKind{onPrimary: true, exclusive: true, admit: admitShrink}, true
 	case "import":
-		return jobKind{exclusive: true, once: true}, true
+		return jobKind{exclusive: true, once: true, onPrimary: true}, true
 	case "upgrade", "recover":
 		return jobKind{exclusive: true}, true
+	case KindBackup:
+		return jobKind{
+			long: true, stoppable: true, beside: true, hasTarget: true, apart: true, onPrimary: true,
+			admit: admitBackup,
+		}, true
+	case "verify", "delete_backup":
+		return jobKind{long: true, stoppable: true, hasTarget: true, apart: true, inTarget: true}, true
+	case "restore":
+		return jobKind{exclusive: true, stoppable: true, hasTarget: true}, true
+	case KindFollow:
+		return jobKind{exclusive: true, stoppable: true, hasTarget: true, admit: admitFollow}, true
+	case "demote", "promote":
+		return jobKind{exclusive: true, hasTarget: true}, true
 	case KindDelete:
 		return jobKind{exclusive: true, admit: admitDelete}, true
 	}

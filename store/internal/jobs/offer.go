@@ -38,7 +38,7 @@ type jobNeeds struct {
 
 func (t *Table) needsOf(id string, rec *schema.JobRecord) jobNeeds {
 	for _, v := range rec.Volumes {
-		if q := t.Queues[v.VolumeID]; q != nil && q.Ahead(id) != nil {
+		if q := t.Queues[v.VolumeID]; !rec.Apart && q != nil && q.Ahead(id) != nil {
 			ahead := q.Ahead(id)
 			return jobNeeds{blocked: "job " + ahead.JobID + " (" + ahead.Kind + ") of volume " + v.Name}
 		}
@@ -58,7 +58,7 @@ func (t *Table) needsInTurn(rec *schema.JobRecord) (n jobNeeds) {
 	}
 	for _, v := range rec.Volumes {
 		l := t.VolumeLog(v.VolumeID)
-		if l == nil || rec.Creates {
+		if l == nil || rec.Creates || kind.inTarget {
 			continue
 		}
 		if n.blocked = t.logBlocks(l, v.Name, kind); n.blocked != "" {
@@ -76,7 +76,7 @@ func (t *Table) needsInTurn(rec *schema.JobRecord) (n jobNeeds) {
 			n.stores = append(n.stores, st.URL)
 		}
 	}
-	n.stores = slices.DeleteFunc(append(n.stores, rec.Store), func(url string) bool {
+	n.stores = slices.DeleteFunc(append(n.stores, placesOf(rec)...), func(url string) bool {
 		return url == "" || url == schema.ClusterStore
 	})
 	return n
@@ -130,6 +130,9 @@ func (t *Table) waitsFor(id string, row *JobRow) (text string, needsOwner bool) 
 		return cmp.Or(row.Rec.WaitsFor, "the volume's gateway"), false
 	case t.hasAgent(row.Rec.Kind, n.stores):
 		return cmp.Or(t.unavailableFor(row.Rec), row.Rec.WaitsFor, "an agent that is free"), false
+	case t.missingTarget(row.Rec) != "":
+		return fmt.Sprintf("an agent that has the target %s: give its file to the hosts, "+
+			"or run `graven job wait %s` on a host that has the file", row.Rec.Target, id), true
 	case len(n.stores) == 0:
 		return fmt.Sprintf("an agent of 0.9.0 or later that is up and takes jobs; or run `graven job wait %s`", id), true
 	}
@@ -141,18 +144,28 @@ func (t *Table) waitsFor(id string, row *JobRow) (text string, needsOwner bool) 
 func (v *View) checkTaker(rec *schema.JobRecord) error {
 	v.RLock()
 	defer v.RUnlock()
-	var why string
-	switch n := v.t.needsInTurn(rec); {
-	case n.blocked != "":
-		why = "a job would wait for " + n.blocked
-	case n.noAgent, v.t.hasAgent(rec.Kind, n.stores):
+	switch why := v.t.whyNoTaker(rec); {
+	case why == "":
 		return nil
-	case len(n.stores) == 0:
-		why = "no agent takes jobs"
+	case rec.Target != "":
+		return refuse.As(refuse.ErrNotServed, "volume %s: %s", rec.Volumes[0].Name, why)
 	default:
-		why = "no agent's --job-store names " + strings.Join(slices.Compact(n.stores), " and ")
+		return refuse.As(refuse.ErrNotServed, "no gateway serves volume %s, and %s", rec.Volumes[0].Name, why)
 	}
-	return refuse.As(refuse.ErrNotServed, "no gateway serves volume %s, and %s", rec.Volumes[0].Name, why)
+}
+
+func (t *Table) whyNoTaker(rec *schema.JobRecord) string {
+	n := t.needsInTurn(rec)
+	switch {
+	case n.blocked != "":
+		return "a job would wait for " + n.blocked
+	case n.noAgent, t.hasAgent(rec.Kind, n.stores):
+		return ""
+	case len(n.stores) == 0:
+		return "no agent takes jobs"
+	}
+	stores := slices.DeleteFunc(slices.Compact(n.stores), func(s string) bool { return s == targetScheme+rec.Target })
+	return cmp.Or(t.missingTarget(rec), "no agent's --job-store names "+strings.Join(stores, " and "))
 }
 
 // isOrphan reports whether a command has died with a job that locks its volume, or an agent with an upload,

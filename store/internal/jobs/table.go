@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -17,6 +18,7 @@ const allJobs = "jobs"
 
 // JobRow is a job, and when this server saw it change.
 type JobRow struct {
+	id   string
 	Rec  *schema.JobRecord
 	Mod  int64
 	Seen time.Time // when this server first saw the job
@@ -86,10 +88,14 @@ func (t *Table) PutJob(id string, row *JobRow) {
 	if old := t.DropJob(id); old != nil {
 		row.Seen, row.taken, row.Left = old.Seen, old.taken, old.Left
 	}
-	if t.rows.Set(id, row); row.Rec.Outcome == "" {
+	row.id = id
+	switch t.rows.Set(id, row); {
+	case row.Rec.Outcome == "":
 		t.unfinished.Insert(id)
 		t.countJob(row.Rec, 1)
-	} else {
+	case row.Rec.Policy != "":
+		t.ofPolicies.finish(row)
+	default:
 		t.finished.Set(row.Mod, id)
 	}
 }
@@ -102,6 +108,8 @@ func (t *Table) DropJob(id string) *JobRow {
 	case old.Rec.Outcome == "":
 		t.unfinished.Delete(id)
 		t.countJob(old.Rec, -1)
+	case old.Rec.Policy != "":
+		t.ofPolicies.forget(old)
 	default:
 		t.finished.Delete(old.Mod)
 	}
@@ -109,7 +117,9 @@ func (t *Table) DropJob(id string) *JobRow {
 }
 
 func (t *Table) countJob(rec *schema.JobRecord, n int) {
-	if name := rec.Creator.Name; name != "" && !rec.Creator.Admin {
+	if t.countReader(rec, n); rec.Policy != "" {
+		t.ofPolicies.count(rec, n)
+	} else if name := rec.Creator.Name; name != "" && !rec.Creator.Admin {
 		if t.creators[name] += n; t.creators[name] == 0 {
 			delete(t.creators, name)
 		}
@@ -188,6 +198,9 @@ func (v *View) Jobs(last string, n int, f JobFilter) (out []Job, _ int64) {
 		return f.Volume == "" || one.VolumeID == f.Volume || one.VolumeID == named || one.Name == f.Volume
 	}
 	add := func(id string, row *JobRow) bool {
+		if f.Volume == "" && row.Rec.Policy != "" && row.Rec.Outcome == string(JobDone) {
+			return true // the volume's own list has it
+		}
 		if id != last && (!f.Unfinished || row.Rec.Outcome == "") && slices.ContainsFunc(row.Rec.Volumes, is) {
 			job, _ := v.t.job(id)
 			out = append(out, job)
@@ -251,7 +264,7 @@ func (v *View) JobsToSweep() (due []string, orphans map[string]int64, surplus []
 		surplus = append(surplus, id)
 		return true
 	})
-	return due, orphans, surplus
+	return due, orphans, slices.AppendSeq(surplus, maps.Keys(t.ofPolicies.superseded))
 }
 
 // mustEnd is dueEnd by the view.

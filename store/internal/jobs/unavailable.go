@@ -13,10 +13,10 @@ import (
 // Such a job gets no agent, whose slot it would keep from other jobs.
 func (t *Table) unavailableFor(rec *schema.JobRecord) string {
 	volumes := rec.Volumes
-	switch {
+	switch kind, _ := jobKindOf(rec.Kind); {
 	case rec.Origin != nil:
 		volumes = []schema.JobVolume{*rec.Origin}
-	case rec.Creates, rec.Kind == KindDelete, rec.Kind == "recover":
+	case rec.Creates, kind.inTarget, rec.Kind == KindDelete, rec.Kind == "recover":
 		return ""
 	}
 	for _, v := range volumes {

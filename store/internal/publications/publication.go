@@ -201,6 +201,8 @@ func checkPublicationSettled(h *records.Hosts) error {
 
 func (s *Service) beginPublication(ctx context.Context, h *records.Hosts, c *publicationChange) error {
 	switch {
+	case h.Rec.Standby:
+		return h.CheckPrimary()
 	case !h.Rec.DeletingSince.IsZero():
 		return fmt.Errorf("volume %s is being deleted: %w", h.Rec.Name, refuse.ErrConflict)
 	case slices.ContainsFunc(h.List.Entries, func(e hostlist.Entry) bool { return e.Pinned }):

@@ -132,7 +132,7 @@ func (v *Volume) Records() []clientv3.Op {
 		clientv3.OpDelete(schema.GatewayKey(v.ID, ""), clientv3.WithPrefix()),
 		clientv3.OpDelete(schema.PrefixSnapshotChanges + v.ID),
 		clientv3.OpDelete(schema.PrefixBlockSizes + v.ID), clientv3.OpDelete(schema.PrefixReconciled + v.ID),
-		clientv3.OpDelete(schema.PrefixLimits + v.ID),
+		clientv3.OpDelete(schema.PrefixLimits + v.ID), clientv3.OpDelete(schema.PrefixProtection + v.ID),
 	}
 }
 
@@ -148,4 +148,13 @@ func (v *Volume) Unchanged() []clientv3.Cmp {
 // LogError is the refusal of a command for plain logs.
 func (v *Volume) LogError(l *Log) error {
 	return &refuse.VolumeLogError{Log: l.Rec.Name, Volume: v.Rec.Name}
+}
+
+// CheckPrimary returns ErrOtherHost for a standby. The caller compares the volume's record.
+func (v *Volume) CheckPrimary() error {
+	if v == nil || !v.Rec.Standby {
+		return nil
+	}
+	return refuse.As(refuse.ErrOtherHost, "volume %s is a standby, which only its backups change: "+
+		"run `graven volume promote %[1]s`, or clone one of its snapshots", v.Rec.Name)
 }

@@ -59,6 +59,8 @@
 //	blocksizes/<volume>            BlockSizeRecord        the volume's
 //	limits/<volume>                LimitsRecord           the volume's
 //	growth/<volume>                GrowthRecord           the writer's lease, or that of a gateway's task
+//	policies/<name>                PolicyRecord           until an admin removes it
+//	protection/<volume>            ProtectionRecord       the volume's
 //	quotas/<kind>/<name>           QuotaRecord            until an admin removes it
 //	volumereports/<volume>         VolumeReportRecord     the volume's
 //	proxies/<daemon>               ProxyRecord            the daemon's lease

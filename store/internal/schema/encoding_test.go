@@ -36,6 +36,8 @@ func TestStoredBytes(t *testing.T) {
 		sample[VolumeRecord](t, PrefixVolumes),
 		sample[VolumeNameRecord](t, PrefixVolumeNames),
 		sample[BlockSizeRecord](t, PrefixBlockSizes),
+		sample[PolicyRecord](t, PrefixPolicies),
+		sample[ProtectionRecord](t, PrefixProtection),
 		sample[LimitsRecord](t, PrefixLimits),
 		sample[GrowthRecord](t, PrefixGrowth),
 		sample[QuotaRecord](t, PrefixQuotas),

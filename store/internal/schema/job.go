@@ -22,6 +22,11 @@ type JobRecord struct {
 	Store   string          `json:"store,omitempty"`
 	Request json.RawMessage `json:"request"`
 	Creator JobCreator      `json:"creator"`
+	// Target names the job's backup target. Apart gives the job a queue for that target, in place of the volume's.
+	Target string `json:"target,omitempty"`
+	Apart  bool   `json:"apart,omitempty"`
+	// Policy names the policy that has created the job, or is "".
+	Policy string `json:"policy,omitempty"`
 	// ByCaller reserves the job for its creator at first.
 	ByCaller bool `json:"by_caller,omitempty"`
 	// DeadlineSeconds is the TTL of the job's deadline; 0 if the job has none.
@@ -61,6 +66,9 @@ type JobRecord struct {
 // QueueIDs returns the IDs of the queues in which the job is until it ends. A job that creates a
 // volume is also in a queue for the name.
 func (j *JobRecord) QueueIDs() []string {
+	if j.Apart {
+		return []string{TargetQueue(j.Target, j.Volumes[0].VolumeID)}
+	}
 	var ids []string
 	for _, v := range j.Volumes {
 		ids = append(ids, v.VolumeID)
@@ -70,6 +78,9 @@ func (j *JobRecord) QueueIDs() []string {
 	}
 	return ids
 }
+
+// TargetQueue returns the ID of the queue for the jobs on a volume's backups in a target.
+func TargetQueue(target, volumeID string) string { return "target/" + target + "/" + volumeID }
 
 // Volume returns the job's volume with this ID, or nil.
 func (j *JobRecord) Volume(id string) *JobVolume {

@@ -94,6 +94,9 @@ const (
 	JournalVolumeCopies      JournalKind = "volume-copies-changed"
 	JournalVolumePublication JournalKind = "volume-publication-changed"
 	JournalVolumeClient      JournalKind = "volume-client-changed"
+	JournalPolicyChanged     JournalKind = "policy-changed"
+	JournalVolumeProtection  JournalKind = "volume-protection-changed"
+	JournalLogOpened         JournalKind = "log-opened"
 	JournalSetAdopted        JournalKind = "set-adopted"
 	JournalEtcdRestored      JournalKind = "etcd-restored"
 )

@@ -24,6 +24,8 @@ type VolumeRecord struct {
 	Origin *VolumeOrigin `json:"cloned_from,omitempty"`
 	// Adopted says that the volume's objects existed before this record was created.
 	Adopted bool `json:"adopted,omitempty"`
+	// Standby keeps gateways from the volume; see SetStandby.
+	Standby bool `json:"standby,omitempty"`
 	// DeletingSince is when the volume's deletion began.
 	DeletingSince time.Time `json:"deleting_since,omitzero"`
 }

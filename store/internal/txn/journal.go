@@ -21,6 +21,9 @@ func (tx *Txn) Journal(e schema.JournalEntry) { tx.journal = append(tx.journal, 
 // journalPuts returns the writes of the entries. Their keys are unique, so they need no comparison.
 func (tx *Txn) journalPuts(ctx context.Context) (puts []sharedPut) {
 	for _, e := range tx.journal {
+		if e.Kind == ctx.Value(omittedKey{}) {
+			continue
+		}
 		if e.Detail = ClipDetail(e.Detail); e.At.IsZero() {
 			e = Signed(ctx, e)
 		}
@@ -29,6 +32,13 @@ func (tx *Txn) journalPuts(ctx context.Context) (puts []sharedPut) {
 		puts = append(puts, sharedPut{key, schema.Encode(rec), tx.db.journal})
 	}
 	return puts
+}
+
+type omittedKey struct{}
+
+// Omitting returns a context whose transactions write no journal entries of a kind.
+func Omitting(ctx context.Context, kind schema.JournalKind) context.Context {
+	return context.WithValue(ctx, omittedKey{}, kind)
 }
 
 // Signed adds the caller, the origin and the time to an entry.

@@ -33,6 +33,8 @@ const (
 	MaintenanceLevel = 5
 	// LimitsLevel (0.10.0) passes limits on to gateways, and enforces quotas.
 	LimitsLevel = 5
+	// ProtectionLevel (0.10.0) knows policies, backups and standbys, and reads schema.ProtectedVersion.
+	ProtectionLevel = 5
 	// ServerLevel is the level of this release.
 	ServerLevel = 5
 )

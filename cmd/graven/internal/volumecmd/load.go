@@ -81,6 +81,7 @@ func loadRows(t *ui.Table, v *openapi.Volume) {
 	if v.Limits != (openapi.VolumeLimits{}) {
 		t.Row("limits", limitsText(v.Limits))
 	}
+	protectionRows(t, v.Protection)
 	g := v.Guest
 	if g == nil {
 		return

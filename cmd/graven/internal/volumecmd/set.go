@@ -22,12 +22,15 @@ func newSet(a *ui.App) *cobra.Command {
 	var fl ui.OwnerFlags
 	cmd := &cobra.Command{
 		Use:   "set NAME",
-		Short: "Change a volume's limits, block size, copies, store or owner",
+		Short: "Change a volume's limits, policies, copies, store or owner",
 		Long: `Change a volume's record.
 
 --iops and --bandwidth limit all of the volume's clients together, at once, also
 while it is served; none removes a limit. With --burst, a guest may save what it
 leaves unused for that long, and spend it at full speed.
+
+--policy replaces the volume's policies; see ` + "`graven policy`" + `. Give the disks
+of one guest the same --together, so that their snapshots fit each other.
 
 --store is another address or path of its store, after the store was moved there
 with all its objects. The command checks that it is the same store. A gateway
@@ -47,6 +50,7 @@ delete the volume. Only its owner and admins may change them. --group replaces
 all groups; --add-group and --remove-group keep the others.`,
 		Example: `  graven volume set v1 --iops 2000 --bandwidth 100MiB --burst 10s
   graven volume set v1 --iops none
+  graven volume set v1 --policy nightly --together vm1
   graven volume set v1 --store s3://volumes?endpoint=https://s3.new.example.com
   graven volume set v1 --store /mnt/new/volumes
   graven volume set v1 --block-size 512
@@ -61,6 +65,7 @@ all groups; --add-group and --remove-group keep the others.`,
 	cmd.Flags().Var(&locality, "locality", "whether a copy moves to the host on which the volume has been served for an hour")
 	fl.Register(cmd.Flags())
 	shared, readLimits, readGroups := sharedFlag(cmd), limitFlags(cmd.Flags()), groupFlags(cmd.Flags())
+	readProtection := protectionFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		owner, err := fl.Request(cmd.Flags())
 		rates, wrongLimits := readLimits()
@@ -70,10 +75,10 @@ all groups; --add-group and --remove-group keep the others.`,
 		}
 		o := manage.SetOptions{
 			Store: store, BlockSize: int32(block), Copies: int32(copies), Locality: locality.on,
-			Owner: owner, Groups: groups, Limits: rates,
+			Owner: owner, Groups: groups, Limits: rates, Protection: readProtection(),
 		}
 		if o == (manage.SetOptions{}) && shared() == nil {
-			return fault.Invalidf("--iops, --bandwidth, " +
+			return fault.Invalidf("--policy, --together, --iops, --bandwidth, " +
 				"--shared, --copies, --locality, --block-size, --store, --owner or --group is missing: say what to change")
 		}
 		m, err := a.Volumes(ui.TransportFlags{})
@@ -100,6 +105,9 @@ func showSet(a *ui.App, v *openapi.Volume, o *manage.SetOptions) error {
 	if changesLimits {
 		result["limits"] = v.Limits
 	}
+	if v.Protection != nil {
+		result["protection"] = v.Protection
+	}
 	if v.Clients != nil {
 		result["shared"] = v.Clients.Shared
 	}
@@ -121,6 +129,7 @@ func showSet(a *ui.App, v *openapi.Volume, o *manage.SetOptions) error {
 		if changesLimits {
 			t.Row("limits", limitsText(v.Limits))
 		}
+		protectionRows(t, v.Protection)
 		publicationRows(t, v)
 		if v.Log.Owner != "" {
 			t.Row("owner", ui.OwnerText(&v.Log))

@@ -1,6 +1,8 @@
 package hypervisors
 
 import (
+	"cmp"
+	"fmt"
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/e2e"
@@ -27,4 +29,27 @@ func TestProxmoxLimits(t *testing.T) {
 	n.poll()
 	has("vm-100-disk-0", openapi.VolumeLimits{BytesPerSecond: 30 << 20, BurstSeconds: 10})
 	has("vm-100-state-a", openapi.VolumeLimits{})
+}
+
+func TestProxmoxPolicy(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n, storage := p.node("a", 15), p.storages["gv"]
+	p.vms[100] = "a"
+	has := func(volume, want string) {
+		t.Helper()
+		if got := cmp.Or(p.Volume(volume).Protection, &openapi.Protection{}); fmt.Sprint(got.Policies,
+			got.Together) != want {
+			t.Errorf("%s has %+v, want %s", volume, got, want)
+		}
+	}
+	e2e.Must(t, "--api", p.API, "policy", "set", "nightly", "--every=1d", "--keep-last=1")
+	storage["graven_policy"] = "nightly"
+	for name, want := range map[string]string{"vm-100-disk-0": "[nightly]pve-100", "vm-100-state-a": "[]"} {
+		n.call("vdisk_alloc", "gv", 100, "raw", name, 1024)
+		n.activate("gv:" + name)
+		has(name, want)
+	}
+	storage["graven_policy"] = "none"
+	n.poll()
+	has("vm-100-disk-0", "[]")
 }

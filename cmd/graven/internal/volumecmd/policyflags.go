@@ -1,0 +1,88 @@
+package volumecmd
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/limits"
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+)
+
+// keepPeriods are the ends of the flags for a policy's counts.
+func keepPeriods() []string { return []string{"last", "hourly", "daily", "weekly", "monthly"} }
+
+func addPolicyFlags(f *pflag.FlagSet) {
+	f.String("every", "", "`INTERVAL` between snapshots, such as 15m, 1h, 1d or 7d; weeks begin on Monday")
+	f.String("at", "", "`TIME` of day at which an interval begins; 00:00 at first")
+	f.String("zone", "", "time `ZONE`, such as Europe/Berlin; UTC at first")
+	f.Int32("keep-last", 0, "keep the newest `N` snapshots")
+	for i, unit := range []string{"hours", "days", "weeks", "months"} {
+		f.Int32("keep-"+keepPeriods()[i+1], 0, "keep one snapshot for each of `N` "+unit)
+	}
+	f.String("backup", "", "`TARGET` that gets a backup of each snapshot, or none")
+	f.String("refresh", "", "`AGE` at which a backup sends unchanged data again, for object lock; or none")
+}
+
+// readPolicyFlags applies the flags that are set, and checks the result.
+func readPolicyFlags(f *pflag.FlagSet, p *schedule.Policy) error {
+	for name, to := range map[string]*string{"at": &p.At, "zone": &p.Zone, "backup": &p.Backup} {
+		if f.Changed(name) {
+			*to = limits.UnlessNone(f.Lookup(name).Value.String())
+		}
+	}
+	if p.Backup == "" {
+		p.RefreshSeconds = 0
+	}
+	for i, to := range []*int32{&p.KeepLast, &p.KeepHourly, &p.KeepDaily, &p.KeepWeekly, &p.KeepMonthly} {
+		if name := "keep-" + keepPeriods()[i]; f.Changed(name) {
+			*to, _ = f.GetInt32(name) // the flag has that type
+		}
+	}
+	if err := cmp.Or(readSeconds(f, "every", &p.EverySeconds),
+		readSeconds(f, "refresh", &p.RefreshSeconds)); err != nil {
+		return err
+	}
+	if p.EverySeconds == 0 {
+		return fault.Invalidf("--every is missing: say how often, such as --every 1d")
+	}
+	_, err := schedule.New(*p)
+	if e, ok := errors.AsType[*schedule.RuleError](err); ok {
+		return fault.Invalidf("--%s %s", strings.NewReplacer("_seconds", "", "_", "-").Replace(e.Member), e.Rule)
+	}
+	return err
+}
+
+func readSeconds(f *pflag.FlagSet, name string, to *int64) error {
+	if !f.Changed(name) {
+		return nil
+	}
+	text := cmp.Or(limits.UnlessNone(f.Lookup(name).Value.String()), "0s")
+	d, err := words.ParseDuration(text)
+	if err != nil || d%time.Second != 0 {
+		return fault.Invalidf("--%s is %q: must be whole seconds with a unit, such as 15m, 1h or 7d", name, text)
+	}
+	*to = int64(d / time.Second)
+	return nil
+}
+
+// protectionFlags adds --policy and --together, and returns the function that reads them.
+func protectionFlags(f *pflag.FlagSet) func() openapi.SetProtectionRequest {
+	policies := f.StringSlice("policy", nil, "all `POLICIES` of the volume, with commas; or none")
+	together := f.String("together", "", "`GROUP` of volumes that a policy takes at one moment; or none")
+	return func() (r openapi.SetProtectionRequest) {
+		if f.Changed("policy") {
+			r.Policies = new(schedule.Names(limits.UnlessNone(strings.Join(*policies, ","))))
+		}
+		if f.Changed("together") {
+			r.Together = new(limits.UnlessNone(*together))
+		}
+		return r
+	}
+}

@@ -1,0 +1,88 @@
+package server
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/openapi/manageops"
+	"github.com/gravenio/graven/store"
+)
+
+func (s manageOps) ListPolicies(
+	_ context.Context, _ manageops.ListPoliciesRequestObject,
+) (manageops.ListPoliciesResponseObject, error) {
+	list := manageops.ListPolicies200JSONResponse{Items: []openapi.Policy{}}
+	for _, p := range s.store.View().Policies() {
+		list.Items = append(list.Items, policy(p))
+	}
+	return list, nil
+}
+
+func (s manageOps) GetPolicy(
+	_ context.Context, r manageops.GetPolicyRequestObject,
+) (manageops.GetPolicyResponseObject, error) {
+	p, ok := s.policyNamed(r.Policy)
+	if !ok {
+		return nil, &notFoundError{"policy", r.Policy}
+	}
+	return manageops.GetPolicy200JSONResponse(policy(p)), nil
+}
+
+func (s manageOps) SetPolicy(
+	ctx context.Context, r manageops.SetPolicyRequestObject,
+) (manageops.SetPolicyResponseObject, error) {
+	p, _ := s.policyNamed(r.Policy)
+	p.Policy = decoded[store.PolicySettings](encoded(r.Body))
+	p.Name = r.Policy
+	if err := s.store.SetPolicy(ctx, p.Policy); err != nil {
+		return nil, err
+	}
+	return manageops.SetPolicy200JSONResponse(policy(p)), nil
+}
+
+func (s manageOps) DeletePolicy(
+	ctx context.Context, r manageops.DeletePolicyRequestObject,
+) (manageops.DeletePolicyResponseObject, error) {
+	if err := s.store.DeletePolicy(ctx, r.Policy); err != nil {
+		return nil, err
+	}
+	return manageops.DeletePolicy204Response{}, nil
+}
+
+func (s manageOps) ListTargets(
+	_ context.Context, _ manageops.ListTargetsRequestObject,
+) (manageops.ListTargetsResponseObject, error) {
+	daemons := s.store.View().Targets()
+	for _, p := range s.store.View().Policies() {
+		if p.Backup != "" && daemons[p.Backup] == nil {
+			daemons[p.Backup] = []string{}
+		}
+	}
+	list := manageops.ListTargets200JSONResponse{Items: []openapi.Target{}}
+	for _, name := range slices.Sorted(maps.Keys(daemons)) {
+		list.Items = append(list.Items, openapi.Target{Name: name, Daemons: daemons[name]})
+	}
+	return list, nil
+}
+
+func (s *Server) policyNamed(name string) (store.Policy, bool) {
+	for _, p := range s.store.View().Policies() {
+		if p.Name == name {
+			return p, true
+		}
+	}
+	return store.Policy{}, false
+}
+
+func policy(p store.Policy) openapi.Policy {
+	out := decoded[openapi.Policy](encoded(p.Policy))
+	out.Volumes = int32(p.Volumes)
+	return out
+}
+
+// policyOfJob returns the policy as it was when it created a job, or nil.
+func policyOfJob(j *store.Job) *openapi.Policy {
+	return decoded[struct{ Policy *openapi.Policy }](j.Request).Policy
+}

@@ -1,0 +1,105 @@
+package server
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/openapi/manageops"
+	"github.com/gravenio/graven/store"
+)
+
+func (s manageOps) GetProtection(
+	_ context.Context, r manageops.GetProtectionRequestObject,
+) (manageops.GetProtectionResponseObject, error) {
+	v, ok := s.store.View().Volume(r.Volume)
+	if !ok {
+		return nil, &notFoundError{"volume", r.Volume}
+	}
+	return manageops.GetProtection200JSONResponse(deref(protection(v.Protection))), nil
+}
+
+func (s manageOps) SetProtection(
+	ctx context.Context, r manageops.SetProtectionRequestObject,
+) (manageops.SetProtectionResponseObject, error) {
+	change := store.ProtectionChange{Policies: r.Body.Policies, Together: r.Body.Together}
+	if err := s.store.SetProtection(ctx, r.Volume, change); err != nil {
+		return nil, err
+	}
+	v, _ := s.store.View().Volume(r.Volume)
+	return manageops.SetProtection200JSONResponse(deref(protection(v.Protection))), nil
+}
+
+func (s manageOps) ReportProtection(
+	ctx context.Context, r manageops.ReportProtectionRequestObject,
+) (manageops.ReportProtectionResponseObject, error) {
+	b := r.Body
+	report := store.ProtectionReport{
+		Target: b.Target, Damage: b.Damage, Split: b.Split,
+		Standby: b.Standby, Discard: b.Discard, Series: b.Series, Followed: b.Followed,
+	}
+	if b.Snapshot != nil {
+		report.Newest = &store.TargetState{SnapshotID: b.SnapshotID, Snapshot: *b.Snapshot, TakenAt: deref(b.TakenAt)}
+	}
+	if err := s.store.ReportProtection(ctx, r.Volume, report); err != nil {
+		return nil, err
+	}
+	return manageops.ReportProtection204Response{}, nil
+}
+
+func protection(p *store.Protection) *openapi.Protection {
+	if p == nil {
+		return nil
+	}
+	unlessZero := func(t time.Time) *time.Time {
+		if t.IsZero() {
+			return nil
+		}
+		return &t
+	}
+	out := &openapi.Protection{
+		Policies: p.Policies, Together: p.Together, NextSnapshotAt: unlessZero(p.NextSnapshot), Standby: p.Standby,
+		Target: p.Site.Target, Series: p.Site.Series, Followed: p.Site.Followed, Discard: p.Site.Discard,
+		Split: p.Site.Split,
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.Targets)) {
+		t := p.Targets[name]
+		out.Backups = append(out.Backups, openapi.NewestBackup{
+			Target: name, SnapshotID: t.SnapshotID, Snapshot: t.Snapshot, TakenAt: unlessZero(t.TakenAt),
+			Damage: t.Damage,
+		})
+	}
+	return out
+}
+
+// targetOfSites returns the target through which a volume switches sites, if there is no choice.
+func (s *Server) targetOfSites(volume string) (string, error) {
+	v, ok := s.store.View().Volume(volume)
+	if !ok {
+		return "", &notFoundError{"volume", volume}
+	}
+	has, targets := deref(v.Protection), map[string]bool{}
+	for _, name := range has.Policies {
+		if p, _ := s.policyNamed(name); p.Backup != "" {
+			targets[p.Backup] = true
+		}
+	}
+	switch {
+	case len(targets) == 1:
+		return slices.Collect(maps.Keys(targets))[0], nil
+	case has.Site.Target != "":
+		return has.Site.Target, nil
+	}
+	return "", invalid("target", "is required, because the policies of volume %s name %d targets", v.Name, len(targets))
+}
+
+func protectionAlarms(view *store.View) (out []alarm) {
+	for _, p := range view.ProtectionProblems(time.Now()) {
+		if l, ok := view.Log(p.LogID); ok {
+			out = append(out, logAlarm(openapi.AlarmKind(p.Kind), &l, "", "volume "+p.Volume+": "+p.Detail))
+		}
+	}
+	return out
+}

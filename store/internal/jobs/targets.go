@@ -1,0 +1,110 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
+)
+
+// The kinds of jobs that policies create, and that use a backup target.
+const (
+	KindBackup = "backup"
+	KindFollow = "follow"
+)
+
+// targetScheme begins the place by which an agent announces that it has the file of a backup target.
+const targetScheme = "target://"
+
+// placesOf returns the store and the target that a job names.
+func placesOf(rec *schema.JobRecord) []string {
+	if rec.Target == "" {
+		return []string{rec.Store}
+	}
+	return []string{rec.Store, targetScheme + rec.Target}
+}
+
+// Targets returns, by the name of each backup target, the sorted IDs of the daemons whose agents have it.
+func (v *View) Targets() map[string][]string {
+	v.RLock()
+	defer v.RUnlock()
+	all := map[string][]string{}
+	for _, id := range slices.Sorted(maps.Keys(v.t.agents)) {
+		for _, place := range v.t.agents[id].rec.Stores {
+			if name, ok := strings.CutPrefix(place, targetScheme); ok {
+				all[name] = append(all[name], id)
+			}
+		}
+	}
+	return all
+}
+
+// missingTarget says that no agent has a job's target, or returns "".
+func (t *Table) missingTarget(rec *schema.JobRecord) string {
+	if rec.Target == "" || t.hasAgent(rec.Kind, []string{targetScheme + rec.Target}) {
+		return ""
+	}
+	return fmt.Sprintf("no agent that is up has the target %s: give its file to the hosts", rec.Target)
+}
+
+// addTarget records the job's target, if its kind has one.
+func (c *jobCreation) addTarget() error {
+	if !c.kind.hasTarget {
+		return nil
+	}
+	if name := c.req.Target; !schedule.IsName(name) && (name != "" || c.req.Kind != "promote") {
+		return refuse.Invalid("target", "%s, not %q", schedule.NameRule, refuse.Clip(name))
+	}
+	c.rec.V, c.rec.Target, c.rec.Apart = schema.ProtectedVersion, c.req.Target, c.kind.apart
+	return c.s.view.RequireLevel(view.ProtectionLevel)
+}
+
+// addStoredVolume adds a volume whose backups may have outlasted it. The job's owner checks the creator's rights.
+func (c *jobCreation) addStoredVolume(ctx context.Context) error {
+	name := c.req.Volumes[0]
+	to := schema.JobVolume{VolumeID: uuid.NewString(), Name: name}
+	switch v, err := c.s.ReadOwnVolume(ctx, name); {
+	case err == nil:
+		to = schema.JobVolume{VolumeID: v.ID, Name: v.Rec.Name}
+	case !errors.Is(err, refuse.ErrNotFound) && !errors.Is(err, refuse.ErrForeignLog):
+		return err
+	}
+	c.rec.Volumes = []schema.JobVolume{to}
+	return c.enqueue(ctx)
+}
+
+// admitBackup chooses the snapshot. Without one, the job's owner takes a snapshot.
+func admitBackup(r *CreateJobRequest, v *records.OwnVolume, to *schema.JobVolume) error {
+	if r.Snapshot == "" {
+		return nil
+	}
+	return admitSnapshot(r, v, to)
+}
+
+func admitFollow(_ *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
+	if !v.Rec.Standby {
+		return refuse.As(refuse.ErrConflict, "volume %s is no standby: `graven volume demote %[1]s` makes it one",
+			v.Rec.Name)
+	}
+	return nil
+}
+
+// ChangesRole reports whether the caller owns a job that has locked a volume, and may change the volume's role.
+func ChangesRole(ctx context.Context, volumeID string) bool {
+	c := ClaimIn(ctx)
+	if c == nil {
+		return false
+	}
+	kind, _ := jobKindOf(c.Kind())
+	return kind.hasTarget && kind.exclusive && c.Changes(volumeID)
+}

@@ -1,0 +1,113 @@
+package protection
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/store/internal/jobs"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// maxFollowPause is the longest pause between a standby's looks at its target. The primary's backup ends at
+// any time in the policy's interval.
+const maxFollowPause = 10 * time.Minute
+
+// order is a job that a policy wants.
+type order struct {
+	kind     string
+	policy   *policyRow
+	volumes  []string
+	snapshot string // the name of a new snapshot, or else an ID
+	target   string
+	owner    *schema.LogRecord
+	// key stays the same as long as the order's jobs fail.
+	key string
+}
+
+func (v volume) order(kind string, p *policyRow, snapshot string) order {
+	key := strings.Join([]string{kind, p.Name, v.id, snapshot}, " ")
+	return order{kind: kind, policy: p, volumes: []string{v.id}, snapshot: snapshot, owner: v.log, key: key}
+}
+
+// isReady reports whether the volume's records are true, and its disk is worth a snapshot.
+func (t *Table) isReady(v volume) bool {
+	return !t.Reconciliation(v.VolumeRow).Due && (v.Rec.Standby || v.UnfinishedImport() == nil)
+}
+
+// ordersFor returns the jobs that a volume's policies want, whether or not they can begin now. groups has the
+// volumes of each group.
+func (t *Table) ordersFor(v volume, groups map[string][]volume, now time.Time) (all []order) {
+	if !t.isReady(v) {
+		return nil
+	}
+	policies := t.policiesOf(v)
+	for _, p := range policies {
+		switch newest := v.newestOf(p.Name, now); {
+		case v.Rec.Standby && p.Backup != "":
+			o := v.order(jobs.KindFollow, p, "")
+			o.target = p.Backup
+			all = append(all, o)
+		case !v.Rec.Standby && p.IsDue(v.group(), newest.at, now):
+			o := v.order("snapshot", p, newest.at.String())
+			o.snapshot = schedule.SnapshotName(p.Name, now)
+			for _, other := range groups[v.group()] {
+				if other.id != v.id && !other.Policies[p.Name].IsZero() && !other.Rec.Standby && t.isReady(other) {
+					o.volumes = append(o.volumes, other.id)
+				}
+			}
+			all = append(all, o)
+		}
+		for _, id := range t.expired(v, p, now) {
+			all = append(all, v.order("delete_snapshot", p, id))
+		}
+	}
+	if v.Rec.Standby {
+		return all
+	}
+	return append(all, v.backups(policies, now)...)
+}
+
+// backups returns one order for each target that lacks a policy's newest snapshot. A target takes no snapshot
+// that is older than its newest backup, so the oldest of these snapshots goes first.
+func (v volume) backups(policies []*policyRow, now time.Time) []order {
+	orders, oldest := map[string]order{}, map[string]int{}
+	for _, p := range policies {
+		s, last := v.newestOf(p.Name, now), v.Targets[p.Backup]
+		position := slices.IndexFunc(v.Snapshots, func(s schema.Snapshot) bool {
+			return s.SnapshotID == last.SnapshotID
+		})
+		switch first, has := oldest[p.Backup]; {
+		case p.Backup == "", s.Snapshot == nil, s.position <= position, has && first < s.position:
+		case position < 0 && s.at.Before(last.TakenAt) && !schedule.IsFuture(last.TakenAt, now):
+		default:
+			o := v.order(jobs.KindBackup, p, s.SnapshotID)
+			o.target = p.Backup
+			orders[p.Backup], oldest[p.Backup] = o, s.position
+		}
+	}
+	return slices.Collect(maps.Values(orders))
+}
+
+// expired returns the IDs of the policy's snapshots that nothing keeps.
+func (t *Table) expired(v volume, p *policyRow, now time.Time) (ids []string) {
+	own := v.snapshotsOf(p.Name)
+	times := make([]time.Time, len(own))
+	for i, s := range own {
+		times[i] = s.at
+	}
+	for i, kept := range p.Kept(times, now) {
+		if id := own[i].SnapshotID; !kept && !t.isBase(v, id) && !t.jobs.ReadsSnapshot(id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// isBase reports whether the next backup to a policy's target, or the next follow, starts from a snapshot.
+func (t *Table) isBase(v volume, snapshotID string) bool {
+	isOf := func(p *policyRow) bool { return v.Targets[p.Backup].SnapshotID == snapshotID }
+	return v.Targets[v.Site.Target].SnapshotID == snapshotID || slices.ContainsFunc(t.policiesOf(v), isOf)
+}

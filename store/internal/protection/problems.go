@@ -1,0 +1,111 @@
+package protection
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/store/internal/jobs"
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
+)
+
+// The kinds of problems, as the API names their alarms.
+const (
+	late    = "policy-late"
+	damaged = "backup-damaged"
+	split   = "volume-split"
+)
+
+// Problem is the cause of an alarm about a volume's protection.
+type Problem struct {
+	// Kind is policy-late, backup-damaged or volume-split.
+	Kind                    string
+	VolumeID, Volume, LogID string
+	Detail                  string
+}
+
+// Problems returns at most one problem of each kind for each volume, sorted by the volumes' names.
+func (v *View) Problems(now time.Time) (all []Problem) {
+	v.RLock()
+	defer v.RUnlock()
+	for one := range v.t.all {
+		add := func(kind string, details ...string) {
+			if detail := strings.Join(details, "; "); detail != "" {
+				all = append(all, Problem{kind, one.id, one.Rec.Name, one.Rec.LogID, detail})
+			}
+		}
+		var delays, damages []string
+		for _, name := range slices.Sorted(maps.Keys(one.Policies)) {
+			if text := v.t.delay(one, name, now); text != "" {
+				delays = append(delays, "policy "+name+" "+text)
+			}
+		}
+		for _, name := range slices.Sorted(maps.Keys(one.Targets)) {
+			if text := one.Targets[name].Damage; text != "" {
+				damages = append(damages, "target "+name+": "+text)
+			}
+		}
+		if one.Rec.Standby && !slices.ContainsFunc(v.t.policiesOf(one), func(p *policyRow) bool {
+			return p.Backup != ""
+		}) &&
+			v.t.jobs.QueueOf(one.id) == nil {
+			delays = append(delays, "the standby follows no target: give it a policy that has --backup")
+		}
+		add(split, one.Site.Split)
+		add(damaged, damages...)
+		add(late, delays...)
+	}
+	slices.SortStableFunc(all, func(a, b Problem) int { return strings.Compare(a.Volume, b.Volume) })
+	return all
+}
+
+// delay says what a policy is late with, and why; "" if it is on time.
+func (t *Table) delay(v volume, name string, now time.Time) string {
+	p := t.policies[name]
+	if p == nil {
+		return "is invalid on this server: set it again"
+	}
+	patience, backup := p.Patience(), v.Targets[p.Backup].TakenAt
+	if v.Rec.Standby {
+		patience *= 2
+	}
+	isLate := func(newest time.Time) bool {
+		return !slices.ContainsFunc([]time.Time{newest, v.Policies[name], p.changedAt}, func(t time.Time) bool {
+			return !schedule.IsFuture(t, now) && now.Sub(t) <= patience
+		})
+	}
+	text := func(what string, newest time.Time, kind, target string) string {
+		if what += " yet"; !newest.IsZero() {
+			what = strings.TrimSuffix(what, "yet") + "since " + newest.UTC().Format(time.RFC3339)
+		}
+		return what + ": " + t.cause(v, kind, target)
+	}
+	switch snapshot := v.newestOf(name, now).at; {
+	case !v.Rec.Standby && isLate(snapshot):
+		return text("has taken no snapshot", snapshot, "snapshot", "")
+	case p.Backup == "" || !isLate(backup):
+		return ""
+	case v.Rec.Standby:
+		return text("has found no backup for the standby in "+p.Backup, backup, jobs.KindFollow, p.Backup)
+	}
+	return text("has made no backup to "+p.Backup, backup, jobs.KindBackup, p.Backup)
+}
+
+func (t *Table) cause(v volume, kind, target string) string {
+	switch why := t.jobs.WhyUndone(kind, schema.JobVolume{VolumeID: v.id, Name: v.Rec.Name}, target); {
+	case t.Reconciliation(v.VolumeRow).Due:
+		return "etcd was restored: run `graven volume reconcile`"
+	case !t.isReady(v):
+		return "the volume's import is unfinished"
+	case t.RequireLevel(view.ProtectionLevel) != nil:
+		return "an API server is older than 0.10.0"
+	case why != "":
+		return why
+	case kind == jobs.KindFollow:
+		return "look at the primary's backups"
+	}
+	return "see the log of the leading API server"
+}

@@ -1,0 +1,186 @@
+package protection
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/store/internal/jobs"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+const (
+	// roundEvery is the pause between two rounds, and perRound limits the jobs that a round creates. So many
+	// volumes don't start at once, even after an outage.
+	roundEvery = time.Second
+	perRound   = 20
+	// firstPause follows a job's first failure. It doubles up to the policy's interval, or up to maxPause.
+	firstPause, maxPause = 5 * time.Second, 10 * time.Minute
+	// quietTime is how long a volume is not examined, unless it changes or a snapshot is due.
+	quietTime = time.Minute
+)
+
+// Scheduler creates the jobs of the policies. It remembers only what saves work.
+type Scheduler struct {
+	s     *Service
+	tried map[string]attempt // by the key of an order
+	quiet map[string]rest    // by volume ID
+}
+
+// attempt says when an order gets its next job, and how long the last pause was.
+type attempt struct {
+	next  time.Time
+	pause time.Duration
+}
+
+// rest is the state in which a volume needs no job until a time.
+type rest struct {
+	state state
+	until time.Time
+}
+
+// state changes with the records from which a volume's orders follow. Records are replaced, never modified.
+type state struct {
+	protection *schema.ProtectionRecord
+	snapshots  *schema.Snapshot
+	policies   int
+}
+
+// NewScheduler returns the scheduler of one term.
+func (s *Service) NewScheduler() *Scheduler { return &Scheduler{s: s} }
+
+// Run creates jobs until ctx ends. The context must carry the leader's term; see txn.While.
+func (c *Scheduler) Run(ctx context.Context) {
+	for wait.Sleep(ctx, roundEvery) == nil {
+		if err := c.Round(ctx, time.Now()); err != nil && ctx.Err() == nil {
+			c.s.Log.Warn("a policy's job could not be created; retrying", "error", err)
+		}
+	}
+}
+
+// Round creates the jobs that are due. It returns the first error.
+func (c *Scheduler) Round(ctx context.Context, now time.Time) (first error) {
+	if len(c.plan(now)) == 0 {
+		return nil
+	}
+	if err := c.catchUp(ctx); err != nil {
+		return err
+	}
+	for _, o := range c.plan(now) {
+		pause := min(max(firstPause, 2*c.tried[o.key].pause), o.policy.Every, maxPause)
+		if o.kind == jobs.KindFollow {
+			pause = min(o.policy.Every, maxFollowPause)
+		}
+		c.tried[o.key] = attempt{now.Add(pause), pause}
+		_, err := c.s.jobs.CreateJob(o.asOwner(ctx), o.request())
+		if !errors.Is(err, jobs.ErrJobConflict) {
+			first = cmp.Or(first, err)
+		}
+	}
+	return first
+}
+
+// catchUp waits until the view has the jobs of earlier rounds and of earlier leaders, and their results.
+func (c *Scheduler) catchUp(ctx context.Context) error {
+	ctx, cancel := c.s.DB.Deadline(ctx)
+	defer cancel()
+	at, err := c.s.DB.Load(ctx)
+	if err != nil {
+		return err
+	}
+	return c.s.view.WaitRevision(ctx, at.Revision)
+}
+
+// plan returns the orders that can begin now. A queue gets one job at a time, so that users' jobs find room.
+func (c *Scheduler) plan(now time.Time) (due []order) {
+	c.s.view.RLock()
+	defer c.s.view.RUnlock()
+	t := c.s.view.t
+	wanted, before, taken := c.wanted(t, now), c.tried, map[string]bool{}
+	// Deletions precede follows, which a standby always wants.
+	urgency := []string{"snapshot", jobs.KindBackup, "delete_snapshot", jobs.KindFollow}
+	slices.SortStableFunc(wanted, func(a, b order) int {
+		return slices.Index(urgency, a.kind) - slices.Index(urgency, b.kind)
+	})
+	c.tried = map[string]attempt{}
+	for _, o := range wanted {
+		last, queues := before[o.key], o.volumes
+		if c.tried[o.key] = last; o.kind == jobs.KindBackup {
+			queues = []string{schema.TargetQueue(o.target, o.volumes[0])}
+		}
+		isBusy := func(id string) bool { return taken[id] || t.jobs.IsBusy(id, o.kind) }
+		if len(due) == perRound || now.Before(last.next) || !t.jobs.HasRoomFor(o.kind) ||
+			slices.ContainsFunc(queues, isBusy) {
+			continue
+		}
+		for _, id := range queues {
+			taken[id] = true
+		}
+		due = append(due, o)
+	}
+	return due
+}
+
+// wanted returns the orders of all volumes.
+func (c *Scheduler) wanted(t *Table, now time.Time) (all []order) {
+	groups, before := map[string][]volume{}, c.quiet
+	for v := range t.all {
+		if v.Together != "" {
+			groups[v.group()] = append(groups[v.group()], v)
+		}
+	}
+	c.quiet = make(map[string]rest, len(before))
+	for v := range t.all {
+		is := state{protection: v.ProtectionRecord, policies: t.changes}
+		if len(v.Snapshots) > 0 {
+			is.snapshots = &v.Snapshots[0]
+		}
+		if r := before[v.id]; r.state == is && now.Before(r.until) && r.until.Sub(now) <= quietTime {
+			c.quiet[v.id] = r
+			continue
+		}
+		orders := t.ordersFor(v, groups, now)
+		if all = append(all, orders...); len(orders) == 0 && t.isReady(v) {
+			c.quiet[v.id] = rest{is, now.Add(min(quietTime, t.nextSnapshot(v, now).Sub(now)))}
+		}
+	}
+	return all
+}
+
+// asOwner returns a context with the rights of the volume's owner.
+func (o *order) asOwner(ctx context.Context) context.Context {
+	if o.owner.Owner == "" {
+		return jobs.AsCluster(ctx)
+	}
+	roles := []caller.Role{caller.RoleClient}
+	return caller.With(ctx, caller.Principal{Name: o.owner.Owner, Groups: o.owner.Groups, Roles: roles})
+}
+
+// request returns the job. Its deadline ends it if no owner comes, because it would be in the way of users' jobs.
+func (o *order) request() jobs.CreateJobRequest {
+	body := struct {
+		Kind     string          `json:"kind"`
+		Volume   string          `json:"volume,omitempty"`
+		Volumes  []string        `json:"volumes,omitempty"`
+		Snapshot string          `json:"snapshot,omitempty"`
+		Target   string          `json:"target,omitempty"`
+		Policy   schedule.Policy `json:"policy"`
+	}{Kind: o.kind, Volume: o.volumes[0], Snapshot: o.snapshot, Target: o.target, Policy: o.policy.Policy}
+	if len(o.volumes) > 1 {
+		body.Volume, body.Volumes = "", o.volumes
+	}
+	deadline := time.Minute
+	if o.kind == jobs.KindBackup { // many may wait for few agents
+		deadline = max(deadline, o.policy.Every)
+	}
+	return jobs.CreateJobRequest{
+		Kind: o.kind, Volumes: o.volumes, Snapshot: o.snapshot, Target: o.target, Policy: o.policy.Name,
+		Deadline: deadline, NeedsTaker: true, Request: json.RawMessage(schema.Encode(body)),
+	}
+}

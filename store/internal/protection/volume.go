@@ -1,0 +1,199 @@
+package protection
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/store/internal/jobs"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
+)
+
+// Limits for one volume.
+const (
+	maxVolumePolicies = 8
+	maxVolumeTargets  = 16
+)
+
+// Change sets a volume's policies and its group. A nil member keeps its value.
+type Change struct {
+	Policies *[]string
+	Together *string
+}
+
+// Report is what a client has found in a backup target, or done there. A nil member keeps its value.
+type Report struct {
+	Target string
+	// Newest has no Damage.
+	Newest *schema.TargetState
+	Damage *string
+	Split  *string
+	// Only the owner of a job that has locked the volume may set the other members.
+	Standby, Discard *bool
+	Series, Followed *string
+}
+
+// editor changes a volume's record within a transaction. It returns a text for the journal, or "".
+type editor func(context.Context, *txn.Txn, *records.Volume, *records.Log, *schema.ProtectionRecord) (string, error)
+
+func (s *Service) change(ctx context.Context, idOrName string, edit editor) error {
+	if err := s.view.RequireLevel(view.ProtectionLevel); err != nil {
+		return err
+	}
+	return s.DB.Run(ctx, "protection of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
+		v, err := s.ReadVolume(ctx, idOrName)
+		if err != nil {
+			return err
+		}
+		idOrName = v.ID // only once: another volume may take the name before a retry
+		row := txn.At[schema.ProtectionRecord](schema.PrefixProtection + v.ID)
+		l, err := s.ReadLog(ctx, v.Rec.LogID, row)
+		if err != nil {
+			return err
+		}
+		if err := l.MayOwn(ctx); err != nil {
+			return err
+		}
+		row.Rec.Header = schema.NewHeader()
+		before := schema.Encode(row.Rec)
+		detail, err := edit(ctx, tx, v, l, &row.Rec)
+		if err != nil || tx.IsEmpty() && schema.Encode(row.Rec) == before {
+			return err
+		}
+		if detail != "" {
+			tx.Journal(s.EntryOfLog(l, schema.JournalEntry{Kind: schema.JournalVolumeProtection, Detail: detail}))
+		}
+		tx.If(v.Entry.Unchanged(), row.Unchanged())
+		tx.Put(row.Key, row.Rec)
+		return tx.Commit(ctx)
+	})
+}
+
+// SetProtection changes a volume's policies and its group.
+func (s *Service) SetProtection(ctx context.Context, idOrName string, c Change) error {
+	return s.change(ctx, idOrName, func(
+		ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, rec *schema.ProtectionRecord,
+	) (_ string, err error) {
+		if c.Policies != nil {
+			if rec.Policies, err = s.attach(ctx, tx, *c.Policies, rec.Policies); err != nil {
+				return "", err
+			}
+		}
+		set(&rec.Together, c.Together)
+		detail := "policies: " + cmp.Or(strings.Join(slices.Sorted(maps.Keys(rec.Policies)), ", "), "none")
+		if rec.Together == "" {
+			return detail, nil
+		}
+		return detail + "; together: " + rec.Together, s.checkGroup(volume{
+			ProtectionRecord: rec, id: v.ID, log: &l.Rec,
+		})
+	})
+}
+
+func set[T any](to, from *T) {
+	if from != nil {
+		*to = *from
+	}
+}
+
+// attach returns a volume's next policies, and keeps the new ones from being deleted meanwhile.
+func (s *Service) attach(
+	ctx context.Context, tx *txn.Txn, names []string, before map[string]time.Time,
+) (map[string]time.Time, error) {
+	if len(names) > maxVolumePolicies {
+		return nil, refuse.Invalid("policies", "must be at most %d, not %d", maxVolumePolicies, len(names))
+	}
+	next, kept := map[string]time.Time{}, 0
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		p, err := txn.Get[schema.PolicyRecord](ctx, s.DB, schema.PrefixPolicies+name)
+		switch kept += p.Rec.Keeps(); {
+		case err != nil:
+			return nil, err
+		case !p.Exists():
+			return nil, refuse.Invalid("policies", "there is no policy %q; `graven policy ls` lists them",
+				refuse.Clip(name))
+		case kept > schedule.MaxKept:
+			return nil, refuse.Invalid("policies", "must keep at most %d snapshots together", schedule.MaxKept)
+		}
+		if next[name] = before[name]; next[name].IsZero() {
+			next[name] = time.Now().UTC()
+			tx.If(p.NotRecreated())
+			tx.Do(clientv3.OpPut(p.Key, "", clientv3.WithIgnoreValue())) // many volumes may get it at once
+		}
+	}
+	return next, nil
+}
+
+// checkGroup refuses a group that no job could take.
+func (s *Service) checkGroup(v volume) error {
+	others := s.view.namesOf(func(o volume) bool { return o.id != v.id && o.group() == v.group() })
+	if len(others) >= jobs.MaxJobVolumes {
+		return refuse.Invalid("together", "group %s has %d volumes, which is the limit", v.Together, len(others))
+	}
+	return refuse.CheckID("together", v.Together)
+}
+
+// ReportProtection records a report.
+func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Report) error {
+	if !schedule.IsName(r.Target) && (r.Target != "" || r.Newest != nil || r.Damage != nil) {
+		return refuse.Invalid("target", "%s, not %q", schedule.NameRule, refuse.Clip(r.Target))
+	}
+	return s.change(ctx, idOrName, func(
+		ctx context.Context, tx *txn.Txn, v *records.Volume, _ *records.Log, rec *schema.ProtectionRecord,
+	) (string, error) {
+		r.noteTarget(rec)
+		if set(&rec.Site.Split, r.Split); r.Standby == nil && r.Discard == nil && r.Series == nil && r.Followed == nil {
+			return "", nil
+		}
+		if !jobs.ChangesRole(ctx, v.ID) {
+			return "", refuse.As(refuse.ErrConflict, "only a job changes the role of volume %s: "+
+				"run `graven volume demote` or `graven volume promote`", v.Rec.Name)
+		}
+		rec.Site.Target = cmp.Or(r.Target, rec.Site.Target)
+		set(&rec.Site.Discard, r.Discard)
+		set(&rec.Site.Series, r.Series)
+		set(&rec.Site.Followed, r.Followed)
+		if r.Standby == nil || *r.Standby == v.Rec.Standby {
+			return "", nil
+		}
+		for name := range rec.Policies { // the volume is not late for what it did not do in its former role
+			rec.Policies[name] = time.Now().UTC()
+		}
+		v.Rec.SetStandby(*r.Standby)
+		if tx.Put(v.Entry.Key, v.Rec); v.Rec.Standby {
+			return "it is a standby, which no gateway may serve", nil
+		}
+		return "it is a primary", nil
+	})
+}
+
+// noteTarget records the state of a target. Above the limit, it forgets the target with the oldest backup.
+func (r *Report) noteTarget(rec *schema.ProtectionRecord) {
+	next := rec.Targets[r.Target]
+	damage := next.Damage
+	set(&next, r.Newest)
+	set(&damage, r.Damage)
+	next.Damage = damage
+	if delete(rec.Targets, r.Target); next == (schema.TargetState{}) {
+		return
+	}
+	if len(rec.Targets) >= maxVolumeTargets {
+		delete(rec.Targets, slices.MinFunc(slices.Collect(maps.Keys(rec.Targets)), func(a, b string) int {
+			return rec.Targets[a].TakenAt.Compare(rec.Targets[b].TakenAt)
+		}))
+	}
+	if rec.Targets == nil {
+		rec.Targets = map[string]schema.TargetState{}
+	}
+	rec.Targets[r.Target] = next
+}

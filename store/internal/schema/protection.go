@@ -1,0 +1,71 @@
+package schema
+
+import (
+	"time"
+
+	"github.com/gravenio/graven/internal/volumes/schedule"
+)
+
+// The tables of policies, and their prefixes. Servers older than 0.10.0 ignore them.
+const (
+	TablePolicies    = "policies"
+	TableProtection  = "protection"
+	PrefixPolicies   = Prefix + TablePolicies + "/"
+	PrefixProtection = Prefix + TableProtection + "/"
+)
+
+// ProtectedVersion is the schema version of a standby's volume record, and of an unfinished job with a backup
+// target. It stops servers older than 0.10.0, which would let a guest open the standby, or leave the job queued.
+const ProtectedVersion = 2
+
+func (JobRecord) newestSchema() int { return ProtectedVersion }
+
+// PolicyRecord is a policy for snapshots and backups.
+type PolicyRecord struct {
+	Header
+	schedule.Policy
+	// ChangedAt is the time from which the policy's volumes can be late.
+	ChangedAt time.Time `json:"changed_at"`
+}
+
+// ProtectionRecord has a volume's policies, and what the owners of its jobs have reported.
+type ProtectionRecord struct {
+	Header
+	// Policies has the time at which the volume got each policy.
+	Policies map[string]time.Time `json:"policies,omitempty"`
+	Together string               `json:"together,omitempty"`
+	// Targets is by name.
+	Targets map[string]TargetState `json:"targets,omitempty"`
+	Site    Site                   `json:"site,omitzero"`
+}
+
+// TargetState is what the cluster knows of a volume's backups in one target. The target itself decides.
+type TargetState struct {
+	// SnapshotID and Snapshot name the volume's own snapshot that equals the newest backup.
+	SnapshotID string    `json:"snapshot_id,omitempty"`
+	Snapshot   string    `json:"snapshot,omitempty"`
+	TakenAt    time.Time `json:"taken_at,omitzero"`
+	// Damage says which backups can't be restored; "" if none is known.
+	Damage string `json:"damage,omitempty"`
+}
+
+// Site is a volume's part in a series of backups that it shares with volumes of other clusters.
+type Site struct {
+	// Series is "" for the volume's own ID. Target has the series.
+	Series string `json:"series,omitempty"`
+	Target string `json:"target,omitempty"`
+	// Followed is the identity of the snapshot that the volume has followed last.
+	Followed string `json:"followed,omitempty"`
+	// Discard permits one follow although the disk has changed.
+	Discard bool `json:"discard,omitempty"`
+	// Split says how both sides were written; "" if they were not.
+	Split string `json:"split,omitempty"`
+}
+
+// SetStandby changes the volume's role.
+func (v *VolumeRecord) SetStandby(is bool) {
+	if v.Standby, v.V = is, Version; is {
+		v.V = ProtectedVersion
+	}
+	v.SetFormat(v.InitialFormat)
+}

@@ -1,0 +1,68 @@
+package store
+
+import (
+	"context"
+	"time"
+
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/store/internal/protection"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// Policy is a policy for snapshots and backups, with the number of its volumes.
+type Policy = protection.Policy
+
+// PolicySettings is a policy as an admin sets it.
+type PolicySettings = schedule.Policy
+
+// Protection says how a volume is protected.
+type Protection = protection.Protection
+
+// ProtectionChange sets a volume's policies and its group.
+type ProtectionChange = protection.Change
+
+// ProtectionReport is what a client has found in a backup target, or done there.
+type ProtectionReport = protection.Report
+
+// ProtectionProblem is the cause of an alarm about a volume's protection.
+type ProtectionProblem = protection.Problem
+
+// TargetState is what the cluster knows of a volume's backups in one target.
+type TargetState = schema.TargetState
+
+// SetPolicy creates or replaces a policy. Errors: ErrInvalid; ErrOlderServers; ErrConflict; ErrUnavailable.
+func (s *Store) SetPolicy(ctx context.Context, p PolicySettings) error {
+	return s.protection.SetPolicy(ctx, p)
+}
+
+// DeletePolicy deletes a policy. Its snapshots and backups stay.
+//
+// Errors: ErrNotFound; ErrConflict while a volume has the policy; ErrUnavailable.
+func (s *Store) DeletePolicy(ctx context.Context, name string) error {
+	return s.protection.DeletePolicy(ctx, name)
+}
+
+// SetProtection changes a volume's policies and its group.
+//
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; ErrConflict; ErrUnavailable.
+func (s *Store) SetProtection(ctx context.Context, idOrName string, c ProtectionChange) error {
+	return s.protection.SetProtection(ctx, idOrName, c)
+}
+
+// ReportProtection records a volume's newest backup, or its role.
+//
+// Errors: those of SetProtection; ErrConflict for a role outside of a job that has locked the volume.
+func (s *Store) ReportProtection(ctx context.Context, idOrName string, r ProtectionReport) error {
+	return s.protection.ReportProtection(ctx, idOrName, r)
+}
+
+// Policies returns all policies, sorted by name.
+func (v *View) Policies() []Policy { return v.protection.Policies() }
+
+// Targets returns, by the name of each backup target, the IDs of the daemons whose agents have it.
+func (v *View) Targets() map[string][]string { return v.jobs.Targets() }
+
+// ProtectionProblems returns the late policies, the damaged backups and the split volumes.
+func (v *View) ProtectionProblems(now time.Time) []ProtectionProblem {
+	return v.protection.Problems(now)
+}

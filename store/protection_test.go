@@ -1,0 +1,362 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/test/mutate"
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// nights is a cluster in which the test is the leader's clock, the gateways and the agent.
+type nights struct {
+	t       *testing.T
+	s       *Store
+	now     time.Time
+	writers map[string]WriterRef // by volume ID
+	reports int64
+	stalled string // the kind of the jobs that are left waiting
+	failing string // the kind of the jobs that fail
+	done    map[string]int
+}
+
+func newNights(t *testing.T, policies ...PolicySettings) *nights {
+	t.Helper()
+	n := &nights{t: t, s: jobStore(t), writers: map[string]WriterRef{}, done: map[string]int{}}
+	n.now = time.Now().UTC().Truncate(schedule.Day).Add(36 * time.Hour)
+	for _, p := range policies {
+		check(t, n.s.SetPolicy(t.Context(), p))
+	}
+	agent := ClaimJobRequest{DaemonID: daemon(t, n.s).DaemonID, Stores: []string{"/"}, Targets: []string{"offsite"}}
+	wantClaim(t, n.s, "an agent", agent, nil)
+	return n
+}
+
+func nightly(name, target string) PolicySettings {
+	return PolicySettings{Name: name, EverySeconds: 86400, At: "02:00", KeepDaily: 2, Backup: target}
+}
+
+func protect(ctx context.Context, s *Store, v *Volume, policies ...string) error {
+	return s.SetProtection(ctx, v.Name, ProtectionChange{Policies: &policies})
+}
+
+// volume returns a served volume that has a user's snapshot.
+func (n *nights) volume(policies ...string) *Volume {
+	v, w := withSnapshot(n.t, n.s)
+	n.writers[v.VolumeID] = w
+	check(n.t, protect(n.t.Context(), n.s, v, policies...))
+	return v
+}
+
+// pass lets days go by, and then has a new leader work until nothing is left to do.
+func (n *nights) pass(days int) {
+	n.t.Helper()
+	n.now = n.now.AddDate(0, 0, days)
+	leader := n.s.protection.NewScheduler()
+	for worked := true; worked && !n.t.Failed(); {
+		check(n.t, leader.Round(n.t.Context(), n.now), leader.Round(n.t.Context(), n.now))
+		all, _ := n.s.View().Jobs("", MaxJobs, JobFilter{Unfinished: true})
+		all = slices.DeleteFunc(all, func(j Job) bool { return j.Kind == n.stalled })
+		for _, j := range all {
+			n.do(&j)
+		}
+		worked = len(all) > 0
+	}
+}
+
+func (n *nights) do(j *Job) {
+	claim, ctx := ownJob(n.t, n.s, j)
+	end := JobReport{ClaimID: claim, State: JobDone}
+	for _, v := range j.Volumes {
+		all, _ := n.s.View().Snapshots(v.VolumeID)
+		switch _, at := schedule.ParseSnapshot(v.Snapshot); j.Kind {
+		case n.failing:
+			end.State, end.Detail = JobFailed, "the bucket is full"
+		case "snapshot":
+			n.report(v.VolumeID, append(all, snapshot(v.Snapshot)))
+		case "delete_snapshot":
+			n.report(v.VolumeID, slices.DeleteFunc(all, func(s Snapshot) bool { return s.SnapshotID == v.SnapshotID }))
+		case "backup":
+			newest := &TargetState{SnapshotID: v.SnapshotID, Snapshot: v.Snapshot, TakenAt: at}
+			check(n.t, n.s.ReportProtection(ctx, v.VolumeID, ProtectionReport{Target: "offsite", Newest: newest}))
+		}
+	}
+	n.done[j.Kind]++
+	check(n.t, posted(n.s.ReportJob(n.t.Context(), j.JobID, end)))
+}
+
+func (n *nights) report(volumeID string, all []Snapshot) {
+	n.reports++
+	check(n.t, n.s.ReportSnapshots(n.t.Context(), volumeID, n.writers[volumeID], listed(1+n.reports, all...)))
+}
+
+// has compares a volume's snapshots: a user's by name, and a policy's by the policy and the age in days.
+func (n *nights) has(v *Volume, want string) {
+	n.t.Helper()
+	var names []string
+	all, _ := n.s.View().Snapshots(v.VolumeID)
+	for _, s := range all {
+		if policy, at := schedule.ParseSnapshot(s.Name); policy != "" {
+			s.Name = fmt.Sprint(policy, int(n.now.Sub(at)/schedule.Day))
+		}
+		names = append(names, s.Name)
+	}
+	check(n.t, equal("snapshots", strings.Join(names, " "), want))
+}
+
+// alarms expects one problem whose text ends so, or for "" none.
+func (n *nights) alarms(kind, end string) {
+	n.t.Helper()
+	all := n.s.View().ProtectionProblems(n.now)
+	if len(all) != min(1, len(kind)) || kind != "" && (all[0].Kind != kind || !strings.HasSuffix(all[0].Detail, end)) {
+		n.t.Errorf("the problems are %+v; want %q that ends with %q", all, kind, end)
+	}
+}
+
+func TestPolicyKeepsExactlyItsSnapshots(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", ""), nightly("b", ""))
+	v := n.volume("b")
+	n.pass(0)
+	check(t, protect(t.Context(), n.s, v, "a"))
+	for range 4 {
+		n.pass(1)
+		n.pass(0)
+	}
+	n.has(v, "monday b4 a1 a0")
+	n.pass(365) // an outage, or a wrong clock
+	n.has(v, "monday b369 a365 a0")
+	n.pass(-364)
+	n.has(v, "monday b5 a1 a-364 a0")
+	n.alarms("", "")
+
+	check(t, equal("snapshot jobs", n.done["snapshot"], 7),
+		equal("journal entries", entriesOf(t, n.s, JournalVolumeSnapshotCreated, v.Log.LogID), 1))
+	await.Until(t, "one job of each kind, only in the volume's list", func() bool {
+		all, _ := n.s.View().Jobs("", MaxJobs, JobFilter{})
+		own, _ := n.s.View().Jobs("", MaxJobs, JobFilter{Volume: v.Name})
+		return len(all) == 0 && len(own) == 2
+	})
+}
+
+func TestPolicyKeepsTheSnapshotsOfBackups(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "offsite"))
+	v := n.volume("a")
+	n.pass(0)
+	n.stalled = "backup"
+	for range 5 {
+		n.pass(1)
+	}
+	n.has(v, "monday a5 a4 a1 a0")
+	n.alarms("policy-late", "(backup) has not ended")
+	finish(t, n.s, makeJob(t, n.s, jobReq("check", v))) // the backup is in the way of no other job
+
+	n.stalled, n.failing = "", "backup"
+	n.pass(0)
+	check(t, equal("backups, with a pause after the failure", n.done["backup"], 3))
+	n.alarms("policy-late", "the bucket is full")
+	n.failing = ""
+	n.pass(0)
+	n.has(v, "monday a1 a0")
+	n.alarms("", "")
+}
+
+func TestPoliciesShareATarget(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "offsite"), nightly("b", "offsite"))
+	n.volume("a", "b")
+	n.failing = "backup"
+	n.pass(0)
+	n.failing, n.done["backup"] = "", 0
+	n.pass(0)
+	check(t, equal("backups", n.done["backup"], 2))
+}
+
+func TestPolicyTakesAGroupAtOneMoment(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", ""))
+	all := []*Volume{n.volume("a"), n.volume("a"), n.volume()}
+	foreign := makeVolume(t, n.s)
+	check(t, n.s.SetLogOwner(t.Context(), foreign.Log.LogID, Ownership{Owner: "bob"}, 0),
+		protect(t.Context(), n.s, foreign, "a"))
+	for _, v := range append(all, foreign) {
+		check(t, n.s.SetProtection(t.Context(), v.Name, ProtectionChange{Together: new("vm1")}))
+	}
+	n.stalled = "snapshot"
+	n.pass(0)
+	taken := map[string]int{}
+	waiting, _ := n.s.View().Jobs("", MaxJobs, JobFilter{})
+	for _, j := range waiting {
+		taken[j.Creator] += len(j.Volumes)
+	}
+	check(t, equal("jobs", len(waiting), 2), equal("volumes by creator", fmt.Sprint(taken), "map[bob:1 graven:2]"))
+}
+
+func TestPolicyWaitsAfterARestore(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", ""))
+	v := n.volume("a")
+	setBack(t, "1", n.s)
+	n.pass(2)
+	n.has(v, "monday")
+	n.alarms("policy-late", "`graven volume reconcile`")
+}
+
+func TestPolicyOfAFormerLeader(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "nowhere"))
+	n.volume("a")
+	ended := term{key: schema.KeyElection + "/0", rev: 1}
+	check(t, answered(n.s.protection.NewScheduler().Round(ended.within(t.Context()), n.now), ErrConflict))
+	if all, _ := n.s.View().Jobs("", MaxJobs, JobFilter{}); len(all) > 0 {
+		t.Errorf("a former leader has created %+v", all)
+	}
+}
+
+func TestStandby(t *testing.T) {
+	t.Parallel()
+	n, ctx := newNights(t, nightly("a", "offsite")), t.Context()
+	s, v := n.s, idleWithSnapshot(t, n.s)
+	becomes := func(kind string, standby bool) error {
+		r := jobReq(kind, v)
+		r.Target = "offsite"
+		job := makeJob(t, s, r)
+		claim, within := ownJob(t, s, job)
+		defer func() { check(t, posted(s.ReportJob(ctx, job.JobID, JobReport{ClaimID: claim, State: JobDone}))) }()
+		return s.ReportProtection(within, v.Name, ProtectionReport{Standby: &standby})
+	}
+	version := func(want int) error {
+		_, rec := s.view.core.FindVolume(v.Name)
+		return equal("the record's version", rec.V, want)
+	}
+	check(t, answered(s.ReportProtection(ctx, v.Name, ProtectionReport{Standby: new(true)}), ErrConflict),
+		answered(becomes("backup", true), ErrConflict), becomes("demote", true), version(schema.ProtectedVersion))
+	check(t, answered(openOn(ctx, s, v, asGateway), ErrOtherHost),
+		answered(openOn(ctx, s, v, func(r *OpenLogRequest) { newerCommand(r); r.Rewrites = true }), ErrOtherHost))
+	for _, kind := range []string{"rollback", "grow", "shrink", "import"} {
+		check(t, answered(posted(s.CreateJob(ctx, jobReq(kind, v))), ErrOtherHost))
+	}
+	n.alarms("policy-late", "--backup")
+	check(t, protect(ctx, s, v, "a"))
+	n.pass(3)
+	check(t, equal("jobs", fmt.Sprint(n.done), "map[follow:1]"))
+	n.alarms("policy-late", "the primary's backups")
+	check(t, becomes("promote", false), version(schema.Version), openOn(ctx, s, v, asGateway))
+}
+
+func TestReportsRaiseAndEndAlarms(t *testing.T) {
+	t.Parallel()
+	n := newNights(t)
+	v := n.volume()
+	reports := func(r ProtectionReport, kind, text string) {
+		t.Helper()
+		r.Target = "offsite"
+		check(t, n.s.ReportProtection(t.Context(), v.Name, r))
+		n.alarms(kind, text)
+	}
+	reports(ProtectionReport{Damage: new("a piece")}, "backup-damaged", "a piece")
+	reports(ProtectionReport{Newest: &TargetState{Snapshot: "monday"}}, "backup-damaged", "a piece")
+	reports(ProtectionReport{Damage: new(""), Split: new("both")}, "volume-split", "both")
+	reports(ProtectionReport{Split: new("")}, "", "")
+}
+
+// newPolicy returns the name of a policy of its own.
+func newPolicy(t *testing.T, s *Store) string {
+	t.Helper()
+	name := uuid.NewString()
+	check(t, s.SetPolicy(t.Context(), nightly(name, "")))
+	return name
+}
+
+func racesOfProtection() []race {
+	s, edges := shared.store, shared.edges
+	return []race{
+		{"SetProtection", "the volume is deleted", schema.TableVolumes, func(t *testing.T, p *plan) error {
+			v, ctx := makeVolume(t, s), t.Context()
+			check(t, s.DeleteVolume(ctx, v.Name, 0, false))
+			p.before = func() error { return s.DeleteVolume(ctx, v.Name, 0, true) }
+			return answered(protect(p.in(ctx), edges, v, newPolicy(t, s)), ErrNotFound)
+		}},
+		{"SetProtection", "a job reports", schema.TableProtection, func(t *testing.T, p *plan) error {
+			v, ctx := makeVolume(t, s), t.Context()
+			p.before = func() error { return s.ReportProtection(ctx, v.Name, ProtectionReport{Split: new("both")}) }
+			err := protect(p.in(ctx), edges, v, newPolicy(t, s))
+			rec, _ := recordOf[schema.ProtectionRecord](t, schema.PrefixProtection+v.VolumeID)
+			return errors.Join(err, equal("split", rec.Site.Split, "both"), equal("policies", len(rec.Policies), 1))
+		}},
+		{"SetProtection", "the policy is deleted", schema.TablePolicies, func(t *testing.T, p *plan) error {
+			v, name := makeVolume(t, s), newPolicy(t, s)
+			p.before = func() error { return s.DeletePolicy(t.Context(), name) }
+			return answered(protect(p.in(t.Context()), edges, v, name), ErrInvalid)
+		}},
+		{"DeletePolicy", "a volume gets it", schema.TablePolicies, func(t *testing.T, p *plan) error {
+			v, name := makeVolume(t, s), newPolicy(t, s)
+			p.before = func() error { return protect(t.Context(), s, v, name) }
+			return answered(edges.DeletePolicy(p.in(t.Context()), name), ErrConflict)
+		}},
+	}
+}
+
+func lostOfProtection() []lostAnswer {
+	return []lostAnswer{
+		{action: "SetProtection", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
+			v, name := makeVolume(t, s), newPolicy(t, s)
+			return func(ctx context.Context, s *Store) (any, error) { return nil, protect(ctx, s, v, name) },
+				func() error { return equal("entries", entriesOf(t, s, JournalVolumeProtection, v.Log.LogID), 1) }
+		}},
+		{action: "DeletePolicy", again: ErrNotFound, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
+			name := newPolicy(t, s)
+			return func(ctx context.Context, s *Store) (any, error) {
+					return nil, s.DeletePolicy(ctx, name)
+				}, func() error {
+					_, left := recordOf[schema.PolicyRecord](t, schema.PrefixPolicies+name)
+					return equal("the policy is left", left.Exists(), false)
+				}
+		}},
+	}
+}
+
+func tellingsOfProtection() []telling {
+	return []telling{
+		{kind: JournalVolumeProtection, stage: func(t *testing.T, s *Store) (func(context.Context) error, string) {
+			v, name := makeVolume(t, s), newPolicy(t, s)
+			return func(ctx context.Context) error { return protect(ctx, s, v, name) }, v.Log.LogID
+		}},
+		{kind: JournalPolicyChanged, stage: func(_ *testing.T, s *Store) (func(context.Context) error, string) {
+			return func(ctx context.Context) error { return s.SetPolicy(ctx, nightly(uuid.NewString(), "")) }, ""
+		}},
+	}
+}
+
+func protectionMutations() (all []mutate.Mutation) {
+	for _, m := range [][4]string{
+		{"a policy deletes only its own snapshots", "protection/table", "of == policy", `of != ""`},
+		{"a snapshot from the future delays no run", "protection/table", "!schedule.IsFuture(s.at, now)", "true"},
+		{"a group has one owner", "protection/table", `v.log.Owner + "/" + v.Together`, "v.Together"},
+		{"the newest backup keeps its snapshot", "protection/plan", "!t.isBase(v, id)", "true"},
+		{"a running backup keeps its snapshot", "protection/plan", "!t.jobs.ReadsSnapshot(id)", "true"},
+		{"no backup overtakes another", "protection/plan", "has && first < s.position", "has && first < 0"},
+		{"restored records cause no job", "protection/plan", "!t.Reconciliation(v.VolumeRow).Due", "true"},
+		{"only a job changes a role", "protection/volume", "!jobs.ChangesRole(ctx, v.ID)", "false"},
+		{"no guest opens a standby", "records/volume", "v == nil || !v.Rec.Standby", "true"},
+	} {
+		patch := mutate.Patch{File: "store/internal/" + m[1] + ".go", Old: m[2], New: m[3]}
+		all = append(all, mutate.Mutation{Rule: m[0], Patches: []mutate.Patch{patch}})
+	}
+	return all
+}
+
+func TestMutationOfProtection(t *testing.T) {
+	scenarios := mutate.Scenarios{Args: []string{"-test.run", "^Test(Polic|Standby)"}, TimeOut: "in vain"}
+	scenarios.Notice(t, "..", protectionMutations())
+}
