@@ -532,6 +532,10 @@ func Table() []Package {
 		{Path: "internal/network/nbdwire", Pure: true},
 		// Signed grants, by which a daemon knows that a client may write a log.
 		{Path: "grant"},
+		// The files that describe backup targets.
+		{Path: "internal/volumes/targetfile", Imports: []string{
+			"internal/fault", "internal/files/atomicfile", "internal/files/textfile",
+		}},
 		// The orders of a list of volumes.
 		{Path: "internal/volumes/volumeorder", Imports: []string{"openapi"}},
 		// Requests to the API servers, and which requests may be repeated at another server.

@@ -1,0 +1,89 @@
+package targetfile
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"filippo.io/age"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/textfile"
+)
+
+// File is all that a process needs to use a backup target.
+type File struct {
+	Name string `yaml:"-"`
+	// URL is that of a folder or a bucket, and StoreID the content of its marker.
+	URL     string `yaml:"url"`
+	StoreID string `yaml:"store-id"`
+	// Without S3 keys, each process uses those of its environment.
+	AccessKeyID     string `yaml:"access-key-id,omitempty"`
+	SecretAccessKey string `yaml:"secret-access-key,omitempty"`
+	// Identity is an X25519 identity of age, which decrypts the backups.
+	Identity string `yaml:"identity"`
+}
+
+// String returns the target's name, so that no log gets a secret.
+func (f File) String() string { return f.Name }
+
+var namePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,39}$`)
+
+// CheckName returns an error unless a target can have the name.
+func CheckName(name string) error {
+	if !namePattern.MatchString(name) {
+		return fault.Invalidf("the target is called %.80q: its name must have 1 to 40 of a-z 0-9 . _ -", name)
+	}
+	return nil
+}
+
+// lineInError finds the only part of a YAML error that can't be a secret.
+var lineInError = regexp.MustCompile(`line \d+`)
+
+// Parse reads the file of the target with a name.
+func Parse(name string, content []byte) (*File, error) {
+	f, d := &File{Name: name}, yaml.NewDecoder(bytes.NewReader(textfile.Decode(content)))
+	d.KnownFields(true)
+	if err := d.Decode(f); err != nil {
+		return nil, fmt.Errorf("%s is not NAME: VALUE with url, store-id, access-key-id, secret-access-key or identity",
+			cmp.Or(lineInError.FindString(err.Error()), "line 1"))
+	}
+	switch _, err := age.ParseX25519Identity(f.Identity); {
+	case f.URL == "" || f.StoreID == "":
+		return nil, errors.New("url or store-id is missing")
+	case (f.AccessKeyID == "") != (f.SecretAccessKey == ""):
+		return nil, errors.New("it has only one of access-key-id and secret-access-key")
+	case err != nil:
+		return nil, errors.New("identity is missing, incomplete or mistyped")
+	}
+	return f, nil
+}
+
+// Encode returns the file's content.
+func (f File) Encode() []byte {
+	b, err := yaml.Marshal(f)
+	if err != nil {
+		panic(err) // it has only strings
+	}
+	const comment = "# A backup target of Graven. Keep a copy in a safe place: no backup can be read without it.\n"
+	return append([]byte(comment), b...)
+}
+
+// Read reads a file at any path. The target is named after the file.
+func Read(path string) (*File, error) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("read the target's file: %w", err)
+	}
+	f, err := Parse(strings.TrimSuffix(filepath.Base(path), suffix), content)
+	if err != nil {
+		return nil, fault.WithHint(fmt.Errorf("read %s: %w", path, err), "copy the target's file again")
+	}
+	return f, nil
+}
