@@ -236,6 +236,9 @@ func TestNoClocksComeIn(t *testing.T) {
 		if op.id == "listJournal" || op.id == "reportJob" { // a job's result, with the times of its snapshots, is only passed on
 			continue
 		}
+		if op.id == "reportProtection" { // a snapshot's age raises an alarm, but deletes and fences nothing
+			continue
+		}
 		for _, p := range op.Parameters {
 			noClock(t, op.id+" "+p.Value.Name, p.Value.Schema, nil)
 		}

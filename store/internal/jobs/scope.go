@@ -16,7 +16,7 @@ import (
 type JobScope struct {
 	JobID string
 	rec   *schema.JobRecord
-	held  etcd.Entry
+	held  *etcd.Entry
 	agent bool
 }
 
@@ -32,7 +32,7 @@ func (s *Service) JobScope(ctx context.Context, jobID, claimID string) (*JobScop
 		// the view must have what the owner has done so far
 		return nil, err
 	}
-	return &JobScope{JobID: jobID, rec: &j.rec, held: j.owner, agent: j.claim.Agent}, nil
+	return &JobScope{JobID: jobID, rec: &j.rec, held: &j.owner, agent: j.claim.Agent}, nil
 }
 
 // Includes reports whether the job needs the volume with this ID: as one of its volumes, or as an origin of one.
@@ -73,7 +73,7 @@ func (c *JobScope) Within(ctx context.Context) context.Context {
 	if c.rec.Policy != "" {
 		ctx = txn.Omitting(ctx, schema.JournalLogOpened)
 	}
-	return context.WithValue(txn.While(ctx, c.held, lostClaim(c.JobID)), claimKey{}, c)
+	return context.WithValue(txn.While(ctx, *c.held, lostClaim(c.JobID)), claimKey{}, c)
 }
 
 // ClaimIn returns the claim within which a call is made, or nil.

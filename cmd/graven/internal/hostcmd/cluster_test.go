@@ -144,7 +144,7 @@ func TestBadInputChangesNothing(t *testing.T) {
 		"is not a folder":         {"init", "--store-dir", h.Path(machine.EtcdFile)},
 		"twice":                   {"init", "--store-dir", disk, "--store-dir", disk + "/"},
 		"exclude each other":      {"init", "--store-dir", disk, "--no-store"},
-		"key and value must have": {"init", "--label", "rack=a/b"},
+		"key and value must be":   {"init", "--label", "rack=a/b"},
 		"does not begin with":     {"join", "h2"},
 		"cut off":                 {"join", "graven1abc"},
 		"a name of its own":       {"add", "127.0.0.2"},
