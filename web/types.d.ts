@@ -6,6 +6,7 @@ type Space = Schemas["Space"];
 type Job = Schemas["Job"];
 type Volume = Schemas["Volume"];
 type Snapshot = Schemas["Snapshot"];
+type Policy = Schemas["Policy"];
 type Quota = Schemas["Quota"];
 type Point = Schemas["HistoryPoint"];
 type Status = Schemas["Status"];
@@ -28,8 +29,8 @@ interface Subject {
   volumes: (Volume & { etag: string })[];
   snapshot?: Snapshot;
   daemons: string[];
-  /** KIND/NAME, as in a URL. */
-  quota?: string;
+  /** A policy, a target, or the KIND/NAME of a quota, as in a URL. */
+  item?: string;
 }
 
 /** A request that a form sends, or a function that it runs instead. */

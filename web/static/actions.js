@@ -1,8 +1,10 @@
 // Runs the buttons: reads what a button is about, asks, and reports the end.
 
+import { backupForms } from "./backups.js";
 import { applies, volumeActions } from "./buttons.js";
 import { byID, el } from "./dom.js";
 import { dataForms } from "./forms.js";
+import { policyForms } from "./policies.js";
 import { Question } from "./question.js";
 import { quotaForms } from "./quotas.js";
 import { report, reportEnds } from "./reports.js";
@@ -11,7 +13,7 @@ import { deselect, selectedIDs } from "./selection.js";
 import { servingForms } from "./serving.js";
 import { transferForms } from "./transfers.js";
 
-const forms = { ...dataForms, ...servingForms, ...transferForms, ...quotaForms };
+const forms = { ...dataForms, ...servingForms, ...transferForms, ...quotaForms, ...policyForms, ...backupForms };
 
 const failed = (/** @type {Error} */ e) => report("bad", e.message);
 const words = (text = "") => text.split(" ").filter(Boolean);
@@ -47,7 +49,7 @@ async function ask(button, refresh) {
   const rule = `This is only for ${volumeActions[action]?.only ?? "volumes that are not being deleted"}`;
   if (others.length && !volumes.length) throw new Error(`${rule}.`);
   const snapshot = button.snapshotId && await readSnapshot(button);
-  const form = await forms[action]({ volumes, snapshot, daemons: words(button.daemonId), quota: button.quotaId });
+  const form = await forms[action]({ volumes, snapshot, daemons: words(button.daemonId), item: button.itemId });
   if (byID("ask").open) return; // a second click
   const question = new Question(form, [
     volumes.length > 1 ? el("p", { class: "names", tabindex: 0 }, listed(volumes)) : "",

@@ -34,6 +34,9 @@ export const volumeActions = {
   rollback: { text: "Roll back", only: "volumes with snapshots", when: (v) => v.snapshot_count },
   grow: { text: "Grow", alone: true },
   limits: { text: "Limits" },
+  policies: { text: "Policies" },
+  backup: { text: "Back up", only: "volumes that are no standbys", when: (v) => !v.protection?.standby },
+  restore: { text: "Restore", alone: true, only: "volumes with backups", when: (v) => v.protection?.backups },
   takeover: { text: "Take over" },
   release: {
     text: "Release", only: "idle volumes that a host still has",

@@ -63,6 +63,15 @@ export function choice(id, label, options) {
 export const proposing = (id, label, proposals) => input(id, label, { list: "ask-proposals", maxlength: 255 },
   el("datalist", { id: "ask-proposals" }, ...proposals.map((value) => el("option", { value }))));
 
+// ticks asks for any of some names.
+/** @param {string} id @param {string} label @param {string[]} names @param {string[]} chosen @returns {Field} */
+export function ticks(id, label, names, chosen) {
+  const boxes = names.map((value) => el("input", { type: "checkbox", value, checked: chosen.includes(value) }));
+  const row = el("fieldset", { id: `ask-${id}` }, el("legend", {}, label),
+    ...boxes.map((box) => el("label", {}, box, box.value)));
+  return { field: boxes[0], row, value: () => boxes.filter((box) => box.checked).map((box) => box.value) };
+}
+
 /** @param {string} label @param {boolean} multiple @returns {Field} */
 export function files(label, multiple) {
   const typed = input("files", label, { type: "file", multiple });

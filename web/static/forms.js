@@ -7,7 +7,7 @@ import { get, inTurns } from "./requests.js";
 const MOST_TOGETHER = 16; // volumes in one job
 
 /** @param {string[]} names @param {Schemas["JobRequest"]} body @returns {Step} */
-const job = (names, body, etag = "") => ({ names, method: "POST", path: "v1/jobs", body, etag });
+export const job = (names, body, etag = "") => ({ names, method: "POST", path: "v1/jobs", body, etag });
 
 /** @param {Volume[]} all @param {Schemas["JobRequest"]} body */
 const each = (all, body) => all.map((v) => job([v.name], { ...body, volume: v.volume_id }));

@@ -7,6 +7,7 @@ import { get, hasEnded, orElse } from "./requests.js";
 import { section } from "./tables.js";
 
 const GLANCE = 8;
+const STOPPABLE = ["flatten", "check", "backup", "restore", "verify", "delete_backup", "follow"];
 
 // subject says what a job does to its volume, besides its kind.
 /** @param {Job} job */
@@ -14,6 +15,7 @@ function subject({ request: r, volumes, origin }) {
   if (origin) return own(`from ${origin.name}@${origin.snapshot ?? r.from?.snapshot}`);
   if (r.snapshot) return own(volumes[0]?.snapshot ?? r.snapshot);
   if (r.size_bytes) return size(r.size_bytes);
+  if (r.target) return own(`target ${r.target}`);
   return r.store ? own(`to ${r.store}`) : "";
 }
 
@@ -41,7 +43,7 @@ function progress(job) {
 // The server cancels a job that no owner has begun, and the kinds that can stop at any time.
 /** @param {Job} job @param {Caller} caller */
 function cancel(job, caller) {
-  const stops = job.attempts === 0 || job.kind === "flatten" || job.kind === "check";
+  const stops = job.attempts === 0 || STOPPABLE.includes(job.kind);
   const allowed = mayChange(caller, { owner: job.created_by });
   return allowed && stops && !hasEnded(job) && !job.cancelling ? button("cancel", "Cancel", { job: job.job_id }, `Cancel ${job.kind} of volume ${job.volume}`) : "";
 }

@@ -34,14 +34,14 @@ export const quotasFor = (caller) => ({
     Volumes: (q) => use(q.used_volumes, q.volumes, number),
     ...(isAdmin(caller) && {
       Actions: (q) => buttons(...[["quota", "Change"], ["delete-quota", "Remove"]]
-        .map(([action, text]) => button(action, text, { quota: pathOf(q) }, `${text} the quota of ${q.name}`))),
+        .map(([action, text]) => button(action, text, { item: pathOf(q) }, `${text} the quota of ${q.name}`))),
     }),
   },
 });
 
 /** @type {Forms} */
 export const quotaForms = {
-  async quota({ quota }) {
+  async quota({ item: quota }) {
     const q = quota && await get(`v1/quotas/${quota}`);
     return {
       title: q ? `Quota of ${q.kind} ${q.name}` : "Set a quota", submit: "Set quota", noun: "the quota of",
@@ -60,7 +60,7 @@ export const quotaForms = {
     };
   },
 
-  async "delete-quota"({ quota }) {
+  async "delete-quota"({ item: quota }) {
     const q = await get(`v1/quotas/${quota}`);
     return {
       title: `Remove the quota of ${q.kind} ${q.name}?`, submit: "Remove quota", noun: "the quota of",

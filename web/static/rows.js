@@ -1,6 +1,7 @@
 // The columns of daemons, volumes, logs and events: each has a title, and a function that returns an item's cell.
 // A list shows columns; the page of one item shows these and its facts. volumelist.js has the list of volumes.
 
+import { protectionFacts } from "./backups.js";
 import { el } from "./dom.js";
 import { ago, clock, count, dim, duration, hostOf, inUnits, link, number, own, rate, size, tag } from "./format.js";
 import { jobs } from "./jobs.js";
@@ -164,6 +165,7 @@ const volumes = {
     Gateway: (v) => [...writer(v.log.writer), hosts(v)],
     Size: volumeSize,
     Limits: (v) => limitsText(v) || none(),
+    ...protectionFacts,
     Store: store,
     "Not stored yet": (v) => [size(v.report?.unstored_bytes), v.report?.unstored_since ? dim("the oldest from ", ago(v.report.unstored_since)) : ""],
     Log: (v) => tag(v.log.state),

@@ -1,5 +1,6 @@
 // The pages by their addresses, and the lists. No page loads more than a screen of items.
 
+import { targetsFor } from "./backups.js";
 import { button, buttons, isAdmin, mayCreate } from "./buttons.js";
 import { details } from "./details.js";
 import { el } from "./dom.js";
@@ -7,6 +8,7 @@ import { own } from "./format.js";
 import { getJobs, someJobs, unfinishedJobs } from "./jobs.js";
 import { manual } from "./manual.js";
 import { overview } from "./overview.js";
+import { policiesFor } from "./policies.js";
 import { quotasFor } from "./quotas.js";
 import { get } from "./requests.js";
 import { kinds } from "./rows.js";
@@ -65,9 +67,19 @@ async function quotas(_, status) {
   return [section(quotasFor(caller), "Quotas", items, { actions })];
 }
 
+/** @type {Page} */
+async function policies(_, status) {
+  const [{ caller }, all, targets] = await Promise.all([status, get("v1/policies"), get("v1/targets")]);
+  const actions = buttons(isAdmin(caller) && button("policy", "Create policy"));
+  return [
+    section(policiesFor(caller), "Policies", all.items, { actions }),
+    section(targetsFor(caller), "Backup targets", targets.items),
+  ];
+}
+
 /** @type {Record<string, Page>} */
 const lists = {
-  "": overview, volumes, space, quotas, manual, daemons: many, logs: many, jobs: many, events: many,
+  "": overview, volumes, space, policies, quotas, manual, daemons: many, logs: many, jobs: many, events: many,
   incidents: async () => [], // the top of the page has them
 };
 

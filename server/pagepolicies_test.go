@@ -1,0 +1,37 @@
+package server_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/gravenio/graven/internal/test/browser"
+	"github.com/gravenio/graven/openapi"
+)
+
+func TestPageOfPolicies(t *testing.T) {
+	ctx := browser.Start(t)
+	c := start(t, setup{})
+	c.createVolumes(1)
+	v := get[openapi.VolumeList](c, "/v1/volumes").Items[0]
+	send, closed := browser.Press("#ask-submit"), browser.Lacks("#ask[open]")
+	browser.Look(ctx, t, "policy-refused", c.page("policies"), browser.Press("[data-action=policy]"),
+		browser.Fill("#ask-name", "nightly"), browser.Fill("#ask-zone", "<b>Mars"), send,
+		browser.Shows("#ask-error", "<b>Mars"), browser.Lacks("#ask b"))
+	browser.Look(ctx, t, "policy-created", browser.Fill("#ask-zone", "Europe/Berlin"), send,
+		browser.Shows("[data-policy]", "1dfrom 02:00 Europe/Berlin7 daily, 4 weekly"), closed)
+	browser.Accessible(ctx, t, "..", "policies")
+	browser.Look(ctx, t, "policy-changed", browser.Press("td [data-action=policy]"),
+		browser.Fill("#ask-every", "12 h"), send,
+		browser.Shows("[data-policy]", "12hfrom 02:00 Europe/Berlin7 daily, 4 weekly"), closed)
+
+	browser.Look(ctx, t, "policy-ticked", c.page("volumes/"+v.Name), browser.Press("[data-action=policies]"),
+		browser.Press("#ask [value=nightly]"), browser.Fill("#ask-together", "vm1"))
+	browser.Accessible(ctx, t, "..", "the policies of a volume")
+	browser.Look(ctx, t, "policy-given", send, browser.Shows("#detail", "nightlyin the group vm1"), closed)
+	browser.Look(ctx, t, "policy-in-use", c.page("policies"), browser.Press("[data-action=delete-policy]"), send,
+		browser.Shows("#ask-error", "protects "+v.Name))
+	if a := c.do(http.MethodPatch, "/v1/volumes/"+v.Name+"/protection", `{"policies":[]}`); a.status != http.StatusOK {
+		t.Fatalf("%d %s", a.status, a.body)
+	}
+	browser.Look(ctx, t, "policy-removed", send, browser.Shows("#policy-body", "No policy"), closed)
+}

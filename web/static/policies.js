@@ -1,0 +1,107 @@
+// The columns of policies, and the questions that change policies or give them to volumes.
+
+import { button, buttons, isAdmin } from "./buttons.js";
+import { bound, choice, input, proposing, ticks } from "./fields.js";
+import { dim, named, number, own } from "./format.js";
+import { get } from "./requests.js";
+
+const SECONDS = { s: 1, m: 60, h: 3600, d: 86400 };
+const COUNTS = ["last", "hourly", "daily", "weekly", "monthly"];
+
+/** @param {number} seconds */
+function intervalText(seconds) {
+  const [unit, length] = Object.entries(SECONDS).findLast(([, n]) => seconds % n === 0);
+  return `${seconds / length}${unit}`;
+}
+
+/** @param {number} seconds @returns {Field} */
+function interval(seconds) {
+  const typed = input("every", "Every", {
+    value: intervalText(seconds), pattern: "\\s*\\d{1,8}\\s*[smhd]\\s*", title: "an interval such as 15m, 1h or 7d",
+  });
+  return { ...typed, value: () => parseInt(typed.value(), 10) * SECONDS[typed.value().at(-1)] };
+}
+
+/** @param {Caller} caller */
+export const policiesFor = (caller) => ({
+  title: "Policies", one: "policy", name: (/** @type {Policy} */ p) => p.name,
+  empty: ["No policy takes snapshots or backups yet."],
+  /** @type {Record<string, (p: Policy) => unknown>} */
+  columns: {
+    Name: (p) => own(p.name),
+    Every: (p) => [intervalText(p.every_seconds), dim(own(`from ${p.at ?? "00:00"} ${p.zone ?? "UTC"}`))],
+    Keeps: (p) => COUNTS.filter((c) => p[`keep_${c}`]).map((c) => `${p[`keep_${c}`]} ${c}`).join(", "),
+    Backup: (p) => (p.backup ? own(p.backup) : dim("only snapshots")),
+    Volumes: (p) => number(p.volumes ?? 0),
+    ...(isAdmin(caller) && {
+      Actions: (p) => buttons(...[["policy", "Change"], ["delete-policy", "Remove"]]
+        .map(([action, text]) => button(action, text, { item: p.name }, `${text} policy ${p.name}`))),
+    }),
+  },
+});
+
+/** @param {Policy[]} taken @returns {Field} */
+function newName(taken) {
+  const typed = input("name", "Name", {
+    pattern: "\\s*[a-z0-9][a-z0-9._\\-]{0,39}\\s*", title: "up to 40 lower-case letters, digits and the signs . _ -",
+  });
+  return { ...typed, refusal: () => (taken.some((p) => p.name === typed.value()) ? "That policy exists already." : "") };
+}
+
+/** @type {Forms} */
+export const policyForms = {
+  async policy({ item }) {
+    const [all, targets] = await Promise.all([get("v1/policies"), get("v1/targets")]);
+    const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+    const p = item ? await get(`v1/policies/${item}`)
+      : { every_seconds: SECONDS.d, at: "02:00", zone, keep_daily: 7, keep_weekly: 4 };
+    const fields = {
+      ...(!item && { name: newName(all.items) }),
+      every_seconds: interval(p.every_seconds),
+      at: input("at", "From", { type: "time", value: (p.at ?? "00:00").padStart(5, "0") }),
+      zone: proposing("zone", "Time zone", Intl.supportedValuesOf("timeZone")),
+      ...Object.fromEntries(COUNTS.map((c) =>
+        [`keep_${c}`, bound(c, `Keep ${c}`, p[`keep_${c}`], { least: 0, placeholder: "none" })])),
+      backup: choice("backup", "Back up to", [["", "No target"], ...targets.items.map((t) => [t.name, t.name])]),
+    };
+    [fields.zone.field.value, fields.backup.field.value] = [p.zone ?? "UTC", p.backup ?? ""];
+    return {
+      title: item ? `Policy ${item}` : "Create a policy", submit: "Save policy", noun: "policy", fields,
+      text: [item ? "A lower count deletes snapshots and backups at once."
+        : "Each count keeps the newest snapshot and backup of that many periods."],
+      steps: ({ name = item, backup, ...body }) => [{
+        names: [name], method: "PUT", path: `v1/policies/${name}`,
+        body: { ...body, ...(backup && { backup, refresh_seconds: p.refresh_seconds }) },
+      }],
+      done: (what) => `Saved ${what}.`,
+    };
+  },
+
+  "delete-policy": ({ item }) => ({
+    title: `Remove policy ${item}?`, submit: "Remove policy", noun: "policy",
+    text: ["Its snapshots and backups stay."],
+    steps: () => [{ names: [item], method: "DELETE", path: `v1/policies/${item}` }],
+    done: (what) => `Removed ${what}.`,
+  }),
+
+  async policies({ volumes }) {
+    const names = (await get("v1/policies")).items.map((p) => p.name);
+    if (!names.length) throw new Error("There is no policy yet. An admin creates one on the page Policies.");
+    const groups = [...new Set(volumes.map((v) => v.protection?.together ?? ""))];
+    const allHave = (name) => volumes.every((v) => v.protection?.policies?.includes(name));
+    return {
+      title: `Policies of ${named(volumes)}`, submit: "Set policies",
+      text: ["The ticked policies replace the present ones. The volumes of one group are taken at one moment."],
+      fields: {
+        policies: ticks("policies", "Policies", names, names.filter(allHave)),
+        together: input("together", "Group", groups.length > 1
+          ? { required: false, placeholder: "unchanged" } : { required: false, placeholder: "none", value: groups[0] }),
+      },
+      steps: ({ policies, together }) => volumes.map((v) => ({
+        names: [v.name], method: "PATCH", path: `v1/volumes/${v.volume_id}/protection`,
+        body: { policies, ...((together || groups.length === 1) && { together }) },
+      })),
+      done: (what) => `Set the policies of ${what}.`,
+    };
+  },
+};
