@@ -101,6 +101,7 @@ func (s *site) machine(name string) *testHost {
 			if h.Machine.Has(machine.StateFile) {
 				return h.Run(ctx, func() {})
 			}
+			return nil // as with the unit's condition, a later start must look again
 		case machine.EtcdUnit:
 			if h.brokenEtcd.Load() {
 				return nil
