@@ -2831,6 +2831,41 @@ paths:
               examples: {TargetList: {$ref: '#/components/examples/TargetList'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         default: {$ref: '#/components/responses/Other'}
+  /v1/targets/{target}/backups:
+    parameters:
+      - name: target
+        in: path
+        required: true
+        description: The target's name.
+        schema: {$ref: '#/components/schemas/PolicyName'}
+    get:
+      operationId: listBackups
+      x-roles: [client]
+      tags: [protection]
+      summary: List the backups in a target
+      description: |
+        An agent that has the target's file reads the list, so it includes deleted volumes and those of other
+        clusters. A client gets the backups of the volumes that it owned at the time, and an admin gets all.
+      parameters:
+        - name: volume
+          in: query
+          description: Only the backups of the volume with this name or ID, and of its standbys.
+          schema: {type: string, maxLength: 128}
+      responses:
+        '200':
+          description: The backups by series, the oldest first.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BackupList'}
+              examples: {BackupList: {$ref: '#/components/examples/BackupList'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: No agent can read the target.
+          x-problem-types: [store-unreachable, transfer-failed]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/protection:
     parameters:
       - $ref: '#/components/parameters/VolumeRef'
@@ -3861,6 +3896,18 @@ components:
       value: &policy {name: nightly, every_seconds: 86400, at: '02:00', keep_daily: 7, backup: offsite, volumes: 12}
     PolicyList:
       value: {items: [*policy]}
+    BackupList:
+      value:
+        items:
+          - backup_id: 5f0c2a9be1d47733
+            series: 0b6f1c1e-7a52-4c0d-9d53-2f4a8c6e1b90
+            volume_id: 0b6f1c1e-7a52-4c0d-9d53-2f4a8c6e1b90
+            volume: v1
+            snapshot: 'auto:nightly:20270102T020410Z'
+            taken_at: '2027-01-02T02:04:10Z'
+            size_bytes: 10737418240
+            data_bytes: 2147483648
+            added_bytes: 52428800
     TargetList:
       value: {items: [{name: offsite, daemons: [d1, d2, d3]}]}
     Protection:
@@ -4630,9 +4677,9 @@ components:
         | `recover` | | `new_log`, `confirms` |
         | `delete` | | `with_snapshots`, `keep_objects` |
         | `backup` | `target` | `snapshot` |
-        | `restore` | `target`, `backup` | `standby`, and what `create` takes |
+        | `restore` | `target`, `backup` | `standby`, `policies`, and what `create` takes |
         | `verify` | `target` | `snapshot` |
-        | `delete_backup` | `target`, `snapshot` | |
+        | `delete_backup` | `target`, and `snapshot` or `all` | |
         | `follow` | `target` | |
         | `demote` | | `target`, `discard` |
         | `promote` | | `target`, `force` |
@@ -4720,6 +4767,12 @@ components:
           minLength: 1
           maxLength: 256
         standby: {type: boolean, description: The new volume is a standby that can follow later backups.}
+        policies:
+          type: array
+          description: The policies of the restored volume.
+          maxItems: 8
+          items: {$ref: '#/components/schemas/PolicyName'}
+        all: {type: boolean, description: Delete all backups of the volume.}
         discard: {type: boolean, description: 'Keep the disk as a snapshot, and follow the other site.'}
         force: {type: boolean, description: 'Promote without the last writes of the other site, which is lost.'}
         by_caller:
@@ -4873,6 +4926,13 @@ components:
           maxItems: 4
           items: {type: string, maxLength: 32}
         changed: {type: boolean, description: '`recover` has given up data.'}
+        backups:
+          type: array
+          description: |
+            The backups that the job has made, restored, deleted or verified; at most 50, and damaged backups first.
+            `verify` is done even if it finds damage.
+          maxItems: 50
+          items: {$ref: '#/components/schemas/Backup'}
     JobDamage:
       type: object
       required: [object, detail]
@@ -4902,6 +4962,11 @@ components:
           maxItems: 32
           items: {type: string, maxLength: 32}
         daemon_id: {$ref: '#/components/schemas/ID'}
+        busy_targets:
+          type: array
+          description: The backup targets for which the agent takes no further job now.
+          maxItems: 64
+          items: {$ref: '#/components/schemas/PolicyName'}
         targets:
           type: array
           description: The backup targets whose files the agent has.
@@ -7616,6 +7681,29 @@ components:
           type: array
           description: The daemons that are up, and whose agents have the target's file.
           items: {$ref: '#/components/schemas/ID'}
+    Backup:
+      type: object
+      description: A complete backup. The job `restore` takes it as `SERIES@BACKUP_ID`.
+      required: [backup_id, series, volume_id, volume, snapshot, taken_at, size_bytes, data_bytes, added_bytes]
+      properties:
+        backup_id: {type: string, maxLength: 16, description: Jobs take it in place of the snapshot's name.}
+        series: {$ref: '#/components/schemas/UUID'}
+        volume_id: {$ref: '#/components/schemas/UUID'}
+        volume: {type: string, maxLength: 128, description: The volume's name at the time; empty if it is unknown.}
+        snapshot: {type: string, maxLength: 63, description: Empty if the backup's manifest is damaged.}
+        taken_at: {type: string, format: date-time, description: When the snapshot was taken.}
+        size_bytes: {type: integer, format: int64, description: The size of the disk.}
+        data_bytes: {type: integer, format: int64, description: How much of the disk holds data.}
+        added_bytes: {type: integer, format: int64, description: 'The data that it has sent, before compression.'}
+        final: {type: boolean, description: The volume was demoted with this backup.}
+        damaged: {type: boolean, description: The backup is known to lack a piece or its manifest.}
+    BackupList:
+      type: object
+      required: [items]
+      properties:
+        items:
+          type: array
+          items: {$ref: '#/components/schemas/Backup'}
     TargetList:
       type: object
       required: [items]

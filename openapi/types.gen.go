@@ -1498,6 +1498,51 @@ type Backlog struct {
 	VolumeCount int `json:"volume_count"`
 }
 
+// Backup A complete backup. The job `restore` takes it as `SERIES@BACKUP_ID`.
+type Backup struct {
+	// AddedBytes The data that it has sent, before compression.
+	AddedBytes int64 `json:"added_bytes"`
+
+	// BackupID Jobs take it in place of the snapshot's name.
+	BackupID string `json:"backup_id"`
+
+	// Damaged The backup is known to lack a piece or its manifest.
+	Damaged bool `json:"damaged,omitempty,omitzero"`
+
+	// DataBytes How much of the disk holds data.
+	DataBytes int64 `json:"data_bytes"`
+
+	// Final The volume was demoted with this backup.
+	Final bool `json:"final,omitempty,omitzero"`
+
+	// Series A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	Series UUID `json:"series"`
+
+	// SizeBytes The size of the disk.
+	SizeBytes int64 `json:"size_bytes"`
+
+	// Snapshot Empty if the backup's manifest is damaged.
+	Snapshot string `json:"snapshot"`
+
+	// TakenAt When the snapshot was taken.
+	TakenAt time.Time `json:"taken_at"`
+
+	// Volume The volume's name at the time; empty if it is unknown.
+	Volume string `json:"volume"`
+
+	// VolumeID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	VolumeID UUID `json:"volume_id"`
+}
+
+// BackupList defines model for BackupList.
+type BackupList struct {
+	Items []Backup `json:"items"`
+}
+
 // BlockSize The logical block size, 512 or 4096, of the disk that `graven volume attach` makes. Virtual machines see what QEMU is told.
 //
 // Example: 512
@@ -1609,6 +1654,9 @@ type ReplicaChange struct {
 type ClaimJobRequest struct {
 	// Busy The agent takes no job now, and only says which jobs it can take later.
 	Busy bool `json:"busy,omitempty,omitzero"`
+
+	// BusyTargets The backup targets for which the agent takes no further job now.
+	BusyTargets []PolicyName `json:"busy_targets,omitempty,omitzero"`
 
 	// ClaimID A new random ID, which the caller keeps secret. A repeated request with the same ID gets the same job.
 	ClaimID UUID `json:"claim_id"`
@@ -2838,9 +2886,9 @@ type JobReport struct {
 // | `recover` | | `new_log`, `confirms` |
 // | `delete` | | `with_snapshots`, `keep_objects` |
 // | `backup` | `target` | `snapshot` |
-// | `restore` | `target`, `backup` | `standby`, and what `create` takes |
+// | `restore` | `target`, `backup` | `standby`, `policies`, and what `create` takes |
 // | `verify` | `target` | `snapshot` |
-// | `delete_backup` | `target`, `snapshot` | |
+// | `delete_backup` | `target`, and `snapshot` or `all` | |
 // | `follow` | `target` | |
 // | `demote` | | `target`, `discard` |
 // | `promote` | | `target`, `force` |
@@ -2851,6 +2899,9 @@ type JobReport struct {
 type JobRequest struct {
 	// AckQuorum As in `CreateVolumeRequest`.
 	AckQuorum int32 `json:"ack_quorum,omitempty,omitzero"`
+
+	// All Delete all backups of the volume.
+	All bool `json:"all,omitempty,omitzero"`
 
 	// Backup The backup to restore, as `VOLUME` for the newest or as `VOLUME@SNAPSHOT`.
 	Backup string `json:"backup,omitempty,omitzero"`
@@ -2903,6 +2954,9 @@ type JobRequest struct {
 	NewLog    bool           `json:"new_log,omitempty,omitzero"`
 	Placement PlacementRules `json:"placement,omitempty,omitzero"`
 
+	// Policies The policies of the restored volume.
+	Policies []PolicyName `json:"policies,omitempty,omitzero"`
+
 	// Reconnect End the connections of NBD clients that reconnect, because a client learns the size only when it connects.
 	Reconnect bool `json:"reconnect,omitempty,omitzero"`
 
@@ -2943,6 +2997,10 @@ type JobRequest struct {
 
 // JobResult What a job has done. Each kind sets some of the members.
 type JobResult struct {
+	// Backups The backups that the job has made, restored, deleted or verified; at most 50, and damaged backups first.
+	// `verify` is done even if it finds damage.
+	Backups []Backup `json:"backups,omitempty,omitzero"`
+
 	// Bytes How many bytes the job has read or copied.
 	Bytes int64 `json:"bytes,omitempty,omitzero"`
 
@@ -6401,6 +6459,12 @@ type GetPlacementParams struct {
 
 	// Exclude Daemons to leave out; may be repeated.
 	Exclude []ID `form:"exclude,omitempty" json:"exclude,omitempty,omitzero"`
+}
+
+// ListBackupsParams defines parameters for ListBackups.
+type ListBackupsParams struct {
+	// Volume Only the backups of the volume with this name or ID, and of its standbys.
+	Volume string `form:"volume,omitempty" json:"volume,omitempty,omitzero"`
 }
 
 // ListVolumesParams defines parameters for ListVolumes.

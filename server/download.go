@@ -189,18 +189,22 @@ type download struct {
 	stream *transfer.Stream
 	data   *bufio.Reader
 	owner  string
+	what   string
 }
 
 // beginDownload finds an owner that can read the snapshot. After a failure it tries another owner,
 // since a folder may not be mounted, or a port be closed, on only one host.
 func (s *Server) beginDownload(ctx context.Context, want transfer.Request) (*download, error) {
-	t, brief := store.Transfer{VolumeID: want.VolumeID}, s.o.GatewayTimeout/4
+	t, brief := store.Transfer{VolumeID: want.VolumeID, Target: want.Target}, s.o.GatewayTimeout/4
 	var failed error
 	for end, patience := time.Now().Add(s.o.GatewayTimeout), brief; ; {
 		offered, withdraw := context.WithTimeout(ctx, patience)
 		stream, owner, err := s.connectOwner(ctx, offered, t)
 		if withdraw(); stream != nil {
-			d := &download{stream, bufio.NewReader(stream), owner.Name}
+			d := &download{stream, bufio.NewReader(stream), owner.Name, "the snapshot"}
+			if want.Target != "" {
+				d.what = "the backups"
+			}
 			if err = d.begin(want); err == nil {
 				return d, nil
 			}
@@ -211,7 +215,7 @@ func (s *Server) beginDownload(ctx context.Context, want transfer.Request) (*dow
 		case err == nil && !t.Urgent:
 			patience = time.Until(end)
 		case err == nil:
-			return nil, cmp.Or(failed, s.noOwner(want.VolumeID))
+			return nil, cmp.Or(failed, s.noOwner(t))
 		case kind != openapi.ProblemTransferFailed && kind != openapi.ProblemStoreUnreachable, time.Now().After(end):
 			return nil, err
 		default:
@@ -241,11 +245,15 @@ func (d *download) failure(err error) error {
 			t = named
 		}
 	}
-	return contentErrorf(t, "%s can't read the snapshot: %v", d.owner, err)
+	return contentErrorf(t, "%s can't read %s: %v", d.owner, d.what, err)
 }
 
-func (s *Server) noOwner(volumeID string) error {
-	remedy := s.agentRemedy(volumeID, "", "start an agent of release 0.9.0 or later that has a copy of the volume")
+func (s *Server) noOwner(t store.Transfer) error {
+	if t.Target != "" {
+		return contentErrorf(openapi.ProblemStoreUnreachable,
+			"no agent with the target %s was free within %v: retry later", t.Target, s.o.GatewayTimeout)
+	}
+	remedy := s.agentRemedy(t.VolumeID, "", "start an agent of release 0.9.0 or later that has a copy of the volume")
 	return contentErrorf(openapi.ProblemStoreUnreachable,
 		"no agent or gateway has taken the download within %v: %s, or serve the volume; if many downloads run, retry later", s.o.GatewayTimeout, remedy)
 }

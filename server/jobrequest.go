@@ -35,9 +35,9 @@ func membersOf(kind openapi.JobKind) (needs, takes []string, known bool) {
 		openapi.JobRecover:        {"", "new_log confirms"},
 		openapi.JobDelete:         {"", "with_snapshots keep_objects"},
 		openapi.JobBackup:         {"target", "snapshot"},
-		openapi.JobRestore:        {"target backup", "standby store " + ofNewVolumes},
+		openapi.JobRestore:        {"target backup", "standby policies store " + ofNewVolumes},
 		openapi.JobVerify:         {"target", "snapshot"},
-		openapi.JobDeleteBackup:   {"target snapshot"},
+		openapi.JobDeleteBackup:   {"target", "snapshot all"},
 		openapi.JobFollow:         {"target"},
 		openapi.JobDemote:         {"", "target discard"},
 		openapi.JobPromote:        {"", "target force"},
@@ -102,6 +102,9 @@ func (s *Server) jobRequest(b openapi.JobRequest) (store.CreateJobRequest, error
 	}
 	if b.NewLog && b.Confirms == "" {
 		return store.CreateJobRequest{}, invalid("new_log", "needs confirms: first post recover without both, which reports what would be lost")
+	}
+	if err := s.checkBackupJob(&b); err != nil {
+		return store.CreateJobRequest{}, err
 	}
 	volumes := b.Volumes
 	if len(volumes) == 0 {

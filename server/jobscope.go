@@ -30,6 +30,7 @@ func forOwners(operation string) (kinds []string, ok bool) {
 		"resizeVolume":     "grow clone",
 		"reserveGrowth":    "grow clone import restore follow promote",
 		"createSnapshot":   "snapshot backup",
+		"setProtection":    "restore",
 		"reportProtection": "backup restore verify delete_backup follow demote promote",
 		"deleteSnapshot":   "delete_snapshot snapshot", // a group's second owner removes the first owner's snapshots
 	}[operation]

@@ -102,6 +102,7 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Put("/v1/policies/{policy}", manageAPI.SetPolicy)
 	r.Delete("/v1/policies/{policy}", manageAPI.DeletePolicy)
 	r.Get("/v1/targets", manageAPI.ListTargets)
+	r.Get("/v1/targets/{target}/backups", s.unhurried(manageAPI.ListBackups))
 	r.Get("/v1/volumes/{volume}/protection", manageAPI.GetProtection)
 	r.Patch("/v1/volumes/{volume}/protection", manageAPI.SetProtection)
 	r.Post("/v1/volumes/{volume}/protection/report", manageAPI.ReportProtection)

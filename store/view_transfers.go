@@ -81,6 +81,10 @@ func (t *tables) takerOf(ctx context.Context, rec *schema.TransferRecord, by *Tr
 	case rec.Owner != nil, rec.JobID != jobID:
 	case rec.JobID != "":
 		name = "the job's owner"
+	case rec.Target != "":
+		if t.isAgent(ctx, by) && t.jobs.HasTarget(by.DaemonID, rec.Target) {
+			name = "agent " + by.DaemonID
+		}
 	case v == nil || v.Rec == nil || t.Logs[v.Rec.LogID] == nil:
 	case by.DaemonID != "":
 		if t.agentReads(ctx, v.Rec, by) {
@@ -100,11 +104,17 @@ func (t *tables) takerOf(ctx context.Context, rec *schema.TransferRecord, by *Tr
 	return name
 }
 
+// isAgent reports whether the caller is the agent that it names.
+func (t *tables) isAgent(ctx context.Context, by *TransferTaker) bool {
+	d := t.Daemons[by.DaemonID]
+	return d != nil && d.Rec != nil && view.CheckDaemonCaller(ctx, d.Rec, by.DaemonID) == nil
+}
+
 // agentReads reports whether the caller is this agent, and can read all stores of a volume. A daemon
 // with a replica or a copy of the volume has the right to read the volume's copies.
 func (t *tables) agentReads(ctx context.Context, v *schema.VolumeRecord, by *TransferTaker) bool {
-	d, l := t.Daemons[by.DaemonID], t.Logs[v.LogID].Rec
-	if d == nil || d.Rec == nil || view.CheckDaemonCaller(ctx, d.Rec, by.DaemonID) != nil {
+	l := t.Logs[v.LogID].Rec
+	if !t.isAgent(ctx, by) {
 		return false
 	}
 	holds := slices.Contains(t.copies.CopyHolders(v.LogID, l), by.DaemonID) ||

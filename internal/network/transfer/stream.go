@@ -36,6 +36,7 @@ const (
 	Raw     = "raw"     // the bytes of a range
 	Diff    = "diff"    // an export
 	Changes = "changes" // an openapi.ExtentList, with one extent beyond Limit if there are more
+	Backups = "backups" // an openapi.BackupList
 )
 
 // Request says what a server wants to download.
@@ -48,6 +49,13 @@ type Request struct {
 	Offset     int64  `json:"offset,omitempty"` // for Raw and Changes
 	Length     int64  `json:"length,omitempty"` // for Raw
 	Limit      int    `json:"limit,omitempty"`  // for Changes
+
+	// For Backups: the target, the volume's name or ID unless all are wanted, and who asks.
+	Target string   `json:"target,omitempty"`
+	Volume string   `json:"volume,omitempty"`
+	Client string   `json:"client,omitempty"`
+	Groups []string `json:"groups,omitempty"`
+	Admin  bool     `json:"admin,omitempty"`
 }
 
 // Failure is the error with which the peer has ended a stream.

@@ -1713,6 +1713,30 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/targets/{target}/backups": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The target's name. */
+                target: components["schemas"]["PolicyName"];
+            };
+            cookie?: never;
+        };
+        /**
+         * List the backups in a target
+         * @description An agent that has the target's file reads the list, so it includes deleted volumes and those of other
+         *     clusters. A client gets the backups of the volumes that it owned at the time, and an admin gets all.
+         */
+        get: operations["listBackups"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/volumes/{volume}/protection": {
         parameters: {
             query?: never;
@@ -2776,9 +2800,9 @@ export interface components {
          *     | `recover` | | `new_log`, `confirms` |
          *     | `delete` | | `with_snapshots`, `keep_objects` |
          *     | `backup` | `target` | `snapshot` |
-         *     | `restore` | `target`, `backup` | `standby`, and what `create` takes |
+         *     | `restore` | `target`, `backup` | `standby`, `policies`, and what `create` takes |
          *     | `verify` | `target` | `snapshot` |
-         *     | `delete_backup` | `target`, `snapshot` | |
+         *     | `delete_backup` | `target`, and `snapshot` or `all` | |
          *     | `follow` | `target` | |
          *     | `demote` | | `target`, `discard` |
          *     | `promote` | | `target`, `force` |
@@ -2865,6 +2889,10 @@ export interface components {
             backup?: string;
             /** @description The new volume is a standby that can follow later backups. */
             standby?: boolean;
+            /** @description The policies of the restored volume. */
+            policies?: components["schemas"]["PolicyName"][];
+            /** @description Delete all backups of the volume. */
+            all?: boolean;
             /** @description Keep the disk as a snapshot, and follow the other site. */
             discard?: boolean;
             /** @description Promote without the last writes of the other site, which is lost. */
@@ -2954,6 +2982,10 @@ export interface components {
             backup?: string;
             /** @description The new volume is a standby that can follow later backups. */
             standby?: boolean;
+            /** @description The policies of the restored volume. */
+            policies?: components["schemas"]["PolicyName"][];
+            /** @description Delete all backups of the volume. */
+            all?: boolean;
             /** @description Keep the disk as a snapshot, and follow the other site. */
             discard?: boolean;
             /** @description Promote without the last writes of the other site, which is lost. */
@@ -3108,6 +3140,11 @@ export interface components {
             losses?: string[];
             /** @description `recover` has given up data. */
             changed?: boolean;
+            /**
+             * @description The backups that the job has made, restored, deleted or verified; at most 50, and damaged backups first.
+             *     `verify` is done even if it finds damage.
+             */
+            backups?: components["schemas"]["Backup"][];
         };
         JobDamage: {
             /** @description Its name; the volume's ID and a slash if a whole copy is missing. */
@@ -3139,6 +3176,8 @@ export interface components {
             /** @description The kinds of jobs that the caller can do. With `import_cleanup`, an agent also discards the data of an upload whose owner has gone. */
             kinds: string[];
             daemon_id?: components["schemas"]["ID"];
+            /** @description The backup targets for which the agent takes no further job now. */
+            busy_targets?: components["schemas"]["PolicyName"][];
             /** @description The backup targets whose files the agent has. */
             targets?: components["schemas"]["PolicyName"][];
             /** @description The folders and buckets that an agent reaches, as URLs. Each includes the places below it. */
@@ -5582,6 +5621,44 @@ export interface components {
             name: components["schemas"]["PolicyName"];
             /** @description The daemons that are up, and whose agents have the target's file. */
             daemons: components["schemas"]["ID"][];
+        };
+        /** @description A complete backup. The job `restore` takes it as `SERIES@BACKUP_ID`. */
+        Backup: {
+            /** @description Jobs take it in place of the snapshot's name. */
+            backup_id: string;
+            series: components["schemas"]["UUID"];
+            volume_id: components["schemas"]["UUID"];
+            /** @description The volume's name at the time; empty if it is unknown. */
+            volume: string;
+            /** @description Empty if the backup's manifest is damaged. */
+            snapshot: string;
+            /**
+             * Format: date-time
+             * @description When the snapshot was taken.
+             */
+            taken_at: string;
+            /**
+             * Format: int64
+             * @description The size of the disk.
+             */
+            size_bytes: number;
+            /**
+             * Format: int64
+             * @description How much of the disk holds data.
+             */
+            data_bytes: number;
+            /**
+             * Format: int64
+             * @description The data that it has sent, before compression.
+             */
+            added_bytes: number;
+            /** @description The volume was demoted with this backup. */
+            final?: boolean;
+            /** @description The backup is known to lack a piece or its manifest. */
+            damaged?: boolean;
+        };
+        BackupList: {
+            items: components["schemas"]["Backup"][];
         };
         TargetList: {
             items: components["schemas"]["Target"][];
@@ -10378,6 +10455,45 @@ export interface operations {
                 };
             };
             400: components["responses"]["BadRequest"];
+            default: components["responses"]["Other"];
+        };
+    };
+    listBackups: {
+        parameters: {
+            query?: {
+                /** @description Only the backups of the volume with this name or ID, and of its standbys. */
+                volume?: string;
+            };
+            header?: never;
+            path: {
+                /** @description The target's name. */
+                target: components["schemas"]["PolicyName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The backups by series, the oldest first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BackupList"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description No agent can read the target. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };
     };

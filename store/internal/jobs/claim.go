@@ -39,6 +39,8 @@ type ClaimJobRequest struct {
 	Stores []string
 	// Targets are the names of the backup targets whose files the agent has.
 	Targets []string
+	// BusyTargets are those for which it takes no further job now.
+	BusyTargets []string
 	// Busy only records which jobs the agent takes.
 	Busy bool
 

@@ -226,7 +226,7 @@ func (t *Table) offersJob(id string, r *ClaimJobRequest, claimant string) bool {
 	row, _ := t.rows.Get(id)
 	switch {
 	case row == nil, row.Rec.Outcome != "", t.claims[id] != "", !slices.Contains(r.Kinds, claimedAs(row.Rec)),
-		slices.Contains(r.Skip, id):
+		slices.Contains(r.Skip, id), slices.Contains(r.BusyTargets, row.Rec.Target):
 		return false
 	case row.isReserved() && (r.JobID == "" || claimant != row.Rec.Creator.Name):
 		return false

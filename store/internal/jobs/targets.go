@@ -49,6 +49,12 @@ func (v *View) Targets() map[string][]string {
 	return all
 }
 
+// HasTarget reports whether a daemon's agent has the file of a backup target.
+func (t *Table) HasTarget(daemonID, name string) bool {
+	a, ok := t.agents[daemonID]
+	return ok && slices.Contains(a.rec.Stores, targetScheme+name)
+}
+
 // missingTarget says that no agent has a job's target, or returns "".
 func (t *Table) missingTarget(rec *schema.JobRecord) string {
 	if rec.Target == "" || t.hasAgent(rec.Kind, []string{targetScheme + rec.Target}) {

@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/records"
@@ -158,6 +159,11 @@ func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Repor
 		if !jobs.ChangesRole(ctx, v.ID) {
 			return "", refuse.As(refuse.ErrConflict, "only a job changes the role of volume %s: "+
 				"run `graven volume demote` or `graven volume promote`", v.Rec.Name)
+		}
+		// A series gives access to its backups. An agent has checked the rights of the job's creator.
+		if p, ok := caller.In(ctx); ok && r.Series != nil && !jobs.ClaimIn(ctx).IsAgent() && !p.Is(caller.RoleAdmin) {
+			return "", refuse.As(refuse.ErrConflict, "only an agent or an admin makes volume %s a standby of "+
+				"another volume: give the target's file to the hosts", v.Rec.Name)
 		}
 		rec.Site.Target = cmp.Or(r.Target, rec.Site.Target)
 		set(&rec.Site.Discard, r.Discard)

@@ -16,6 +16,8 @@ type TransferRecord struct {
 // Transfer is a download or an upload that needs an owner.
 type Transfer struct {
 	VolumeID string `json:"volume_id"`
+	// Target takes the place of VolumeID for a list of backups.
+	Target string `json:"target,omitempty"`
 	// JobID is the job of an upload, whose owner alone may accept. It is "" for a download.
 	JobID string `json:"job_id,omitempty"`
 	// Key names the key with which the server connects.

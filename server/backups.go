@@ -1,0 +1,57 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+
+	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/network/transfer"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/openapi/manageops"
+)
+
+// maxBackupList limits an agent's list, in bytes. It has room for about 200,000 backups.
+const maxBackupList = 64 << 20
+
+func (s manageOps) ListBackups(
+	ctx context.Context, r manageops.ListBackupsRequestObject,
+) (manageops.ListBackupsResponseObject, error) {
+	if len(s.store.View().Targets()[r.Target]) == 0 {
+		return nil, contentErrorf(openapi.ProblemNotFound,
+			"no agent that is up has the target %s: give its file to the hosts", r.Target)
+	}
+	ctx, cancel := s.whileRunning(ctx)
+	defer cancel()
+	p := identity.From(ctx)
+	d, err := s.beginDownload(ctx, transfer.Request{
+		Kind: transfer.Backups, Target: r.Target, Volume: r.Params.Volume,
+		Client: p.Name, Groups: p.Groups, Admin: p.Is(identity.RoleAdmin),
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer d.stream.Close()
+	var list manageops.ListBackups200JSONResponse
+	if err := json.NewDecoder(io.LimitReader(d.data, maxBackupList)).Decode(&list); err != nil {
+		return nil, d.failure(err)
+	}
+	return list, nil
+}
+
+// checkBackupJob refuses a deletion that is unclear, and a restore that would fail at its end.
+func (s *Server) checkBackupJob(b *openapi.JobRequest) error {
+	if b.Kind == openapi.JobDeleteBackup && b.All == (b.Snapshot != "") {
+		return invalid("snapshot", "or all is required for the kind delete_backup, but not both")
+	}
+	for _, name := range b.Policies {
+		switch p, ok := s.policyNamed(name); {
+		case !ok:
+			return invalid("policies", "there is no policy %q; `graven policy ls` lists them", name)
+		case b.Standby && len(b.Policies) == 1 && p.Backup != b.Target:
+			return invalid("policies", "policy %s would not follow the target: "+
+				"run `graven policy set %[1]s --backup %s`", name, b.Target)
+		}
+	}
+	return nil
+}
