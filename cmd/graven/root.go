@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/authcmd"
+	"github.com/gravenio/graven/cmd/graven/internal/backupcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/benchcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/doctorcmd"
@@ -46,7 +47,8 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	}
 	a.Build = thisBuild()
 	a.InitRoot(root)
-	ui.AddTitled(root, "Volumes", volumecmd.New(a), jobcmd.New(a), volumecmd.NewPolicy(a), volumecmd.NewQuota(a))
+	ui.AddTitled(root, "Volumes", volumecmd.New(a), jobcmd.New(a), volumecmd.NewPolicy(a),
+		backupcmd.New(a), backupcmd.NewTarget(a), volumecmd.NewQuota(a))
 	ui.AddTitled(root, "Logs", logcmd.New(a), logcmd.NewPlace(a))
 	ui.AddTitled(root, "Look at a cluster", clustercmd.NewStatus(a), volumecmd.NewTop(a), clustercmd.NewDF(a),
 		clustercmd.NewEvents(a), clustercmd.NewWatch(a), doctorcmd.New(a), doctorcmd.NewSupport(a))

@@ -45,6 +45,9 @@ func (m *Manager) sendDownloads(ctx context.Context, as *gateway.Owner, who open
 
 // download reads a snapshot from the store, so it needs neither the volume's log nor its gateway.
 func (m *Manager) download(ctx context.Context, r transfer.Request, out io.Writer) error {
+	if r.Kind == transfer.Backups {
+		return m.sendBackups(ctx, r, out)
+	}
 	t := image.Target{Format: image.FormatDiff}
 	if r.SinceID != "" {
 		volume, err := findTarget(ctx, m.begin(), r.VolumeID)

@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/internal/backup"
 	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/internal/image"
 	"github.com/gravenio/graven/volume/serving"
@@ -72,7 +73,9 @@ func classify(ctx context.Context, failed *error) {
 	mark(ErrExists, problem(openapi.ProblemNameTaken) || is(volume.ErrSnapshotExists))
 	mark(ErrInUse, problem(openapi.ProblemLogInUse, openapi.ProblemOtherHost) || is(gateway.ErrInUse, socket.ErrInUse, serving.ErrElsewhere))
 	mark(ErrUnavailable, gateway.IsUnreachable(err) || logopen.LacksReplicas(err) || is(replog.ErrNoQuorum))
-	mark(ErrLosesData, is(gateway.ErrOutdated))
+	mark(ErrLosesData, is(gateway.ErrOutdated, backup.ErrSplit))
+	mark(ErrNotFound, is(backup.ErrNoBackup))
+	mark(ErrDamaged, is(backup.ErrDamaged))
 	mark(ErrFull, is(volume.ErrFull, image.ErrNoRoom))
 	mark(ErrFenced, is(serving.ErrFenced, replog.ErrSuperseded))
 	if kind := kindByCause(*failed); kind != nil && ctx.Err() == nil {

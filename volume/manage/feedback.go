@@ -47,13 +47,14 @@ const (
 	StepImport  = Step(feedback.Import)  // copying an image to the disk
 	StepCompare = Step(feedback.Compare) // comparing an export with a snapshot
 	StepExport  = Step(feedback.Export)  // copying a snapshot to a file
+	StepBackup  = Step(feedback.Backup)  // writing to a backup target, or reading from it
 )
 
 // WithFeedback returns a Manager whose operations call notify for each notice, and progress about
 // once a second during steps that take longer than that. Either may be nil. An operation makes one
 // call at a time, from any goroutine, and waits for the call to return.
 func (m *Manager) WithFeedback(notify func(Notice), progress func(Progress)) *Manager {
-	with := &Manager{cluster: m.cluster, asJobs: m.asJobs}
+	with := &Manager{cluster: m.cluster, asJobs: m.asJobs, targets: m.targets}
 	if notify != nil {
 		with.notify = func(n feedback.Notice) { notify(Notice{Level(n.Level), n.Text}) }
 	}

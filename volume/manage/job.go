@@ -49,6 +49,11 @@ func (m *Manager) RunJob(ctx context.Context, jobID string) (_ *openapi.Job, err
 	if apiclient.JobEnded(found) {
 		return found, apiclient.JobError(found)
 	}
+	if name := found.Request.Target; name != "" {
+		if _, err := m.targets.Read(name); err != nil {
+			return found, unreachable(ctx, "the target "+name, err)
+		}
+	}
 	if err := reachStores(ctx, m.begin(), found); err != nil {
 		return found, err
 	}
@@ -97,7 +102,7 @@ func (m *Manager) doJob(ctx context.Context, c *owner.Claim, as *gateway.Owner, 
 	if !known || len(c.Job.Volumes) == 0 {
 		return nil, fmt.Errorf("this release can't do a job of the kind %q with %d volumes", c.Job.Kind, len(c.Job.Volumes))
 	}
-	own := &Manager{cluster: m.cluster}
+	own := &Manager{cluster: m.cluster, targets: m.targets}
 	own.cluster.API, own.cluster.Owner = c.API, as
 	own.notify = func(n feedback.Notice) {
 		if c.Notify(n); m.notify != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/gravenio/graven/internal/network/ports"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/limits"
+	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/gateway"
@@ -30,6 +31,8 @@ const (
 	// memoryPatience is how long an agent keeps a job for which it has no memory, before it leaves the job to others.
 	memoryPatience = time.Second
 	maxJobStores   = 64
+	// targetsAtOnce is how many backup targets can each have all their jobs running.
+	targetsAtOnce = 4
 )
 
 // AgentOptions configure [Manager.TakeJobs].
@@ -40,7 +43,7 @@ type AgentOptions struct {
 	// the daemons' disks. Each includes the places below it. The agent uses no other place.
 	Stores []string
 	// Parallel is how many short jobs run at a time; 4 if 0. Half as many long jobs, such as moves,
-	// run beside them.
+	// run beside them, and again half as many for each backup target.
 	Parallel int
 	// Memory limits the sum of the capacities of the logs that short jobs have open, and again that of
 	// long jobs, in bytes; 1 GiB if 0. A job with a larger log runs alone.
@@ -101,15 +104,22 @@ func (m *Manager) TakeJobs(ctx context.Context, o AgentOptions) error {
 	agent := m.WithFeedback(nil, nil)
 	agent.cluster.Dedicated = false
 	memory := map[bool]*semaphore.Weighted{false: semaphore.NewWeighted(most), true: semaphore.NewWeighted(most)}
+	remoteMemory, half := semaphore.NewWeighted(most), (slots+1)/2
+	long := kindsWhere(func(k jobKind) bool { return k.long && !k.remote })
 	loop := &owner.Loop{
+		Targets: m.targetNames(), TargetSlots: half,
 		API: m.cluster.API, Logger: m.cluster.Logger,
 		Request: openapi.ClaimJobRequest{Owner: name, DaemonID: o.DaemonID, Stores: stores.urls()},
 		Lanes: []owner.Lane{
-			{Kinds: kindsWhere(func(k jobKind) bool { return !k.long }), Slots: slots},
-			{Kinds: append(kindsWhere(func(k jobKind) bool { return k.long }), imported.CleanupKind), Slots: (slots + 1) / 2},
+			{Kinds: kindsWhere(func(k jobKind) bool { return !k.long && !k.remote }), Slots: slots},
+			{Kinds: append(long, imported.CleanupKind), Slots: half},
+			{Kinds: kindsWhere(func(k jobKind) bool { return k.remote }), Slots: targetsAtOnce * half},
 		},
 		Work: func(ctx context.Context, c *owner.Claim) (*openapi.JobResult, error) {
 			lane, needs := memory[jobKinds()[c.Job.Kind].long], min(most, ringOf(ctx, c))
+			if jobKinds()[c.Job.Kind].remote {
+				lane = remoteMemory
+			}
 			soon, cancel := context.WithTimeout(ctx, memoryPatience)
 			defer cancel()
 			if lane.Acquire(soon, needs) != nil {
@@ -127,6 +137,25 @@ func (m *Manager) TakeJobs(ctx context.Context, o AgentOptions) error {
 	return nil
 }
 
+// targetNames returns a function that lists the backup targets to announce, or nil. It logs each new trouble once.
+func (m *Manager) targetNames() func() []string {
+	if m.targets == "" {
+		return nil
+	}
+	var logged string
+	return func() []string {
+		names, err := m.targets.Names()
+		if len(names) > targetfile.Max {
+			names, err = names[:targetfile.Max], fmt.Errorf("%s has more than %d targets", m.targets, targetfile.Max)
+		}
+		if err != nil && err.Error() != logged {
+			logged = err.Error()
+			m.cluster.Logger.Warn("the agent does not announce all backup targets", "err", err)
+		}
+		return names
+	}
+}
+
 // ringOf returns the capacity of the logs that a job opens, in bytes. It does not count the origin
 // of a clone, which one owner at a time opens for a moment.
 func ringOf(ctx context.Context, c *owner.Claim) (sum int64) {
@@ -134,9 +163,10 @@ func ringOf(ctx context.Context, c *owner.Claim) (sum int64) {
 		return cmp.Or(c.Job.Request.LogCapacityBytes, limits.DefaultLogCapacity)
 	}
 	switch c.Job.Kind {
-	case openapi.JobCheck, openapi.JobDelete, openapi.JobCreate:
+	case openapi.JobCheck, openapi.JobDelete, openapi.JobCreate,
+		openapi.JobBackup, openapi.JobVerify, openapi.JobDeleteBackup:
 		return 0
-	case openapi.JobClone:
+	case openapi.JobClone, openapi.JobRestore:
 		return cmp.Or(c.Job.Request.LogCapacityBytes, limits.DefaultLogCapacity)
 	default:
 	}

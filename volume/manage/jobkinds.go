@@ -15,6 +15,7 @@ type jobKind struct {
 	run    func(*job, context.Context) (*openapi.JobResult, error)
 	long   bool // it can take hours
 	served bool // a gateway does it for the volume that it serves
+	remote bool // it uses a backup target
 	opens  bool // on an idle volume, it changes nothing before it has opened the volume's log
 }
 
@@ -35,6 +36,13 @@ func jobKinds() map[openapi.JobKind]jobKind {
 		openapi.JobUpgrade:        {run: (*job).upgrade, opens: true},
 		openapi.JobRecover:        {run: (*job).recover},
 		openapi.JobDelete:         {run: (*job).delete},
+		openapi.JobBackup:         {run: withTarget((*job).backup), remote: true, long: true},
+		openapi.JobRestore:        {run: withTarget((*job).restore), remote: true, long: true},
+		openapi.JobVerify:         {run: withTarget((*job).verify), remote: true, long: true},
+		openapi.JobDeleteBackup:   {run: withTarget((*job).deleteBackup), remote: true, long: true},
+		openapi.JobFollow:         {run: withTarget((*job).follow), remote: true},
+		openapi.JobDemote:         {run: withTarget((*job).demote), remote: true},
+		openapi.JobPromote:        {run: withTarget((*job).promote), remote: true},
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 // reachStores returns an error of the problem type store-unreachable if this host can't use a folder
 // or a bucket that a job needs. Another host may be able to, so the job must not fail here.
 func reachStores(ctx context.Context, c *gateway.Cluster, job *openapi.Job) error {
-	if job.Request.KeepObjects {
+	if job.Request.KeepObjects || job.Kind == openapi.JobVerify || job.Kind == openapi.JobDeleteBackup {
 		return nil
 	}
 	if store := job.Request.Store; store != "" {
@@ -28,7 +28,8 @@ func reachStores(ctx context.Context, c *gateway.Cluster, job *openapi.Job) erro
 	}
 	for _, one := range volumes {
 		v, err := c.Find(ctx, one.VolumeID)
-		if err != nil || v.State == openapi.VolumeServed && job.Kind != openapi.JobCheck && job.Kind != openapi.JobClone {
+		reads := job.Kind == openapi.JobCheck || job.Kind == openapi.JobClone || job.Kind == openapi.JobBackup
+		if err != nil || v.State == openapi.VolumeServed && !reads {
 			continue // the job creates the volume, will say what is wrong, or leaves the store to the gateway
 		}
 		for i := range v.Stores {

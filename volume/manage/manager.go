@@ -9,6 +9,7 @@ import (
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/limits"
+	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
@@ -50,6 +51,9 @@ type Options struct {
 	// is the limit of the process's cgroup.
 	Memory int64
 
+	// Targets is the folder with the files of the backup targets that this process may use; "" for none.
+	Targets string
+
 	// Dedicated says that the process does little else. An open volume then sets the memory limit of
 	// the Go runtime by the process's cgroup, lowers GOGC for a large heap, and forces a garbage
 	// collection after a burst of requests.
@@ -71,6 +75,7 @@ type Manager struct {
 	notify   func(feedback.Notice)
 	progress func(feedback.Progress)
 	asJobs   bool // see WithJobs
+	targets  targetfile.Folder
 }
 
 // New checks the options. It does not connect.
@@ -88,7 +93,7 @@ func New(o Options) (*Manager, error) {
 	case o.CopyRate != 0 && o.CopyRate < minRate:
 		return nil, fault.Invalidf("the rate of copying is %s: must be 1MiB or more", words.Size(o.CopyRate))
 	}
-	return &Manager{cluster: gateway.Cluster{
+	return &Manager{targets: targetfile.Folder(o.Targets), cluster: gateway.Cluster{
 		API: o.API, Daemons: o.Daemons, Logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), Hostname: host, Dedicated: o.Dedicated,
 		ReplaceAfter: cmp.Or(o.ReplaceAfter, defaultReplaceAfter), CollectRate: o.CollectRate, CopyRate: o.CopyRate, NoDeferral: o.NoDeferral,
 		OpenTimeout: cmp.Or(o.OpenTimeout, defaultOpenTimeout), Memory: &gateway.MemoryBudget{Limit: uint64(o.Memory)},

@@ -3,6 +3,7 @@ package objects
 import (
 	"bytes"
 	"context"
+	"crypto/md5"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
@@ -37,6 +38,7 @@ type S3 struct {
 	client    *minio.Core
 	transport *http.Transport
 	keys      *credentials.Credentials
+	keysHint  string // says where the keys are, unless in the environment
 	patience  time.Duration
 
 	// signs is set when the server ignores checksums. Then each Put signs a hash of its content.
@@ -132,20 +134,21 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // SHA-256, which every server compares but which takes several times the CPU time.
 func (s *S3) put(ctx context.Context, name string, b []byte, opts minio.PutObjectOptions) error {
 	opts.DisableContentSha256 = true // of the client's own making: a signature for each 64 KiB
-	send := func(hash string) (minio.UploadInfo, error) {
-		return s.client.PutObject(ctx, s.at.Bucket, s.prefix+name, bytes.NewReader(b), int64(len(b)), "", hash, opts)
+	send := func(digest, hash string) (minio.UploadInfo, error) {
+		return s.client.PutObject(ctx, s.at.Bucket, s.prefix+name, bytes.NewReader(b), int64(len(b)), digest, hash,
+			opts)
 	}
 	if !s.signs.Load() {
 		sum := base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, crc32.Checksum(b, castagnoli)))
 		opts.UserMetadata = map[string]string{minio.ChecksumCRC32C.Key(): sum}
-		info, err := send("")
+		info, err := send("", "")
 		if err == nil && info.ChecksumCRC32C == sum || err != nil && !isUnsupported(err) {
 			return err
 		}
 		opts.UserMetadata = nil
 	}
-	hash := sha256.Sum256(b)
-	_, err := send(hex.EncodeToString(hash[:]))
+	hash, digest := sha256.Sum256(b), md5.Sum(b) // a bucket with object lock demands a checksum header
+	_, err := send(base64.StdEncoding.EncodeToString(digest[:]), hex.EncodeToString(hash[:]))
 	if err == nil {
 		s.signs.Store(true)
 	}

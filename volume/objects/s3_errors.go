@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -58,7 +59,7 @@ func (s *S3) explain(err error) error {
 		return fmt.Errorf("%w: %s", ErrFull, said)
 	case minio.AccessDenied, "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken":
 		s.keys.Expire() // they may have been replaced in the file
-		return fmt.Errorf("%s: check the S3 keys and what they permit; %s", said, keysAreReadFrom)
+		return fmt.Errorf("%s: check the S3 keys and what they permit; %s", said, cmp.Or(s.keysHint, keysAreReadFrom))
 	case "RequestTimeTooSkewed":
 		return fmt.Errorf("%s: set this host's clock, or the S3 server's", said)
 	}

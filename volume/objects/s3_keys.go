@@ -2,6 +2,7 @@ package objects
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -104,3 +105,36 @@ func (k *keys) RetrieveWithCredContext(*credentials.CredContext) (credentials.Va
 
 // IsExpired implements credentials.Provider.
 func (k *keys) IsExpired() bool { return !k.read }
+
+// Keys are the S3 keys for one store. Without an ID, they stand for the keys of the environment.
+type Keys struct {
+	ID, Secret string
+	// From tells the user where to correct them.
+	From string
+}
+
+// LastingKeys returns the keys of the environment, or zero if there are none, or if they expire.
+func LastingKeys() Keys {
+	v, err := (&keys{getenv: os.Getenv}).Retrieve()
+	if err != nil || v.SessionToken != "" {
+		return Keys{}
+	}
+	return Keys{ID: v.AccessKeyID, Secret: v.SecretAccessKey}
+}
+
+// Open is [Open] with these keys.
+func (k Keys) Open(ctx context.Context, l Location, id string) (Store, error) {
+	if k.ID == "" || l.Dir != "" {
+		return Open(ctx, l, id)
+	}
+	given := map[string]string{"AWS_ACCESS_KEY_ID": k.ID, "AWS_SECRET_ACCESS_KEY": k.Secret}
+	s, err := newS3(l, func(name string) string { return given[name] })
+	if err != nil {
+		return nil, err
+	}
+	s.keysHint = "they are in " + k.From
+	if err := s.recognize(ctx, id); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}

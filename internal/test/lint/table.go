@@ -86,14 +86,18 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/hosts/jointoken", Imports: []string{"internal/fault"}},
 		// `graven volume`, `top` and `quota`.
 		{Path: "cmd/graven/internal/volumecmd", Imports: []string{
-			"internal/volumes/schedule",
-			"internal/volumes/jobclient",
-			"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd",
-			"cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/network/ports",
-			"internal/settings", "internal/socket", "internal/volumes/limits", "internal/volumes/volumeorder",
-			"openapi", "openapi/manageops", "rdmaio/verbs", "replog", "volume", "volume/control", "volume/format",
-			"volume/kernel", "volume/manage", "volume/mirror", "volume/objects",
+			"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/backupcmd",
+			"cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "identity",
+			"internal/apicall", "internal/fault", "internal/network/ports", "internal/settings", "internal/socket",
+			"internal/volumes/jobclient", "internal/volumes/limits", "internal/volumes/schedule",
+			"internal/volumes/volumeorder", "openapi", "openapi/manageops", "rdmaio/verbs", "replog", "volume",
+			"volume/control", "volume/format", "volume/kernel", "volume/manage", "volume/mirror", "volume/objects",
 		}, Tests: []string{"store", "store/history"}},
+		// `graven target` and `backup`, and `graven volume demote` and `promote`.
+		{Path: "cmd/graven/internal/backupcmd", Imports: []string{
+			"apiclient", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "internal/apicall", "internal/fault",
+			"internal/volumes/jobclient", "openapi", "volume/manage",
+		}},
 		// `graven job`, and how other commands create and follow jobs.
 		{Path: "cmd/graven/internal/jobcmd", Imports: []string{
 			"internal/volumes/jobclient",
@@ -140,8 +144,9 @@ func Table() []Package {
 		// What all commands share: streams, global flags, settings, the API client, tables, errors and hints.
 		{Path: "cmd/graven/internal/ui", Imports: []string{
 			".", "agent", "apiclient", "cmd/graven/internal/procs", "identity", "internal/apicall", "internal/fault",
-			"internal/files/textfile", "internal/labels", "internal/logopen", "internal/settings", "openapi", "pmemlog",
-			"rdmaio/tcp", "rdmaio/verbs", "replog", "volume/manage",
+			"internal/files/textfile", "internal/labels", "internal/logopen", "internal/settings",
+			"internal/volumes/targetfile", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "replog",
+			"volume/manage",
 		}, Tests: []string{"pmemlog/format"}},
 		// Gives a gateway or an agent as many of Go's processors as its load needs.
 		{Path: "cmd/graven/internal/procs", Imports: []string{"internal/files/aio"}},
@@ -195,20 +200,26 @@ func Table() []Package {
 		}, Tests: []string{".", "volume/nbd"}},
 		// Every operation on volumes, for the commands, the CSI driver, the agents and other programs.
 		{Path: "volume/manage", Imports: []string{
-			"internal/volumes/jobclient",
 			"apiclient", "identity", "internal/apicall", "internal/fault", "internal/logopen", "internal/network/ports",
 			"internal/network/transfer", "internal/release", "internal/socket", "internal/volumes/description",
-			"internal/volumes/headroom", "internal/volumes/imported", "internal/volumes/limits", "openapi", "rdmaio",
+			"internal/volumes/headroom", "internal/volumes/imported", "internal/volumes/jobclient",
+			"internal/volumes/limits", "internal/volumes/schedule", "internal/volumes/targetfile", "openapi", "rdmaio",
 			"replog", "replog/control", "volume", "volume/copies", "volume/format", "volume/internal/adoption",
-			"volume/internal/feedback", "volume/internal/gateway", "volume/internal/image", "volume/internal/owner",
-			"volume/internal/readcache", "volume/internal/reserve", "volume/mirror", "volume/move", "volume/nbd",
-			"volume/objects", "volume/rbddiff", "volume/serving",
+			"volume/internal/backup", "volume/internal/feedback", "volume/internal/gateway", "volume/internal/image",
+			"volume/internal/owner", "volume/internal/readcache", "volume/internal/reserve", "volume/mirror",
+			"volume/move", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving",
 		}, Tests: []string{".", "pmemlog/format"}},
 		// Which volumes a store has that the cluster does not know, and in which order they are adopted.
 		{Path: "volume/internal/adoption", Imports: []string{
 			"volume/internal/lookup",
 			"internal/volumes/description", "internal/volumes/partid", "openapi", "volume/copies", "volume/format",
 			"volume/objects",
+		}},
+		// Backups in a bucket or a folder, and the standbys that follow them.
+		{Path: "volume/internal/backup", Imports: []string{
+			"internal/fault", "internal/files/atomicfile", "internal/volumes/description", "internal/volumes/imported",
+			"internal/volumes/schedule", "internal/volumes/targetfile", "openapi", "volume/format",
+			"volume/internal/feedback", "volume/internal/image", "volume/objects", "volume/rbddiff",
 		}},
 		// Copies disks from and to raw images, exports, and the formats of qemu-img.
 		{Path: "volume/internal/image", Imports: []string{

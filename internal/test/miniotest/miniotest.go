@@ -123,7 +123,12 @@ func (s *Server) Restart(t testing.TB) {
 }
 
 // MakeBucket creates a bucket.
-func (s *Server) MakeBucket(t testing.TB, name string) {
+func (s *Server) MakeBucket(t testing.TB, name string) { s.makeBucket(t, name, false) }
+
+// MakeLockedBucket creates a bucket in which no version of an object can be removed for a day.
+func (s *Server) MakeLockedBucket(t testing.TB, name string) { s.makeBucket(t, name, true) }
+
+func (s *Server) makeBucket(t testing.TB, name string, locked bool) {
 	t.Helper()
 	transport := &http.Transport{DisableKeepAlives: true}
 	client, err := minio.New(s.Endpoint[len("http://"):], &minio.Options{
@@ -132,7 +137,11 @@ func (s *Server) MakeBucket(t testing.TB, name string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := client.MakeBucket(context.Background(), name, minio.MakeBucketOptions{}); err != nil {
+	ctx := context.Background()
+	if err = client.MakeBucket(ctx, name, minio.MakeBucketOptions{ObjectLocking: locked}); err == nil && locked {
+		err = client.SetObjectLockConfig(ctx, name, new(minio.Compliance), new(uint(1)), new(minio.Days))
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 }

@@ -175,9 +175,14 @@ func (c *Cluster) asAgent(daemonID string, f func(*manage.Manager) error) error 
 		return err
 	}
 	defer client.Close()
-	m, err := manage.New(manage.Options{API: client.API(), Daemons: redirected{client.Daemons, c, daemonID}, Hostname: daemonID})
+	m, err := manage.New(manage.Options{
+		API: client.API(), Daemons: redirected{client.Daemons, c, daemonID}, Hostname: daemonID, Targets: c.Targets(),
+	})
 	if err != nil {
 		return err
 	}
 	return f(m)
 }
+
+// Targets returns the folder in which the agents look for the files of backup targets.
+func (c *Cluster) Targets() string { return filepath.Join(c.dir, "targets") }

@@ -49,3 +49,6 @@ func Same(a, b ID) (same, known bool) {
 	same = identity(a) == identity(b)
 	return same, same || !isUnchecked(a) && !isUnchecked(b)
 }
+
+// Identity returns what a snapshot has in common with its imported copies.
+func Identity(id ID) uint64 { return identity(id) }

@@ -45,6 +45,7 @@ const (
 	Import  Step = "import"
 	Compare Step = "compare"
 	Export  Step = "export"
+	Backup  Step = "backup"
 )
 
 // Progress says how far a step is.
@@ -85,6 +86,9 @@ func (s *Sink) Notef(layout string, args ...any) { s.say(Note, true, layout, arg
 
 // Warnf names a risk to the user's data. The warning is kept for the result.
 func (s *Sink) Warnf(layout string, args ...any) { s.say(Warning, true, layout, args) }
+
+// Pass takes the notice of an inner operation.
+func (s *Sink) Pass(n Notice) { s.say(n.Level, n.Level == Warning, "%s", []any{n.Text}) }
 
 func (s *Sink) say(level Level, keep bool, layout string, args []any) {
 	n := Notice{level, fmt.Sprintf(layout, args...)}

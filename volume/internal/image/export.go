@@ -26,7 +26,7 @@ func Export(ctx context.Context, s Snapshot, t Target, out io.Writer, copied *at
 		out = wait.Writer(ctx, f)
 	}
 	if t.Format == FormatRaw {
-		return copyParts(ctx, s, "", newRawWriter(out, s.Size()), copied)
+		return copyParts(ctx, s, "", NewRawWriter(out, s.Size()), copied)
 	}
 	w, err := rbddiff.NewWriter(out, rbddiff.Header{From: t.From, To: t.To, Size: s.Size()})
 	if err != nil {
@@ -45,11 +45,11 @@ type checkedWriter struct {
 	ids rbddiff.Check
 }
 
-// End implements partWriter.
+// End implements PartWriter.
 func (w checkedWriter) End() error { return w.EndChecked(w.ids) }
 
-// partWriter takes the parts of a snapshot in ascending order.
-type partWriter interface {
+// PartWriter takes the parts of a snapshot in ascending order.
+type PartWriter interface {
 	Data(off uint64, p []byte) error
 	Zero(off, n uint64) error
 	End() error
@@ -68,7 +68,7 @@ type reading struct {
 }
 
 // copyParts reads the parts of a snapshot concurrently, and writes them in their order. It counts the bytes of data.
-func copyParts(ctx context.Context, s Snapshot, older string, to partWriter, copied *atomic.Uint64) error {
+func copyParts(ctx context.Context, s Snapshot, older string, to PartWriter, copied *atomic.Uint64) error {
 	g, ctx := errgroup.WithContext(ctx)
 	queue := make(chan *reading, readMany)
 	spare := make(chan []byte, readMany+2) // whole steps that were written: new memory costs more than reading into it
@@ -122,7 +122,7 @@ func buffer(spare <-chan []byte, n uint64) []byte {
 }
 
 // write writes a part when it has been read.
-func (r *reading) write(to partWriter, copied *atomic.Uint64) error {
+func (r *reading) write(to PartWriter, copied *atomic.Uint64) error {
 	if err := <-r.done; err != nil {
 		return err
 	}

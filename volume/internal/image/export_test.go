@@ -83,7 +83,8 @@ func TestRawWriter(t *testing.T) {
 	copy(want[5*4096:], bytes.Repeat([]byte("b"), 4096))
 	var pipe bytes.Buffer
 	path, copied := filepath.Join(t.TempDir(), "raw"), atomic.Uint64{}
-	if err := copyParts(t.Context(), s, "", newRawWriter(&pipe, s.Size()), &copied); err != nil || !bytes.Equal(pipe.Bytes(), want) {
+	if err := copyParts(t.Context(), s, "", NewRawWriter(&pipe, s.Size()), &copied); err != nil ||
+		!bytes.Equal(pipe.Bytes(), want) {
 		t.Errorf("a pipe gets %d bytes, %v", pipe.Len(), err)
 	}
 	for i, flag := range []int{os.O_CREATE, os.O_APPEND} {
@@ -91,7 +92,7 @@ func TestRawWriter(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = copyParts(t.Context(), s, "", newRawWriter(f, s.Size()), &copied)
+		err = copyParts(t.Context(), s, "", NewRawWriter(f, s.Size()), &copied)
 		got, rerr := os.ReadFile(path)
 		if err := errors.Join(err, rerr, f.Close()); err != nil || !bytes.Equal(got, bytes.Repeat(want, i+1)) {
 			t.Errorf("a file has %d bytes after %d images, %v", len(got), i+1, err)

@@ -16,7 +16,8 @@ type rawWriter struct {
 	zeroes []byte
 }
 
-func newRawWriter(out io.Writer, size uint64) *rawWriter {
+// NewRawWriter begins the raw image of a disk. It leaves holes in a new file.
+func NewRawWriter(out io.Writer, size uint64) PartWriter {
 	return &rawWriter{out: out, file: withHoles(out), size: size}
 }
 
@@ -39,7 +40,7 @@ func withHoles(out io.Writer) *os.File {
 	return f
 }
 
-// Data implements partWriter.
+// Data implements PartWriter.
 func (w *rawWriter) Data(off uint64, p []byte) error {
 	if err := w.skipTo(off); err != nil {
 		return err
@@ -49,10 +50,10 @@ func (w *rawWriter) Data(off uint64, p []byte) error {
 	return err
 }
 
-// Zero implements partWriter.
+// Zero implements PartWriter.
 func (w *rawWriter) Zero(off, n uint64) error { return w.skipTo(off + n) }
 
-// End implements partWriter.
+// End implements PartWriter.
 func (w *rawWriter) End() error {
 	if err := w.skipTo(w.size); err != nil || w.file == nil {
 		return err

@@ -32,14 +32,23 @@ func (w window) Changes(ctx context.Context, older string, off, n uint64, f func
 
 // EachPartFrom is [EachPart] for the parts from a block on.
 func EachPartFrom(ctx context.Context, s Snapshot, older string, from uint64, f func(off, n uint64, zero bool) error) error {
-	return EachPart(ctx, window{s, from, s.Size() - from}, older, func(off, n uint64, zero bool) error { return f(from+off, n, zero) })
+	return EachPartIn(ctx, s, older, from, s.Size(), f)
+}
+
+// EachPartIn is [EachPart] for the parts between two blocks.
+func EachPartIn(
+	ctx context.Context, s Snapshot, older string, from, to uint64, f func(off, n uint64, zero bool) error,
+) error {
+	return EachPart(ctx, window{s, from, to - from}, older, func(off, n uint64, zero bool) error {
+		return f(from+off, n, zero)
+	})
 }
 
 // ExportRange writes n bytes of a snapshot, which may begin and end anywhere within the disk.
 func ExportRange(ctx context.Context, s Snapshot, off, n uint64, out io.Writer) error {
 	begin := off / BlockSize * BlockSize
 	w := window{s, begin, roundUp(off+n) - begin}
-	return copyParts(ctx, w, "", newRawWriter(&trimmed{out, off - begin, n}, w.size), new(atomic.Uint64))
+	return copyParts(ctx, w, "", NewRawWriter(&trimmed{out, off - begin, n}, w.size), new(atomic.Uint64))
 }
 
 // trimmed drops the first bytes that are written, and all after the next bytes.

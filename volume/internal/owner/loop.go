@@ -28,6 +28,8 @@ const (
 	troublePause = time.Second
 	// refusedPause follows a refusal, such as that of a server without jobs.
 	refusedPause = 20 * time.Second
+	// targetsPoll is how often an agent looks for new and removed backup targets.
+	targetsPoll = 2 * time.Second
 )
 
 // Lane is a group of kinds with a limit of its own, so that long jobs can't keep short jobs waiting.
@@ -44,9 +46,14 @@ type Loop struct {
 	Lanes   []Lane
 	Work    Work
 	Logger  *slog.Logger
+	// Targets, unless nil, returns the sorted names of the owner's backup targets. Each runs up to TargetSlots jobs
+	// at a time, so that a stalled target does not fill its lane.
+	Targets     func() []string
+	TargetSlots int
 
 	mu      sync.Mutex
 	running map[string]int       // by kind
+	using   map[string]int       // by target
 	skips   map[string]time.Time // by job, until when; at most maxSkips
 	freed   wait.Signal
 }
@@ -54,6 +61,7 @@ type Loop struct {
 // Run takes jobs until ctx ends. It then gives its jobs back, and returns when their work has ended.
 func (l *Loop) Run(ctx context.Context) {
 	l.running, l.skips, l.freed = map[string]int{}, map[string]time.Time{}, wait.NewSignal()
+	l.using = map[string]int{}
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
 	for id := uuid.NewString(); ctx.Err() == nil; { // the ID stays until it has a job: an answer may have been lost
@@ -90,6 +98,11 @@ func (l *Loop) request(id string) *openapi.ClaimJobRequest {
 	}
 	r := l.Request
 	r.ClaimID, r.WaitSeconds = id, pollSeconds
+	if l.Targets != nil {
+		r.Targets = l.Targets()
+		isFree := func(name string) bool { return l.using[name] < l.TargetSlots }
+		r.BusyTargets = slices.DeleteFunc(slices.Clone(r.Targets), isFree)
+	}
 	var all []string
 	for _, lane := range l.Lanes {
 		used := 0
@@ -104,25 +117,30 @@ func (l *Loop) request(id string) *openapi.ClaimJobRequest {
 	switch r.Skip = slices.Collect(maps.Keys(l.skips)); {
 	case len(r.Kinds) == 0:
 		r.Kinds, r.Busy = all, true
-	case len(r.Kinds) < len(all), len(r.Skip) > 0:
+	case len(r.Kinds) < len(all), len(r.Skip) > 0, len(r.BusyTargets) > 0:
 		r.WaitSeconds = briefSeconds
 	}
 	return &r
 }
 
-var errFreed = errors.New("a job has ended")
+var errFreed = errors.New("a job has ended, or the targets have changed")
 
 // poll sends a request. It ends a request that leaves kinds out when a job ends, so that the free
 // slot is used at once. If a server has just granted a job, the next request gets that job.
+// It also ends a request whose targets are out of date.
 func (l *Loop) poll(ctx context.Context, r *openapi.ClaimJobRequest) (*Claim, error) {
-	if !r.Busy && r.WaitSeconds == pollSeconds {
-		return claim(ctx, l.API, r)
-	}
+	leavesOut := r.Busy || r.WaitSeconds != pollSeconds
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	stop := wait.Background(ctx, func(ctx context.Context) {
-		if l.awaitSlot(ctx, time.Hour) {
+		if leavesOut && l.awaitSlot(ctx, time.Hour) {
 			end(errFreed)
+		}
+	}, func(ctx context.Context) {
+		for l.Targets != nil && wait.Sleep(ctx, targetsPoll) == nil {
+			if !slices.Equal(l.Targets(), r.Targets) {
+				end(errFreed)
+			}
 		}
 	})
 	c, err := claim(ctx, l.API, r)
@@ -147,6 +165,9 @@ func (l *Loop) count(job *openapi.Job, n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.running[string(job.Kind)] += n
+	if l.using[job.Request.Target] += n; l.using[job.Request.Target] == 0 {
+		delete(l.using, job.Request.Target)
+	}
 	if n < 0 {
 		l.freed.Notify()
 	}

@@ -1,6 +1,7 @@
 package jobcmd
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -47,6 +48,13 @@ func details(t *ui.Table, j *openapi.Job) {
 	row("store", r.Store)
 	if r.Objects > 0 {
 		row("objects", fmt.Sprintf("%d, %s", r.Objects, words.Size(r.Bytes)))
+	}
+	for _, b := range r.Backups {
+		name := "backup"
+		if b.Damaged {
+			name = "damaged backup"
+		}
+		row(name, b.Volume+"@"+cmp.Or(b.Snapshot, b.BackupID))
 	}
 	row("losses", strings.Join(r.Losses, ", "))
 	for _, d := range r.Damage {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
@@ -96,7 +97,11 @@ func Await(ctx context.Context, a *ui.App, owner Owner, id string) (*openapi.Job
 
 // cancelCommand returns the command that ends a job in its present state.
 func cancelCommand(j *openapi.Job) string {
-	if j.Attempts == 0 || j.Kind == openapi.JobCheck || j.Kind == openapi.JobFlatten {
+	stoppable := []openapi.JobKind{
+		openapi.JobCheck, openapi.JobFlatten, openapi.JobBackup, openapi.JobRestore, openapi.JobVerify,
+		openapi.JobDeleteBackup, openapi.JobFollow,
+	}
+	if j.Attempts == 0 || slices.Contains(stoppable, j.Kind) {
 		return "graven job cancel " + j.JobID
 	}
 	return "graven job cancel " + j.JobID + " --abandon"

@@ -105,6 +105,7 @@ runs the gateways of some of them.`,
 	}
 	f := cmd.Flags()
 	fl.Register(f)
+	a.TargetsFlag(f)
 	f.BoolVar(&fl.RDMA.check, "check-rdma", false, "check whether writers can use RDMA here, and exit; fails if they can't")
 	ui.AsSettings(f)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

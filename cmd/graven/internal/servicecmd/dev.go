@@ -39,6 +39,7 @@ type devFlags struct {
 	downgrade                    bool
 	full                         percent
 	part                         partSize
+	targets                      string
 	origins, jobStores           []string
 	strangers                    bool // GRAVEN_API or the config file names another cluster
 }
@@ -83,6 +84,7 @@ with the command printed for it.`,
 	originsFlag(f, &fl.origins)
 	f.BoolVar(&fl.tls, "tls", false, "use TLS and certificates everywhere: API, daemons and etcd")
 	jobStoreFlag(f, &fl.jobStores)
+	f.StringVar(&fl.targets, "targets", "", "`FOLDER` with the files of the backup targets (default --data/targets)")
 	fullFlag(f, &fl.full)
 	fl.part.register(f)
 	downgradeFlag(f, &fl.downgrade)

@@ -41,7 +41,8 @@ type App struct {
 	// OwnsProcess says that the command is all that this process runs, unlike in a test.
 	OwnsProcess bool
 
-	adminFileDenied bool // AdminFile would apply if this user could read it
+	targets         string // see TargetsFlag
+	adminFileDenied bool   // AdminFile would apply if this user could read it
 
 	// Named has the API servers that any of the clients has learned of.
 	Named apiclient.Named

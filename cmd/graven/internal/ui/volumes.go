@@ -6,6 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/pflag"
+
+	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -20,10 +23,23 @@ func (a *App) VolumeOptions(transport TransportFlags) (o manage.Options, err err
 		return o, err
 	}
 	o.Hostname = strings.Join(a.Given["hostname"].Texts, ",") // not given if the command has got --hostname
+	o.Targets = string(a.Targets())
 	o.Dedicated = true
 	o.OpenTimeout = -1 // a command says why it waits, and its user can interrupt it
 	o.Logger, err = NewLogger(a.LogTo(), "warn")
 	return o, err
+}
+
+// TargetsFlag adds the setting that names the folder with the files of backup targets.
+func (a *App) TargetsFlag(f *pflag.FlagSet) {
+	f.StringVar(&a.targets, "targets", "",
+		"`FOLDER` with the files of the backup targets (default "+string(targetfile.Default)+")")
+	_ = f.SetAnnotation("targets", SettingKey, nil) // the flag exists
+}
+
+// Targets returns the folder with the files of backup targets. The setting also applies without its flag.
+func (a *App) Targets() targetfile.Folder {
+	return cmp.Or(targetfile.Folder(cmp.Or(a.targets, strings.Join(a.Given["targets"].Texts, ","))), targetfile.Default)
 }
 
 // Volumes returns the operations on volumes. They show their notices and their progress.
@@ -59,7 +75,9 @@ func (a *App) Notify(n manage.Notice) {
 // ProgressLines returns a callback that shows the progress of one operation at a time. A terminal
 // gets a bar. Only a terminal gets the steps that can take hours, so that they don't fill the log of a script.
 func (a *App) ProgressLines() func(manage.Progress) {
-	long := []manage.Step{manage.StepInspect, manage.StepImport, manage.StepCompare, manage.StepExport}
+	long := []manage.Step{
+		manage.StepInspect, manage.StepImport, manage.StepCompare, manage.StepExport, manage.StepBackup,
+	}
 	lines := map[manage.Step]*WaitLine{}
 	meters := map[manage.Step]*meter{}
 	return func(p manage.Progress) {

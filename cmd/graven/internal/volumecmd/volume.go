@@ -3,6 +3,7 @@ package volumecmd
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/backupcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
@@ -20,6 +21,7 @@ func New(a *ui.App) *cobra.Command {
 	ui.AddTitled(cmd, "Snapshots, clones and backups", newSnapshot(a), newClone(a), newFlatten(a), newExport(a), newImport(a),
 		ui.SameAs(newSnapshotRollback(a), "volume snapshot rollback"))
 	ui.AddTitled(cmd, "Change a volume's host or store", newTakeover(a), newJoin(a), newRelease(a), newMove(a), newCopy(a))
+	ui.AddTitled(cmd, "Switch between two sites", backupcmd.NewDemote(a), backupcmd.NewPromote(a))
 	ui.AddTitled(cmd, "Check and repair", newCheck(a), newUpgrade(a), newRecover(a), newReconcile(a), newAdopt(a))
 	return adviseOnSignals(cmd)
 }

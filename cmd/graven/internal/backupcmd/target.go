@@ -1,0 +1,115 @@
+package backupcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+)
+
+// NewTarget returns the command `graven target`.
+func NewTarget(a *ui.App) *cobra.Command {
+	return ui.Group("target", "Set up the places that keep backups",
+		`A target is a bucket or a folder for backups. One file has its address, its S3
+keys and the key that encrypts the backups. The cluster knows only its name.`,
+		newTargetInit(a), newTargetLs(a))
+}
+
+func newTargetInit(a *ui.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "init TARGET URL",
+		Short: "Make a bucket or a folder a backup target",
+		Long: `Make an existing bucket or folder a backup target, and write the target's file.
+The file gets a new key, and the S3 keys from AWS_ACCESS_KEY_ID and
+AWS_SECRET_ACCESS_KEY, or from ~/.aws/credentials.
+
+Keep a copy of the file outside the cluster: no backup can be read without it.
+Agents use the target as soon as their hosts have the file. For another cluster,
+copy the file, and don't repeat this command.`,
+		Example: `  graven target init offsite 's3://backups/prod?endpoint=https://s3.example.com'
+  graven target init nas /mnt/nas/backups`,
+		Args: ui.Exactly("TARGET", "URL"),
+	}
+	a.TargetsFlag(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		m, err := (&call{App: a}).manager()
+		if err != nil {
+			return err
+		}
+		name, file := args[0], a.Targets().Path(args[0])
+		url, err := m.InitTarget(cmd.Context(), name, args[1])
+		if errors.Is(err, fs.ErrPermission) {
+			return fault.DefaultHint(err, "run the command as root, or name your own folder with --targets")
+		} else if err != nil {
+			return err
+		}
+		ui.Note(a.Err, "note: keep a copy of %s outside the cluster: no backup can be read without it", file)
+		return a.ShowValue(map[string]any{"name": name, "url": url, "file": file}, func(t *ui.Table) {
+			t.Row("target", name)
+			t.Row("place", url)
+			t.Row("file", file)
+		})
+	}
+	return cmd
+}
+
+// listedTarget is a target that this host or the cluster knows.
+type listedTarget struct {
+	Name    string   `json:"name"`
+	URL     string   `json:"url,omitempty"`
+	Daemons []string `json:"daemons"`
+}
+
+func newTargetLs(a *ui.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "ls",
+		Short:   "List the targets of this host and of the agents",
+		Long:    "List the targets. The place is shown if this host has the target's file.",
+		Example: "  graven target ls",
+		Args:    ui.Exactly(),
+	}
+	a.TargetsFlag(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		all, err := listTargets(cmd.Context(), a)
+		if err != nil {
+			return err
+		}
+		return a.ShowValue(map[string]any{"items": all}, func(t *ui.Table) {
+			t.Row("TARGET", "AGENTS", "PLACE")
+			for _, one := range all {
+				t.Row(one.Name, cmp.Or(strings.Join(one.Daemons, ","), "-"), cmp.Or(one.URL, "-"))
+			}
+		})
+	}
+	return cmd
+}
+
+func listTargets(ctx context.Context, a *ui.App) ([]listedTarget, error) {
+	local, _ := a.Targets().Names() // a user who may not read the folder sees the agents' targets
+	agents, err := announced(ctx, a)
+	if err != nil && len(local) == 0 {
+		return nil, err
+	} else if err != nil {
+		ui.Note(a.Err, "note: the agents' targets are unknown: %v", err)
+	}
+	names, all := slices.AppendSeq(local, maps.Keys(agents)), []listedTarget{}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		one := listedTarget{Name: name, Daemons: append([]string{}, agents[name]...)}
+		if f, err := a.Targets().Read(name); err == nil {
+			one.URL = f.URL
+		} else if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+			ui.Note(a.Err, "warning: %v", err)
+		}
+		all = append(all, one)
+	}
+	return all, nil
+}

@@ -1,0 +1,170 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/description"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// Backup is a backup as lists show it.
+type Backup struct {
+	*run
+	header
+	damaged bool
+}
+
+// Public returns the backup as the API has it.
+func (b *Backup) Public() openapi.Backup {
+	return openapi.Backup{
+		BackupID: b.id, Series: b.series, VolumeID: b.volumeID, Volume: b.Volume.Name, Snapshot: b.Snapshot,
+		TakenAt: b.time, SizeBytes: b.Size, DataBytes: b.Data, AddedBytes: b.Added, Final: b.Final, Damaged: b.damaged,
+	}
+}
+
+// Query selects backups.
+type Query struct {
+	// Volume is a name that a volume of the series has had, its ID, or the series; "" for all.
+	Volume string
+	// Snapshot is a snapshot's name or a backup's ID; "" for all.
+	Snapshot string
+	// Owns, unless nil, reports whether the client may use the backups of a volume with this owner and these groups.
+	Owns func(owner string, groups []string) bool
+}
+
+func (q Query) String() string { return strings.TrimSuffix(q.Volume+"@"+q.Snapshot, "@") }
+
+func (q Query) permits(b *Backup) bool {
+	return q.Owns == nil || q.Owns(b.Volume.Owner, b.Volume.Groups)
+}
+
+// List returns backups by their series, the oldest first.
+func (t *Target) List(ctx context.Context, q Query) (found []*Backup, _ error) {
+	all, err := t.listAll(ctx, runsFolder)
+	if err != nil {
+		return nil, err
+	}
+	matches, err := t.match(ctx, all, q)
+	if err != nil {
+		return nil, err
+	}
+	for _, series := range matches {
+		backups, err := t.describe(ctx, all[series].backups())
+		if err != nil {
+			return nil, err
+		}
+		damaged := all[series].damaged()
+		for _, b := range backups {
+			if !q.permits(b) || !slices.Contains([]string{"", b.Snapshot, b.id}, q.Snapshot) {
+				continue
+			}
+			affected, err := t.isAffected(ctx, b.run, damaged)
+			if err != nil {
+				return nil, err
+			}
+			b.damaged, found = b.damaged || affected, append(found, b)
+		}
+	}
+	return found, nil
+}
+
+// match returns the series that a query names. It looks for a former name only if no volume has the name now.
+func (t *Target) match(ctx context.Context, all map[string]listing, q Query) (found []string, _ error) {
+	var newest, older listing
+	for _, series := range slices.Sorted(maps.Keys(all)) {
+		writers := map[string]bool{}
+		for _, r := range slices.Backward(all[series].backups()) {
+			if writers[r.volumeID] {
+				older = append(older, r)
+			} else {
+				writers[r.volumeID], newest = true, append(newest, r)
+			}
+		}
+		if q.Volume == "" || q.Volume == series || writers[q.Volume] {
+			found = append(found, series)
+		}
+	}
+	for _, runs := range []listing{newest, older} {
+		if len(found) > 0 || uuid.Validate(q.Volume) == nil {
+			break
+		}
+		backups, err := t.describe(ctx, runs)
+		if err != nil {
+			return nil, err
+		}
+		for _, b := range backups {
+			if b.Volume.Name == q.Volume && q.permits(b) {
+				found = append(found, b.series)
+			}
+		}
+	}
+	return slices.Compact(found), nil
+}
+
+// describe reads the headers of runs. One that is damaged gets the volume of another run by the same writer.
+func (t *Target) describe(ctx context.Context, runs listing) ([]*Backup, error) {
+	all := make([]*Backup, len(runs))
+	for i, r := range runs {
+		all[i] = &Backup{run: r}
+	}
+	err := each(ctx, all, func(ctx context.Context, b *Backup) (err error) {
+		b.header, err = t.header(ctx, b.run)
+		if b.damaged = err != nil; errors.Is(err, objects.ErrNotExist) {
+			b.run = nil
+		}
+		return unlessDamage(err)
+	})
+	all = slices.DeleteFunc(all, func(b *Backup) bool { return b.run == nil })
+	volumes := map[string]description.Description{}
+	for _, b := range all {
+		if !b.damaged {
+			volumes[b.volumeID] = b.Volume
+		}
+	}
+	for _, b := range all {
+		if b.damaged {
+			b.Volume = volumes[b.volumeID]
+		}
+	}
+	return all, err
+}
+
+// Find is List, but fails without a backup.
+func (t *Target) Find(ctx context.Context, q Query) ([]*Backup, error) {
+	found, err := t.List(ctx, q)
+	if err == nil && len(found) == 0 {
+		err = fault.Mark(fmt.Errorf("target %s has no backup of %s", t.Name, cmp.Or(q.String(), "a volume")),
+			ErrNoBackup)
+		err = fault.WithHint(err, "`graven backup ls --target %s` lists those that you may use", t.Name)
+	}
+	return found, err
+}
+
+// FindExactly is Find, but fails if the volume's name stands for several series, or the snapshot's name for
+// several backups.
+func (t *Target) FindExactly(ctx context.Context, q Query) ([]*Backup, error) {
+	found, err := t.Find(ctx, q)
+	var choices []string
+	for i, b := range found {
+		if q.Snapshot != "" {
+			choices = append(choices, fmt.Sprintf("%s@%s (%s)", b.series, b.id, words.Time(b.time)))
+		} else if i == len(found)-1 || found[i+1].series != b.series {
+			choices = append(choices, fmt.Sprintf("%s (until %s)", b.series, words.Time(b.time)))
+		}
+	}
+	if len(choices) > 1 {
+		return nil, fault.Invalidf("%s is ambiguous in target %s: name %s", q, t.Name, strings.Join(choices, " or "))
+	}
+	return found, err
+}

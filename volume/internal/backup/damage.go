@@ -1,0 +1,104 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+func damageMarker(series, run string, region int32) string {
+	return fmt.Sprintf("%s%s/%s%s%06d", runsFolder, series, run, damageSuffix, region)
+}
+
+// damagedRegion reads the suffix of a damaged piece's marker.
+func damagedRegion(suffix string) (int32, bool) {
+	region, err := strconv.ParseInt(strings.TrimPrefix(suffix, damageSuffix), 10, 32)
+	return int32(region), err == nil
+}
+
+// damaged returns the pieces that have a marker.
+func (l listing) damaged() pieceSet {
+	found := pieceSet{}
+	for _, r := range l {
+		for _, suffix := range r.markers {
+			if region, ok := damagedRegion(suffix); ok {
+				found.add(r.name, region)
+			}
+		}
+	}
+	return found
+}
+
+func (r *run) hasDamagedManifest() bool { return slices.Contains(r.markers, damageSuffix+theManifest) }
+
+func (m *manifest) needsAny(of pieceSet) bool {
+	for run, region := range m.pieces {
+		if of.has(run, region) {
+			return true
+		}
+	}
+	return false
+}
+
+// markManifest leaves a marker if err says that a manifest is damaged. Without it, the next reader finds that out.
+func (t *Target) markManifest(ctx context.Context, r *run, err error) {
+	if errors.Is(err, ErrDamaged) && !errors.Is(err, objects.ErrNotExist) {
+		_ = t.store.Put(ctx, r.object()+damageSuffix+theManifest, nil)
+	}
+}
+
+// markMissing marks the pieces of backups that were not listed, unless they have been written since.
+func (t *Target) markMissing(ctx context.Context, series string, runs listing, needed, stored pieceSet) error {
+	known, unfinished := runs.damaged(), runs.where(func(r *run) bool { return !r.isDone() })
+	for run, regions := range needed {
+		err := each(ctx, regions, func(ctx context.Context, region int32) error {
+			if stored.has(run, region) || known.has(run, region) || unfinished.has(run) {
+				return nil
+			}
+			if _, err := t.get(ctx, pieceName(series, run, region), 1); !errors.Is(err, ErrDamaged) {
+				return err
+			}
+			return t.put(ctx, damageMarker(series, run, region), nil)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isAffected reports whether a backup's manifest is damaged, or names a damaged piece.
+func (t *Target) isAffected(ctx context.Context, r *run, damaged pieceSet) (bool, error) {
+	if len(damaged) == 0 || r.hasDamagedManifest() {
+		return r.hasDamagedManifest(), nil
+	}
+	m, err := t.manifest(ctx, r)
+	if err != nil {
+		return !errors.Is(err, objects.ErrNotExist), unlessDamage(err)
+	}
+	return m.needsAny(damaged), nil
+}
+
+// damageText says which backups are known to be damaged, or returns "".
+func (t *Target) damageText(ctx context.Context, runs listing) (string, error) {
+	var affected listing
+	damaged := runs.damaged()
+	for _, r := range runs.backups() {
+		if is, err := t.isAffected(ctx, r, damaged); err != nil {
+			return "", err
+		} else if is {
+			affected = append(affected, r)
+		}
+	}
+	if len(affected) == 0 {
+		return "", nil
+	}
+	return fmt.Sprintf("%d of %s can't be restored, up to that of %s", len(affected),
+		words.Count(uint64(len(runs.backups())), "backup"), words.Time(affected.newest().time)), nil
+}

@@ -1,0 +1,29 @@
+// Package backup keeps incremental backups of volumes in a folder or a bucket, and lets a standby follow them.
+//
+// # What it promises
+//
+// A backup counts while its manifest and its marker both exist, and then no client has deleted a piece that it needs.
+// That holds without a lock, a clock or a conditional write, for any number of clients that may stop anywhere:
+//
+//  1. A run writes its manifest first, in one attempt.
+//  2. It confirms its claim, lists the runs again, and gives up if its parent is gone.
+//  3. It writes the pieces, and then the marker. Another owner continues only a run that has a piece.
+//  4. A sweep lists the pieces first, reads all manifests, and lists the runs again. It stops after a difference or
+//     an unreadable manifest, and spares the pieces that are newer than every marker that it has seen.
+//
+// A restore returns the snapshot's bytes or an error. A [Site] never overwrites writes that the other site lacks, and
+// without force at most one of two sites is the primary.
+//
+// # What it assumes
+//
+// Listings are up to date, or empty. Snapshots with one identity have the same data. The control plane runs one
+// backup of a volume to a target at a time, and locks the volume for the other operations of a Site.
+//
+// # Concurrency
+//
+// A Target serves one operation at a time. Its Progress may be read meanwhile.
+//
+// # On the medium
+//
+// See docs/reference/backup-format.md.
+package backup

@@ -1,0 +1,112 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+)
+
+const splitAdvice = "on the site whose writes you give up, run `graven volume demote VOLUME --discard`"
+
+// Join makes a volume that was restored from a backup a standby of the backup's series.
+func (s *Site) Join(ctx context.Context, b *Backup) error {
+	s.hold(ctx, b.run, s.Description.VolumeID)
+	r, err := s.followed(ctx, b.run)
+	if r.Standby, r.Series = new(true), &b.series; err != nil {
+		return err
+	}
+	return s.report(ctx, r)
+}
+
+// followed returns the report that the disk equals a backup.
+func (s *Site) followed(ctx context.Context, to *run) (openapi.ReportProtectionRequest, error) {
+	local, err := s.history(ctx)
+	copied := local.find(to.identity)
+	r := newestIs(to, copied.Name, copied)
+	s.Record.Followed, s.Record.Discard = to.identity, false
+	r.Followed, r.Discard, r.Split = &to.identity, new(false), new("")
+	return r, err
+}
+
+// undo makes the disk whole again after an interrupted follow, and returns the snapshots.
+func (s *Site) undo(ctx context.Context) (history, error) {
+	local, err := s.history(ctx)
+	if err == nil {
+		err = s.Volume.Undo(ctx, local.milestone())
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.history(ctx)
+}
+
+// Follow imports the newest backup, if another volume has written it. It returns nil if there is nothing to do.
+func (s *Site) Follow(ctx context.Context) (*Backup, error) {
+	local, err := s.undo(ctx)
+	if err != nil {
+		return nil, err
+	}
+	runs, err := s.list(ctx, s.series())
+	to := runs.backups().where(func(r *run) bool { return !s.Record.Discard || s.isForeign(r) }).newest()
+	if to == nil || s.isOwn(to) {
+		return nil, err
+	}
+	s.holdOnly(ctx, runs, s.Description.VolumeID, func(r *run) bool {
+		return r == to || r.isBackup() && r.identity == s.Record.Followed
+	})
+	if to.identity == s.Record.Followed && !s.Record.Discard {
+		return nil, nil
+	}
+	m, err := s.manifest(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	equal, err := s.wantNoOwnWrites(ctx, local, m)
+	if err == nil && !equal.has(to) { // else an earlier owner has imported the backup
+		err = s.apply(ctx, runs, local, equal, *m)
+	}
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.followed(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	return &Backup{run: to, header: m.header}, s.report(ctx, r)
+}
+
+// wantNoOwnWrites returns snapshots that equal the disk, and whose data the other site has, or the user has given
+// up. Without one, it raises the alarm.
+func (s *Site) wantNoOwnWrites(ctx context.Context, local history, to *manifest) (history, error) {
+	safe := history{local.last(Snapshot.isImported), local.find(to.Followed)}
+	if s.Record.Discard {
+		safe = append(safe, local.last(Snapshot.isDemotion))
+	}
+	equal, err := s.Volume.Equal(ctx, slices.DeleteFunc(safe, func(s Snapshot) bool { return s.Name == "" }))
+	if err != nil || len(equal) > 0 {
+		return equal, err
+	}
+	text := fmt.Sprintf("it has writes that volume %s (%s) lacks, so it does not follow target %s",
+		to.Volume.Name, to.volumeID, s.Name)
+	split := fault.WithHint(fault.Mark(fmt.Errorf("volume %s: %s", s.Description.Name, text), ErrSplit), splitAdvice)
+	return nil, cmp.Or(s.report(ctx, openapi.ReportProtectionRequest{Split: &text}), split)
+}
+
+// apply imports what differs from a backup that equals the disk, or all data if there is no such backup.
+func (s *Site) apply(ctx context.Context, runs listing, local, equal history, to manifest) error {
+	base, err := s.newestReadable(ctx, runs.backups().where(equal.has))
+	if err != nil {
+		return err
+	}
+	if local.named(to.Snapshot).Name != "" {
+		to.Snapshot = words.Clip(to.Snapshot, 54) + ":" + uuid.NewString()[:8]
+	}
+	return s.export(ctx, base, &to, equal.find(cmp.Or(base.run, &run{}).identity), s.Volume.Import)
+}

@@ -1,0 +1,179 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	cryptorand "crypto/rand"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/volumes/schedule"
+)
+
+// The parts of objects' names.
+const (
+	runsFolder, piecesFolder             = "runs/", "pieces/"
+	doneSuffix, holdSuffix, damageSuffix = ".done", ".hold-", ".damaged-"
+	timeLayout                           = "20060102T150405Z"
+	// theManifest takes the place of a region's number in the marker of a damaged manifest.
+	theManifest = "manifest"
+)
+
+// runPattern matches a run's name, and the suffix of a marker.
+var runPattern = regexp.MustCompile(
+	`^((\d{10})_([0-9a-f-]{36})_([0-9a-f]{16})_(\d{8}T\d{6}Z)_([a-z0-9._-]*)_([0-9a-f]{16}))(\.[a-z0-9-]+)?$`)
+
+// run is what a listing says about one attempt to make a backup. Names sort as numbers do.
+type run struct {
+	series, name string
+	number       int64
+	volumeID     string // of its writer
+	identity     string // of its snapshot
+	time         time.Time
+	policy, id   string
+
+	exists  bool // its manifest does, with a size
+	size    int64
+	markers []string // their suffixes
+}
+
+func newRun(series string, number int64, volumeID string, of Snapshot) *run {
+	var random [8]byte
+	_, _ = cryptorand.Read(random[:]) // it never fails
+	policy, _ := schedule.ParseSnapshot(of.Name)
+	if !schedule.IsName(policy) {
+		policy = ""
+	}
+	r, _ := parseRun(series, fmt.Sprintf("%010d_%s_%s_%s_%s_%x",
+		number, volumeID, of.identity(), of.takenAt().Format(timeLayout), policy, random))
+	return r
+}
+
+// parseRun returns nil for a name that is neither a manifest's nor a marker's.
+func parseRun(series, name string) (_ *run, suffix string) {
+	m := runPattern.FindStringSubmatch(name)
+	if m == nil {
+		return nil, ""
+	}
+	r := &run{series: series, name: m[1], volumeID: m[3], identity: m[4], policy: m[6], id: m[7]}
+	r.number, _ = strconv.ParseInt(m[2], 10, 64) // it has ten digits
+	r.time, _ = time.Parse(timeLayout, m[5])     // zero for a day that does not exist
+	return r, m[8]
+}
+
+// object returns the name of the run's manifest.
+func (r *run) object() string { return runsFolder + r.series + "/" + r.name }
+
+func (r *run) isDone() bool { return slices.Contains(r.markers, doneSuffix) }
+
+func (r *run) isBackup() bool { return r.exists && r.isDone() }
+
+// marked returns the rest of the suffixes that have a beginning.
+func (r *run) marked(kind string) (rests []string) {
+	for _, suffix := range r.markers {
+		if rest, ok := strings.CutPrefix(suffix, kind); ok {
+			rests = append(rests, rest)
+		}
+	}
+	return rests
+}
+
+// listing has the runs of a series that have a manifest or a marker, the oldest first.
+type listing []*run
+
+// listAll returns the runs with a prefix, by their series.
+func (t *Target) listAll(ctx context.Context, prefix string) (map[string]listing, error) {
+	runs := map[string]*run{}
+	err := t.store.List(ctx, prefix, func(object string, size int64) error {
+		series, name, _ := strings.Cut(strings.TrimPrefix(object, runsFolder), "/")
+		r, suffix := parseRun(series, name)
+		if r == nil || uuid.Validate(series) != nil {
+			return nil
+		}
+		r = cmp.Or(runs[r.object()], r)
+		if runs[r.object()] = r; suffix == "" {
+			r.exists, r.size = true, size
+		} else {
+			r.markers = append(r.markers, suffix)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, t.failed(err)
+	}
+	all := map[string]listing{}
+	for _, object := range slices.Sorted(maps.Keys(runs)) {
+		r := runs[object]
+		all[r.series] = append(all[r.series], r)
+	}
+	return all, nil
+}
+
+func (t *Target) list(ctx context.Context, series string) (listing, error) {
+	all, err := t.listAll(ctx, runsFolder+series+"/")
+	return all[series], err
+}
+
+func (l listing) where(wanted func(*run) bool) listing {
+	return slices.DeleteFunc(slices.Clone(l), func(r *run) bool { return !wanted(r) })
+}
+
+func (l listing) manifests() listing { return l.where(func(r *run) bool { return r.exists }) }
+
+func (l listing) backups() listing { return l.where((*run).isBackup) }
+
+// newest returns nil for an empty listing.
+func (l listing) newest() *run {
+	if len(l) == 0 {
+		return nil
+	}
+	return l[len(l)-1]
+}
+
+// has reports whether a run's manifest is listed.
+func (l listing) has(name string) bool {
+	i, found := slices.BinarySearchFunc(l, name, func(r *run, name string) int { return cmp.Compare(r.name, name) })
+	return found && l[i].exists
+}
+
+// pieceSet has the sorted numbers of regions, by the names of runs. A series can have millions of pieces.
+type pieceSet map[string][]int32
+
+func (s pieceSet) has(run string, region int32) bool {
+	_, found := slices.BinarySearch(s[run], region)
+	return found
+}
+
+// add is quick for ascending numbers.
+func (s pieceSet) add(run string, region int32) {
+	if i, found := slices.BinarySearch(s[run], region); !found {
+		s[run] = slices.Insert(s[run], i, region)
+	}
+}
+
+func pieceName(series, run string, region int32) string {
+	return fmt.Sprintf("%s%s/%s/%06d", piecesFolder, series, run, region)
+}
+
+// listPieces returns the pieces of a run, or of all runs for "".
+func (t *Target) listPieces(ctx context.Context, series, run string) (pieceSet, error) {
+	found := pieceSet{}
+	err := t.store.List(ctx, path.Join(piecesFolder, series, run)+"/", func(name string, _ int64) error {
+		if region, err := strconv.ParseInt(path.Base(name), 10, 32); err == nil {
+			found.add(path.Base(path.Dir(name)), int32(region))
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, t.failed(err)
+	}
+	return found, nil
+}

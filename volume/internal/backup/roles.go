@@ -1,0 +1,200 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+)
+
+// The names of the snapshots that a change of roles takes begin with these words. No policy deletes them.
+const demoted, promoted = "demoted:", "promoted:"
+
+func (s Snapshot) isDemotion() bool { return !s.isImported() && strings.HasPrefix(s.Name, demoted) }
+
+// milestone returns the newest snapshot that shows the volume's role. A user may take snapshots in any role.
+func (h history) milestone() Snapshot {
+	return h.last(func(s Snapshot) bool {
+		return s.isImported() || s.isDemotion() || strings.HasPrefix(s.Name, promoted) || schedule.IsAutomatic(s.Name)
+	})
+}
+
+// Demote makes the volume a standby, and writes its final backup. With discard, the next follow may replace the
+// disk. Demote returns nil for a standby that has nothing of its own.
+func (s *Site) Demote(ctx context.Context, discard bool) (*Backup, error) {
+	local, err := s.undo(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.report(ctx, openapi.ReportProtectionRequest{Standby: new(true)}); err != nil {
+		return nil, err
+	}
+	s.Record.Standby = true
+	of, err := s.finalSnapshot(ctx, local.milestone())
+	if err != nil || of.isImported() {
+		return nil, err
+	}
+	made, err := (&writer{Site: s, of: of, final: true}).complete(ctx, nil)
+	if err != nil {
+		return nil, fault.AddHint(err, "the volume is a standby without a final backup: repeat the demotion, or "+
+			"take it back with `graven volume promote "+s.Description.Name+" --force`")
+	}
+	if discard {
+		s.Feedback.Infof("Snapshot %s keeps the present disk.", of.Name)
+	}
+	return made, s.report(ctx, openapi.ReportProtectionRequest{Discard: &discard})
+}
+
+// finalSnapshot keeps the snapshot of an earlier demotion, because the other site may have followed it already.
+func (s *Site) finalSnapshot(ctx context.Context, last Snapshot) (Snapshot, error) {
+	if last.isDemotion() || last.isImported() && s.Record.Followed != "" {
+		if equal, err := s.Volume.Equal(ctx, history{last}); err != nil || len(equal) > 0 {
+			return last, err
+		}
+	}
+	return s.take(ctx, demoted)
+}
+
+// Promote makes standbys primaries, once each has followed the other site's final backup. Each writes a backup
+// first, which keeps the other site from doing the same.
+func Promote(ctx context.Context, sites []*Site) (made []*Backup, _ error) {
+	sites = standbys(sites)
+	for _, s := range sites {
+		if err := s.catchUp(ctx); err != nil {
+			return nil, err
+		}
+	}
+	for _, s := range sites {
+		of, err := s.take(ctx, promoted)
+		if err != nil {
+			return nil, err
+		}
+		b, err := (&writer{Site: s, of: of, allows: s.mayPromote}).complete(ctx, nil)
+		if err != nil {
+			return nil, err
+		}
+		made = append(made, b)
+	}
+	return made, makePrimaries(ctx, sites)
+}
+
+func standbys(sites []*Site) []*Site {
+	return slices.DeleteFunc(slices.Clone(sites), func(s *Site) bool { return !s.Record.Standby })
+}
+
+func (s *Site) catchUp(ctx context.Context) error {
+	if _, err := s.Follow(ctx); err != nil {
+		return err
+	}
+	runs, err := s.list(ctx, s.series())
+	if err != nil {
+		return err
+	}
+	return s.mayPromote(ctx, runs)
+}
+
+// mayPromote returns an error unless the other site's newest run is a final backup that this volume has followed.
+func (s *Site) mayPromote(ctx context.Context, runs listing) error {
+	refuse := func(why string) error {
+		return fault.WithHint(fmt.Errorf("volume %s was not promoted: in target %s, %s", s.Description.Name, s.Name,
+			why),
+			"run `graven volume demote` on the other site, and repeat this command; if that site is lost, add --force")
+	}
+	other := runs.manifests().where(s.isForeign).newest()
+	if len(runs.backups()) == 0 {
+		return refuse("it has no backup")
+	} else if other == nil {
+		return nil
+	}
+	switch h, err := s.header(ctx, other); {
+	case err != nil:
+		return err
+	case !other.isDone() || !h.Final:
+		return refuse("the other site's newest backup is not that of a demotion")
+	case other.identity != s.Record.Followed:
+		return refuse("the other site has a final backup that this volume has not followed")
+	}
+	return nil
+}
+
+func makePrimaries(ctx context.Context, sites []*Site) error {
+	for _, s := range sites {
+		r := openapi.ReportProtectionRequest{Standby: new(false), Discard: new(false), Split: new("")}
+		if err := s.report(ctx, r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Force makes standbys primaries without their target. It rolls several back to their newest common snapshot.
+// On a primary, it only clears the alarm of a split.
+func Force(ctx context.Context, all []*Site) (err error) {
+	sites := standbys(all)
+	locals := make([]history, len(sites))
+	for i, s := range sites {
+		if locals[i], err = s.undo(ctx); err != nil {
+			return err
+		}
+	}
+	common, err := commonSnapshot(locals)
+	for i := 0; err == nil && i < len(sites); i++ {
+		err = sites[i].settle(ctx, locals[i], common)
+	}
+	for i := 0; err == nil && i < len(sites); i++ {
+		_, err = sites[i].take(ctx, promoted)
+	}
+	if err != nil {
+		return err
+	}
+	return makePrimaries(ctx, all)
+}
+
+// commonSnapshot returns the name to which the volumes roll back. It returns "" if a disk may have writes of its
+// own, or if each has all writes of the other site.
+func commonSnapshot(locals []history) (string, error) {
+	all := func(holds func(history) bool) bool {
+		return !slices.ContainsFunc(locals, func(h history) bool { return !holds(h) })
+	}
+	if len(locals) < 2 || !all(func(h history) bool { return h.milestone().isImported() }) ||
+		all(func(h history) bool { return strings.HasPrefix(h.milestone().Name, demoted) }) {
+		return "", nil
+	}
+	common := locals[0].last(func(s Snapshot) bool {
+		return all(func(h history) bool { return h.named(s.Name).isImported() })
+	})
+	if common.Name == "" {
+		return "", fault.Invalidf("the volumes have no snapshot in common, so their disks are of different moments: " +
+			"to accept that, promote them one by one")
+	}
+	return common.Name, nil
+}
+
+// settle rolls the disk back to a snapshot, unless its name is "", and says how old the disk is.
+func (s *Site) settle(ctx context.Context, local history, name string) error {
+	at := cmp.Or(local.named(name), local.milestone())
+	if name != "" {
+		if err := s.Volume.RollBack(ctx, at); err != nil {
+			return err
+		}
+	}
+	if !at.isImported() {
+		return nil
+	}
+	taken := at.takenAt()
+	for _, b := range s.Record.Backups { // an imported snapshot has the time of its import
+		if b.SnapshotID == at.ID.String() && b.TakenAt != nil {
+			taken = *b.TakenAt
+		}
+	}
+	s.Feedback.Warnf("volume %s has the disk of %s, which is %v old (snapshot %s); it lacks all later writes",
+		s.Description.Name, words.Time(taken), time.Since(taken).Round(time.Second), at.Name)
+	return s.report(ctx, openapi.ReportProtectionRequest{Followed: new(at.identity())})
+}

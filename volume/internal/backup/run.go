@@ -1,0 +1,188 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// writer makes one backup.
+type writer struct {
+	*Site
+	of      Snapshot
+	final   bool
+	refresh time.Duration
+	// allows, unless nil, must accept the listing that follows the manifest.
+	allows func(context.Context, listing) error
+
+	local history
+	runs  listing
+}
+
+// switches reports whether the backup is part of a change of roles.
+func (w *writer) switches() bool { return w.final || w.allows != nil }
+
+// write returns the snapshot's backup, which may have existed.
+func (w *writer) write(ctx context.Context) (m *manifest, err error) {
+	if w.local, err = w.history(ctx); err != nil {
+		return nil, err
+	}
+	if w.runs, err = w.list(ctx, w.series()); err != nil {
+		return nil, err
+	}
+	parent, err := w.newestReadable(ctx, w.runs.backups().where(w.local.has))
+	if err != nil {
+		return nil, err
+	}
+	var base Snapshot
+	if parent.run != nil {
+		if base = w.local.find(parent.identity); base.ID == w.of.ID && !parent.needsAny(w.runs.damaged()) {
+			return parent, nil
+		}
+	}
+	if err := w.checkOrder(base); err != nil {
+		return nil, err
+	}
+	from := source{isBase: base.ID == w.of.ID}
+	if !from.isBase {
+		from.base = base.Name
+	}
+	reader, err := w.Volume.Open(ctx, w.of, from.base)
+	if err != nil {
+		return nil, err
+	}
+	defer reader.Close()
+	from.Snapshot = reader
+	return w.writeFrom(objects.InBackground(ctx), from, parent)
+}
+
+// newestReadable returns an empty manifest without a run if none of the runs has an intact manifest.
+func (t *Target) newestReadable(ctx context.Context, runs listing) (*manifest, error) {
+	for _, r := range slices.Backward(runs) {
+		m, err := t.manifest(ctx, r)
+		if !errors.Is(err, ErrDamaged) {
+			return m, err
+		}
+		t.markManifest(ctx, r, err)
+	}
+	return &manifest{}, nil
+}
+
+// checkOrder refuses a snapshot that is older than the newest backup: restores and standbys would go back in time.
+func (w *writer) checkOrder(base Snapshot) error {
+	isOlder := w.local.position(w.of) < w.local.position(base)
+	if r := w.runs.backups().where(w.isOwn).newest(); r != nil && !w.local.has(r) && !w.switches() {
+		isOlder = isOlder || w.of.takenAt().Before(r.time) && !schedule.IsFuture(r.time, w.now())
+	}
+	if isOlder {
+		return fault.Invalidf("target %s has a backup of volume %s that is newer than snapshot %s: "+
+			"back up a new snapshot, or use `graven volume export`", w.Name, w.Description.Name, w.of.Name)
+	}
+	return nil
+}
+
+func (w *writer) writeFrom(ctx context.Context, from source, parent *manifest) (*manifest, error) {
+	changed, err := from.changes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	m := w.newManifest(int64(from.Size()), parent)
+	if err := m.plan(ctx, from, changed, parent, w.staleness()); err != nil {
+		return nil, err
+	}
+	begun, sent, err := w.unfinished(ctx, m.Parent)
+	if err == nil && begun == nil {
+		err = w.announce(ctx, m, parent)
+	}
+	if m = cmp.Or(begun, m); err == nil {
+		err = w.send(ctx, m, from, changed, sent)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return m, w.put(ctx, m.object()+doneSuffix, nil)
+}
+
+func (w *writer) newManifest(size int64, parent *manifest) *manifest {
+	r := newRun(w.series(), cmp.Or(w.runs.newest(), &run{}).number+1, w.Description.VolumeID, w.of)
+	return &manifest{run: r, contents: contents{[]string{}, []region{}}, header: header{
+		Version: manifestVersion, Object: r.object(), Volume: w.Description, Snapshot: w.of.Name, SnapshotID: w.of.ID,
+		Size: size, Parent: cmp.Or(parent.run, &run{}).identity, Followed: w.Record.Followed, Final: w.final,
+	}}
+}
+
+// staleness returns a function that reports whether a region's list has a damaged piece, or is due for a refresh.
+func (w *writer) staleness() func(int32, []string) bool {
+	damaged := w.runs.damaged()
+	return func(region int32, runs []string) bool {
+		if w.refresh > 0 {
+			if first, _ := parseRun("", runs[0]); w.now().Sub(first.time) >= w.refresh {
+				return true
+			}
+		}
+		return slices.ContainsFunc(runs, func(run string) bool { return damaged.has(run, region) })
+	}
+}
+
+// unfinished returns an earlier owner's run that can be continued, and its pieces; or nil. Only a piece proves
+// that the run has passed announce.
+func (w *writer) unfinished(ctx context.Context, parent string) (*manifest, pieceSet, error) {
+	r := w.runs.manifests().newest()
+	if r == nil || r.isDone() || !w.isOwn(r) || r.identity != w.of.identity() || w.switches() {
+		return nil, nil, nil
+	}
+	sent, err := w.listPieces(ctx, r.series, r.name)
+	if err != nil || len(sent) == 0 {
+		return nil, nil, err
+	}
+	m, err := w.manifest(ctx, r)
+	if err != nil || m.Parent != parent || m.Final {
+		return nil, nil, unlessDamage(err)
+	}
+	return m, sent, nil
+}
+
+// announce writes the manifest, which keeps sweeps from the pieces that it names. It then makes sure that no
+// sweep has come first.
+func (w *writer) announce(ctx context.Context, m, parent *manifest) error {
+	sealed, err := w.newSealer(0).seal(m.encode)
+	if err != nil {
+		return err
+	}
+	// One attempt: a request that has failed may still arrive, and would bring a deleted backup back.
+	if err := w.store.Put(ctx, m.object(), sealed); err != nil {
+		return w.failed(err)
+	}
+	if err = w.Volume.Confirm(ctx); err == nil {
+		err = w.recheck(ctx, m, parent)
+	}
+	if err != nil {
+		_ = w.store.Delete(ctx, m.object()) // or the next backup removes it
+	}
+	return err
+}
+
+func (w *writer) recheck(ctx context.Context, m, parent *manifest) error {
+	now, err := w.list(ctx, m.series)
+	if err != nil {
+		return err
+	}
+	switch newest := cmp.Or(now.backups().newest(), &run{}); {
+	case parent.run != nil && !now.has(parent.name):
+		return fmt.Errorf("the backup %s in target %s was deleted while the next one began: repeat the backup",
+			parent.Snapshot, w.Name)
+	case !now.has(m.name), newest.number >= m.number:
+		return fmt.Errorf("target %s has listed only a part of its objects, or another site has made a backup "+
+			"at the same time: repeat the backup", w.Name)
+	case w.allows != nil:
+		return w.allows(ctx, now)
+	}
+	return nil
+}

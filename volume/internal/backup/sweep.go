@@ -1,0 +1,151 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+var errChanged = errors.New("another client has changed the backups meanwhile")
+
+// Delete removes backups of one series, and frees their space. With all, it also removes the unfinished runs.
+func (t *Target) Delete(ctx context.Context, backups []*Backup, all bool, notes *feedback.Sink) error {
+	series := backups[0].series
+	runs, err := t.list(ctx, series)
+	if err != nil {
+		return err
+	}
+	doomed := runs.manifests().where(func(r *run) bool { return all && !r.isDone() })
+	for _, b := range backups {
+		doomed = append(doomed, b.run)
+	}
+	if err := each(ctx, doomed, t.drop); err != nil {
+		return err
+	}
+	for range attempts {
+		if err = t.sweep(ctx, series); !errors.Is(err, errChanged) {
+			break
+		}
+	}
+	if err != nil {
+		notes.Notef("the space was not freed: %v; a later backup frees it, or `graven backup rm %s --all` "+
+			"if no backup is left", err, series)
+	}
+	return nil
+}
+
+// Clear removes what is left of a series that has no backup: unfinished runs, and the pieces after an interrupted
+// deletion. It reports whether the series is of that kind.
+func (t *Target) Clear(ctx context.Context, series string) (bool, error) {
+	if _, isID := format.ParseID(series); !isID {
+		return false, nil
+	}
+	runs, err := t.list(ctx, series)
+	if len(runs) == 0 || len(runs.backups()) > 0 {
+		return false, err
+	}
+	if err := each(ctx, runs, t.drop); err != nil {
+		return true, err
+	}
+	return true, t.sweep(ctx, series)
+}
+
+// drop removes a manifest and its holds. It leaves a marker, by which a sweep may free even the newest pieces.
+func (t *Target) drop(ctx context.Context, r *run) error {
+	var names []string
+	for _, hold := range r.marked(holdSuffix) {
+		names = append(names, r.object()+holdSuffix+hold)
+	}
+	if err := t.remove(ctx, append(names, r.object())...); err != nil || r.isDone() {
+		return err
+	}
+	return t.put(ctx, r.object()+doneSuffix, nil)
+}
+
+// sweep deletes the pieces that no manifest names, and marks the pieces that backups lack.
+func (t *Target) sweep(ctx context.Context, series string) error {
+	stored, err := t.listPieces(ctx, series, "")
+	if err != nil {
+		return err
+	}
+	runs, needed, err := t.survey(ctx, series)
+	if err != nil {
+		return err
+	}
+	// An empty listing shows no marker. A hold without a manifest is that of a restore that began during retention.
+	horizon := cmp.Or(runs.where((*run).isDone).newest(), &run{}).name
+	inUse := cmp.Or(runs.where(func(r *run) bool { return !r.exists && t.isHeld(r) }).newest(), &run{}).name
+	isFree := func(run string) bool { return run <= horizon && run > inUse }
+	for run, regions := range stored {
+		err := each(ctx, regions, func(ctx context.Context, region int32) error {
+			if needed.has(run, region) || !isFree(run) {
+				return nil
+			}
+			return t.remove(ctx, pieceName(series, run, region))
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if f, ok := t.store.(folder); ok {
+		hasEnded := func(run string) bool { return isFree(run) && !runs.has(run) }
+		if err := f.tidy(ctx, series, hasEnded); err != nil {
+			return t.failed(err)
+		}
+	}
+	return cmp.Or(t.markMissing(ctx, series, runs, needed, stored), t.remove(ctx, t.spentMarkers(runs, needed)...))
+}
+
+// survey returns the runs of a series, and all pieces that their manifests name.
+func (t *Target) survey(ctx context.Context, series string) (listing, pieceSet, error) {
+	before, err := t.list(ctx, series)
+	if err != nil {
+		return nil, nil, err
+	}
+	needed := pieceSet{}
+	for _, r := range before.manifests() {
+		m, err := t.manifest(ctx, r)
+		if errors.Is(err, objects.ErrNotExist) {
+			err = errChanged
+		}
+		if t.markManifest(ctx, r, err); err != nil {
+			return nil, nil, err
+		}
+		for run, region := range m.pieces {
+			needed.add(run, region)
+		}
+	}
+	after, err := t.list(ctx, series)
+	counts := func(r *run) bool { return r.exists || r.isDone() }
+	same := slices.EqualFunc(before.where(counts), after.where(counts), func(a, b *run) bool {
+		return a.name == b.name && a.exists == b.exists
+	})
+	if err == nil && !same {
+		err = errChanged
+	}
+	return after, needed, err
+}
+
+// spentMarkers returns the names of the markers that say nothing any more.
+func (t *Target) spentMarkers(runs listing, needed pieceSet) (names []string) {
+	for _, r := range runs {
+		for _, suffix := range r.markers {
+			counts := r.exists
+			if hold, ok := strings.CutPrefix(suffix, holdSuffix); ok {
+				counts = t.timeLeft(hold) > 0
+			} else if region, ok := damagedRegion(suffix); ok {
+				counts = needed.has(r.name, region)
+			}
+			if !counts {
+				names = append(names, r.object()+suffix)
+			}
+		}
+	}
+	return names
+}

@@ -1,0 +1,172 @@
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"filippo.io/age"
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/atomicfile"
+	"github.com/gravenio/graven/internal/volumes/targetfile"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// The kinds of errors.
+var (
+	ErrNoBackup = errors.New("there is no such backup")
+	ErrDamaged  = errors.New("it is damaged or missing")
+	ErrSplit    = errors.New("both sites were written")
+)
+
+// keyCheck names an object that has only its own name, by which a client knows that it has the right key.
+const keyCheck = "key-check"
+
+// requestsAtOnce limits the small requests of an operation.
+const requestsAtOnce = 8
+
+// Target is an open backup target.
+type Target struct {
+	Name string
+	// Progress counts the bytes of data that the present operation has copied, and has to copy.
+	Progress struct{ Done, Total atomic.Int64 }
+
+	store objects.Store
+	key   *age.X25519Identity
+	now   func() time.Time
+	pause time.Duration // before a request is repeated; it doubles
+}
+
+// Init makes an existing folder or bucket a target, and writes the target's file. It completes an earlier call.
+func Init(ctx context.Context, files targetfile.Folder, name, url string) (*targetfile.File, error) {
+	where, err := locate(url)
+	if err != nil {
+		return nil, fault.Mark(err, fault.ErrInvalid)
+	}
+	f, err := files.Read(name)
+	isNew := errors.Is(err, fs.ErrNotExist)
+	if isNew {
+		f, err = newFile(ctx, name, where)
+	} else if err == nil && f.URL != where.String() {
+		err = fault.Invalidf("%s describes a target in another place: choose another name", files.Path(name))
+	}
+	if err != nil {
+		return nil, err
+	}
+	t, err := connect(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	defer t.Close()
+	if isNew {
+		if err := t.wantUnused(ctx, where, files.Path(name)); err != nil {
+			return nil, err
+		}
+		if err := files.Write(f); err != nil { // first, or the target could have a key that no file has
+			return nil, err
+		}
+	}
+	if err := t.checkKey(ctx); !errors.Is(err, objects.ErrNotExist) {
+		return f, err
+	}
+	sealed, err := t.newSealer(0).seal(func(w *zstd.Encoder) error { return atomicfile.Bytes([]byte(keyCheck))(w) })
+	if err != nil {
+		return nil, err
+	}
+	return f, t.put(ctx, keyCheck, sealed)
+}
+
+func locate(url string) (objects.Location, error) {
+	where, err := objects.ParseLocation(url)
+	if err != nil {
+		return where, err
+	}
+	return where.Complete(os.Getenv)
+}
+
+func newFile(ctx context.Context, name string, where objects.Location) (*targetfile.File, error) {
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		return nil, err
+	}
+	f := &targetfile.File{Name: name, URL: where.String(), Identity: key.String()}
+	if f.StoreID, err = objects.Create(ctx, where); err != nil {
+		return nil, err
+	}
+	if where.Dir != "" {
+		handOver(where.Dir, "graven-store")
+	} else {
+		keys := objects.LastingKeys()
+		f.AccessKeyID, f.SecretAccessKey = keys.ID, keys.Secret
+	}
+	return f, nil
+}
+
+// wantUnused refuses a place that has another key, or its backups.
+func (t *Target) wantUnused(ctx context.Context, where objects.Location, file string) error {
+	used := fault.WithHint(fmt.Errorf("%s is a backup target already", where),
+		"copy its file to %s, or choose another place", file)
+	_, err := t.get(ctx, keyCheck, maxPiece)
+	if errors.Is(err, objects.ErrNotExist) {
+		var all map[string]listing
+		if all, err = t.listAll(ctx, runsFolder); len(all) == 0 {
+			return err
+		}
+	}
+	return cmp.Or(err, used)
+}
+
+// Open opens a target, and checks that the file has its key.
+func Open(ctx context.Context, f *targetfile.File) (*Target, error) {
+	t, err := connect(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.checkKey(ctx); err != nil {
+		t.Close()
+		return nil, err
+	}
+	return t, nil
+}
+
+func connect(ctx context.Context, f *targetfile.File) (*Target, error) {
+	t := &Target{Name: f.Name, now: time.Now, pause: time.Second}
+	where, err := locate(f.URL)
+	if err == nil {
+		t.key, err = age.ParseX25519Identity(f.Identity)
+	}
+	switch {
+	case err != nil:
+	case where.Dir != "":
+		t.store, err = openFolder(ctx, where.Dir, f.StoreID)
+	default:
+		keys := objects.Keys{ID: f.AccessKeyID, Secret: f.SecretAccessKey, From: "the target's file"}
+		t.store, err = keys.Open(ctx, where, f.StoreID)
+	}
+	return t, t.failed(err)
+}
+
+func (t *Target) checkKey(ctx context.Context) error {
+	sealed, err := t.get(ctx, keyCheck, maxPiece)
+	if errors.Is(err, objects.ErrNotExist) {
+		return fault.WithHint(err, "repeat `graven target init %s URL` on a host that has the target's file", t.Name)
+	} else if err != nil {
+		return err
+	}
+	if _, err := age.Decrypt(bytes.NewReader(sealed), t.key); err != nil {
+		return fault.WithHint(fmt.Errorf("the identity in the file of target %s does not decrypt the target", t.Name),
+			"use the file that `graven target init` has written for this place")
+	}
+	return nil
+}
+
+// Close releases the target.
+func (t *Target) Close() { _ = t.store.Close() } // all writes are durable

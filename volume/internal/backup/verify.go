@@ -1,0 +1,117 @@
+package backup
+
+import (
+	"context"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/rbddiff"
+)
+
+// verifiesAtOnce is how many pieces a verification has in memory.
+const verifiesAtOnce = 3
+
+// verifier reads each piece of a series at most once.
+type verifier struct {
+	*Target
+	notes        *feedback.Sink
+	series       string
+	marked, read pieceSet
+
+	mu         sync.Mutex
+	damaged    pieceSet
+	unrecorded error
+}
+
+// Verify reads all that the backups need, marks what is damaged, and unmarks what was put back. It returns the
+// backups that still exist, with their present state.
+func (t *Target) Verify(ctx context.Context, backups []*Backup, notes *feedback.Sink) (left []*Backup, _ error) {
+	bySeries, total := map[string][]*Backup{}, int64(0)
+	for _, b := range backups {
+		if bySeries[b.series] = append(bySeries[b.series], b); len(bySeries[b.series]) == 1 {
+			total += b.Data
+		} else {
+			total += b.Added
+		}
+	}
+	t.begin(total)
+	for _, series := range slices.Sorted(maps.Keys(bySeries)) {
+		v := &verifier{Target: t, notes: notes, series: series, read: pieceSet{}, damaged: pieceSet{}}
+		some, err := v.verify(ctx, bySeries[series])
+		if err != nil {
+			return nil, err
+		}
+		left = append(left, some...)
+	}
+	return left, nil
+}
+
+func (v *verifier) verify(ctx context.Context, backups []*Backup) ([]*Backup, error) {
+	runs, err := v.list(ctx, v.series)
+	v.marked = runs.damaged()
+	for i := 0; err == nil && i < len(backups); i++ {
+		backups[i].damaged, err = v.isDamaged(ctx, backups[i].run)
+	}
+	if v.unrecorded != nil {
+		v.notes.Warnf("later backups don't learn of this result, because it was not recorded: %v", v.unrecorded)
+	}
+	if err == nil {
+		runs, err = v.list(ctx, v.series)
+	}
+	return slices.DeleteFunc(backups, func(b *Backup) bool { return b.damaged && !runs.has(b.name) }), err
+}
+
+func (v *verifier) isDamaged(ctx context.Context, r *run) (bool, error) {
+	m, err := v.manifest(ctx, r)
+	if unlessDamage(err) != nil {
+		return false, err
+	}
+	if v.record(ctx, r.object()+damageSuffix+theManifest, r.hasDamagedManifest(), err); err != nil {
+		return true, unlessDamage(err)
+	}
+	var unread []piece
+	for run, region := range m.pieces {
+		if !v.read.has(run, region) {
+			v.read.add(run, region)
+			unread = append(unread, piece{v.series, run, region})
+		}
+	}
+	err = inParallel(ctx, verifiesAtOnce, unread, func() func(context.Context, piece) error { return v.check })
+	return m.needsAny(v.damaged), err
+}
+
+func (v *verifier) check(ctx context.Context, p piece) error {
+	sealed, err := v.get(ctx, p.name(), maxPiece)
+	if err == nil {
+		err = v.unseal(p.name(), sealed, p.decoder(func(part rbddiff.Part, _ io.Reader) error {
+			v.Progress.Done.Add(int64(part.Len))
+			return nil
+		}))
+	}
+	if unlessDamage(err) != nil {
+		return err
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.record(ctx, damageMarker(p.series, p.run, p.region), v.marked.has(p.run, p.region), err); err != nil {
+		v.damaged.add(p.run, p.region)
+	}
+	return nil
+}
+
+// record makes an object's marker agree with what was found.
+func (v *verifier) record(ctx context.Context, marker string, exists bool, damage error) {
+	if damage != nil {
+		v.notes.Detailf("%v", damage)
+	}
+	switch {
+	case v.unrecorded != nil:
+	case damage != nil && !exists:
+		v.unrecorded = v.put(ctx, marker, nil)
+	case damage == nil && exists:
+		v.unrecorded = v.remove(ctx, marker)
+	}
+}

@@ -1,0 +1,198 @@
+package manage
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"time"
+
+	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/network/transfer"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/volume/internal/feedback"
+)
+
+// reportTime is how long an operation that needs no cluster tries to tell the cluster what it has found.
+const reportTime = 3 * time.Second
+
+// InitTarget makes an existing folder or bucket a backup target, writes the target's file to [Options.Targets],
+// and returns the target's URL. It needs no cluster.
+func (m *Manager) InitTarget(ctx context.Context, name, place string) (_ string, err error) {
+	defer classify(ctx, &err)
+	if m.targets == "" {
+		return "", fault.Invalidf("no folder is set for the files of targets")
+	}
+	f, err := backup.Init(ctx, m.targets, name, place)
+	if err != nil {
+		return "", err
+	}
+	return f.URL, nil
+}
+
+// ListBackups returns the backups in a target by series, the oldest first. An empty part of the name selects all.
+// Like the other methods for backups, it needs the target's file in [Options.Targets], and no cluster. Jobs make
+// backups, and restore them to volumes.
+func (m *Manager) ListBackups(ctx context.Context, target string, of SnapshotName) ([]openapi.Backup, error) {
+	return m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) { return t.List(ctx, of.query(nil)) })
+}
+
+// VerifyBackups reads all data of backups. Damage is part of the result, and no error.
+func (m *Manager) VerifyBackups(ctx context.Context, target string, of SnapshotName) ([]openapi.Backup, error) {
+	return m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
+		return t.verify(ctx, of.query(nil))
+	})
+}
+
+// DeleteBackups deletes a backup, or without a snapshot's name all backups of a volume, and frees their space.
+func (m *Manager) DeleteBackups(ctx context.Context, target string, of SnapshotName) ([]openapi.Backup, error) {
+	return m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
+		return t.delete(ctx, of.query(nil))
+	})
+}
+
+// ExportBackup writes a backup as a raw image; without a snapshot's name, the volume's newest backup.
+func (m *Manager) ExportBackup(
+	ctx context.Context, target string, of SnapshotName, out io.Writer,
+) (*openapi.Backup, error) {
+	written, err := m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
+		b, err := t.newest(ctx, of.query(nil))
+		if err != nil {
+			return nil, err
+		}
+		return []*backup.Backup{b}, t.WriteImage(ctx, b, out)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &written[0], nil
+}
+
+// sendBackups answers an API server that lists a target for a client.
+func (m *Manager) sendBackups(ctx context.Context, r transfer.Request, out io.Writer) error {
+	all, err := m.inTarget(ctx, r.Target, func(t *openTarget) ([]*backup.Backup, error) {
+		return t.List(ctx, backup.Query{Volume: r.Volume, Owns: rightsOf(r.Client, r.Groups, r.Admin)})
+	})
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(out).Encode(openapi.BackupList{Items: all})
+}
+
+func (n SnapshotName) query(owns func(string, []string) bool) backup.Query {
+	return backup.Query{Volume: n.Volume, Snapshot: n.Snapshot, Owns: owns}
+}
+
+// rightsOf returns the test whether a client owns a volume; nil for an admin.
+func rightsOf(name string, groups []string, admin bool) func(string, []string) bool {
+	if admin {
+		return nil
+	}
+	roles := []identity.Role{identity.RoleClient}
+	return identity.Principal{Name: name, Groups: groups, Roles: roles, Via: identity.ViaToken}.Owns
+}
+
+// openTarget is a backup target during one operation.
+type openTarget struct {
+	*backup.Target
+	m     *Manager // shows no progress, because only the target knows how much is left
+	notes *feedback.Sink
+}
+
+// inTarget runs an operation on a target, and shows its progress.
+func (m *Manager) inTarget(
+	ctx context.Context, name string, do func(*openTarget) ([]*backup.Backup, error),
+) (_ []openapi.Backup, err error) {
+	defer classify(ctx, &err)
+	f, err := m.targets.Read(name)
+	if err != nil {
+		return nil, err
+	}
+	quiet := *m
+	t := &openTarget{m: &quiet, notes: m.begin().Feedback}
+	quiet.notify, quiet.progress = t.notes.Pass, nil
+	if t.Target, err = backup.Open(ctx, f); err != nil {
+		return nil, err
+	}
+	defer t.Close()
+	defer t.notes.Track(feedback.Backup, t.progress)()
+	found, err := do(t)
+	if err != nil {
+		return nil, err
+	}
+	all := []openapi.Backup{}
+	for _, b := range found {
+		if b != nil {
+			all = append(all, b.Public())
+		}
+	}
+	return all, nil
+}
+
+func (t *openTarget) progress() feedback.Progress {
+	done, total := t.Progress.Done.Load(), t.Progress.Total.Load()
+	if total = max(done, total); total == 0 {
+		return feedback.Progress{Text: "working with target " + t.Name}
+	}
+	return feedback.Progress{Text: words.Size(done) + " of " + words.Size(total), Done: done, Left: total - done}
+}
+
+func (t *openTarget) findExactly(ctx context.Context, q backup.Query) ([]*backup.Backup, error) {
+	if q.Volume == "" {
+		return nil, fault.Invalidf("%q names no volume: write VOLUME or VOLUME@SNAPSHOT", q)
+	}
+	return t.FindExactly(ctx, q)
+}
+
+func (t *openTarget) newest(ctx context.Context, q backup.Query) (*backup.Backup, error) {
+	found, err := t.findExactly(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return found[len(found)-1], nil
+}
+
+func (t *openTarget) verify(ctx context.Context, q backup.Query) ([]*backup.Backup, error) {
+	found, err := t.Find(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	defer t.tellCluster(ctx, found)
+	return t.Verify(ctx, found, t.notes)
+}
+
+func (t *openTarget) delete(ctx context.Context, q backup.Query) ([]*backup.Backup, error) {
+	all := q.Snapshot == "" && q.Owns == nil // unfinished runs may be those of another owner
+	if all {
+		if cleared, err := t.Clear(ctx, q.Volume); cleared || err != nil {
+			return nil, err
+		}
+	}
+	found, err := t.findExactly(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	defer t.tellCluster(ctx, found)
+	return found, t.Delete(ctx, found, all, t.notes)
+}
+
+// tellCluster updates the records of the volumes that have written some backups, if a cluster answers and has
+// these volumes. Otherwise their next backups do that.
+func (t *openTarget) tellCluster(ctx context.Context, backups []*backup.Backup) {
+	writers := map[string]bool{}
+	for _, b := range backups {
+		writers[b.Public().VolumeID] = true
+	}
+	for id := range writers {
+		soon, cancel := context.WithTimeout(ctx, reportTime)
+		s, err := t.site(soon, id, false)
+		if cancel(); err == nil {
+			err = s.ReportState(ctx)
+		} else if !openapi.IsProblem(err, openapi.ProblemNotFound) {
+			return
+		}
+		t.m.cluster.Logger.Debug("reported the backups of a volume", "volume", id, "err", err)
+	}
+}

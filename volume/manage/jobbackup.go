@@ -1,0 +1,176 @@
+package manage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"strings"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/volumes/description"
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/internal/backup"
+)
+
+// maxBackups is how many backups the result of a job lists.
+const maxBackups = 50
+
+// targetWork is a job's work with its target. It returns the backups for the result, some of which may be nil.
+type targetWork func(*job, context.Context, *openTarget) ([]*backup.Backup, error)
+
+func withTarget(work targetWork) func(*job, context.Context) (*openapi.JobResult, error) {
+	return func(j *job, ctx context.Context) (*openapi.JobResult, error) {
+		r := &openapi.JobResult{}
+		do := func(t *openTarget) ([]*backup.Backup, error) {
+			defer func() { r.Warnings = t.notes.Warnings() }()
+			return work(j, ctx, t)
+		}
+		if j.request.Force {
+			_, err := do(&openTarget{m: j.Manager, notes: j.begin().Feedback})
+			return r, err
+		}
+		all, err := j.inTarget(ctx, j.request.Target, do)
+		for _, damaged := range []bool{true, false} {
+			for _, b := range all {
+				if b.Damaged == damaged && len(r.Backups) < maxBackups {
+					r.Backups = append(r.Backups, b)
+				}
+			}
+		}
+		if len(all) > maxBackups {
+			j.begin().Feedback.Infof("The result lists %d of the job's %d backups.", maxBackups, len(all))
+		}
+		return r, err
+	}
+}
+
+// query selects the backups that the job's creator may use.
+func (j *job) query(volume, snapshot string) backup.Query {
+	return SnapshotName{volume, snapshot}.query(rightsOf(j.Job.CreatedBy, j.Job.CreatorGroups, j.Job.CreatorIsAdmin))
+}
+
+func (j *job) backup(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
+	s, err := t.site(ctx, j.volume.VolumeID, true)
+	var policy *schedule.Schedule
+	if p := j.Job.Policy; err == nil && p != nil {
+		policy, err = schedule.New(schedule.Policy{
+			Name: p.Name, EverySeconds: p.EverySeconds, At: p.At, Zone: p.Zone, Backup: p.Backup,
+			RefreshSeconds: p.RefreshSeconds, KeepLast: p.KeepLast, KeepHourly: p.KeepHourly, KeepDaily: p.KeepDaily,
+			KeepWeekly: p.KeepWeekly, KeepMonthly: p.KeepMonthly,
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	id := j.volume.SnapshotID
+	if id == "" {
+		if id, err = j.snapshotForBackup(ctx, t.m); err != nil {
+			return nil, err
+		}
+	}
+	made, err := s.Backup(ctx, id, policy)
+	return []*backup.Backup{made}, err
+}
+
+// snapshotForBackup takes a snapshot whose name follows from the job, so that a later owner continues its backup.
+func (j *job) snapshotForBackup(ctx context.Context, m *Manager) (id string, _ error) {
+	name := "backup:" + j.Job.CreatedAt.UTC().Format("20060102T150405Z") + ":" + j.Job.JobID[len(j.Job.JobID)-4:]
+	made, err := m.CreateSnapshot(ctx, SnapshotName{j.volume.VolumeID, name})
+	if err == nil {
+		return made.Snapshot.SnapshotID, nil
+	} else if !errors.Is(err, ErrExists) {
+		return "", err
+	}
+	c, err := findTarget(ctx, m.begin(), j.volume.VolumeID)
+	if err != nil {
+		return "", err
+	}
+	found, err := c.findSnapshot(ctx, name)
+	if err != nil {
+		return "", err
+	}
+	return found.SnapshotID, nil
+}
+
+func (j *job) verify(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
+	return t.verify(ctx, j.query(j.request.Volume, j.request.Snapshot))
+}
+
+func (j *job) deleteBackup(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
+	deleted, err := t.delete(ctx, j.query(j.request.Volume, j.request.Snapshot))
+	if errors.Is(err, backup.ErrNoBackup) && j.again() {
+		return nil, nil
+	}
+	return deleted, err
+}
+
+// restore creates the job's volume from a backup. The job's lock keeps gateways out until a standby has its role.
+func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
+	name, snapshot, _ := strings.Cut(j.request.Backup, "@")
+	b, err := t.newest(ctx, j.query(name, snapshot))
+	if err != nil {
+		return nil, err
+	}
+	err = t.Restore(ctx, b, func(ctx context.Context, export io.Reader) error {
+		return j.createFrom(ctx, t.m, &b.Volume, export)
+	})
+	if err == nil && j.request.Standby {
+		var s *backup.Site
+		if s, err = t.site(ctx, j.volume.VolumeID, false); err == nil {
+			err = s.Join(ctx, b)
+		}
+	}
+	if names := j.request.Policies; err == nil && len(names) > 0 {
+		_, err = apicall.Checked(apiclient.ManageOps(j.cluster.API).SetProtectionWithResponse(
+			ctx, j.volume.VolumeID, openapi.SetProtectionRequest{Policies: &names}))
+	}
+	return []*backup.Backup{b}, err
+}
+
+// createFrom creates the job's volume, or fills the volume that an earlier owner has created.
+func (j *job) createFrom(ctx context.Context, m *Manager, like *description.Description, export io.Reader) error {
+	if _, err := m.Find(ctx, j.volume.VolumeID); err == nil {
+		return (&siteVolume{m: m, id: j.volume.VolumeID}).Import(ctx, export)
+	} else if !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	o := j.createOptions()
+	o.Image = new(backupImage(export))
+	o.BlockSize, o.LogCapacity = cmp.Or(o.BlockSize, like.BlockSize), cmp.Or(o.LogCapacity, like.LogBytes)
+	_, err := m.Create(ctx, j.volume.Name, o)
+	return err
+}
+
+func (j *job) follow(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
+	s, err := t.site(ctx, j.volume.VolumeID, false)
+	if err != nil {
+		return nil, err
+	}
+	followed, err := s.Follow(ctx)
+	return []*backup.Backup{followed}, err
+}
+
+func (j *job) demote(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
+	s, err := t.site(ctx, j.volume.VolumeID, false)
+	if err != nil {
+		return nil, err
+	}
+	final, err := s.Demote(ctx, j.request.Discard)
+	return []*backup.Backup{final}, err
+}
+
+func (j *job) promote(ctx context.Context, t *openTarget) (_ []*backup.Backup, err error) {
+	sites := make([]*backup.Site, len(j.Job.Volumes))
+	for i, v := range j.Job.Volumes {
+		if sites[i], err = t.site(ctx, v.VolumeID, false); err != nil {
+			return nil, err
+		}
+	}
+	if j.request.Force {
+		return nil, backup.Force(ctx, sites)
+	}
+	return backup.Promote(ctx, sites)
+}
