@@ -66,7 +66,7 @@ func completeArgs(a *ui.App, c *cobra.Command, first string) cobra.CompletionFun
 			complete = completeNames(a, taskNames)
 		}
 	}
-	if strings.HasPrefix(first, "VOLUME@") {
+	if strings.HasPrefix(first, "VOLUME@") || strings.HasPrefix(first, "VOLUME[@") {
 		complete = completer{a}.completeSnapshots
 	}
 	return func(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {

@@ -101,7 +101,7 @@ func (w *writer) expired(made *run, earlier listing, policy *schedule.Schedule) 
 func (s *Site) reportSplit(ctx context.Context, runs listing, previous *run) error {
 	other := runs.manifests().where(s.isForeign).newest()
 	isNews := other != nil && previous != nil && other.name > previous.name && other.identity != s.Record.Followed
-	if other == nil || !isNews && s.Record.Split == "" {
+	if other == nil || s.Record.Standby || !isNews && s.Record.Split == "" {
 		return nil
 	}
 	theirs, err := s.header(ctx, other)

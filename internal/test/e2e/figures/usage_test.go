@@ -19,7 +19,7 @@ func counter(b *testing.B, file, key string, pids ...int) (sum float64) {
 	for _, pid := range pids {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 		must(b, err)
-		_, rest, _ := strings.Cut(string(text), "\n"+key+":")
+		_, rest, _ := strings.Cut("\n"+string(text), "\n"+key+":")
 		var n float64
 		_, err = fmt.Sscan(rest, &n)
 		must(b, err)

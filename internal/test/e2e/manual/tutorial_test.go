@@ -50,6 +50,11 @@ func TestVolumeTutorial(t *testing.T) {
 	}
 }
 
+func TestBackupTutorial(t *testing.T) {
+	e2e.Long(t)
+	runTutorial(t, e2e.Path("docs/volumes/backup.md"), "\nthe restored disks are identical\n")
+}
+
 // runTutorial pastes all commands of a page into one shell. They must succeed, print
 // result, and leave their folder empty.
 func runTutorial(t *testing.T, page, result string) (output string) {

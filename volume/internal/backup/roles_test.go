@@ -1,0 +1,160 @@
+package backup
+
+import (
+	"cmp"
+	"errors"
+	"testing"
+
+	"github.com/gravenio/graven/internal/fault"
+)
+
+func (v *fakeVolume) follow(h hook) error { return errorOf(v.site(h).Follow(v.Context())) }
+
+func (v *fakeVolume) demote(h hook) error { return errorOf(v.site(h).Demote(v.Context(), false)) }
+
+func (v *fakeVolume) promote(h hook) error { return errorOf(Promote(v.Context(), []*Site{v.site(h)})) }
+
+func (w *world) force(volumes ...*fakeVolume) error {
+	var sites []*Site
+	for _, v := range volumes {
+		s := v.site(nil)
+		s.Target, sites = nil, append(sites, s)
+	}
+	return Force(w.Context(), sites)
+}
+
+func (w *world) pair() (primary, standby *fakeVolume) {
+	primary = w.volume()
+	return primary, primary.standby()
+}
+
+// wantOrderly wants that the second volume is a primary only instead of the first one, and with its writes.
+func (w *world) wantOrderly(from, to *fakeVolume) {
+	w.Helper()
+	w.want(from.record.Standby || to.record.Standby, "there are two primaries")
+	w.want(to.record.Standby || to.disk.equals(from.disk), "the switch has lost a write")
+	w.want(from.record.Split+to.record.Split == "", "a split is reported: %s%s", from.record.Split, to.record.Split)
+}
+
+func TestSwitchesWithKills(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	for n := 0; n < 24 && !t.Failed(); n, a, b = n+1, b, a {
+		if n%3 > 0 {
+			w.must(a.write(uint64(n%7)).backupKeeping(1, nil))
+			a.write(perRegion)
+		}
+		w.want(b.promote(nil) != nil, "a standby was promoted beside its primary")
+		if a.demote((&point{n / 2}).kills) != nil {
+			_ = b.promote(nil)
+			w.wantOrderly(a, b)
+		}
+		snapshots := len(a.snapshots)
+		w.must(a.demote(nil))
+		w.want(len(a.snapshots) == snapshots, "a repeated demotion has taken another snapshot")
+		w.must(b.promote(nil))
+		w.wantOrderly(a, b)
+	}
+	w.want(a.fullImports+b.fullImports == 1, "a switch has copied the whole disk")
+}
+
+func TestKilledPromotion(t *testing.T) {
+	t.Parallel()
+	atEachRequest(t, func(w *world, p *point) {
+		a, b := w.pair()
+		w.must(a.write(0, perRegion).demote(nil))
+		_ = b.promote(p.kills)
+		w.must(b.promote(nil))
+		w.want(a.promote(nil) != nil && !b.record.Standby, "the wrong site is the primary")
+		w.wantOrderly(a, b)
+	})
+}
+
+func TestPromotionWhileTheOtherSiteReturns(t *testing.T) {
+	t.Parallel()
+	atEachRequest(t, func(w *world, p *point) {
+		a, b := w.pair()
+		w.must(a.demote(nil))
+		_ = b.promote(p.does(func() {
+			if a.promote(nil) == nil {
+				_ = a.write(0).demote(nil)
+			}
+		}))
+		w.wantOrderly(a, b)
+	})
+}
+
+func TestPromotionsAtOnce(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	w.must(a.demote(nil))
+	finishB, finishA := suspend(request.putsManifest, b.promote), suspend(request.putsMarker, a.promote)
+	finishB()
+	finishA()
+	w.wantOrderly(a, b)
+}
+
+func TestDemotionOfAStandbyWritesNothing(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	_, b := w.pair()
+	w.must(b.demote(nil))
+	w.want(len(w.backups()) == 1, "a standby has written a backup")
+}
+
+func TestSplitKeepsBothDisks(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	w.must(cmp.Or(a.write(0).backup(nil), w.force(b), b.write(1).backup(nil), b.write(2).backup(nil)))
+	w.want(b.record.Split == "", "a lost site is taken for a split")
+	w.must(cmp.Or(a.write(perRegion).backup(nil), b.write().backup(nil), b.write().backup(nil)))
+	w.want(a.record.Split != "" && b.record.Split != "", "a site does not report the split")
+	own := a.disk.clone()
+	w.must(cmp.Or(a.demote(nil), b.write().backup(nil)))
+	w.want(errors.Is(a.follow(nil), ErrSplit) && a.disk.equals(own), "a volume's own writes were overwritten")
+	w.must(cmp.Or(errorOf(a.site(nil).Demote(t.Context(), true)), a.follow(nil)))
+	w.want(own.equals(w.truth[a.snapshots.last(Snapshot.isDemotion).identity()]), "no snapshot keeps the disk")
+	w.want(!a.record.Discard && a.fullImports == 0, "the permission lasts, or all was copied")
+	w.wantOrderly(a, b)
+}
+
+func TestRestoredEtcdForgetsAPromotion(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	saved := b.record
+	w.must(w.force(b))
+	b.disk.cells[9], b.record = 9, saved
+	w.must(a.write(0).backup(nil))
+	w.want(errors.Is(b.follow(nil), ErrSplit) && b.record.Split != "", "a disk with its own writes has followed")
+}
+
+func TestForceUndoesAnImport(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	b.marked = b.disk.clone()
+	b.disk.cells[0] = 99
+	w.must(w.force(b))
+	w.want(b.disk.equals(a.disk), "the promoted disk has never existed")
+}
+
+func TestForceFindsACommonMoment(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	data, dataCopy := w.pair()
+	wal, walCopy := w.pair()
+	w.want(errors.Is(w.force(dataCopy, walCopy), fault.ErrInvalid), "disks of different moments were promoted")
+	for v, standby := range map[*fakeVolume]*fakeVolume{data: dataCopy, wal: walCopy} {
+		w.must(cmp.Or(errorOf(v.write(0).Take(t.Context(), "both")), v.backup(nil), standby.follow(nil)))
+	}
+	then := wal.disk.clone()
+	w.must(cmp.Or(wal.write(1).backup(nil), walCopy.follow(nil), w.force(dataCopy, walCopy)))
+	w.want(walCopy.disk.equals(then) && dataCopy.disk.equals(data.disk), "the disks are of different moments")
+	then = walCopy.write(2).disk.clone()
+	w.must(cmp.Or(walCopy.demote(nil), dataCopy.demote(nil), w.force(dataCopy, walCopy)))
+	w.want(walCopy.disk.equals(then), "a volume's own writes were rolled back")
+}
