@@ -124,6 +124,8 @@ func (o *caller) stanceOn(job *openapi.Job) stance {
 		return replaces
 	case kind == openapi.JobDelete && apicall.YieldsToDeletion(&o.record, job):
 		return replaces
+	case kind == openapi.JobDelete && job.Kind == openapi.JobFollow: // a standby gets one such job after another
+		return replaces
 	case job.NeedsOwner, kind == openapi.JobCheck:
 		return passes
 	case kind == openapi.JobRecover && !same && job.State == openapi.JobWaiting: // that job may need the recovery

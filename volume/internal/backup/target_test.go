@@ -1,17 +1,21 @@
 package backup
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
 
+	tools "github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/miniotest"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/volume/internal/feedback"
@@ -91,4 +95,30 @@ func TestRequestToAHungFolderEnds(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
+}
+
+func TestManualRestoresAFolderWithoutGraven(t *testing.T) {
+	for _, tool := range []string{"python3", "age", "zstd"} {
+		tools.Tool(t, tool)
+	}
+	w, dir := newWorld(t), t.TempDir()
+	v := w.volume()
+	v.disk.resize(regionSize + 2*cellSize)
+	delete(v.disk.cells, 3)
+	w.must(v.write(1).backup(nil))
+	w.stored.Store("key", []byte(w.key.String()))
+	for _, name := range w.names("") {
+		path := filepath.Join(dir, name)
+		w.must(cmp.Or(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, w.content(name), 0o600)))
+	}
+	page, err := os.ReadFile("../../../docs/reference/backup-format.md")
+	w.must(err)
+	program := regexp.MustCompile("(?s)```python\n(.*?)```").FindSubmatch(page)[1]
+	cmd := exec.Command("python3", "-c", string(program), "key", w.backups()[1].object(), "image")
+	cmd.Dir, cmd.Stderr = dir, t.Output()
+	w.must(cmd.Run())
+	got, err := os.ReadFile(filepath.Join(dir, "image"))
+	want := make([]byte, v.disk.size)
+	w.must(cmp.Or(err, diskReader{now: v.disk}.Read(t.Context(), want, 0)))
+	w.want(bytes.Equal(got, want), "the image differs from the snapshot")
 }

@@ -130,13 +130,18 @@ func (c *call) job(ctx context.Context, r openapi.JobRequest) ([]openapi.Backup,
 	}
 	r.Target = c.target
 	job, err := c.start(ctx, r)
-	if err != nil {
+	if openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return nil, fault.WithHint(err, "`graven volume ls` and `graven volume snapshot ls` list what exists")
+	} else if err != nil {
 		return nil, err
 	}
 	if c.noWait {
 		return nil, jobcmd.ShowStarted(c.App, job)
 	}
-	if job, err = jobcmd.Await(ctx, c.App, m, job.JobID); err != nil || job.Result == nil {
+	id := job.JobID
+	if job, err = jobcmd.Await(ctx, c.App, m, id); openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return nil, fault.WithHint(err, "`graven job show %s` shows the job", id) // the usual hint is for logs
+	} else if err != nil || job.Result == nil {
 		return nil, err
 	}
 	return job.Result.Backups, nil
