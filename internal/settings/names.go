@@ -11,6 +11,7 @@ func Names() []string {
 		jwt-audience jwt-groups-claim jwt-issuer jwt-keys jwt-roles-claim label listen local-time log-level map-only-snapshots
 		media metrics-listen migration-listen nbd-advertise nbd-listen no-deferral no-staging origins output page-cache part-size pool pool-size rate-limit rdma-addr rdma-spin read-cache
 		read-cache-size recover-bytes replace-after scrub-every scrub-rate socket socket-user store-advertise store-dir
-		store-full store-listen store-size store-weight targets tcp-spin thin tls tls-ca tls-cert tls-key token-file tokens transfer-listen ttl via
+		store-full store-listen store-size store-weight targets tcp-spin thin tls tls-ca tls-cert tls-key token-file tokens
+		transfer-listen ttl via
 		volume-copies volume-store`)
 }
