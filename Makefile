@@ -38,7 +38,7 @@ GRAVEN_RELEASES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/graven/releases
 REQUIRE = GRAVEN_REQUIRE=all GRAVEN_RELEASES='$(GRAVEN_RELEASES)'
 # It leaves out a suite whose inputs have passed on this machine: see internal/test/passed.
 PASSED := $(BIN)/passed
-export PASSED_TOOLS := $(LINUX):$(TOOLS)/promtool:$(TOOLS)/minio/bin/minio
+export PASSED_TOOLS := $(LINUX):$(TOOLS)/promtool:$(TOOLS)/minio/bin/minio:$(TOOLS)/vault/bin/vault
 export PASSED_LEFT_OUT := $(TEST_RESULTS)/left-out
 export REDOCLY_TELEMETRY := off
 export REDOCLY_SUPPRESS_UPDATE_NOTICE := true

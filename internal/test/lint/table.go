@@ -60,7 +60,7 @@ func Table() []Package {
 			"apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/hosts/jointoken",
 			"cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/manager", "cmd/graven/internal/hosts/seats",
 			"cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/files/textfile",
-			"internal/labels", "internal/release", "internal/settings", "openapi",
+			"internal/labels", "internal/release", "internal/settings", "internal/volumes/targetfile", "openapi",
 		}, Tests: []string{
 			"cmd/graven/internal/authcmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd",
 			"cmd/graven/internal/volumecmd",
@@ -72,8 +72,8 @@ func Table() []Package {
 		// Admits hosts, renews their certificates, moves the seats in etcd, and saves and restores etcd.
 		{Path: "cmd/graven/internal/hosts/manager", Imports: []string{
 			"cmd/graven/internal/hosts/jointoken", "cmd/graven/internal/hosts/machine",
-			"cmd/graven/internal/hosts/seats", "identity", "internal/fault", "internal/hostreport",
-			"internal/revocation",
+			"cmd/graven/internal/hosts/seats", "identity", "internal/fault", "internal/files/atomicfile",
+			"internal/hostreport", "internal/revocation", "internal/volumes/masterkey", "internal/volumes/targetfile",
 		}},
 		// A host's settings files, disks, addresses and services.
 		{Path: "cmd/graven/internal/hosts/machine", Imports: []string{
@@ -545,6 +545,10 @@ func Table() []Package {
 		{Path: "grant"},
 		// The files that describe backup targets.
 		{Path: "internal/volumes/targetfile", Imports: []string{
+			"internal/fault", "internal/files/atomicfile", "internal/files/textfile",
+		}},
+		// Master keys, in a folder or a key service, which wrap the data keys of volumes.
+		{Path: "internal/volumes/masterkey", Imports: []string{
 			"internal/fault", "internal/files/atomicfile", "internal/files/textfile",
 		}},
 		// The orders of a list of volumes.

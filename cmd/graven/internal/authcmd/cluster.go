@@ -15,7 +15,6 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/settings"
-	"github.com/gravenio/graven/internal/words"
 )
 
 // app is what the commands share.
@@ -82,13 +81,6 @@ func (a app) authorityDir(cmd *cobra.Command, dir, kind string) (string, error) 
 		return dir, err
 	}
 	return h.AuthorityDir(kind == kindEtcd)
-}
-
-// warnLate names the hosts that have not confirmed a change.
-func (a app) warnLate(late []string) {
-	if len(late) > 0 {
-		ui.Note(a.Err, "warning: not yet in effect on %s; a host follows when its manager runs release 0.10.0 or later: see `graven cluster ls`", words.List(late))
-	}
 }
 
 func exists(path string) bool {

@@ -71,7 +71,7 @@ func (a app) revoke(ctx context.Context, h *manager.Host, dir, what string) ([]r
 	}
 	if h != nil {
 		entries, late, err := h.Revoke(ctx, r)
-		a.warnLate(late)
+		a.WarnLate(late)
 		return entries, err
 	}
 	e, err := addToList(authorities, r)

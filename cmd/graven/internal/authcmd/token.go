@@ -86,7 +86,7 @@ func (a app) addToken(cmd *cobra.Command, file string, e identity.Entry) error {
 	}
 	if h != nil {
 		late, err := h.AddToken(cmd.Context(), e)
-		a.warnLate(late)
+		a.WarnLate(late)
 		return err
 	}
 	if err := identity.AddToken(file, e); err != nil {
@@ -183,7 +183,7 @@ func (a app) revokeTokens(cmd *cobra.Command, file, name string) (int, error) {
 	}
 	if h != nil {
 		n, late, err := h.RevokeTokens(cmd.Context(), name)
-		a.warnLate(late)
+		a.WarnLate(late)
 		return n, err
 	}
 	n, err := identity.RemoveTokens(file, name)

@@ -29,7 +29,7 @@ func New(a *ui.App, find func() (*machine.Machine, error)) *cobra.Command {
 hosts that have systemd and Graven's package. The hosts then run etcd, API
 servers and agents with TLS, renew their certificates, and save etcd daily.
 See docs/operate/deployment.md.`,
-		c.newInit(), c.newAdd(), c.newJoin(), c.newLs(), c.newSet(), c.newDisk(), c.newMaintenance(),
+		c.newInit(), c.newAdd(), c.newJoin(), c.newLs(), c.newSet(), c.newDisk(), c.newMaintenance(), c.newTarget(),
 		c.newRemove(), c.newLeave(), c.newBackup(), c.newRestore(), ui.SameAs(clustercmd.NewStatus(a), "status"))
 }
 

@@ -1,6 +1,10 @@
 package ui
 
-import "github.com/spf13/pflag"
+import (
+	"github.com/spf13/pflag"
+
+	"github.com/gravenio/graven/internal/words"
+)
 
 // HostnameFlag adds --hostname.
 func HostnameFlag(f *pflag.FlagSet, name *string) {
@@ -16,4 +20,12 @@ func NoStagingFlag(f *pflag.FlagSet, on *bool) {
 // PageCacheFlag adds --page-cache.
 func PageCacheFlag(f *pflag.FlagSet, on *bool) {
 	f.BoolVar(on, "page-cache", false, "keep each block that is read from this host's disks in the page cache, and not only blocks that are read again within a minute")
+}
+
+// WarnLate names the hosts whose managers have not confirmed a change.
+func (a *App) WarnLate(late []string) {
+	if len(late) > 0 {
+		Note(a.Err, "warning: not yet in effect on %s; a host follows when its manager runs release 0.10.0 or later: "+
+			"see `graven cluster ls`", words.List(late))
+	}
 }

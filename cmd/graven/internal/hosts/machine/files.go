@@ -63,6 +63,14 @@ func (m *Machine) WriteFrom(name string, r Readers, fill func(io.Writer) error) 
 	return atomicfile.Replace(m.Path(name), o, fill)
 }
 
+// Share lets exactly these readers read a file that an operator has put in place, and enter its folder.
+func (m *Machine) Share(name string, r Readers) error {
+	group, mode := m.access(r)
+	file, dir := m.Path(name), m.Path(filepath.Dir(name))
+	return errors.Join(os.Chown(file, m.Admin.UID, group), os.Chmod(file, mode),
+		os.Chown(dir, m.Admin.UID, group), os.Chmod(dir, mode|mode&0o444>>2))
+}
+
 // RemoveUnfinished removes the files that interrupted writes have left in a folder a day ago or earlier.
 func (m *Machine) RemoveUnfinished(dir string) {
 	left, _ := filepath.Glob(filepath.Join(m.Path(dir), atomicfile.Unfinished+"*"))

@@ -24,12 +24,13 @@ import (
 )
 
 // access is what all hosts must know about credentials. It is in etcd, and in files on each host.
-// Revocations and names are merged in both directions, so a restored etcd learns them again. Tokens
+// Revocations, names and secrets are merged in both directions, so a restored etcd learns them again. Tokens
 // come only from etcd. A value does not change.
 type access struct {
 	Revoked revocation.List `json:"revoked"`
 	Names   names           `json:"names,omitempty"`
 	Tokens  string          `json:"tokens,omitempty"` // as in a token file
+	Secrets editions        `json:"secrets,omitempty"`
 }
 
 // TokensFile has the tokens that all API servers accept.
@@ -52,7 +53,7 @@ const (
 )
 
 // accessFiles has the files of a host's access; read-only.
-var accessFiles = []string{revokedFile, TokensFile, namesFile}
+var accessFiles = []string{revokedFile, TokensFile, namesFile, secretsFile, heldFile}
 
 // The requests about access. A manager of 0.9.0 knows none of them.
 const (
@@ -71,6 +72,9 @@ func (s *service) accessRoutes(mux *http.ServeMux) {
 	handle(mux, pathAddToken, asAdmin(s, s.addToken))
 	handle(mux, pathRevokeTokens, asAdmin(s, s.revokeTokens))
 	handle(mux, pathNames, asAdmin(s, s.setNames))
+	handle(mux, pathGiveSecret, asAdmin(s, s.giveSecret))
+	handle(mux, pathTakeSecret, asAdmin(s, s.takeSecret))
+	handle(mux, pathSecret, s.sendSecret)
 }
 
 func (a access) encode() []byte {
@@ -85,9 +89,10 @@ func hashOf(b []byte) string {
 
 func (a access) digest() string { return hashOf(a.encode()) }
 
-// merge adds the revocations and the names of another access, and drops the tokens that are revoked.
+// merge adds the revocations, names and secrets of another access, and drops the tokens that are revoked.
 func (a access) merge(other access) access {
 	merged := access{Revoked: a.Revoked.With(other.Revoked.Entries()...), Names: a.Names.merge(other.Names)}
+	merged.Secrets = a.Secrets.merge(other.Secrets)
 	var tokens strings.Builder
 	for _, e := range a.tokens() {
 		if !merged.Revoked.Has(hex.EncodeToString(e.Hash[:])) {
@@ -148,13 +153,16 @@ func (r *registry) updateAccess(ctx context.Context, decide func(*records) (acce
 // ownAccess returns what is intact in the host's files.
 func (h *Host) ownAccess() access {
 	tokens, _ := h.Machine.Read(TokensFile) // etcd has them
-	return access{Revoked: h.ownRevoked(), Names: h.ownNames(), Tokens: string(tokens)}
+	return access{
+		Revoked: h.ownRevoked(), Names: h.ownNames(), Tokens: string(tokens), Secrets: h.readEditions(secretsFile),
+	}
 }
 
 // installAccess merges the cluster's access into the host's files. The caller holds the machine's lock.
 func (h *Host) installAccess(a access) error {
 	a = a.merge(h.ownAccess())
-	return errors.Join(h.writeUnlessNone(TokensFile, machine.ServiceUser, []byte(a.Tokens)), h.writeNames(a.Names), h.writeUnlessNone(revokedFile, machine.Everybody, a.Revoked.Text()))
+	return errors.Join(h.writeUnlessNone(TokensFile, machine.ServiceUser, []byte(a.Tokens)), h.writeNames(a.Names),
+		h.writeEditions(secretsFile, a.Secrets), h.writeUnlessNone(revokedFile, machine.Everybody, a.Revoked.Text()))
 }
 
 // writeUnlessNone creates no empty file.
@@ -258,13 +266,14 @@ func (h *Host) changeAccess(ctx context.Context, path string, request any) (adde
 	return answer.Added, late, nil
 }
 
-// confirm reports whether the host's files have these revocations and tokens.
+// confirm reports whether the host's files have these revocations, tokens and secrets.
 func (s *service) confirm(r *http.Request, added access) (bool, error) {
 	if _, err := s.caller(r); err != nil {
 		return false, err
 	}
 	own := s.ownAccess()
-	return own.merge(added).digest() == own.digest() && strings.Contains(own.Tokens, added.Tokens), nil
+	return own.merge(added).digest() == own.digest() && strings.Contains(own.Tokens, added.Tokens) &&
+		s.holds(added.Secrets), nil
 }
 
 // readRevoked also returns the valid lines of a damaged file.

@@ -21,6 +21,8 @@
 // Private keys never leave their host, except those of the authorities, which go to hosts with a seat.
 // All of a host's certificates name its key, and the change that takes a key out of the records revokes it.
 //
+// The files of backup targets and master keys go from manager to manager; etcd has only their hashes.
+//
 // # Restores
 //
 // A restore begins a new generation with one member. A manager that hears of a later generation stops

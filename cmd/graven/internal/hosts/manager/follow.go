@@ -185,6 +185,9 @@ func (h *Host) leave(ctx context.Context, st *state) error {
 	if err := errors.Join(m.Services.Stop(ctx, machine.AgentUnit), h.giveUpMember(ctx, st)); err != nil {
 		return err
 	}
+	if err := h.giveUpSecrets(st); err != nil {
+		return err
+	}
 	secrets := []string{machine.AdminFile, machine.EtcdDir + "/ca.crt", machine.EtcdCAFile, machine.CAFile}
 	for _, c := range hostCertificates {
 		secrets = append(secrets, c.pair+".key", c.pair+".crt")

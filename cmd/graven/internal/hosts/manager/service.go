@@ -63,7 +63,8 @@ func (h *Host) Run(ctx context.Context, ready func()) error {
 	go func() {
 		served <- server.Serve(tls.NewListener(netutil.LimitListener(ln, maxConnections), h.serverConfig()))
 	}()
-	stop := wait.Background(ctx, s.keepSeats, s.keepBackups, s.keepSmall, s.watchCorruption, s.keepReporting)
+	stop := wait.Background(ctx, s.keepSeats, s.keepBackups, s.keepSmall, s.watchCorruption, s.keepReporting,
+		s.keepSecrets)
 	s.followPlans(ctx, st.Self.Address, sync.OnceFunc(ready))
 	stop()
 	_ = server.Close() // Serve reports what has failed

@@ -1,0 +1,142 @@
+package masterkey
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/textfile"
+	"github.com/gravenio/graven/internal/words"
+)
+
+const (
+	// transitTimeout leaves an API server the time for two requests before its client gives up.
+	transitTimeout = 3 * time.Second
+	maxAnswer      = 1 << 20 // bytes
+)
+
+// Transit is the transit engine of OpenBao or Vault.
+type Transit struct {
+	mount     *url.URL
+	tokenFile string
+	client    *http.Client
+}
+
+// NewTransit checks the settings, and does not connect. address is that of the service, or of the engine's mount,
+// such as https://vault:8200/v1/transit. The token is read for each request. Without caFile, the system's
+// authorities count.
+func NewTransit(address, tokenFile, caFile string) (*Transit, error) {
+	u, err := url.Parse(strings.TrimSpace(address))
+	if err != nil || u.Host == "" || u.User != nil || u.Scheme != "https" && u.Scheme != "http" {
+		return nil, fault.Invalidf("--transit must be a URL without a user, such as https://vault:8200/v1/transit")
+	}
+	if host := u.Hostname(); u.Scheme == "http" && host != "localhost" && !net.ParseIP(host).IsLoopback() {
+		return nil, fault.Invalidf("--transit is %s: must begin with https://, because keys are sent there", u)
+	}
+	mount := strings.Trim(strings.TrimPrefix(u.Path+"/", "/v1/"), "/")
+	u.Path = "/v1/" + cmp.Or(mount, "transit")
+	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	if caFile != "" {
+		text, err := os.ReadFile(caFile)
+		if err != nil {
+			return nil, fault.Invalidf("--transit-ca: %s", err)
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(text) {
+			return nil, fault.Invalidf("--transit-ca is %s: must have a certificate in PEM", caFile)
+		}
+	}
+	return &Transit{u, tokenFile, &http.Client{
+		Timeout:   transitTimeout,
+		Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true},
+		// A redirection would take the token and the keys to an address that no setting names.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}, nil
+}
+
+// texts is the body of a request, and the data of an answer.
+type texts struct {
+	Plaintext  []byte `json:"plaintext,omitempty"`
+	Ciphertext string `json:"ciphertext,omitempty"`
+}
+
+func (t *Transit) wrap(ctx context.Context, name, volumeID string, keys []byte) (string, error) {
+	got, err := t.call(ctx, "encrypt", name, texts{Plaintext: append([]byte(volumeID+"\n"), keys...)})
+	if err != nil {
+		return "", err
+	}
+	// A token that may only encrypt would make volumes that no gateway can open.
+	_, err = t.unwrap(ctx, name, volumeID, got.Ciphertext)
+	return got.Ciphertext, err
+}
+
+func (t *Transit) unwrap(ctx context.Context, name, volumeID, sealed string) ([]byte, error) {
+	got, err := t.call(ctx, "decrypt", name, texts{Ciphertext: sealed})
+	if err != nil {
+		return nil, err
+	}
+	keys, ok := bytes.CutPrefix(got.Plaintext, []byte(volumeID+"\n"))
+	if !ok {
+		return nil, errMismatch(name)
+	}
+	return keys, nil
+}
+
+func (t *Transit) call(ctx context.Context, operation, name string, in texts) (texts, error) {
+	failed := func(kind error, why string) (texts, error) {
+		why = words.Clip(strings.Join(strings.Fields(why), " "), 200)
+		err := fmt.Errorf("the key service at %s does not %s with master key %s: %s", t.mount, operation, name, why)
+		return texts{}, fault.Mark(err, kind)
+	}
+	rsp, err := t.post(ctx, t.mount.JoinPath(operation, strings.TrimPrefix(name, TransitPrefix)), in)
+	if err != nil {
+		return failed(ErrUnavailable, err.Error())
+	}
+	defer rsp.Body.Close()
+	var answer struct {
+		Data   texts
+		Errors []string
+	}
+	err = json.NewDecoder(io.LimitReader(rsp.Body, maxAnswer)).Decode(&answer)
+	switch why := cmp.Or(strings.Join(answer.Errors, "; "), rsp.Status); {
+	case rsp.StatusCode == http.StatusBadRequest, rsp.StatusCode == http.StatusNotFound:
+		return failed(ErrUnusable, why)
+	case rsp.StatusCode == http.StatusForbidden: // the token may be about to be renewed
+		return failed(ErrUnavailable, why+"; check the key's name, the token and its policy")
+	case rsp.StatusCode != http.StatusOK:
+		return failed(ErrUnavailable, why)
+	case err != nil:
+		return failed(ErrUnavailable, "its answer is incomplete, or not that of a transit engine")
+	}
+	return answer.Data, nil
+}
+
+func (t *Transit) post(ctx context.Context, to *url.URL, in texts) (*http.Response, error) {
+	body, _ := json.Marshal(in) // plain types
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	r.Header.Set("X-Vault-Request", "true")
+	if t.tokenFile != "" { // or else a local proxy adds the token
+		token, err := os.ReadFile(t.tokenFile)
+		if err != nil {
+			return nil, fmt.Errorf("--transit-token-file: %w", err)
+		}
+		r.Header.Set("X-Vault-Token", strings.TrimSpace(string(textfile.Decode(token))))
+	}
+	rsp, err := t.client.Do(r)
+	return rsp, cmp.Or(errors.Unwrap(err), err) // without the URL
+}
