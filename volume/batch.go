@@ -18,6 +18,9 @@ func (v *Volume) Batches() bool {
 // ReadBatch is for the NBD server. It reads several ranges with one round trip to the store, and
 // leaves undone what would take longer. Only the reads that are done count as requests.
 func (v *Volume) ReadBatch(ctx context.Context, reads []fastread.Read) {
+	if v.keys.isLocked() {
+		return
+	}
 	r := v.begin(ctx, OpRead, 0, 0)
 	if v.log.AwaitQuorum(r) != nil { // rule: a batch needs the quorum, as each read does
 		return
@@ -37,7 +40,7 @@ func (v *Volume) ReadBatch(ctx context.Context, reads []fastread.Read) {
 		}
 	}
 	r.noWait, r.oneTrip = false, true
-	err := v.readRuns(r, runs)
+	err := v.readPlain(r, runs)
 	for i := range reads {
 		c := &reads[i]
 		if c.Done = c.Done && err == nil; c.Done {

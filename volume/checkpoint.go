@@ -43,7 +43,7 @@ import (
 //	startEarly          a migration needs a quick open
 //	startToShrinkIndex  a quiet volume has a large index
 //	startToFlatten      a flatten has copied objects
-//	runUntil            a resize, a rollback or Shorten
+//	runUntil            a resize, a rollback, Rewrap or Shorten
 //	Volume.Tidy         a command collects garbage now
 //
 // # Steps
@@ -94,6 +94,7 @@ type checkpointer struct {
 	gc          collector          // used only by the checkpoint in progress
 	uncommitted []storedCheckpoint // what merger.run has stored, and no head names yet; guarded by state.mu
 	outdated    []format.Ref       // see merger.outdated; the same
+	copied      uint64             // the highest checkpoint that is done with its second copy; the same
 	lastForRoom atomic.Int64       // startForRoom's last start, in ns since the open
 }
 
@@ -239,5 +240,17 @@ func (c *checkpointer) committed(checkpoint format.Number, dropped []layout.Drop
 			c.upload.putCopy(format.KindCopy, s.number, s.object)
 		}
 		c.deleter.enqueue(checkpoint, dropped)
+		c.noteCopied(checkpoint)
 	})
+}
+
+// noteCopied wakes [Volume.Rewrap], unless the volume's end has cut the second copy short.
+func (c *checkpointer) noteCopied(checkpoint format.Number) {
+	if c.life.ctx.Err() != nil || c.state.top().Keys == nil {
+		return
+	}
+	c.state.mu.Lock()
+	c.copied = max(c.copied, checkpoint.Number)
+	c.state.mu.Unlock()
+	c.state.broadcast()
 }

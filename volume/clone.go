@@ -117,6 +117,9 @@ func (v *Volume) clone(ctx context.Context, o *Origin) (*format.Head, *format.Ch
 		return nil, nil, err
 	}
 	top, name := layout.Clone(newest, s, tree), v.upload.name(format.KindCheckpoint, 1)
+	if err := v.giveKeys(ctx, top, newest.Keys); err != nil {
+		return nil, nil, err
+	}
 	object := top.Encode(format.Trailer{Name: name})
 	if err := v.upload.putObject(ctx, name, object); err != nil {
 		return nil, nil, err

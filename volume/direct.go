@@ -24,6 +24,15 @@ type queue struct {
 	// last is set while the request reads the last blocks that it lacks. Only that read may be queued,
 	// because its end answers the client. An earlier read, such as of a page of the map, must not.
 	last bool
+	// sealed has the runs that the queued read's end decrypts: its own, and those that the read cache has filled.
+	sealed []run
+}
+
+// expect notes the runs that a request is about to read.
+func (q *queue) expect(runs []run) {
+	if q.batch != nil && q.volume.keys != nil {
+		q.sealed = append(q.sealed[:0], runs...)
+	}
 }
 
 // FetchOrQueue is Fetch for the NBD server. It adds a read to the batch instead, if all that is not in
@@ -83,6 +92,7 @@ func (rd *reader) enqueue(r *request, p []byte, name string, off int64, ref form
 		if ok = ok && verifyBlocks(p, ref, sums) == nil; ok {
 			rd.store.health.found(name, off, int64(len(p)))
 			r.measure(stored, begun)
+			r.queue.volume.keys.openRuns(r.queue.sealed)
 			r.queue.volume.doneAtOnce(r)
 		}
 		r.queue.then(ok)

@@ -69,7 +69,7 @@ func (v *Volume) whileLogIsOpen(parent context.Context) context.Context {
 func newVolume(o Options) (*Volume, error) {
 	o.setDefaults()
 	staged := o.Version == format.Version3
-	if staged {
+	if staged || o.Encryption.isOn() {
 		o.Version, o.Upgrade = format.Version2, true
 	}
 	limits, err := limitsOf(&o)
@@ -129,6 +129,9 @@ func (v *Volume) open(ctx context.Context) error {
 	}
 	top, err := v.loadTop(ctx, newest)
 	if err != nil {
+		return err
+	}
+	if err := v.useKeys(ctx, top); err != nil {
 		return err
 	}
 	segments, err := v.loadSegments(ctx, newest, top.LastSegment)
@@ -251,7 +254,12 @@ func (v *Volume) create(ctx context.Context) error {
 		return err
 	}
 	v.setLayout(head, top, nil, nil)
-	return v.heads.append(ctx, head)
+	if err := v.heads.append(ctx, head); err != nil || top.Keys == nil {
+		return err
+	}
+	// No write may depend on a single copy of the keys.
+	object := top.Encode(format.Trailer{Name: v.upload.name(format.KindCheckpoint, 1)})
+	return v.upload.putObject(ctx, v.upload.name(format.KindCopy, 1), object)
 }
 
 // first returns the first head, and the checkpoint that it names.
@@ -272,13 +280,17 @@ func (v *Volume) first(ctx context.Context) (*format.Head, *format.Checkpoint, e
 	name := v.upload.name(format.KindCheckpoint, 1)
 	head.Checkpoint, top.Version, top.Time, top.Short = name.Number, format.Version2, time.Now().UnixMilli(), true
 	top.CountRuns()
+	if err := v.giveKeys(ctx, top, nil); err != nil {
+		return nil, nil, err
+	}
 	return head, top, v.upload.putObject(ctx, name, top.Encode(format.Trailer{Name: name}))
 }
 
-// beginsWithCheckpoint reports whether a new disk starts with a checkpoint. A clone does, and so
-// does a large disk, whose first checkpoint selects the short encoding.
+// beginsWithCheckpoint reports whether a new disk starts with a checkpoint. A clone does, an encrypted
+// disk does, and so does a large disk, whose first checkpoint selects the short encoding.
 func (v *Volume) beginsWithCheckpoint() bool {
-	return v.opts.Origin != nil || layout.IsLarge(v.opts.Size) && (v.opts.Version == format.Version2 || v.opts.Upgrade)
+	return v.opts.Origin != nil || v.opts.Encryption.isOn() ||
+		layout.IsLarge(v.opts.Size) && (v.opts.Version == format.Version2 || v.opts.Upgrade)
 }
 
 // loadSegments reads the directories of the segments after last, which is the checkpoint's last

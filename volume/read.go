@@ -49,6 +49,9 @@ func (v *Volume) read(r *request, p []byte, off uint64) error {
 	if err := checkRange(size, off, uint64(len(p))); err != nil {
 		return err
 	}
+	if err := v.keys.unlock(r); err != nil {
+		return err
+	}
 	begun := time.Now()
 	if err := v.log.AwaitQuorum(r); err != nil {
 		return v.stopped(err)
@@ -94,7 +97,8 @@ func (v *Volume) readBlocks(r *request, p []byte, place uint64) error {
 		var few [4]run
 		runs, err := v.plan(r, few[:0], p, place)
 		if err == nil {
-			err = v.readRuns(r, runs)
+			r.queue.expect(runs)
+			err = v.readPlain(r, runs)
 		}
 		if !errors.Is(err, errMoved) {
 			return err
@@ -118,7 +122,11 @@ func (v *Volume) loadWindow(r *request, p []byte, place uint64) ([]run, error) {
 	if err != nil {
 		return nil, err
 	}
-	return runs, v.readRuns(r, joinRuns(runs, p))
+	if err := v.readRuns(r, joinRuns(runs, p)); err != nil {
+		return nil, err
+	}
+	v.keys.openRuns(runs) // a joined run has blocks of scattered places
+	return runs, nil
 }
 
 // locate fills the parts of p that are in the log or are holes. It appends the other parts to runs,
@@ -144,7 +152,9 @@ func (v *Volume) locate(r *request, runs []run, p []byte, place uint64) (_ []run
 		case c.Log.Zero:
 			clear(b)
 		default:
-			err = readChange(v.log, &v.stages, b, c.Log)
+			if err = readChange(v.log, &v.stages, b, c.Log); err == nil {
+				v.keys.openLogged(b, c.Place)
+			}
 			if errors.Is(err, ErrOverwritten) && v.state.moved(c) {
 				err = errMoved
 			}

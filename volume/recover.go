@@ -67,7 +67,9 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 			n, ok := format.ParseName(name)
 			if ok && !objects[n] {
 				objects[n] = true
-				isFirst := o.Origin != nil && n.Kind == format.KindCheckpoint && n.Number.Number == 1 // a clone always begins with it
+				// A clone, and an encrypted disk, always begin with that checkpoint.
+				isFirst := (o.Origin != nil || o.Encryption.isOn()) &&
+					n.Kind == format.KindCheckpoint && n.Number.Number == 1
 				switch {
 				case n.Kind == format.KindSegment:
 					segments[n.Number.Number] = append(segments[n.Number.Number], n)
@@ -93,6 +95,9 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 	}
 	r.countShared(ctx)
 	if err := r.follow(ctx, head, segments); err != nil {
+		return nil, err
+	}
+	if err := r.findKeys(at); err != nil {
 		return nil, err
 	}
 	r.joinLog(head)

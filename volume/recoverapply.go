@@ -149,7 +149,10 @@ func (r *Recovery) copySegment(ctx context.Context, i int, isFirst bool) error {
 	if !isFirst {
 		before.Term = v.opts.Term
 	}
-	b := format.NewBuilder(format.Trailer{Name: v.upload.name(format.KindSegment, d.Number.Number), Version: r.headVersion(), Before: before, First: d.First, End: d.End, Unordered: d.Unordered}, nil)
+	b := format.NewBuilder(format.Trailer{
+		Name: v.upload.name(format.KindSegment, d.Number.Number), Version: r.headVersion(), Before: before,
+		First: d.First, End: d.End, Unordered: d.Unordered, Encrypted: d.Encrypted,
+	}, nil)
 	from := layout.Object{Name: d.Name, Version: d.Version, Blocks: int(d.Blocks)}
 	tree := &format.Checkpoint{Objects: []format.Object{{
 		First: format.SegmentRef(d.Number.Number, 0), Number: d.Number.Number, Blocks: uint16(d.Blocks), Version: uint8(d.Version),

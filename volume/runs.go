@@ -54,6 +54,15 @@ func (c *run) precedes(ref format.Ref) bool {
 	return format.Run([]format.Ref{c.ref.Plus(uint64(len(c.p)/block - 1)), ref}) == 2
 }
 
+// readPlain is readRuns, and decrypts the runs.
+func (v *Volume) readPlain(r *request, runs []run) error {
+	err := v.readRuns(r, runs)
+	if err == nil {
+		v.keys.openRuns(runs)
+	}
+	return err
+}
+
 // readRuns fills runs from the host's read cache or from the store.
 func (v *Volume) readRuns(r *request, runs []run) error {
 	if len(runs) == 0 {

@@ -127,7 +127,8 @@ func (v *Volume) stageWrite(r *request, p []byte, off uint64) (t Ticket, err err
 		st.leave(r.piece.stage, t != nil)
 		close(r.piece.done)
 	}()
-	ok := st.send(r, r.piece, p)
+	v.keys.sealTo(r.piece.data, p, off)
+	ok := st.send(r, r.piece)
 	if r.measure(stored, begun); !ok {
 		return nil, nil
 	}
@@ -196,8 +197,7 @@ func (st *stages) next() *stage {
 }
 
 // send stores a piece, and reports whether a record may name it.
-func (st *stages) send(r *request, p *piece, data []byte) bool {
-	copy(p.data, data)
+func (st *stages) send(r *request, p *piece) bool {
 	p.CRCs = format.BlockCRCs(p.stage.crcs[int(p.Block)-st.sizes.front:][:0], p.data)
 	ctx, cancel := context.WithTimeout(r.Context, stageTimeout)
 	defer cancel()

@@ -15,6 +15,13 @@ import (
 // checkpoint, or "". The gateway does not know of the reader, and may compact the snapshot's
 // objects. A read then fails with [ErrDamaged], and the caller must open the snapshot again.
 func OpenStoredSnapshot(ctx context.Context, store objects.Store, volume, snapshot format.ID, recorded string) (*Snapshot, error) {
+	return OpenEncryptedSnapshot(ctx, store, volume, snapshot, recorded, Encryption{})
+}
+
+// OpenEncryptedSnapshot is [OpenStoredSnapshot] for a volume that may be encrypted.
+func OpenEncryptedSnapshot(
+	ctx context.Context, store objects.Store, volume, snapshot format.ID, recorded string, e Encryption,
+) (*Snapshot, error) {
 	c := &checker{store: store, id: volume, recorded: recorded}
 	top, _, err := c.needed(ctx)
 	if err != nil {
@@ -27,13 +34,13 @@ func OpenStoredSnapshot(ctx context.Context, store objects.Store, volume, snapsh
 	if err != nil {
 		return nil, err
 	}
-	v.store.givesUp = true
+	v.store.givesUp, v.opts.Encryption = true, e
 	v.setLayout(&format.Head{Version: top.Version, Size: top.Size, Checkpoint: c.top, LastSegment: top.LastSegment, LastTerm: top.LastTerm}, top, nil, nil)
 	all := v.Snapshots()
 	var s *Snapshot
 	if i := slices.IndexFunc(all, func(s SnapshotInfo) bool { return s.ID == snapshot }); i < 0 {
 		err = ErrNoSnapshot
-	} else {
+	} else if err = v.useKeys(ctx, top); err == nil {
 		s, err = v.OpenSnapshot(ctx, all[i].Name)
 	}
 	if err != nil {

@@ -78,6 +78,8 @@ type Options struct {
 	// Origin is the snapshot from which a new disk is cloned; nil for an empty disk of the given
 	// Size.
 	Origin *Origin
+	// Encryption has the keys of an encrypted volume, which has at least format 2.
+	Encryption Encryption
 	// Upgrade gives a volume of format 1 the format 2.
 	Upgrade bool
 	// Shorten converts a disk of more than 1 TiB to short checkpoints, which new disks of that size
@@ -156,7 +158,8 @@ type Volume struct {
 	order    appendOrder
 	throttle throttle
 	stages   stages
-	refusing bool // a write has failed with ErrFull, and the log is still full; guarded by state.mu
+	keys     *keyring // nil for a plain volume
+	refusing bool     // a write has failed with ErrFull, and the log is still full; guarded by state.mu
 	reader   reader
 	canceled context.Context // for reads that must not wait
 	slow     slowLog

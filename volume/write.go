@@ -26,6 +26,9 @@ func (v *Volume) write(r *request, p []byte, off uint64) error {
 	if err := checkRange(v.Size(), off, uint64(len(p))); err != nil || len(p) == 0 {
 		return err
 	}
+	if err := v.keys.unlock(r); err != nil {
+		return err
+	}
 	if off%block == 0 && len(p)%block == 0 {
 		last, err := v.stageWrites(r, p, off)
 		return v.commit(r, last, err)
@@ -43,8 +46,13 @@ func (v *Volume) Start(ctx context.Context, p []byte, off uint64) interface {
 	if off%block != 0 || len(p)%block != 0 || len(p) == 0 || len(p) > v.maxWrite || checkRange(v.Size(), off, uint64(len(p))) != nil || v.fill() > throttleFill || v.stages.wants(len(p)) {
 		return nil
 	}
+	if v.keys.isLocked() {
+		return nil
+	}
 	r := v.begin(ctx, OpWrite, off, uint64(len(p)))
+	p, buf := v.keys.seal(p, off)
 	t, _, err := v.tryAppend(r, format.Change{Op: format.OpWrite, Offset: off, Length: uint32(len(p))}, p, logformat.RecordSize(len(p)), nil, time.Time{})
+	v.keys.release(buf)
 	if t == nil || err != nil {
 		return nil
 	}
@@ -144,7 +152,9 @@ func (v *Volume) stopped(err error) error {
 func (v *Volume) appendWrites(r *request, p []byte, off uint64, own *lockedRange) (last Ticket, err error) {
 	for len(p) > 0 {
 		n := min(len(p), v.maxWrite)
-		last, err = v.append(r, format.Change{Op: format.OpWrite, Offset: off, Length: uint32(n)}, p[:n], own)
+		sealed, buf := v.keys.seal(p[:n], off)
+		last, err = v.append(r, format.Change{Op: format.OpWrite, Offset: off, Length: uint32(n)}, sealed, own)
+		v.keys.release(buf)
 		if err != nil {
 			return nil, err
 		}
@@ -287,6 +297,9 @@ func (v *Volume) leaves(size, kept uint64) bool {
 // writePart writes an unaligned range. The log has only whole blocks, so this is a
 // read-modify-write cycle under a range lock.
 func (v *Volume) writePart(r *request, p []byte, off uint64) error {
+	if err := v.keys.unlock(r); err != nil {
+		return err
+	}
 	l, err := v.order.lock(r, off/block, (off+uint64(len(p))+block-1)/block)
 	if err != nil {
 		return err

@@ -18,10 +18,11 @@ const (
 	entryMerged  = 1 << 15
 	entryVersion = 1 << 14 // the object is of version 2
 
-	flagShares  = 1 // see Checkpoint.Shares
-	flagShort   = 2 // see Checkpoint.Short
-	flagMapOnly = 4 // see Checkpoint.MapOnly
-	flagHasMaps = 8 // it lists a map-only snapshot; makes older releases refuse it at its header
+	flagShares  = 1  // see Checkpoint.Shares
+	flagShort   = 2  // see Checkpoint.Short
+	flagMapOnly = 4  // see Checkpoint.MapOnly
+	flagHasMaps = 8  // it lists a map-only snapshot; makes older releases refuse it at its header
+	flagKeys    = 16 // see Checkpoint.Keys
 
 	// PageRefs is the number of references in a page of the map.
 	PageRefs = BlockSize / 8
@@ -66,6 +67,7 @@ func (p *Page) Decode(b []byte) error {
 //	     the objects: u64 reference of the first block, u64 number in its name, u32 author, u16 blocks,
 //	     u16 blocks alive. In version 2, bit 14 of blocks is set for an object of version 2, and bit 15 for one of kind m
 //	     the authors: UUID of the volume, u64 epoch, u64 nonce
+//	     with the flag 16: the keys, see [Keys]
 //	     the snapshots, see [Snapshot]
 type Checkpoint struct {
 	Version     uint32 // 1 if zero
@@ -87,6 +89,8 @@ type Checkpoint struct {
 	Short bool
 	// MapOnly says that it has only the map of a snapshot, and no objects, authors or snapshots. Releases before 0.9.0 refuse such a checkpoint.
 	MapOnly bool
+	// Keys is nil unless the volume is encrypted. Releases before 0.10.0 refuse such a checkpoint.
+	Keys *Keys
 
 	words int // that the references of a short one take; see CountRuns
 }
@@ -136,7 +140,7 @@ func (c *Checkpoint) Bytes() int64 {
 	}
 	n := checkpointFixed + words*8 + len(c.Objects)*entrySize + len(c.Authors)*authorSize + TrailerSize
 	if c.Version == Version2 {
-		n += checkpointMore
+		n += checkpointMore + c.Keys.bytes()
 		for i := range c.Snapshots {
 			n += c.Snapshots[i].bytes()
 		}
@@ -180,6 +184,7 @@ func (c *Checkpoint) Encode(t Trailer) []byte {
 		b = le.AppendUint64(b, a.Epoch)
 		b = le.AppendUint64(b, a.Nonce)
 	}
+	b = c.Keys.append(b)
 	for i := range c.Snapshots {
 		b = c.Snapshots[i].append(b)
 	}
@@ -193,6 +198,9 @@ func (c *Checkpoint) flags() (flags uint64) {
 	}
 	if c.Short {
 		flags |= flagShort
+	}
+	if c.Keys != nil {
+		flags |= flagKeys
 	}
 	if c.MapOnly {
 		flags |= flagMapOnly
@@ -236,7 +244,7 @@ func DecodeMap(b []byte, want Name) (*Checkpoint, error) {
 	le := binary.LittleEndian
 	c := &Checkpoint{Version: t.Version, Size: le.Uint64(b), Time: int64(le.Uint64(b[8:])), LastSegment: le.Uint64(b[16:]), Upto: le.Uint64(b[24:])}
 	pages, objects, authors, snapshots := le.Uint64(b[32:]), le.Uint64(b[40:]), uint64(le.Uint32(b[48:])), uint64(le.Uint32(b[52:]))
-	fixed, newer := checkpointFixed, false
+	fixed, newer, hasKeys := checkpointFixed, false, false
 	if c.LastObject = le.Uint64(b[56:]); t.Version == Version1 {
 		newer = snapshots != 0 || c.LastObject != 0
 	} else {
@@ -246,7 +254,8 @@ func DecodeMap(b []byte, want Name) (*Checkpoint, error) {
 		c.LastTerm = Term{le.Uint64(b[64:]), le.Uint64(b[72:])}
 		flags := le.Uint64(b[88:])
 		c.Used, c.Shares, c.Short, c.MapOnly = le.Uint64(b[80:]), flags&flagShares != 0, flags&flagShort != 0, flags&flagMapOnly != 0
-		newer = flags&^(flagShares|flagShort|flagMapOnly|flagHasMaps) != 0
+		newer = flags&^(flagShares|flagShort|flagMapOnly|flagHasMaps|flagKeys) != 0
+		hasKeys = flags&flagKeys != 0
 	}
 	if newer {
 		return nil, fmt.Errorf("%w: checkpoint %s", ErrVersion, want)
@@ -258,7 +267,8 @@ func DecodeMap(b []byte, want Name) (*Checkpoint, error) {
 	if objects > left/entrySize || authors > left/authorSize || snapshots > MaxSnapshots {
 		return bad("length")
 	}
-	if end := pages*8 + objects*entrySize + authors*authorSize + snapshots*snapshotSize; end > left || end < left && snapshots == 0 {
+	end := pages*8 + objects*entrySize + authors*authorSize + snapshots*snapshotSize
+	if end > left || end < left && snapshots == 0 && !hasKeys {
 		return bad("length")
 	}
 	b = b[fixed:]
@@ -280,7 +290,12 @@ func DecodeMap(b []byte, want Name) (*Checkpoint, error) {
 		p := b[i*authorSize:]
 		c.Authors = append(c.Authors, Author{ID(p), Term{le.Uint64(p[16:]), le.Uint64(p[24:])}})
 	}
-	if err := c.decodeSnapshots(b[authors*authorSize:], snapshots, want); err != nil {
+	if b = b[authors*authorSize:]; hasKeys {
+		if c.Keys = decodeKeys(b); c.Keys == nil {
+			return bad("keys")
+		}
+	}
+	if err := c.decodeSnapshots(b[c.Keys.bytes():], snapshots, want); err != nil {
 		return nil, err
 	}
 	return c, nil

@@ -27,6 +27,7 @@ func DecodeCheckpoint(b []byte, want Name) (*Checkpoint, error) {
 func (c *Checkpoint) Map() *Checkpoint {
 	m := *c
 	m.Objects, m.Authors, m.Snapshots, m.Shares, m.Short, m.MapOnly = nil, nil, nil, false, true, true
+	m.Keys = nil // the newest checkpoint has those of all snapshots
 	m.CountRuns()
 	return &m
 }

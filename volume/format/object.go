@@ -54,6 +54,7 @@ func (e Extent) End() uint64 { return e.Place + uint64(e.Blocks) }
 //	96   u32  blocks
 //	100  u32  extents
 //	104  u64  length of a checkpoint's content, in bytes
+//	112  u8   1 in a segment with encrypted blocks
 //	184  u32  CRC32C of the directory, or of a checkpoint's content
 //	188  u32  CRC32C of the trailer up to here
 type Trailer struct {
@@ -67,6 +68,8 @@ type Trailer struct {
 	// Unordered is stored as version 3, and Version is 2 then. The places of the segment's extents are in any
 	// order. Where they overlap, the later extent counts.
 	Unordered bool
+	// Encrypted marks a segment that is of no use without the keys in a checkpoint.
+	Encrypted bool
 }
 
 // Size returns the size of the whole object, in bytes.
@@ -228,6 +231,9 @@ func appendTrailer(b []byte, t *Trailer, directory uint32) []byte {
 	le.PutUint32(p[96:], t.Blocks)
 	le.PutUint32(p[100:], t.Extents)
 	le.PutUint64(p[104:], t.Content)
+	if t.Encrypted {
+		p[112] = 1
+	}
 	le.PutUint32(p[184:], directory)
 	le.PutUint32(p[trailerCRC:], crc32c.Checksum(p[:trailerCRC]))
 	return b
@@ -289,7 +295,7 @@ func decodeTrailer(tail []byte, want Name) (t Trailer, directory uint32, err err
 		return t, 0, fmt.Errorf("%w: object %s has version %d", ErrVersion, want, version)
 	}
 	t = Trailer{
-		Version: min(version, Version2), Unordered: version == Version3,
+		Version: min(version, Version2), Unordered: version == Version3, Encrypted: p[112] != 0,
 		Name:   Name{Volume: ID(p[16:32]), Kind: Kind(le.Uint32(p[12:])), Number: number(p[32:])},
 		Before: number(p[56:]), First: le.Uint64(p[80:]), End: le.Uint64(p[88:]),
 		Blocks: le.Uint32(p[96:]), Extents: le.Uint32(p[100:]), Content: le.Uint64(p[104:]),

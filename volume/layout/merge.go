@@ -29,6 +29,7 @@ type Merge struct {
 	reading  map[format.ID]int        // these snapshots stay
 	holds    []hold                   // to be noted
 	revert   *revert                  // for a rollback
+	keys     *format.Keys             // in place of those of the last checkpoint; or nil
 	size     uint64                   // that the disk gets, in bytes; 0 if it stays as it is
 	spared   map[format.Ref]int64     // objects that were not merged, by their first reference: when that was, in milliseconds since 1970
 	pinned   bool                     // it has found objects that clones need
@@ -182,7 +183,7 @@ func (m *Merge) Start(now int64) {
 	size := cmp.Or(m.size, m.old.Size)
 	m.Top = &format.Checkpoint{
 		Version: m.version, Size: size, Time: now, LastSegment: m.layer.last.Number, LastTerm: m.layer.last.Term, Upto: m.layer.upto, LastObject: m.old.LastObject,
-		Short: m.old.Short || m.o.Shorten && IsLarge(size),
+		Short: m.old.Short || m.o.Shorten && IsLarge(size), Keys: cmp.Or(m.keys, m.old.Keys),
 		Pages: make([]format.Ref, format.PagesOf(size)), Objects: slices.Clone(m.old.Objects), Authors: slices.Clone(m.old.Authors),
 	}
 	for i, ref := range m.old.Pages[:min(len(m.old.Pages), len(m.Top.Pages))] {

@@ -74,6 +74,7 @@ func (w *world) openClone(ctx context.Context, c *clone, from *volume.Origin) (*
 	s := w.openLog(c.id, c.log)
 	o := w.options(s, s.epoch)
 	o.ID, o.Version, o.Origin = c.id, max(w.version, format.Version2), from
+	o.Encryption = w.encryption(c.id)
 	return w.openVolume(ctx, s, o, false)
 }
 

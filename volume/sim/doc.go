@@ -22,6 +22,9 @@
 //
 // Volumes of format 3 stage their larger writes, in both kinds of store. A stage is needed while a record that no head covers names it.
 //
+// Two of five disks are encrypted, and so are some clones of the others. Their master keys are rotated and destroyed
+// while gateways come and go, and each gateway gets the wrapped keys from before all rotations.
+//
 // Most worlds have segments of a few blocks, so that checkpoints, takeovers and full logs are frequent. Others have segments of the size
 // that users have.
 //

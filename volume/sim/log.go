@@ -10,6 +10,7 @@ import (
 	logformat "github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/xts"
 )
 
 // chance is a random source that several goroutines may use.
@@ -62,6 +63,7 @@ type history struct {
 	capacity uint64
 	latency  time.Duration // of a commit, at most
 	headed   func()        // called after the commit of a head; may be nil
+	cipher   *xts.Cipher   // nil unless the data are encrypted
 
 	mu      sync.Mutex
 	records []*record
@@ -154,7 +156,9 @@ func (h *history) replay(size, upto, now uint64) []byte {
 		}
 		if c.Length > 0 {
 			clear(disk[c.Offset:c.End()])
-			copy(disk[c.Offset:], h.data(r))
+			if n := copy(disk[c.Offset:], h.data(r)); h.cipher != nil {
+				h.cipher.Decrypt(disk[c.Offset:][:n], c.Offset/format.BlockSize)
+			}
 		}
 	}
 	return disk

@@ -66,6 +66,29 @@ func mutations() []mutate.Mutation {
 	}
 }
 
+// keyMutations lists the rules of encrypted volumes.
+func keyMutations() []mutate.Mutation {
+	return []mutate.Mutation{
+		one("each checkpoint has the keys", "layout/merge.go", "cmp.Or(m.keys, m.old.Keys)", "m.keys"),
+		one("a rewrap changes the keys", "layout/merge.go", "Keys: cmp.Or(m.keys,", "Keys: cmp.Or(nil,"),
+		one("a rewrap waits for its second copy", "keys.go", "copied > before", "copied+before > 0"),
+		one("the checkpoint's keys count", "keys.go", "newKeyring(top.Keys,",
+			"newKeyring(&format.Keys{WrappedKeys: e.Wrapped, Firsts: top.Keys.Firsts},"),
+		one("a recovery keeps the newest keys", "keys.go", "recorded) < 0", "recorded) <= 0"),
+		one("wrong keys stop the open", "keyring.go", "format.KeysDigest(keys) != k.Digest || ", ""),
+		one("a plain disk is not taken for encrypted", "keys.go", "e.isOn() && top.Keys == nil", "false"),
+		one("a clone's key begins with its own segments", "layout/keys.go", "lastSegment+1", "lastSegment+2"),
+		one("a reference selects its key", "keyring.go", "k.ciphers[i].Decrypt", "k.own().Decrypt"),
+		one("stages have ciphertext", "stagewrite.go", "v.keys.sealTo(r.piece.data, p, off)", "copy(r.piece.data, p)"),
+		one("windows have plaintext", "read.go", "v.keys.openRuns(runs)", "_ = runs"),
+	}
+}
+
+// TestKeyMutation is TestMutation for encrypted volumes.
+func TestKeyMutation(t *testing.T) {
+	mutate.Worlds{Test: "TestSim", Most: 500}.Notice(t, "../..", keyMutations())
+}
+
 // TestMutation removes the rules one at a time and expects the simulation to notice.
 func TestMutation(t *testing.T) {
 	// A run ends with the first world that notices, so the number costs time only where luck is bad.
@@ -95,7 +118,8 @@ func TestPartsMutation(t *testing.T) {
 
 func TestMutationsFit(t *testing.T) {
 	t.Parallel()
-	for _, m := range slices.Concat(mutations(), largeMutations(), copiesMutations(), partsMutations()) {
+	all := slices.Concat(mutations(), keyMutations(), largeMutations(), copiesMutations(), partsMutations())
+	for _, m := range all {
 		mutate.Fit(t, "../..", m)
 	}
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,9 +70,10 @@ type world struct {
 	place  format.ID // of the store
 	old    []*gateway
 
-	version uint32 // of the disk when it was new
-	mapOnly bool   // every second gateway takes map-only snapshots
-	calm    func() // ends the trouble of the store
+	version   uint32 // of the disk when it was new
+	mapOnly   bool   // every second gateway takes map-only snapshots
+	encrypted bool
+	calm      func() // ends the trouble of the store
 
 	checks uint64 // gateways that only checked the store
 	begun  func() // finds out whether a rollback has happened; nil if none was begun
@@ -80,6 +82,7 @@ type world struct {
 	now       *volume.Volume // the one that is not fenced
 	snapshots int            // that were to be taken
 	clones    []*clone
+	masters   masters
 	recorded  string // the newest checkpoint that the control plane has on record
 }
 
@@ -100,6 +103,7 @@ func (w *world) options(l volume.Log, epoch uint64) volume.Options {
 		ID: w.id, Size: w.disk, Log: l, Term: format.Term{Epoch: epoch, Nonce: epoch * 31}, Ring: w.ring, StoreID: w.place,
 		Logger: slog.New(slog.DiscardHandler), PackAfter: w.packAfter, AbsentAfter: 10 * time.Second,
 		SegmentBlocks: w.segment, CheckpointSegments: w.checkpoint, Version: w.version, Reports: true, MapOnlySnapshots: w.mapOnly && epoch%2 == 0,
+		Encryption: w.encryption(w.id),
 	}
 }
 
@@ -138,7 +142,9 @@ func run(seed uint64, s scale) string {
 		chance: c, scale: s, store: newBucket(c),
 		ledger: newLedger(s.disk), id: format.ID{1}, place: format.ID{2}, version: uint32(1 + c.n(3)), mapOnly: seed%3 == 0, calm: func() {},
 	}
-	w.log = w.newLog()
+	if w.log = w.newLog(); seed%5 < 2 {
+		w.encrypt()
+	}
 	if s.spread {
 		c := newCluster(w.chance, w.id, w.needs)
 		c.partBytes = s.partBytes
@@ -226,6 +232,9 @@ func (w *world) live() string {
 	}
 	w.read(v, 0, w.disk)
 	w.writeStream(v)
+	if w.encrypted && w.oneIn(2) {
+		go w.rotate(v)
+	}
 	var running sync.WaitGroup
 	for range clients {
 		running.Go(func() {
@@ -299,7 +308,7 @@ func (w *world) rest() string {
 	}
 	<-time.After(10 * time.Minute)
 	w.ledger.reopened()
-	if broken := w.checkClones(true); broken != "" {
+	if broken := cmp.Or(w.checkClones(true), w.checkWrongKeys()); broken != "" {
 		return broken
 	}
 	w.read(v, 0, w.disk)

@@ -294,16 +294,15 @@ func Table() []Package {
 		// Simulates a volume's gateway and its copies.
 		{Path: "volume/sim", Harness: true, Imports: []string{
 			"internal/volumes/partid", "pmemlog/format", "volume", "volume/copies", "volume/copyset", "volume/format",
-			"volume/internal/parts", "volume/internal/spread", "volume/internal/staging", "volume/mirror",
-			"volume/move", "volume/objects",
+			"volume/internal/parts", "volume/internal/spread", "volume/internal/staging", "volume/internal/xts",
+			"volume/mirror", "volume/move", "volume/objects",
 		}},
 		// Block volumes: the gateway that keeps a disk in a log and a store.
 		{Path: "volume", Imports: []string{
-			"volume/internal/lookup",
 			"internal/files/aio", "pmemlog/format", "replog", "volume/format", "volume/internal/direct",
-			"volume/internal/fastread", "volume/internal/gather", "volume/internal/needs", "volume/internal/pace",
-			"volume/internal/readcache", "volume/internal/reserve", "volume/internal/staging", "volume/layout",
-			"volume/objects",
+			"volume/internal/fastread", "volume/internal/gather", "volume/internal/lookup", "volume/internal/needs",
+			"volume/internal/pace", "volume/internal/readcache", "volume/internal/reserve", "volume/internal/staging",
+			"volume/internal/xts", "volume/layout", "volume/objects",
 		}, Tests: []string{"openapi", "volume/internal/adoption", "volume/internal/scope"}},
 		// A volume's store, which another one can take over while the volume is used.
 		{Path: "volume/move", Imports: []string{
@@ -376,6 +375,8 @@ func Table() []Package {
 		}},
 		// Holds a volume's clients to its limits on IOPS and bandwidth.
 		{Path: "volume/internal/throttle"},
+		// The cipher of encrypted volumes.
+		{Path: "volume/internal/xts"},
 		// Shortcuts for the NBD server: queued local reads, batches of remote reads, and loans of what was read
 		// ahead.
 		{Path: "volume/internal/fastread", Imports: []string{"volume/internal/direct"}},

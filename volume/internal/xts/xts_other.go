@@ -1,0 +1,5 @@
+//go:build !amd64
+
+package xts
+
+func accelerated(*[64]byte) blockCipher { return nil }
