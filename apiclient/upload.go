@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"sync"
 	"time"
 
@@ -37,6 +38,8 @@ type UploadOptions struct {
 	Store                                                  string
 	SizeBytes, LogCapacityBytes                            int64
 	BlockSizeBytes, Copies, MinCopies, Replicas, AckQuorum int32
+	Encrypt                                                *bool
+	MasterKey                                              string
 }
 
 // Upload copies a raw image or a diff to an idle volume, or creates a volume from it. Unlike other
@@ -49,6 +52,10 @@ func (v *Volumes) Upload(ctx context.Context, volume string, from io.Reader, o U
 	query := url.Values{}
 	setQuery(query, "format", o.Format)
 	setQuery(query, "store", o.Store)
+	setQuery(query, "master_key", o.MasterKey)
+	if o.Encrypt != nil {
+		query.Set("encrypt", strconv.FormatBool(*o.Encrypt))
+	}
 	for name, is := range map[string]bool{"replace": o.Replace, "rollback": o.Rollback, "own_base": o.OwnBase, "create": o.Create} {
 		setQuery(query, name, is)
 	}

@@ -13,7 +13,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gravenio/graven/internal/labels"
+	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/volumes/limits"
+	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
@@ -21,8 +23,8 @@ import (
 
 // parameters are what a StorageClass can set. They have the names and the values of the flags of
 // `graven volume create` and `set`.
-const parameters = "ack block-size capacity copies failure-domain label media min-copies replicas shared store transport " +
-	limits.RateNames + " " + protectionNames
+const parameters = "ack block-size capacity copies encrypt failure-domain label master-key media min-copies " +
+	"replicas shared store transport " + limits.RateNames + " " + protectionNames
 
 // kubernetesPrefix begins the parameters that the sidecars add.
 const kubernetesPrefix = "csi.storage.k8s.io/"
@@ -72,6 +74,11 @@ func setOption(o *manage.CreateOptions, key, text string) (err error) {
 		}
 	case "block-size":
 		o.BlockSize, err = limits.ParseBlockSize(text)
+	case "encrypt":
+		o.Encrypt = new(bool)
+		*o.Encrypt, err = settings.ParseBool(text)
+	case "master-key":
+		o.MasterKey, err = text, masterkey.CheckName(text)
 	case "store":
 		o.Store = text
 	case "label":

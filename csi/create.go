@@ -57,6 +57,9 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 			v, err = c.volume(ctx, name)
 		}
 	}
+	if o, _ := optionsOf(class); err == nil && v.Encryption == nil && o.Encrypts() { // create reports a wrong class
+		err = status.Errorf(codes.AlreadyExists, "volume %s exists, and is not encrypted", v.Name)
+	}
 	if err == nil {
 		err = c.complete(ctx, v, r)
 	}

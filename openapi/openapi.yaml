@@ -89,6 +89,7 @@ info:
     | `urn:graven:problem:store-unreachable` | 409 | no agent or gateway that reaches the volume's store is free, or the server can't connect to any; see `detail` |
     | `urn:graven:problem:transfer-failed` | 409 | the agent or gateway could not read the snapshot; see `detail` |
     | `urn:graven:problem:quota-exceeded` | 409 | the owner or a group would exceed its quota; `detail` has the quota and its use |
+    | `urn:graven:problem:key-unusable` | 409 | a master key is missing or wrong, or a volume's wrapped keys are damaged |
     | `urn:graven:problem:no-placement` | 409 | too few daemons meet the placement rules; `placement` names the rule and has the counts |
     | `urn:graven:problem:incarnation-ahead` | 409 | the incarnation is implausibly far above the recorded one |
     | `urn:graven:problem:pool-cloned` | 409 | a daemon with the same pool and incarnation is live at another address: stop this one |
@@ -110,6 +111,7 @@ info:
     | `urn:graven:problem:rate-limited` | 429 | the client exceeds the server's request rate for one client; retry after `Retry-After` |
     | `urn:graven:problem:too-many-jobs` | 429 | the cluster has 10,000 unfinished jobs, or the volume has 256; retry when some have ended |
     | `urn:graven:problem:etcd-no-space` | 503 | etcd has reached its quota and refuses writes; this write may have been made; free space in etcd first |
+    | `urn:graven:problem:key-unavailable` | 503 | the key service does not work; retry after `Retry-After` |
     | `urn:graven:problem:unavailable` | 503 | etcd can't be reached; retry after `Retry-After` |
 servers:
   - url: /
@@ -131,6 +133,8 @@ tags:
     description: Policies for snapshots and backups, backup targets, and standbys.
   - name: quotas
     description: Bounds on the size and the number of an owner's or a group's volumes.
+  - name: encryption
+    description: Master keys, and the keys of encrypted volumes.
   - name: operators
     description: Tasks that the control plane schedules, and their limits.
   - name: keys
@@ -1064,7 +1068,7 @@ paths:
           description: |
             The name is taken, too few daemons meet the placement rules, or a volume can't be cloned (conflict), because it is being
             deleted or an API server is of an older release.
-          x-problem-types: &routeProblems [job-conflict, jobs-unavailable, name-taken, log-in-use, other-host, loses-data, conflict, no-placement, job-failed, job-cancelled, job-expired, outcome-unknown, store-full, volume-damaged, quota-exceeded, not-served, gateway-silent]
+          x-problem-types: &routeProblems [job-conflict, jobs-unavailable, name-taken, log-in-use, other-host, loses-data, conflict, no-placement, job-failed, job-cancelled, job-expired, outcome-unknown, store-full, volume-damaged, quota-exceeded, key-unusable, not-served, gateway-silent]
           content: *problem
         '422': {$ref: '#/components/responses/IdempotencyMismatch'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -2209,7 +2213,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: No agent or gateway can take or read the snapshot.
-          x-problem-types: [not-served, job-conflict, jobs-unavailable, log-in-use, other-host, conflict, job-failed, job-cancelled, job-expired, outcome-unknown, store-full, volume-damaged, store-unreachable, transfer-failed]
+          x-problem-types: [not-served, job-conflict, jobs-unavailable, log-in-use, other-host, conflict, job-failed, job-cancelled, job-expired, outcome-unknown, store-full, volume-damaged, store-unreachable, transfer-failed, key-unusable]
           content: *problem
         '429': {$ref: '#/components/responses/TooManyJobs'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -2266,6 +2270,8 @@ paths:
         - {name: block_size_bytes, in: query, schema: {$ref: '#/components/schemas/BlockSize'}}
         - {name: copies, in: query, schema: {$ref: '#/components/schemas/CopyCount'}}
         - {name: min_copies, in: query, schema: {type: integer, format: int32, minimum: 1, maximum: 2}}
+        - {name: encrypt, in: query, x-go-type-skip-optional-pointer: false, schema: {type: boolean}}
+        - {name: master_key, in: query, schema: {$ref: '#/components/schemas/MasterKeyName'}}
         - {name: replicas, in: query, schema: {type: integer, format: int32, minimum: 1, maximum: 7}}
         - {name: ack_quorum, in: query, schema: {type: integer, format: int32, minimum: 1, maximum: 7}}
         - {name: log_capacity_bytes, in: query, schema: {type: integer, format: int64, minimum: 67108864, maximum: 1099511627776, multipleOf: 4096}}
@@ -2299,7 +2305,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: The job was refused, or has failed.
-          x-problem-types: [job-conflict, jobs-unavailable, name-taken, log-in-use, other-host, loses-data, conflict, no-placement, job-failed, job-cancelled, outcome-unknown, store-full, store-unreachable, volume-damaged, quota-exceeded]
+          x-problem-types: [job-conflict, jobs-unavailable, name-taken, log-in-use, other-host, loses-data, conflict, no-placement, job-failed, job-cancelled, outcome-unknown, store-full, store-unreachable, volume-damaged, quota-exceeded, key-unusable]
           content: *problem
         '412':
           description: '`If-Match`, `If-Unmodified-Since` or `If-None-Match` does not hold.'
@@ -2455,7 +2461,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: The job was refused, or has failed.
-          x-problem-types: [job-conflict, jobs-unavailable, name-taken, log-in-use, other-host, loses-data, conflict, no-placement, job-failed, job-cancelled, job-expired, outcome-unknown, store-full, volume-damaged, quota-exceeded]
+          x-problem-types: [job-conflict, jobs-unavailable, name-taken, log-in-use, other-host, loses-data, conflict, no-placement, job-failed, job-cancelled, job-expired, outcome-unknown, store-full, volume-damaged, quota-exceeded, key-unusable]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '422': {$ref: '#/components/responses/IdempotencyMismatch'}
@@ -2934,6 +2940,111 @@ paths:
         '409':
           description: An API server is older than 0.10.0, or the caller owns no job that may change the role.
           x-problem-types: [conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/master-keys:
+    get:
+      operationId: listMasterKeys
+      x-roles: [viewer, client, daemon]
+      tags: [encryption]
+      summary: List the master keys, and the volumes that need them
+      description: |
+        The list has the keys in this server's folder, and all keys that volumes need. The server tries each of these.
+      responses:
+        '200':
+          description: The keys, ordered by name.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/MasterKeyList'}
+              examples: {MasterKeyList: {$ref: '#/components/examples/MasterKeyList'}}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/keys:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    put:
+      operationId: recordVolumeKeys
+      x-internal: true
+      x-roles: [client, daemon]
+      tags: [encryption]
+      summary: Record the wrapped keys of a volume's registered checkpoint
+      description: |
+        The volume needs no other master key afterwards.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/RecordVolumeKeysRequest'}
+      responses:
+        '204':
+          description: Recorded.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: The caller is not the writer of the volume's log.
+          x-problem-types: [superseded, conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/keys/unwrap:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: unwrapVolumeKeys
+      x-internal: true
+      x-roles: [client]
+      tags: [encryption]
+      summary: Get the data keys of an encrypted volume
+      description: |
+        Only for the volume's owners, and only over TLS or loopback.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/UnwrapVolumeKeysRequest'}
+      responses:
+        '200':
+          description: The data keys.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/DataKeys'}
+              examples: {DataKeys: {$ref: '#/components/examples/DataKeys'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: The master key is missing or wrong, or the wrapped keys are damaged.
+          x-problem-types: [key-unusable, conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/keys/rewrap:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: rewrapVolumeKeys
+      x-internal: true
+      x-roles: [client]
+      tags: [encryption]
+      summary: Wrap a volume's data keys with another master key
+      description: |
+        A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/RewrapVolumeKeysRequest'}
+      responses:
+        '200':
+          description: The keys for the next checkpoint.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/WrappedKeys'}
+              examples: {WrappedKeys: {$ref: '#/components/examples/WrappedKeys'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: A master key can't be used, or the caller is not the writer of the volume's log.
+          x-problem-types: [key-unusable, superseded, conflict]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
@@ -3543,7 +3654,7 @@ components:
       content: *problem
     Unreadable:
       description: No agent or gateway can read the snapshot, or the volume is being deleted (conflict).
-      x-problem-types: [store-unreachable, transfer-failed, volume-damaged, conflict]
+      x-problem-types: [store-unreachable, transfer-failed, key-unusable, volume-damaged, conflict]
       content: *problem
     PreconditionFailed:
       description: '`If-Match` names another version.'
@@ -3555,7 +3666,7 @@ components:
       content: *problem
     Unavailable:
       description: etcd can't be reached or refuses writes.
-      x-problem-types: [etcd-no-space, unavailable]
+      x-problem-types: [etcd-no-space, unavailable, key-unavailable]
       headers:
         Retry-After:
           description: Seconds to wait.
@@ -3883,6 +3994,14 @@ components:
         alarm_count: 1
     VolumeLimits:
       value: {iops: 2000, bytes_per_second: 104857600, burst_seconds: 10}
+    MasterKeyList:
+      value:
+        items: [{name: default, volumes: [v1]}]
+        default_master_key: default
+    WrappedKeys:
+      value: {master_key: default, sealed: c2VhbGVk, digest: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08}
+    DataKeys:
+      value: {data_keys: a2V5cw==}
     Quota:
       value: &quota
         kind: group
@@ -4652,9 +4771,9 @@ components:
     JobKind:
       type: string
       enum: [create, clone, snapshot, delete_snapshot, rollback, grow, shrink, flatten, move, import, check, upgrade, recover, delete,
-        backup, restore, verify, delete_backup, follow, demote, promote]
+        backup, restore, verify, delete_backup, follow, demote, promote, rewrap]
       x-enum-varnames: [JobCreate, JobClone, JobSnapshot, JobDeleteSnapshot, JobRollback, JobGrow, JobShrink, JobFlatten, JobMove, JobImport, JobCheck, JobUpgrade, JobRecover, JobDelete,
-        JobBackup, JobRestore, JobVerify, JobDeleteBackup, JobFollow, JobDemote, JobPromote]
+        JobBackup, JobRestore, JobVerify, JobDeleteBackup, JobFollow, JobDemote, JobPromote, JobRewrap]
     JobState:
       type: string
       enum: [waiting, running, done, failed, cancelled]
@@ -4664,7 +4783,7 @@ components:
       description: |
         | kind | needs, besides `volume` | takes |
         | --- | --- | --- |
-        | `create` | `size_bytes` | `store`, `block_size_bytes`, `copies`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` |
+        | `create` | `size_bytes` | `store`, `block_size_bytes`, `copies`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement`, `encrypt`, `master_key` |
         | `clone` | `from` | `size_bytes`, and what `create` takes except `store` |
         | `snapshot` | `snapshot` | `deadline_seconds` |
         | `delete_snapshot`, `rollback` | `snapshot` | |
@@ -4673,6 +4792,7 @@ components:
         | `flatten` | | `bytes_per_second` |
         | `move` | `store` | `bytes_per_second` |
         | `check` | | |
+        | `rewrap` | `master_key` | |
         | `upgrade` | | `format_version` |
         | `recover` | | `new_log`, `confirms` |
         | `delete` | | `with_snapshots`, `keep_objects` |
@@ -4718,6 +4838,8 @@ components:
         block_size_bytes: {$ref: '#/components/schemas/BlockSize'}
         copies: {$ref: '#/components/schemas/CopyCount'}
         min_copies: {type: integer, format: int32, minimum: 1, maximum: 2, description: As in `CreateVolumeRequest`.}
+        encrypt: {type: boolean, x-go-type-skip-optional-pointer: false, description: As in `CreateVolumeRequest`.}
+        master_key: {$ref: '#/components/schemas/MasterKeyName'}
         replicas: {type: integer, format: int32, minimum: 1, maximum: 7, description: As in `CreateVolumeRequest`.}
         ack_quorum: {type: integer, format: int32, minimum: 1, maximum: 7, description: As in `CreateVolumeRequest`.}
         log_capacity_bytes: {type: integer, format: int64, minimum: 67108864, maximum: 1099511627776, multipleOf: 4096, description: As in `CreateVolumeRequest`.}
@@ -5863,6 +5985,13 @@ components:
             With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
           minimum: 1
           maximum: 2
+        encrypt:
+          type: boolean
+          x-go-type-skip-optional-pointer: false
+          description: |
+            Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
+            if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
+        master_key: {$ref: '#/components/schemas/MasterKeyName'}
         for_import:
           type: boolean
           description: The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended.
@@ -5927,6 +6056,7 @@ components:
           description: The format of its objects.
           minimum: 1
           maximum: 3
+        keys: {$ref: '#/components/schemas/WrappedKeys'}
         owner: &adoptedOwner
           type: string
           description: Its owner; the caller if absent.
@@ -6091,6 +6221,11 @@ components:
           minimum: 0
         unfinished_import: {$ref: '#/components/schemas/UnfinishedImport'}
         cloned_from: {$ref: '#/components/schemas/ClonedFrom'}
+        encryption: {$ref: '#/components/schemas/WrappedKeys'}
+        next_master_keys:
+          type: array
+          description: The master keys of unfinished `rewrap` jobs. The volume may need any of them.
+          items: {$ref: '#/components/schemas/MasterKeyName'}
         clone_count:
           type: integer
           format: int32
@@ -6866,6 +7001,66 @@ components:
           description: For how long writes have been waiting or failing; 0 if they don't.
           minimum: 0
           maximum: 4294967295
+    MasterKeyName:
+      type: string
+      description: The name of a file in the API servers' folder without `.key`, or `transit:` and the name of a key in OpenBao or Vault.
+      pattern: '^(transit:)?[A-Za-z0-9][A-Za-z0-9._-]{0,62}$'
+      maxLength: 71
+      example: default
+    WrappedKeys:
+      type: object
+      description: The data keys of a volume, encrypted with a master key.
+      x-go-type-skip-optional-pointer: false
+      required: [master_key, sealed, digest]
+      properties:
+        master_key: {$ref: '#/components/schemas/MasterKeyName'}
+        sealed: {type: string, maxLength: 32768, description: The ciphertext.}
+        digest: {type: string, maxLength: 64, description: The SHA-256 of the data keys.}
+    DataKeys:
+      type: object
+      required: [data_keys]
+      properties:
+        data_keys: {type: string, format: byte, description: 'Keys of 64 bytes: those of the origins, and then the own key.'}
+    UnwrapVolumeKeysRequest:
+      type: object
+      required: [keys]
+      additionalProperties: false
+      properties:
+        keys: {$ref: '#/components/schemas/WrappedKeys'}
+    RecordVolumeKeysRequest:
+      type: object
+      required: [writer_id, epoch, nonce, keys]
+      additionalProperties: false
+      properties:
+        writer_id: {$ref: '#/components/schemas/WriterID'}
+        epoch: {$ref: '#/components/schemas/Epoch'}
+        nonce: {$ref: '#/components/schemas/Nonce'}
+        keys: {$ref: '#/components/schemas/WrappedKeys'}
+    RewrapVolumeKeysRequest:
+      type: object
+      required: [writer_id, epoch, nonce, keys, master_key]
+      additionalProperties: false
+      properties:
+        writer_id: {$ref: '#/components/schemas/WriterID'}
+        epoch: {$ref: '#/components/schemas/Epoch'}
+        nonce: {$ref: '#/components/schemas/Nonce'}
+        keys: {$ref: '#/components/schemas/WrappedKeys'}
+        master_key: {$ref: '#/components/schemas/MasterKeyName'}
+    MasterKey:
+      type: object
+      required: [name, volumes]
+      properties:
+        name: {$ref: '#/components/schemas/MasterKeyName'}
+        volumes: {type: array, items: {type: string}, description: The names of the volumes that need the key.}
+        error: {type: string, description: Why this server can't use the key; absent if it can.}
+    MasterKeyList:
+      type: object
+      required: [items, default_master_key]
+      properties:
+        items: {type: array, items: {$ref: '#/components/schemas/MasterKey'}}
+        default_master_key: {$ref: '#/components/schemas/MasterKeyName'}
+        encrypts: {type: boolean, description: New volumes are encrypted unless the request says otherwise.}
+        unreconciled: {type: boolean, description: 'etcd was restored, so some volumes may need other keys than the list says.'}
     VolumeArrivedRequest:
       type: object
       required: [writer_id, epoch, nonce, store_id]
@@ -8387,8 +8582,8 @@ components:
         promised_bytes: {type: integer, format: int64, description: The sum of all volumes' sizes.}
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, volume-split]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmVolumeSplit]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, volume-split, master-key]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmVolumeSplit, AlarmMasterKey]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.
@@ -8501,7 +8696,9 @@ components:
         - urn:graven:problem:upload-incomplete
         - urn:graven:problem:not-a-disk
         - urn:graven:problem:quota-exceeded
-      x-enum-varnames: [ProblemBlank, ProblemInvalidRequest, ProblemTTLTooShort, ProblemUnauthenticated, ProblemTokenInvalid, ProblemTokenExpired, ProblemForbidden, ProblemForeignDaemon, ProblemForeignLog, ProblemForbiddenOrigin, ProblemNotFound, ProblemLeaseExpired, ProblemMethodNotAllowed, ProblemAddressInUse, ProblemConflict, ProblemDaemonInUse, ProblemSetBehind, ProblemLastCopies, ProblemKeyInUse, ProblemLogInUse, ProblemLogOfVolume, ProblemNameTaken, ProblemNotServed, ProblemOtherHost, ProblemGatewaySilent, ProblemNoPlacement, ProblemIncarnationAhead, ProblemPoolCloned, ProblemPoolMismatch, ProblemPoolRolledBack, ProblemPoolWiped, ProblemReplacementAbandoned, ProblemReplacementInProgress, ProblemStaleIncarnation, ProblemSuperseded, ProblemDaemonGone, ProblemEventsGap, ProblemPreconditionFailed, ProblemTooLarge, ProblemUnsupportedMediaType, ProblemIdempotencyMismatch, ProblemRateLimited, ProblemEtcdNoSpace, ProblemUnavailable, ProblemJobConflict, ProblemJobLost, ProblemJobFailed, ProblemJobCancelled, ProblemJobExpired, ProblemOutcomeUnknown, ProblemJobsUnavailable, ProblemLosesData, ProblemStoreFull, ProblemVolumeDamaged, ProblemTooManyJobs, ProblemStoreUnreachable, ProblemTransferFailed, ProblemRangeNotSatisfiable, ProblemUploadIncomplete, ProblemNotADisk, ProblemQuotaExceeded]
+        - urn:graven:problem:key-unusable
+        - urn:graven:problem:key-unavailable
+      x-enum-varnames: [ProblemBlank, ProblemInvalidRequest, ProblemTTLTooShort, ProblemUnauthenticated, ProblemTokenInvalid, ProblemTokenExpired, ProblemForbidden, ProblemForeignDaemon, ProblemForeignLog, ProblemForbiddenOrigin, ProblemNotFound, ProblemLeaseExpired, ProblemMethodNotAllowed, ProblemAddressInUse, ProblemConflict, ProblemDaemonInUse, ProblemSetBehind, ProblemLastCopies, ProblemKeyInUse, ProblemLogInUse, ProblemLogOfVolume, ProblemNameTaken, ProblemNotServed, ProblemOtherHost, ProblemGatewaySilent, ProblemNoPlacement, ProblemIncarnationAhead, ProblemPoolCloned, ProblemPoolMismatch, ProblemPoolRolledBack, ProblemPoolWiped, ProblemReplacementAbandoned, ProblemReplacementInProgress, ProblemStaleIncarnation, ProblemSuperseded, ProblemDaemonGone, ProblemEventsGap, ProblemPreconditionFailed, ProblemTooLarge, ProblemUnsupportedMediaType, ProblemIdempotencyMismatch, ProblemRateLimited, ProblemEtcdNoSpace, ProblemUnavailable, ProblemJobConflict, ProblemJobLost, ProblemJobFailed, ProblemJobCancelled, ProblemJobExpired, ProblemOutcomeUnknown, ProblemJobsUnavailable, ProblemLosesData, ProblemStoreFull, ProblemVolumeDamaged, ProblemTooManyJobs, ProblemStoreUnreachable, ProblemTransferFailed, ProblemRangeNotSatisfiable, ProblemUploadIncomplete, ProblemNotADisk, ProblemQuotaExceeded, ProblemKeyUnusable, ProblemKeyUnavailable]
     Problem:
       type: object
       description: An error (RFC 9457).

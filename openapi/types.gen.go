@@ -25,6 +25,7 @@ const (
 	AlarmHostManager        AlarmKind = "host-manager"
 	AlarmLogDegraded        AlarmKind = "log-degraded"
 	AlarmLogUnavailable     AlarmKind = "log-unavailable"
+	AlarmMasterKey          AlarmKind = "master-key"
 	AlarmNoSpareRoom        AlarmKind = "no-spare-room"
 	AlarmNotReady           AlarmKind = "not-ready"
 	AlarmOperatorsBraked    AlarmKind = "operators-braked"
@@ -84,6 +85,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmLogDegraded:
 		return true
 	case AlarmLogUnavailable:
+		return true
+	case AlarmMasterKey:
 		return true
 	case AlarmNoSpareRoom:
 		return true
@@ -448,6 +451,7 @@ const (
 	JobPromote        JobKind = "promote"
 	JobRecover        JobKind = "recover"
 	JobRestore        JobKind = "restore"
+	JobRewrap         JobKind = "rewrap"
 	JobRollback       JobKind = "rollback"
 	JobShrink         JobKind = "shrink"
 	JobSnapshot       JobKind = "snapshot"
@@ -489,6 +493,8 @@ func (e JobKind) Valid() bool {
 	case JobRecover:
 		return true
 	case JobRestore:
+		return true
+	case JobRewrap:
 		return true
 	case JobRollback:
 		return true
@@ -916,6 +922,8 @@ const (
 	ProblemJobLost               ProblemType = "urn:graven:problem:job-lost"
 	ProblemJobsUnavailable       ProblemType = "urn:graven:problem:jobs-unavailable"
 	ProblemKeyInUse              ProblemType = "urn:graven:problem:key-in-use"
+	ProblemKeyUnavailable        ProblemType = "urn:graven:problem:key-unavailable"
+	ProblemKeyUnusable           ProblemType = "urn:graven:problem:key-unusable"
 	ProblemLastCopies            ProblemType = "urn:graven:problem:last-copies"
 	ProblemLeaseExpired          ProblemType = "urn:graven:problem:lease-expired"
 	ProblemLogInUse              ProblemType = "urn:graven:problem:log-in-use"
@@ -1003,6 +1011,10 @@ func (e ProblemType) Valid() bool {
 	case ProblemJobsUnavailable:
 		return true
 	case ProblemKeyInUse:
+		return true
+	case ProblemKeyUnavailable:
+		return true
+	case ProblemKeyUnusable:
 		return true
 	case ProblemLastCopies:
 		return true
@@ -1436,6 +1448,9 @@ type Adoption struct {
 
 	// InitialFormat The format of its objects.
 	InitialFormat int32 `json:"initial_format"`
+
+	// Keys The data keys of a volume, encrypted with a master key.
+	Keys *WrappedKeys `json:"keys,omitempty"`
 
 	// Origins For a clone: its origin, that volume's origin, and so on, up to the first one that the cluster knows. Those that the cluster does not
 	// know must have been deleted, and are adopted with the clone.
@@ -1962,6 +1977,10 @@ type CreateVolumeRequest struct {
 	// origin, and another volume has the `default_copies` of the list of volumes.
 	Copies CopyCount `json:"copies,omitempty,omitzero"`
 
+	// Encrypt Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
+	// if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
+	Encrypt *bool `json:"encrypt,omitempty"`
+
 	// ForImport The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended.
 	ForImport bool `json:"for_import,omitempty,omitzero"`
 
@@ -1971,6 +1990,11 @@ type CreateVolumeRequest struct {
 	// LogCapacityBytes Size of the log's ring, which holds the newest writes until the store has them. The gateway keeps a copy in memory.
 	// If absent, it is 268435456 (256 MiB).
 	LogCapacityBytes int64 `json:"log_capacity_bytes,omitempty,omitzero"`
+
+	// MasterKey The name of a file in the API servers' folder without `.key`, or `transit:` and the name of a key in OpenBao or Vault.
+	//
+	// Example: default
+	MasterKey MasterKeyName `json:"master_key,omitempty,omitzero"`
 
 	// MinCopies With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
 	// With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
@@ -2167,6 +2191,12 @@ type DaemonStore struct {
 
 	// Weight Scales the disk's share of the data; 1 if absent. With 0, the disk gets no new copies.
 	Weight *float64 `json:"weight,omitempty"`
+}
+
+// DataKeys defines model for DataKeys.
+type DataKeys struct {
+	// DataKeys Keys of 64 bytes: those of the origins, and then the own key.
+	DataKeys []byte `json:"data_keys"`
 }
 
 // Difference A fact in which a volume's store contradicts the records of a restored etcd.
@@ -2873,7 +2903,7 @@ type JobReport struct {
 
 // JobRequest | kind | needs, besides `volume` | takes |
 // | --- | --- | --- |
-// | `create` | `size_bytes` | `store`, `block_size_bytes`, `copies`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` |
+// | `create` | `size_bytes` | `store`, `block_size_bytes`, `copies`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement`, `encrypt`, `master_key` |
 // | `clone` | `from` | `size_bytes`, and what `create` takes except `store` |
 // | `snapshot` | `snapshot` | `deadline_seconds` |
 // | `delete_snapshot`, `rollback` | `snapshot` | |
@@ -2882,6 +2912,7 @@ type JobReport struct {
 // | `flatten` | | `bytes_per_second` |
 // | `move` | `store` | `bytes_per_second` |
 // | `check` | | |
+// | `rewrap` | `master_key` | |
 // | `upgrade` | | `format_version` |
 // | `recover` | | `new_log`, `confirms` |
 // | `delete` | | `with_snapshots`, `keep_objects` |
@@ -2931,6 +2962,9 @@ type JobRequest struct {
 	// Discard Keep the disk as a snapshot, and follow the other site.
 	Discard bool `json:"discard,omitempty,omitzero"`
 
+	// Encrypt As in `CreateVolumeRequest`.
+	Encrypt *bool `json:"encrypt,omitempty"`
+
 	// Force Promote without the last writes of the other site, which is lost.
 	Force bool `json:"force,omitempty,omitzero"`
 
@@ -2946,6 +2980,11 @@ type JobRequest struct {
 
 	// LogCapacityBytes As in `CreateVolumeRequest`.
 	LogCapacityBytes int64 `json:"log_capacity_bytes,omitempty,omitzero"`
+
+	// MasterKey The name of a file in the API servers' folder without `.key`, or `transit:` and the name of a key in OpenBao or Vault.
+	//
+	// Example: default
+	MasterKey MasterKeyName `json:"master_key,omitempty,omitzero"`
 
 	// MinCopies As in `CreateVolumeRequest`.
 	MinCopies int32 `json:"min_copies,omitempty,omitzero"`
@@ -3352,6 +3391,40 @@ type MaintenanceRequest struct {
 	// Seconds How long the maintenance lasts from now; at most 7 days.
 	Seconds int64 `json:"seconds"`
 }
+
+// MasterKey defines model for MasterKey.
+type MasterKey struct {
+	// Error Why this server can't use the key; absent if it can.
+	Error string `json:"error,omitempty,omitzero"`
+
+	// Name The name of a file in the API servers' folder without `.key`, or `transit:` and the name of a key in OpenBao or Vault.
+	//
+	// Example: default
+	Name MasterKeyName `json:"name"`
+
+	// Volumes The names of the volumes that need the key.
+	Volumes []string `json:"volumes"`
+}
+
+// MasterKeyList defines model for MasterKeyList.
+type MasterKeyList struct {
+	// DefaultMasterKey The name of a file in the API servers' folder without `.key`, or `transit:` and the name of a key in OpenBao or Vault.
+	//
+	// Example: default
+	DefaultMasterKey MasterKeyName `json:"default_master_key"`
+
+	// Encrypts New volumes are encrypted unless the request says otherwise.
+	Encrypts bool        `json:"encrypts,omitempty,omitzero"`
+	Items    []MasterKey `json:"items"`
+
+	// Unreconciled etcd was restored, so some volumes may need other keys than the list says.
+	Unreconciled bool `json:"unreconciled,omitempty,omitzero"`
+}
+
+// MasterKeyName The name of a file in the API servers' folder without `.key`, or `transit:` and the name of a key in OpenBao or Vault.
+//
+// Example: default
+type MasterKeyName = string
 
 // Media The storage medium of a pool. Data survives a power cut on `pmem` once the CPU has flushed it, on `file` once
 // fdatasync has returned, and never on `volatile` (for tests and demos). A pool in a file on tmpfs, or on another file
@@ -4276,6 +4349,27 @@ type RecordLogEventRequest struct {
 // merely lacked records.
 type RecordLogEventRequestKind string
 
+// RecordVolumeKeysRequest defines model for RecordVolumeKeysRequest.
+type RecordVolumeKeysRequest struct {
+	// Epoch The writer's term; each open gets a higher one. 0 before the first open.
+	//
+	// Example: 3
+	Epoch Epoch `json:"epoch"`
+
+	// Keys The data keys of a volume, encrypted with a master key.
+	Keys WrappedKeys `json:"keys"`
+
+	// Nonce Distinguishes two opens with the same epoch, which can happen after etcd was restored from a backup.
+	//
+	// Example: 9f86d081884c7d65
+	Nonce Nonce `json:"nonce"`
+
+	// WriterID ID that the server gives a writer when it opens the log.
+	//
+	// Example: 0b6b3c55-1f6c-4f2e-8d0e-6a3f9a4a7f10
+	WriterID WriterID `json:"writer_id"`
+}
+
 // RecordedJobRequest A `JobRequest` in an answer, to which later releases may add members.
 type RecordedJobRequest = JobRequest
 
@@ -4829,6 +4923,32 @@ type RetiredVolume struct {
 
 	// Clones The IDs of the clones that are left.
 	Clones []UUID `json:"clones"`
+}
+
+// RewrapVolumeKeysRequest defines model for RewrapVolumeKeysRequest.
+type RewrapVolumeKeysRequest struct {
+	// Epoch The writer's term; each open gets a higher one. 0 before the first open.
+	//
+	// Example: 3
+	Epoch Epoch `json:"epoch"`
+
+	// Keys The data keys of a volume, encrypted with a master key.
+	Keys WrappedKeys `json:"keys"`
+
+	// MasterKey The name of a file in the API servers' folder without `.key`, or `transit:` and the name of a key in OpenBao or Vault.
+	//
+	// Example: default
+	MasterKey MasterKeyName `json:"master_key"`
+
+	// Nonce Distinguishes two opens with the same epoch, which can happen after etcd was restored from a backup.
+	//
+	// Example: 9f86d081884c7d65
+	Nonce Nonce `json:"nonce"`
+
+	// WriterID ID that the server gives a writer when it opens the log.
+	//
+	// Example: 0b6b3c55-1f6c-4f2e-8d0e-6a3f9a4a7f10
+	WriterID WriterID `json:"writer_id"`
 }
 
 // SetCopyPolicyRequest An absent member keeps its value.
@@ -5474,6 +5594,12 @@ type UntriedDaemon struct {
 	TCPPort Port `json:"tcp_port"`
 }
 
+// UnwrapVolumeKeysRequest defines model for UnwrapVolumeKeysRequest.
+type UnwrapVolumeKeysRequest struct {
+	// Keys The data keys of a volume, encrypted with a master key.
+	Keys WrappedKeys `json:"keys"`
+}
+
 // UpdateVolumeRequest An absent member keeps its value. `name` and `block_size_bytes` need an idle volume.
 //
 // Example: {"limits":{"iops":2000},"size_bytes":21474836480}
@@ -5536,6 +5662,9 @@ type Volume struct {
 	// Differences What that comparison has found, until a user settles it.
 	Differences []Difference `json:"differences,omitempty,omitzero"`
 
+	// Encryption The data keys of a volume, encrypted with a master key.
+	Encryption *WrappedKeys `json:"encryption,omitempty"`
+
 	// FormerStores Folders and buckets that the volume has left, or to which a move was cancelled. It can't be moved to them again, because a gateway that
 	// was
 	// stopped while it removed the volume's objects there may resume that later.
@@ -5573,6 +5702,9 @@ type Volume struct {
 	//
 	// Example: d1
 	Name ID `json:"name"`
+
+	// NextMasterKeys The master keys of unfinished `rewrap` jobs. The volume may need any of them.
+	NextMasterKeys []MasterKeyName `json:"next_master_keys,omitempty,omitzero"`
 
 	// NoLocality No copy follows the volume's gateway to its host.
 	NoLocality bool `json:"no_locality,omitempty,omitzero"`
@@ -5969,6 +6101,20 @@ type VolumeStore struct {
 	//
 	// Example: s3://volumes/?endpoint=https://s3.example.com&region=us-east-1
 	URL string `json:"url"`
+}
+
+// WrappedKeys The data keys of a volume, encrypted with a master key.
+type WrappedKeys struct {
+	// Digest The SHA-256 of the data keys.
+	Digest string `json:"digest"`
+
+	// MasterKey The name of a file in the API servers' folder without `.key`, or `transit:` and the name of a key in OpenBao or Vault.
+	//
+	// Example: default
+	MasterKey MasterKeyName `json:"master_key"`
+
+	// Sealed The ciphertext.
+	Sealed string `json:"sealed"`
 }
 
 // Writer The process that has the log open; no other one may append.
@@ -6578,14 +6724,16 @@ type UploadVolumeParams struct {
 	Create bool `form:"create,omitempty" json:"create,omitempty,omitzero"`
 
 	// SizeBytes The size of the image if absent.
-	SizeBytes        VolumeSize `form:"size_bytes,omitempty" json:"size_bytes,omitempty,omitzero"`
-	Store            string     `form:"store,omitempty" json:"store,omitempty,omitzero"`
-	BlockSizeBytes   BlockSize  `form:"block_size_bytes,omitempty" json:"block_size_bytes,omitempty,omitzero"`
-	Copies           CopyCount  `form:"copies,omitempty" json:"copies,omitempty,omitzero"`
-	MinCopies        int32      `form:"min_copies,omitempty" json:"min_copies,omitempty,omitzero"`
-	Replicas         int32      `form:"replicas,omitempty" json:"replicas,omitempty,omitzero"`
-	AckQuorum        int32      `form:"ack_quorum,omitempty" json:"ack_quorum,omitempty,omitzero"`
-	LogCapacityBytes int64      `form:"log_capacity_bytes,omitempty" json:"log_capacity_bytes,omitempty,omitzero"`
+	SizeBytes        VolumeSize    `form:"size_bytes,omitempty" json:"size_bytes,omitempty,omitzero"`
+	Store            string        `form:"store,omitempty" json:"store,omitempty,omitzero"`
+	BlockSizeBytes   BlockSize     `form:"block_size_bytes,omitempty" json:"block_size_bytes,omitempty,omitzero"`
+	Copies           CopyCount     `form:"copies,omitempty" json:"copies,omitempty,omitzero"`
+	MinCopies        int32         `form:"min_copies,omitempty" json:"min_copies,omitempty,omitzero"`
+	Encrypt          *bool         `form:"encrypt,omitempty" json:"encrypt,omitempty"`
+	MasterKey        MasterKeyName `form:"master_key,omitempty" json:"master_key,omitempty,omitzero"`
+	Replicas         int32         `form:"replicas,omitempty" json:"replicas,omitempty,omitzero"`
+	AckQuorum        int32         `form:"ack_quorum,omitempty" json:"ack_quorum,omitempty,omitzero"`
+	LogCapacityBytes int64         `form:"log_capacity_bytes,omitempty" json:"log_capacity_bytes,omitempty,omitzero"`
 
 	// Prefer `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
 	// alone means `wait=0`.
@@ -6793,6 +6941,15 @@ type ListHostJSONRequestBody = ListHostRequest
 
 // AnnounceGatewayJSONRequestBody defines body for AnnounceGateway for application/json ContentType.
 type AnnounceGatewayJSONRequestBody = AnnounceGatewayRequest
+
+// RecordVolumeKeysJSONRequestBody defines body for RecordVolumeKeys for application/json ContentType.
+type RecordVolumeKeysJSONRequestBody = RecordVolumeKeysRequest
+
+// RewrapVolumeKeysJSONRequestBody defines body for RewrapVolumeKeys for application/json ContentType.
+type RewrapVolumeKeysJSONRequestBody = RewrapVolumeKeysRequest
+
+// UnwrapVolumeKeysJSONRequestBody defines body for UnwrapVolumeKeys for application/json ContentType.
+type UnwrapVolumeKeysJSONRequestBody = UnwrapVolumeKeysRequest
 
 // SetVolumeLimitsJSONRequestBody defines body for SetVolumeLimits for application/json ContentType.
 type SetVolumeLimitsJSONRequestBody = SetVolumeLimitsRequest

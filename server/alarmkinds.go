@@ -59,6 +59,10 @@ var alarmKinds = []alarmRules{
 		kind: openapi.AlarmCredentialFile, severity: critical, many: "API servers can't use {n} files with credentials",
 		steps: steps{do("graven status --alarms", "names each file: correct it, and let the server's user read it")},
 	},
+	{
+		kind: openapi.AlarmMasterKey, severity: critical, many: "this API server can't use {n} master keys",
+		steps: steps{do("graven master-key ls", "says why: put the key's file back, or repair the key service")},
+	},
 	{kind: openapi.AlarmDaemonDown, severity: warning}, // see outage
 	{
 		kind: openapi.AlarmDaemonUnreachable, severity: warning, one: "writers can't connect to daemon {daemon}", many: "writers can't connect to {n} daemons",

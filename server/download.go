@@ -195,6 +195,11 @@ type download struct {
 // beginDownload finds an owner that can read the snapshot. After a failure it tries another owner,
 // since a folder may not be mounted, or a port be closed, on only one host.
 func (s *Server) beginDownload(ctx context.Context, want transfer.Request) (*download, error) {
+	keys, err := s.keysForDownload(ctx, want.VolumeID)
+	if err != nil {
+		return nil, err
+	}
+	want.DataKeys = keys
 	t, brief := store.Transfer{VolumeID: want.VolumeID, Target: want.Target}, s.o.GatewayTimeout/4
 	var failed error
 	for end, patience := time.Now().Add(s.o.GatewayTimeout), brief; ; {

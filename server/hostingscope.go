@@ -15,7 +15,8 @@ func forHostedGateways(operation string) bool {
 	switch operation {
 	case "openLog", "renewLog", "closeLog", "changeReplicas", "startReplacement", "recordLogEvent",
 		"reportVolume", "changeCopies", "volumeArrived", "volumeFlattened", "reconcileVolume", "nextSnapshotTask",
-		"claimJob", "reportJob", "claimTransfer", "createSnapshot", "deleteSnapshot", "resizeVolume", "moveVolume":
+		"claimJob", "reportJob", "claimTransfer", "createSnapshot", "deleteSnapshot", "resizeVolume", "moveVolume",
+		"unwrapVolumeKeys", "rewrapVolumeKeys", "recordVolumeKeys":
 		return true
 	}
 	return false

@@ -18,7 +18,8 @@ const defaultDeadline = 60
 
 // membersOf returns the members of a request that a kind of job needs, and those that it takes besides.
 func membersOf(kind openapi.JobKind) (needs, takes []string, known bool) {
-	const ofNewVolumes = "block_size_bytes copies min_copies replicas ack_quorum log_capacity_bytes placement"
+	const ofNewVolumes = "block_size_bytes copies min_copies replicas ack_quorum log_capacity_bytes placement " +
+		"encrypt master_key"
 	m, known := map[openapi.JobKind][2]string{
 		openapi.JobCreate:         {"size_bytes", "store " + ofNewVolumes},
 		openapi.JobClone:          {"from", "size_bytes " + ofNewVolumes},
@@ -31,6 +32,7 @@ func membersOf(kind openapi.JobKind) (needs, takes []string, known bool) {
 		openapi.JobMove:           {"store", "bytes_per_second"},
 		openapi.JobImport:         {"upload", "size_bytes store " + ofNewVolumes},
 		openapi.JobCheck:          {},
+		openapi.JobRewrap:         {"master_key"},
 		openapi.JobUpgrade:        {"", "format_version"},
 		openapi.JobRecover:        {"", "new_log confirms"},
 		openapi.JobDelete:         {"", "with_snapshots keep_objects"},
@@ -51,7 +53,7 @@ func checkMembers(b *openapi.JobRequest) error {
 	if !known {
 		return invalid("kind", "must be create, clone, snapshot, delete_snapshot, rollback, grow, shrink, flatten, "+
 			"move, check, upgrade, recover, delete, backup, restore, verify, delete_backup, follow, "+
-			"demote or promote, not %q", clip(string(b.Kind)))
+			"demote, promote or rewrap, not %q", clip(string(b.Kind)))
 	}
 	if len(b.Volumes) > 0 &&
 		(b.Kind == openapi.JobSnapshot || b.Kind == openapi.JobRollback || b.Kind == openapi.JobPromote) {

@@ -160,6 +160,7 @@ func isProblemOfJobs(t openapi.ProblemType) bool {
 		openapi.ProblemInvalidRequest, openapi.ProblemNotFound, openapi.ProblemNameTaken, openapi.ProblemLosesData, openapi.ProblemConflict, openapi.ProblemOtherHost,
 		openapi.ProblemNoPlacement, openapi.ProblemJobExpired, openapi.ProblemStoreFull, openapi.ProblemVolumeDamaged, openapi.ProblemTooLarge,
 		openapi.ProblemStoreUnreachable, openapi.ProblemUploadIncomplete, openapi.ProblemNotADisk, openapi.ProblemQuotaExceeded,
+		openapi.ProblemKeyUnusable,
 	}, t)
 }
 

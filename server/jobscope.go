@@ -24,6 +24,9 @@ func forOwners(operation string) (kinds []string, ok bool) {
 		"reportVolume": "", "changeCopies": "", "volumeArrived": "", "volumeFlattened": "", "reconcileVolume": "", "nextSnapshotTask": "", "claimTransfer": "",
 		"createVolume":     "",                                   // see enterJob
 		"deleteVolume":     "delete create clone import restore", // a creation that fails removes its volume
+		"recordVolumeKeys": "",
+		"rewrapVolumeKeys": "rewrap",
+		"unwrapVolumeKeys": "import backup restore follow demote promote",
 		"retireVolume":     "delete",
 		"replaceVolumeLog": "recover",
 		"moveVolume":       "move",

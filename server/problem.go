@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 	"github.com/gravenio/graven/store/placement"
@@ -99,6 +100,10 @@ func kindOf(t openapi.ProblemType) kind {
 		return kind{http.StatusConflict, "The replicas name a newer replica set than etcd"}
 	case openapi.ProblemLastCopies:
 		return kind{http.StatusConflict, "A log or a volume could not be opened without this daemon"}
+	case openapi.ProblemKeyUnusable:
+		return kind{http.StatusConflict, "The master key can't be used"}
+	case openapi.ProblemKeyUnavailable:
+		return kind{http.StatusServiceUnavailable, "The key service is unavailable"}
 	case openapi.ProblemKeyInUse:
 		return kind{http.StatusConflict, "The key is in use"}
 	case openapi.ProblemLogInUse:
@@ -210,6 +215,8 @@ func typeOf(err error) openapi.ProblemType {
 		{errNoPath, openapi.ProblemNotFound},
 		{errMediaType, openapi.ProblemUnsupportedMediaType},
 		{errTooLarge, openapi.ProblemTooLarge},
+		{masterkey.ErrUnusable, openapi.ProblemKeyUnusable},
+		{masterkey.ErrUnavailable, openapi.ProblemKeyUnavailable},
 		{store.ErrJobConflict, openapi.ProblemJobConflict},
 		{store.ErrJobLost, openapi.ProblemJobLost},
 		{store.ErrJobsUnavailable, openapi.ProblemJobsUnavailable},

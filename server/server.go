@@ -71,6 +71,8 @@ type Options struct {
 	LoopbackOnly bool
 	// VolumeStore is where clients create volumes when the user names no store, as a store's URL; "" for none.
 	VolumeStore string
+	// Keys says where the master keys of encrypted volumes are.
+	Keys KeyOptions
 	// Registry is where the server registers its metrics; it is served as /metrics. A new
 	// one if nil.
 	Registry *prometheus.Registry
@@ -144,6 +146,7 @@ type Server struct {
 	hostLoss     costly[store.HostLoss]
 	certificates *certificates
 	managers     managers
+	masterKeys   *masterKeys
 	metrics      *metrics
 	audits       *auditLog
 	handler      http.Handler
@@ -163,6 +166,9 @@ func New(st *store.Store, o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{store: st, o: o, contract: contract, certificates: newCertificates(st, &o), limits: newLimits(o.RateLimit), stopping: make(chan struct{})}
+	if s.masterKeys, err = newMasterKeys(o.Keys); err != nil {
+		return nil, err
+	}
 	if s.crossOrigin, err = newCrossOrigin(o.Hosts); err != nil {
 		return nil, err
 	}
@@ -204,6 +210,7 @@ func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	counted.Go(func() { s.snapshots.run(counting, s.store.View()) })
 	counted.Go(func() { s.certificates.run(counting) })
 	counted.Go(func() { s.managers.run(counting, s.store) })
+	counted.Go(func() { s.masterKeys.run(counting, s.store.View()) })
 	defer counted.Wait()
 	defer stop()
 	select {

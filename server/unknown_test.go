@@ -18,6 +18,7 @@ import (
 // bodies are what operations of the contract take, on the cluster of
 // TestNoOperationIsForUnknownCallers.
 func bodies(w openapi.OpenedLog, setVersion int64) map[string]string {
+	const someKeys = `"keys":{"master_key":"a","sealed":"","digest":""}`
 	d9, _ := json.Marshal(daemonSpec{id: "d9", n: 9}.request())
 	return map[string]string{
 		"registerDaemon":     string(d9),
@@ -35,6 +36,9 @@ func bodies(w openapi.OpenedLog, setVersion int64) map[string]string {
 		"setPolicy":          `{"every_seconds":60,"keep_last":1}`,
 		"setProtection":      `{"together":"a"}`,
 		"reportProtection":   `{"split":""}`,
+		"unwrapVolumeKeys":   "{" + someKeys + "}",
+		"recordVolumeKeys":   "{" + someKeys + "," + writerRef(w)[1:],
+		"rewrapVolumeKeys":   "{" + someKeys + `,"master_key":"b",` + writerRef(w)[1:],
 		"setQuota":           `{"volumes":1}`,
 		"reserveGrowth":      `{"size_bytes":8192}`,
 		"setCopyPolicy":      `{"copies":3}`,

@@ -183,9 +183,13 @@ func uploadRequest(r *http.Request) (b openapi.JobRequest, _ error) {
 		return n
 	}
 	small := func(name string) int32 { return int32(number(name)) }
+	if q.Has("encrypt") {
+		b.Encrypt = new(isTrue(q.Get("encrypt")))
+	}
 	return openapi.JobRequest{
 		Kind: openapi.JobImport, Volume: infoOf(r).params["volume"], Store: q.Get("store"), SizeBytes: number("size_bytes"), LogCapacityBytes: number("log_capacity_bytes"),
 		BlockSizeBytes: small("block_size_bytes"), Copies: small("copies"), MinCopies: small("min_copies"), Replicas: small("replicas"), AckQuorum: small("ack_quorum"),
+		Encrypt: b.Encrypt, MasterKey: q.Get("master_key"),
 		Upload: &openapi.JobUpload{
 			Create: isTrue(q.Get("create")), Format: q.Get("format"), LengthBytes: max(0, r.ContentLength),
 			Replace: isTrue(q.Get("replace")), Rollback: isTrue(q.Get("rollback")), OwnBase: isTrue(q.Get("own_base")),

@@ -65,6 +65,9 @@ func (s *Server) recordVolume(ctx context.Context, b openapi.CreateVolumeRequest
 				BlockSize: int(b.BlockSizeBytes),
 				Adopt:     adoption(b.Adopt),
 				ForImport: b.ForImport,
+				Keys: func(ctx context.Context, id string, origin store.OriginKeys) (*store.VolumeKeys, error) {
+					return s.masterKeys.forNewVolume(ctx, &b, id, origin)
+				},
 			})
 		})
 	}
@@ -77,6 +80,7 @@ func (s *Server) createByJob(
 	request := openapi.JobRequest{
 		Kind: openapi.JobCreate, Volume: b.Name, From: b.From, SizeBytes: b.SizeBytes, Store: b.Store,
 		BlockSizeBytes: b.BlockSizeBytes, Copies: b.Copies, MinCopies: b.MinCopies,
+		Encrypt: b.Encrypt, MasterKey: b.MasterKey,
 		Replicas: b.Replicas, AckQuorum: b.AckQuorum, LogCapacityBytes: b.LogCapacityBytes, Placement: b.Placement,
 	}
 	if b.From != nil {

@@ -39,7 +39,7 @@ type lostCall = func(ctx context.Context, s *Store) (any, error)
 
 func lostAnswers() []lostAnswer {
 	return slices.Concat(lostOfDaemons(), lostOfLogs(), lostOfReplacements(), lostOfTasks(), lostOfLeaders(), lostOfTheCluster(), lostOfKeys(), lostOfVolumes(), lostOfSnapshots(), lostOfTransfers(), lostOfRetired(), lostOfFlatten(), lostOfCopies(), lostOfDisks(), lostOfMoves(), lostOfHosts(), lostOfBlockSizes(), lostOfCopyPolicies(), lostOfOutages(), lostOfSchema(), lostOfSnapshotChanges(), lostOfJobs(), lostOfPublications(), lostOfMaintenance(),
-		lostOfQuotas(), lostOfProtection())
+		lostOfQuotas(), lostOfProtection(), lostOfVolumeKeys())
 }
 
 func lostOfDaemons() []lostAnswer {

@@ -58,6 +58,9 @@ type Volume struct {
 	Snapshots  int         // their number
 	ClonedFrom *ClonedFrom // nil unless it is a clone
 	Clones     int         // their number
+	// Keys is nil unless the volume is encrypted. NextMasterKeys has the master keys of unfinished rotations.
+	Keys           *VolumeKeys
+	NextMasterKeys []string
 	// Import is nil unless the disk has only a part of an import.
 	Import *UnfinishedImport
 	// Copies are the volume's copies on store disks; nil if the volume uses another object store.

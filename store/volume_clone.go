@@ -56,6 +56,9 @@ func (s *Store) addClone(ctx context.Context, tx *txn.Txn, v *volumeCreation) er
 	if err := s.mayClone(ctx, tx, parent, from); err != nil {
 		return err
 	}
+	if err := v.checkInheritance(parent); err != nil {
+		return err
+	}
 	v.rec.SizeBytes, v.rec.Stores = from.SizeBytes, parent.Rec.Stores
 	v.rec.SetFormat(max(v.rec.InitialFormat, parent.Rec.InitialFormat)) // it shares the origin's objects
 	v.rec.Origin = &VolumeOrigin{

@@ -40,6 +40,8 @@ type CreateVolumeRequest struct {
 	Exclude []string
 	// Adopt is nil unless the volume's objects are in its store already.
 	Adopt *Adoption
+	// Keys, unless nil, returns the keys of the volume with an ID, or nil for a plain volume.
+	Keys func(ctx context.Context, volumeID string, origin OriginKeys) (*VolumeKeys, error) `json:"-"`
 	// Log describes the volume's log, except for its name. Its idempotency key and its request hash
 	// are the volume's.
 	Log CreateLogRequest
@@ -74,6 +76,9 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 		if err := s.restores.CheckNoUnknownLogInUse(ctx, r.Name); err != nil {
 			return nil, err
 		}
+	}
+	if err := s.giveKeys(ctx, &v, &r); err != nil {
+		return nil, err
 	}
 	r.Log.Name = view.VolumeLogPrefix + v.id
 	log, err := s.createLog(ctx, creation{req: r.Log, volume: &v})
@@ -133,7 +138,8 @@ type volumeCreation struct {
 	copies                schema.CopySetRecord // without copies
 	copies.PlacementHints                      // for the copies
 
-	blockSize int // 0 for the default
+	blockSize int    // 0 for the default
+	keysOf    string // the ID of the origin whose data keys rec has
 }
 
 // addToLog adds the comparisons and writes for the log's transaction. name is the entry of the
@@ -207,7 +213,7 @@ func (s *Store) volumeOf(ctx context.Context, log *Log) (*Volume, error) {
 func publicVolume(id string, rec *schema.VolumeRecord, log Log) Volume {
 	out := Volume{
 		VolumeID: id, Name: rec.Name, State: volumeState(rec, log.Writer), SizeBytes: rec.SizeBytes, Stores: rec.Stores, Former: rec.Former, Log: log, CreatedAt: rec.CreatedAt,
-		InitialFormat: max(1, rec.InitialFormat),
+		InitialFormat: max(1, rec.InitialFormat), Keys: rec.Keys, NextMasterKeys: rec.NextMasterKeys,
 	}
 	if rec.Origin != nil {
 		out.ClonedFrom = &ClonedFrom{VolumeOrigin: *rec.Origin}

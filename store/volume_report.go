@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
@@ -21,24 +22,30 @@ func (s *Store) ReportVolume(ctx context.Context, idOrName string, w WriterRef, 
 	}
 	r.At = time.Now().UTC()
 	return s.db.Run(ctx, "report on volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
-		v, err := s.records.ReadVolume(ctx, idOrName)
+		v, err := s.readAsWriter(ctx, tx, idOrName, w)
 		if err != nil {
 			return err
 		}
-		l, err := s.records.ReadLog(ctx, v.Rec.LogID)
-		if err != nil {
-			return err
-		}
-		if err := s.records.MayWrite(ctx, l, l.Rec.IsRecovering()); err != nil {
-			return err
-		}
-		if err := l.CheckWriter(w); err != nil {
-			return err
-		}
-		tx.If(l.Entry.Unchanged())
 		tx.Put(schema.PrefixVolumeReports+v.ID, schema.VolumeReportRecord{Header: schema.NewHeader(), VolumeReport: r})
 		return tx.Commit(ctx)
 	})
+}
+
+// readAsWriter reads a volume for a transaction that only the writer of its log may make.
+func (s *Store) readAsWriter(ctx context.Context, tx *txn.Txn, idOrName string, w WriterRef) (*records.Volume, error) {
+	v, err := s.records.ReadVolume(ctx, idOrName)
+	if err != nil {
+		return nil, err
+	}
+	l, err := s.records.ReadLog(ctx, v.Rec.LogID)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.records.MayWrite(ctx, l, l.Rec.IsRecovering()); err != nil {
+		return nil, err
+	}
+	tx.If(l.Entry.Unchanged())
+	return v, l.CheckWriter(w)
 }
 
 func checkVolumeReport(r *VolumeReport) error {

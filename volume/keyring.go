@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/gravenio/graven/internal/volumes/datakeys"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/xts"
 )
@@ -65,11 +66,11 @@ func (k *keyring) fetch(r *request) error {
 	if err != nil {
 		return err
 	}
-	if format.KeysDigest(keys) != k.Digest || len(keys) != len(k.Firsts)*format.DataKeySize {
+	if datakeys.Digest(keys) != k.Digest || len(keys) != len(k.Firsts)*datakeys.Size {
 		return fmt.Errorf("%w: master key %s has yielded other keys than its checkpoint needs", ErrKeys, k.MasterKey)
 	}
-	for key := range slices.Chunk(keys, format.DataKeySize) {
-		k.ciphers = append(k.ciphers, xts.New((*[format.DataKeySize]byte)(key)))
+	for key := range slices.Chunk(keys, datakeys.Size) {
+		k.ciphers = append(k.ciphers, xts.New((*[datakeys.Size]byte)(key)))
 	}
 	k.unlocked.Store(true)
 	return nil

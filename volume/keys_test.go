@@ -15,6 +15,7 @@ import (
 	"github.com/gravenio/graven/internal/files/aio/aiotest"
 	"github.com/gravenio/graven/internal/test/await"
 	filesystem "github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/internal/volumes/datakeys"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/fastread"
@@ -27,10 +28,10 @@ import (
 func keysOf(master string, each ...byte) Encryption {
 	var keys []byte
 	for _, b := range each {
-		keys = append(keys, fill(b, format.DataKeySize)...)
+		keys = append(keys, fill(b, datakeys.Size)...)
 	}
 	return Encryption{
-		Wrapped: format.WrappedKeys{Digest: format.KeysDigest(keys), MasterKey: master},
+		Wrapped: format.WrappedKeys{Digest: datakeys.Digest(keys), MasterKey: master},
 		Unwrap:  func(context.Context, format.WrappedKeys) ([]byte, error) { return keys, nil },
 	}
 }

@@ -172,6 +172,13 @@ groups:
           summary: Volumes without a gateway have writes that are only in their logs
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-unstored
+      - alert: GravenMasterKey
+        expr: max by (job, kind, severity) (graven_alarms{kind="master-key"}) > 0
+        for: 1m
+        annotations:
+          summary: An API server can't use a master key
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#master-key
       - alert: GravenVolumeSplit
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-split"}) > 0
         for: 5m

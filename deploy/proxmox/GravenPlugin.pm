@@ -569,6 +569,15 @@ sub properties {
             description => "Store of new disks: cluster://, an S3 URL or a shared folder. Default: that of Graven's servers.",
             type => 'string',
         },
+        graven_encrypt => {
+            description => "Encrypt new disks. Default: as Graven's servers say.",
+            type => 'boolean',
+        },
+        graven_master_key => {
+            description => 'Encrypt new disks under this master key.',
+            type => 'string',
+            pattern => '[A-Za-z0-9][A-Za-z0-9._:-]*',
+        },
         graven_replicas => {
             description => "Number of replicas of a new disk's log.",
             type => 'integer',
@@ -612,7 +621,7 @@ sub options {
     return {
         graven_prefix => { optional => 1, fixed => 1 },
         map { $_ => { optional => 1 } } qw(graven_store graven_replicas graven_log_size nodes disable content bwlimit),
-            qw(graven_iops graven_bandwidth graven_burst graven_policy),
+            qw(graven_iops graven_bandwidth graven_burst graven_policy graven_encrypt graven_master_key),
     };
 }
 
@@ -762,11 +771,21 @@ sub log_flags {
     return ("--capacity=${mib}MiB", '--replicas=' . number($scfg->{graven_replicas} // 3));
 }
 
+# key_flags has no --encrypt=false for a clone, whose origin may be encrypted.
+sub key_flags {
+    my ($scfg, $is_clone) = @_;
+    my ($key) = ($scfg->{graven_master_key} // '') =~ /\A(.+)\z/s;
+    return "--master-key=$key" if defined $key;
+    return '--encrypt' if $scfg->{graven_encrypt};
+    return defined $scfg->{graven_encrypt} && !$is_clone ? '--encrypt=false' : ();
+}
+
 sub create_volume {
     my ($scfg, $disk, $bytes) = @_;
     my @store = map { "--store=$_" } ($scfg->{graven_store} // '') =~ /\A(.+)\z/;
     my $size = max(whole_blocks($bytes), BLOCK);
-    graven($disk->{volume}, ['volume', 'create', $disk->{volume}, "--size=$size", log_flags($scfg, $disk, $size), @store]);
+    my @flags = (log_flags($scfg, $disk, $size), @store, key_flags($scfg, 0));
+    graven($disk->{volume}, ['volume', 'create', $disk->{volume}, "--size=$size", @flags]);
     return;
 }
 
@@ -862,7 +881,8 @@ sub clone_image {
     die "a linked clone of $volname needs a template or a snapshot\n" if !defined snapshot_in_use($source, $snap);
     my $clone = disk($scfg, $class->find_free_diskname($storeid, $scfg, $vmid));
     my @log = log_flags($scfg, $clone, scalar $class->volume_size_info($scfg, $storeid, $volname));
-    graven($clone->{volume}, ['volume', 'create', $clone->{volume}, '--from=' . export_of($source, $snap), @log]);
+    graven($clone->{volume}, ['volume', 'create', $clone->{volume}, '--from=' . export_of($source, $snap), @log,
+        key_flags($scfg, 1)]);
     return volname(length $snap ? undef : $source->{name}, $clone->{name});
 }
 

@@ -6,12 +6,13 @@ import "strings"
 // cmd/graven compares them with the flags.
 func Names() []string {
 	return strings.Fields(`
-		advertise advertise-untried allow-downgrade api audit-log check-rdma collect-rate config copy-rate create-rate daemons
-		data dir durability etcd-ca etcd-cert etcd-endpoints etcd-key follow-members gateway-listen gateways hostname hosts id insecure io-flusher job-store jobs
-		jwt-audience jwt-groups-claim jwt-issuer jwt-keys jwt-roles-claim label listen local-time log-level map-only-snapshots
-		media metrics-listen migration-listen nbd-advertise nbd-listen no-deferral no-staging origins output page-cache part-size pool pool-size rate-limit rdma-addr rdma-spin read-cache
-		read-cache-size recover-bytes replace-after scrub-every scrub-rate socket socket-user store-advertise store-dir
-		store-full store-listen store-size store-weight targets tcp-spin thin tls tls-ca tls-cert tls-key token-file tokens
-		transfer-listen ttl via
-		volume-copies volume-store`)
+		advertise advertise-untried allow-downgrade api audit-log check-rdma collect-rate config copy-rate create-rate
+		daemons data default-master-key dir durability encrypt-volumes etcd-ca etcd-cert etcd-endpoints etcd-key
+		follow-members gateway-listen gateways hostname hosts id insecure io-flusher job-store jobs jwt-audience
+		jwt-groups-claim jwt-issuer jwt-keys jwt-roles-claim label listen local-time log-level map-only-snapshots
+		master-keys media metrics-listen migration-listen nbd-advertise nbd-listen no-deferral no-staging origins
+		output page-cache part-size pool pool-size rate-limit rdma-addr rdma-spin read-cache read-cache-size
+		recover-bytes replace-after scrub-every scrub-rate socket socket-user store-advertise store-dir store-full
+		store-listen store-size store-weight targets tcp-spin thin tls tls-ca tls-cert tls-key token-file tokens
+		transfer-listen transit transit-ca transit-token-file ttl via volume-copies volume-store`)
 }

@@ -32,6 +32,7 @@ type CopyCount = openapi.CopyCount
 type Daemon = openapi.Daemon
 type DaemonState = openapi.DaemonState
 type DaemonStore = openapi.DaemonStore
+type DataKeys = openapi.DataKeys
 type Difference = openapi.Difference
 type DifferenceKind = openapi.DifferenceKind
 type DiskNumber = openapi.DiskNumber
@@ -61,8 +62,12 @@ type LogCapacity = openapi.LogCapacity
 type LogState = openapi.LogState
 type LostGateway = openapi.LostGateway
 type MaintenanceRequest = openapi.MaintenanceRequest
+type MasterKey = openapi.MasterKey
+type MasterKeyList = openapi.MasterKeyList
+type MasterKeyName = openapi.MasterKeyName
 type Media = openapi.Media
 type NewestBackup = openapi.NewestBackup
+type Nonce = openapi.Nonce
 type OperatorID = openapi.OperatorID
 type OriginCopies = openapi.OriginCopies
 type PartID = openapi.PartID
@@ -82,6 +87,7 @@ type QuotaKind = openapi.QuotaKind
 type QuotaList = openapi.QuotaList
 type RNICAddr = openapi.RNICAddr
 type RNICPort = openapi.RNICPort
+type RecordVolumeKeysRequest = openapi.RecordVolumeKeysRequest
 type RecordedJobRequest = openapi.RecordedJobRequest
 type Replica = openapi.Replica
 type ReplicaLacks = openapi.ReplicaLacks
@@ -90,6 +96,7 @@ type ReplicaSummary = openapi.ReplicaSummary
 type ReportProtectionRequest = openapi.ReportProtectionRequest
 type ReserveGrowthRequest = openapi.ReserveGrowthRequest
 type RetiredVolume = openapi.RetiredVolume
+type RewrapVolumeKeysRequest = openapi.RewrapVolumeKeysRequest
 type SetPolicyRequest = openapi.SetPolicyRequest
 type SetProtectionRequest = openapi.SetProtectionRequest
 type SetQuotaRequest = openapi.SetQuotaRequest
@@ -103,6 +110,7 @@ type Transport = openapi.Transport
 type UUID = openapi.UUID
 type UnfinishedImport = openapi.UnfinishedImport
 type UnlistedCopy = openapi.UnlistedCopy
+type UnwrapVolumeKeysRequest = openapi.UnwrapVolumeKeysRequest
 type UpdateVolumeRequest = openapi.UpdateVolumeRequest
 type Volume = openapi.Volume
 type VolumeClient = openapi.VolumeClient
@@ -116,6 +124,7 @@ type VolumeReport = openapi.VolumeReport
 type VolumeSize = openapi.VolumeSize
 type VolumeState = openapi.VolumeState
 type VolumeStore = openapi.VolumeStore
+type WrappedKeys = openapi.WrappedKeys
 type Writer = openapi.Writer
 type WriterID = openapi.WriterID
 type DaemonRef = openapi.DaemonRef
@@ -144,6 +153,9 @@ type SetPolicyJSONRequestBody = openapi.SetPolicyJSONRequestBody
 type SetQuotaJSONRequestBody = openapi.SetQuotaJSONRequestBody
 type UpdateVolumeJSONRequestBody = openapi.UpdateVolumeJSONRequestBody
 type ReserveGrowthJSONRequestBody = openapi.ReserveGrowthJSONRequestBody
+type RecordVolumeKeysJSONRequestBody = openapi.RecordVolumeKeysJSONRequestBody
+type RewrapVolumeKeysJSONRequestBody = openapi.RewrapVolumeKeysJSONRequestBody
+type UnwrapVolumeKeysJSONRequestBody = openapi.UnwrapVolumeKeysJSONRequestBody
 type SetVolumeLimitsJSONRequestBody = openapi.SetVolumeLimitsJSONRequestBody
 type SetProtectionJSONRequestBody = openapi.SetProtectionJSONRequestBody
 type ReportProtectionJSONRequestBody = openapi.ReportProtectionJSONRequestBody
@@ -250,6 +262,13 @@ type ClientInterface interface {
 	//
 	// Corresponds with PUT /v1/daemons/{daemon_id}/maintenance (the `BeginMaintenance` operationId).
 	BeginMaintenance(ctx context.Context, daemonID DaemonRef, body BeginMaintenanceJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListMasterKeys List the master keys, and the volumes that need them
+	//
+	// The list has the keys in this server's folder, and all keys that volumes need. The server tries each of these.
+	//
+	// Corresponds with GET /v1/master-keys (the `ListMasterKeys` operationId).
+	ListMasterKeys(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ListPolicies List the policies for snapshots and backups
 	//
@@ -380,6 +399,60 @@ type ClientInterface interface {
 	// Corresponds with PUT /v1/volumes/{volume}/growth (the `ReserveGrowth` operationId).
 	ReserveGrowth(ctx context.Context, volume VolumeRef, body ReserveGrowthJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// RecordVolumeKeysWithBody Record the wrapped keys of a volume's registered checkpoint
+	//
+	// The volume needs no other master key afterwards.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+	RecordVolumeKeysWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// RecordVolumeKeys Record the wrapped keys of a volume's registered checkpoint
+	//
+	// The volume needs no other master key afterwards.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+	RecordVolumeKeys(ctx context.Context, volume VolumeRef, body RecordVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// RewrapVolumeKeysWithBody Wrap a volume's data keys with another master key
+	//
+	// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+	RewrapVolumeKeysWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// RewrapVolumeKeys Wrap a volume's data keys with another master key
+	//
+	// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+	RewrapVolumeKeys(ctx context.Context, volume VolumeRef, body RewrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// UnwrapVolumeKeysWithBody Get the data keys of an encrypted volume
+	//
+	// Only for the volume's owners, and only over TLS or loopback.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+	UnwrapVolumeKeysWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// UnwrapVolumeKeys Get the data keys of an encrypted volume
+	//
+	// Only for the volume's owners, and only over TLS or loopback.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+	UnwrapVolumeKeys(ctx context.Context, volume VolumeRef, body UnwrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// GetVolumeLimits Get a volume's limits on IOPS and bandwidth
 	//
 	// Corresponds with GET /v1/volumes/{volume}/limits (the `GetVolumeLimits` operationId).
@@ -501,6 +574,23 @@ func (c *Client) BeginMaintenanceWithBody(ctx context.Context, daemonID DaemonRe
 // Corresponds with PUT /v1/daemons/{daemon_id}/maintenance (the `BeginMaintenance` operationId).
 func (c *Client) BeginMaintenance(ctx context.Context, daemonID DaemonRef, body BeginMaintenanceJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewBeginMaintenanceRequest(c.Server, daemonID, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListMasterKeys List the master keys, and the volumes that need them
+//
+// The list has the keys in this server's folder, and all keys that volumes need. The server tries each of these.
+//
+// Corresponds with GET /v1/master-keys (the `ListMasterKeys` operationId).
+func (c *Client) ListMasterKeys(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListMasterKeysRequest(c.Server)
 	if err != nil {
 		return nil, err
 	}
@@ -800,6 +890,120 @@ func (c *Client) ReserveGrowth(ctx context.Context, volume VolumeRef, body Reser
 	return c.Client.Do(req)
 }
 
+// RecordVolumeKeysWithBody Record the wrapped keys of a volume's registered checkpoint
+//
+// The volume needs no other master key afterwards.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+func (c *Client) RecordVolumeKeysWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRecordVolumeKeysRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// RecordVolumeKeys Record the wrapped keys of a volume's registered checkpoint
+//
+// The volume needs no other master key afterwards.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+func (c *Client) RecordVolumeKeys(ctx context.Context, volume VolumeRef, body RecordVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRecordVolumeKeysRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// RewrapVolumeKeysWithBody Wrap a volume's data keys with another master key
+//
+// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+func (c *Client) RewrapVolumeKeysWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRewrapVolumeKeysRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// RewrapVolumeKeys Wrap a volume's data keys with another master key
+//
+// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+func (c *Client) RewrapVolumeKeys(ctx context.Context, volume VolumeRef, body RewrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRewrapVolumeKeysRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// UnwrapVolumeKeysWithBody Get the data keys of an encrypted volume
+//
+// Only for the volume's owners, and only over TLS or loopback.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+func (c *Client) UnwrapVolumeKeysWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewUnwrapVolumeKeysRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// UnwrapVolumeKeys Get the data keys of an encrypted volume
+//
+// Only for the volume's owners, and only over TLS or loopback.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+func (c *Client) UnwrapVolumeKeys(ctx context.Context, volume VolumeRef, body UnwrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewUnwrapVolumeKeysRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // GetVolumeLimits Get a volume's limits on IOPS and bandwidth
 //
 // Corresponds with GET /v1/volumes/{volume}/limits (the `GetVolumeLimits` operationId).
@@ -1038,6 +1242,33 @@ func NewBeginMaintenanceRequestWithBody(server string, daemonID DaemonRef, conte
 	}
 
 	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewListMasterKeysRequest constructs an http.Request for the ListMasterKeys method
+func NewListMasterKeysRequest(server string) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/master-keys")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
 
 	return req, nil
 }
@@ -1562,6 +1793,147 @@ func NewReserveGrowthRequestWithBody(server string, volume VolumeRef, contentTyp
 	return req, nil
 }
 
+// NewRecordVolumeKeysRequest calls the generic RecordVolumeKeys builder with application/json body
+func NewRecordVolumeKeysRequest(server string, volume VolumeRef, body RecordVolumeKeysJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewRecordVolumeKeysRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewRecordVolumeKeysRequestWithBody constructs an http.Request for the RecordVolumeKeys method, with any body, and a specified content type
+func NewRecordVolumeKeysRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/keys", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewRewrapVolumeKeysRequest calls the generic RewrapVolumeKeys builder with application/json body
+func NewRewrapVolumeKeysRequest(server string, volume VolumeRef, body RewrapVolumeKeysJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewRewrapVolumeKeysRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewRewrapVolumeKeysRequestWithBody constructs an http.Request for the RewrapVolumeKeys method, with any body, and a specified content type
+func NewRewrapVolumeKeysRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/keys/rewrap", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewUnwrapVolumeKeysRequest calls the generic UnwrapVolumeKeys builder with application/json body
+func NewUnwrapVolumeKeysRequest(server string, volume VolumeRef, body UnwrapVolumeKeysJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewUnwrapVolumeKeysRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewUnwrapVolumeKeysRequestWithBody constructs an http.Request for the UnwrapVolumeKeys method, with any body, and a specified content type
+func NewUnwrapVolumeKeysRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/keys/unwrap", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
 // NewGetVolumeLimitsRequest constructs an http.Request for the GetVolumeLimits method
 func NewGetVolumeLimitsRequest(server string, volume VolumeRef) (*http.Request, error) {
 	var err error
@@ -1887,6 +2259,15 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with PUT /v1/daemons/{daemon_id}/maintenance (the `BeginMaintenance` operationId).
 	BeginMaintenanceWithResponse(ctx context.Context, daemonID DaemonRef, body BeginMaintenanceJSONRequestBody, reqEditors ...RequestEditorFn) (*BeginMaintenanceResponse, error)
 
+	// ListMasterKeysWithResponse List the master keys, and the volumes that need them
+	//
+	// The list has the keys in this server's folder, and all keys that volumes need. The server tries each of these.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/master-keys (the `ListMasterKeys` operationId).
+	ListMasterKeysWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListMasterKeysResponse, error)
+
 	// ListPoliciesWithResponse List the policies for snapshots and backups
 	//
 	// Returns a wrapper object for the known response body format(s).
@@ -2031,6 +2412,60 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with PUT /v1/volumes/{volume}/growth (the `ReserveGrowth` operationId).
 	ReserveGrowthWithResponse(ctx context.Context, volume VolumeRef, body ReserveGrowthJSONRequestBody, reqEditors ...RequestEditorFn) (*ReserveGrowthResponse, error)
+
+	// RecordVolumeKeysWithBodyWithResponse Record the wrapped keys of a volume's registered checkpoint
+	//
+	// The volume needs no other master key afterwards.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+	RecordVolumeKeysWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RecordVolumeKeysResponse, error)
+
+	// RecordVolumeKeysWithResponse Record the wrapped keys of a volume's registered checkpoint
+	//
+	// The volume needs no other master key afterwards.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+	RecordVolumeKeysWithResponse(ctx context.Context, volume VolumeRef, body RecordVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*RecordVolumeKeysResponse, error)
+
+	// RewrapVolumeKeysWithBodyWithResponse Wrap a volume's data keys with another master key
+	//
+	// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+	RewrapVolumeKeysWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RewrapVolumeKeysResponse, error)
+
+	// RewrapVolumeKeysWithResponse Wrap a volume's data keys with another master key
+	//
+	// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+	RewrapVolumeKeysWithResponse(ctx context.Context, volume VolumeRef, body RewrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*RewrapVolumeKeysResponse, error)
+
+	// UnwrapVolumeKeysWithBodyWithResponse Get the data keys of an encrypted volume
+	//
+	// Only for the volume's owners, and only over TLS or loopback.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+	UnwrapVolumeKeysWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*UnwrapVolumeKeysResponse, error)
+
+	// UnwrapVolumeKeysWithResponse Get the data keys of an encrypted volume
+	//
+	// Only for the volume's owners, and only over TLS or loopback.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+	UnwrapVolumeKeysWithResponse(ctx context.Context, volume VolumeRef, body UnwrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*UnwrapVolumeKeysResponse, error)
 
 	// GetVolumeLimitsWithResponse Get a volume's limits on IOPS and bandwidth
 	//
@@ -2270,6 +2705,54 @@ func (r BeginMaintenanceResponse) StatusCode() int {
 
 // ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
 func (r BeginMaintenanceResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ListMasterKeysResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *MasterKeyList
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListMasterKeysResponse) GetJSON200() *MasterKeyList {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ListMasterKeysResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ListMasterKeysResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListMasterKeysResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListMasterKeysResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListMasterKeysResponse) ContentType() string {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.Header.Get("Content-Type")
 	}
@@ -3146,6 +3629,248 @@ func (r ReserveGrowthResponse) ContentType() string {
 	return ""
 }
 
+// RecordVolumeKeysResponse503Headers the declared response headers of an HTTP 503 response for RecordVolumeKeys
+type RecordVolumeKeysResponse503Headers struct {
+	RetryAfter int
+}
+
+type RecordVolumeKeysResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *RecordVolumeKeysResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r RecordVolumeKeysResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r RecordVolumeKeysResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r RecordVolumeKeysResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r RecordVolumeKeysResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r RecordVolumeKeysResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r RecordVolumeKeysResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r RecordVolumeKeysResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r RecordVolumeKeysResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r RecordVolumeKeysResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// RewrapVolumeKeysResponse503Headers the declared response headers of an HTTP 503 response for RewrapVolumeKeys
+type RewrapVolumeKeysResponse503Headers struct {
+	RetryAfter int
+}
+
+type RewrapVolumeKeysResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *WrappedKeys
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *RewrapVolumeKeysResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r RewrapVolumeKeysResponse) GetJSON200() *WrappedKeys {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r RewrapVolumeKeysResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r RewrapVolumeKeysResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r RewrapVolumeKeysResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r RewrapVolumeKeysResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r RewrapVolumeKeysResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r RewrapVolumeKeysResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r RewrapVolumeKeysResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r RewrapVolumeKeysResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r RewrapVolumeKeysResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// UnwrapVolumeKeysResponse503Headers the declared response headers of an HTTP 503 response for UnwrapVolumeKeys
+type UnwrapVolumeKeysResponse503Headers struct {
+	RetryAfter int
+}
+
+type UnwrapVolumeKeysResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *DataKeys
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *UnwrapVolumeKeysResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r UnwrapVolumeKeysResponse) GetJSON200() *DataKeys {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r UnwrapVolumeKeysResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r UnwrapVolumeKeysResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r UnwrapVolumeKeysResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r UnwrapVolumeKeysResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r UnwrapVolumeKeysResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r UnwrapVolumeKeysResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r UnwrapVolumeKeysResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r UnwrapVolumeKeysResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r UnwrapVolumeKeysResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 type GetVolumeLimitsResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
@@ -3623,6 +4348,21 @@ func (c *ClientWithResponses) BeginMaintenanceWithResponse(ctx context.Context, 
 	return ParseBeginMaintenanceResponse(rsp)
 }
 
+// ListMasterKeysWithResponse List the master keys, and the volumes that need them
+//
+// The list has the keys in this server's folder, and all keys that volumes need. The server tries each of these.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/master-keys (the `ListMasterKeys` operationId).
+func (c *ClientWithResponses) ListMasterKeysWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListMasterKeysResponse, error) {
+	rsp, err := c.ListMasterKeys(ctx, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListMasterKeysResponse(rsp)
+}
+
 // ListPoliciesWithResponse List the policies for snapshots and backups
 //
 // Returns a wrapper object for the known response body format(s).
@@ -3862,6 +4602,96 @@ func (c *ClientWithResponses) ReserveGrowthWithResponse(ctx context.Context, vol
 		return nil, err
 	}
 	return ParseReserveGrowthResponse(rsp)
+}
+
+// RecordVolumeKeysWithBodyWithResponse Record the wrapped keys of a volume's registered checkpoint
+//
+// The volume needs no other master key afterwards.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+func (c *ClientWithResponses) RecordVolumeKeysWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RecordVolumeKeysResponse, error) {
+	rsp, err := c.RecordVolumeKeysWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRecordVolumeKeysResponse(rsp)
+}
+
+// RecordVolumeKeysWithResponse Record the wrapped keys of a volume's registered checkpoint
+//
+// The volume needs no other master key afterwards.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+func (c *ClientWithResponses) RecordVolumeKeysWithResponse(ctx context.Context, volume VolumeRef, body RecordVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*RecordVolumeKeysResponse, error) {
+	rsp, err := c.RecordVolumeKeys(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRecordVolumeKeysResponse(rsp)
+}
+
+// RewrapVolumeKeysWithBodyWithResponse Wrap a volume's data keys with another master key
+//
+// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+func (c *ClientWithResponses) RewrapVolumeKeysWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RewrapVolumeKeysResponse, error) {
+	rsp, err := c.RewrapVolumeKeysWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRewrapVolumeKeysResponse(rsp)
+}
+
+// RewrapVolumeKeysWithResponse Wrap a volume's data keys with another master key
+//
+// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+func (c *ClientWithResponses) RewrapVolumeKeysWithResponse(ctx context.Context, volume VolumeRef, body RewrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*RewrapVolumeKeysResponse, error) {
+	rsp, err := c.RewrapVolumeKeys(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRewrapVolumeKeysResponse(rsp)
+}
+
+// UnwrapVolumeKeysWithBodyWithResponse Get the data keys of an encrypted volume
+//
+// Only for the volume's owners, and only over TLS or loopback.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+func (c *ClientWithResponses) UnwrapVolumeKeysWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*UnwrapVolumeKeysResponse, error) {
+	rsp, err := c.UnwrapVolumeKeysWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseUnwrapVolumeKeysResponse(rsp)
+}
+
+// UnwrapVolumeKeysWithResponse Get the data keys of an encrypted volume
+//
+// Only for the volume's owners, and only over TLS or loopback.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+func (c *ClientWithResponses) UnwrapVolumeKeysWithResponse(ctx context.Context, volume VolumeRef, body UnwrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*UnwrapVolumeKeysResponse, error) {
+	rsp, err := c.UnwrapVolumeKeys(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseUnwrapVolumeKeysResponse(rsp)
 }
 
 // GetVolumeLimitsWithResponse Get a volume's limits on IOPS and bandwidth
@@ -4138,6 +4968,39 @@ func ParseBeginMaintenanceResponse(rsp *http.Response) (*BeginMaintenanceRespons
 			headers.RetryAfter = value
 		}
 		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseListMasterKeysResponse parses an HTTP response from a ListMasterKeysWithResponse call
+func ParseListMasterKeysResponse(rsp *http.Response) (*ListMasterKeysResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListMasterKeysResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest MasterKeyList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
 	}
 
 	return response, nil
@@ -4890,6 +5753,224 @@ func ParseReserveGrowthResponse(rsp *http.Response) (*ReserveGrowthResponse, err
 	return response, nil
 }
 
+// ParseRecordVolumeKeysResponse parses an HTTP response from a RecordVolumeKeysWithResponse call
+func ParseRecordVolumeKeysResponse(rsp *http.Response) (*RecordVolumeKeysResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &RecordVolumeKeysResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers RecordVolumeKeysResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseRewrapVolumeKeysResponse parses an HTTP response from a RewrapVolumeKeysWithResponse call
+func ParseRewrapVolumeKeysResponse(rsp *http.Response) (*RewrapVolumeKeysResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &RewrapVolumeKeysResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest WrappedKeys
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers RewrapVolumeKeysResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseUnwrapVolumeKeysResponse parses an HTTP response from a UnwrapVolumeKeysWithResponse call
+func ParseUnwrapVolumeKeysResponse(rsp *http.Response) (*UnwrapVolumeKeysResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &UnwrapVolumeKeysResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest DataKeys
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers UnwrapVolumeKeysResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
 // ParseGetVolumeLimitsResponse parses an HTTP response from a GetVolumeLimitsWithResponse call
 func ParseGetVolumeLimitsResponse(rsp *http.Response) (*GetVolumeLimitsResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -5257,6 +6338,9 @@ type ServerInterface interface {
 	// BeginMaintenance Put a daemon into maintenance for a limited time
 	// (PUT /v1/daemons/{daemon_id}/maintenance)
 	BeginMaintenance(w http.ResponseWriter, r *http.Request, daemonID DaemonRef)
+	// ListMasterKeys List the master keys, and the volumes that need them
+	// (GET /v1/master-keys)
+	ListMasterKeys(w http.ResponseWriter, r *http.Request)
 	// ListPolicies List the policies for snapshots and backups
 	// (GET /v1/policies)
 	ListPolicies(w http.ResponseWriter, r *http.Request)
@@ -5293,6 +6377,15 @@ type ServerInterface interface {
 	// ReserveGrowth Reserve a larger size in the quotas of a volume's owner and groups
 	// (PUT /v1/volumes/{volume}/growth)
 	ReserveGrowth(w http.ResponseWriter, r *http.Request, volume VolumeRef)
+	// RecordVolumeKeys Record the wrapped keys of a volume's registered checkpoint
+	// (PUT /v1/volumes/{volume}/keys)
+	RecordVolumeKeys(w http.ResponseWriter, r *http.Request, volume VolumeRef)
+	// RewrapVolumeKeys Wrap a volume's data keys with another master key
+	// (POST /v1/volumes/{volume}/keys/rewrap)
+	RewrapVolumeKeys(w http.ResponseWriter, r *http.Request, volume VolumeRef)
+	// UnwrapVolumeKeys Get the data keys of an encrypted volume
+	// (POST /v1/volumes/{volume}/keys/unwrap)
+	UnwrapVolumeKeys(w http.ResponseWriter, r *http.Request, volume VolumeRef)
 	// GetVolumeLimits Get a volume's limits on IOPS and bandwidth
 	// (GET /v1/volumes/{volume}/limits)
 	GetVolumeLimits(w http.ResponseWriter, r *http.Request, volume VolumeRef)
@@ -5326,6 +6419,12 @@ func (_ Unimplemented) EndMaintenance(w http.ResponseWriter, r *http.Request, da
 // BeginMaintenance Put a daemon into maintenance for a limited time
 // (PUT /v1/daemons/{daemon_id}/maintenance)
 func (_ Unimplemented) BeginMaintenance(w http.ResponseWriter, r *http.Request, daemonID DaemonRef) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// ListMasterKeys List the master keys, and the volumes that need them
+// (GET /v1/master-keys)
+func (_ Unimplemented) ListMasterKeys(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
@@ -5398,6 +6497,24 @@ func (_ Unimplemented) UpdateVolume(w http.ResponseWriter, r *http.Request, volu
 // ReserveGrowth Reserve a larger size in the quotas of a volume's owner and groups
 // (PUT /v1/volumes/{volume}/growth)
 func (_ Unimplemented) ReserveGrowth(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// RecordVolumeKeys Record the wrapped keys of a volume's registered checkpoint
+// (PUT /v1/volumes/{volume}/keys)
+func (_ Unimplemented) RecordVolumeKeys(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// RewrapVolumeKeys Wrap a volume's data keys with another master key
+// (POST /v1/volumes/{volume}/keys/rewrap)
+func (_ Unimplemented) RewrapVolumeKeys(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// UnwrapVolumeKeys Get the data keys of an encrypted volume
+// (POST /v1/volumes/{volume}/keys/unwrap)
+func (_ Unimplemented) UnwrapVolumeKeys(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
@@ -5489,6 +6606,20 @@ func (siw *ServerInterfaceWrapper) BeginMaintenance(w http.ResponseWriter, r *ht
 
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.BeginMaintenance(w, r, daemonID)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// ListMasterKeys operation middleware
+func (siw *ServerInterfaceWrapper) ListMasterKeys(w http.ResponseWriter, r *http.Request) {
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.ListMasterKeys(w, r)
 	}))
 
 	for _, middleware := range siw.HandlerMiddlewares {
@@ -5879,6 +7010,84 @@ func (siw *ServerInterfaceWrapper) ReserveGrowth(w http.ResponseWriter, r *http.
 	handler.ServeHTTP(w, r)
 }
 
+// RecordVolumeKeys operation middleware
+func (siw *ServerInterfaceWrapper) RecordVolumeKeys(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.RecordVolumeKeys(w, r, volume)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// RewrapVolumeKeys operation middleware
+func (siw *ServerInterfaceWrapper) RewrapVolumeKeys(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.RewrapVolumeKeys(w, r, volume)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// UnwrapVolumeKeys operation middleware
+func (siw *ServerInterfaceWrapper) UnwrapVolumeKeys(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.UnwrapVolumeKeys(w, r, volume)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
 // GetVolumeLimits operation middleware
 func (siw *ServerInterfaceWrapper) GetVolumeLimits(w http.ResponseWriter, r *http.Request) {
 
@@ -6206,6 +7415,18 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Post(options.BaseURL+"/v1/volumes/{volume}/protection/report", wrapper.ReportProtection)
 	})
 	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/master-keys", wrapper.ListMasterKeys)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/keys", wrapper.RecordVolumeKeys)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/keys/unwrap", wrapper.UnwrapVolumeKeys)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/keys/rewrap", wrapper.RewrapVolumeKeys)
+	})
+	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/quotas", wrapper.ListQuotas)
 	})
 	r.Group(func(r chi.Router) {
@@ -6445,6 +7666,44 @@ type BeginMaintenancedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response BeginMaintenancedefaultApplicationProblemPlusJSONResponse) VisitBeginMaintenanceResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ListMasterKeysRequestObject struct {
+}
+
+type ListMasterKeysResponseObject interface {
+	VisitListMasterKeysResponse(w http.ResponseWriter) error
+}
+
+type ListMasterKeys200JSONResponse MasterKeyList
+
+func (response ListMasterKeys200JSONResponse) VisitListMasterKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ListMasterKeysdefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response ListMasterKeysdefaultApplicationProblemPlusJSONResponse) VisitListMasterKeysResponse(w http.ResponseWriter) error {
 
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
@@ -7488,6 +8747,309 @@ func (response ReserveGrowthdefaultApplicationProblemPlusJSONResponse) VisitRese
 	return err
 }
 
+type RecordVolumeKeysRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Body   *RecordVolumeKeysJSONRequestBody
+}
+
+type RecordVolumeKeysResponseObject interface {
+	VisitRecordVolumeKeysResponse(w http.ResponseWriter) error
+}
+
+type RecordVolumeKeys204Response struct {
+}
+
+func (response RecordVolumeKeys204Response) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
+	w.WriteHeader(204)
+	return nil
+}
+
+type RecordVolumeKeys400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response RecordVolumeKeys400ApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RecordVolumeKeys404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response RecordVolumeKeys404ApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RecordVolumeKeys409ApplicationProblemPlusJSONResponse Problem
+
+func (response RecordVolumeKeys409ApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RecordVolumeKeys503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response RecordVolumeKeys503ApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RecordVolumeKeysdefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response RecordVolumeKeysdefaultApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RewrapVolumeKeysRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Body   *RewrapVolumeKeysJSONRequestBody
+}
+
+type RewrapVolumeKeysResponseObject interface {
+	VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error
+}
+
+type RewrapVolumeKeys200JSONResponse WrappedKeys
+
+func (response RewrapVolumeKeys200JSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RewrapVolumeKeys400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response RewrapVolumeKeys400ApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RewrapVolumeKeys404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response RewrapVolumeKeys404ApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RewrapVolumeKeys409ApplicationProblemPlusJSONResponse Problem
+
+func (response RewrapVolumeKeys409ApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RewrapVolumeKeys503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response RewrapVolumeKeys503ApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RewrapVolumeKeysdefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response RewrapVolumeKeysdefaultApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type UnwrapVolumeKeysRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Body   *UnwrapVolumeKeysJSONRequestBody
+}
+
+type UnwrapVolumeKeysResponseObject interface {
+	VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error
+}
+
+type UnwrapVolumeKeys200JSONResponse DataKeys
+
+func (response UnwrapVolumeKeys200JSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type UnwrapVolumeKeys400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response UnwrapVolumeKeys400ApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type UnwrapVolumeKeys404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response UnwrapVolumeKeys404ApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type UnwrapVolumeKeys409ApplicationProblemPlusJSONResponse Problem
+
+func (response UnwrapVolumeKeys409ApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type UnwrapVolumeKeys503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response UnwrapVolumeKeys503ApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type UnwrapVolumeKeysdefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response UnwrapVolumeKeysdefaultApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type GetVolumeLimitsRequestObject struct {
 	Volume VolumeRef `json:"volume"`
 }
@@ -8013,6 +9575,9 @@ type StrictServerInterface interface {
 	// BeginMaintenance Put a daemon into maintenance for a limited time
 	// (PUT /v1/daemons/{daemon_id}/maintenance)
 	BeginMaintenance(ctx context.Context, request BeginMaintenanceRequestObject) (BeginMaintenanceResponseObject, error)
+	// ListMasterKeys List the master keys, and the volumes that need them
+	// (GET /v1/master-keys)
+	ListMasterKeys(ctx context.Context, request ListMasterKeysRequestObject) (ListMasterKeysResponseObject, error)
 	// ListPolicies List the policies for snapshots and backups
 	// (GET /v1/policies)
 	ListPolicies(ctx context.Context, request ListPoliciesRequestObject) (ListPoliciesResponseObject, error)
@@ -8049,6 +9614,15 @@ type StrictServerInterface interface {
 	// ReserveGrowth Reserve a larger size in the quotas of a volume's owner and groups
 	// (PUT /v1/volumes/{volume}/growth)
 	ReserveGrowth(ctx context.Context, request ReserveGrowthRequestObject) (ReserveGrowthResponseObject, error)
+	// RecordVolumeKeys Record the wrapped keys of a volume's registered checkpoint
+	// (PUT /v1/volumes/{volume}/keys)
+	RecordVolumeKeys(ctx context.Context, request RecordVolumeKeysRequestObject) (RecordVolumeKeysResponseObject, error)
+	// RewrapVolumeKeys Wrap a volume's data keys with another master key
+	// (POST /v1/volumes/{volume}/keys/rewrap)
+	RewrapVolumeKeys(ctx context.Context, request RewrapVolumeKeysRequestObject) (RewrapVolumeKeysResponseObject, error)
+	// UnwrapVolumeKeys Get the data keys of an encrypted volume
+	// (POST /v1/volumes/{volume}/keys/unwrap)
+	UnwrapVolumeKeys(ctx context.Context, request UnwrapVolumeKeysRequestObject) (UnwrapVolumeKeysResponseObject, error)
 	// GetVolumeLimits Get a volume's limits on IOPS and bandwidth
 	// (GET /v1/volumes/{volume}/limits)
 	GetVolumeLimits(ctx context.Context, request GetVolumeLimitsRequestObject) (GetVolumeLimitsResponseObject, error)
@@ -8160,6 +9734,30 @@ func (sh *strictHandler) BeginMaintenance(w http.ResponseWriter, r *http.Request
 		sh.options.ResponseErrorHandlerFunc(w, r, err)
 	} else if validResponse, ok := response.(BeginMaintenanceResponseObject); ok {
 		if err := validResponse.VisitBeginMaintenanceResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// ListMasterKeys operation middleware
+func (sh *strictHandler) ListMasterKeys(w http.ResponseWriter, r *http.Request) {
+	var request ListMasterKeysRequestObject
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.ListMasterKeys(ctx, request.(ListMasterKeysRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "ListMasterKeys")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(ListMasterKeysResponseObject); ok {
+		if err := validResponse.VisitListMasterKeysResponse(w); err != nil {
 			sh.options.ResponseErrorHandlerFunc(w, r, err)
 		}
 	} else if response != nil {
@@ -8499,6 +10097,105 @@ func (sh *strictHandler) ReserveGrowth(w http.ResponseWriter, r *http.Request, v
 		sh.options.ResponseErrorHandlerFunc(w, r, err)
 	} else if validResponse, ok := response.(ReserveGrowthResponseObject); ok {
 		if err := validResponse.VisitReserveGrowthResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// RecordVolumeKeys operation middleware
+func (sh *strictHandler) RecordVolumeKeys(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	var request RecordVolumeKeysRequestObject
+
+	request.Volume = volume
+
+	var body RecordVolumeKeysJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.RecordVolumeKeys(ctx, request.(RecordVolumeKeysRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "RecordVolumeKeys")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(RecordVolumeKeysResponseObject); ok {
+		if err := validResponse.VisitRecordVolumeKeysResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// RewrapVolumeKeys operation middleware
+func (sh *strictHandler) RewrapVolumeKeys(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	var request RewrapVolumeKeysRequestObject
+
+	request.Volume = volume
+
+	var body RewrapVolumeKeysJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.RewrapVolumeKeys(ctx, request.(RewrapVolumeKeysRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "RewrapVolumeKeys")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(RewrapVolumeKeysResponseObject); ok {
+		if err := validResponse.VisitRewrapVolumeKeysResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// UnwrapVolumeKeys operation middleware
+func (sh *strictHandler) UnwrapVolumeKeys(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	var request UnwrapVolumeKeysRequestObject
+
+	request.Volume = volume
+
+	var body UnwrapVolumeKeysJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.UnwrapVolumeKeys(ctx, request.(UnwrapVolumeKeysRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "UnwrapVolumeKeys")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(UnwrapVolumeKeysResponseObject); ok {
+		if err := validResponse.VisitUnwrapVolumeKeysResponse(w); err != nil {
 			sh.options.ResponseErrorHandlerFunc(w, r, err)
 		}
 	} else if response != nil {

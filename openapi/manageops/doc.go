@@ -3,4 +3,4 @@
 // Their types are in package openapi.
 package manageops
 
-//go:generate go tool -modfile=../../tools/go.mod oapi-codegen -config ../additions.cfg.yaml -package manageops -include-operation-ids updateVolume,getSnapshot,beginMaintenance,endMaintenance,getVolumeLimits,setVolumeLimits,reserveGrowth,listQuotas,getQuota,setQuota,deleteQuota,listPolicies,getPolicy,setPolicy,deletePolicy,listTargets,listBackups,getProtection,setProtection,reportProtection ../openapi.yaml
+//go:generate go tool -modfile=../../tools/go.mod oapi-codegen -config ../additions.cfg.yaml -package manageops -include-operation-ids updateVolume,getSnapshot,beginMaintenance,endMaintenance,getVolumeLimits,setVolumeLimits,reserveGrowth,listQuotas,getQuota,setQuota,deleteQuota,listPolicies,getPolicy,setPolicy,deletePolicy,listTargets,listBackups,getProtection,setProtection,reportProtection,listMasterKeys,recordVolumeKeys,unwrapVolumeKeys,rewrapVolumeKeys ../openapi.yaml

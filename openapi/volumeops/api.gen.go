@@ -20,6 +20,7 @@ import (
 )
 
 type Backlog = openapi.Backlog
+type Backup = openapi.Backup
 type BlockSize = openapi.BlockSize
 type ClaimJobRequest = openapi.ClaimJobRequest
 type ClaimTransferRequest = openapi.ClaimTransferRequest
@@ -70,6 +71,7 @@ type Log = openapi.Log
 type LogCapacity = openapi.LogCapacity
 type LogState = openapi.LogState
 type LostGateway = openapi.LostGateway
+type MasterKeyName = openapi.MasterKeyName
 type Media = openapi.Media
 type MoveCopyRequest = openapi.MoveCopyRequest
 type NewestBackup = openapi.NewestBackup
@@ -136,6 +138,7 @@ type VolumeReport = openapi.VolumeReport
 type VolumeSize = openapi.VolumeSize
 type VolumeState = openapi.VolumeState
 type VolumeStore = openapi.VolumeStore
+type WrappedKeys = openapi.WrappedKeys
 type Writer = openapi.Writer
 type WriterID = openapi.WriterID
 type Continue = openapi.Continue

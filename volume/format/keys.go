@@ -1,28 +1,16 @@
 package format
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
-	"fmt"
 	"slices"
-)
-
-const (
-	// DataKeySize is the size of a key of XTS-AES-256, in bytes.
-	DataKeySize = 64
-	// MaxDataKeys bounds a volume's data keys: its own key, and those of the encrypted volumes from which it descends.
-	MaxDataKeys = 256
 )
 
 // WrappedKeys are all data keys of a volume, the oldest first, encrypted with a master key.
 type WrappedKeys struct {
-	Digest    string // see [KeysDigest]; it stays the same under another master key
+	Digest    string // of the data keys; it stays the same under another master key
 	MasterKey string // its name
 	Sealed    string
 }
-
-// KeysDigest returns the text by which a volume recognizes its data keys.
-func KeysDigest(dataKeys []byte) string { return fmt.Sprintf("%x", sha256.Sum256(dataKeys)) }
 
 // Keys says how the blocks of a volume are encrypted. A value does not change. A checkpoint has it as four fields,
 // each after its u32 length: the three of [WrappedKeys], and the u64 numbers of Firsts.

@@ -29,6 +29,7 @@ func (t *openTarget) site(ctx context.Context, volumeID string, primary bool) (*
 	return &backup.Site{
 		Target: t.Target, Volume: &siteVolume{t.m, volumeID, primary}, Description: *description.Of(v),
 		Record: *cmp.Or(v.Protection, &openapi.Protection{}), Feedback: t.notes,
+		MasterKey: cmp.Or(v.Encryption, &openapi.WrappedKeys{}).MasterKey,
 	}, nil
 }
 

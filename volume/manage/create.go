@@ -10,6 +10,7 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/limits"
+	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/gateway"
@@ -36,6 +37,10 @@ type CreateOptions struct {
 	// MinCopies is how many copies on the daemons' disks a write needs, 1 (the default) or 2.
 	MinCopies int32
 
+	// Encrypt says whether the volume is encrypted. If nil, it is with MasterKey, as a clone of an encrypted volume,
+	// and if that is the API servers' default. The default of MasterKey is the origin's key, or else the servers'.
+	Encrypt   *bool
+	MasterKey string
 	// Replicas (default 3), AckQuorum (default a majority), LogCapacity (default 256 MiB) and
 	// Placement describe the volume's log.
 	Replicas, AckQuorum int32
@@ -59,6 +64,9 @@ type CreateResult struct {
 	Place objects.Place
 }
 
+// Encrypts reports whether the options ask for an encrypted volume.
+func (o *CreateOptions) Encrypts() bool { return o.MasterKey != "" || o.Encrypt != nil && *o.Encrypt }
+
 func (o *CreateOptions) isClone() bool { return o.From != SnapshotName{} }
 
 func (o *CreateOptions) check() error {
@@ -71,6 +79,8 @@ func (o *CreateOptions) check() error {
 		return fault.Invalidf("the capacity of the log is %s: must be 64MiB or more", words.Size(o.LogCapacity))
 	case o.Copies != 0 && o.Copies != 2 && o.Copies != 3:
 		return fault.Invalidf("the number of copies is %d: must be 2 or 3", o.Copies)
+	case o.MasterKey != "" && masterkey.CheckName(o.MasterKey) != nil:
+		return masterkey.CheckName(o.MasterKey)
 	case o.MinCopies < 0 || o.MinCopies > 2:
 		return fault.Invalidf("the minimum number of copies is %d: must be 1 or 2", o.MinCopies)
 	case o.Size == 0 && (o.isClone() || o.Image != nil):
@@ -90,7 +100,7 @@ func (m *Manager) Create(ctx context.Context, name string, o CreateOptions) (_ *
 		Name: name, Replicas: cmp.Or(o.Replicas, limits.DefaultReplicas), AckQuorum: o.AckQuorum, Placement: o.Placement,
 		LogCapacityBytes: cmp.Or(o.LogCapacity, limits.DefaultLogCapacity), BlockSizeBytes: o.BlockSize,
 	}}
-	c.request.Copies = o.Copies
+	c.request.Copies, c.request.Encrypt, c.request.MasterKey = o.Copies, o.Encrypt, o.MasterKey
 	if o.MinCopies > 1 { // 1 is the default
 		c.request.MinCopies = o.MinCopies
 	}
@@ -214,6 +224,9 @@ func (c *creation) resume(ctx context.Context, taken error) error {
 	case from != nil && v.ClonedFrom != nil && v.ClonedFrom.VolumeID == from.Volume && v.ClonedFrom.SnapshotID == from.Snapshot:
 		if v.Report != nil || v.State != openapi.VolumeIdle {
 			return fault.WithHint(taken, "it is a clone of that snapshot, of %s, and ready for use; for another one, choose another name", words.Size(v.SizeBytes))
+		}
+		if v.Encryption == nil && c.o.Encrypts() {
+			return fault.WithHint(taken, "that clone is not encrypted: delete it, or choose another name")
 		}
 		c.made = *v
 		return nil

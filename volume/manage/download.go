@@ -30,7 +30,10 @@ func (m *Manager) sendDownloads(ctx context.Context, as *gateway.Owner, who open
 	taker := &owner.Taker{API: m.cluster.API, Request: who, Listen: as.Listen}
 	taker.Serve(ctx, slots, m.cluster.Logger, func(ctx context.Context, r transfer.Request, to *transfer.Stream) {
 		out := bufio.NewWriterSize(to, transfer.BufferSize)
-		err := reader.download(ctx, r, out)
+		one := *reader
+		one.cluster.DataKeys = &gateway.DataKeys{}
+		one.cluster.DataKeys.Keep(r.DataKeys)
+		err := one.download(ctx, r, out)
 		if err == nil {
 			err = out.Flush()
 		}

@@ -41,6 +41,8 @@ var (
 	ErrFull = replog.ErrFull
 	// ErrDamaged: objects of the volume are damaged or missing, or an export or image is damaged.
 	ErrDamaged = volume.ErrDamaged
+	// ErrKeys: the master key of an encrypted volume is missing or wrong, or its wrapped keys are damaged.
+	ErrKeys = volume.ErrKeys
 	// ErrFenced: another gateway has taken the volume over. All acknowledged writes are on its disk.
 	ErrFenced = replog.ErrFenced
 	// ErrClosed: the Volume or the Snapshot was closed.
@@ -76,6 +78,7 @@ func classify(ctx context.Context, failed *error) {
 	mark(ErrLosesData, is(gateway.ErrOutdated, backup.ErrSplit))
 	mark(ErrNotFound, is(backup.ErrNoBackup))
 	mark(ErrDamaged, is(backup.ErrDamaged))
+	mark(ErrKeys, problem(openapi.ProblemKeyUnusable))
 	mark(ErrFull, is(volume.ErrFull, image.ErrNoRoom))
 	mark(ErrFenced, is(serving.ErrFenced, replog.ErrSuperseded))
 	if kind := kindByCause(*failed); kind != nil && ctx.Err() == nil {

@@ -42,6 +42,7 @@ func (i *importer) steps(ctx context.Context) error {
 		}
 	}
 	begun := time.Now()
+	i.needsKeys = true
 	ctx = reserve.As(ctx, reserve.Background) // the volume that is opened with it leaves the guests' room
 	for i.next = i.begin; i.next != nil; {
 		step := i.next

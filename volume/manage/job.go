@@ -189,7 +189,7 @@ func problemOf(err error) openapi.ProblemType {
 		}
 	}
 	for _, t := range []openapi.ProblemType{
-		openapi.ProblemQuotaExceeded, openapi.ProblemNoPlacement, openapi.ProblemConflict,
+		openapi.ProblemQuotaExceeded, openapi.ProblemNoPlacement, openapi.ProblemConflict, openapi.ProblemKeyUnusable,
 	} {
 		if openapi.IsProblem(err, t) {
 			return t

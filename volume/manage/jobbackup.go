@@ -9,7 +9,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/volumes/description"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/backup"
@@ -115,7 +115,7 @@ func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, err
 		return nil, err
 	}
 	err = t.Restore(ctx, b, func(ctx context.Context, export io.Reader) error {
-		return j.createFrom(ctx, t.m, &b.Volume, export)
+		return j.createFrom(ctx, t.m, b, export)
 	})
 	if err == nil && j.request.Standby {
 		var s *backup.Site
@@ -131,7 +131,7 @@ func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, err
 }
 
 // createFrom creates the job's volume, or fills the volume that an earlier owner has created.
-func (j *job) createFrom(ctx context.Context, m *Manager, like *description.Description, export io.Reader) error {
+func (j *job) createFrom(ctx context.Context, m *Manager, b *backup.Backup, export io.Reader) error {
 	if _, err := m.Find(ctx, j.volume.VolumeID); err == nil {
 		return (&siteVolume{m: m, id: j.volume.VolumeID}).Import(ctx, export)
 	} else if !errors.Is(err, ErrNotFound) {
@@ -139,8 +139,16 @@ func (j *job) createFrom(ctx context.Context, m *Manager, like *description.Desc
 	}
 	o := j.createOptions()
 	o.Image = new(backupImage(export))
-	o.BlockSize, o.LogCapacity = cmp.Or(o.BlockSize, like.BlockSize), cmp.Or(o.LogCapacity, like.LogBytes)
+	o.BlockSize, o.LogCapacity = cmp.Or(o.BlockSize, b.Volume.BlockSize), cmp.Or(o.LogCapacity, b.Volume.LogBytes)
+	inherits := b.MasterKey != "" && o.MasterKey == "" && (o.Encrypt == nil || *o.Encrypt)
+	if inherits {
+		o.MasterKey = b.MasterKey
+	}
 	_, err := m.Create(ctx, j.volume.Name, o)
+	if inherits && errors.Is(err, ErrKeys) {
+		return fault.WithHint(err, "the backup's volume was encrypted under that key, but any key will do: "+
+			"name one with --master-key, or restore a plain volume with --encrypt=false")
+	}
 	return err
 }
 

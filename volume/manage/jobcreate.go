@@ -18,6 +18,7 @@ func (o *CreateOptions) JobRequest(name string) (r openapi.JobRequest, err error
 	r = openapi.JobRequest{
 		Kind: openapi.JobCreate, Volume: name, SizeBytes: o.Size, BlockSizeBytes: o.BlockSize, Copies: o.Copies,
 		Replicas: o.Replicas, AckQuorum: o.AckQuorum, LogCapacityBytes: o.LogCapacity, Placement: o.Placement,
+		Encrypt: o.Encrypt, MasterKey: o.MasterKey,
 	}
 	if o.MinCopies > 1 { // so that equal jobs have equal requests
 		r.MinCopies = o.MinCopies
@@ -35,6 +36,7 @@ func (j *job) createOptions() CreateOptions {
 	return CreateOptions{
 		Size: q.SizeBytes, Store: q.Store, BlockSize: q.BlockSizeBytes, Copies: q.Copies, MinCopies: q.MinCopies,
 		Replicas: q.Replicas, AckQuorum: q.AckQuorum, LogCapacity: q.LogCapacityBytes, Placement: q.Placement, holdOnly: true,
+		Encrypt: q.Encrypt, MasterKey: q.MasterKey,
 	}
 }
 

@@ -34,6 +34,7 @@ func jobKinds() map[openapi.JobKind]jobKind {
 		openapi.JobCheck:          {run: (*job).check, served: true, long: true, opens: true},
 		openapi.JobImport:         {run: (*job).importUpload, long: true},
 		openapi.JobUpgrade:        {run: (*job).upgrade, opens: true},
+		openapi.JobRewrap:         {run: (*job).rewrap, served: true, opens: true},
 		openapi.JobRecover:        {run: (*job).recover},
 		openapi.JobDelete:         {run: (*job).delete},
 		openapi.JobBackup:         {run: withTarget((*job).backup), remote: true, long: true},

@@ -104,6 +104,7 @@ func New(o Options) (*Manager, error) {
 func (m *Manager) begin() *gateway.Cluster {
 	c := m.cluster
 	c.Feedback = &feedback.Sink{Notify: m.notify, Progress: m.progress}
+	c.DataKeys = cmp.Or(c.DataKeys, &gateway.DataKeys{})
 	return &c
 }
 

@@ -104,7 +104,7 @@ func openStored(ctx context.Context, c *gateway.Cluster, volumeID string, snapsh
 		return nil, nil, err
 	}
 	id, _ := format.ParseID(v.VolumeID)
-	s, err := volume.OpenStoredSnapshot(ctx, store, id, snapshot, gateway.RecordedCheckpoint(&v))
+	s, err := volume.OpenEncryptedSnapshot(ctx, store, id, snapshot, gateway.RecordedCheckpoint(&v), c.Encryption(&v))
 	if err != nil {
 		return nil, nil, errors.Join(err, store.Close())
 	}

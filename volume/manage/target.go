@@ -30,9 +30,10 @@ type target struct {
 	volume openapi.Volume
 
 	// These say how the volume is opened.
-	rewrites bool          // to change the disk's contents
-	upgrades bool          // with snapshotFormat at least
-	frees    time.Duration // garbage is collected for this time after a change, beyond freeTime
+	rewrites  bool          // to change the disk's contents
+	upgrades  bool          // with snapshotFormat at least
+	needsKeys bool          // to read or write blocks
+	frees     time.Duration // garbage is collected for this time after a change, beyond freeTime
 }
 
 func findTarget(ctx context.Context, c *gateway.Cluster, name string) (*target, error) {
@@ -54,7 +55,7 @@ func (c *target) open(ctx context.Context, rolledBackTo string, change func(*vol
 }
 
 func (c *target) openGateway(ctx context.Context, rolledBackTo string, change func(*gateway.Gateway) error) error {
-	o := gateway.Options{Mode: gateway.Command, Upgrade: c.upgrades}
+	o := gateway.Options{Mode: gateway.Command, Upgrade: c.upgrades, NeedsKeys: c.needsKeys}
 	if c.rewrites {
 		o.Mode = gateway.Rewrite
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/gravenio/graven/internal/volumes/datakeys"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/xts"
@@ -36,7 +37,7 @@ func (w *world) dataKeys(id format.ID) []byte {
 }
 
 func (w *world) wrapped(id format.ID, master int) format.WrappedKeys {
-	return format.WrappedKeys{Digest: format.KeysDigest(w.dataKeys(id)), MasterKey: strconv.Itoa(master)}
+	return format.WrappedKeys{Digest: datakeys.Digest(w.dataKeys(id)), MasterKey: strconv.Itoa(master)}
 }
 
 // encryption is what a gateway gets from an etcd that was restored to before all rotations.
@@ -59,7 +60,7 @@ func (w *world) encryption(id format.ID) volume.Encryption {
 // encrypted makes it differ from the disk.
 func (w *world) encrypt() {
 	w.encrypted, w.version = true, max(w.version, format.Version2)
-	w.log.cipher = xts.New((*[format.DataKeySize]byte)(w.dataKeys(w.id)))
+	w.log.cipher = xts.New((*[datakeys.Size]byte)(w.dataKeys(w.id)))
 }
 
 // rotate gives the disk a new master key, and destroys the former keys, unless the gateway ends before.
@@ -103,8 +104,8 @@ func (w *world) hasProven(master int) bool {
 func (w *world) checkWrongKeys() string {
 	l, _ := w.log.newestHead()
 	w.checks++
-	o, other := w.options(l.open(), checker+w.checks), make([]byte, format.DataKeySize)
-	o.Store, o.Encryption.Wrapped.Digest = w.store.alone(w.id), format.KeysDigest(other)
+	o, other := w.options(l.open(), checker+w.checks), make([]byte, datakeys.Size)
+	o.Store, o.Encryption.Wrapped.Digest = w.store.alone(w.id), datakeys.Digest(other)
 	o.Encryption.Unwrap = func(context.Context, format.WrappedKeys) ([]byte, error) { return other, nil }
 	v, err := volume.Open(context.Background(), o)
 	if err == nil {

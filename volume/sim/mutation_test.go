@@ -75,7 +75,7 @@ func keyMutations() []mutate.Mutation {
 		one("the checkpoint's keys count", "keys.go", "newKeyring(top.Keys,",
 			"newKeyring(&format.Keys{WrappedKeys: e.Wrapped, Firsts: top.Keys.Firsts},"),
 		one("a recovery keeps the newest keys", "keys.go", "recorded) < 0", "recorded) <= 0"),
-		one("wrong keys stop the open", "keyring.go", "format.KeysDigest(keys) != k.Digest || ", ""),
+		one("wrong keys stop the open", "keyring.go", "datakeys.Digest(keys) != k.Digest || ", ""),
 		one("a plain disk is not taken for encrypted", "keys.go", "e.isOn() && top.Keys == nil", "false"),
 		one("a clone's key begins with its own segments", "layout/keys.go", "lastSegment+1", "lastSegment+2"),
 		one("a reference selects its key", "keyring.go", "k.ciphers[i].Decrypt", "k.own().Decrypt"),

@@ -46,9 +46,10 @@ type Request struct {
 	SnapshotID string `json:"snapshot_id"`
 	SinceID    string `json:"since_id,omitempty"`
 	Checked    bool   `json:"checked,omitempty"`
-	Offset     int64  `json:"offset,omitempty"` // for Raw and Changes
-	Length     int64  `json:"length,omitempty"` // for Raw
-	Limit      int    `json:"limit,omitempty"`  // for Changes
+	Offset     int64  `json:"offset,omitempty"`    // for Raw and Changes
+	Length     int64  `json:"length,omitempty"`    // for Raw
+	Limit      int    `json:"limit,omitempty"`     // for Changes
+	DataKeys   []byte `json:"data_keys,omitempty"` // of an encrypted volume
 
 	// For Backups: the target, the volume's name or ID unless all are wanted, and who asks.
 	Target string   `json:"target,omitempty"`

@@ -36,18 +36,19 @@ func Table() []Package {
 		{Path: "cmd/graven", Imports: []string{Everything}},
 		// `graven doctor` and `graven support`.
 		{Path: "cmd/graven/internal/doctorcmd", Imports: []string{
-			"agent", "apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/poolcmd",
-			"cmd/graven/internal/servicecmd", "cmd/graven/internal/ui", "identity", "internal/apicall",
-			"internal/fault", "internal/files/textfile", "internal/release", "internal/settings", "openapi", "pmemlog",
-			"pmemlog/format", "rdmaio", "rdmaio/verbs", "replog", "store", "volume/copies",
+			"agent", "apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/hosts/machine",
+			"cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd", "cmd/graven/internal/ui", "identity",
+			"internal/apicall", "internal/fault", "internal/files/textfile", "internal/release", "internal/settings",
+			"internal/volumes/masterkey", "openapi", "pmemlog", "pmemlog/format", "rdmaio", "rdmaio/verbs", "replog",
+			"store", "volume/copies",
 		}, Tests: []string{"cmd/graven/internal/authcmd"}},
 		// The commands that run as services: `server`, `agent`, `dev` and `csi`.
 		{Path: "cmd/graven/internal/servicecmd", Imports: []string{
 			"agent", "apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui",
 			"csi", "identity", "internal/fault", "internal/labels", "internal/logopen", "internal/network/ports",
-			"internal/published/agentside", "internal/subprocess", "internal/volumes/limits", "openapi", "pmemlog",
-			"rdmaio/tcp", "rdmaio/verbs", "server", "store", "volume/format", "volume/kernel", "volume/manage",
-			"volume/objects",
+			"internal/published/agentside", "internal/subprocess", "internal/volumes/limits",
+			"internal/volumes/masterkey", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "server", "store",
+			"volume/format", "volume/kernel", "volume/manage", "volume/objects",
 		}},
 		// `graven ca`, `token` and `key`.
 		{Path: "cmd/graven/internal/authcmd", Imports: []string{
@@ -59,8 +60,9 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/hostcmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/hosts/jointoken",
 			"cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/manager", "cmd/graven/internal/hosts/seats",
-			"cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/files/textfile",
-			"internal/labels", "internal/release", "internal/settings", "internal/volumes/targetfile", "openapi",
+			"cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault",
+			"internal/files/textfile", "internal/labels", "internal/release", "internal/settings",
+			"internal/volumes/masterkey", "internal/volumes/targetfile", "openapi",
 		}, Tests: []string{
 			"cmd/graven/internal/authcmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd",
 			"cmd/graven/internal/volumecmd",
@@ -192,22 +194,21 @@ func Table() []Package {
 		}, Tests: []string{"server", "store", "store/placement"}},
 		// The driver for Kubernetes: controller, node, and the taint for lost nodes.
 		{Path: "csi", Imports: []string{
-			"internal/volumes/schedule",
-			"internal/volumes/jobclient",
-			"internal/network/transfer",
-			"apiclient", "internal/apicall", "internal/fault", "internal/labels", "internal/release",
-			"internal/volumes/limits", "openapi", "volume/manage", "volume/objects",
+			"apiclient", "internal/apicall", "internal/fault", "internal/labels", "internal/network/transfer",
+			"internal/release", "internal/settings", "internal/volumes/jobclient", "internal/volumes/limits",
+			"internal/volumes/masterkey", "internal/volumes/schedule", "openapi", "volume/manage", "volume/objects",
 		}, Tests: []string{".", "volume/nbd"}},
 		// Every operation on volumes, for the commands, the CSI driver, the agents and other programs.
 		{Path: "volume/manage", Imports: []string{
 			"apiclient", "identity", "internal/apicall", "internal/fault", "internal/logopen", "internal/network/ports",
 			"internal/network/transfer", "internal/release", "internal/socket", "internal/volumes/description",
 			"internal/volumes/headroom", "internal/volumes/imported", "internal/volumes/jobclient",
-			"internal/volumes/limits", "internal/volumes/schedule", "internal/volumes/targetfile", "openapi", "rdmaio",
-			"replog", "replog/control", "volume", "volume/copies", "volume/format", "volume/internal/adoption",
-			"volume/internal/backup", "volume/internal/feedback", "volume/internal/gateway", "volume/internal/image",
-			"volume/internal/owner", "volume/internal/readcache", "volume/internal/reserve", "volume/mirror",
-			"volume/move", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving",
+			"internal/volumes/limits", "internal/volumes/masterkey", "internal/volumes/schedule",
+			"internal/volumes/targetfile", "openapi", "rdmaio", "replog", "replog/control", "volume", "volume/copies",
+			"volume/format", "volume/internal/adoption", "volume/internal/backup", "volume/internal/feedback",
+			"volume/internal/gateway", "volume/internal/image", "volume/internal/owner", "volume/internal/readcache",
+			"volume/internal/reserve", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/rbddiff",
+			"volume/serving",
 		}, Tests: []string{".", "pmemlog/format"}},
 		// Which volumes a store has that the cluster does not know, and in which order they are adopted.
 		{Path: "volume/internal/adoption", Imports: []string{
@@ -230,11 +231,12 @@ func Table() []Package {
 		{Path: "volume/internal/gateway", Imports: []string{
 			"apiclient", "identity", "internal/apicall", "internal/fault", "internal/logopen", "internal/network/ports",
 			"internal/published/nbdproxy", "internal/published/roster", "internal/release", "internal/socket",
-			"internal/volumes/description", "internal/volumes/imported", "internal/volumes/partid", "openapi", "rdmaio",
-			"rdmaio/tcp", "replog", "replog/core", "volume", "volume/control", "volume/copies", "volume/format",
-			"volume/hostlist", "volume/internal/admission", "volume/internal/feedback", "volume/internal/idle",
-			"volume/internal/pace", "volume/internal/readcache", "volume/internal/spread", "volume/internal/throttle",
-			"volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/serving",
+			"internal/volumes/datakeys", "internal/volumes/description", "internal/volumes/imported",
+			"internal/volumes/partid", "openapi", "rdmaio", "rdmaio/tcp", "replog", "replog/core", "volume",
+			"volume/control", "volume/copies", "volume/format", "volume/hostlist", "volume/internal/admission",
+			"volume/internal/feedback", "volume/internal/idle", "volume/internal/pace", "volume/internal/readcache",
+			"volume/internal/spread", "volume/internal/throttle", "volume/mirror", "volume/move", "volume/nbd",
+			"volume/objects", "volume/serving",
 		}},
 		// Claims jobs, renews the claims, and reports progress and outcome.
 		{Path: "volume/internal/owner", Imports: []string{
@@ -293,16 +295,16 @@ func Table() []Package {
 		}, Tests: []string{"rdmaio/tcp"}},
 		// Simulates a volume's gateway and its copies.
 		{Path: "volume/sim", Harness: true, Imports: []string{
-			"internal/volumes/partid", "pmemlog/format", "volume", "volume/copies", "volume/copyset", "volume/format",
-			"volume/internal/parts", "volume/internal/spread", "volume/internal/staging", "volume/internal/xts",
-			"volume/mirror", "volume/move", "volume/objects",
+			"internal/volumes/datakeys", "internal/volumes/partid", "pmemlog/format", "volume", "volume/copies",
+			"volume/copyset", "volume/format", "volume/internal/parts", "volume/internal/spread",
+			"volume/internal/staging", "volume/internal/xts", "volume/mirror", "volume/move", "volume/objects",
 		}},
 		// Block volumes: the gateway that keeps a disk in a log and a store.
 		{Path: "volume", Imports: []string{
-			"internal/files/aio", "pmemlog/format", "replog", "volume/format", "volume/internal/direct",
-			"volume/internal/fastread", "volume/internal/gather", "volume/internal/lookup", "volume/internal/needs",
-			"volume/internal/pace", "volume/internal/readcache", "volume/internal/reserve", "volume/internal/staging",
-			"volume/internal/xts", "volume/layout", "volume/objects",
+			"internal/files/aio", "internal/volumes/datakeys", "pmemlog/format", "replog", "volume/format",
+			"volume/internal/direct", "volume/internal/fastread", "volume/internal/gather", "volume/internal/lookup",
+			"volume/internal/needs", "volume/internal/pace", "volume/internal/readcache", "volume/internal/reserve",
+			"volume/internal/staging", "volume/internal/xts", "volume/layout", "volume/objects",
 		}, Tests: []string{"openapi", "volume/internal/adoption", "volume/internal/scope"}},
 		// A volume's store, which another one can take over while the volume is used.
 		{Path: "volume/move", Imports: []string{
@@ -407,9 +409,9 @@ func Table() []Package {
 		{Path: "server", Imports: []string{
 			"identity", "internal/apicall", "internal/files/textfile", "internal/hostreport", "internal/labels",
 			"internal/network/httplog", "internal/network/transfer", "internal/published/roster", "internal/revocation",
-			"internal/volumes/description", "internal/volumes/volumeorder", "openapi",
-			"openapi/manageops", "openapi/volumeops", "store", "store/history", "store/placement",
-			"volume/hostlist", "web",
+			"internal/volumes/datakeys", "internal/volumes/description", "internal/volumes/masterkey",
+			"internal/volumes/volumeorder", "openapi", "openapi/manageops", "openapi/volumeops", "store",
+			"store/history", "store/placement", "volume/hostlist", "web",
 		}, Tests: []string{"grant"}},
 		// The control state in etcd, and the comparisons that guard each change.
 		{Path: "store", Imports: []string{
@@ -552,6 +554,8 @@ func Table() []Package {
 		{Path: "internal/volumes/masterkey", Imports: []string{
 			"internal/fault", "internal/files/atomicfile", "internal/files/textfile",
 		}},
+		// What servers and volumes both know of data keys.
+		{Path: "internal/volumes/datakeys", Pure: true},
 		// The orders of a list of volumes.
 		{Path: "internal/volumes/volumeorder", Imports: []string{"openapi"}},
 		// Requests to the API servers, and which requests may be repeated at another server.

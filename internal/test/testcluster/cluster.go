@@ -89,6 +89,7 @@ func (c *Cluster) background(f func(context.Context) error) {
 func (c *Cluster) start(dir string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTime)
 	defer cancel()
+	c.options.Server.Keys.Folder = filepath.Join(dir, "master-keys")
 	var err error
 	if c.plane, err = controlplane.Open(ctx, filepath.Join(dir, "etcd"), c.options); err != nil {
 		return err
@@ -133,6 +134,9 @@ func (c *Cluster) AddAgent(t *testing.T, id, url string) {
 		return ok
 	})
 }
+
+// MasterKeys returns the folder of the API server's master keys, which has none at first.
+func (c *Cluster) MasterKeys() string { return c.options.Server.Keys.Folder }
 
 // Disk returns the folder of a daemon's store disk.
 func (c *Cluster) Disk(daemonID string) string { return filepath.Join(c.dir, daemonID+"-store") }

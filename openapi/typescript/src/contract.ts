@@ -1790,6 +1790,104 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/master-keys": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the master keys, and the volumes that need them
+         * @description The list has the keys in this server's folder, and all keys that volumes need. The server tries each of these.
+         */
+        get: operations["listMasterKeys"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/keys": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Record the wrapped keys of a volume's registered checkpoint
+         * @description The volume needs no other master key afterwards.
+         */
+        put: operations["recordVolumeKeys"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/keys/unwrap": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Get the data keys of an encrypted volume
+         * @description Only for the volume's owners, and only over TLS or loopback.
+         */
+        post: operations["unwrapVolumeKeys"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/keys/rewrap": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Wrap a volume's data keys with another master key
+         * @description A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+         */
+        post: operations["rewrapVolumeKeys"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/quotas": {
         parameters: {
             query?: never;
@@ -2781,13 +2879,13 @@ export interface components {
             length_bytes?: number;
         };
         /** @enum {string} */
-        JobKind: "create" | "clone" | "snapshot" | "delete_snapshot" | "rollback" | "grow" | "shrink" | "flatten" | "move" | "import" | "check" | "upgrade" | "recover" | "delete" | "backup" | "restore" | "verify" | "delete_backup" | "follow" | "demote" | "promote";
+        JobKind: "create" | "clone" | "snapshot" | "delete_snapshot" | "rollback" | "grow" | "shrink" | "flatten" | "move" | "import" | "check" | "upgrade" | "recover" | "delete" | "backup" | "restore" | "verify" | "delete_backup" | "follow" | "demote" | "promote" | "rewrap";
         /** @enum {string} */
         JobState: "waiting" | "running" | "done" | "failed" | "cancelled";
         /**
          * @description | kind | needs, besides `volume` | takes |
          *     | --- | --- | --- |
-         *     | `create` | `size_bytes` | `store`, `block_size_bytes`, `copies`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` |
+         *     | `create` | `size_bytes` | `store`, `block_size_bytes`, `copies`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement`, `encrypt`, `master_key` |
          *     | `clone` | `from` | `size_bytes`, and what `create` takes except `store` |
          *     | `snapshot` | `snapshot` | `deadline_seconds` |
          *     | `delete_snapshot`, `rollback` | `snapshot` | |
@@ -2796,6 +2894,7 @@ export interface components {
          *     | `flatten` | | `bytes_per_second` |
          *     | `move` | `store` | `bytes_per_second` |
          *     | `check` | | |
+         *     | `rewrap` | `master_key` | |
          *     | `upgrade` | | `format_version` |
          *     | `recover` | | `new_log`, `confirms` |
          *     | `delete` | | `with_snapshots`, `keep_objects` |
@@ -2839,6 +2938,9 @@ export interface components {
              * @description As in `CreateVolumeRequest`.
              */
             min_copies?: number;
+            /** @description As in `CreateVolumeRequest`. */
+            encrypt?: boolean;
+            master_key?: components["schemas"]["MasterKeyName"];
             /**
              * Format: int32
              * @description As in `CreateVolumeRequest`.
@@ -2931,6 +3033,9 @@ export interface components {
              * @description As in `CreateVolumeRequest`.
              */
             min_copies?: number;
+            /** @description As in `CreateVolumeRequest`. */
+            encrypt?: boolean;
+            master_key?: components["schemas"]["MasterKeyName"];
             /**
              * Format: int32
              * @description As in `CreateVolumeRequest`.
@@ -3957,6 +4062,12 @@ export interface components {
              *     With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
              */
             min_copies?: number;
+            /**
+             * @description Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
+             *     if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
+             */
+            encrypt?: boolean;
+            master_key?: components["schemas"]["MasterKeyName"];
             /** @description The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended. */
             for_import?: boolean;
         };
@@ -3997,6 +4108,7 @@ export interface components {
              * @description The format of its objects.
              */
             initial_format: number;
+            keys?: components["schemas"]["WrappedKeys"];
             /** @description Its owner; the caller if absent. */
             owner?: string;
             /** @description Groups whose members have the owner's rights. */
@@ -4113,6 +4225,9 @@ export interface components {
             snapshot_count?: number;
             unfinished_import?: components["schemas"]["UnfinishedImport"];
             cloned_from?: components["schemas"]["ClonedFrom"];
+            encryption?: components["schemas"]["WrappedKeys"];
+            /** @description The master keys of unfinished `rewrap` jobs. The volume may need any of them. */
+            next_master_keys?: components["schemas"]["MasterKeyName"][];
             /**
              * Format: int32
              * @description How many volumes were cloned from this one, and need its objects. Absent if there are none.
@@ -4829,6 +4944,57 @@ export interface components {
              * @description For how long writes have been waiting or failing; 0 if they don't.
              */
             waiting_seconds?: number;
+        };
+        /**
+         * @description The name of a file in the API servers' folder without `.key`, or `transit:` and the name of a key in OpenBao or Vault.
+         * @example default
+         */
+        MasterKeyName: string;
+        /** @description The data keys of a volume, encrypted with a master key. */
+        WrappedKeys: {
+            master_key: components["schemas"]["MasterKeyName"];
+            /** @description The ciphertext. */
+            sealed: string;
+            /** @description The SHA-256 of the data keys. */
+            digest: string;
+        };
+        DataKeys: {
+            /**
+             * Format: byte
+             * @description Keys of 64 bytes: those of the origins, and then the own key.
+             */
+            data_keys: string;
+        };
+        UnwrapVolumeKeysRequest: {
+            keys: components["schemas"]["WrappedKeys"];
+        };
+        RecordVolumeKeysRequest: {
+            writer_id: components["schemas"]["WriterID"];
+            epoch: components["schemas"]["Epoch"];
+            nonce: components["schemas"]["Nonce"];
+            keys: components["schemas"]["WrappedKeys"];
+        };
+        RewrapVolumeKeysRequest: {
+            writer_id: components["schemas"]["WriterID"];
+            epoch: components["schemas"]["Epoch"];
+            nonce: components["schemas"]["Nonce"];
+            keys: components["schemas"]["WrappedKeys"];
+            master_key: components["schemas"]["MasterKeyName"];
+        };
+        MasterKey: {
+            name: components["schemas"]["MasterKeyName"];
+            /** @description The names of the volumes that need the key. */
+            volumes: string[];
+            /** @description Why this server can't use the key; absent if it can. */
+            error?: string;
+        };
+        MasterKeyList: {
+            items: components["schemas"]["MasterKey"][];
+            default_master_key: components["schemas"]["MasterKeyName"];
+            /** @description New volumes are encrypted unless the request says otherwise. */
+            encrypts?: boolean;
+            /** @description etcd was restored, so some volumes may need other keys than the list says. */
+            unreconciled?: boolean;
         };
         VolumeArrivedRequest: {
             writer_id: components["schemas"]["WriterID"];
@@ -6191,7 +6357,7 @@ export interface components {
             promised_bytes: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "volume-split";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "volume-split" | "master-key";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */
@@ -6214,7 +6380,7 @@ export interface components {
          */
         EventKind: "daemon" | "log" | "volume" | "operator" | "journal" | "job";
         /** @enum {string} */
-        ProblemType: "about:blank" | "urn:graven:problem:invalid-request" | "urn:graven:problem:ttl-too-short" | "urn:graven:problem:unauthenticated" | "urn:graven:problem:token-invalid" | "urn:graven:problem:token-expired" | "urn:graven:problem:forbidden" | "urn:graven:problem:foreign-daemon" | "urn:graven:problem:foreign-log" | "urn:graven:problem:forbidden-origin" | "urn:graven:problem:not-found" | "urn:graven:problem:lease-expired" | "urn:graven:problem:method-not-allowed" | "urn:graven:problem:address-in-use" | "urn:graven:problem:conflict" | "urn:graven:problem:daemon-in-use" | "urn:graven:problem:set-behind" | "urn:graven:problem:last-copies" | "urn:graven:problem:key-in-use" | "urn:graven:problem:log-in-use" | "urn:graven:problem:log-of-volume" | "urn:graven:problem:name-taken" | "urn:graven:problem:not-served" | "urn:graven:problem:other-host" | "urn:graven:problem:gateway-silent" | "urn:graven:problem:no-placement" | "urn:graven:problem:incarnation-ahead" | "urn:graven:problem:pool-cloned" | "urn:graven:problem:pool-mismatch" | "urn:graven:problem:pool-rolled-back" | "urn:graven:problem:pool-wiped" | "urn:graven:problem:replacement-abandoned" | "urn:graven:problem:replacement-in-progress" | "urn:graven:problem:stale-incarnation" | "urn:graven:problem:superseded" | "urn:graven:problem:daemon-gone" | "urn:graven:problem:events-gap" | "urn:graven:problem:precondition-failed" | "urn:graven:problem:too-large" | "urn:graven:problem:unsupported-media-type" | "urn:graven:problem:idempotency-mismatch" | "urn:graven:problem:rate-limited" | "urn:graven:problem:etcd-no-space" | "urn:graven:problem:unavailable" | "urn:graven:problem:job-conflict" | "urn:graven:problem:job-lost" | "urn:graven:problem:job-failed" | "urn:graven:problem:job-cancelled" | "urn:graven:problem:job-expired" | "urn:graven:problem:outcome-unknown" | "urn:graven:problem:jobs-unavailable" | "urn:graven:problem:loses-data" | "urn:graven:problem:store-full" | "urn:graven:problem:volume-damaged" | "urn:graven:problem:too-many-jobs" | "urn:graven:problem:store-unreachable" | "urn:graven:problem:transfer-failed" | "urn:graven:problem:range-not-satisfiable" | "urn:graven:problem:upload-incomplete" | "urn:graven:problem:not-a-disk" | "urn:graven:problem:quota-exceeded";
+        ProblemType: "about:blank" | "urn:graven:problem:invalid-request" | "urn:graven:problem:ttl-too-short" | "urn:graven:problem:unauthenticated" | "urn:graven:problem:token-invalid" | "urn:graven:problem:token-expired" | "urn:graven:problem:forbidden" | "urn:graven:problem:foreign-daemon" | "urn:graven:problem:foreign-log" | "urn:graven:problem:forbidden-origin" | "urn:graven:problem:not-found" | "urn:graven:problem:lease-expired" | "urn:graven:problem:method-not-allowed" | "urn:graven:problem:address-in-use" | "urn:graven:problem:conflict" | "urn:graven:problem:daemon-in-use" | "urn:graven:problem:set-behind" | "urn:graven:problem:last-copies" | "urn:graven:problem:key-in-use" | "urn:graven:problem:log-in-use" | "urn:graven:problem:log-of-volume" | "urn:graven:problem:name-taken" | "urn:graven:problem:not-served" | "urn:graven:problem:other-host" | "urn:graven:problem:gateway-silent" | "urn:graven:problem:no-placement" | "urn:graven:problem:incarnation-ahead" | "urn:graven:problem:pool-cloned" | "urn:graven:problem:pool-mismatch" | "urn:graven:problem:pool-rolled-back" | "urn:graven:problem:pool-wiped" | "urn:graven:problem:replacement-abandoned" | "urn:graven:problem:replacement-in-progress" | "urn:graven:problem:stale-incarnation" | "urn:graven:problem:superseded" | "urn:graven:problem:daemon-gone" | "urn:graven:problem:events-gap" | "urn:graven:problem:precondition-failed" | "urn:graven:problem:too-large" | "urn:graven:problem:unsupported-media-type" | "urn:graven:problem:idempotency-mismatch" | "urn:graven:problem:rate-limited" | "urn:graven:problem:etcd-no-space" | "urn:graven:problem:unavailable" | "urn:graven:problem:job-conflict" | "urn:graven:problem:job-lost" | "urn:graven:problem:job-failed" | "urn:graven:problem:job-cancelled" | "urn:graven:problem:job-expired" | "urn:graven:problem:outcome-unknown" | "urn:graven:problem:jobs-unavailable" | "urn:graven:problem:loses-data" | "urn:graven:problem:store-full" | "urn:graven:problem:volume-damaged" | "urn:graven:problem:too-many-jobs" | "urn:graven:problem:store-unreachable" | "urn:graven:problem:transfer-failed" | "urn:graven:problem:range-not-satisfiable" | "urn:graven:problem:upload-incomplete" | "urn:graven:problem:not-a-disk" | "urn:graven:problem:quota-exceeded" | "urn:graven:problem:key-unusable" | "urn:graven:problem:key-unavailable";
         /**
          * @description An error (RFC 9457).
          * @example {
@@ -9629,6 +9795,8 @@ export interface operations {
                 block_size_bytes?: components["schemas"]["BlockSize"];
                 copies?: components["schemas"]["CopyCount"];
                 min_copies?: number;
+                encrypt?: boolean;
+                master_key?: components["schemas"]["MasterKeyName"];
                 replicas?: number;
                 ack_quorum?: number;
                 log_capacity_bytes?: number;
@@ -10598,6 +10766,154 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
             /** @description An API server is older than 0.10.0, or the caller owns no job that may change the role. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    listMasterKeys: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The keys, ordered by name. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MasterKeyList"];
+                };
+            };
+            default: components["responses"]["Other"];
+        };
+    };
+    recordVolumeKeys: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RecordVolumeKeysRequest"];
+            };
+        };
+        responses: {
+            /** @description Recorded. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description The caller is not the writer of the volume's log. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    unwrapVolumeKeys: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["UnwrapVolumeKeysRequest"];
+            };
+        };
+        responses: {
+            /** @description The data keys. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DataKeys"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description The master key is missing or wrong, or the wrapped keys are damaged. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    rewrapVolumeKeys: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RewrapVolumeKeysRequest"];
+            };
+        };
+        responses: {
+            /** @description The keys for the next checkpoint. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["WrappedKeys"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description A master key can't be used, or the caller is not the writer of the volume's log. */
             409: {
                 headers: {
                     [name: string]: unknown;

@@ -48,6 +48,8 @@ func jobKindOf(kind string) (jobKind, bool) {
 		return jobKind{long: true, stoppable: true, beside: true}, true
 	case view.KindFlatten:
 		return jobKind{long: true, stoppable: true, admit: admitFlatten}, true
+	case "rewrap":
+		return jobKind{admit: admitRewrap}, true
 	case "rollback":
 		return jobKind{onPrimary: true, exclusive: true, admit: admitSnapshot}, true
 	case "shrink":
@@ -135,6 +137,13 @@ func admitFlatten(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume
 	if w := v.Log.WriterRec; view.IsGateway(w) && !takesJobs(&v.Log.Rec, r.Kind) {
 		return refuse.As(ErrJobsUnavailable, "the gateway of volume %s on host %s can't flatten: "+
 			"upgrade it to 0.9.0 or later, or stop it", v.Rec.Name, w.Host)
+	}
+	return nil
+}
+
+func admitRewrap(_ *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
+	if v.Rec.Keys == nil {
+		return refuse.As(refuse.ErrConflict, "volume %s is not encrypted: copy it to an encrypted volume", v.Rec.Name)
 	}
 	return nil
 }

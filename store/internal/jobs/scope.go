@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 
 	caller "github.com/gravenio/graven/identity"
@@ -100,6 +101,16 @@ func NewVolumeID(ctx context.Context, name string, from *view.SnapshotOf, adopts
 		return "", refuse.Invalid("name", "job %s does not create this volume", c.JobID)
 	}
 	return v.VolumeID, nil
+}
+
+// WantsEncryption reports whether a call belongs to a job for an encrypted volume. An owner of 0.9.0 ignores that.
+func WantsEncryption(ctx context.Context) bool {
+	var r struct {
+		Encrypt   bool   `json:"encrypt"`
+		MasterKey string `json:"master_key"`
+	}
+	c := ClaimIn(ctx)
+	return c != nil && json.Unmarshal(c.rec.Request, &r) == nil && (r.Encrypt || r.MasterKey != "")
 }
 
 // NewSnapshotID returns the ID for a snapshot that a job's owner takes, or "" if it is not the job's snapshot.

@@ -22,6 +22,10 @@ type VolumeRecord struct {
 	ForImport bool `json:"for_import,omitempty"`
 	// Origin is nil unless the volume is a clone.
 	Origin *VolumeOrigin `json:"cloned_from,omitempty"`
+	// Keys is nil unless the volume is encrypted. Such a volume has StagedFormat, which keeps older releases away.
+	Keys *VolumeKeys `json:"keys,omitempty"`
+	// NextMasterKeys has the master keys of unfinished rotations, any of which the newest checkpoint may have.
+	NextMasterKeys []string `json:"next_master_keys,omitempty"`
 	// Adopted says that the volume's objects existed before this record was created.
 	Adopted bool `json:"adopted,omitempty"`
 	// Standby keeps gateways from the volume; see SetStandby.
@@ -78,6 +82,13 @@ type FormerStore struct {
 	VolumeStore
 	// Emptied says that all of the volume's objects have been deleted from the store.
 	Emptied bool `json:"emptied,omitempty"`
+}
+
+// VolumeKeys is a copy of the wrapped keys in a volume's checkpoint.
+type VolumeKeys struct {
+	Digest    string `json:"digest"`
+	MasterKey string `json:"master_key"`
+	Sealed    string `json:"sealed"`
 }
 
 // VolumeNameRecord maps a volume's name to its ID.

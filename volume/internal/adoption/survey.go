@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/description"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/objects"
@@ -47,7 +48,8 @@ type Volume struct {
 	epoch   uint64                  // the highest in the names of its objects
 	version uint32
 	holds   []hold
-	shares  string // the ID of a volume whose objects it needs, or ""
+	keys    *openapi.WrappedKeys // nil unless it is encrypted
+	shares  string               // the ID of a volume whose objects it needs, or ""
 }
 
 // hold says that a snapshot is kept for a clone.
@@ -163,6 +165,9 @@ func (h *holding) checkpoint(ctx context.Context, n format.Name) (top *format.Ch
 // compare notes what a checkpoint says, and which of its objects are missing.
 func (h *holding) compare(v *Volume, top *format.Checkpoint) {
 	v.Size, v.Time, v.version = int64(top.Size), time.UnixMilli(top.Time).UTC(), max(v.version, top.Version)
+	if top.Keys != nil {
+		v.keys = new(openapi.WrappedKeys(top.Keys.WrappedKeys))
+	}
 	var held format.Snapshot // the newest one that a clone needs
 	gone, left := 0, 0       // of what a deletion removes at once
 	count := func(has bool) {
@@ -241,6 +246,9 @@ func (h *holding) measure(ctx context.Context, v *Volume, segments []format.Name
 			t, extents, err := format.DecodeTail(b, n)
 			if err != nil {
 				return err
+			}
+			if t.Encrypted {
+				return errors.New("it is encrypted, and the store has no checkpoint with its keys")
 			}
 			if v.version = max(v.version, t.Version); t.Unordered {
 				v.version = format.Version3

@@ -44,6 +44,8 @@ type header struct {
 	Parent   string `json:"parent,omitempty"`
 	Followed string `json:"followed,omitempty"`
 	Final    bool   `json:"final,omitempty"`
+	// MasterKey is the name of the master key of an encrypted volume. The backup does not depend on that key.
+	MasterKey string `json:"master_key,omitempty"`
 }
 
 // contents is the second line of a manifest.

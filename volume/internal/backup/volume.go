@@ -94,6 +94,7 @@ type Site struct {
 	*Target
 	Volume      Volume
 	Description description.Description
+	MasterKey   string // "" unless the volume is encrypted
 	// Record is the volume's when the job begins.
 	Record   openapi.Protection
 	Feedback *feedback.Sink

@@ -25,6 +25,9 @@ func (s *Server) canOpen(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := s.c.fetchKeys(ctx, &v, false); err != nil {
+		return err
+	}
 	for i := range v.Stores {
 		if err := canUse(ctx, &v, &v.Stores[i]); err != nil {
 			return err

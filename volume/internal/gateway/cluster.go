@@ -41,6 +41,8 @@ type Cluster struct {
 	Dedicated bool
 	// Owner is nil unless the operation is a job.
 	Owner *Owner
+	// DataKeys may be nil.
+	DataKeys *DataKeys
 }
 
 // Find returns the record of a volume, by its name or ID.

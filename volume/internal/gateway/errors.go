@@ -99,10 +99,11 @@ func ObjectPlace(store, name string) string {
 	return "s3://" + path.Join(where.Bucket, where.Prefix, name)
 }
 
-// IsUnreachable reports whether a request has failed because the control plane is unavailable.
+// IsUnreachable reports whether a request has failed because the control plane, or its key service, is unavailable.
 func IsUnreachable(err error) bool {
 	_, silent := errors.AsType[*apiclient.NoAnswerError](err)
-	return silent || openapi.IsProblem(err, openapi.ProblemUnavailable)
+	return silent || openapi.IsProblem(err, openapi.ProblemUnavailable) ||
+		openapi.IsProblem(err, openapi.ProblemKeyUnavailable)
 }
 
 // explainOpen adds what to do to the error with which the volume has refused to open.

@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -43,6 +44,8 @@ type Options struct {
 	Shorten bool // gives a large volume short checkpoints
 	Staged  bool // with Shorten: gives the volume format 3, if the cluster allows that
 
+	// NeedsKeys makes the open of an encrypted volume fail without its keys, before the operation changes anything.
+	NeedsKeys bool
 	// Recovery, unless nil, recovers a volume that can't be opened otherwise.
 	Recovery *Recovery
 	// Adopt, unless nil, recovers the disk of a volume that was adopted with an empty log.
@@ -77,6 +80,8 @@ type Gateway struct {
 	reach   reach
 	latency pace.Guests // of the volume's requests
 	meter   *meter      // in the mode serve
+
+	wrapping sync.Mutex // held while the keys in the record are changed
 }
 
 // Use opens a volume, by its name or ID, and calls f, which has to call [Gateway.Close]. Then Use
@@ -124,6 +129,9 @@ func (g *Gateway) open(ctx context.Context) (closeRest func() error, err error) 
 			return nil, err
 		}
 	}
+	if err := g.prepareKeys(ctx); err != nil {
+		return nil, err
+	}
 	if err := g.openStores(ctx); err != nil {
 		return nil, err
 	}
@@ -143,6 +151,9 @@ func (g *Gateway) open(ctx context.Context) (closeRest func() error, err error) 
 	}
 	if err != nil {
 		return nil, errors.Join(err, closeAll())
+	}
+	if err := g.correctKeys(ctx, &g.Record); err != nil {
+		g.Logger.Warn("the volume's record has outdated keys; the next open corrects it", "err", err)
 	}
 	stop := g.keepDescribed(ctx)
 	return func() error { stop(); return closeAll() }, nil

@@ -65,7 +65,8 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 		o.Rested = freeMemory
 		g.Memory.tight.Do(keepHeapTight)
 	}
-	o.Observe = g.observe
+	o.Observe, o.Encryption = g.observe, g.Encryption(&g.Record)
+	o.Encryption.Lazy = !g.needsKeys()
 	vol, err := g.openOrRecover(ctx, o)
 	if errors.Is(err, move.ErrElsewhere) {
 		g.noteMoved(ctx, &g.Record)

@@ -102,7 +102,7 @@ func (g *Gateway) reconcile(ctx context.Context) (openapi.Volume, error) {
 	for _, h := range g.Volume.Holds() { // before the report, whose checkpoint must have them
 		found.Holds = append(found.Holds, openapi.CloneHold{CloneID: h.Clone.String(), SnapshotID: h.Snapshot.String(), Snapshot: h.Name})
 	}
-	if err := errors.Join(g.Reporter.Now(ctx), g.Snapshots.Resend(ctx)); err != nil {
+	if err := errors.Join(g.Reporter.Now(ctx), g.Snapshots.Resend(ctx), g.correctKeys(ctx, &v)); err != nil {
 		return v, err
 	}
 	if place.Kept {

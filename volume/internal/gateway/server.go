@@ -73,6 +73,12 @@ func (c *Cluster) Start(ctx context.Context, name string, o ServerOptions) (_ *S
 	if s.record.Publication != nil {
 		return nil, fault.Mark(errPublished(&s.record), ErrPublished)
 	}
+	if o.Takeover { // it takes the volume from its host before the open
+		g := &Gateway{Cluster: c, Record: s.record, o: Options{Mode: serve, server: s}}
+		if err := g.prepareKeys(ctx); err != nil {
+			return nil, err
+		}
+	}
 	key, err := tcp.NewKey()
 	if err != nil {
 		return nil, err

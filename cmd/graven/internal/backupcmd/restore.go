@@ -3,6 +3,7 @@ package backupcmd
 import (
 	"context"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -38,12 +39,13 @@ each later backup, until ` + "`graven volume promote`" + ` makes it the primary.
 	f.StringVar(&r.Store, "store", "", "folder or S3 `URL` for the new volume's data (default the cluster's)")
 	f.Int32Var(&r.Replicas, "replicas", 0, "`NUMBER` of replicas of the new volume's log (default 3)")
 	f.Int32Var(&r.Copies, "copies", 0, "`NUMBER` of the new volume's copies, 2 or 3 (default the cluster's)")
+	encrypt := ui.EncryptFlags(f)
 	c.noWaitFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if (r.Volume == "") == (*out == "") {
 			return fault.Invalidf("name either a new volume with --to, or a file with --out")
 		}
-		for _, name := range []string{"standby", "policy", "store", "replicas", "copies", "no-wait"} {
+		for name := range strings.FieldsSeq("standby policy store replicas copies encrypt master-key no-wait") {
 			if *out != "" && f.Changed(name) {
 				return fault.Invalidf("--%s is for a new volume: leave it out, or use --to", name)
 			}
@@ -55,6 +57,9 @@ each later backup, until ` + "`graven volume promote`" + ` makes it the primary.
 		if r.Backup = args[0]; *out != "" {
 			return c.writeImage(cmd.Context(), local, n, *out)
 		}
+		var o manage.CreateOptions
+		encrypt(&o)
+		r.Encrypt, r.MasterKey = o.Encrypt, o.MasterKey
 		return c.createVolume(cmd.Context(), r)
 	}
 	return cmd

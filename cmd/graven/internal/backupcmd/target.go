@@ -32,8 +32,9 @@ The file gets a new key, and the S3 keys from AWS_ACCESS_KEY_ID and
 AWS_SECRET_ACCESS_KEY, or from ~/.aws/credentials.
 
 Keep a copy of the file outside the cluster: no backup can be read without it.
-Agents use the target as soon as their hosts have the file. For another cluster,
-copy the file, and don't repeat this command.`,
+Agents use the target as soon as their hosts have the file, for example from
+` + "`graven cluster target add`" + `. For another cluster, copy the file, and don't repeat
+this command.`,
 		Example: `  graven target init offsite 's3://backups/prod?endpoint=https://s3.example.com'
   graven target init nas /mnt/nas/backups`,
 		Args: ui.Exactly("TARGET", "URL"),

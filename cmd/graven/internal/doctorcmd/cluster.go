@@ -81,6 +81,7 @@ func (d *doctor) server(ctx context.Context, url string, api *openapi.ClientWith
 		return ""
 	}
 	d.ok(check, "ready, version %s", release.Number(s.Version))
+	d.masterKeys(ctx, url, api)
 	return s.ClusterID
 }
 

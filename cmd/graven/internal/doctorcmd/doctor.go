@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -122,6 +123,7 @@ file. The exit status is 1 if something must be repaired.`,
 			d.openFiles(clientFiles)
 			d.certificate("certificate", a.Files, "")
 			d.cluster(cmd.Context())
+			d.keysBesideData(masterkey.DefaultFolder, agentData())
 			d.clientRDMA(cmd.Context(), verbs.Mode(w.Via))
 			return d.show(all)
 		},

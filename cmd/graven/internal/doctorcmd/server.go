@@ -17,6 +17,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
@@ -40,13 +41,15 @@ with its version, health and clock.`,
 		d.openFiles(serverFiles)
 		d.certificate("certificate", a.Files, namedHost(fl.Listen))
 		d.certificate("certificate for etcd", fl.Identity.EtcdTLS, "")
-		_, dial, err := fl.Options(a, slog.New(slog.DiscardHandler))
+		o, dial, err := fl.Options(a, slog.New(slog.DiscardHandler))
 		if err != nil {
 			d.fail("settings", err, "see `graven server --help`")
 			d.add(checkUnchecked, "etcd", "the settings can't be used", "")
 			return d.show(*all)
 		}
 		d.ok("settings", "can be used")
+		data := append(agentData(), strings.TrimPrefix(o.VolumeStore, "file://"))
+		d.keysBesideData(masterkey.Folder(o.Keys.Folder), data)
 		for _, e := range fl.Endpoints {
 			d.etcd(ctx, e, dial)
 		}

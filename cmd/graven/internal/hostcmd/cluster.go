@@ -40,8 +40,12 @@ func (a app) onHost(run func(cmd *cobra.Command, h *manager.Host, args []string)
 		if err != nil {
 			return err
 		}
-		return run(cmd, &manager.Host{Machine: m, Version: a.Build.Version, Logger: slog.New(slog.DiscardHandler)}, args)
+		return run(cmd, a.hostOn(m), args)
 	}
+}
+
+func (a app) hostOn(m *machine.Machine) *manager.Host {
+	return &manager.Host{Machine: m, Version: a.Build.Version, Logger: slog.New(slog.DiscardHandler)}
 }
 
 // api returns a client of the API of the host's own cluster, whatever the flags and variables name.

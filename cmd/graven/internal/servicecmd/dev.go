@@ -40,6 +40,7 @@ type devFlags struct {
 	full                         percent
 	part                         partSize
 	targets                      string
+	keys                         server.KeyOptions
 	origins, jobStores           []string
 	strangers                    bool // GRAVEN_API or the config file names another cluster
 }
@@ -87,6 +88,7 @@ with the command printed for it.`,
 	f.StringVar(&fl.targets, "targets", "", "`FOLDER` with the files of the backup targets (default --data/targets)")
 	fullFlag(f, &fl.full)
 	fl.part.register(f)
+	keyFlags(f, &fl.keys)
 	downgradeFlag(f, &fl.downgrade)
 	ui.AsSettings(f, "api")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -145,7 +147,7 @@ func (fl *devFlags) check() error {
 	if err := checkOrigins(fl.origins); err != nil {
 		return err
 	}
-	return cmp.Or(ui.CheckSpin(ui.TCPSpin, fl.spin), checkTTL(fl.ttl))
+	return cmp.Or(ui.CheckSpin(ui.TCPSpin, fl.spin), checkTTL(fl.ttl), fl.keys.Check())
 }
 
 // dev is a running cluster.
@@ -224,11 +226,15 @@ func (d *dev) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if d.keys.Folder, err = d.folder.masterKeys(); err != nil {
+		return err
+	}
 	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
 	served := make(chan error, 1)
 	go func() {
 		served <- serveAPI(serving, d.store, d.ln, server.Options{
 			Logger: log, Version: d.Build.Version, LoopbackOnly: true, Origins: d.origins, Identities: d.who, TLS: d.serving, VolumeStore: volumes,
+			Keys: d.keys,
 		})
 	}()
 	d.say(d.Out, "server  pid %-7d %s", os.Getpid(), d.url)

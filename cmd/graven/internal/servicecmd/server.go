@@ -1,6 +1,7 @@
 package servicecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
 	"github.com/gravenio/graven/volume/objects"
@@ -37,6 +39,7 @@ type ServerFlags struct {
 	part                          partSize
 	copies                        ui.CopyCount
 	Identity                      IdentityFlags
+	keys                          server.KeyOptions
 }
 
 // Register adds the flags. All are settings.
@@ -53,6 +56,9 @@ func (fl *ServerFlags) Register(f *pflag.FlagSet) {
 	f.Var(&fl.copies, "volume-copies", "copies that new volumes have on the daemons' disks, 2 or 3")
 	fullFlag(f, &fl.full)
 	fl.part.register(f)
+	f.StringVar(&fl.keys.Folder, "master-keys", string(masterkey.DefaultFolder),
+		"`FOLDER` with the master keys of encrypted volumes, as NAME.key")
+	keyFlags(f, &fl.keys)
 	downgradeFlag(f, &fl.downgrade)
 	ui.AsSettings(f)
 }
@@ -144,8 +150,9 @@ func (fl *ServerFlags) Options(a *ui.App, log *slog.Logger) (o server.Options, d
 			return o, dial, fault.WithHint(ui.TrimIdentityError(err), "delete the file; the service graven-manager writes it again")
 		}
 	}
+	o.Keys = fl.keys
 	o.VolumeStore, err = volumeStore(fl.volumes)
-	return o, dial, err
+	return o, dial, cmp.Or(err, o.Keys.Check())
 }
 
 func serveExternal(ctx context.Context, endpoints []string, dial store.DialOptions, ln net.Listener, so store.Options, o server.Options) error {

@@ -96,6 +96,10 @@ func ProblemHint(p *openapi.Problem) string {
 		return "wait until that writer has closed the log, or fence it: some commands have --takeover"
 	case openapi.ProblemJobConflict:
 		return fmt.Sprintf("`graven job wait %s` waits for that job, and `graven job cancel %s` cancels it", p.JobID, p.JobID)
+	case openapi.ProblemKeyUnusable:
+		return "see `graven master-key ls`; `graven master-key create` makes a key, or puts a saved key back"
+	case openapi.ProblemKeyUnavailable:
+		return "start or unseal the key service, and check the API server's --transit-token-file"
 	case openapi.ProblemQuotaExceeded:
 		return "`graven quota ls` shows the quotas and their use"
 	case openapi.ProblemTooManyJobs:

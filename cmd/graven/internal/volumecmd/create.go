@@ -61,6 +61,7 @@ the image as ` + "`graven volume import`" + ` does. Name the format with --forma
 guest could have written the beginning of the file. If the copy fails, the
 volume is deleted; if the command is killed, repeat it.`,
 		Example: `  graven volume create v1 --size 10GiB
+  graven volume create v1 --size 10GiB --encrypt
   graven volume create v1 --size 1TiB --store s3://volumes
   graven volume create v1 --size 1TiB --store /mnt/nfs/volumes
   graven volume create v2 --from v1@monday
@@ -82,6 +83,7 @@ volume is deleted; if the command is killed, repeat it.`,
 	f.Var(&capacity, "capacity", "size of the log's ring, 64MiB or more; the gateway needs as much memory")
 	ui.FormerFlag(f, "capacity", "log-capacity")
 	r.Register(f)
+	encrypt := ui.EncryptFlags(f)
 	transport.Register(f, verbs.Auto)
 	shared := f.Bool("shared", false, "publish the volume for many writers at once, such as the nodes of a cluster file system")
 	var job jobFlags
@@ -90,6 +92,7 @@ volume is deleted; if the command is killed, repeat it.`,
 		o := manage.CreateOptions{
 			Size: int64(bytes), Store: store, BlockSize: int32(block), Copies: int32(copies), MinCopies: minCopies, Replicas: replicas, AckQuorum: ack, LogCapacity: int64(capacity),
 		}
+		encrypt(&o)
 		if err := cmp.Or(r.Check(), checkCreate(cmd.Flags(), &o, from, source)); err != nil {
 			return err
 		}

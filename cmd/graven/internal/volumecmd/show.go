@@ -63,6 +63,12 @@ func volumeDetails(t *ui.Table, v *openapi.Volume) {
 	if r := v.Report; r != nil {
 		t.Row("used", words.Size(r.UsedBytes))
 	}
+	if v.Encryption != nil {
+		t.Row("encrypted", "with master key "+v.Encryption.MasterKey)
+	}
+	if len(v.NextMasterKeys) > 0 {
+		t.Row("rotation", "to "+words.List(v.NextMasterKeys)+", not finished")
+	}
 	loadRows(t, v)
 	publicationRows(t, v)
 	if len(v.Hosts) > 0 && v.Publication == nil {

@@ -53,3 +53,21 @@ func TestProxmoxPolicy(t *testing.T) {
 	n.poll()
 	has("vm-100-disk-0", "[]")
 }
+
+func TestProxmoxEncryption(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n := p.node("a", 15)
+	p.vms[100], p.vms[101] = "a", "a"
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-0", 1024)
+	n.call("vdisk_create_base", "gv:vm-100-disk-0")
+	p.storages["gv"]["graven_encrypt"] = 1
+	n.call("vdisk_clone", "gv:base-100-disk-0", 101)
+	delete(p.storages["gv"], "graven_encrypt")
+	p.storages["gv"]["graven_master_key"] = "default"
+	n.call("vdisk_alloc", "gv", 101, "raw", "vm-101-state-a", 1024)
+	for _, name := range []string{"vm-101-disk-0", "vm-101-state-a"} {
+		if p.Volume(name).Encryption == nil {
+			t.Errorf("%s is not encrypted", name)
+		}
+	}
+}
