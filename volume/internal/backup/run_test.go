@@ -55,6 +55,15 @@ func TestShrinkAndGrowth(t *testing.T) {
 	w.wantWhole()
 }
 
+func TestListsThatHaveParted(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	v := w.volume()
+	s := v.standby()
+	w.must(cmp.Or(v.write(0, 1, 2, 3, 4, 5).backup(nil), v.write(6).backup(nil), s.follow(nil)))
+	w.want(s.disk.equals(v.disk), "the standby differs")
+}
+
 // counting returns a hook that counts the requests for pieces, and the other requests.
 func counting(pieces, others *int) hook {
 	*pieces, *others = 0, 0

@@ -30,7 +30,7 @@ type site struct {
 }
 
 func newSite(t *testing.T, flags ...string) site {
-	dev := e2e.StartDev(t, t.TempDir(), append(flags, "--ttl", e2e.LongLease.String())...)
+	dev := e2e.StartDev(t, t.TempDir(), append([]string{"--ttl", e2e.LongLease.String()}, flags...)...)
 	s := site{dev, t, targetfile.Folder(filepath.Join(dev.Data, "targets")), []string{"--api", dev.API}}
 	if dev.Own.CA != "" {
 		s.flags = dev.As("admin")
@@ -206,8 +206,10 @@ func TestRightsAndDamageThroughAgents(t *testing.T) {
 	ann.must("volume rm v1 --snapshots --yes")
 	ann.must("backup restore v1 --to v2 --standby")
 	ann.wantSnapshot("v2@"+second.Snapshot, disk)
-	s.ok(os.Remove(s.files.Path("offsite")))
+	own := targetfile.Folder(t.TempDir())
+	s.ok(os.Rename(s.files.Path("offsite"), own.Path("offsite")))
 	s.awaitTargets(0)
+	ann.fails("only an agent or an admin", "backup restore v1 --to v3 --standby --targets %s", own)
 	s.fails("no agent has it", "backup ls --target offsite")
 }
 
@@ -283,7 +285,7 @@ func (s site) wantNoSecret(target string) {
 		"the targets": s.must("target ls -o json --targets %s", s.files), "the log": s.Process.Stderr(),
 	}
 	s.ok(s.Stop())
-	for _, pattern := range []string{"etcd/member/*/*", "*/*.log"} {
+	for _, pattern := range []string{"etcd/data/member/*/*", "*/*.log"} {
 		paths, _ := filepath.Glob(filepath.Join(s.Data, pattern))
 		if len(paths) == 0 {
 			s.t.Errorf("the cluster has no files %s", pattern)
