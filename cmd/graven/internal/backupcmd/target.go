@@ -33,8 +33,8 @@ AWS_SECRET_ACCESS_KEY, or from ~/.aws/credentials.
 
 Keep a copy of the file outside the cluster: no backup can be read without it.
 Agents use the target as soon as their hosts have the file, for example from
-` + "`graven cluster target add`" + `. For another cluster, copy the file, and don't repeat
-this command.`,
+` + "`graven cluster target add`" + `. For another cluster, copy the file, and don't
+repeat this command.`,
 		Example: `  graven target init offsite 's3://backups/prod?endpoint=https://s3.example.com'
   graven target init nas /mnt/nas/backups`,
 		Args: ui.Exactly("TARGET", "URL"),
