@@ -3,7 +3,7 @@
 
 import { button, buttons, mayCreate } from "./buttons.js";
 import { el } from "./dom.js";
-import { choice, volumeName } from "./fields.js";
+import { choice, encryption, volumeName } from "./fields.js";
 import { UNKNOWN, ago, clock, count, dim, named, own, size, tag } from "./format.js";
 import { job } from "./forms.js";
 import { get } from "./requests.js";
@@ -75,10 +75,13 @@ export const backupForms = {
     return {
       title: `Restore a backup ${item ? `from ${item}` : `of ${v.name}`}`, submit: "Restore",
       text: ["The backup becomes a new volume. No existing volume changes.", ...failures],
-      fields: { index: choice("backup", "Backup", all.map((b, i) => [`${i}`, title(b)])), name: volumeName() },
-      steps: ({ index, name }) => {
+      fields: {
+        index: choice("backup", "Backup", all.map((b, i) => [`${i}`, title(b)])), name: volumeName(),
+        keys: encryption("As the origin"),
+      },
+      steps: ({ index, name, keys }) => {
         const { target, series, backup_id: id } = all[index];
-        return [job([name], { kind: "restore", volume: name, target, backup: `${series}@${id}` })];
+        return [job([name], { kind: "restore", volume: name, target, backup: `${series}@${id}`, ...keys })];
       },
       done: (what) => `Restored ${what}.`,
     };

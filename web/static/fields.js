@@ -63,6 +63,17 @@ export function choice(id, label, options) {
 export const proposing = (id, label, proposals) => input(id, label, { list: "ask-proposals", maxlength: 255 },
   el("datalist", { id: "ask-proposals" }, ...proposals.map((value) => el("option", { value }))));
 
+// encryption asks whether a new volume is encrypted. Its value has the members for the job.
+/** @param {string} byDefault @returns {Field} */
+export function encryption(byDefault) {
+  const { field } = choice("encrypt", "", [["", byDefault], ["yes", "Encrypted"], ["no", "Not encrypted"]]);
+  const key = input("master-key", "",
+    { required: false, disabled: true, placeholder: "default master key", "aria-label": "Master key" });
+  field.addEventListener("change", () => { key.field.disabled = field.value !== "yes"; });
+  const members = () => ({ yes: { encrypt: true, master_key: key.value() || undefined }, no: { encrypt: false } });
+  return { field, row: labelled("Encryption", field, key.field), value: () => members()[field.value] };
+}
+
 // ticks asks for any of some names.
 /** @param {string} id @param {string} label @param {string[]} names @param {string[]} chosen @returns {Field} */
 export function ticks(id, label, names, chosen) {

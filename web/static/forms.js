@@ -1,6 +1,6 @@
 // What the buttons ask that change the data of volumes, and the jobs that they post.
 
-import { UNITS, bytes, choice, confirmation, snapshotName, volumeName } from "./fields.js";
+import { UNITS, bytes, choice, confirmation, encryption, snapshotName, volumeName } from "./fields.js";
 import { count, named, size } from "./format.js";
 import { get, inTurns } from "./requests.js";
 
@@ -32,8 +32,8 @@ export const dataForms = {
   create: () => ({
     title: "Create a volume", submit: "Create",
     text: ["The volume is empty, and takes space in the default store only as it is written."],
-    fields: { name: volumeName(), size: bytes("Size", 10 * UNITS.GiB) },
-    steps: (got) => [job([got.name], { kind: "create", volume: got.name, size_bytes: got.size })],
+    fields: { name: volumeName(), size: bytes("Size", 10 * UNITS.GiB), keys: encryption("Cluster's default") },
+    steps: (got) => [job([got.name], { kind: "create", volume: got.name, size_bytes: got.size, ...got.keys })],
     done: (what) => `Created ${what}.`,
   }),
 
@@ -55,9 +55,9 @@ export const dataForms = {
     title: `Clone ${v.name}@${s.name}`, submit: "Clone",
     text: [`The clone is a new volume of ${size(s.size_bytes)}. It shares the snapshot's data, and takes space only for
       its own writes.`],
-    fields: { name: volumeName() },
-    steps: ({ name }) => [
-      job([name], { kind: "clone", volume: name, from: { volume: v.volume_id, snapshot: s.snapshot_id } }),
+    fields: { name: volumeName(), keys: encryption(v.encryption ? "As the origin" : "Cluster's default") },
+    steps: ({ name, keys }) => [
+      job([name], { kind: "clone", volume: name, from: { volume: v.volume_id, snapshot: s.snapshot_id }, ...keys }),
     ],
     done: (what) => `Cloned ${what} from ${v.name}@${s.name}.`,
   }),

@@ -151,6 +151,12 @@ function store(v) {
     r.format_version === 1 ? dim("format 1: ", el("code", {}, `graven volume upgrade ${v.name}`), " frees more space") : ""];
 }
 
+/** @param {Volume} v */
+function masterKey({ encryption, next_master_keys: next }) {
+  if (!encryption) return none();
+  return ["master key ", own(encryption.master_key), next?.length ? dim("rotating to ", own(next.join(", "))) : ""];
+}
+
 function origin({ cloned_from: from }) {
   if (!from) return none();
   return [from.retired ? own(from.volume) : link("volumes", from.volume), own(`@${from.snapshot}`),
@@ -166,6 +172,7 @@ const volumes = {
     Size: volumeSize,
     Limits: (v) => limitsText(v) || none(),
     ...protectionFacts,
+    Encryption: masterKey,
     Store: store,
     "Not stored yet": (v) => [size(v.report?.unstored_bytes), v.report?.unstored_since ? dim("the oldest from ", ago(v.report.unstored_since)) : ""],
     Log: (v) => tag(v.log.state),

@@ -109,3 +109,16 @@ func TestDashboardButtons(t *testing.T) {
 	}
 	look("deleted-origin", open("volumes/test"), browser.Shows("#detail", "the origin was deleted"))
 }
+
+func TestDashboardCreatesEncryptedVolume(t *testing.T) {
+	e2e.Long(t)
+	ctx, c := browser.Start(t), e2e.StartDev(t, t.TempDir(), "--pool-size", "2GiB")
+	e2e.Must(t, "master-key", "create", "blue", "--dir", filepath.Join(c.Data, "master-keys"), "--api", c.API)
+	send := chromedp.Click("#ask-submit")
+	browser.Look(ctx, t, "encrypt-ask", chromedp.Navigate(c.API+"/#/volumes"), press("create"), asks("Create a volume"),
+		chromedp.SetValue("#ask-encrypt", "yes"))
+	onBothScreens(ctx, t, "encrypt", fill("name", "db"), fill("master-key", "red"))
+	browser.Look(ctx, t, "encrypt-no-key", send, browser.Shows("#ask-error", "master key red is missing"))
+	browser.Look(ctx, t, "encrypted", fill("master-key", "blue"), send, reports("Created volume db"),
+		chromedp.Navigate(c.API+"/#/volumes/db"), browser.Shows("main", "master key blue"))
+}
