@@ -23,8 +23,8 @@ const (
 	JournalVolumeDeleted         JournalKind = "volume-deleted"
 	JournalVolumeStoreMoved      JournalKind = "volume-store-moved"
 	JournalVolumeLogReplaced     JournalKind = "volume-log-replaced"
-	JournalVolumeSnapshotCreated JournalKind = "volume-snapshot-created"
-	JournalVolumeSnapshotDeleted JournalKind = "volume-snapshot-deleted"
+	JournalVolumeSnapshotCreated             = schema.JournalVolumeSnapshotCreated
+	JournalVolumeSnapshotDeleted             = schema.JournalVolumeSnapshotDeleted
 	JournalVolumeRolledBack      JournalKind = "volume-rolled-back"
 	JournalVolumeResized         JournalKind = "volume-resized"
 	JournalVolumeCopies                      = schema.JournalVolumeCopies

@@ -254,6 +254,34 @@ func TestStandby(t *testing.T) {
 	check(t, becomes("promote", false), version(schema.Version), openOn(ctx, s, v, asGateway))
 }
 
+func TestPolicyMakesWayForUsers(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", ""))
+	v := idleWithSnapshot(t, n.s)
+	check(t, protect(t.Context(), n.s, v, "a"))
+	n.stalled = "snapshot"
+	n.pass(0)
+	waiting, _ := n.s.View().Jobs("", 1, JobFilter{})
+	claim, ctx := ownJob(t, n.s, &waiting[0])
+	a, err := n.s.OpenLog(ctx, OpenLogRequest{Log: v.Log.LogID, Volume: true, Recovering: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	check(t, n.s.ReportSnapshots(ctx, v.VolumeID, ref(a), listed(9, snapshot("monday"), snapshot("unfinished-import"))),
+		n.s.CloseLog(ctx, ref(a)), equal("opens in the journal", entriesOf(t, n.s, JournalLogOpened, v.Log.LogID), 1),
+		equal("snapshots in the journal", entriesOf(t, n.s, JournalVolumeSnapshotCreated, v.Log.LogID), 1))
+
+	rollback := make(chan error, 1)
+	go func() { rollback <- posted(n.s.CreateJob(t.Context(), jobReq("rollback", v))) }()
+	await.Until(t, "the rollback waits", func() bool {
+		n.s.view.core.RLock()
+		defer n.s.view.core.RUnlock()
+		return n.s.view.t.Waits["jobs"] != nil || len(rollback) > 0
+	})
+	check(t, posted(n.s.ReportJob(t.Context(), waiting[0].JobID, JobReport{ClaimID: claim, State: JobDone})),
+		<-rollback)
+}
+
 func TestReportsRaiseAndEndAlarms(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
@@ -348,6 +376,8 @@ func protectionMutations() (all []mutate.Mutation) {
 		{"no backup overtakes another", "protection/plan", "has && first < s.position", "has && first < 0"},
 		{"restored records cause no job", "protection/plan", "!t.Reconciliation(v.VolumeRow).Due", "true"},
 		{"only a job changes a role", "protection/volume", "!jobs.ChangesRole(ctx, v.ID)", "false"},
+		{"a user's job waits for a policy's", "jobs/create", "s.view.outwaits(ctx, err)", "false"},
+		{"policies spare the journal", "jobs/scope", `c.rec.Policy != ""`, "false"},
 		{"no guest opens a standby", "records/volume", "v == nil || !v.Rec.Standby", "true"},
 	} {
 		patch := mutate.Patch{File: "store/internal/" + m[1] + ".go", Old: m[2], New: m[3]}

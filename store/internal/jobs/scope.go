@@ -72,7 +72,8 @@ type claimKey struct{}
 // create get the job's IDs.
 func (c *JobScope) Within(ctx context.Context) context.Context {
 	if c.rec.Policy != "" {
-		ctx = txn.Omitting(ctx, schema.JournalLogOpened)
+		ctx = txn.Omitting(ctx, schema.JournalLogOpened, // a follow also marks its import with a snapshot
+			schema.JournalVolumeSnapshotCreated, schema.JournalVolumeSnapshotDeleted)
 	}
 	return context.WithValue(txn.While(ctx, *c.held, lostClaim(c.JobID)), claimKey{}, c)
 }

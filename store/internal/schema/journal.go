@@ -91,12 +91,14 @@ type ActivityRecord struct {
 
 // The kinds that the packages below store write. Package store lists all kinds.
 const (
-	JournalVolumeCopies      JournalKind = "volume-copies-changed"
-	JournalVolumePublication JournalKind = "volume-publication-changed"
-	JournalVolumeClient      JournalKind = "volume-client-changed"
-	JournalPolicyChanged     JournalKind = "policy-changed"
-	JournalVolumeProtection  JournalKind = "volume-protection-changed"
-	JournalLogOpened         JournalKind = "log-opened"
-	JournalSetAdopted        JournalKind = "set-adopted"
-	JournalEtcdRestored      JournalKind = "etcd-restored"
+	JournalVolumeCopies          JournalKind = "volume-copies-changed"
+	JournalVolumePublication     JournalKind = "volume-publication-changed"
+	JournalVolumeClient          JournalKind = "volume-client-changed"
+	JournalPolicyChanged         JournalKind = "policy-changed"
+	JournalVolumeProtection      JournalKind = "volume-protection-changed"
+	JournalLogOpened             JournalKind = "log-opened"
+	JournalVolumeSnapshotCreated JournalKind = "volume-snapshot-created"
+	JournalVolumeSnapshotDeleted JournalKind = "volume-snapshot-deleted"
+	JournalSetAdopted            JournalKind = "set-adopted"
+	JournalEtcdRestored          JournalKind = "etcd-restored"
 )

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -20,8 +21,9 @@ func (tx *Txn) Journal(e schema.JournalEntry) { tx.journal = append(tx.journal, 
 
 // journalPuts returns the writes of the entries. Their keys are unique, so they need no comparison.
 func (tx *Txn) journalPuts(ctx context.Context) (puts []sharedPut) {
+	omitted, _ := ctx.Value(omittedKey{}).([]schema.JournalKind)
 	for _, e := range tx.journal {
-		if e.Kind == ctx.Value(omittedKey{}) {
+		if slices.Contains(omitted, e.Kind) {
 			continue
 		}
 		if e.Detail = ClipDetail(e.Detail); e.At.IsZero() {
@@ -36,9 +38,9 @@ func (tx *Txn) journalPuts(ctx context.Context) (puts []sharedPut) {
 
 type omittedKey struct{}
 
-// Omitting returns a context whose transactions write no journal entries of a kind.
-func Omitting(ctx context.Context, kind schema.JournalKind) context.Context {
-	return context.WithValue(ctx, omittedKey{}, kind)
+// Omitting returns a context whose transactions write no journal entries of some kinds.
+func Omitting(ctx context.Context, kinds ...schema.JournalKind) context.Context {
+	return context.WithValue(ctx, omittedKey{}, kinds)
 }
 
 // Signed adds the caller, the origin and the time to an entry.
