@@ -77,7 +77,7 @@ export const backupForms = {
       text: ["The backup becomes a new volume. No existing volume changes.", ...failures],
       fields: {
         index: choice("backup", "Backup", all.map((b, i) => [`${i}`, title(b)])), name: volumeName(),
-        keys: encryption("As the origin"),
+        keys: encryption(),
       },
       steps: ({ index, name, keys }) => {
         const { target, series, backup_id: id } = all[index];

@@ -64,9 +64,9 @@ export const proposing = (id, label, proposals) => input(id, label, { list: "ask
   el("datalist", { id: "ask-proposals" }, ...proposals.map((value) => el("option", { value }))));
 
 // encryption asks whether a new volume is encrypted. Its value has the members for the job.
-/** @param {string} byDefault @returns {Field} */
-export function encryption(byDefault) {
-  const { field } = choice("encrypt", "", [["", byDefault], ["yes", "Encrypted"], ["no", "Not encrypted"]]);
+/** @returns {Field} */
+export function encryption() {
+  const { field } = choice("encrypt", "", [["", "Default"], ["yes", "On"], ["no", "Off"]]);
   const key = input("master-key", "",
     { required: false, disabled: true, placeholder: "default master key", "aria-label": "Master key" });
   field.addEventListener("change", () => { key.field.disabled = field.value !== "yes"; });

@@ -32,7 +32,7 @@ export const dataForms = {
   create: () => ({
     title: "Create a volume", submit: "Create",
     text: ["The volume is empty, and takes space in the default store only as it is written."],
-    fields: { name: volumeName(), size: bytes("Size", 10 * UNITS.GiB), keys: encryption("Cluster's default") },
+    fields: { name: volumeName(), size: bytes("Size", 10 * UNITS.GiB), keys: encryption() },
     steps: (got) => [job([got.name], { kind: "create", volume: got.name, size_bytes: got.size, ...got.keys })],
     done: (what) => `Created ${what}.`,
   }),
@@ -55,7 +55,7 @@ export const dataForms = {
     title: `Clone ${v.name}@${s.name}`, submit: "Clone",
     text: [`The clone is a new volume of ${size(s.size_bytes)}. It shares the snapshot's data, and takes space only for
       its own writes.`],
-    fields: { name: volumeName(), keys: encryption(v.encryption ? "As the origin" : "Cluster's default") },
+    fields: { name: volumeName(), keys: encryption() },
     steps: ({ name, keys }) => [
       job([name], { kind: "clone", volume: name, from: { volume: v.volume_id, snapshot: s.snapshot_id }, ...keys }),
     ],
