@@ -60,6 +60,9 @@ func (s volumeOps) CreateJob(ctx context.Context, r volumeops.CreateJobRequestOb
 // createJob records a job. etags is the request's If-Match, or nil.
 func (s *Server) createJob(ctx context.Context, b openapi.JobRequest, key string, etags *string) (*store.Job, error) {
 	request, err := s.jobRequest(b)
+	if err == nil && b.MasterKey != "" { // the job would wait for a mistyped key of a key service, and block its volume
+		_, err = s.masterKeys.wrap(ctx, b.MasterKey, "", nil)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -3,8 +3,11 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -33,7 +36,7 @@ type KeyOptions struct {
 
 // Check returns what is wrong with the options. It does not connect.
 func (o KeyOptions) Check() error {
-	_, err := newMasterKeys(o)
+	_, err := newMasterKeys(o, nil)
 	return err
 }
 
@@ -42,13 +45,14 @@ type masterKeys struct {
 	source  masterkey.Source
 	usual   string // see KeyOptions.Default
 	encrypt bool
+	volumes func() []store.Volume // the encrypted ones
 
 	mu      sync.Mutex
 	failing []alarm
 }
 
-func newMasterKeys(o KeyOptions) (m *masterKeys, err error) {
-	m = &masterKeys{usual: cmp.Or(o.Default, masterkey.DefaultName), encrypt: o.Encrypt}
+func newMasterKeys(o KeyOptions, volumes func() []store.Volume) (m *masterKeys, err error) {
+	m = &masterKeys{usual: cmp.Or(o.Default, masterkey.DefaultName), encrypt: o.Encrypt, volumes: volumes}
 	if m.source.Folder = masterkey.Folder(o.Folder); o.Transit != "" {
 		m.source.Transit, err = masterkey.NewTransit(o.Transit, o.TransitTokenFile, o.TransitCA)
 	}
@@ -56,8 +60,28 @@ func newMasterKeys(o KeyOptions) (m *masterKeys, err error) {
 }
 
 func (m *masterKeys) wrap(ctx context.Context, name, volumeID string, dataKeys []byte) (*store.VolumeKeys, error) {
+	if err := m.checkSame(ctx, name); err != nil {
+		return nil, err
+	}
 	sealed, err := m.source.Wrap(ctx, name, volumeID, dataKeys)
 	return &store.VolumeKeys{Digest: datakeys.Digest(dataKeys), MasterKey: name, Sealed: sealed}, err
+}
+
+// checkSame fails if a master key has volumes, and opens none of them. This server then has another key of that name,
+// and whatever it wraps is lost when the right key is put back.
+func (m *masterKeys) checkSame(ctx context.Context, name string) (err error) {
+	for _, v := range m.volumes() {
+		if v.Keys.MasterKey != name {
+			continue
+		}
+		if _, err = m.unwrap(ctx, v.VolumeID, *v.Keys); !errors.Is(err, masterkey.ErrUnusable) {
+			return err
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("this API server can't open the volumes that have master key %s already: %w", name, err)
+	}
+	return nil
 }
 
 func (m *masterKeys) unwrap(ctx context.Context, volumeID string, k store.VolumeKeys) ([]byte, error) {
@@ -65,14 +89,14 @@ func (m *masterKeys) unwrap(ctx context.Context, volumeID string, k store.Volume
 }
 
 // run keeps the alarms current until ctx ends.
-func (m *masterKeys) run(ctx context.Context, view *store.View) {
+func (m *masterKeys) run(ctx context.Context) {
 	for wait.Sleep(ctx, probeKeysEvery) == nil {
-		m.list(ctx, view)
+		m.list(ctx)
 	}
 }
 
 // list tries each key, and updates the alarms.
-func (m *masterKeys) list(ctx context.Context, view *store.View) openapi.MasterKeyList {
+func (m *masterKeys) list(ctx context.Context) openapi.MasterKeyList {
 	out := openapi.MasterKeyList{DefaultMasterKey: m.usual, Encrypts: m.encrypt}
 	users := map[string][]*store.Volume{}
 	names, _ := m.source.Folder.Names() // the trial of a needed key reports the error
@@ -82,7 +106,7 @@ func (m *masterKeys) list(ctx context.Context, view *store.View) openapi.MasterK
 	for _, name := range names {
 		users[name] = nil
 	}
-	for _, v := range view.EncryptedVolumes() {
+	for _, v := range m.volumes() {
 		out.Unreconciled = out.Unreconciled || v.Unreconciled
 		for _, name := range append([]string{v.Keys.MasterKey}, v.NextMasterKeys...) {
 			users[name] = append(users[name], &v)
@@ -99,20 +123,34 @@ func (m *masterKeys) list(ctx context.Context, view *store.View) openapi.MasterK
 	return out
 }
 
-// try unwraps the keys of one volume, because only that shows a wrong key. Without such a volume it wraps.
+// try unwraps the volumes' keys, because only that shows a wrong key. In a key service, one volume stands for all.
+// Without a volume, try wraps.
 func (m *masterKeys) try(ctx context.Context, name string, users []*store.Volume) openapi.MasterKey {
 	key := openapi.MasterKey{Name: name, Volumes: []string{}}
+	var shut []string
+	var first, err error
+	tried := false
 	for _, v := range users {
-		key.Volumes = append(key.Volumes, v.Name)
+		if key.Volumes = append(key.Volumes, v.Name); v.Keys.MasterKey != name {
+			continue
+		}
+		if !tried || !strings.HasPrefix(name, masterkey.TransitPrefix) {
+			_, err = m.unwrap(ctx, v.VolumeID, *v.Keys)
+		}
+		if tried = true; err != nil {
+			first, shut = cmp.Or(first, err), append(shut, v.Name)
+		}
 	}
-	var err error
-	if i := slices.IndexFunc(users, func(v *store.Volume) bool { return v.Keys.MasterKey == name }); i >= 0 {
-		_, err = m.unwrap(ctx, users[i].VolumeID, *users[i].Keys)
-	} else {
-		_, err = m.wrap(ctx, name, "", nil)
+	if !tried {
+		_, first = m.source.Wrap(ctx, name, "", nil)
+		shut = key.Volumes
 	}
-	if err != nil {
-		key.Error = err.Error()
+	switch {
+	case first == nil:
+	case len(shut) > 0:
+		key.Error = some(shut) + " can't be opened: " + first.Error()
+	default:
+		key.Error = first.Error()
 	}
 	return key
 }
@@ -123,7 +161,7 @@ func (m *masterKeys) note(keys []openapi.MasterKey) {
 		switch {
 		case k.Error == "":
 		case len(k.Volumes) > 0:
-			failing = append(failing, newAlarm(openapi.AlarmMasterKey, some(k.Volumes)+" can't be opened: "+k.Error))
+			failing = append(failing, newAlarm(openapi.AlarmMasterKey, k.Error))
 		case m.encrypt && k.Name == m.usual:
 			failing = append(failing, newAlarm(openapi.AlarmMasterKey, "new volumes can't be encrypted: "+k.Error))
 		}
@@ -142,5 +180,5 @@ func (m *masterKeys) alarms() []alarm {
 func (s manageOps) ListMasterKeys(
 	ctx context.Context, _ manageops.ListMasterKeysRequestObject,
 ) (manageops.ListMasterKeysResponseObject, error) {
-	return manageops.ListMasterKeys200JSONResponse(s.masterKeys.list(ctx, s.store.View())), nil
+	return manageops.ListMasterKeys200JSONResponse(s.masterKeys.list(ctx)), nil
 }

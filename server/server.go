@@ -166,7 +166,8 @@ func New(st *store.Store, o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{store: st, o: o, contract: contract, certificates: newCertificates(st, &o), limits: newLimits(o.RateLimit), stopping: make(chan struct{})}
-	if s.masterKeys, err = newMasterKeys(o.Keys); err != nil {
+	s.masterKeys, err = newMasterKeys(o.Keys, func() []store.Volume { return st.View().EncryptedVolumes() })
+	if err != nil {
 		return nil, err
 	}
 	if s.crossOrigin, err = newCrossOrigin(o.Hosts); err != nil {
@@ -210,7 +211,7 @@ func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	counted.Go(func() { s.snapshots.run(counting, s.store.View()) })
 	counted.Go(func() { s.certificates.run(counting) })
 	counted.Go(func() { s.managers.run(counting, s.store) })
-	counted.Go(func() { s.masterKeys.run(counting, s.store.View()) })
+	counted.Go(func() { s.masterKeys.run(counting) })
 	defer counted.Wait()
 	defer stop()
 	select {

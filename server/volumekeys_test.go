@@ -1,10 +1,14 @@
 package server
 
 import (
+	"errors"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -34,7 +38,7 @@ func TestSealedKeyServiceRaisesAnAlarm(t *testing.T) {
 		http.Error(w, `{"errors": ["Vault is sealed"]}`, http.StatusServiceUnavailable)
 	}))
 	defer sealed.Close()
-	m, err := newMasterKeys(KeyOptions{Transit: sealed.URL})
+	m, err := newMasterKeys(KeyOptions{Transit: sealed.URL}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,5 +48,32 @@ func TestSealedKeyServiceRaisesAnAlarm(t *testing.T) {
 	if a := m.alarms(); len(a) != 1 || a[0].Kind != openapi.AlarmMasterKey ||
 		typeOf(err) != openapi.ProblemKeyUnavailable {
 		t.Errorf("%+v, %v", a, err)
+	}
+}
+
+func TestWrongKeyFileWrapsNothing(t *testing.T) {
+	t.Parallel()
+	ctx, volumes := t.Context(), []store.Volume(nil)
+	newServer := func() *masterKeys {
+		m, err := newMasterKeys(KeyOptions{Folder: t.TempDir()}, func() []store.Volume { return volumes })
+		if err := errors.Join(err, m.source.Folder.Add("k", masterkey.New())); err != nil {
+			t.Fatal(err)
+		}
+		return m
+	}
+	right, wrong := newServer(), newServer()
+	first, _ := right.wrap(ctx, "k", "1", nil)
+	stray, _ := wrong.wrap(ctx, "k", "2", nil)
+	volumes = []store.Volume{{VolumeID: "1", Name: "first", Keys: first}}
+	if _, err := wrong.wrap(ctx, "k", "3", nil); !errors.Is(err, masterkey.ErrUnusable) {
+		t.Errorf("a server with another key of that name: %v", err)
+	}
+	volumes = append(volumes, store.Volume{VolumeID: "2", Name: "stray", Keys: stray})
+	if key := right.list(ctx).Items[0]; !strings.Contains(key.Error, "stray") || len(right.alarms()) != 1 {
+		t.Errorf("the volume that can't be opened is not reported: %+v", key)
+	}
+	slices.Reverse(volumes)
+	if _, err := right.wrap(ctx, "k", "3", nil); err != nil {
+		t.Errorf("one volume's damaged keys stop new volumes: %v", err)
 	}
 }

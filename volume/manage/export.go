@@ -164,6 +164,9 @@ func (e *exporter) notOlder() error {
 
 // pointToGateway adds the other way to the error of a store that this host can't read.
 func (e *exporter) pointToGateway(err error) error {
+	if openapi.IsProblem(err, openapi.ProblemForeignLog) || openapi.IsProblem(err, openapi.ProblemKeyUnusable) {
+		return err // another host would not help
+	}
 	if w := e.volume.Log.Writer; w != nil && e.volume.State == openapi.VolumeServed {
 		return fault.WithHint(err, "run the command on a host that reaches the store, such as %s", w.Host)
 	}

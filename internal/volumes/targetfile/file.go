@@ -43,6 +43,12 @@ func CheckName(name string) error {
 	return nil
 }
 
+// NewKey returns the key of a new target. It is of the kind that the age of every distribution reads, so that a
+// backup can be restored without Graven. Its public half is stored nowhere.
+func NewKey() (*age.X25519Identity, error) {
+	return age.GenerateX25519Identity() //nolint:staticcheck // the hybrid keys need a recent age
+}
+
 // lineInError finds the only part of a YAML error that can't be a secret.
 var lineInError = regexp.MustCompile(`line \d+`)
 

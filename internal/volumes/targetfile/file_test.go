@@ -10,13 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"filippo.io/age"
-
 	"github.com/gravenio/graven/internal/fault"
 )
 
 func example(t testing.TB) *File {
-	key, err := age.GenerateX25519Identity()
+	key, err := NewKey()
 	if err != nil {
 		t.Fatal(err)
 	}

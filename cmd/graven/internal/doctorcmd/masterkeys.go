@@ -1,8 +1,10 @@
 package doctorcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -35,11 +37,17 @@ func agentData() []string {
 	return append(strings.Split(strings.Join(given["store-dir"].Texts, ","), ","), pool)
 }
 
+// folderOf returns the folder that really has a file. In overlayfs, files have another device than folders.
+func folderOf(file string) string {
+	resolved, _ := filepath.EvalSymlinks(file) // or else the link is broken, which the server reports
+	return filepath.Dir(cmp.Or(resolved, file))
+}
+
 // keysBesideData warns if the theft of one disk yields both master keys and data.
 func (d *doctor) keysBesideData(keys masterkey.Folder, data []string) {
 	const check = "place of the master keys"
 	var own, other syscall.Stat_t
-	if names, _ := keys.Names(); len(names) == 0 || syscall.Stat(keys.Path(names[0]), &own) != nil {
+	if names, _ := keys.Names(); len(names) == 0 || syscall.Stat(folderOf(keys.Path(names[0])), &own) != nil {
 		return
 	}
 	for _, path := range data {

@@ -185,6 +185,10 @@ that run keep their volume's key until they stop.`,
 		if err != nil {
 			return err
 		}
+		if list, _ := a.listKeys(ctx); list.DefaultMasterKey == name { // findKey reports an error
+			ui.Note(a.Err, "New volumes get master key %s by default: give the API servers another "+
+				"default-master-key.", name)
+		}
 		key, err := a.findKey(ctx, name)
 		if err == nil {
 			err = a.confirmDestroy(ctx, name, key.Volumes, *yes, *erase)
@@ -205,7 +209,8 @@ that run keep their volume's key until they stop.`,
 func (a app) confirmDestroy(ctx context.Context, name string, volumes []string, yes, erase bool) error {
 	flags := "--yes"
 	if len(volumes) == 0 {
-		ui.Note(a.Err, "No volume of this cluster needs master key %s.", name)
+		ui.Note(a.Err, "No volume that this cluster knows needs master key %s. Volumes that await adoption may, "+
+			"such as those that a restored etcd has forgotten.", name)
 	} else {
 		ui.Note(a.Err, "This erases these volumes, with their snapshots: %s.", strings.Join(volumes, ", "))
 		flags, yes = "--yes --erase-volumes", yes && erase

@@ -36,15 +36,14 @@ the same name twice.`,
 		if err := cmp.Or(masterkey.CheckName(from), masterkey.CheckName(to), err); err != nil {
 			return err
 		}
-		if old.Name == "" && !strings.HasPrefix(from, masterkey.TransitPrefix) {
-			return fault.WithHint(fmt.Errorf("there is no master key %s", from), "see `graven master-key ls`")
+
+		next, err := a.findKey(ctx, to)
+		if err != nil {
+			return err
 		}
-		volumes := old.Volumes
-		if cmd.Flags().Changed("volume") {
-			volumes = *only
-		}
-		if i := slices.IndexFunc(volumes, func(v string) bool { return !slices.Contains(old.Volumes, v) }); i >= 0 {
-			return fault.Invalidf("--volume is %q: must be a volume that needs master key %s", volumes[i], from)
+		volumes, err := toRotate(old, next, *only, cmd.Flags().Changed("volume"))
+		if err := cmp.Or(checkExists(from, old), checkExists(to, next), err); err != nil {
+			return err
 		}
 		done, failed := a.rewrap(ctx, volumes, to)
 		if old, err = a.findKey(ctx, from); err != nil {
@@ -57,6 +56,30 @@ the same name twice.`,
 		}))
 	}
 	return cmd
+}
+
+// checkExists accepts any key of a key service, whose unused keys the servers don't list.
+func checkExists(name string, found openapi.MasterKey) error {
+	if found.Name == "" && !strings.HasPrefix(name, masterkey.TransitPrefix) {
+		return fault.WithHint(fmt.Errorf("there is no master key %s", name), "see `graven master-key ls`")
+	}
+	return nil
+}
+
+// toRotate returns the volumes of the old key, or those of them that --volume names. The flag may also name volumes
+// that have been rotated.
+func toRotate(old, next openapi.MasterKey, named []string, hasFlag bool) (volumes []string, _ error) {
+	if !hasFlag {
+		return old.Volumes, nil
+	}
+	for _, v := range named {
+		if slices.Contains(old.Volumes, v) {
+			volumes = append(volumes, v)
+		} else if !slices.Contains(next.Volumes, v) {
+			return nil, fault.Invalidf("--volume is %q: must be a volume that needs the old master key", v)
+		}
+	}
+	return volumes, nil
 }
 
 // rewrap starts all jobs before it waits, so that a volume that can't be opened delays no other volume of its batch.

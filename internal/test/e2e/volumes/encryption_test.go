@@ -161,6 +161,13 @@ func TestNoFileHasPlaintextOrKeys(t *testing.T) {
 	s.refuses("guest, imported, uploaded", "master-key destroy default --yes --dir", s.keys)
 	s.run("volume publish uploaded")
 	t.Log(s.run("master-key rotate default next"), s.run("master-key ls"))
+	s.run("master-key rotate default next --volume guest")
+	s.refuses("no master key nxet", "master-key rotate default nxet")
+	before := strings.Count(s.run("job ls"), "rewrap")
+	s.refuses("has no --transit", "master-key rotate next transit:typo")
+	if before == 0 || strings.Count(s.run("job ls"), "rewrap") != before {
+		t.Error("a job was recorded for a master key that can't be used")
+	}
 	s.run("master-key destroy default --yes --dir", s.keys)
 	s.run("volume unpublish uploaded")
 	guest.Close()

@@ -140,9 +140,16 @@ func (s *service) giveSecret(ctx context.Context, etcd *registry, r secretReques
 		return changed{}, refuse("check the name and the file", "%.100s can't be added: %s", r.Secret, err)
 	}
 	return s.changeSecret(ctx, etcd, r.Secret, func(old edition) (edition, error) {
+		if old.SHA256 == "" && old.Key != "" && old.Key != key {
+			return old, refuse("choose another name", "%s was destroyed, and its name takes no other key", r.Secret)
+		}
 		present, _ := s.Machine.Read(file) // or else there is no key to lose
 		if own, err := r.Secret.keyIn(present); old.Key != "" && old.Key != key || err == nil && own != key {
-			return old, refuse("choose another name", "%s exists already, with another key", r.Secret)
+			remedy := "choose another name"
+			if old.Key == key {
+				remedy = "move " + file + " away on this member, and repeat the command"
+			}
+			return old, refuse(remedy, "%s exists already, with another key", r.Secret)
 		}
 		return edition{SHA256: hashOf(r.Content), Key: key}, s.writeSecret(file, r.Content)
 	})
@@ -152,6 +159,10 @@ func (s *service) takeSecret(ctx context.Context, etcd *registry, r secretReques
 	return s.changeSecret(ctx, etcd, r.Secret, func(old edition) (edition, error) {
 		if old.Changes == 0 {
 			return old, refuse("check the name", "the cluster has no %.100s", r.Secret)
+		}
+		if kind, _ := r.Secret.split(); kind == MasterKey {
+			// The name stays bound to its key: a member that is away would wrap with that key in place of a new one.
+			return edition{Key: old.Key}, nil
 		}
 		return edition{}, nil
 	})

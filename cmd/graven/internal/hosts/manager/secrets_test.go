@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"filippo.io/age"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/internal/test/await"
@@ -17,7 +16,7 @@ import (
 
 func newTargetFile(t *testing.T) targetfile.File {
 	t.Helper()
-	key, err := age.GenerateX25519Identity()
+	key, err := targetfile.NewKey()
 	must(t, err)
 	return targetfile.File{URL: "/backups", StoreID: "1", Identity: key.String()}
 }
@@ -99,6 +98,11 @@ func TestNoKeyIsLostToASecret(t *testing.T) {
 	}
 	_, err := h.TakeSecret(ctx, Target.Named("near"))
 	wantError(t, err, "no target near")
+	_, err = h.TakeSecret(ctx, master)
+	must(t, err)
+	_, err = h.GiveSecret(ctx, master, own)
+	wantError(t, err, "was destroyed")
+	h.give(master, key)
 
 	must(t, h.writeSecret(file, own))
 	await.Until(t, "the manager reports the other file", func() bool {
