@@ -246,6 +246,7 @@ func TestStandby(t *testing.T) {
 	for _, kind := range []string{"rollback", "grow", "shrink", "import"} {
 		check(t, answered(posted(s.CreateJob(ctx, jobReq(kind, v))), ErrOtherHost))
 	}
+	check(t, answered(s.ReserveGrowth(ctx, v.Name, 2*v.SizeBytes), ErrOtherHost))
 	n.alarms("policy-late", "--backup")
 	check(t, protect(ctx, s, v, "a"))
 	n.pass(3)
@@ -389,4 +390,13 @@ func protectionMutations() (all []mutate.Mutation) {
 func TestMutationOfProtection(t *testing.T) {
 	scenarios := mutate.Scenarios{Args: []string{"-test.run", "^Test(Polic|Standby)"}, TimeOut: "in vain"}
 	scenarios.Notice(t, "..", protectionMutations())
+}
+
+func TestMistypedTargetRaisesAnAlarmSoon(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "ofsite"), nightly("b", "offsite"))
+	n.volume("a")
+	n.volume("b")
+	n.now = time.Now().Add(time.Hour)
+	n.alarms("policy-late", "")
 }

@@ -9,6 +9,7 @@ import (
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -146,7 +147,8 @@ func (s *Store) checkQuotasOfJob(ctx context.Context, r *CreateJobRequest) (err 
 // ReserveGrowth counts a volume with a larger size for as long as its present writer has it open. That writer
 // calls it before it grows the disk, because the report of the new size is never refused.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrQuotaExceeded; ErrConflict; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOtherHost for a standby; ErrQuotaExceeded; ErrConflict;
+// ErrUnavailable.
 func (s *Store) ReserveGrowth(ctx context.Context, idOrName string, bytes int64) error {
 	if err := refuse.CheckVolumeSize(bytes); err != nil {
 		return err
@@ -168,6 +170,9 @@ func (s *Store) reserveGrowth(ctx context.Context, idOrName string, bytes int64,
 			return err
 		}
 		if err := l.MayOwn(ctx); err != nil {
+			return err
+		}
+		if err := v.CheckPrimary(); err != nil && jobs.ClaimIn(ctx) == nil {
 			return err
 		}
 		err = s.charge(ctx, tx, holdersOf(l.Rec.Owner, l.Rec.Groups), growthTo(v.ID, bytes))

@@ -3,7 +3,9 @@ package manage
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/gravenio/graven/identity"
@@ -114,7 +116,8 @@ func (m *Manager) inTarget(
 	t := &openTarget{m: &quiet, notes: m.begin().Feedback}
 	quiet.notify, quiet.progress = t.notes.Pass, nil
 	if t.Target, err = backup.Open(ctx, f); err != nil {
-		return nil, err
+		host, _ := os.Hostname() // the user of a job is elsewhere
+		return nil, fmt.Errorf("on host %s: %w", host, err)
 	}
 	defer t.Close()
 	defer t.notes.Track(feedback.Backup, t.progress)()

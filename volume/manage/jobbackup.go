@@ -123,9 +123,16 @@ func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, err
 			err = s.Join(ctx, b)
 		}
 	}
-	if names := j.request.Policies; err == nil && len(names) > 0 {
+	var change openapi.SetProtectionRequest
+	if len(j.request.Policies) > 0 {
+		change.Policies = &j.request.Policies
+	}
+	if j.request.Standby && b.Together != "" {
+		change.Together = &b.Together
+	}
+	if err == nil && change != (openapi.SetProtectionRequest{}) {
 		_, err = apicall.Checked(apiclient.ManageOps(j.cluster.API).SetProtectionWithResponse(
-			ctx, j.volume.VolumeID, openapi.SetProtectionRequest{Policies: &names}))
+			ctx, j.volume.VolumeID, change))
 	}
 	return []*backup.Backup{b}, err
 }

@@ -49,6 +49,16 @@ func (v *View) Targets() map[string][]string {
 	return all
 }
 
+// IsOffered reports whether any agent has the file of a backup target.
+func (t *Table) IsOffered(name string) bool {
+	for id := range t.agents {
+		if t.HasTarget(id, name) {
+			return true
+		}
+	}
+	return false
+}
+
 // HasTarget reports whether a daemon's agent has the file of a backup target.
 func (t *Table) HasTarget(daemonID, name string) bool {
 	a, ok := t.agents[daemonID]

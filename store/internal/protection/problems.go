@@ -19,6 +19,9 @@ const (
 	split   = "volume-split"
 )
 
+// setUpTime is how long a new policy may name a target that no agent has.
+const setUpTime = 5 * time.Minute
+
 // Problem is the cause of an alarm about a volume's protection.
 type Problem struct {
 	// Kind is policy-late, backup-damaged or volume-split.
@@ -72,7 +75,11 @@ func (t *Table) delay(v volume, name string, now time.Time) string {
 	if v.Rec.Standby {
 		patience *= 2
 	}
-	isLate := func(newest time.Time) bool {
+	forBackup := patience
+	if backup.IsZero() && !t.jobs.IsOffered(p.Backup) {
+		forBackup = min(patience, setUpTime)
+	}
+	isLate := func(newest time.Time, patience time.Duration) bool {
 		return !slices.ContainsFunc([]time.Time{newest, v.Policies[name], p.changedAt}, func(t time.Time) bool {
 			return !schedule.IsFuture(t, now) && now.Sub(t) <= patience
 		})
@@ -84,9 +91,9 @@ func (t *Table) delay(v volume, name string, now time.Time) string {
 		return what + ": " + t.cause(v, kind, target)
 	}
 	switch snapshot := v.newestOf(name, now).at; {
-	case !v.Rec.Standby && isLate(snapshot):
+	case !v.Rec.Standby && isLate(snapshot, patience):
 		return text("has taken no snapshot", snapshot, "snapshot", "")
-	case p.Backup == "" || !isLate(backup):
+	case p.Backup == "" || !isLate(backup, forBackup):
 		return ""
 	case v.Rec.Standby:
 		return text("has found no backup for the standby in "+p.Backup, backup, jobs.KindFollow, p.Backup)

@@ -75,7 +75,7 @@ func (c *Scheduler) Round(ctx context.Context, now time.Time) (first error) {
 	for _, o := range c.plan(now) {
 		pause := min(max(firstPause, 2*c.tried[o.key].pause), o.policy.Every, maxPause)
 		if o.kind == jobs.KindFollow {
-			pause = min(o.policy.Every, maxFollowPause)
+			pause = min(o.policy.Every/2, maxFollowPause) // so that no standby of a group skips a backup
 		}
 		c.tried[o.key] = attempt{now.Add(pause), pause}
 		_, err := c.s.jobs.CreateJob(o.asOwner(ctx), o.request())

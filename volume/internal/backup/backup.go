@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -37,6 +38,9 @@ func (s *Site) choose(ctx context.Context, id string) (Snapshot, error) {
 // complete writes the backup, removes what it replaces, and reports the state of the series.
 func (w *writer) complete(ctx context.Context, policy *schedule.Schedule) (*Backup, error) {
 	m, err := w.write(ctx)
+	if errors.Is(err, errFull) && w.sweep(ctx, w.series()) == nil { // deleted backups may still take the room
+		m, err = w.write(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -25,13 +25,13 @@ func (t *Target) timeLeft(hold string) time.Duration {
 }
 
 func (t *Target) isHeld(r *run) bool {
-	return slices.ContainsFunc(r.marked(holdSuffix), func(hold string) bool { return t.timeLeft(hold) > 0 })
+	return slices.ContainsFunc(r.holds(), func(hold string) bool { return t.timeLeft(hold) > 0 })
 }
 
 // hold returns the name of a hold that lasts for days. It ignores a failure, since a client that can't write must
 // be able to restore.
 func (t *Target) hold(ctx context.Context, r *run, holder string) string {
-	for _, hold := range r.marked(holdSuffix) {
+	for _, hold := range r.holds() {
 		if strings.HasSuffix(hold, holder) && t.timeLeft(hold) > holdTime/2 {
 			return r.object() + holdSuffix + hold
 		}
@@ -48,7 +48,7 @@ func (t *Target) holdOnly(ctx context.Context, runs listing, holder string, want
 		if wanted(r) {
 			kept = t.hold(ctx, r, holder)
 		}
-		for _, hold := range r.marked(holdSuffix) {
+		for _, hold := range r.holds() {
 			if name := r.object() + holdSuffix + hold; strings.HasSuffix(hold, holder) && name != kept {
 				_ = t.store.Delete(ctx, name) // it expires
 			}

@@ -76,10 +76,10 @@ func (r *run) isDone() bool { return slices.Contains(r.markers, doneSuffix) }
 
 func (r *run) isBackup() bool { return r.exists && r.isDone() }
 
-// marked returns the rest of the suffixes that have a beginning.
-func (r *run) marked(kind string) (rests []string) {
+// holds returns the rests of the names of the run's holds.
+func (r *run) holds() (rests []string) {
 	for _, suffix := range r.markers {
-		if rest, ok := strings.CutPrefix(suffix, kind); ok {
+		if rest, ok := strings.CutPrefix(suffix, holdSuffix); ok {
 			rests = append(rests, rest)
 		}
 	}

@@ -46,6 +46,8 @@ type header struct {
 	Final    bool   `json:"final,omitempty"`
 	// MasterKey is the name of the master key of an encrypted volume. The backup does not depend on that key.
 	MasterKey string `json:"master_key,omitempty"`
+	// Together is the volume's group for snapshots, which a standby inherits.
+	Together string `json:"together,omitempty"`
 }
 
 // contents is the second line of a manifest.

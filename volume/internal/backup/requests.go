@@ -17,6 +17,9 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
+// errFull differs from objects.ErrFull, which callers take for the state of the volume's store.
+var errFull = errors.New("the target is full")
+
 // attempts is how often a request is sent. A run of hours should outlast a busy server.
 const attempts = 4
 
@@ -33,7 +36,8 @@ func (t *Target) failed(err error) error {
 	case errors.Is(err, objects.ErrUnreadable):
 		return fault.Mark(named, ErrDamaged)
 	case errors.Is(err, objects.ErrFull):
-		return fault.WithHint(named, "give the target more room, or delete backups with `graven backup rm`")
+		return fault.WithHint(fault.Mark(named, errFull),
+			"give the target more room, or delete backups with `graven backup rm`")
 	case errors.Is(err, syscall.EROFS), errors.Is(err, fs.ErrPermission):
 		return fault.WithHint(named, "an agent must own the folder, and its unit must name it in ReadWritePaths")
 	}

@@ -115,7 +115,7 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 	return &manifest{run: r, contents: contents{[]string{}, []region{}}, header: header{
 		Version: manifestVersion, Object: r.object(), Volume: w.Description, Snapshot: w.of.Name, SnapshotID: w.of.ID,
 		Size: size, Parent: cmp.Or(parent.run, &run{}).identity, Followed: w.Record.Followed, Final: w.final,
-		MasterKey: w.MasterKey,
+		MasterKey: w.MasterKey, Together: w.Record.Together,
 	}}
 }
 

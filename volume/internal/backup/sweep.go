@@ -59,7 +59,7 @@ func (t *Target) Clear(ctx context.Context, series string) (bool, error) {
 // drop removes a manifest and its holds. It leaves a marker, by which a sweep may free even the newest pieces.
 func (t *Target) drop(ctx context.Context, r *run) error {
 	var names []string
-	for _, hold := range r.marked(holdSuffix) {
+	for _, hold := range r.holds() {
 		names = append(names, r.object()+holdSuffix+hold)
 	}
 	if err := t.remove(ctx, append(names, r.object())...); err != nil || r.isDone() {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/volume/objects"
 )
 
 func TestRunWhileItsParentIsDeleted(t *testing.T) {
@@ -158,4 +159,20 @@ func TestRetentionSparesStandbysAndOthersBackups(t *testing.T) {
 	w.clock = w.clock.Add(holdTime)
 	w.must(v.write().backupKeeping(1, nil))
 	w.want(w.wantWhole() == 3, "want the other cluster's backup, the user's, and the newest")
+}
+
+func TestFullTargetGivesUpExpiredData(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	v := w.volume()
+	room := len(w.names(piecesFolder)) + 1
+	for range 3 {
+		w.must(v.write(perRegion).backupKeeping(1, func(r request) error {
+			if r.verb == "put" && strings.HasPrefix(r.name, piecesFolder) && len(w.names(piecesFolder)) >= room {
+				return objects.ErrFull
+			}
+			return nil
+		}))
+	}
+	w.want(w.wantWhole() == 1, "the policy has not kept exactly one backup")
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -30,7 +31,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T) *world {
-	key, err := age.GenerateX25519Identity()
+	key, err := targetfile.NewKey()
 	w := &world{T: t, key: key, truth: map[string]*disk{}, clock: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)}
 	w.must(err)
 	return w

@@ -187,7 +187,7 @@ func (c *call) show(all []openapi.Backup, state string, err error) error {
 		series[b.Volume] = b.Series
 	}
 	return c.ShowValue(openapi.BackupList{Items: append([]openapi.Backup{}, all...)}, func(t *ui.Table) {
-		t.Row("VOLUME", "SNAPSHOT", "TAKEN", "SIZE", "DATA", "ADDED", "STATE")
+		t.Row("VOLUME", "SNAPSHOT", "TAKEN", "SIZE", "DATA", "ADDED", "STATE", "WRITER")
 		for _, b := range all {
 			name, state := ui.Printable(b.Volume), state
 			if series[b.Volume] == "" {
@@ -197,7 +197,7 @@ func (c *call) show(all []openapi.Backup, state string, err error) error {
 				state = "damaged"
 			}
 			t.Row(name, cmp.Or(b.Snapshot, b.BackupID), t.Stamp(b.TakenAt), words.Size(b.SizeBytes),
-				words.Size(b.DataBytes), words.Size(b.AddedBytes), state)
+				words.Size(b.DataBytes), words.Size(b.AddedBytes), state, fmt.Sprintf("%.8s", b.VolumeID))
 		}
 	})
 }

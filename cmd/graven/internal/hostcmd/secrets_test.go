@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"filippo.io/age"
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
@@ -25,7 +24,7 @@ func TestCommandsHandOutSecrets(t *testing.T) {
 		return NewMasterKey(a, func() (*machine.Machine, error) { return h.Machine, nil })
 	})
 	h.cluster.Must(t, append([]string{"cluster", "init"}, h.flags...)...)
-	key, _ := age.GenerateX25519Identity()
+	key, _ := targetfile.NewKey()
 	if err := dir.Write(&targetfile.File{Name: "far", URL: "/b", StoreID: "1", Identity: key.String()}); err != nil {
 		t.Fatal(err)
 	}

@@ -121,6 +121,9 @@ func ProblemHint(p *openapi.Problem) string {
 	case openapi.ProblemDaemonInUse:
 		return "stop its agent first; if its host is permanently lost, give up its replicas with --lost"
 	case openapi.ProblemConflict:
+		if strings.Contains(p.Detail, "`graven ") {
+			return "" // the text has the remedy
+		}
 		return "the object has changed in the meantime: check it, and repeat the command"
 	case openapi.ProblemEtcdNoSpace:
 		return "free space in etcd: compact, defragment, and disarm the alarm (docs/operate/troubleshooting.md#etcd-is-full)"

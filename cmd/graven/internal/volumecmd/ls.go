@@ -121,7 +121,11 @@ func volumeRows(t *ui.Table, volumes []openapi.Volume, now time.Time, by openapi
 		case len(v.Hosts) > 0:
 			gateway = "none on " + v.Hosts[0].Host
 		}
-		row(cell(v, by), v.Name, v.State, words.Size(v.SizeBytes), used, unstored, v.Log.State, gateway,
+		state := string(v.State)
+		if v.Protection != nil && v.Protection.Standby && v.State == openapi.VolumeIdle {
+			state = "standby"
+		}
+		row(cell(v, by), v.Name, state, words.Size(v.SizeBytes), used, unstored, v.Log.State, gateway,
 			placesText(v), figuresText(v, now))
 	}
 }

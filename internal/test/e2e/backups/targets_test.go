@@ -130,6 +130,7 @@ func TestTwoSites(t *testing.T) {
 	a.awaitTargets(1)
 	b.awaitTargets(1)
 	a.must("volume create v1 --size 36MiB --capacity 64MiB --block-size 4096")
+	a.must("volume set v1 --together guest")
 	a.write(disk, 26<<20, 8<<20)
 	a.must("backup create v1")
 	b.must("policy set mirror --every 5s --keep-last 1 --backup offsite")
@@ -137,6 +138,10 @@ func TestTwoSites(t *testing.T) {
 	if err := b.use("v1", func(*manage.Volume) {}); err == nil || b.Volume("v1").BlockSizeBytes != 4096 {
 		t.Fatal("a gateway serves the standby, or it has another block size")
 	}
+	if b.Volume("v1").Protection.Together != "guest" || !strings.Contains(b.must("volume ls"), "standby") {
+		t.Error("the standby lacks its primary's group, or the list lacks its role")
+	}
+	b.fails("is a standby", "volume resize v1 40MiB")
 	a.must("volume resize v1 40MiB")
 	disk = append(disk, make([]byte, 4<<20)...)
 	a.write(disk, 37<<20, 4096)

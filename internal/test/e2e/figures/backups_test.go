@@ -15,6 +15,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/internal/test/miniotest"
+	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -38,7 +39,7 @@ func bareRate(b *testing.B, s3 *miniotest.Server) float64 {
 	store, err := objects.Open(ctx, where, id)
 	must(b, err)
 	defer store.Close()
-	key, err := age.GenerateX25519Identity()
+	key, err := targetfile.NewKey()
 	must(b, err)
 	var g errgroup.Group
 	data, begun := e2e.RandomBytes(1, 32<<20), time.Now()
