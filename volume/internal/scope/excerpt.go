@@ -32,6 +32,9 @@ func (g *Guard) Excerpt(ctx context.Context, store Objects, s Snapshot, name for
 	}
 	out := layout.Clone(top, &empty, layout.EmptyTop(empty.Size))
 	out.Snapshots = only
+	if top.Keys != nil { // the clone gets the keys themselves from the API
+		out.Keys = &format.Keys{Firsts: top.Keys.Firsts}
+	}
 	name.Kind = format.KindCheckpoint
 	return out.Encode(format.Trailer{Name: name}), nil
 }

@@ -158,3 +158,23 @@ func TestCheckpointGoesAfterTheListing(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A clone on another host must learn which of its data keys each segment of its origin has.
+func TestExcerptOfAnEncryptedVolume(t *testing.T) {
+	t.Parallel()
+	m, name := snapshotAt(1), nameOf(format.KindCheckpoint, 1)
+	top, err := format.DecodeCheckpoint(m.objects[name.String()], name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	top.Keys = &format.Keys{WrappedKeys: format.WrappedKeys{Sealed: "wrapped"}, Firsts: []uint64{1, 5}}
+	m.objects[name.String()] = top.Encode(format.Trailer{Name: name})
+	b, err := New().Excerpt(t.Context(), m, Snapshot{}, name)
+	got, undecoded := format.DecodeCheckpoint(b, name)
+	if err := errors.Join(err, undecoded); err != nil {
+		t.Fatal(err)
+	}
+	if got.Keys == nil || !slices.Equal(got.Keys.Firsts, top.Keys.Firsts) || got.Keys.Sealed != "" {
+		t.Errorf("the excerpt has the keys %+v", got.Keys)
+	}
+}
