@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/network/transfer"
+	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/backup"
@@ -26,6 +27,9 @@ func (m *Manager) InitTarget(ctx context.Context, name, place string) (_ string,
 	defer classify(ctx, &err)
 	if m.targets == "" {
 		return "", fault.Invalidf("no folder is set for the files of targets")
+	}
+	if limits.IsNone(name) {
+		return "", fault.Invalidf("the target is called %s, which in a policy means none: choose another name", name)
 	}
 	f, err := backup.Init(ctx, m.targets, name, place)
 	if err != nil {

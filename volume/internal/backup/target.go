@@ -16,7 +16,6 @@ import (
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/atomicfile"
-	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -48,10 +47,6 @@ type Target struct {
 
 // Init makes an existing folder or bucket a target, and writes the target's file. It completes an earlier call.
 func Init(ctx context.Context, files targetfile.Folder, name, url string) (*targetfile.File, error) {
-	if limits.IsNone(name) {
-		return nil, fault.Invalidf("the target is called %s, which in a policy means no target: choose another name",
-			name)
-	}
 	where, err := locate(url)
 	if err != nil {
 		return nil, fault.Mark(err, fault.ErrInvalid)
