@@ -30,6 +30,8 @@ type Change struct {
 	Parts                     []string
 	Create, Abandon, Discover bool
 	FullDisks                 []format.ID
+	// Fresh forbids to answer an empty change with an earlier answer.
+	Fresh bool
 }
 
 // IsEmpty reports whether the request only asks for the set.

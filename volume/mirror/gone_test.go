@@ -164,3 +164,38 @@ func TestNamedCopyIsNotCreatedAgain(t *testing.T) {
 	s.Named(s.ToName())
 	c.until("it is created when no head names it", func() bool { _, err := os.Stat(folder); return err == nil })
 }
+
+// Agents remove the copies of a deleted volume, for which the control plane no longer answers. A copy that a late
+// gateway made anew would stay forever.
+func TestCopyIsNotMadeAnewUnlessListed(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	s, h := c.gateway(c.options(), nil), c.hosts[1]
+	c.put(s, 1)
+	c.until("both are complete", c.isComplete("d1", "d2"))
+	h.stop()
+	n, b := c.put(s, 2)
+	answers := func(is bool) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.away = !is
+	}
+	answers(false)
+	h.start()
+	id := parse(t, h.disk.Copies()[0].ID)
+	before := s.registry.byID(id)
+	if _, err := h.disk.Remove(id.String()); err != nil {
+		t.Fatal(err)
+	}
+	c.until("the gateway misses the copy", func() bool { return s.registry.byID(id) != before })
+	m := s.registry.byID(id)
+	if s.reconciler.rebuilder.rebuild(t.Context(), m) == nil || m.create(t.Context(), false) == nil ||
+		len(h.disk.Copies()) > 0 {
+		t.Errorf("the disk has %+v", h.disk.Copies())
+	}
+	answers(true)
+	c.until("a listed copy is complete again", c.isComplete("d1", "d2"))
+	if !c.has(h, n, b) {
+		t.Error("it lacks an object")
+	}
+}

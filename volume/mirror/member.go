@@ -19,6 +19,7 @@ type member struct {
 	client           *copies.Client
 	folder           atomic.Pointer[local] // on this host; nil if the copy is elsewhere
 	opening, closed  atomic.Bool
+	unconfirmed      atomic.Bool               // it has left its disk, and was not listed since
 	doubted          atomic.Bool               // it may have lost something since it was compared
 	unswept          atomic.Bool               // it may have objects that the gateway has deleted, or has not seen in a list
 	failed           atomic.Int64              // when it last could not get what it lacks, in nanoseconds since 1970; 0 if it could
@@ -185,6 +186,8 @@ func (m *member) silence() time.Duration {
 	return max(1, time.Since(m.silent))
 }
 
+var errUnconfirmed = errors.New("its copy is gone, and the control plane has not confirmed that it is still needed")
+
 // create makes the disk have the copy, once. One that the disk had before, or that counts, must still be there: a new one would be empty, and nobody would notice.
 func (m *member) create(ctx context.Context, counts bool) error {
 	m.mu.Lock()
@@ -194,9 +197,12 @@ func (m *member) create(ctx context.Context, counts bool) error {
 		return nil
 	}
 	var err error
-	if seen || counts {
+	switch {
+	case seen || counts:
 		_, err = m.check(ctx)
-	} else {
+	case m.unconfirmed.Load(): // its agent may have removed it with its volume
+		err = m.failure(errUnconfirmed)
+	default:
 		err = m.do(ctx, func(ctx context.Context, c *copies.Client) error { return c.Create(ctx, m.volume.String()) })
 	}
 	if err != nil {

@@ -13,7 +13,8 @@ func mutations() []mutate.Mutation {
 	}
 	return []mutate.Mutation{
 		one("copies are asked again before another one is called incomplete", "upload.go", "p.registry.set.Lost(p.name, id)", "_ = id"),
-		one("a copy that counts is not made again", "member.go", "if seen || counts {", "if seen && counts {"),
+		one("a copy that counts is not made again", "member.go", "case seen || counts:", "case seen && counts:"),
+		one("a removed copy is not made again", "member.go", "case m.unconfirmed.Load():", "case false:"),
 		one("what an earlier disk had does not count", "auditor.go", "	if a.registry.members[m.id] != m {\n", "	if false {\n"),
 		one("copies that the record lacks are adopted", "recovery.go", "if len(unknown) > 0 {", "if len(unknown) < 0 {"),
 		one("a copy is measured against what the volume needs", "auditor.go", "a.addNeeded(wanted, has, needed)", "_ = has"),

@@ -36,6 +36,13 @@ type rebuilder struct {
 
 // rebuild finds out what a copy lacks, and copies that to it.
 func (b *rebuilder) rebuild(ctx context.Context, m *member) error {
+	if m.unconfirmed.Load() && !m.registered().Complete {
+		asking, cancel := context.WithTimeout(ctx, b.opts.requestTimeout)
+		defer cancel()
+		if err := b.registry.reload(asking); err != nil {
+			return err
+		}
+	}
 	if !m.registered().Complete {
 		if err := m.create(ctx, b.heads.survivesRestore(m.id)); err != nil {
 			if isGone(err) {

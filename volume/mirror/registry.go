@@ -152,6 +152,7 @@ func (r *registry) reset(m *member) {
 		r.set.Gone(m.id)
 		r.members[m.id] = newMember(&r.opts, m.registered(), r.state.Grant)
 		r.members[m.id].backfill.standing = unmeasured
+		r.members[m.id].unconfirmed.Store(true)
 		r.disconnect(m)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -73,10 +74,16 @@ func (r *registry) reload(ctx context.Context) error {
 
 // reloadInTurn is reload for a caller that has the turn.
 func (r *registry) reloadInTurn(ctx context.Context) error {
-	state, err := r.opts.Control.Change(ctx, Change{})
+	missed := slices.DeleteFunc(r.all(), func(m *member) bool {
+		return !m.unconfirmed.Load() || m.registered().Condition == Lost
+	})
+	state, err := r.opts.Control.Change(ctx, Change{Fresh: len(missed) > 0})
 	if err != nil {
 		return fmt.Errorf("the control plane does not say where the volume's copies are: %w", err)
 	}
 	r.learn(state)
+	for _, m := range missed {
+		m.unconfirmed.Store(!r.isMember(m))
+	}
 	return nil
 }

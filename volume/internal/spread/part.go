@@ -80,7 +80,7 @@ func (p *part) Change(ctx context.Context, c mirror.Change) (state *mirror.State
 	case !p.family.isMaintained():
 		state, _ = d.newest()
 	case c.IsEmpty():
-		state, err = d.request(ctx, c, true)
+		state, err = d.request(ctx, c, !c.Fresh)
 	default:
 		c.Part = p.id
 		state, err = d.request(ctx, c, false)
