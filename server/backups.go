@@ -19,7 +19,8 @@ func (s manageOps) ListBackups(
 ) (manageops.ListBackupsResponseObject, error) {
 	if len(s.store.View().Targets()[r.Target]) == 0 {
 		return nil, contentErrorf(openapi.ProblemNotFound,
-			"no agent that is up has the target %s: give its file to the hosts", r.Target)
+			"no agent that is up has the target %s: give the hosts its file, and mount its folder if it has one",
+			r.Target)
 	}
 	ctx, cancel := s.whileRunning(ctx)
 	defer cancel()

@@ -17,7 +17,6 @@ import (
 	"github.com/gravenio/graven/internal/network/ports"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/limits"
-	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/gateway"
@@ -107,8 +106,7 @@ func (m *Manager) TakeJobs(ctx context.Context, o AgentOptions) error {
 	remoteMemory, half := semaphore.NewWeighted(most), (slots+1)/2
 	long := kindsWhere(func(k jobKind) bool { return k.long && !k.remote })
 	loop := &owner.Loop{
-		Targets: m.targetNames(), TargetSlots: half,
-		API: m.cluster.API, Logger: m.cluster.Logger,
+		API: m.cluster.API, Logger: m.cluster.Logger, TargetSlots: half,
 		Request: openapi.ClaimJobRequest{Owner: name, DaemonID: o.DaemonID, Stores: stores.urls()},
 		Lanes: []owner.Lane{
 			{Kinds: kindsWhere(func(k jobKind) bool { return !k.long && !k.remote }), Slots: slots},
@@ -129,31 +127,15 @@ func (m *Manager) TakeJobs(ctx context.Context, o AgentOptions) error {
 			return agent.doJob(ctx, c, &gateway.Owner{Name: name, DaemonID: o.DaemonID, Shared: true, Reaches: stores.reach, Listen: listen}, nil)
 		},
 	}
+	if m.targets != "" {
+		loop.Targets = newOfferedTargets(m.targets, m.cluster.Logger).names
+	}
 	defer wait.Background(ctx, func(ctx context.Context) {
 		who := openapi.ClaimTransferRequest{DaemonID: o.DaemonID, Stores: stores.urls()}
 		agent.sendDownloads(ctx, &gateway.Owner{Name: name, Shared: true, Reaches: stores.reach, Listen: listen}, who, 2*slots)
 	})()
 	loop.Run(ctx)
 	return nil
-}
-
-// targetNames returns a function that lists the backup targets to announce, or nil. It logs each new trouble once.
-func (m *Manager) targetNames() func() []string {
-	if m.targets == "" {
-		return nil
-	}
-	var logged string
-	return func() []string {
-		names, err := m.targets.Names()
-		if len(names) > targetfile.Max {
-			names, err = names[:targetfile.Max], fmt.Errorf("%s has more than %d targets", m.targets, targetfile.Max)
-		}
-		if err != nil && err.Error() != logged {
-			logged = err.Error()
-			m.cluster.Logger.Warn("the agent does not announce all backup targets", "err", err)
-		}
-		return names
-	}
 }
 
 // ringOf returns the capacity of the logs that a job opens, in bytes. It does not count the origin

@@ -131,7 +131,8 @@ func (t *Table) waitsFor(id string, row *JobRow) (text string, needsOwner bool) 
 	case t.hasAgent(row.Rec.Kind, n.stores):
 		return cmp.Or(t.unavailableFor(row.Rec), row.Rec.WaitsFor, "an agent that is free"), false
 	case t.missingTarget(row.Rec) != "":
-		return fmt.Sprintf("an agent that has the target %s: give its file to the hosts, "+
+		return fmt.Sprintf("an agent that has the target %s: give the hosts its file, "+
+			"and mount its folder if it has one; "+
 			"or run `graven job wait %s` on a host that has the file", row.Rec.Target, id), true
 	case len(n.stores) == 0:
 		return fmt.Sprintf("an agent of 0.9.0 or later that is up and takes jobs; or run `graven job wait %s`", id), true

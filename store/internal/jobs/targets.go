@@ -70,7 +70,9 @@ func (t *Table) missingTarget(rec *schema.JobRecord) string {
 	if rec.Target == "" || t.hasAgent(rec.Kind, []string{targetScheme + rec.Target}) {
 		return ""
 	}
-	return fmt.Sprintf("no agent that is up has the target %s: give its file to the hosts", rec.Target)
+	return fmt.Sprintf(
+		"no agent that is up has the target %s: give the hosts its file, and mount its folder if it has one",
+		rec.Target)
 }
 
 // addTarget records the job's target, if its kind has one.

@@ -1,0 +1,37 @@
+package manage
+
+import (
+	"log/slog"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/volumes/targetfile"
+	"github.com/gravenio/graven/volume/internal/backup"
+)
+
+// An agent that lacks a target's folder would take jobs from those that have it, and fail.
+func TestAgentOffersOnlyFoldersThatItHas(t *testing.T) {
+	t.Parallel()
+	ok := func(err error) {
+		if t.Helper(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	files, share := targetfile.Folder(t.TempDir()), t.TempDir()
+	for name, dir := range map[string]string{"share": share, "usb": t.TempDir()} {
+		_, err := backup.Init(t.Context(), files, name, dir)
+		ok(err)
+	}
+	ok(os.Rename(share, share+"-unmounted"))
+	ok(os.Mkdir(share, 0o700))
+	offered := newOfferedTargets(files, slog.New(slog.DiscardHandler))
+	await.Until(t, "the mounted folder", func() bool { return slices.Contains(offered.names(), "usb") })
+	if names := offered.names(); len(names) != 1 {
+		t.Errorf("the agent offers %v", names)
+	}
+	ok(os.Remove(share))
+	ok(os.Rename(share+"-unmounted", share))
+	await.Until(t, "both folders", func() bool { return len(offered.names()) == 2 })
+}
