@@ -59,6 +59,17 @@ func (c *Cluster) findUsable(ctx context.Context, name string) (openapi.Volume, 
 	return v, err
 }
 
+// findServable is findUsable for a guest. The control plane refuses a standby as it does a volume on another host,
+// for which a gateway would wait.
+func (c *Cluster) findServable(ctx context.Context, name string) (openapi.Volume, error) {
+	v, err := c.findUsable(ctx, name)
+	if err == nil && v.Protection != nil && v.Protection.Standby {
+		err = fault.WithHint(InUsef("volume %s is a standby, which no gateway may serve", v.Name),
+			"run `graven volume promote %s`, or clone one of its snapshots", v.Name)
+	}
+	return v, err
+}
+
 // grace is how long a copy may be unavailable before it is replaced.
 func (c *Cluster) grace() time.Duration {
 	if c.ReplaceAfter < 0 {

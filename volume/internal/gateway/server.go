@@ -67,7 +67,7 @@ type Server struct {
 // until [Server.Run] is called. The caller has to call [Server.Close].
 func (c *Cluster) Start(ctx context.Context, name string, o ServerOptions) (_ *Server, err error) {
 	s := &Server{c: c, o: o, Throttle: throttle.New()}
-	if s.record, err = c.findUsable(ctx, name); err != nil {
+	if s.record, err = c.findServable(ctx, name); err != nil {
 		return nil, errors.Join(err, noteGone(err, o.Socket, name))
 	}
 	if s.record.Publication != nil {

@@ -135,6 +135,11 @@ func (c *call) job(ctx context.Context, r openapi.JobRequest) ([]openapi.Backup,
 	} else if err != nil {
 		return nil, err
 	}
+	if c.target == "" && job.Request.Target != "" {
+		if err := c.cancelWithoutTarget(ctx, job); err != nil {
+			return nil, err
+		}
+	}
 	if c.noWait {
 		return nil, jobcmd.ShowStarted(c.App, job)
 	}
@@ -145,6 +150,21 @@ func (c *call) job(ctx context.Context, r openapi.JobRequest) ([]openapi.Backup,
 		return nil, err
 	}
 	return job.Result.Backups, nil
+}
+
+// cancelWithoutTarget checks the target that the server has chosen. A job whose target no host has would keep its
+// volume locked.
+func (c *call) cancelWithoutTarget(ctx context.Context, job *openapi.Job) error {
+	c.target = job.Request.Target
+	_, missing := c.withFile(ctx)
+	if missing == nil {
+		return nil
+	}
+	api, err := c.Client()
+	if err == nil {
+		_, err = apiclient.NewJobs(api).Cancel(ctx, job.JobID, false)
+	}
+	return errors.Join(missing, err)
 }
 
 // start creates a job. It waits for a policy's job that is in the way; a forced promotion ends a follow instead,

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -66,6 +67,9 @@ func (c *call) changeRole(ctx context.Context, r openapi.JobRequest, names []str
 		}
 	}
 	made, err := c.job(ctx, r)
+	if openapi.IsProblem(err, openapi.ProblemLogInUse) {
+		return fault.WithHint(err, "if the gateway is a service, `systemctl stop graven-volume@%s` stops it", names[0])
+	}
 	if err != nil || c.noWait {
 		return err
 	}

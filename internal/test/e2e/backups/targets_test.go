@@ -177,6 +177,22 @@ func TestTwoSites(t *testing.T) {
 	b.awaitAlarm(openapi.AlarmVolumeSplit, false)
 }
 
+func TestSwitchThatCantBegin(t *testing.T) {
+	e2e.Long(t)
+	s := newSite(t)
+	s.must("volume create v1 --size 4MiB --capacity 64MiB")
+	s.must("policy set p --every 366d --keep-last 1 --backup offsite")
+	s.must("volume set v1 --policy p")
+	s.fails("no agent has it", "volume demote v1")
+	g := s.ServeVolume(t, "v1") // no job has locked the volume
+	s.must("target init offsite %s --targets %s", t.TempDir(), s.files)
+	s.awaitTargets(1)
+	s.fails("systemctl stop graven-volume@v1", "volume demote v1")
+	g.Stop()
+	s.must("volume demote v1")
+	s.fails("graven volume promote v1", "volume serve v1 --socket %s/s", t.TempDir())
+}
+
 func (s site) awaitFollowed(b openapi.Backup) {
 	s.t.Helper()
 	await.Until(s.t, "the standby to follow", func() bool {
