@@ -38,7 +38,10 @@ func (s *Site) choose(ctx context.Context, id string) (Snapshot, error) {
 // complete writes the backup, removes what it replaces, and reports the state of the series.
 func (w *writer) complete(ctx context.Context, policy *schedule.Schedule) (*Backup, error) {
 	m, err := w.write(ctx)
-	if errors.Is(err, errFull) && w.sweep(ctx, w.series()) == nil { // deleted backups may still take the room
+	if errors.Is(err, errFull) { // deleted backups may still take the room
+		if unswept := w.sweep(ctx, w.series()); unswept != nil {
+			return nil, fmt.Errorf("%w; the space of deleted backups was not freed: %w", err, unswept)
+		}
 		m, err = w.write(ctx)
 	}
 	if err != nil {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -175,4 +176,18 @@ func TestFullTargetGivesUpExpiredData(t *testing.T) {
 		}))
 	}
 	w.want(w.wantWhole() == 1, "the policy has not kept exactly one backup")
+}
+
+func TestFullTargetSaysWhyItStaysFull(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	err := w.volume().write(perRegion).backupKeeping(1, func(r request) error {
+		if !strings.HasPrefix(r.name, piecesFolder) {
+			return nil
+		}
+		return map[string]error{"put": objects.ErrFull, "list": objects.ErrRefused}[r.verb]
+	})
+	if !errors.Is(err, errFull) || !strings.Contains(err.Error(), objects.ErrRefused.Error()) {
+		t.Errorf("the error is %v", err)
+	}
 }
