@@ -70,7 +70,8 @@ export function encryption() {
   const key = input("master-key", "",
     { required: false, disabled: true, placeholder: "default master key", "aria-label": "Master key" });
   field.addEventListener("change", () => { key.field.disabled = field.value !== "yes"; });
-  const members = () => ({ yes: { encrypt: true, master_key: key.value() || undefined }, no: { encrypt: false } });
+  const chosen = () => key.value() && { master_key: key.value() };
+  const members = () => ({ yes: { encrypt: true, ...chosen() }, no: { encrypt: false } });
   return { field, row: labelled("Encryption", field, key.field), value: () => members()[field.value] };
 }
 

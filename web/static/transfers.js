@@ -1,7 +1,7 @@
 // Uploads and downloads of disks.
 
 import { el } from "./dom.js";
-import { choice, confirmation, files, volumeName } from "./fields.js";
+import { choice, confirmation, encryption, files, volumeName } from "./fields.js";
 import { named, size } from "./format.js";
 import { randomID, session } from "./requests.js";
 import { api } from "./stream.js";
@@ -65,10 +65,12 @@ export const transferForms = {
     name.refusal = () => (name.value() && chosen.value().length > 1
       ? "Several volumes are named after their files: leave the name empty." : "");
     return {
-      title: "Create volumes from files", submit: "Upload", text: [UPLOAD_TEXT], fields: { files: chosen, name },
+      title: "Create volumes from files", submit: "Upload", text: [UPLOAD_TEXT],
+      fields: { files: chosen, name, keys: encryption() },
       steps: (got) => got.files.map((/** @type {File} */ file) => {
         const volume = got.name || nameFor(file);
-        return { names: [volume], method: "PUT", path: `v1/volumes/${volume}/content?create=true`, file };
+        const query = new URLSearchParams({ create: "true", ...got.keys });
+        return { names: [volume], method: "PUT", path: `v1/volumes/${volume}/content?${query}`, file };
       }),
       done: (what) => `Uploaded ${what}.`,
     };

@@ -126,7 +126,10 @@ func TestDashboardMovesData(t *testing.T) {
 	}
 
 	o.answer("upload-diff", "Uploaded volume back", press("upload-new"), o.choose(map[string][]byte{"x.diff": diff}),
-		fill("name", "back"))
+		fill("name", "back"), chromedp.SetValue("#ask-encrypt", "yes"))
+	if o.Volume("back").Encryption == nil {
+		t.Error("the uploaded volume is not encrypted")
+	}
 	o.refused("delete-unconfirmed", "selected 3 volumes", press("delete"), fill("confirm", "2 volumes"))
 	o.answer("delete-three", "Deleted 3 volumes", fill("confirm", "3 volumes"))
 	o.answer("download-without-worker", "downloading volume back", browser.Shows("h2", "Volumes (1)"),
