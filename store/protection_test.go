@@ -148,6 +148,29 @@ func TestPolicyKeepsExactlyItsSnapshots(t *testing.T) {
 	})
 }
 
+// Each day has another leader. The policies' times are skipped or repeated when the clocks change.
+func TestAYearOfPolicies(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it runs 2,000 jobs")
+	}
+	t.Parallel()
+	for zone, at := range map[string]string{
+		"Europe/Berlin": "02:30", "America/New_York": "01:00", "America/Santiago": "00:00",
+	} {
+		p := nightly("a", "")
+		p.Zone, p.At = zone, at
+		n := newNights(t, p)
+		v := n.volume("a")
+		n.pass(0)
+		for day := 1; day < 366 && !t.Failed(); day++ {
+			n.pass(1)
+			n.has(v, "monday a1 a0")
+			n.alarms("", "")
+		}
+		check(t, equal("snapshots in "+zone, n.done["snapshot"], 366))
+	}
+}
+
 func TestPolicyKeepsTheSnapshotsOfBackups(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, nightly("a", "offsite"))
