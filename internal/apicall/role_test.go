@@ -12,10 +12,11 @@ func TestFieldsCountBeforeTexts(t *testing.T) {
 	for job, want := range map[*openapi.Job]Process{
 		{Owner: "agent a", OwnerRole: "command", OwnerHost: "h1", OwnerPID: 7}: command,
 		{Owner: "command, process 7 on h1", OwnerRole: "command"}:              command,
-		{Owner: command.String()}:                                              command,
-		{Owner: "agent a", OwnerRole: "gateway"}:                               {Role: RoleGateway},
-		{Owner: "agent a"}:                                                     {Role: RoleAgent},
-		{Owner: "command, or so"}:                                              {},
+
+		{Owner: command.String()}:                command,
+		{Owner: "agent a", OwnerRole: "gateway"}: {Role: RoleGateway},
+		{Owner: "agent a"}:                       {Role: RoleAgent},
+		{Owner: "command, or so"}:                {},
 	} {
 		if got := OwnerOf(job); got != want {
 			t.Errorf("%q as %q: %#v, want %#v", job.Owner, job.OwnerRole, got, want)

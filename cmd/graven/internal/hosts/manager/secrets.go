@@ -82,7 +82,7 @@ func (s Secret) keyIn(content []byte) (string, error) {
 // edition is the state of a secret. It counts the changes, so that copies can be merged without a clock.
 type edition struct {
 	Changes uint   `json:"changes"`
-	SHA256  string `json:"sha256,omitempty"`     // of the file; "" if the secret was taken away
+	SHA256  string `json:"sha256,omitempty"`     // of the file; "" if the secret was removed
 	Key     string `json:"key_sha256,omitempty"` // see keyIn
 }
 
@@ -161,7 +161,7 @@ func (s *service) takeSecret(ctx context.Context, etcd *registry, r secretReques
 			return old, refuse("check the name", "the cluster has no %.100s", r.Secret)
 		}
 		if kind, _ := r.Secret.split(); kind == MasterKey {
-			// The name stays bound to its key: a member that is away would wrap with that key in place of a new one.
+			// The name stays bound to its key: an unavailable member would wrap with that key in place of a new one.
 			return edition{Key: old.Key}, nil
 		}
 		return edition{}, nil
