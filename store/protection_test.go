@@ -265,7 +265,12 @@ func TestStandby(t *testing.T) {
 	check(t, answered(s.ReportProtection(ctx, v.Name, ProtectionReport{Standby: new(true)}), ErrConflict),
 		answered(becomes("backup", true), ErrConflict), becomes("demote", true), version(schema.ProtectedVersion))
 	check(t, answered(openOn(ctx, s, v, asGateway), ErrOtherHost),
-		answered(openOn(ctx, s, v, func(r *OpenLogRequest) { newerCommand(r); r.Rewrites = true }), ErrOtherHost))
+		answered(openOn(ctx, s, v, func(r *OpenLogRequest) { asGateway(r); r.HostEntry = v.VolumeID }), ErrInvalid),
+		answered(openOn(ctx, s, v, newerCommand), ErrOtherHost),
+		answered(openOn(ctx, s, v, func(r *OpenLogRequest) {
+			newerCommand(r)
+			r.Rewrites, r.ClientLevel = true, schema.StagedLevel
+		}), ErrOtherHost))
 	for _, kind := range []string{"rollback", "grow", "shrink", "import"} {
 		check(t, answered(posted(s.CreateJob(ctx, jobReq(kind, v))), ErrOtherHost))
 	}

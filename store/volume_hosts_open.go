@@ -26,6 +26,9 @@ type hostOpen struct {
 func (s *Store) openAsHost(ctx context.Context, o *opening, l *records.Log, v *records.Volume) (*hostOpen, error) {
 	r := &o.req
 	if err := v.CheckPrimary(); err != nil && o.changesDisk() && jobs.ClaimIn(ctx) == nil {
+		if r.HostEntry != "" { // after ErrOtherHost, a gateway whose host is listed tries again at once
+			err = refuse.As(ErrInvalid, "%v", err)
+		}
 		return nil, err
 	}
 	if v != nil && r.HostEntry == "" && r.Name != view.GatewayName && o.mayRewrite() {

@@ -52,7 +52,9 @@ func (o *opening) beginTenure(l *records.Log, rec *schema.LogRecord) {
 	}
 }
 
-// changesDisk reports whether the writer is a gateway, or may rewrite the disk.
+// changesDisk reports whether the writer is a gateway, or may rewrite the disk. A command of 0.9.0 may grow it
+// without asking.
 func (o *opening) changesDisk() bool {
-	return o.mayRewrite() || !o.req.Recovering && o.req.HostEntry != ""
+	isOlder := o.req.Volume && o.req.ClientLevel < schema.StagedLevel
+	return o.mayRewrite() || !o.req.Recovering && (o.req.HostEntry != "" || isOlder)
 }

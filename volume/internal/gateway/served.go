@@ -36,7 +36,7 @@ func (s *Server) open(ctx context.Context, as serving.Opening) (serving.Volume, 
 // openServed calls reconnect when clients have to learn a new size.
 func (s *Server) openServed(ctx context.Context, as serving.Opening, reconnect func()) (_ *servedVolume, err error) {
 	g := &Gateway{Cluster: s.c, o: Options{Mode: serve, server: s, opening: as}, lock: s.at.lock, reach: reach{cutOff: s.cutOff}}
-	if g.Record, err = s.c.findServable(ctx, s.record.VolumeID); err != nil {
+	if g.Record, err = s.c.findUsable(ctx, s.record.VolumeID); err != nil {
 		return nil, err
 	}
 	if g.Record.Name != s.Name() {
