@@ -72,6 +72,7 @@ func TestMigrationDuringABackup(t *testing.T) {
 		s.write(disk, off, 4<<20)
 	}
 	source := s.ServeVolume(t, "v1", "--hostname=h1", "--migration-listen=127.0.0.1:0")
+	source.Must("read 0 4k")
 	proxy.ToServer(faultproxy.Faults{Delay: 200 * time.Millisecond})
 	job := e2e.Decoded[openapi.Job](t, s.must("backup create v1 --no-wait -o json"))
 	await.Until(t, "the backup's manifest", func() bool {

@@ -18,9 +18,12 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
+const resting = "--every=366d"
+
 // nights is a volume under a writing guest, whose policy takes and backs up a snapshot every five seconds.
 type nights struct {
 	*e2e.CopiesSite
+	every string            // the policy's present flag
 	taken []string          // all snapshots that the policy has taken, the oldest first
 	sums  map[string]uint32 // of their disks
 }
@@ -46,19 +49,27 @@ func (n *nights) sum(api, snapshot string) (uint32, bool) {
 	return sum.Sum32(), true
 }
 
-// look returns the policy's snapshots, and notes the new ones.
+// look returns the policy's snapshots, and notes the new ones. The policy rests meanwhile, or on a slow machine it
+// would delete snapshots before their exports.
 func (n *nights) look() (names []string) {
+	known := len(n.taken)
 	for _, s := range e2e.Shown[openapi.SnapshotList](n.Site, "volume", "snapshot", "ls", "v1").Items {
 		if !schedule.IsAutomatic(s.Name) {
 			continue
 		}
 		if names = append(names, s.Name); !slices.Contains(n.taken, s.Name) {
 			n.taken = append(n.taken, s.Name)
-			n.Until("an export of "+s.Name, func() (ok bool) {
-				n.sums[s.Name], ok = n.sum(n.API, "v1@"+s.Name)
-				return ok
-			})
 		}
+	}
+	if len(n.taken) > known+1 {
+		n.Graven("policy", "set", "p", resting)
+		defer n.Graven("policy", "set", "p", n.every)
+	}
+	for _, name := range n.taken[known:] {
+		n.Until("an export of "+name, func() (ok bool) {
+			n.sums[name], ok = n.sum(n.API, "v1@"+name)
+			return ok
+		})
 	}
 	return names
 }
@@ -107,7 +118,8 @@ func TestThirtyNights(t *testing.T) {
 	e2e.Must(t, "target", "init", "offsite", "s3://volumes/backups?endpoint="+s3.Endpoint)
 	n := &nights{CopiesSite: e2e.NewCopiesSite(t, e2e.ShortLease, 3, 3), sums: map[string]uint32{}}
 	n.Graven("volume", "snapshot", "create", "v1@mine")
-	n.Graven("policy", "set", "p", "--every=5s", fmt.Sprint("--keep-last=", keep), "--backup=offsite")
+	n.every = "--every=5s"
+	n.Graven("policy", "set", "p", n.every, fmt.Sprint("--keep-last=", keep), "--backup=offsite")
 	n.Graven("volume", "set", "v1", "--policy=p")
 	faults := []func(){n.killBackup, n.killLeader, func() { n.KillGateway(); n.Serve() }}
 	for round := 0; len(n.taken) < 30; round++ {
@@ -118,7 +130,8 @@ func TestThirtyNights(t *testing.T) {
 	}
 	n.CompareDisk(n.Areas...)
 
-	n.Graven("policy", "set", "p", "--every=366d")
+	n.every = resting
+	n.Graven("policy", "set", "p", n.every)
 	var snapshots, backups []string
 	await.Until(t, func() string { return fmt.Sprint("snapshots ", snapshots, ", backups ", backups) }, func() bool {
 		snapshots, backups = n.look(), n.backups()

@@ -17,6 +17,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/openapi"
 )
 
 // restartAgents starts a killed agent again, with the command that dev printed, and
@@ -250,6 +251,11 @@ func TestAcceptDataLoss(t *testing.T) {
 	data, half := e2e.RandomBytes(13, 400*e2e.TestBlock), 200*e2e.TestBlock
 	p, in := feed(t, c.API, "l1")
 	pour(t, p, in, data[:half], 0)
+	await.Until(t, "d3 has the first half, for which two other replicas would do", func() bool {
+		return slices.ContainsFunc(c.Log("l1").Replicas, func(r openapi.Replica) bool {
+			return r.DaemonID == "d3" && r.Reported != nil && r.Reported.TailLSN >= int64(e2e.Committed(t, p).CommitLSN)
+		})
+	})
 	c.Kill("d3")
 	pour(t, p, in, data[half:], half)
 	_ = in.Close()

@@ -92,6 +92,7 @@ func (h host) addAgent(l *lab.Lab) *subprocess.Process {
 	agent := l.Start("d2", "graven agent --id d2 --label host=h2 --dir d2 --store-dir d2/store --pool-size 1GiB --listen "+lab.Address+":7071"+
 		" --api https://"+lab.GuestAddress+":7070 --tls-ca ca.crt --tls-cert d2.crt --tls-key d2.key")
 	h.Await(`.*d2 +up .*`, "graven daemon ls")
+	h.Await("2", `graven daemon ls -o json | grep '"disk_id"' | tr -d " ," | sort -u | wc -l`)
 	return agent
 }
 
