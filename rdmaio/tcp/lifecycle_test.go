@@ -67,7 +67,9 @@ func TestASlowPeer(t *testing.T) {
 	t.Parallel()
 	host := rdmaiotest.NewReplica(t, ringSize)
 	proxy := faultproxy.Start(t, serve(t, host, quiet()))
-	p := dial(t, proxy.Addr(), someHello(), quiet())
+	patient := quiet()
+	patient.DeadAfter = time.Hour // the peer is silent for as long as it takes to fill the ring
+	p := dial(t, proxy.Addr(), someHello(), patient)
 	proxy.Hold(true)
 	l := rdmaiotest.NewMirror(t, ringSize)
 	for l.Tail() < ringSize-64 {
