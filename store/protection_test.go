@@ -36,7 +36,8 @@ func newNights(t *testing.T, policies ...PolicySettings) *nights {
 	for _, p := range policies {
 		check(t, n.s.SetPolicy(t.Context(), p))
 	}
-	agent := ClaimJobRequest{DaemonID: daemon(t, n.s).DaemonID, Stores: []string{"/"}, Targets: []string{"offsite"}}
+	d := daemon(t, n.s, func(r *RegisterRequest) { r.LeaseTTL = MaxLeaseTTL })
+	agent := ClaimJobRequest{DaemonID: d.DaemonID, Stores: []string{"/"}, Targets: []string{"offsite"}}
 	wantClaim(t, n.s, "an agent", agent, nil)
 	return n
 }
@@ -163,6 +164,8 @@ func TestAYearOfPolicies(t *testing.T) {
 		v := n.volume("a")
 		n.pass(0)
 		for day := 1; day < 366 && !t.Failed(); day++ {
+			_, err := n.s.Renew(t.Context(), n.writers[v.VolumeID])
+			check(t, err)
 			n.pass(1)
 			n.has(v, "monday a1 a0")
 			n.alarms("", "")
