@@ -548,7 +548,7 @@ func Table() []Package {
 		{Path: "grant"},
 		// The files that describe backup targets.
 		{Path: "internal/volumes/targetfile", Imports: []string{
-			"internal/fault", "internal/files/atomicfile", "internal/files/textfile",
+			"internal/fault", "internal/files/atomicfile", "internal/files/textfile", "internal/volumes/limits",
 		}},
 		// Master keys, in a folder or a key service, which wrap the data keys of volumes.
 		{Path: "internal/volumes/masterkey", Imports: []string{

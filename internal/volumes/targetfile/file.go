@@ -15,6 +15,7 @@ import (
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/textfile"
+	"github.com/gravenio/graven/internal/volumes/limits"
 )
 
 // File is all that a process needs to use a backup target.
@@ -28,6 +29,17 @@ type File struct {
 	SecretAccessKey string `yaml:"secret-access-key,omitempty"`
 	// Identity is an X25519 identity of age, which decrypts the backups.
 	Identity string `yaml:"identity"`
+	// Bandwidth limits each backup. It is written like a volume's limit.
+	Bandwidth string `yaml:"bandwidth,omitempty"`
+}
+
+// BytesPerSecond returns the value of Bandwidth, or 0 for no limit.
+func (f File) BytesPerSecond() (int64, error) {
+	var c limits.Change
+	if err := limits.Parse(&c, "bandwidth", cmp.Or(f.Bandwidth, "none")); err != nil {
+		return 0, fmt.Errorf("bandwidth %w", err)
+	}
+	return *c.BytesPerSecond, nil
 }
 
 // String returns the target's name, so that no log gets a secret.
@@ -57,8 +69,8 @@ func Parse(name string, content []byte) (*File, error) {
 	f, d := &File{Name: name}, yaml.NewDecoder(bytes.NewReader(textfile.Decode(content)))
 	d.KnownFields(true)
 	if err := d.Decode(f); err != nil {
-		return nil, fmt.Errorf("%s is not NAME: VALUE with url, store-id, access-key-id, secret-access-key or identity",
-			cmp.Or(lineInError.FindString(err.Error()), "line 1"))
+		return nil, fmt.Errorf("%s is not NAME: VALUE with url, store-id, access-key-id, secret-access-key, "+
+			"identity or bandwidth", cmp.Or(lineInError.FindString(err.Error()), "line 1"))
 	}
 	switch _, err := age.ParseX25519Identity(f.Identity); {
 	case f.URL == "" || f.StoreID == "":
@@ -67,6 +79,9 @@ func Parse(name string, content []byte) (*File, error) {
 		return nil, errors.New("it has only one of access-key-id and secret-access-key")
 	case err != nil:
 		return nil, errors.New("identity is missing, incomplete or mistyped")
+	}
+	if _, err := f.BytesPerSecond(); err != nil {
+		return nil, err
 	}
 	return f, nil
 }
@@ -89,7 +104,7 @@ func Read(path string) (*File, error) {
 	}
 	f, err := Parse(strings.TrimSuffix(filepath.Base(path), suffix), content)
 	if err != nil {
-		return nil, fault.WithHint(fmt.Errorf("read %s: %w", path, err), "copy the target's file again")
+		return nil, fault.WithHint(fmt.Errorf("read %s: %w", path, err), "correct the file, or copy it again")
 	}
 	return f, nil
 }

@@ -18,7 +18,7 @@ func example(t testing.TB) *File {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &File{"offsite", "s3://b/p?region=x", "id", "007", "hush: #'", key.String()}
+	return &File{"offsite", "s3://b/p?region=x", "id", "007", "hush: #'", key.String(), ""}
 }
 
 func TestFolderKeepsAKey(t *testing.T) {
@@ -40,6 +40,24 @@ func TestFolderKeepsAKey(t *testing.T) {
 	}
 	if _, err := d.Read("../targets/offsite"); !errors.Is(err, fault.ErrInvalid) {
 		t.Errorf("a path as a name: %v", err)
+	}
+}
+
+func TestBandwidth(t *testing.T) {
+	parse := func(value string) (*File, error) {
+		return Parse("t", append(example(t).Encode(), "bandwidth: "+value...))
+	}
+	for value, want := range map[string]int64{"": 0, "off": 0, "20MiB": 20 << 20, "1.5 mb/s": 3 << 19} {
+		if f, err := parse(value); err != nil {
+			t.Errorf("%q: %v", value, err)
+		} else if got, _ := f.BytesPerSecond(); got != want {
+			t.Errorf("%q means %d, want %d", value, got, want)
+		}
+	}
+	for _, value := range []string{"0", "20", "-1MiB", "100Mbit"} {
+		if _, err := parse(value); !strings.Contains(fmt.Sprint(err), "bandwidth must be") {
+			t.Errorf("%q: %v", value, err)
+		}
 	}
 }
 

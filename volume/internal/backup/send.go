@@ -6,6 +6,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/volume/internal/image"
 	"github.com/gravenio/graven/volume/rbddiff"
@@ -44,9 +45,11 @@ func (t *Target) send(ctx context.Context, m *manifest, s source, changed map[in
 			large = append(large, p)
 		}
 	}
+	limit := rate.NewLimiter(cmp.Or(rate.Limit(t.bandwidth), rate.Inf), readSize)
 	senders := func(size int64) func() func(context.Context, outgoing) error {
 		return func() func(context.Context, outgoing) error {
-			return (&sender{t: t, m: m, from: s, sealer: t.newSealer(size), free: make([]byte, batchSize)}).send
+			one := &sender{t: t, m: m, from: s, limit: limit, sealer: t.newSealer(size), free: make([]byte, batchSize)}
+			return one.send
 		}
 	}
 	if err := inParallel(ctx, requestsAtOnce, small, senders(0)); err != nil {
@@ -66,6 +69,7 @@ type sender struct {
 	t      *Target
 	m      *manifest
 	from   source
+	limit  *rate.Limiter // of all senders together
 	sealer *sealer
 	free   []byte // the memory of a batch
 }
@@ -105,6 +109,13 @@ func (s *sender) parts(ctx context.Context, base string, region int32) (all []rb
 	return all, err
 }
 
+func (s *sender) read(ctx context.Context, data []byte, off uint64) error {
+	if err := s.limit.WaitN(ctx, len(data)); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return s.from.Read(ctx, data, off)
+}
+
 // copyBatch reads the first parts concurrently, writes them, and returns the other parts.
 func (s *sender) copyBatch(ctx context.Context, w *rbddiff.Writer, parts []rbddiff.Part) ([]rbddiff.Part, error) {
 	var batch [][]byte
@@ -115,7 +126,7 @@ func (s *sender) copyBatch(ctx context.Context, w *rbddiff.Writer, parts []rbddi
 		data := free[:p.Len]
 		if batch = append(batch, data); !p.Zero {
 			free = free[p.Len:]
-			g.Go(func() error { return s.from.Read(ctx, data, p.Off) })
+			g.Go(func() error { return s.read(ctx, data, p.Off) })
 		}
 	}
 	err := g.Wait()

@@ -43,6 +43,8 @@ type Target struct {
 	key   *age.X25519Identity
 	now   func() time.Time
 	pause time.Duration // before a request is repeated; it doubles
+
+	bandwidth int64 // how many bytes a backup reads in a second; 0 for no limit
 }
 
 // Init makes an existing folder or bucket a target, and writes the target's file. It completes an earlier call.
@@ -142,6 +144,9 @@ func connect(ctx context.Context, f *targetfile.File) (*Target, error) {
 	where, err := locate(f.URL)
 	if err == nil {
 		t.key, err = age.ParseX25519Identity(f.Identity)
+	}
+	if err == nil {
+		t.bandwidth, err = f.BytesPerSecond()
 	}
 	switch {
 	case err != nil:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -80,7 +81,6 @@ func BenchmarkBackup(b *testing.B) {
 	s3 := c.withBucket()
 	c.graven("volume create v --size 1TiB")
 	g := c.serve("v")
-	const guest = randomWrites + " --size=128m --rate_iops=500"
 	g.fio(fill, "--size=128m --refill_buffers")
 	c.graven("backup create v")
 	g.fio(fill, "--offset=500g --size=1g --refill_buffers")
@@ -98,11 +98,24 @@ func BenchmarkBackup(b *testing.B) {
 		r.add("bare, MiB/s", bare)
 		r.add("backup / bare", rate/bare)
 		c.graven("backup rm v@s")
+	}
+	// From here on, only the agents have the target's file.
+	file, err := targetfile.Folder(os.Getenv("GRAVEN_TARGETS")).Read("t")
+	must(b, err)
+	agents := targetfile.Folder(filepath.Join(c.Data, "targets"))
+	must(b, agents.Write(file))
+	b.Setenv("GRAVEN_TARGETS", b.TempDir())
+	const guest = randomWrites + " --size=128m --rate_iops=500"
+	for range rounds {
 		usual := g.fio(guest, timed()).Write.p99()
-		during := g.fioDuring(guest, func() { c.graven("backup create v@s") }).Write.p99()
 		r.add("the guest's usual p99, ms", usual)
-		r.add("the guest's p99 during a backup / usual", during/usual)
-		c.graven("backup rm v@s")
+		r.add("p99 during the baseline / usual", g.fioDuring(guest, func() { bareRate(b, s3) }).Write.p99()/usual)
+		for _, file.Bandwidth = range []string{"none", "20MiB"} {
+			must(b, agents.Write(file))
+			during := g.fioDuring(guest, func() { c.graven("backup create v@s") }).Write.p99()
+			r.add("p99 during an agent's backup / usual, bandwidth "+file.Bandwidth, during/usual)
+			c.graven("backup rm v@s")
+		}
 	}
 }
 
