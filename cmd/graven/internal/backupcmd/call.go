@@ -69,6 +69,8 @@ func (c *call) begin(ctx context.Context, args []string) (local *manage.Manager,
 	return local, n, err
 }
 
+var errUnasked = errors.New("the cluster can't be asked")
+
 // withFile returns nil if only agents have the target's file.
 func (c *call) withFile(ctx context.Context) (*manage.Manager, error) {
 	_, missing := c.Targets().Read(c.target)
@@ -81,11 +83,11 @@ func (c *call) withFile(ctx context.Context) (*manage.Manager, error) {
 	if len(agents[c.target]) > 0 {
 		return nil, nil
 	}
-	why := "no agent has it"
+	why := errors.New("no agent has it")
 	if err != nil {
-		why = "the cluster can't be asked: " + err.Error()
+		why = fmt.Errorf("%w: %s", errUnasked, err.Error())
 	}
-	return nil, fault.WithHint(fmt.Errorf("%w; %s", missing, why),
+	return nil, fault.WithHint(fmt.Errorf("%w; %w", missing, why),
 		"copy the file there, or name its folder with --targets; `graven target ls` lists the targets")
 }
 
@@ -157,7 +159,7 @@ func (c *call) job(ctx context.Context, r openapi.JobRequest) ([]openapi.Backup,
 func (c *call) cancelWithoutTarget(ctx context.Context, job *openapi.Job) error {
 	c.target = job.Request.Target
 	_, missing := c.withFile(ctx)
-	if missing == nil {
+	if missing == nil || errors.Is(missing, errUnasked) {
 		return nil
 	}
 	api, err := c.Client()
