@@ -18,6 +18,7 @@ func mutations() []mutate.Mutation {
 		one("a DELETE reaches strays", "write.go", "range from {", "range from[:1] {"),
 		one("a listing covers all parts", "read.go", "\t\t})\n\t\tif err != nil {", "\t\t})\n\t\tif err != nil && false {"),
 		one("a listing has each name once", "read.go", "visited[keyOf(n)] = true", ""),
+		one("only a new list confirms a vanished copy", "part.go", "!c.Fresh", "true"),
 		one("a repair asks the other parts", "part.go", "if other == p ||", "if true ||"),
 		one("a copy that can't be listed may be needed", "part.go", "if !p.family.isSpread() || p.Survey(ctx) {", "if true {"),
 		{Rule: "only a head names copies during an open", Patches: []mutate.Patch{

@@ -200,3 +200,18 @@ func TestMoveStoresAStrayAgain(t *testing.T) {
 		}
 	})
 }
+
+// A list from before the volume's deletion must not confirm a copy that its agent has removed since.
+func TestFreshRequestGetsNoEarlierAnswer(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster, s *Store) {
+		p := s.own.all()[1]
+		_, err := p.Change(t.Context(), mirror.Change{Fresh: true})
+		c.ok(err)
+		c.edit(func() { c.away = true })
+		_, err = p.Change(t.Context(), mirror.Change{})
+		c.ok(err)
+		if _, err := p.Change(t.Context(), mirror.Change{Fresh: true}); !errors.Is(err, errDown) {
+			t.Errorf("without the control plane: %v", err)
+		}
+	})
+}
