@@ -331,3 +331,17 @@ func TestNewReplicasAreAskedFor(t *testing.T) {
 	whole.Unwritten = 0
 	await.Until(t, "the daemon is asked no more", func() bool { return len(ask(whole)) == 0 })
 }
+
+func TestConcurrentRepetitionsGetOneNote(t *testing.T) {
+	t.Parallel()
+	servers, key := []*Store{shared.store, second(t, Options{})}, uuid.NewString()
+	notes, errs := make([]string, 8), make([]error, 8)
+	var wg sync.WaitGroup
+	for i := range notes {
+		wg.Go(func() { notes[i], errs[i] = servers[i%2].NoteOnce(t.Context(), key, "request", uuid.NewString()) })
+	}
+	wg.Wait()
+	if err := errors.Join(errs...); err != nil || notes[0] == "" || len(slices.Compact(notes)) != 1 {
+		t.Errorf("the notes are %q: %v", notes, err)
+	}
+}
