@@ -59,6 +59,8 @@ func (s *Server) beginDeletion(ctx context.Context, id string, etags *string) er
 	_, err := s.runJob(context.WithoutCancel(ctx), preference{}, completion, true)
 	if errors.Is(err, store.ErrUnavailable) {
 		return err // the client repeats its request
+	} else if err != nil {
+		s.o.Logger.Info("a volume's deletion has got no new job", "volume", id, "reason", err)
 	}
 	return nil // the job exists; or else the caller, or the alarm volume-undeleted, sees to the rest
 }
