@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
@@ -20,7 +22,7 @@ func TestManualNamesRealCommands(t *testing.T) {
 	}
 	// A command begins a line or a code span, or follows a shell operator, and ends at the next of these.
 	command := regexp.MustCompile("(?m)(?:^ *|`|[|&] |-- |bin/|ssh \\S+ )graven ([a-z][^`|&;#)\n]*)")
-	found := 0
+	root, found := newRootCommand(&ui.App{}), 0
 	for _, page := range append(pages, "../../README.md") {
 		if filepath.Base(page) == "commands.md" {
 			continue // generated from the commands
@@ -31,7 +33,7 @@ func TestManualNamesRealCommands(t *testing.T) {
 		}
 		for _, m := range command.FindAllStringSubmatch(strings.ReplaceAll(string(text), "$(", "\n"), -1) {
 			found++
-			if err := checkCommandLine(m[1]); err != nil {
+			if err := checkCommandLine(root, m[1]); err != nil {
 				t.Errorf("%s: graven %s: %v", page, m[1], err)
 			}
 		}
@@ -40,14 +42,14 @@ func TestManualNamesRealCommands(t *testing.T) {
 		t.Errorf("only %d commands were found", found)
 	}
 	for _, wrong := range []string{"volume twin v1", "volume rm v1 --force", "volumes ls"} {
-		if checkCommandLine(wrong) == nil {
+		if checkCommandLine(root, wrong) == nil {
 			t.Errorf("graven %s passes", wrong)
 		}
 	}
 }
 
-func checkCommandLine(line string) error {
-	c, rest, err := newRootCommand(&ui.App{}).Find(strings.Fields(line))
+func checkCommandLine(root *cobra.Command, line string) error {
+	c, rest, err := root.Find(strings.Fields(line))
 	if err != nil {
 		return err
 	}
