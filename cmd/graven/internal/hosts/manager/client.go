@@ -157,7 +157,12 @@ func (c *client) membersSoon(ctx context.Context, st *state) []netip.Addr {
 	if members := c.survey(soon, st.Peers).members(st); len(members) > 1 {
 		return members
 	}
-	return c.findMembers(ctx, st).members(st)
+	for range 3 { // a busy member may miss a greeting
+		if members := c.findMembers(ctx, st).members(st); len(members) > 0 {
+			return members
+		}
+	}
+	return nil
 }
 
 func (s survey) generation() (latest int64) {
