@@ -4,7 +4,21 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/gravenio/graven/internal/volumes/targetfile"
 )
+
+func TestBandwidthComesFromTheFile(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	f, err := Init(t.Context(), targetfile.Folder(t.TempDir()), "t", t.TempDir())
+	w.must(err)
+	f.Bandwidth = "2MiB"
+	target, err := Open(t.Context(), f)
+	w.must(err)
+	defer target.Close()
+	w.want(target.bandwidth == 2<<20, "the limit is %d", target.bandwidth)
+}
 
 func TestBandwidthIsSharedByAllPieces(t *testing.T) {
 	t.Parallel()
