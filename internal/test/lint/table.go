@@ -271,6 +271,10 @@ func Table() []Package {
 			"internal/network/pinnedtls",
 			"grant", "identity", "internal/network/bulktls", "internal/published/roster",
 		}},
+		// The files that describe backup targets.
+		{Path: "internal/volumes/targetfile", Imports: []string{
+			"internal/fault", "internal/files/atomicfile", "internal/files/textfile", "internal/volumes/limits",
+		}},
 		// The bounds and defaults of a new volume, and its limits as users type them.
 		{Path: "internal/volumes/limits", Imports: []string{"internal/fault", "openapi", "volume/format"}},
 		// A range of ports for live migrations, downloads and uploads.
@@ -546,10 +550,6 @@ func Table() []Package {
 		{Path: "internal/network/nbdwire", Pure: true},
 		// Signed grants, by which a daemon knows that a client may write a log.
 		{Path: "grant"},
-		// The files that describe backup targets.
-		{Path: "internal/volumes/targetfile", Imports: []string{
-			"internal/fault", "internal/files/atomicfile", "internal/files/textfile", "internal/volumes/limits",
-		}},
 		// Master keys, in a folder or a key service, which wrap the data keys of volumes.
 		{Path: "internal/volumes/masterkey", Imports: []string{
 			"internal/fault", "internal/files/atomicfile", "internal/files/textfile",
