@@ -29,7 +29,7 @@ func TestBandwidthIsSharedByAllPieces(t *testing.T) {
 			v.write(cell, perRegion+cell, 2*perRegion+cell)
 		}
 		s := v.site(nil)
-		s.Target.bandwidth = cellSize
+		s.bandwidth = cellSize
 		go func() { ended <- errorOf(s.Backup(t.Context(), v.snapshots[7].ID.String(), nil)) }()
 		time.Sleep(19 * time.Second) // there are 24 cells, and the first read of 4 does not wait
 		w.want(len(ended) == 0, "the backup exceeds the limit")
