@@ -40,10 +40,17 @@ func Last() Release {
 	return all[len(all)-2]
 }
 
-// IsEarlier reports whether a process has reported the version of a release before this source.
-func IsEarlier(reported string) bool {
-	all := All()
-	return slices.ContainsFunc(all[:len(all)-1], func(r Release) bool { return r.Version == Number(reported) })
+// IsBefore reports whether a process has reported the version of a release before the given release. A gate names the
+// release that brought its feature, because "before this source" changes its meaning with each release.
+func IsBefore(reported, version string) bool {
+	number := strings.TrimPrefix(Number(reported), "v")
+	if end := strings.IndexAny(number, "+-"); end >= 0 {
+		number = number[:end]
+	}
+	at := func(version string) int {
+		return slices.IndexFunc(All(), func(r Release) bool { return r.Version == version })
+	}
+	return at(number) >= 0 && at(number) < at(version)
 }
 
 // OldestServer is the oldest release of API servers for which clients and gateways have fallbacks.
@@ -52,13 +59,7 @@ const OldestServer = "0.8.0"
 // IsOutdated reports whether a server has reported the version of a release before [OldestServer].
 // Releases before 0.7.0 report a commit, or "unknown".
 func IsOutdated(reported string) bool {
-	if reported == "unknown" || byCommit.MatchString(reported) {
-		return true
-	}
-	number, _, _ := strings.Cut(reported, "+")
-	all := All()
-	oldest := slices.IndexFunc(all, func(r Release) bool { return r.Version == OldestServer })
-	return slices.ContainsFunc(all[:oldest], func(r Release) bool { return r.Version == number })
+	return reported == "unknown" || byCommit.MatchString(reported) || IsBefore(reported, OldestServer)
 }
 
 // byCommit matches how programs before 0.7.0 report their version: as a commit if make built them,

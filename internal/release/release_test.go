@@ -65,3 +65,15 @@ func TestNumber(t *testing.T) {
 		}
 	}
 }
+
+func TestIsBefore(t *testing.T) {
+	t.Parallel()
+	for reported, want := range map[string]bool{
+		"0.9.0": true, "v0.9.0": true, "0.9.0+1250.g826dd26": true, "e025f02": true,
+		"0.10.0": false, "0.10.0+1900.g6629a54": false, Version(): false, "99.0.0": false, "": false,
+	} {
+		if got := IsBefore(reported, "0.10.0"); got != want {
+			t.Errorf("%q is before 0.10.0: got %v, want %v", reported, got, want)
+		}
+	}
+}

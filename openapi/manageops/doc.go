@@ -1,5 +1,5 @@
-// Package manageops has the client and the server interfaces of the operations that came after
-// release 0.9.0. They manage volumes and hosts: changes of a volume, limits, quotas, policies and maintenance.
+// Package manageops has the client and the server interfaces of the operations that came with
+// release 0.10.0. They manage volumes and hosts: changes of a volume, limits, quotas, policies and maintenance.
 // Their types are in package openapi.
 package manageops
 

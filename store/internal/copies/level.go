@@ -137,7 +137,7 @@ func (v *View) AllReadStaged() bool {
 	v.RLock()
 	defer v.RUnlock()
 	for _, d := range v.t.Daemons {
-		if d.Rec != nil && release.IsEarlier(d.Rec.Version) {
+		if d.Rec != nil && release.IsBefore(d.Rec.Version, "0.10.0") {
 			return false
 		}
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -50,10 +48,5 @@ func (c *Cluster) agentsKnowFlatten(ctx context.Context, name string) error {
 
 // isBeforeFlatten reports whether a process has reported the version of a release before flattenRelease.
 func isBeforeFlatten(reported string) bool {
-	all := release.All()
-	number, _, _ := strings.Cut(strings.TrimPrefix(release.Number(reported), "v"), "-")
-	at := func(version string) int {
-		return slices.IndexFunc(all, func(r release.Release) bool { return r.Version == version })
-	}
-	return at(number) >= 0 && at(number) < at(flattenRelease)
+	return release.IsBefore(reported, flattenRelease)
 }
