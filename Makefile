@@ -161,7 +161,7 @@ list-checks:
 
 .PHONY: last-release
 last-release: ## open the data of the last release, and run its command lines
-	@$(call gotest,released,$(REQUIRE),-last-release,$(E2E)/releases,-run '^TestReleased(Data|Volumes|Features|Commands)$$')
+	@$(call gotest,released,$(REQUIRE),-last-release,$(E2E)/releases,-run '^TestReleased(Data|Volumes|Features|Protection|Commands)$$')
 
 STRESSTIME ?= 3m
 # $(call typed,VARIABLE) is the variable as one word for the shell. make does not expand it, so a pattern keeps its $.

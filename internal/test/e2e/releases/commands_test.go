@@ -54,6 +54,7 @@ func runCommandLines(t *testing.T, program string) {
 	c.ok(err)
 	e2e.WriteFile(t, filepath.Join(dir, "input"), string(e2e.RandomBytes(1, 8192)))
 	c.ok(os.Mkdir(c.folder(), 0o700))
+	c.ok(os.Mkdir(filepath.Join(dir, "nas"), 0o700))
 	c.Dev = e2e.StartDevOf(t, program, filepath.Join(dir, "data"))
 	for line := range strings.Lines(strings.NewReplacer("$DIR", dir, "$CLOSED", testport.Reserve(t)).Replace(string(text))) {
 		command, want, _ := strings.Cut(strings.ReplaceAll(line, "$JOB", c.job), " => ")
@@ -66,7 +67,7 @@ func runCommandLines(t *testing.T, program string) {
 			if status := c.served.Exit(t); status != 0 {
 				t.Fatalf("the gateway exits with %d: %s", status, c.served.Stderr())
 			}
-		case slices.Contains([]string{"GET", "POST", "PUT", "DELETE"}, words[0]):
+		case slices.Contains([]string{"GET", "POST", "PUT", "PATCH", "DELETE"}, words[0]):
 			send := func() (int, string) { return c.send(words[0], words[2], words[3:]) }
 			c.expect(command, words[1], want, words[0] == "GET", send)
 		default:
@@ -130,7 +131,7 @@ func (c *commandLines) send(method, path string, words []string) (status int, bo
 	c.ok(err)
 	request.Close = true
 	request.Header.Set("Content-Type", contentType)
-	if method == http.MethodPost {
+	if method == http.MethodPost || method == http.MethodPatch {
 		request.Header.Set("Prefer", "wait=25")
 	}
 	response, err := http.DefaultClient.Do(request)

@@ -91,7 +91,7 @@ func lastFormats() string {
 // A release without data would not be tested.
 func TestLastReleaseHasData(t *testing.T) {
 	t.Parallel()
-	for _, dir := range []string{"testdata/released", volumeArchives, featureArchives} {
+	for _, dir := range []string{"testdata/released", volumeArchives, featureArchives, protectionArchives} {
 		if _, err := os.Stat(filepath.Join(dir, lastFormats()+".tar.gz")); err != nil {
 			t.Errorf("%v: see testdata/released/README.md", err)
 		}
