@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/volumes/damagetext"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -68,7 +69,9 @@ func reportAlarms(v *store.Volume, storeFailing time.Time) (out []alarm) {
 	}
 	if r.Damage != "" {
 		remedy := "repair in the store, or restore from its backup"
-		if place == store.ClusterStore {
+		if place == store.ClusterStore && damagetext.PreventsOpen(r.Damage) {
+			remedy = "start the daemons that have its other copies, put the object back, or recover the volume"
+		} else if place == store.ClusterStore {
 			remedy = "start the daemons that have its other copies, or write the blocks again"
 		}
 		add(volumeAlarm(openapi.AlarmVolumeDamaged, v, "blocks can't be read; %s: %s", remedy, r.Damage), time.Time{}, "", r.Damage)

@@ -138,7 +138,7 @@ func (v *Volume) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := v.stages.load(ctx, changes, newest.Upto); err != nil {
+	if err := v.stages.load(ctx, &v.opts, changes, newest.Upto); err != nil {
 		return err
 	}
 	before := *newest

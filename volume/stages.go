@@ -27,9 +27,8 @@ const (
 // stages has the data of staged writes until a head covers their records, and then deletes their
 // stages. Package volume/internal/staging has the rules.
 type stages struct {
-	life        lifetime
-	upload      *uploader
-	absentAfter time.Duration // see Options
+	life   lifetime
+	upload *uploader
 
 	allowed bool          // the volume is opened in format 3
 	store   staging.Store // nil if writes are not staged
@@ -54,6 +53,7 @@ type stages struct {
 
 // stagedData is the data of one record.
 type stagedData struct {
+	first int // the block at which they begin in their stage
 	bytes []byte
 	lost  []bool // for each block; nil unless an open has loaded them
 }
@@ -74,7 +74,7 @@ type stage struct {
 }
 
 func (st *stages) init(life lifetime, o *Options, l limits, allowed bool, upload *uploader) {
-	st.life, st.upload, st.absentAfter, st.allowed = life, upload, o.AbsentAfter, allowed
+	st.life, st.upload, st.allowed = life, upload, allowed
 	st.stream.warning.Interval = time.Hour
 	st.sizes, st.wakeup, st.deleted = stageSizesFor(o.SegmentBlocks), wait.NewSignal(), make(chan struct{})
 	st.sending = make(chan struct{}, maxSending)
@@ -96,7 +96,8 @@ func (st *stages) start(class reserve.Class) {
 func (st *stages) recorded(p *piece, lsn, end uint64) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.data[lsn], p.stage.records, p.stage.end = stagedData{bytes: p.data}, append(p.stage.records, lsn), end
+	st.data[lsn] = stagedData{first: int(p.Block), bytes: p.data}
+	p.stage.records, p.stage.end = append(p.stage.records, lsn), end
 }
 
 // ReadAt is [Log.ReadAt] for the data of a staged write.
@@ -257,6 +258,22 @@ func (st *stages) needed() (named []format.Name, keeps func(format.Name) bool) {
 	return named, func(n format.Name) bool {
 		return slices.Contains(used, n) || n.Term == st.upload.term && n.Number.Number > newest
 	}
+}
+
+// mend implements needs.Set.MendStage.
+func (st *stages) mend(n format.Name, b []byte) []byte {
+	st.mu.RLock()
+	defer st.mu.RUnlock()
+	s := st.all[n]
+	if s == nil {
+		return b
+	}
+	for _, lsn := range s.records {
+		data := st.data[lsn]
+		b = append(b, make([]byte, max(0, data.first*block+len(data.bytes)-len(b)))...)
+		copy(b[data.first*block:], data.bytes)
+	}
+	return b
 }
 
 // unstored returns the bytes of the staged writes that no head covers.

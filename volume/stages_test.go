@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"os"
@@ -157,6 +158,8 @@ func TestLateCopyDelaysOneWrite(t *testing.T) {
 	})
 }
 
+func giveUpWrites(context.Context, int, *DamagedError) (bool, error) { return true, nil }
+
 // A crash leaves an acknowledged write only in its stage.
 func TestOpenLoadsStages(t *testing.T) {
 	t.Parallel()
@@ -167,7 +170,7 @@ func TestOpenLoadsStages(t *testing.T) {
 		"damaged": func(file string) error { return os.WriteFile(file, make([]byte, 64*block), 0o600) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			d, s, v := streaming(t, func(*Options) {})
+			d, s, v := streaming(t, func(o *Options) { o.MissingWrites = giveUpWrites })
 			d.write(v, 2, 0, largeWrite)
 			synctest.Wait()
 			kill(v)
@@ -277,7 +280,10 @@ func TestOpenTakesEachStagedBlockFromAnyCopy(t *testing.T) {
 			d.write(v, 2, 0, largeWrite)
 			synctest.Wait()
 			kill(v)
-			d.edit = func(o *Options) { o.Store = twoStages{stagingFolder: s, bad: [2]int64{3, second}} }
+			d.edit = func(o *Options) {
+				o.Store = twoStages{stagingFolder: s, bad: [2]int64{3, second}}
+				o.MissingWrites = giveUpWrites
+			}
 			v = d.open()
 			defer kill(v)
 			for at := range uint64(largeWrite / block) {
@@ -289,4 +295,131 @@ func TestOpenTakesEachStagedBlockFromAnyCopy(t *testing.T) {
 			}
 		})
 	}
+}
+
+// crashedWithStage returns a disk of which only a stage has the first blocks, which are 2s.
+func crashedWithStage(t *testing.T) (*disk, *stagingFolder) {
+	t.Helper()
+	d, s, v := streaming(t, func(*Options) {})
+	d.write(v, 2, 0, largeWrite)
+	synctest.Wait()
+	kill(v)
+	return d, s
+}
+
+func TestStageThatReturnsLosesNothing(t *testing.T) {
+	t.Parallel()
+	for name, spoil := range map[string]func(file string) error{
+		"missing": os.Remove,
+		"short":   func(file string) error { return os.Truncate(file, 2*block) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d, s := crashedWithStage(t)
+			file := s.stages(t)[0]
+			whole, err := os.ReadFile(file)
+			if err := errors.Join(err, spoil(file)); err != nil {
+				t.Fatal(err)
+			}
+			v, err := d.tryOpen()
+			if err == nil {
+				kill(v)
+			}
+			if !errors.Is(err, ErrDamaged) {
+				t.Fatalf("the open with a %s stage: %v, want %v", name, err, ErrDamaged)
+			}
+
+			if err := os.WriteFile(file, whole, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			v = d.open()
+			defer kill(v)
+			d.want(v, 0, fill(2, largeWrite))
+		})
+	}
+}
+
+// stageCopies has a copy for each error, with which that copy answers reads of stages. With format.ErrCorrupt, the
+// copy returns a wrong byte.
+type stageCopies struct {
+	twoStages
+	answers []error
+}
+
+type stageCopy struct {
+	objects.Store
+	answer error
+}
+
+func (c stageCopy) Get(ctx context.Context, name string, off int64, p []byte) error {
+	err := c.Store.Get(ctx, name, off, p)
+	if n, _ := format.ParseName(name); n.Kind != format.KindStage || err != nil {
+		return err
+	}
+	if !errors.Is(c.answer, format.ErrCorrupt) {
+		return c.answer
+	}
+	p[0] ^= 1
+	return nil
+}
+
+func (s stageCopies) Each(string) (all []objects.Store) {
+	for _, answer := range s.answers {
+		all = append(all, stageCopy{s.stagingFolder, answer})
+	}
+	return all
+}
+
+func (s stageCopies) Get(ctx context.Context, name string, off int64, p []byte) error {
+	return s.Each(name)[0].Get(ctx, name, off, p)
+}
+
+func TestStageIsDamagedInOneCopy(t *testing.T) {
+	t.Parallel()
+	silent := errors.New("no answer")
+	for name, c := range map[string]struct {
+		others     []error
+		open, read error
+	}{
+		"silent and intact": {others: []error{silent, nil}},
+		"damaged":           {others: []error{format.ErrCorrupt}, read: ErrDamaged},
+		"never had it":      {others: []error{objects.ErrNotExist}, read: ErrDamaged},
+		"silent":            {others: []error{silent}, open: ErrDamaged},
+		"missing":           {others: []error{staging.ErrMissing}, open: ErrDamaged},
+		"unreadable":        {others: []error{objects.ErrUnreadable}, open: ErrDamaged},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d, s := crashedWithStage(t)
+				store := stageCopies{twoStages{stagingFolder: s}, append([]error{format.ErrCorrupt}, c.others...)}
+				d.edit = func(o *Options) { o.Store = store }
+				v, err := d.tryOpen()
+				if !errors.Is(err, c.open) {
+					t.Errorf("open: %v, want %v", err, c.open)
+				}
+				if err != nil {
+					return
+				}
+				defer kill(v)
+
+				if err := v.Read(t.Context(), make([]byte, block), 0); !errors.Is(err, c.read) {
+					t.Errorf("read: %v, want %v", err, c.read)
+				}
+				d.want(v, block, fill(2, largeWrite-block))
+			})
+		})
+	}
+}
+
+func TestStageIsMendedFromMemory(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d, _, v := streaming(t, func(*Options) {})
+		defer kill(v)
+		d.write(v, 2, 0, largeWrite)
+		names, _ := v.stages.needed()
+		got := v.state.neededObjects().Mended(names[0], fill(9, 2*block))
+		if want := append(fill(9, block), fill(2, largeWrite)...); !bytes.Equal(got, want) {
+			t.Errorf("a short and damaged stage becomes %d bytes that differ from the %d written", len(got), len(want))
+		}
+	})
 }

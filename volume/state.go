@@ -127,7 +127,9 @@ func (st *state) needed() (*needs.Set, format.Head, *format.Checkpoint) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	head, top := st.layout.Head(), st.layout.Top()
-	return needs.OfHead(st.id, st.term, &head, top, st.layout.Named()).WithStages(staged, keeps), head, top
+	set := needs.OfHead(st.id, st.term, &head, top, st.layout.Named()).WithStages(staged, keeps)
+	set.MendStage = st.stages.mend
+	return set, head, top
 }
 
 // checkpointDue reports whether the next checkpoint is waiting for the checkpoint in progress.

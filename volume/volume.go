@@ -54,6 +54,11 @@ type Options struct {
 	// AbsentAfter is how long a missing object is looked for before its blocks count as damaged; 1
 	// minute if zero.
 	AbsentAfter time.Duration
+	// MissingWrites is called every few seconds while Open lacks blocks of staged writes that may still
+	// return: a file is missing or unreadable, or one copy is damaged and another is unavailable. With
+	// giveUp, the blocks are damaged until they are written again. An error ends the open. If
+	// MissingWrites is nil, Open fails after AbsentAfter, and gives nothing up.
+	MissingWrites func(ctx context.Context, blocks int, first *DamagedError) (giveUp bool, err error)
 
 	// Observe is called after each request, from any goroutine. It must not block, or keep its argument.
 	Observe func(*Request)

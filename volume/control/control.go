@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/volumes/damagetext"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -212,7 +213,7 @@ func (g *Gateway) send(ctx context.Context, api API, now openapi.ReportVolumeReq
 func NotOpened(ctx context.Context, api API, g Gateway, last *openapi.VolumeReport, damage *volume.DamagedError) error {
 	now := g.request()
 	// Servers and clients of the last release take this for damaged blocks, so the text has to say what it means.
-	now.Damage = clip(fmt.Sprintf("object %s, without which the volume can't be opened: %v", damage.Object, damage.Why))
+	now.Damage = clip(damagetext.NotOpened(damage.Object, damage.Why))
 	if last != nil {
 		now.UsedBytes, now.StoredBytes, now.UnstoredBytes = last.UsedBytes, last.StoredBytes, last.UnstoredBytes
 		now.FreeingBytes, now.Checkpoint, now.FormatVersion = last.FreeingBytes, last.Checkpoint, last.FormatVersion

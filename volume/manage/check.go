@@ -89,6 +89,7 @@ func (m *Manager) Check(ctx context.Context, name string) (_ *CheckResult, err e
 }
 
 func checkVolume(ctx context.Context, c *gateway.Cluster, v openapi.Volume) (*CheckResult, error) {
+	staged := checkStages(ctx, c, &v)
 	found, err := readObjects(ctx, c, &v)
 	if err != nil {
 		return nil, err
@@ -96,6 +97,7 @@ func checkVolume(ctx context.Context, c *gateway.Cluster, v openapi.Volume) (*Ch
 	if from := v.ClonedFrom; from != nil && found.Objects == 0 {
 		c.Feedback.Notef("the clone %s has never been served, so its data is still that of %s: check that volume", v.Name, from.Volume)
 	}
+	found.Damaged = append(found.Damaged, staged...)
 	judgeGaps(c, &v, found)
 	vanished, err := judgeUnread(ctx, c, &v, found)
 	if err != nil {
@@ -203,6 +205,9 @@ func damagedHint(v *openapi.Volume, damaged []DamagedObject) error {
 	if i := slices.IndexFunc(damaged, isNewestCheckpoint); i >= 0 && v.State == openapi.VolumeServed {
 		return fault.WithHint(err, "don't stop the volume's gateway: without %s, the next one may not open the disk. `graven volume snapshot create %s@NAME` has it write a new checkpoint; then check again",
 			damaged[i].Place, v.Name)
+	}
+	if len(reportedStage(v)) > 0 {
+		return fault.WithHint(err, "%s", gateway.StageRemedy(v.Name))
 	}
 	if apicall.InCluster(v) {
 		return fault.WithHint(err, "no available copy has them intact: start the daemons with the other copies; overwriting a block also repairs it")

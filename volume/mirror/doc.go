@@ -22,7 +22,7 @@
 // [Store.NewStage] lets large writes rest on the copies alone; see package volume/internal/staging.
 //
 // An object is absent only if every copy says so, and one of them is complete. While one of them can't be asked, a read of an object that the others lack fails with an error that
-// may be temporary.
+// may be temporary. An incomplete copy whose disk is lost lacks every object.
 //
 // Each job has a type, in the file of that name:
 //

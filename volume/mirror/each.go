@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/needs"
+	"github.com/gravenio/graven/volume/internal/staging"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -93,7 +94,7 @@ func (s *single) read(ctx context.Context, f func(context.Context, *copies.Clien
 		return fmt.Errorf("copy %v: %w", s.m.id, objects.ErrLeft)
 	}
 	err := s.m.do(ctx, f)
-	if isGone(err) {
+	if isGone(err) || (err != nil && s.m.isWrittenOff()) {
 		err = join(err, objects.ErrNotExist)
 	}
 	return err
@@ -101,7 +102,11 @@ func (s *single) read(ctx context.Context, f func(context.Context, *copies.Clien
 
 // Get implements [objects.Store].
 func (s *single) Get(ctx context.Context, name string, off int64, p []byte) error {
-	return s.read(ctx, func(ctx context.Context, c *copies.Client) error { return c.Get(ctx, name, off, p) })
+	err := s.read(ctx, func(ctx context.Context, c *copies.Client) error { return c.Get(ctx, name, off, p) })
+	if errors.Is(err, objects.ErrNotExist) && s.m.owesStage(name) {
+		return s.m.failure(staging.ErrMissing)
+	}
+	return err
 }
 
 // Tail implements [objects.Store].

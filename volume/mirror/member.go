@@ -240,6 +240,13 @@ func (m *member) answers() bool {
 	return (c == OK || c == Draining) && m.silence() == 0
 }
 
+// isWrittenOff reports whether reads no longer wait for the copy: its disk is lost, and another copy was complete then.
+// The copy stays in the set until the volume is open, and the open may need such a read.
+func (m *member) isWrittenOff() bool {
+	c := m.registered()
+	return c.Condition == Lost && !c.Complete
+}
+
 // isGone reports whether an error says that the copy is no longer on its disk.
 func isGone(err error) bool {
 	return errors.Is(err, copies.ErrNoCopy) || errors.Is(err, copies.ErrOtherDisk)

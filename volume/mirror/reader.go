@@ -98,7 +98,7 @@ func (r *reader) read(ctx context.Context, text string, hedged func(m, second *m
 			return nil
 		case ctx.Err() != nil:
 			return err
-		case errors.Is(err, objects.ErrNotExist):
+		case errors.Is(err, objects.ErrNotExist), m.isWrittenOff():
 			lack[m.id] = true
 		case errors.Is(err, objects.ErrShort), errors.Is(err, objects.ErrUnreadable), errors.Is(err, objects.ErrRefused):
 			damaged = m.failure(err)

@@ -180,6 +180,9 @@ func (b *rebuilder) copyAll(ctx context.Context, m *member, missing []format.Nam
 // copyOne gives a copy an object that it lacks, and returns its size.
 func (b *rebuilder) copyOne(ctx context.Context, m *member, n format.Name, limit *rate.Limiter) (int64, error) {
 	object, err := b.salvager.obtain(ctx, m, n)
+	if err == nil && n.Kind == format.KindStage {
+		object, err = b.mendStage(ctx, n, object)
+	}
 	if err == nil {
 		err = b.putTo(ctx, m, n, object, limit)
 	}

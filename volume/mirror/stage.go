@@ -44,6 +44,23 @@ func (s *Store) NewStage(n format.Name, blocks int) staging.Stage {
 	}
 }
 
+// mendStage returns what a copy gets of a stage. It fails while the volume is being opened: the bytes may be damaged,
+// and the open would give up their blocks if each copy had them.
+func (b *rebuilder) mendStage(ctx context.Context, n format.Name, stage []byte) ([]byte, error) {
+	needed, err := b.requirements.current(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return needed.Mended(n, stage), nil
+}
+
+// owesStage reports whether an object is a stage that the copy must have.
+func (m *member) owesStage(text string) bool {
+	n, _ := format.ParseName(text)
+	part := m.options.Part
+	return n.Kind == format.KindStage && m.registered().Complete && (part == nil || part.Claims(n))
+}
+
 // stageHolders returns the number of the set, and its copies if they can take a stage.
 func (r *registry) stageHolders() (number uint64, all []*member) {
 	r.mu.Lock()

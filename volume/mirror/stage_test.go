@@ -8,7 +8,9 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/internal/staging"
+	"github.com/gravenio/graven/volume/objects"
 )
 
 func (c *cluster) stageName() format.Name {
@@ -80,5 +82,54 @@ func TestNewCopyEndsAndGetsTheStage(t *testing.T) {
 	has := func(second []byte) bool { return c.has(c.hosts[2], c.stageName(), append(piece(0).Data, second...)) }
 	if !has(make([]byte, format.BlockSize)) && !has(piece(1).Data) {
 		t.Errorf("the new copy lacks the first piece: %q", c.log)
+	}
+}
+
+// No copy is removed during an open, so a read of any kind of object must not wait for that.
+func TestOpenDoesNotWaitForALostCopy(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	s := c.gateway(c.options(), nil)
+	n, _ := c.put(s, 1)
+	s.Measure(needs.Unknown)
+	c.hosts[1].stop()
+	c.hosts[1].format()
+	c.until("the lost copy is incomplete", func() bool { return c.logged("d2 incomplete") > 0 })
+	c.rounds()
+	c.lose(c.hosts[0], n)
+
+	for i, from := range append(s.Each(n.String()), s) {
+		if _, err := from.Tail(t.Context(), n.String(), 1); !errors.Is(err, objects.ErrNotExist) {
+			t.Errorf("store %d: %v, want %v", i, err, objects.ErrNotExist)
+		}
+	}
+}
+
+// The copy that has a stage may have it damaged, and only the open volume knows.
+func TestStageIsRebuiltAfterTheOpen(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	s, n := c.gateway(c.options(), nil), c.stageName()
+	if err := c.newStage(s)(t.Context(), piece(0)); err != nil {
+		t.Fatal(err)
+	}
+	s.Measure(needs.Unknown)
+	c.lose(c.hosts[1], n)
+	s.registry.doubtAll()
+	c.until("a rebuild has ended", func() bool { return s.Progress().Err != nil || c.exists(c.hosts[1], n)() })
+	var err error
+	for _, one := range s.Each(n.String()) {
+		err = errors.Join(err, one.Get(t.Context(), n.String(), 0, make([]byte, 1)))
+	}
+	if !errors.Is(err, staging.ErrMissing) {
+		t.Fatalf("during the open: %v, want %v", err, staging.ErrMissing)
+	}
+
+	set := needing(n)()
+	set.MendStage = func(format.Name, []byte) []byte { return piece(1).Data }
+	s.Measure(func() *needs.Set { return set })
+	c.until("the stage is rebuilt", c.exists(c.hosts[1], n))
+	if !c.has(c.hosts[1], n, piece(1).Data) {
+		t.Error("the copy has got the other copy's bytes, want the volume's")
 	}
 }

@@ -234,6 +234,13 @@ func (s *Store) copyOne(ctx context.Context, from, to *place, n format.Name, lim
 	if err != nil {
 		return 0, err
 	}
+	if n.Kind == format.KindStage {
+		set, err := s.needed()
+		if err != nil {
+			return 0, err
+		}
+		b = set.Mended(n, b)
+	}
 	if err := limit.WaitN(ctx, len(b)); err != nil {
 		return 0, err
 	}

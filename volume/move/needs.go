@@ -49,7 +49,7 @@ func (s *Store) measure(p *place) {
 	m.Measure(func() *needs.Set {
 		set, err := s.needed()
 		if err == nil && s.current.Load() != p {
-			return &needs.Set{All: nothing, Keeps: set.Keeps}
+			return &needs.Set{All: nothing, Keeps: set.Keeps, MendStage: set.MendStage}
 		}
 		return set
 	})

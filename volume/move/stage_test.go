@@ -5,7 +5,10 @@ import (
 	"errors"
 	"testing"
 
+	"golang.org/x/time/rate"
+
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/internal/staging"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -48,5 +51,26 @@ func TestMoveEndsTheStage(t *testing.T) {
 	}
 	if s.NewStage(format.Name{}, 1) != nil {
 		t.Error("a stage begins during a move")
+	}
+}
+
+func TestMoveMendsAStage(t *testing.T) {
+	t.Parallel()
+	n := format.Name{Volume: format.ID{1}, Kind: format.KindStage, Number: format.Number{Number: 1}}
+	from, to := newPlace(Place{Store: newFolder(t)}), newPlace(Place{Store: newFolder(t)})
+	t.Cleanup(func() { _, _ = from.Store.Close(), to.Store.Close() })
+	if err := from.Store.Put(t.Context(), n.String(), []byte("damaged")); err != nil {
+		t.Fatal(err)
+	}
+	s := New(Options{Volume: n.Volume})
+	s.Measure(func() *needs.Set {
+		return &needs.Set{MendStage: func(format.Name, []byte) []byte { return []byte("intact") }}
+	})
+
+	if _, err := s.copyOne(t.Context(), from, to, n, rate.NewLimiter(rate.Inf, 0)); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := to.Store.Tail(t.Context(), n.String(), maxObject); string(got) != "intact" {
+		t.Errorf("the new store has %q, want the volume's bytes: %v", got, err)
 	}
 }

@@ -18,6 +18,7 @@ func copiesMutations() []mutate.Mutation {
 		one("a copy is measured against what the volume needs", "mirror/auditor.go", "a.addNeeded(wanted, has, needed)", "_ = has"),
 		one("a stage is copied like any object", "copies/copy.go", `"cdmpst"`, `"cdmps"`),
 		// of package volume
+		one("an open verifies staged blocks", "stageload.go", "crc == l.crcs[at] {", "crc == l.crcs[at] || true {"),
 		one("heads name the complete copies", "move/move.go", "append([]format.ID{p.ID}, p.copies.ToName()...)", "[]format.ID{p.ID}"),
 		one("what is damaged in one copy is read from another", "store.go", "range s.copies.Each(name) {", "range s.copies.Each(name)[:0] {"),
 	}

@@ -21,6 +21,7 @@
 // repaired. A restored etcd may take a fenced gateway for the present one.
 //
 // Volumes of format 3 stage their larger writes, in both kinds of store. A stage is needed while a record that no head covers names it.
+// Stages rot and vanish like other objects, but no scrub finds their damage, which passes to their segments.
 //
 // Two of five disks are encrypted, and so are some clones of the others. Their master keys are rotated and destroyed
 // while gateways come and go, and each gateway gets the wrapped keys from before all rotations.

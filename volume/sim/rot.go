@@ -16,8 +16,10 @@ import (
 
 // rot is damage of an object: one byte differs.
 type rot struct {
-	at   int64
-	told time.Time // when a gateway has learned of it; zero if none has
+	at    int64
+	wrong byte // the byte there; a stage has no checksum that would tell
+	file  os.FileInfo
+	told  time.Time // when a gateway has learned of it; zero if none has
 }
 
 // soon is after how long a gateway takes into account what it was told, also if a request was on its way.
@@ -40,6 +42,9 @@ func (c *cluster) isRotten(file string) bool {
 	n, _ := format.ParseName(strings.Join(parts[len(parts)-3:], "/"))
 	if b, err := os.ReadFile(file); err == nil {
 		if bad, err := format.Verify(b, n); bad > 0 || err != nil {
+			return true
+		}
+		if r := c.rotten[file]; n.Kind == format.KindStage && r.at < int64(len(b)) && b[r.at] == r.wrong {
 			return true
 		}
 	}
@@ -76,9 +81,34 @@ func (c *cluster) damage(r copyRecord, name string) {
 	file := filepath.Join(c.folder(r), name)
 	info, err := os.Stat(file)
 	must(err)
-	c.rotten[file] = &rot{at: int64(c.n(int(info.Size())))}
-	flip(file, c.rotten[file].at)
+	b, err := os.ReadFile(file)
+	must(err)
+	at := c.n(len(b))
+	if isStage(name) { // the rest may be unused
+		at = c.n(max(1, len(bytes.TrimRight(b, "\x00"))))
+	}
+	c.rotten[file] = &rot{at: int64(at), wrong: b[at] ^ 1, file: info}
+	flip(file, int64(at))
+	c.followLinks()
 	c.note("copy %x has a damaged %s", r.id[2:6], name)
+}
+
+func isStage(name string) bool {
+	n, _ := format.ParseName(name)
+	return n.Kind == format.KindStage
+}
+
+// followLinks notes damage under both names of a stage that has become a segment.
+func (c *cluster) followLinks() {
+	for file, r := range c.rotten {
+		others, err := filepath.Glob(filepath.Join(file, "..", "..", "[st]", "*"))
+		must(err)
+		for _, other := range others {
+			if info, err := os.Stat(other); err == nil && c.rotten[other] == nil && os.SameFile(info, r.file) {
+				c.rotten[other] = &rot{at: r.at, wrong: r.wrong, file: info}
+			}
+		}
+	}
 }
 
 // heal takes back damage of which the gateway did not know when it decided something: it has come later, so to speak.
@@ -126,6 +156,9 @@ func (c *cluster) scrubbed(path string, answer *http.Response) {
 		r := copyRecord{disk: h.id}
 		r.id, _ = format.ParseID(id)
 		for _, name := range c.damagedOf(r) {
+			if isStage(name) { // no scrub finds that
+				continue
+			}
 			all = append(all, name)
 			if of := c.rotten[filepath.Join(c.folder(r), name)]; of.told.IsZero() {
 				of.told = time.Now()

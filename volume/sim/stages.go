@@ -73,6 +73,11 @@ func (h *history) stagesFrom(volume format.ID, lsn uint64) (names []string) {
 	return names
 }
 
+// awaitWrites has an open wait for the copy with the intact stage, as a gateway's open does.
+func awaitWrites(context.Context, int, *volume.DamagedError) (giveUp bool, _ error) {
+	return false, nil
+}
+
 // burst writes enough whole blocks at once to have some of them staged.
 func (w *world) burst(v *volume.Volume) {
 	var running sync.WaitGroup

@@ -106,6 +106,11 @@ func (c *cluster) disaster() {
 	needed := c.needs()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(needed)) {
+		if isStage(name) && c.oneIn(2) { // only the next open reads a stage
+			c.rot(c.origin, name)
+		}
+	}
 	if c.oneIn(2) {
 		for _, h := range c.hosts {
 			c.start(h)
@@ -166,7 +171,7 @@ func (c *cluster) dependsOn(h *host, volume format.ID, part *copySet, needed map
 // rot damages an object in a copy, if another complete one has it, and nothing else is damaged.
 func (c *cluster) rot(volume format.ID, name string) {
 	s := c.of(volume)
-	if n, _ := format.ParseName(name); !c.isKnown(volume) || c.deciding.Load() > 0 || n.Kind == format.KindStage { // no scrub finds that
+	if !c.isKnown(volume) || c.deciding.Load() > 0 {
 		return
 	}
 	var having []copyRecord

@@ -126,6 +126,11 @@ func (w *wire) RoundTrip(r *http.Request) (_ *http.Response, err error) {
 	var answer *http.Response // a late request sets it after the return
 	if err := w.send(r.Context(), 5*time.Millisecond, makes || strings.HasSuffix(r.URL.Path, "/room"), func() {
 		a := w.serve(r, body)
+		if r.Method != http.MethodGet {
+			w.cluster.mu.Lock()
+			w.followLinks()
+			w.cluster.mu.Unlock()
+		}
 		w.tell(r, a)
 		mu.Lock()
 		defer mu.Unlock()

@@ -102,6 +102,7 @@ func (w *world) options(l volume.Log, epoch uint64) volume.Options {
 	return volume.Options{
 		ID: w.id, Size: w.disk, Log: l, Term: format.Term{Epoch: epoch, Nonce: epoch * 31}, Ring: w.ring, StoreID: w.place,
 		Logger: slog.New(slog.DiscardHandler), PackAfter: w.packAfter, AbsentAfter: 10 * time.Second,
+		MissingWrites: awaitWrites,
 		SegmentBlocks: w.segment, CheckpointSegments: w.checkpoint, Version: w.version, Reports: true, MapOnlySnapshots: w.mapOnly && epoch%2 == 0,
 		Encryption: w.encryption(w.id),
 	}

@@ -200,6 +200,7 @@ func Table() []Package {
 		}, Tests: []string{".", "volume/nbd"}},
 		// Every operation on volumes, for the commands, the CSI driver, the agents and other programs.
 		{Path: "volume/manage", Imports: []string{
+			"internal/volumes/damagetext",
 			"apiclient", "identity", "internal/apicall", "internal/fault", "internal/logopen", "internal/network/ports",
 			"internal/network/transfer", "internal/release", "internal/socket", "internal/volumes/description",
 			"internal/volumes/headroom", "internal/volumes/imported", "internal/volumes/jobclient",
@@ -284,6 +285,7 @@ func Table() []Package {
 		// What a volume's gateway reports to the control plane, what it asks about the volume's hosts, and the
 		// snapshots that it takes for clients.
 		{Path: "volume/control", Imports: []string{
+			"internal/volumes/damagetext",
 			"apiclient", "internal/release", "openapi", "volume", "volume/format", "volume/hostlist",
 			"volume/internal/idle", "volume/internal/throttle", "volume/mirror", "volume/serving",
 		}},
@@ -344,7 +346,7 @@ func Table() []Package {
 		// Blocks of remote objects, in a file that a host's gateways share.
 		{Path: "volume/internal/readcache", Imports: []string{"volume/format"}},
 		// The rules by which large writes go straight into their future segment.
-		{Path: "volume/internal/staging", Imports: []string{"volume/format"}},
+		{Path: "volume/internal/staging", Imports: []string{"volume/format", "volume/objects"}},
 		// Reads of many ranges of objects in one round trip.
 		{Path: "volume/internal/gather", Imports: []string{"volume/format"}},
 		// What a copy set knows of its volume's other parts.
@@ -411,6 +413,7 @@ func Table() []Package {
 		}},
 		// The HTTP API, as the contract describes it, and the causes of alarms.
 		{Path: "server", Imports: []string{
+			"internal/volumes/damagetext",
 			"identity", "internal/apicall", "internal/files/textfile", "internal/hostreport", "internal/labels",
 			"internal/network/httplog", "internal/network/transfer", "internal/published/roster", "internal/revocation",
 			"internal/volumes/datakeys", "internal/volumes/description", "internal/volumes/masterkey",
@@ -677,6 +680,8 @@ func Table() []Package {
 		{Path: "volume/internal/idle"},
 		// Whether a file is one whole disk, and in which format.
 		{Path: "volume/internal/diskimage"},
+		// How a volume's report says that damage prevents the open.
+		{Path: "internal/volumes/damagetext"},
 		// The IDs and the size of a volume's parts.
 		{Path: "internal/volumes/partid"},
 		// When a policy takes a snapshot, and which snapshots and backups it keeps.

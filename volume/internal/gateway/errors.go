@@ -16,6 +16,7 @@ import (
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/control"
+	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/move"
 	"github.com/gravenio/graven/volume/nbd"
 	"github.com/gravenio/graven/volume/objects"
@@ -75,6 +76,9 @@ func (g *Gateway) notOpened(ctx context.Context, damage *volume.DamagedError) er
 		g.Logger.Warn("the control plane did not take the report on the damage: `graven status` does not show it", "err", err)
 	}
 	err := fmt.Errorf("open volume %s: can't use object %s in its store: %w", g.Record.Name, damage.Object, damage.Why)
+	if n, _ := format.ParseName(damage.Object); n.Kind == format.KindStage {
+		return fault.WithHint(err, "%s", StageRemedy(g.Record.Name))
+	}
 	if apicall.InCluster(&g.Record) {
 		return fault.WithHint(err, "start the daemons that have copies of the volume (see `graven volume show %s`), then serve it again. If they are lost, `graven volume recover %s` opens the disk as it was before",
 			g.Record.Name, g.Record.Name)

@@ -163,16 +163,17 @@ func (r *Recovery) run(ctx context.Context, g *Gateway, o volume.Options, why er
 	if err := found.Apply(ctx); err != nil {
 		return err
 	}
-	if err := r.record(ctx, g, "the volume's disk was recovered from its store: with "+when+"; what was written later is lost"); err != nil {
+	what := "the volume's disk was recovered from its store: with " + when + "; what was written later is lost"
+	if err := r.record(ctx, g, "disk", what); err != nil {
 		g.Logger.Warn("the journal does not have this recovery", "err", err)
 	}
 	return nil
 }
 
-// record writes the recovery to the control plane's journal.
-func (r *Recovery) record(ctx context.Context, g *Gateway, what string) error {
+// record writes a step of the recovery to the control plane's journal.
+func (r *Recovery) record(ctx context.Context, g *Gateway, step, what string) error {
 	grant := g.writer.Grant()
-	key := fmt.Sprintf("disk-%s-%d", grant.Log, grant.Term.Epoch)
+	key := fmt.Sprintf("%s-%s-%d", step, grant.Log, grant.Term.Epoch)
 	_, err := apicall.Checked(g.API.RecordLogEventWithResponse(ctx, grant.Log.String(), &openapi.RecordLogEventParams{IdempotencyKey: &key}, openapi.RecordLogEventRequest{
 		WriterID: grant.Writer, Epoch: int64(grant.Term.Epoch), Nonce: fmt.Sprintf("%016x", grant.Term.Nonce), Kind: openapi.RecordDataLossAccepted, Detail: what,
 	}))

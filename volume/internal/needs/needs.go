@@ -13,6 +13,17 @@ type Set struct {
 	All iter.Seq2[format.Name, int64]
 	// Keeps reports whether an object is worth copying: it is needed, or may be needed soon, or is the second copy of a checkpoint.
 	Keeps func(format.Name) bool
+	// MendStage, unless nil, overwrites the bytes of a stage with the data that the gateway holds in memory.
+	MendStage func(n format.Name, b []byte) []byte
+}
+
+// Mended returns the bytes that another copy or store gets of an object. A stage contains no checksums, so its damage
+// would otherwise spread unnoticed. The set may be nil.
+func (s *Set) Mended(n format.Name, b []byte) []byte {
+	if s == nil || s.MendStage == nil {
+		return b
+	}
+	return s.MendStage(n, b)
 }
 
 // Source returns what a volume needs now, or nil while that is not known.

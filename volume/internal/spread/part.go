@@ -144,6 +144,7 @@ func (p *part) Needs(ctx context.Context) (*needs.Set, error) {
 		Keeps: func(n format.Name) bool {
 			return all.Keeps(n) && (p.Claims(n) || slices.Contains(p.family.holders(n, true), p))
 		},
+		MendStage: all.MendStage,
 	}, nil
 }
 

@@ -14,10 +14,12 @@
 //     is linked only to a segment that has all of its records.
 //  5. The gateway keeps the data in memory until a head covers their records. Reads never use a stage,
 //     and a copy that can't link it gets the segment's bytes.
-//  6. An open loads each block from any copy in which its checksum matches, and waits for silent copies. A block
-//     that no copy has is damaged, never old.
+//  6. An open loads each block from any copy in which its checksum matches. A block of which every remaining copy
+//     returns wrong bytes is damaged, never old. A silent copy, or a missing or unreadable file, may return: the
+//     open waits or fails, and only an operator gives these blocks up.
 //  7. The volume needs a stage like any object, until a committed head covers its last record. By rule 3 the
-//     stage does not change any more when another copy or store gets it, so rebuilds and moves just copy it.
+//     stage does not change any more when another copy or store gets it. Rebuilds and moves can't verify a
+//     stage, so they wait for the open, and take the recorded pieces from the gateway's memory.
 //
 // # What it assumes
 //

@@ -3,12 +3,17 @@ package staging
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
 )
 
 // ErrEnded means that the places of the volume's objects have changed since the stage began.
 var ErrEnded = errors.New("the volume's copies are changing")
+
+// ErrMissing means that a complete copy lacks a stage which it once had, so the file may return.
+var ErrMissing = fmt.Errorf("the stage is missing: %w", objects.ErrNotExist)
 
 // Piece is a part of a stage.
 type Piece struct {

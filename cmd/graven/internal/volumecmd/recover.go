@@ -36,6 +36,9 @@ If an object is damaged, put it back from the store's backup instead if you can:
 then nothing is lost. A volume is not recovered to a moment before one of its
 clones was made, as long as that clone exists.
 
+If only staged writes can't be read, the command gives up just their blocks.
+Reads of these blocks then fail until they are written again.
+
 If all replicas of the log are permanently lost, --new-log gives the volume a
 new log first. Writes that only the old log had are lost, even if its replicas
 return.
