@@ -8,6 +8,8 @@
 //
 // A [Socket] has the results, errors and deadlines of its connection. It waits in Go's poller.
 //
+// [LimitSilence] ends a connection to a lost host, and none to a peer that only reads nothing.
+//
 // # What it assumes
 //
 // Linux, and a connection of package net.

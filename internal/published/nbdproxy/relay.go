@@ -14,7 +14,7 @@ import (
 
 const (
 	relayBuffer = 256 << 10
-	// leaveTime is how long a server may work on the last requests of a client that has hung up.
+	// leaveTime is how long a server may work on the last requests of a client that has hung up without DISC.
 	leaveTime = 30 * time.Second
 )
 
@@ -27,7 +27,10 @@ func relay(ctx context.Context, client, server net.Conn, t *traffic) (byClient b
 	requests.Go(func() {
 		readErr, _ := pump(server, client, t.sent)
 		byClient = t.disconnected || errors.Is(readErr, io.EOF) || errors.Is(readErr, syscall.ECONNRESET)
-		allow(server, leaveTime)
+		// Requests before DISC count, and may wait for a limit or for room. The watch notices a lost server meanwhile.
+		if !t.disconnected || t.owed.Load() <= 0 {
+			allow(server, leaveTime)
+		}
 		if half, ok := server.(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
 			_ = server.Close()
 		}

@@ -24,6 +24,7 @@ const (
 	proxyAskTime   = 2 * time.Second
 	proxyHeadStart = time.Second // of a proxy over the next one; the first runs the gateway
 	proxyPoll      = 5 * time.Second
+	proxySilence   = 15 * time.Second // after which the host of a proxy counts as lost
 	proxyLeaveTime = 10 * time.Second
 )
 

@@ -7,11 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/gravenio/graven/internal/network/rawsock"
 	"github.com/gravenio/graven/internal/published/nbdproxy"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
@@ -67,15 +65,17 @@ func (b *LocalProxy) dial(ctx context.Context, p openapi.Proxy, c nbdproxy.Clien
 		host, _, _ := net.SplitHostPort(p.Address) // the server has checked it
 		config = d.ClientTLS(host)
 	}
-	// A lost proxy closes no connection, so the kernel has to give up on it soon.
+	// A lost proxy closes no connection, so this side has to give up on it soon.
 	dialer := net.Dialer{
 		Timeout:         proxyAskTime,
-		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: proxyPoll, Interval: time.Second, Count: 5},
-		Control:         limitSilence,
+		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: proxyPoll, Interval: time.Second, Count: 10},
 	}
 	conn, err := dialer.DialContext(ctx, "tcp", p.Address)
 	if err != nil {
 		return nil, err
+	}
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		rawsock.LimitSilence(tcp, proxySilence)
 	}
 	u, err := nbdproxy.Greet(ctx, conn)
 	if err != nil {
@@ -88,12 +88,4 @@ func (b *LocalProxy) dial(ctx context.Context, p openapi.Proxy, c nbdproxy.Clien
 		return nil, err
 	}
 	return u, u.Reach(ctx, b.Record.Name)
-}
-
-func limitSilence(_, _ string, c syscall.RawConn) (err error) {
-	const milliseconds = 15_000
-	failed := c.Control(func(fd uintptr) {
-		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, milliseconds)
-	})
-	return errors.Join(failed, err)
 }
