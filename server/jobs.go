@@ -47,6 +47,10 @@ func (s volumeOps) CreateJob(ctx context.Context, r volumeops.CreateJobRequestOb
 		return nil, invalid("kind", "must not be import: an upload creates that job")
 	}
 	made, err := s.createJob(ctx, *r.Body, deref(r.Params.IdempotencyKey), r.Params.IfMatch)
+	if errors.Is(err, store.ErrJobConflict) && s.replacesCompletion(ctx, r.Body) {
+		s.cancelCompletion(ctx, r.Body.Volume)
+		made, err = s.createJob(ctx, *r.Body, deref(r.Params.IdempotencyKey), r.Params.IfMatch)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -20,9 +20,7 @@ func (s *Server) DeleteVolume(
 	case hasOptions && (origin != "" || q.Emptied || p.step):
 		err = invalid("query", "with_snapshots and keep_objects are for the whole deletion, and not for one of its steps")
 	case origin != "":
-		err = ifMatch(s.generation(), q.IfMatch, func(version *int64) error {
-			return s.store.DropOrigin(ctx, r.Volume, origin, written(version))
-		})
+		err = s.dropOrigin(ctx, r.Volume, origin, q.IfMatch)
 	case q.Emptied:
 		err = s.endDeletion(ctx, r.Volume, q.IfMatch)
 	case p.step:
@@ -48,14 +46,17 @@ func (s *Server) deletionStep(ctx context.Context, volume string, etags *string,
 	})
 }
 
-// beginDeletion does the first step, and leaves a job that completes the deletion. Agents leave that job alone at
-// first, because a caller of 0.9.0 does the second step itself, and may want to keep the objects. The step
-// refuses a volume with clones, which is essential: after a 204, such a caller removes all objects.
+// beginDeletion does the first step, and leaves a job that completes the deletion, as a caller of 0.10.0 expects. A
+// caller of 0.9.0 sends the same request, and may keep the objects with a second step at any later time. So the job
+// removes nothing from a folder or a bucket. The step refuses a volume with clones, which is essential: after a 204,
+// such a caller may also remove all objects.
 func (s *Server) beginDeletion(ctx context.Context, id string, etags *string) error {
 	if err := s.deletionStep(ctx, id, etags, false); err != nil {
 		return err
 	}
-	completion := openapi.JobRequest{Kind: openapi.JobDelete, Volume: id, WithSnapshots: true, ByCaller: true}
+	completion := openapi.JobRequest{
+		Kind: openapi.JobDelete, Volume: id, WithSnapshots: true, KeepObjects: true, ByCaller: true,
+	}
 	_, err := s.runJob(context.WithoutCancel(ctx), preference{}, completion, true)
 	if errors.Is(err, store.ErrUnavailable) {
 		return err // the client repeats its request
@@ -68,13 +69,30 @@ func (s *Server) beginDeletion(ctx context.Context, id string, etags *string) er
 // endDeletion does the second step, unless the job of beginDeletion has been faster.
 func (s *Server) endDeletion(ctx context.Context, volume string, etags *string) error {
 	err := s.deletionStep(ctx, volume, etags, true)
-	if j := s.completionOf(volume); errors.Is(err, store.ErrNotFound) && j != nil && j.Attempts > 0 {
+	if s.wasCompleted(volume, err) {
 		return nil
 	}
 	if err == nil {
 		s.cancelCompletion(ctx, volume)
 	}
 	return err
+}
+
+// dropOrigin does the step for a deleted origin, unless the job of beginDeletion has been faster.
+func (s *Server) dropOrigin(ctx context.Context, volume, origin string, etags *string) error {
+	err := ifMatch(s.generation(), etags, func(version *int64) error {
+		return s.store.DropOrigin(ctx, volume, origin, written(version))
+	})
+	if s.wasCompleted(volume, err) {
+		return nil
+	}
+	return err
+}
+
+// wasCompleted reports whether a step has failed only because the job of beginDeletion has done that step.
+func (s *Server) wasCompleted(volume string, err error) bool {
+	j := s.completionOf(volume)
+	return errors.Is(err, store.ErrNotFound) && j != nil && j.Attempts > 0
 }
 
 // completionOf returns a volume's newest job if that is a deletion which its creator may do itself, or nil.
@@ -87,6 +105,18 @@ func (s *Server) completionOf(volume string) *store.Job {
 		return nil
 	}
 	return &newest[0]
+}
+
+// replacesCompletion reports whether a request removes the objects that the job of beginDeletion would keep.
+func (s *Server) replacesCompletion(ctx context.Context, r *openapi.JobRequest) bool {
+	if r.Kind != openapi.JobDelete || r.KeepObjects {
+		return false
+	}
+	if j := s.completionOf(r.Volume); j == nil || !job(j).Request.KeepObjects {
+		return false
+	}
+	v, err := s.store.OwnVolume(ctx, r.Volume)
+	return err == nil && v.State == store.VolumeDeleting
 }
 
 // cancelCompletion cancels the job of beginDeletion, unless it has begun.

@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -246,4 +249,59 @@ func TestExportFromAnotherHost(t *testing.T) {
 	var image bytes.Buffer
 	get(d.on("h2").Export(t.Context(), d.at("s"), &image, manage.ExportOptions{Raw: true}))(t)
 	wantFilled(t, bytes.NewReader(image.Bytes()), 5, 0, 8192)
+}
+
+// A script of 0.9.0 keeps the objects by sending its later steps, at any time. A script of 0.10.0 waits for the end.
+func TestRouteDeletionKeepsTheObjectsOfASlowCaller(t *testing.T) {
+	if testing.Short() {
+		t.Skip("agents leave the deletion to its caller for 10 s")
+	}
+	o := inFolder(t, 8192)
+	agentFor(t, o.Store)
+	d, clone := newDisk(t, o), futureDisk(t)
+	d.fill(1, 0, 8192)
+	d.snapshot("s")
+	made := d.wantRoute(201, "POST", clone.cloning(d), waiting)
+	clone.fill(2, 0, 4096)
+	d.wantRoute(204, "DELETE /V?with_snapshots=true", "", waiting)
+
+	clone.wantRoute(204, "DELETE /V", "")
+	await.Until(t, "the volume is gone", func() bool { status, _ := clone.route("GET /V", ""); return status == 404 })
+	for _, id := range []string{made.VolumeID, made.ClonedFrom.VolumeID} {
+		if left := get(filepath.Glob(filepath.Join(o.Store, id, "s", "*")))(t); len(left) == 0 {
+			t.Errorf("the segments of volume %s are removed, want them kept", id)
+		}
+	}
+	clone.wantRoute(204, "DELETE /V?emptied_origin="+made.ClonedFrom.VolumeID, "")
+	clone.wantRoute(204, "DELETE /V?emptied=true", "")
+}
+
+func TestBegunDeletionCanStillRemoveTheObjects(t *testing.T) {
+	if testing.Short() {
+		t.Skip("has to be faster than the agents, which wait for 10 s")
+	}
+	o := inFolder(t, 8192)
+	agentFor(t, o.Store)
+	for name, finish := range map[string]func(*disk){
+		"route": func(d *disk) { d.wantRoute(204, "DELETE /V", "", waiting) },
+		"job": func(d *disk) {
+			job := get(jobsOf(t).Start(t.Context(), openapi.JobRequest{Kind: openapi.JobDelete, Volume: d.name}, ""))(t)
+			await.Until(t, "the job has ended", func() bool {
+				return apiclient.JobEnded(get(jobsOf(t).Get(t.Context(), job.JobID))(t))
+			})
+		},
+		"command": func(d *disk) { get(d.Delete(t.Context(), d.name, manage.DeleteOptions{}))(t) },
+	} {
+		d := newDisk(t, o)
+		d.fill(1, 0, 8192)
+		id := d.record().VolumeID
+		await.Until(t, "a job is to complete the deletion", func() bool { // the server has to know the agent
+			d.wantRoute(204, "DELETE /V", "")
+			return len(get(jobclient.Unfinished(t.Context(), client(t), id))(t)) > 0
+		})
+		finish(d)
+		if left := get(filepath.Glob(filepath.Join(o.Store, id, "s", "*")))(t); len(left) > 0 {
+			t.Errorf("the %s leaves %q, want no objects", name, left)
+		}
+	}
 }
