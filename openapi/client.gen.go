@@ -587,6 +587,7 @@ type ClientInterface interface {
 	//
 	// **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
 	// at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
+	// That agent leaves the volume's objects in a folder or a bucket.
 	//
 	// A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
 	// With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
@@ -1949,6 +1950,7 @@ func (c *Client) CreateVolume(ctx context.Context, params *CreateVolumeParams, b
 //
 // **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
 // at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
+// That agent leaves the volume's objects in a folder or a bucket.
 //
 // A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
 // With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
@@ -6552,6 +6554,7 @@ type ClientWithResponsesInterface interface {
 	//
 	// **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
 	// at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
+	// That agent leaves the volume's objects in a folder or a bucket.
 	//
 	// A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
 	// With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
@@ -12545,6 +12548,7 @@ func (c *ClientWithResponses) CreateVolumeWithResponse(ctx context.Context, para
 //
 // **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
 // at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
+// That agent leaves the volume's objects in a folder or a bucket.
 //
 // A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
 // With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.

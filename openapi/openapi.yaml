@@ -1108,6 +1108,7 @@ paths:
 
         **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
         at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
+        That agent leaves the volume's objects in a folder or a bucket.
 
         A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
         With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
