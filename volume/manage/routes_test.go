@@ -251,6 +251,17 @@ func TestExportFromAnotherHost(t *testing.T) {
 	wantFilled(t, bytes.NewReader(image.Bytes()), 5, 0, 8192)
 }
 
+// beginDeletion sends a plain DELETE until that leaves a job. The agent of agentFor shares its ID with an agent that
+// reaches no folder, and the server knows only the newer claim.
+func (d *disk) beginDeletion() {
+	d.t.Helper()
+	id, c := d.record().VolumeID, client(d.t)
+	await.Until(d.t, "a job is to complete the deletion", func() bool {
+		d.wantRoute(204, "DELETE /V", "")
+		return len(get(jobclient.Unfinished(d.t.Context(), c, id))(d.t)) > 0
+	})
+}
+
 // A script of 0.9.0 keeps the objects by sending its later steps, at any time. A script of 0.10.0 waits for the end.
 func TestRouteDeletionKeepsTheObjectsOfASlowCaller(t *testing.T) {
 	if testing.Short() {
@@ -265,7 +276,7 @@ func TestRouteDeletionKeepsTheObjectsOfASlowCaller(t *testing.T) {
 	clone.fill(2, 0, 4096)
 	d.wantRoute(204, "DELETE /V?with_snapshots=true", "", waiting)
 
-	clone.wantRoute(204, "DELETE /V", "")
+	clone.beginDeletion()
 	await.Until(t, "the volume is gone", func() bool { status, _ := clone.route("GET /V", ""); return status == 404 })
 	for _, id := range []string{made.VolumeID, made.ClonedFrom.VolumeID} {
 		if left := get(filepath.Glob(filepath.Join(o.Store, id, "s", "*")))(t); len(left) == 0 {
@@ -295,10 +306,7 @@ func TestBegunDeletionCanStillRemoveTheObjects(t *testing.T) {
 		d := newDisk(t, o)
 		d.fill(1, 0, 8192)
 		id := d.record().VolumeID
-		await.Until(t, "a job is to complete the deletion", func() bool { // the server has to know the agent
-			d.wantRoute(204, "DELETE /V", "")
-			return len(get(jobclient.Unfinished(t.Context(), client(t), id))(t)) > 0
-		})
+		d.beginDeletion()
 		finish(d)
 		if left := get(filepath.Glob(filepath.Join(o.Store, id, "s", "*")))(t); len(left) > 0 {
 			t.Errorf("the %s leaves %q, want no objects", name, left)
