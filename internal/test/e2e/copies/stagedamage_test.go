@@ -1,7 +1,7 @@
 package copies
 
 import (
-	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -19,14 +19,37 @@ import (
 // stagedBytes is how much of its disk a crashed volume has written.
 const stagedBytes = 30 << 20
 
-// crashed is a volume with copies on d1 and d2, whose gateway was killed while only stages had its last writes.
+// crashed is a volume whose gateway was killed while only stages had its last writes.
 type crashed struct {
 	*e2e.CopiesSite
 	socket  string
+	parts   int // how many it has at least, besides the first
 	pattern int // of all written bytes
 }
 
-func newCrashed(t *testing.T) *crashed {
+func (h *crashed) createPlain(name string) {
+	h.Graven("volume", "create", name, "--size", "1GiB", "--capacity", "64MiB", "--store", "cluster://")
+}
+
+func (h *crashed) createEncryptedCloneInParts(name string) {
+	keys := filepath.Join(h.T.TempDir(), "keys")
+	e2e.Output(h.T, "graven", "master-key", "create", "default", "--dir", keys)
+	for _, srv := range h.Servers() {
+		h.OK(srv.Stop())
+		srv.AddArgs("--part-size", "16MiB", "--master-keys", keys)
+		h.OK(srv.Start())
+		h.OK(srv.Ready(h.Ctx()))
+	}
+	h.StartAgent(true) // parts need more disks than copies
+	h.Up()
+	h.Until("the disks are known", func() bool { return len(h.Disks()) == 3 })
+	h.createPlain("origin")
+	h.Graven("volume", "snapshot", "create", "origin@s")
+	h.Graven("volume", "create", name, "--from", "origin@s", "--capacity", "64MiB", "--encrypt")
+	h.parts = 1
+}
+
+func newCrashed(t *testing.T, create func(h *crashed, name string)) *crashed {
 	t.Helper()
 	disk.Tool(t, "qemu-io")
 	site := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, e2e.ShortLease, 0)}}
@@ -36,14 +59,14 @@ func newCrashed(t *testing.T) *crashed {
 	}
 	h.Up()
 	h.Until("the disks are known", func() bool { return len(h.Disks()) == 2 })
-	h.Graven("volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--store", "cluster://")
+	create(h, "v1")
 
 	g := h.ServeAs("graven", "v1", h.socket)
 	h.Until("the last write is staged", func() bool {
 		h.pattern = h.pattern%255 + 1
 		g.Must(fmt.Sprintf("write -P %d 0 %d", h.pattern, stagedBytes))
-		_, _, at := h.newestStage("d1")
-		return at >= 0
+		file, _ := h.newestStage("*")
+		return file != "" && len(h.Show().Volume("v1").Parts) >= h.parts
 	})
 	g.Process.Send(t, syscall.SIGKILL)
 	g.Process.Exit(t)
@@ -51,21 +74,21 @@ func newCrashed(t *testing.T) *crashed {
 	return h
 }
 
-// newestStage returns a copy's newest stage, and the offset of a block of the last write in it, or -1.
-func (h *crashed) newestStage(agent string) (file string, content []byte, at int) {
+// newestStage returns an agent's newest stage, or "". The agent "*" stands for all.
+func (h *crashed) newestStage(agent string) (file string, content []byte) {
 	all, err := filepath.Glob(filepath.Join(h.Disk(agent), "copies", "*", "*", "t", "*"))
 	h.OK(err)
 	if len(all) == 0 {
-		return "", nil, -1
+		return "", nil
 	}
-	file = slices.Max(all)
+	file = slices.MaxFunc(all, func(a, b string) int { return cmp.Compare(filepath.Base(a), filepath.Base(b)) })
 	content, _ = os.ReadFile(file) // a running gateway may have deleted it
-	return file, content, bytes.Index(content, bytes.Repeat([]byte{byte(h.pattern)}, format.BlockSize))
+	return file, content
 }
 
 func (h *crashed) damageStage(agent string) {
-	file, content, at := h.newestStage(agent)
-	content[at] ^= 1
+	file, content := h.newestStage(agent)
+	content[format.FrontSize(format.Version2, format.KindSegment, format.MaxBlocks)] ^= 1 // in its first block
 	h.OK(os.WriteFile(file, content, 0o600))
 }
 
@@ -115,13 +138,26 @@ func (h *crashed) wantBadBlocks(g *e2e.Gateway, want int) {
 
 func TestDamagedStageAndLostHost(t *testing.T) {
 	e2e.Long(t)
-	h := newCrashed(t)
-	h.OK(h.Agent("d2").Kill())
-	h.damageStage("d1")
+	newCrashed(t, (*crashed).createPlain).loseHostAndBlock()
+}
+
+func TestDamagedStageOfAnEncryptedCloneInParts(t *testing.T) {
+	e2e.Long(t)
+	newCrashed(t, (*crashed).createEncryptedCloneInParts).loseHostAndBlock()
+}
+
+func (h *crashed) loseHostAndBlock() {
+	newest, _ := h.newestStage("*")
+	holders := slices.DeleteFunc(h.Disks(), func(agent string) bool {
+		file, _ := h.newestStage(agent)
+		return filepath.Base(file) != filepath.Base(newest)
+	})
+	h.OK(h.Agent(holders[1]).Kill())
+	h.damageStage(holders[0])
 	opened := h.serveAndWait()
 	h.wantCheckFails()
 
-	h.Graven("daemon", "rm", "d2", "--lost")
+	h.Graven("daemon", "rm", holders[1], "--lost")
 	h.wantBadBlocks(opened(), 1)
 	h.awaitAlarm(true)
 	h.wantCheckFails()
@@ -129,7 +165,7 @@ func TestDamagedStageAndLostHost(t *testing.T) {
 
 func TestDamagedStageOfAnIdleVolume(t *testing.T) {
 	e2e.Long(t)
-	h := newCrashed(t)
+	h := newCrashed(t, (*crashed).createPlain)
 	h.OK(h.Agent("d2").Kill())
 	h.damageStage("d1")
 	h.wantCheckFails()
@@ -146,9 +182,9 @@ func TestDamagedStageOfAnIdleVolume(t *testing.T) {
 // The copy with the damaged stage must not pass it to the copy whose stage is away.
 func TestMissingStageReturns(t *testing.T) {
 	e2e.Long(t)
-	h := newCrashed(t)
+	h := newCrashed(t, (*crashed).createPlain)
 	h.damageStage("d1")
-	file, content, _ := h.newestStage("d2")
+	file, content := h.newestStage("d2")
 	h.OK(os.Remove(file))
 	opened := h.serveAndWait()
 	h.wantCheckFails()
@@ -157,4 +193,15 @@ func TestMissingStageReturns(t *testing.T) {
 	h.wantBadBlocks(opened(), 0)
 	h.awaitAlarm(false)
 	h.Graven("volume", "check", "v1")
+}
+
+func TestMissingStageIsFoundByAnAgentsCheck(t *testing.T) {
+	e2e.Long(t)
+	h := newCrashed(t, (*crashed).createPlain)
+	for _, agent := range h.Disks() {
+		file, _ := h.newestStage(agent)
+		h.OK(os.Remove(file))
+	}
+	h.Graven("volume", "check", "v1", "--no-wait")
+	h.awaitAlarm(true)
 }
