@@ -2970,7 +2970,7 @@ paths:
       tags: [encryption]
       summary: Record the wrapped keys of a volume's registered checkpoint
       description: |
-        The volume needs no other master key afterwards.
+        The volume needs no other master key afterwards. A request with `plaintext` records only that.
       requestBody:
         required: true
         content:
@@ -6223,6 +6223,7 @@ components:
         unfinished_import: {$ref: '#/components/schemas/UnfinishedImport'}
         cloned_from: {$ref: '#/components/schemas/ClonedFrom'}
         encryption: {$ref: '#/components/schemas/WrappedKeys'}
+        plaintext: {x-go-type: Plaintext, anyOf: [{$ref: '#/components/schemas/Plaintext'}, {type: string}]}
         next_master_keys:
           type: array
           description: The master keys of unfinished `rewrap` jobs. The volume may need any of them.
@@ -7037,6 +7038,15 @@ components:
         epoch: {$ref: '#/components/schemas/Epoch'}
         nonce: {$ref: '#/components/schemas/Nonce'}
         keys: {$ref: '#/components/schemas/WrappedKeys'}
+        plaintext: {$ref: '#/components/schemas/Plaintext'}
+    Plaintext:
+      type: string
+      description: |
+        Whether an encrypted volume or its snapshots have blocks of a plain origin, which a `flatten` encrypts. It is `unknown` for a
+        volume of 0.10.0, and for an adopted volume, until a later release has opened the volume. Absent for a plain volume, and from
+        servers before 0.11.0.
+      enum: [none, some, unknown]
+      x-enum-varnames: [PlaintextNone, PlaintextSome, PlaintextUnknown]
     RewrapVolumeKeysRequest:
       type: object
       required: [writer_id, epoch, nonce, keys, master_key]
@@ -7053,6 +7063,8 @@ components:
       properties:
         name: {$ref: '#/components/schemas/MasterKeyName'}
         volumes: {type: array, items: {type: string}, description: The names of the volumes that need the key.}
+        partly_plain_volumes: {type: array, items: {type: string}, description: Those of them whose `plaintext` is `some`.}
+        unexamined_volumes: {type: array, items: {type: string}, description: Those of them whose `plaintext` is `unknown`.}
         error: {type: string, description: Why this server can't use the key; absent if it can.}
     MasterKeyList:
       type: object
@@ -8583,8 +8595,8 @@ components:
         promised_bytes: {type: integer, format: int64, description: The sum of all volumes' sizes.}
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, volume-split, master-key]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmVolumeSplit, AlarmMasterKey]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, volume-split, master-key, key-token]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmVolumeSplit, AlarmMasterKey, AlarmKeyToken]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.

@@ -23,6 +23,7 @@ const (
 	AlarmEtcdNoSpace        AlarmKind = "etcd-no-space"
 	AlarmGatewayLost        AlarmKind = "gateway-lost"
 	AlarmHostManager        AlarmKind = "host-manager"
+	AlarmKeyToken           AlarmKind = "key-token"
 	AlarmLogDegraded        AlarmKind = "log-degraded"
 	AlarmLogUnavailable     AlarmKind = "log-unavailable"
 	AlarmMasterKey          AlarmKind = "master-key"
@@ -81,6 +82,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmGatewayLost:
 		return true
 	case AlarmHostManager:
+		return true
+	case AlarmKeyToken:
 		return true
 	case AlarmLogDegraded:
 		return true
@@ -892,6 +895,27 @@ func (e OperatorStatusReason) Valid() bool {
 	case ReasonReadOnly:
 		return true
 	case ReasonRequested:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for Plaintext.
+const (
+	PlaintextNone    Plaintext = "none"
+	PlaintextSome    Plaintext = "some"
+	PlaintextUnknown Plaintext = "unknown"
+)
+
+// Valid indicates whether the value is a known member of the Plaintext enum.
+func (e Plaintext) Valid() bool {
+	switch e {
+	case PlaintextNone:
+		return true
+	case PlaintextSome:
+		return true
+	case PlaintextUnknown:
 		return true
 	default:
 		return false
@@ -3402,6 +3426,12 @@ type MasterKey struct {
 	// Example: default
 	Name MasterKeyName `json:"name"`
 
+	// PartlyPlainVolumes Those of them whose `plaintext` is `some`.
+	PartlyPlainVolumes []string `json:"partly_plain_volumes,omitempty,omitzero"`
+
+	// UnexaminedVolumes Those of them whose `plaintext` is `unknown`.
+	UnexaminedVolumes []string `json:"unexamined_volumes,omitempty,omitzero"`
+
 	// Volumes The names of the volumes that need the key.
 	Volumes []string `json:"volumes"`
 }
@@ -3936,6 +3966,11 @@ type PlacementRules struct {
 	Transport Transport `json:"transport,omitempty,omitzero"`
 }
 
+// Plaintext Whether an encrypted volume or its snapshots have blocks of a plain origin, which a `flatten` encrypts. It is `unknown` for a
+// volume of 0.10.0, and for an adopted volume, until a later release has opened the volume. Absent for a plain volume, and from
+// servers before 0.11.0.
+type Plaintext string
+
 // Policy A policy for snapshots and backups. Its snapshots are called `auto:POLICY:TIME`.
 type Policy struct {
 	// At The time of day at which an interval begins, as HH:MM; midnight if absent.
@@ -4363,6 +4398,11 @@ type RecordVolumeKeysRequest struct {
 	//
 	// Example: 9f86d081884c7d65
 	Nonce Nonce `json:"nonce"`
+
+	// Plaintext Whether an encrypted volume or its snapshots have blocks of a plain origin, which a `flatten` encrypts. It is `unknown` for a
+	// volume of 0.10.0, and for an adopted volume, until a later release has opened the volume. Absent for a plain volume, and from
+	// servers before 0.11.0.
+	Plaintext Plaintext `json:"plaintext,omitempty,omitzero"`
 
 	// WriterID ID that the server gives a writer when it opens the log.
 	//
@@ -5714,6 +5754,7 @@ type Volume struct {
 
 	// Parts All of its parts; absent unless it has several.
 	Parts      []VolumePart `json:"parts,omitempty,omitzero"`
+	Plaintext  Plaintext    `json:"plaintext,omitempty,omitzero"`
 	Protection *Protection  `json:"protection,omitempty"`
 
 	// Publication How a published volume is served.

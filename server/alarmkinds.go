@@ -203,6 +203,10 @@ var alarmKinds = []alarmRules{
 		steps: steps{do("graven ca issue --help", "shows how to renew a certificate; copy the new files over the old ones")},
 	},
 	{
+		kind: openapi.AlarmKeyToken, severity: warning, many: "{n} tokens for the key service expire soon",
+		steps: steps{do("graven status --alarms", "says when: renew the token, or replace it in transit-token-file")},
+	},
+	{
 		kind: openapi.AlarmQuarantine, severity: warning, many: "{n} daemons have quarantined replicas, which match no log's record",
 		steps: steps{do("graven daemon show {daemon}", "lists them")},
 	},

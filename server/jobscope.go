@@ -26,7 +26,7 @@ func forOwners(operation string) (kinds []string, ok bool) {
 		"deleteVolume":     "delete create clone import restore", // a creation that fails removes its volume
 		"recordVolumeKeys": "",
 		"rewrapVolumeKeys": "rewrap",
-		"unwrapVolumeKeys": "import backup restore follow demote promote",
+		"unwrapVolumeKeys": "flatten import backup restore follow demote promote",
 		"retireVolume":     "delete",
 		"replaceVolumeLog": "recover",
 		"moveVolume":       "move",

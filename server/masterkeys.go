@@ -22,6 +22,9 @@ import (
 // probeKeysEvery is the time between two trials of the master keys that volumes need.
 const probeKeysEvery = 15 * time.Second
 
+// tokenWarning is how long before its end a token of the key service raises an alarm, at most.
+const tokenWarning = 7 * 24 * time.Hour
+
 // KeyOptions say where a server has its master keys, and which new volumes it encrypts.
 type KeyOptions struct {
 	// Folder has a file NAME.key for each master key; "" for none.
@@ -117,31 +120,59 @@ func (m *masterKeys) list(ctx context.Context) openapi.MasterKeyList {
 	for i, name := range slices.Sorted(maps.Keys(users)) {
 		trying.Go(func() { out.Items[i] = m.try(ctx, name, users[name]) })
 	}
-	if trying.Wait(); ctx.Err() == nil {
-		m.note(out.Items)
+	expiring := m.tryToken(ctx, append(slices.Collect(maps.Keys(users)), m.usual))
+	trying.Wait()
+	if ctx.Err() == nil {
+		m.note(out.Items, expiring...)
 	}
 	return out
 }
 
-// try unwraps the volumes' keys, because only that shows a wrong key. In a key service, one volume stands for all.
-// Without a volume, try wraps.
+// tryToken returns an alarm if some of these keys need a token that expires soon. An agent of the key service renews
+// or replaces a token before the last quarter of its lifetime.
+func (m *masterKeys) tryToken(ctx context.Context, names []string) []alarm {
+	if m.source.Transit == nil || !slices.ContainsFunc(names, isInService) {
+		return nil
+	}
+	left, lifetime := m.source.Transit.TokenLife(ctx)
+	if left <= 0 || left >= min(lifetime/4, tokenWarning) {
+		return nil
+	}
+	end := time.Now().Add(left).UTC().Format("2006-01-02 15:04 MST")
+	return []alarm{newAlarm(openapi.AlarmKeyToken,
+		"this API server's token for the key service expires at "+end+"; then its encrypted volumes can't be opened")}
+}
+
+func isInService(name string) bool { return strings.HasPrefix(name, masterkey.TransitPrefix) }
+
+// try unwraps the volumes' keys, because only that shows a wrong key. In a key service, one volume stands for all that
+// have the same version of the key. Without a volume, try wraps.
 func (m *masterKeys) try(ctx context.Context, name string, users []*store.Volume) openapi.MasterKey {
 	key := openapi.MasterKey{Name: name, Volumes: []string{}}
 	var shut []string
-	var first, err error
-	tried := false
+	var first, down error
+	tried := map[string]error{}
 	for _, v := range users {
-		if key.Volumes = append(key.Volumes, v.Name); v.Keys.MasterKey != name {
+		addVolume(&key, v)
+		if v.Keys.MasterKey != name {
 			continue
 		}
-		if !tried || !strings.HasPrefix(name, masterkey.TransitPrefix) {
-			_, err = m.unwrap(ctx, v.VolumeID, *v.Keys)
+		trial := v.VolumeID
+		if isInService(name) {
+			trial = masterkey.VersionOf(v.Keys.Sealed)
 		}
-		if tried = true; err != nil {
+		if _, ok := tried[trial]; !ok && down == nil { // each further request would wait for its timeout
+			_, tried[trial] = m.unwrap(ctx, v.VolumeID, *v.Keys)
+		}
+		err := cmp.Or(tried[trial], down)
+		if errors.Is(err, masterkey.ErrUnavailable) {
+			down = err
+		}
+		if err != nil {
 			first, shut = cmp.Or(first, err), append(shut, v.Name)
 		}
 	}
-	if !tried {
+	if len(tried) == 0 {
 		_, first = m.source.Wrap(ctx, name, "", nil)
 		shut = key.Volumes
 	}
@@ -155,8 +186,18 @@ func (m *masterKeys) try(ctx context.Context, name string, users []*store.Volume
 	return key
 }
 
-func (m *masterKeys) note(keys []openapi.MasterKey) {
-	var failing []alarm
+func addVolume(key *openapi.MasterKey, v *store.Volume) {
+	key.Volumes = append(key.Volumes, v.Name)
+	switch {
+	case v.PartlyPlain == nil:
+		key.UnexaminedVolumes = append(key.UnexaminedVolumes, v.Name)
+	case *v.PartlyPlain:
+		key.PartlyPlainVolumes = append(key.PartlyPlainVolumes, v.Name)
+	}
+}
+
+// note replaces the alarms by those of these keys, and some more.
+func (m *masterKeys) note(keys []openapi.MasterKey, failing ...alarm) {
 	for _, k := range keys {
 		switch {
 		case k.Error == "":

@@ -66,7 +66,7 @@ func (s *Server) recordVolume(ctx context.Context, b openapi.CreateVolumeRequest
 				Adopt:     adoption(b.Adopt),
 				ForImport: b.ForImport,
 				Keys: func(ctx context.Context, id string, origin store.OriginKeys) (*store.VolumeKeys, error) {
-					return s.masterKeys.forNewVolume(ctx, &b, id, origin)
+					return s.keysForNewVolume(ctx, b, id, origin)
 				},
 			})
 		})

@@ -13,6 +13,27 @@ import (
 	"github.com/gravenio/graven/store"
 )
 
+func plaintextOf(v *store.Volume) openapi.Plaintext {
+	switch {
+	case v.Keys == nil:
+		return ""
+	case v.PartlyPlain == nil:
+		return openapi.PlaintextUnknown
+	case *v.PartlyPlain:
+		return openapi.PlaintextSome
+	}
+	return openapi.PlaintextNone
+}
+
+func (s *Server) keysForNewVolume(
+	ctx context.Context, b openapi.CreateVolumeRequest, id string, origin store.OriginKeys,
+) (_ *store.VolumeKeys, err error) {
+	if b.MasterKey, err = s.store.MasterKeyFor(ctx, b.MasterKey); err != nil {
+		return nil, err
+	}
+	return s.masterKeys.forNewVolume(ctx, &b, id, origin)
+}
+
 // forNewVolume returns the keys of a new volume, or nil if it is plain.
 func (m *masterKeys) forNewVolume(
 	ctx context.Context, b *openapi.CreateVolumeRequest, id string, origin store.OriginKeys,
@@ -120,7 +141,13 @@ func (s manageOps) RecordVolumeKeys(
 ) (manageops.RecordVolumeKeysResponseObject, error) {
 	b := r.Body
 	w := store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce}
-	if err := s.store.SetVolumeKeys(ctx, r.Volume, w, store.VolumeKeys(b.Keys), false); err != nil {
+	var err error
+	if b.Plaintext == "" {
+		err = s.store.SetVolumeKeys(ctx, r.Volume, w, store.VolumeKeys(b.Keys), false)
+	} else {
+		err = s.store.SetPartlyPlain(ctx, r.Volume, w, b.Plaintext != openapi.PlaintextNone)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return manageops.RecordVolumeKeys204Response{}, nil

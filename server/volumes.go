@@ -131,6 +131,7 @@ func volume(v *store.Volume) openapi.Volume {
 	}
 	out.BlockSizeBytes = int32(v.BlockSize)
 	out.Encryption, out.NextMasterKeys = (*openapi.WrappedKeys)(v.Keys), v.NextMasterKeys
+	out.Plaintext = plaintextOf(v)
 	out.NoLocality = v.NoLocality
 	out.Protection = protection(v.Protection)
 	out.Host, out.Guest, out.Limits = v.Host, guestRates(v.Guest), volumeLimits(v.Limits)

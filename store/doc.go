@@ -155,7 +155,8 @@
 //	RenameVolume        volume and writer unchanged, the new name absent
 //	SetBlockSize        volume and writer unchanged
 //	SetLimits           volume unchanged
-//	SetVolumeKeys       volume unchanged, and the log (and with it its writer)
+//	SetVolumeKeys       volume unchanged, and the log (and with it its writer); the former key's rotations unchanged
+//	SetPartlyPlain      volume unchanged, and the log (and with it its writer)
 //	SetProtection       volume and its protection unchanged; each new policy not deleted
 //	DeletePolicy        the policy unchanged; a volume that gets it rewrites it
 //	ReserveGrowth       log (and with it the owners), the reserved growth and the quotas unchanged

@@ -78,6 +78,7 @@ func (t *tables) volumeWithoutCopies(id string) (Volume, bool) {
 		return Volume{}, false
 	}
 	out := publicVolume(id, v.Rec, t.Log(v.Rec.LogID, l))
+	out.PartlyPlain = t.partlyPlain(id)
 	out.ModRevision, out.Snapshots = v.Mod, len(v.Snapshots)
 	out.ClonedFrom, out.Clones = t.clonedFrom(id, v.Rec.Origin), v.CloneCount()
 	if set := t.copies.FirstSet(id); set != nil {

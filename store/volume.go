@@ -61,6 +61,8 @@ type Volume struct {
 	// Keys is nil unless the volume is encrypted. NextMasterKeys has the master keys of unfinished rotations.
 	Keys           *VolumeKeys
 	NextMasterKeys []string
+	// PartlyPlain says whether an encrypted volume has blocks of a plain origin; nil while that is unknown.
+	PartlyPlain *bool
 	// Import is nil unless the disk has only a part of an import.
 	Import *UnfinishedImport
 	// Copies are the volume's copies on store disks; nil if the volume uses another object store.

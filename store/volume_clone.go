@@ -59,6 +59,10 @@ func (s *Store) addClone(ctx context.Context, tx *txn.Txn, v *volumeCreation) er
 	if err := v.checkInheritance(parent); err != nil {
 		return err
 	}
+	v.rec.PartlyPlain = parent.Rec.PartlyPlain
+	if v.rec.Keys != nil && parent.Rec.Keys == nil {
+		v.rec.PartlyPlain = new(true)
+	}
 	v.rec.SizeBytes, v.rec.Stores = from.SizeBytes, parent.Rec.Stores
 	v.rec.SetFormat(max(v.rec.InitialFormat, parent.Rec.InitialFormat)) // it shares the origin's objects
 	v.rec.Origin = &VolumeOrigin{

@@ -214,6 +214,7 @@ func publicVolume(id string, rec *schema.VolumeRecord, log Log) Volume {
 	out := Volume{
 		VolumeID: id, Name: rec.Name, State: volumeState(rec, log.Writer), SizeBytes: rec.SizeBytes, Stores: rec.Stores, Former: rec.Former, Log: log, CreatedAt: rec.CreatedAt,
 		InitialFormat: max(1, rec.InitialFormat), Keys: rec.Keys, NextMasterKeys: rec.NextMasterKeys,
+		PartlyPlain: rec.PartlyPlain,
 	}
 	if rec.Origin != nil {
 		out.ClonedFrom = &ClonedFrom{VolumeOrigin: *rec.Origin}

@@ -49,6 +49,9 @@ func (s *Store) giveKeys(ctx context.Context, v *volumeCreation, r *CreateVolume
 		return refuse.As(ErrConflict,
 			"an encrypted volume needs 0.10.0 or later on all agents and API servers, without --allow-downgrade")
 	}
+	if r.Adopt == nil && v.from == nil {
+		v.rec.PartlyPlain = new(false)
+	}
 	v.keysOf = origin.VolumeID
 	v.rec.SetFormat(schema.StagedFormat)
 	return nil
@@ -76,6 +79,9 @@ func (s *Store) SetVolumeKeys(ctx context.Context, idOrName string, w WriterRef,
 		case rec.Keys == nil:
 			return refuse.As(ErrConflict, "volume %s is not encrypted", rec.Name)
 		case !next:
+			if err := s.noteRotation(ctx, tx, rec.Keys.MasterKey, keys.MasterKey); err != nil {
+				return err
+			}
 			rec.Keys, rec.NextMasterKeys = &keys, nil
 		case keys.MasterKey == rec.Keys.MasterKey, slices.Contains(rec.NextMasterKeys, keys.MasterKey):
 			return nil
@@ -91,7 +97,90 @@ func (s *Store) SetVolumeKeys(ctx context.Context, idOrName string, w WriterRef,
 	})
 }
 
-// EncryptedVolumes returns these volumes, sorted by name. They have only ID, name, keys and Unreconciled.
+// noteRotation records that a volume has left a master key for another, which so is a present key again.
+func (s *Store) noteRotation(ctx context.Context, tx *txn.Txn, from, to string) error {
+	if from == to {
+		return nil
+	}
+	old, err := txn.Get[schema.RotationRecord](ctx, s.db, schema.PrefixRotations+from)
+	if err != nil {
+		return err
+	}
+	if len(old.Rec.To) < 2 && !slices.Contains(old.Rec.To, to) {
+		tx.If(old.Unchanged())
+		tx.Put(old.Key, schema.RotationRecord{Header: schema.NewHeader(), To: append(old.Rec.To, to)})
+	}
+	tx.Delete(schema.PrefixRotations + to)
+	return nil
+}
+
+// MasterKeyFor returns the master key for a new volume whose request has this name. Only a restore that has taken
+// the name from its backup gets another key: the successor of a key that rotations have left without a volume.
+// Its operator is about to destroy such a key, or it has leaked.
+//
+// Errors: ErrInvalid if there are several successors, which may be those of different tenants.
+func (s *Store) MasterKeyFor(ctx context.Context, name string) (string, error) {
+	if name == "" || !jobs.InheritsMasterKey(ctx) {
+		return name, nil
+	}
+	ctx, cancel := s.db.Deadline(ctx)
+	defer cancel()
+	ends := map[string]bool{} // the keys in use, and those passed
+	for _, v := range s.view.EncryptedVolumes() {
+		ends[v.Keys.MasterKey] = true
+	}
+
+	for !ends[name] {
+		ends[name] = true
+		rotation, err := txn.Get[schema.RotationRecord](ctx, s.db, schema.PrefixRotations+name)
+		if err != nil {
+			return "", err
+		}
+		switch to := rotation.Rec.To; {
+		case len(to) == 1:
+			name = to[0]
+		case len(to) > 1:
+			return "", refuse.Invalid("master_key", "is needed, because the volumes of master key %s were "+
+				"rotated to %s and %s: name a key with --master-key", name, to[0], to[1])
+		}
+	}
+	return name, nil
+}
+
+// SetPartlyPlain records whether the registered checkpoint of an encrypted volume has plain blocks. w is the writer of
+// the volume's log.
+//
+// Errors: those of ReportVolume.
+func (s *Store) SetPartlyPlain(ctx context.Context, idOrName string, w WriterRef, plain bool) error {
+	return s.db.Run(ctx, "plaintext of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
+		v, err := s.readAsWriter(ctx, tx, idOrName, w)
+		if err != nil {
+			return err
+		}
+		if v.Rec.Keys == nil {
+			return refuse.As(ErrConflict, "volume %s is not encrypted", v.Rec.Name)
+		}
+		v.Rec.PartlyPlain = &plain
+		tx.If(v.Entry.Unchanged())
+		tx.Put(v.Entry.Key, v.Rec)
+		return tx.Commit(ctx)
+	})
+}
+
+// partlyPlain returns what a volume's record says. If the record does not know, a plain origin decides.
+func (t *tables) partlyPlain(id string) *bool {
+	if rec := t.Volumes[id].Rec; rec.Keys == nil || rec.PartlyPlain != nil {
+		return rec.PartlyPlain
+	}
+	for _, origin := range t.OriginIDs(id) {
+		if row := t.Volumes[origin]; row != nil && row.Rec != nil && row.Rec.Keys == nil {
+			return new(true)
+		}
+	}
+	return nil
+}
+
+// EncryptedVolumes returns these volumes, sorted by name. They have only ID, name, keys, PartlyPlain and Unreconciled.
 func (v *View) EncryptedVolumes() (all []Volume) {
 	v.core.RLock()
 	defer v.core.RUnlock()
@@ -99,7 +188,7 @@ func (v *View) EncryptedVolumes() (all []Volume) {
 		if row := v.t.Volumes[id]; row.Rec.Keys != nil {
 			all = append(all, Volume{
 				VolumeID: id, Name: name, Keys: row.Rec.Keys, NextMasterKeys: row.Rec.NextMasterKeys,
-				Unreconciled: v.t.Reconciliation(row).Due,
+				Unreconciled: v.t.Reconciliation(row).Due, PartlyPlain: v.t.partlyPlain(id),
 			})
 		}
 		return true

@@ -52,7 +52,7 @@ import (
 //  2. merger.run reads the pages that the new segments change, and stores their new versions. It
 //     also rewrites the live pages of sparse page objects.
 //  3. merger.forgetDeleted removes the deleted snapshots that no clone or reader still needs.
-//     merger.unshare records the progress of a flatten.
+//     merger.unshare records the progress of a flatten, which may also have objects to encrypt.
 //  4. The collector copies the live blocks of sparse objects into merged objects, within a budget.
 //     Steps 3 and 4 stop early when the next checkpoint is due, or when a caller waits for this
 //     checkpoint (backlog.go). Step 4 slows down while the guest reads much (giveway.go).
@@ -96,6 +96,8 @@ type checkpointer struct {
 	outdated    []format.Ref       // see merger.outdated; the same
 	copied      uint64             // the highest checkpoint that is done with its second copy; the same
 	lastForRoom atomic.Int64       // startForRoom's last start, in ns since the open
+
+	encrypting atomic.Pointer[encryptTurn] // for the next checkpoint
 }
 
 func newCheckpointer(life lifetime, o *Options, l limits, io checkpointIO, d *deleter, wakeHeads func()) *checkpointer {
@@ -132,6 +134,7 @@ func (c *checkpointer) start(next *layout.Merge, collectTime time.Duration) {
 	}
 	c.life.running.Go(func() {
 		m := &merger{Merge: next, checkpointIO: c.checkpointIO, gc: &c.gc, limits: c.limits, collectTime: collectTime}
+		m.encrypt = c.encrypting.Swap(nil)
 		stored, err := m.run(c.life.ctx)
 		if err != nil {
 			return // the volume has ended

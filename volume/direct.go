@@ -92,7 +92,7 @@ func (rd *reader) enqueue(r *request, p []byte, name string, off int64, ref form
 		if ok = ok && verifyBlocks(p, ref, sums) == nil; ok {
 			rd.store.health.found(name, off, int64(len(p)))
 			r.measure(stored, begun)
-			r.queue.volume.keys.openRuns(r.queue.sealed)
+			r.queue.volume.keys.openRuns(r, r.queue.sealed)
 			r.queue.volume.doneAtOnce(r)
 		}
 		r.queue.then(ok)

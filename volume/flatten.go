@@ -23,7 +23,8 @@ import (
 // A clone reads its origins' objects, so the origins must keep them. Flatten copies each shared
 // object to a name of the clone's own, with the same kind and number, and changes the author in the
 // table. References stay, so no map and no snapshot changes, and the format needs nothing new: an
-// older release serves a partly flattened volume like any clone.
+// older release serves a partly flattened volume like any clone. An encrypted clone also encrypts
+// the blocks of a plain origin; see encrypt.go.
 //
 // # Invariants
 //
@@ -80,6 +81,9 @@ type FlattenOptions struct {
 // volume has no checkpoint. The origins may delete their objects once that checkpoint, or a newer
 // checkpoint, is registered, unless the volume has got a clone meanwhile.
 //
+// An encrypted volume has no plain block afterwards, even if it is no clone any more. Only that
+// needs its data keys.
+//
 // An interrupted Flatten can be repeated, also by the next gateway, and keeps most of its progress.
 // It waits while the store is unavailable. The error is ErrHasClones, ErrFull if the store has no
 // space for the copies, or ErrDamaged if a needed object or a part of the map can't be read.
@@ -109,7 +113,8 @@ func (v *Volume) Flatten(ctx context.Context, o FlattenOptions) (checkpoint stri
 type flattener struct {
 	checkpointIO
 	checkpoints *checkpointer
-	width       int // objects that are copied concurrently
+	keys        *keyring // set when the volume is opened
+	width       int      // objects that are copied concurrently
 
 	turn   chan struct{}       // a semaphore: one flatten at a time
 	copied map[format.Ref]bool // entries whose copies the layout knows; guarded by turn
@@ -128,30 +133,67 @@ func (f *flattener) run(ctx context.Context, o FlattenOptions) error {
 		return context.Cause(ctx)
 	}
 	top := f.state.top()
-	if !top.Shares {
+	if !top.Shares && !hasPlain(top) {
 		return nil
 	}
-	if slices.ContainsFunc(top.Snapshots, func(s format.Snapshot) bool { return len(s.Holders) > 0 }) {
+	if hasClones(top) {
 		return ErrHasClones
 	}
+	if hasPlain(top) {
+		if err := f.keys.unlock(&request{Context: ctx}); err != nil {
+			return err
+		}
+	}
+
 	burst := objectBytes(format.MaxBlocks)
 	limit := rate.NewLimiter(rate.Limit(o.Rate), burst)
 	limit.AllowN(time.Now(), burst) // the limit applies from the first byte
 	o.Progress(0, 0)
-	needed, err := (&survey{checkpointIO: f.checkpointIO, pace: limit}).run(ctx)
+	left, shared, err := f.toCopy(ctx, limit)
 	if err != nil {
 		return err
 	}
-	f.state.mu.Lock()
-	f.state.layout.Surveyed(needed)
-	left := f.state.layout.Shared()
-	f.state.mu.Unlock()
-	left = slices.DeleteFunc(left, func(s layout.Shared) bool { return needed[s.First] == 0 || f.copied[s.First] })
-	if err := f.copyAll(pace.With(ctx, o.Rate), left, limit, o.Progress); err != nil {
+	_, own := ownPlain(top, f.state.id)
+	if own > 0 {
+		if err := f.encryptOwn(ctx, limit, func(n int64) { o.Progress(max(0, own-n), own+shared) }); err != nil {
+			return err
+		}
+	}
+	err = f.copyAll(pace.With(ctx, o.Rate), left, limit, func(done, of int64) { o.Progress(own+done, own+of) })
+	if err != nil {
 		f.checkpoints.startToFlatten() // keeps what was copied
 		return err
 	}
-	return f.finish(ctx)
+	// The checkpoint in progress may have begun before the last copy.
+	return f.checkpointUntil(ctx, func() bool { return !f.state.layout.Top().Shares })
+}
+
+func hasClones(top *format.Checkpoint) bool {
+	return slices.ContainsFunc(top.Snapshots, func(s format.Snapshot) bool { return len(s.Holders) > 0 })
+}
+
+// toCopy surveys the map. It returns the shared objects that need a copy, and their size.
+func (f *flattener) toCopy(ctx context.Context, limit *rate.Limiter) (left []layout.Shared, bytes int64, _ error) {
+	if !f.state.top().Shares {
+		return nil, 0, nil
+	}
+	needed, err := (&survey{checkpointIO: f.checkpointIO, pace: limit}).run(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	f.state.mu.Lock()
+	f.state.layout.Surveyed(needed)
+	all, top := f.state.layout.Shared(), f.state.layout.Top()
+	f.state.mu.Unlock()
+	for _, s := range all {
+		if needed[s.First] == 0 || f.copied[s.First] {
+			continue
+		}
+		s.Encrypted = isPlain(top, s.First)
+		left = append(left, s)
+		bytes += bytesOf(&s.Object)
+	}
+	return left, bytes, nil
 }
 
 // copyAll copies objects in their order, and starts a checkpoint after each turn.
@@ -169,7 +211,8 @@ func (f *flattener) copyAll(ctx context.Context, left []layout.Shared, limit *ra
 			if errs[i] = awaitPace(ctx, limit, int(bytesOf(&some[i].Object))); errs[i] != nil {
 				break
 			}
-			wg.Go(func() { errs[i] = f.copyObject(ctx, some[i].Object) })
+			name := f.upload.name(some[i].Kind, some[i].Number.Number)
+			wg.Go(func() { _, errs[i] = f.copyObject(ctx, f.state.top(), some[i], name) })
 		}
 		wg.Wait()
 		for i, s := range some {
@@ -204,27 +247,38 @@ func awaitPace(ctx context.Context, limit *rate.Limiter, n int) error {
 	return context.Cause(ctx)
 }
 
-// copyObject stores a shared object under the clone's own name. The copy leaves the reserve for
-// checkpoints and the collector, and on store disks the guests' room.
-func (f *flattener) copyObject(ctx context.Context, o layout.Object) error {
+// copyObject stores an object of a checkpoint under another name, and returns the original's size.
+// The copy leaves the reserve for checkpoints and the collector, and on store disks the guests' room.
+func (f *flattener) copyObject(
+	ctx context.Context, top *format.Checkpoint, o layout.Shared, name format.Name,
+) (size int64, _ error) {
 	buf, done := f.upload.buffers.get(o.Blocks)
 	defer done()
-	b, err := f.readIntact(ctx, o, buf)
+	b, err := f.readIntact(ctx, o.Object, buf)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	if err := format.Rename(b, o.Name, format.Author{Volume: f.upload.id, Term: f.upload.term}); err != nil {
-		return err
+	size = int64(len(b))
+
+	if o.Encrypted {
+		buf, done := f.upload.buffers.get(o.Blocks)
+		defer done()
+		b, err = f.keys.encryptObject(top, b, o.Object, name, buf)
+	} else {
+		err = format.Rename(b, o.Name, format.Author{Volume: name.Volume, Term: name.Term})
 	}
-	name := f.upload.name(o.Kind, o.Number.Number)
+	if err != nil {
+		return 0, err
+	}
+
 	err = f.reader.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
 		err := f.upload.tryPut(ctx, name, b, room{halves: 2, class: reserve.Background})
 		return errors.Is(err, objects.ErrFull), err
 	})
 	if errors.Is(err, objects.ErrFull) {
-		return fmt.Errorf("%w: no space for the copy of object %s: %w", ErrFull, o.Name, err)
+		return 0, fmt.Errorf("%w: no space for the copy of object %s: %w", ErrFull, o.Name, err)
 	}
-	return err
+	return size, err
 }
 
 // readIntact reads a whole object into buf, from a copy of the store that has it intact.
@@ -257,12 +311,11 @@ func (f *flattener) readIntact(ctx context.Context, o layout.Object, buf []byte)
 	return b, err
 }
 
-// finish returns when a committed checkpoint shares nothing. The checkpoint in progress may have
-// begun before the last copy.
-func (f *flattener) finish(ctx context.Context) error {
+// checkpointUntil starts checkpoints until isDone, which it calls with state.mu held.
+func (f *flattener) checkpointUntil(ctx context.Context, isDone func() bool) error {
 	closed := false
 	err := f.state.await(ctx, func() bool {
-		if !f.state.layout.Top().Shares {
+		if isDone() {
 			return true
 		}
 		closed = f.state.closed

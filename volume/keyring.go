@@ -113,12 +113,13 @@ func (k *keyring) openLogged(p []byte, place uint64) {
 }
 
 // openRuns decrypts runs that were filled and verified. A run has the blocks of one segment, and so one key.
-func (k *keyring) openRuns(runs []run) {
+// A flatten gives plain blocks a key, so the request's checkpoint decides; state.objectOf keeps that true.
+func (k *keyring) openRuns(r *request, runs []run) {
 	if k == nil {
 		return
 	}
 	for _, c := range runs {
-		if i := k.Index(c.ref); i >= 0 {
+		if i := r.top.Keys.Index(c.ref); i >= 0 {
 			k.ciphers[i].Decrypt(c.p, c.place)
 		}
 	}

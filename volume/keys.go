@@ -21,7 +21,8 @@ import (
 //   - An encrypted disk begins with a checkpoint, and each checkpoint has the wrapped keys. They count, and not the
 //     caller's copy, which may come from a restored etcd.
 //   - A volume's data keys never change. No block is read or written with keys that lack the checkpoint's digest.
-//   - A clone has the data keys of its origin, and one more for its own segments.
+//   - A clone has the data keys of its origin, and one more for its own segments. The blocks of a plain origin
+//     stay plain until a flatten; see encrypt.go.
 //   - A volume that its caller takes for encrypted is never opened, or recovered, as a plain volume.
 //   - Once Rewrap has returned, no open and no recovery from the newest checkpoint needs the former master key.
 
@@ -34,7 +35,7 @@ type Encryption struct {
 	Wrapped format.WrappedKeys
 	// Unwrap returns the data keys, one after the other.
 	Unwrap func(context.Context, format.WrappedKeys) ([]byte, error)
-	// Lazy leaves the call of Unwrap to the first read or write. Nothing else needs the data keys.
+	// Lazy leaves the call of Unwrap to the first read or write, or to a flatten that encrypts.
 	Lazy bool
 }
 
@@ -64,7 +65,9 @@ func (v *Volume) useKeys(ctx context.Context, top *format.Checkpoint) error {
 	if top.Keys == nil {
 		return e.fits(top)
 	}
-	if v.keys = newKeyring(top.Keys, e.Unwrap); e.Lazy {
+	v.keys = newKeyring(top.Keys, e.Unwrap)
+	v.flattener.keys = v.keys
+	if e.Lazy {
 		return nil
 	}
 	return v.keys.unlock(&request{Context: ctx})

@@ -23,6 +23,7 @@ type merger struct {
 	*layout.Merge
 	checkpointIO
 	gc          *collector
+	encrypt     *encryptTurn // or nil
 	limits      limits
 	collectTime time.Duration // see checkpointer.start
 	// uncached means that the changed pages would fill much of the cache, which is for reads. With
@@ -65,6 +66,9 @@ func (m *merger) run(ctx context.Context) ([]storedCheckpoint, error) {
 	}
 	if err == nil {
 		m.unshare(ctx)
+		if m.encrypt != nil {
+			m.encrypt.run(ctx, m)
+		}
 		err = m.gc.collect(ctx, m)
 	}
 	if err != nil {

@@ -125,7 +125,7 @@ func (v *Volume) loadWindow(r *request, p []byte, place uint64) ([]run, error) {
 	if err := v.readRuns(r, joinRuns(runs, p)); err != nil {
 		return nil, err
 	}
-	v.keys.openRuns(runs) // a joined run has blocks of scattered places
+	v.keys.openRuns(r, runs) // a joined run has blocks of scattered places
 	return runs, nil
 }
 

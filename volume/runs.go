@@ -58,7 +58,7 @@ func (c *run) precedes(ref format.Ref) bool {
 func (v *Volume) readPlain(r *request, runs []run) error {
 	err := v.readRuns(r, runs)
 	if err == nil {
-		v.keys.openRuns(runs)
+		v.keys.openRuns(r, runs)
 	}
 	return err
 }

@@ -84,8 +84,12 @@ func (st *state) objectOf(r *request, ref format.Ref) (layout.Object, error) {
 	} else {
 		st.mu.Lock()
 		o, found = st.layout.Find(ref)
-		old = st.layout.Top() != r.top
+		top := st.layout.Top()
 		st.mu.Unlock()
+		old = top != r.top
+		if old && isPlain(r.top, ref) && !isPlain(top, ref) { // the request would not decrypt the new object
+			return o, errMoved
+		}
 	}
 	switch {
 	case found:

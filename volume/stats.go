@@ -23,6 +23,8 @@ type Stats struct {
 	Segment string
 	// Version is the volume's format; see package volume/format.
 	Version uint32
+	// PartlyPlain says that an encrypted volume or its snapshots may have plain blocks; see [Volume.Flatten].
+	PartlyPlain bool
 	// Unstored is the number of bytes in the log and in stages that no segment has yet. UnstoredSince is when
 	// their oldest change was acknowledged, or when the volume was opened.
 	Unstored      uint64
@@ -51,6 +53,7 @@ func (v *Volume) Stats() Stats {
 	v.state.mu.Lock()
 	s.Used = min(v.state.layout.Used()*block, v.Size())
 	s.Freeing += v.state.layout.Freeing()
+	s.PartlyPlain = hasPlain(v.state.layout.Top())
 	head := v.state.layout.Head()
 	if head.Staged {
 		s.Version = format.Version3

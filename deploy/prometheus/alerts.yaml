@@ -249,6 +249,13 @@ groups:
           summary: A certificate in use expires soon, or has expired
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#certificate
+      - alert: GravenKeyToken
+        expr: max by (job, kind, severity) (graven_alarms{kind="key-token"}) > 0
+        for: 1m
+        annotations:
+          summary: An API server's token for the key service expires soon
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#key-token
       - alert: GravenQuarantine
         expr: max by (job, kind, severity) (graven_alarms{kind="quarantine"}) > 0
         for: 1h

@@ -72,6 +72,7 @@ type OperatorID = openapi.OperatorID
 type OriginCopies = openapi.OriginCopies
 type PartID = openapi.PartID
 type PlacementProblem = openapi.PlacementProblem
+type Plaintext = openapi.Plaintext
 type Policy = openapi.Policy
 type PolicyList = openapi.PolicyList
 type PolicyName = openapi.PolicyName
@@ -401,7 +402,7 @@ type ClientInterface interface {
 
 	// RecordVolumeKeysWithBody Record the wrapped keys of a volume's registered checkpoint
 	//
-	// The volume needs no other master key afterwards.
+	// The volume needs no other master key afterwards. A request with `plaintext` records only that.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -410,7 +411,7 @@ type ClientInterface interface {
 
 	// RecordVolumeKeys Record the wrapped keys of a volume's registered checkpoint
 	//
-	// The volume needs no other master key afterwards.
+	// The volume needs no other master key afterwards. A request with `plaintext` records only that.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -892,7 +893,7 @@ func (c *Client) ReserveGrowth(ctx context.Context, volume VolumeRef, body Reser
 
 // RecordVolumeKeysWithBody Record the wrapped keys of a volume's registered checkpoint
 //
-// The volume needs no other master key afterwards.
+// The volume needs no other master key afterwards. A request with `plaintext` records only that.
 //
 // Takes any type of body and a specified content type.
 //
@@ -911,7 +912,7 @@ func (c *Client) RecordVolumeKeysWithBody(ctx context.Context, volume VolumeRef,
 
 // RecordVolumeKeys Record the wrapped keys of a volume's registered checkpoint
 //
-// The volume needs no other master key afterwards.
+// The volume needs no other master key afterwards. A request with `plaintext` records only that.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -2415,7 +2416,7 @@ type ClientWithResponsesInterface interface {
 
 	// RecordVolumeKeysWithBodyWithResponse Record the wrapped keys of a volume's registered checkpoint
 	//
-	// The volume needs no other master key afterwards.
+	// The volume needs no other master key afterwards. A request with `plaintext` records only that.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -2424,7 +2425,7 @@ type ClientWithResponsesInterface interface {
 
 	// RecordVolumeKeysWithResponse Record the wrapped keys of a volume's registered checkpoint
 	//
-	// The volume needs no other master key afterwards.
+	// The volume needs no other master key afterwards. A request with `plaintext` records only that.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -4606,7 +4607,7 @@ func (c *ClientWithResponses) ReserveGrowthWithResponse(ctx context.Context, vol
 
 // RecordVolumeKeysWithBodyWithResponse Record the wrapped keys of a volume's registered checkpoint
 //
-// The volume needs no other master key afterwards.
+// The volume needs no other master key afterwards. A request with `plaintext` records only that.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4621,7 +4622,7 @@ func (c *ClientWithResponses) RecordVolumeKeysWithBodyWithResponse(ctx context.C
 
 // RecordVolumeKeysWithResponse Record the wrapped keys of a volume's registered checkpoint
 //
-// The volume needs no other master key afterwards.
+// The volume needs no other master key afterwards. A request with `plaintext` records only that.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //

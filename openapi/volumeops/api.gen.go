@@ -85,6 +85,7 @@ type OriginCopies = openapi.OriginCopies
 type PartID = openapi.PartID
 type PlacementProblem = openapi.PlacementProblem
 type PlacementRules = openapi.PlacementRules
+type Plaintext = openapi.Plaintext
 type Policy = openapi.Policy
 type PolicyName = openapi.PolicyName
 type Problem = openapi.Problem

@@ -17,7 +17,7 @@ type WrappedKeys struct {
 type Keys struct {
 	WrappedKeys
 	// Firsts has the number of the first segment of each data key, in ascending order. Earlier segments are those of
-	// an origin that is not encrypted. The log has the last key.
+	// an origin that is not encrypted; a flatten encrypts them, and lowers the first number. The log has the last key.
 	Firsts []uint64
 }
 

@@ -13,6 +13,9 @@ import (
 type Shared struct {
 	Object
 	First format.Ref // of its entry
+	// Encrypted says that in its copy, the blocks that were plain have the oldest data key. No later entry may have
+	// plain blocks.
+	Encrypted bool
 }
 
 // unsharing is what the next checkpoint records of a flatten.
@@ -28,7 +31,7 @@ type unsharing struct {
 func (l *Layout) Shared() (all []Shared) {
 	for i := len(l.top.Objects) - 1; i >= 0; i-- {
 		if e := &l.top.Objects[i]; l.o.isForeign(l.top, e) {
-			all = append(all, Shared{objectOf(l.top, e), e.First})
+			all = append(all, Shared{Object: objectOf(l.top, e), First: e.First})
 		}
 	}
 	return all
@@ -73,6 +76,9 @@ func (m *Merge) Unshare() (last bool) {
 	for _, o := range m.unsharing.copied {
 		if e := findEntry(m.Top.Objects, o.First); e != nil && e.First == o.First {
 			e.Author = m.author
+			if o.Encrypted {
+				m.extendOldestKey(o.First)
+			}
 			continue
 		}
 		o.Volume, o.Term = m.o.Volume, m.o.Term

@@ -27,3 +27,17 @@ func (l *Layout) RewrapMerge(wrapped format.WrappedKeys) *Merge {
 	m.keys = &format.Keys{WrappedKeys: wrapped, Firsts: l.top.Keys.Firsts}
 	return m
 }
+
+// Encrypted gives the last entry with plain blocks an object of kind m, in which those have the oldest data key.
+func (m *Merge) Encrypted(first format.Ref, number uint64) {
+	e := findEntry(m.Top.Objects, first)
+	e.Number, e.Author, e.Merged, e.Version = number, m.author, true, format.Version2
+	m.extendOldestKey(first)
+}
+
+// extendOldestKey lets the oldest data key begin with an entry.
+func (m *Merge) extendOldestKey(first format.Ref) {
+	firsts := slices.Clone(m.Top.Keys.Firsts) // the last checkpoint has them, too
+	firsts[0] = min(firsts[0], first.Number())
+	m.Top.Keys = &format.Keys{WrappedKeys: m.Top.Keys.WrappedKeys, Firsts: firsts}
+}

@@ -43,8 +43,8 @@ type FlattenResult struct {
 }
 
 // Flatten makes an idle clone and its snapshots independent of its origins: it copies the objects
-// that they share. It succeeds at once for a volume that is not a clone. For a served volume, the
-// error is ErrInUse: its gateway flattens it as a job.
+// that they share. It encrypts the plain blocks of an encrypted volume, and succeeds at once if
+// there is nothing to do. For a served volume, the error is ErrInUse: its gateway flattens it as a job.
 //
 // A gateway or another operation can take the volume over at any time, and the error is then
 // ErrFenced. The volume's deletion ends the flatten with ErrNotFound. After any other error the volume is
@@ -63,7 +63,7 @@ func (m *Manager) Flatten(ctx context.Context, name string, o FlattenOptions) (_
 		return nil, err
 	}
 	r := &FlattenResult{}
-	if v.ClonedFrom != nil {
+	if gateway.NeedsFlatten(&v) {
 		ctx, stopWatch := untilDeleted(ctx, c, v.VolumeID)
 		defer stopWatch()
 		var failed error // of the flatten itself

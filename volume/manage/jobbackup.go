@@ -115,7 +115,7 @@ func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, err
 		return nil, err
 	}
 	err = t.Restore(ctx, b, func(ctx context.Context, export io.Reader) error {
-		return j.createFrom(ctx, t.m, b, export)
+		return j.createFrom(ctx, t, b, export)
 	})
 	if err == nil && j.request.Standby {
 		var s *backup.Site
@@ -138,7 +138,8 @@ func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, err
 }
 
 // createFrom creates the job's volume, or fills the volume that an earlier owner has created.
-func (j *job) createFrom(ctx context.Context, m *Manager, b *backup.Backup, export io.Reader) error {
+func (j *job) createFrom(ctx context.Context, t *openTarget, b *backup.Backup, export io.Reader) error {
+	m := t.m
 	if _, err := m.Find(ctx, j.volume.VolumeID); err == nil {
 		return (&siteVolume{m: m, id: j.volume.VolumeID}).Import(ctx, export)
 	} else if !errors.Is(err, ErrNotFound) {
@@ -149,7 +150,10 @@ func (j *job) createFrom(ctx context.Context, m *Manager, b *backup.Backup, expo
 	o.BlockSize, o.LogCapacity = cmp.Or(o.BlockSize, b.Volume.BlockSize), cmp.Or(o.LogCapacity, b.Volume.LogBytes)
 	inherits := b.MasterKey != "" && o.MasterKey == "" && (o.Encrypt == nil || *o.Encrypt)
 	if inherits {
-		o.MasterKey = b.MasterKey
+		var err error
+		if o.MasterKey, err = t.lastMasterKey(ctx, b); err != nil {
+			return err
+		}
 	}
 	_, err := m.Create(ctx, j.volume.Name, o)
 	if inherits && errors.Is(err, ErrKeys) {

@@ -80,7 +80,7 @@ func keyMutations() []mutate.Mutation {
 		one("a clone's key begins with its own segments", "layout/keys.go", "lastSegment+1", "lastSegment+2"),
 		one("a reference selects its key", "keyring.go", "k.ciphers[i].Decrypt", "k.own().Decrypt"),
 		one("stages have ciphertext", "stagewrite.go", "v.keys.sealTo(r.piece.data, p, off)", "copy(r.piece.data, p)"),
-		one("windows have plaintext", "read.go", "v.keys.openRuns(runs)", "_ = runs"),
+		one("windows have plaintext", "read.go", "v.keys.openRuns(r, runs)", "_ = runs"),
 	}
 }
 

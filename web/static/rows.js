@@ -152,9 +152,11 @@ function store(v) {
 }
 
 /** @param {Volume} v */
-function masterKey({ encryption, next_master_keys: next }) {
+function masterKey({ encryption, plaintext, next_master_keys: next }) {
   if (!encryption) return none();
-  return ["master key ", own(encryption.master_key), next?.length ? dim("rotating to ", own(next.join(", "))) : ""];
+  const plain = { some: "a part is plain until a flatten", unknown: "a part may be plain" }[plaintext];
+  const rotation = next?.length ? dim("rotating to ", own(next.join(", "))) : "";
+  return ["master key ", own(encryption.master_key), plain ? dim(plain) : "", rotation];
 }
 
 function origin({ cloned_from: from }) {

@@ -47,6 +47,8 @@ const (
 	BeforeShort  = "0.4.0" // the last one without short checkpoints
 	BeforeClones = "0.3.0" // the last one without clones, store disks and lists of hosts
 	FirstVolumes = "0.2.0" // the last one that makes volumes of format version 1
+
+	FirstEncryption = "0.10.0" // the last one whose flatten keeps plain blocks
 )
 
 // ReleasedProgram builds the program of a release from its commit. It stays in the folder GRAVEN_RELEASES, or else in the user's cache.

@@ -100,7 +100,8 @@ func (t *Transit) call(ctx context.Context, operation, name string, in texts) (t
 		err := fmt.Errorf("the key service at %s does not %s with master key %s: %s", t.mount, operation, name, why)
 		return texts{}, fault.Mark(err, kind)
 	}
-	rsp, err := t.post(ctx, t.mount.JoinPath(operation, strings.TrimPrefix(name, TransitPrefix)), in)
+	body, _ := json.Marshal(in) // plain types
+	rsp, err := t.send(ctx, http.MethodPost, t.mount.JoinPath(operation, strings.TrimPrefix(name, TransitPrefix)), body)
 	if err != nil {
 		return failed(ErrUnavailable, err.Error())
 	}
@@ -123,9 +124,32 @@ func (t *Transit) call(ctx context.Context, operation, name string, in texts) (t
 	return answer.Data, nil
 }
 
-func (t *Transit) post(ctx context.Context, to *url.URL, in texts) (*http.Response, error) {
-	body, _ := json.Marshal(in) // plain types
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), bytes.NewReader(body))
+// VersionOf returns which version of a key in the transit engine has wrapped data keys, such as vault:v2:. The service
+// retires each version on its own.
+func VersionOf(sealed string) string { return sealed[:strings.LastIndexByte(sealed, ':')+1] }
+
+// TokenLife returns for how long the token stays valid, and for how long it was issued. Both are zero if the token
+// never expires, or if the service does not tell: a token may lack that right, and other requests show an outage.
+func (t *Transit) TokenLife(ctx context.Context) (left, lifetime time.Duration) {
+	rsp, err := t.send(ctx, http.MethodGet, t.mount.ResolveReference(&url.URL{Path: "/v1/auth/token/lookup-self"}), nil)
+	if err != nil {
+		return 0, 0
+	}
+	defer rsp.Body.Close()
+	var answer struct {
+		Data struct {
+			TTL         int64 `json:"ttl"`
+			CreationTTL int64 `json:"creation_ttl"`
+		}
+	}
+	if rsp.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(rsp.Body, maxAnswer)).Decode(&answer) != nil {
+		return 0, 0
+	}
+	return time.Duration(answer.Data.TTL) * time.Second, time.Duration(answer.Data.CreationTTL) * time.Second
+}
+
+func (t *Transit) send(ctx context.Context, method string, to *url.URL, body []byte) (*http.Response, error) {
+	r, err := http.NewRequestWithContext(ctx, method, to.String(), bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

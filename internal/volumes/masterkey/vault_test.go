@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
@@ -57,7 +58,7 @@ func TestRealVault(t *testing.T) {
 path "transit/decrypt/*" { capabilities = ["update"] }`
 	must(t, errors.Join(admin("transit/keys/a", "{}"), admin("transit/keys/b", "{}"),
 		admin("sys/policies/acl/graven", fmt.Sprintf(`{"policy": %q}`, policy)),
-		admin("auth/token/create", `{"id": "servers", "policies": ["graven"]}`),
+		admin("auth/token/create", `{"id": "servers", "policies": ["graven"], "ttl": "10h"}`),
 		os.WriteFile(dir+"/token", []byte("servers\n"), 0o600)))
 	sealed := checkWrapping(t, s, TransitPrefix)
 	unwrap := func() error {
@@ -65,8 +66,13 @@ path "transit/decrypt/*" { capabilities = ["update"] }`
 		return err
 	}
 	must(t, errors.Join(admin("transit/keys/a/rotate", "{}"), unwrap()))
-	if newer := checkWrapping(t, s, TransitPrefix); !strings.HasPrefix(newer, "vault:v2:") {
+	if newer := checkWrapping(t, s, TransitPrefix); VersionOf(newer) != "vault:v2:" {
 		t.Errorf("after a rotation in Vault, the keys are wrapped as %s", newer)
+	}
+	must(t, admin("transit/keys/a/config", `{"min_decryption_version": 2}`))
+	wantKind(t, unwrap(), ErrUnusable, "too old")
+	if left, lifetime := s.Transit.TokenLife(ctx); left <= 0 || left > lifetime || lifetime != 10*time.Hour {
+		t.Errorf("the token has %v of %v left, want a part of 10h", left, lifetime)
 	}
 	must(t, admin("auth/token/revoke", `{"token": "servers"}`))
 	wantKind(t, unwrap(), ErrUnavailable, "permission denied")

@@ -1827,7 +1827,7 @@ export interface paths {
         get?: never;
         /**
          * Record the wrapped keys of a volume's registered checkpoint
-         * @description The volume needs no other master key afterwards.
+         * @description The volume needs no other master key afterwards. A request with `plaintext` records only that.
          */
         put: operations["recordVolumeKeys"];
         post?: never;
@@ -4227,6 +4227,7 @@ export interface components {
             unfinished_import?: components["schemas"]["UnfinishedImport"];
             cloned_from?: components["schemas"]["ClonedFrom"];
             encryption?: components["schemas"]["WrappedKeys"];
+            plaintext?: components["schemas"]["Plaintext"] | string;
             /** @description The master keys of unfinished `rewrap` jobs. The volume may need any of them. */
             next_master_keys?: components["schemas"]["MasterKeyName"][];
             /**
@@ -4974,7 +4975,15 @@ export interface components {
             epoch: components["schemas"]["Epoch"];
             nonce: components["schemas"]["Nonce"];
             keys: components["schemas"]["WrappedKeys"];
+            plaintext?: components["schemas"]["Plaintext"];
         };
+        /**
+         * @description Whether an encrypted volume or its snapshots have blocks of a plain origin, which a `flatten` encrypts. It is `unknown` for a
+         *     volume of 0.10.0, and for an adopted volume, until a later release has opened the volume. Absent for a plain volume, and from
+         *     servers before 0.11.0.
+         * @enum {string}
+         */
+        Plaintext: "none" | "some" | "unknown";
         RewrapVolumeKeysRequest: {
             writer_id: components["schemas"]["WriterID"];
             epoch: components["schemas"]["Epoch"];
@@ -4986,6 +4995,10 @@ export interface components {
             name: components["schemas"]["MasterKeyName"];
             /** @description The names of the volumes that need the key. */
             volumes: string[];
+            /** @description Those of them whose `plaintext` is `some`. */
+            partly_plain_volumes?: string[];
+            /** @description Those of them whose `plaintext` is `unknown`. */
+            unexamined_volumes?: string[];
             /** @description Why this server can't use the key; absent if it can. */
             error?: string;
         };
@@ -6358,7 +6371,7 @@ export interface components {
             promised_bytes: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "volume-split" | "master-key";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "volume-split" | "master-key" | "key-token";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
 )
@@ -47,13 +48,23 @@ func (t *Table) VolumesToRepair(on string, after time.Duration) []string {
 		}
 		r := t.Reconciliation(v)
 		unreconciled := r.Due && r.MovedFrom == "" && v.Rec.Stores[0].URL == schema.ClusterStore
+		needsOpen := unreconciled || (l.Rec.Epoch > 0 && t.examines(on, v.Rec))
 		if t.repairDisk(&set) == on &&
-			(unreconciled || t.somePartNeedsGateway(id, l.Rec.Epoch == 0 && !r.Due) || t.originNeedsGateway(id)) {
+			(needsOpen || t.somePartNeedsGateway(id, l.Rec.Epoch == 0 && !r.Due) || t.originNeedsGateway(id)) {
 			ids = append(ids, id)
 		}
 	}
 	slices.Sort(ids)
 	return ids
+}
+
+// examines reports whether an open by a disk's daemon would tell if an encrypted volume has plain blocks.
+func (t *Table) examines(on string, v *schema.VolumeRecord) bool {
+	if v.Keys == nil || v.PartlyPlain != nil || v.IsMoving() {
+		return false
+	}
+	d := t.Daemons[DaemonOfDisk(on)]
+	return d != nil && d.Rec != nil && !release.IsBefore(d.Rec.Version, "0.11.0")
 }
 
 func (t *Table) somePartNeedsGateway(volumeID string, neverOpened bool) bool {

@@ -130,7 +130,7 @@ func admitShrink(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume)
 }
 
 func admitFlatten(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
-	if v.Rec.Origin == nil {
+	if v.Rec.Origin == nil && !v.Rec.MayHavePlain() {
 		return refuse.As(refuse.ErrConflict,
 			"volume %s is no clone, or has been flattened: it depends on no other volume", v.Rec.Name)
 	}

@@ -114,6 +114,15 @@ func WantsEncryption(ctx context.Context) bool {
 	return c != nil && json.Unmarshal(c.rec.Request, &r) == nil && (r.Encrypt || r.MasterKey != "")
 }
 
+// InheritsMasterKey reports whether a call belongs to a restore whose request names no master key.
+func InheritsMasterKey(ctx context.Context) bool {
+	var r struct {
+		MasterKey string `json:"master_key"`
+	}
+	c := ClaimIn(ctx)
+	return c != nil && c.rec.Kind == "restore" && json.Unmarshal(c.rec.Request, &r) == nil && r.MasterKey == ""
+}
+
 // NewSnapshotID returns the ID for a snapshot that a job's owner takes, or "" if it is not the job's snapshot.
 func NewSnapshotID(ctx context.Context, volumeID, name string) string {
 	c := ClaimIn(ctx)

@@ -62,6 +62,7 @@
 //	policies/<name>                PolicyRecord           until an admin removes it
 //	protection/<volume>            ProtectionRecord       the volume's
 //	quotas/<kind>/<name>           QuotaRecord            until an admin removes it
+//	rotations/<master key>         RotationRecord         until a volume is rotated to that key
 //	volumereports/<volume>         VolumeReportRecord     the volume's
 //	proxies/<daemon>               ProxyRecord            the daemon's lease
 //	formerclients/<name>           FormerClientsRecord    until the next volume of that name takes it

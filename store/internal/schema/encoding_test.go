@@ -41,6 +41,7 @@ func TestStoredBytes(t *testing.T) {
 		sample[LimitsRecord](t, PrefixLimits),
 		sample[GrowthRecord](t, PrefixGrowth),
 		sample[QuotaRecord](t, PrefixQuotas),
+		sample[RotationRecord](t, PrefixRotations),
 		sample[VolumeReportRecord](t, PrefixVolumeReports),
 		sample[HostsRecord](t, PrefixHosts),
 		sample[GatewayRecord](t, GatewayKey("volume", "entry")),

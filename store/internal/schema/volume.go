@@ -26,6 +26,9 @@ type VolumeRecord struct {
 	Keys *VolumeKeys `json:"keys,omitempty"`
 	// NextMasterKeys has the master keys of unfinished rotations, any of which the newest checkpoint may have.
 	NextMasterKeys []string `json:"next_master_keys,omitempty"`
+	// PartlyPlain says whether an encrypted volume has blocks of a plain origin. It is nil while that is unknown.
+	// Servers of 0.10.0 drop it, and the volume's next open restores it.
+	PartlyPlain *bool `json:"partly_plain,omitempty"`
 	// Adopted says that the volume's objects existed before this record was created.
 	Adopted bool `json:"adopted,omitempty"`
 	// Standby keeps gateways from the volume; see SetStandby.
@@ -55,6 +58,11 @@ func (v *VolumeRecord) SetFormat(format int) {
 
 // IsStaged reports whether the volume may have staged writes.
 func (v *VolumeRecord) IsStaged() bool { return v.InitialFormat >= StagedFormat }
+
+// MayHavePlain reports whether the volume is encrypted, and not known to be so wholly.
+func (v *VolumeRecord) MayHavePlain() bool {
+	return v.Keys != nil && (v.PartlyPlain == nil || *v.PartlyPlain)
+}
 
 // UsesStoreDisks reports whether the volume has copies on the daemons' store disks.
 func (v *VolumeRecord) UsesStoreDisks() bool {
@@ -89,6 +97,16 @@ type VolumeKeys struct {
 	Digest    string `json:"digest"`
 	MasterKey string `json:"master_key"`
 	Sealed    string `json:"sealed"`
+}
+
+// PrefixRotations precedes the name of a master key. Servers older than 0.11.0 ignore this table.
+const PrefixRotations = Prefix + "rotations/"
+
+// RotationRecord says to which master keys volumes were rotated from a master key.
+type RotationRecord struct {
+	Header
+	// To has at most two names, which suffice to know that there is no single successor.
+	To []string `json:"to"`
 }
 
 // VolumeNameRecord maps a volume's name to its ID.

@@ -22,8 +22,17 @@ import (
 // releaseTime is how long a flatten waits until the holds of the volume's former clones are released.
 const releaseTime = 30 * time.Second
 
-// MayFlatten returns an error if a clone has clones of its own.
+// NeedsFlatten reports whether a volume is a clone, or is encrypted and may have plain blocks.
+func NeedsFlatten(v *openapi.Volume) bool {
+	return v.ClonedFrom != nil || v.Plaintext == openapi.PlaintextSome || v.Plaintext == openapi.PlaintextUnknown
+}
+
+// MayFlatten returns an error if a volume has clones that read what a flatten would replace.
 func MayFlatten(v *openapi.Volume) error {
+	if v.ClonedFrom == nil && v.Plaintext == openapi.PlaintextSome && len(v.Clones) > 0 {
+		err := fmt.Errorf("volume %s keeps its plain blocks, because its clone %s reads them", v.Name, v.Clones[0].Name)
+		return fault.WithHint(fault.Mark(err, volume.ErrHasClones), "flatten or delete its clones first")
+	}
 	if v.ClonedFrom == nil || len(v.Clones) == 0 {
 		return nil
 	}
@@ -32,7 +41,7 @@ func MayFlatten(v *openapi.Volume) error {
 }
 
 // Flatten copies the objects that the open volume shares with its origins, and then releases the
-// origins. It succeeds at once for a volume that is not a clone. It can be repeated after any
+// origins. It succeeds at once unless [NeedsFlatten]. It can be repeated after any
 // error. The gateway's tasks must be running; see [Gateway.RunTasks]. say takes the notes.
 func (g *Gateway) Flatten(ctx context.Context, o volume.FlattenOptions, say *feedback.Sink) error {
 	checkpoint, err := g.unshare(ctx, o)
@@ -43,7 +52,10 @@ func (g *Gateway) Flatten(ctx context.Context, o volume.FlattenOptions, say *fee
 		return err
 	}
 	v, err := g.Find(ctx, g.Record.VolumeID) // the origin may have been deleted meanwhile
-	if err != nil || v.ClonedFrom == nil {
+	if err != nil {
+		return err
+	}
+	if err := g.correctPlaintext(ctx, &v); err != nil || v.ClonedFrom == nil {
 		return err
 	}
 	if folder, ok := g.store.Current().Store.(*objects.Folder); ok {
@@ -71,11 +83,11 @@ func (g *Gateway) describeFlat(ctx context.Context, v openapi.Volume) {
 	}
 }
 
-// unshare returns a checkpoint that shares nothing, or "" if the volume is not a clone.
+// unshare returns a checkpoint that shares nothing, or "" if the volume needs no flatten.
 func (g *Gateway) unshare(ctx context.Context, o volume.FlattenOptions) (checkpoint string, err error) {
 	for begun := time.Now(); ; {
 		v, err := g.Find(ctx, g.Record.VolumeID)
-		if err != nil || v.ClonedFrom == nil {
+		if err != nil || !NeedsFlatten(&v) {
 			return "", err
 		}
 		if err := MayFlatten(&v); err != nil {

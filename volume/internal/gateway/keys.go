@@ -129,7 +129,7 @@ func (g *Gateway) Rewrap(ctx context.Context, masterKey string) error {
 	if err := g.Volume.Rewrap(ctx, format.WrappedKeys(next)); err != nil {
 		return err
 	}
-	return g.recordKeys(ctx, next)
+	return g.recordKeys(ctx, next, "")
 }
 
 // correctKeys replaces the keys in a record that was restored or damaged. Only Rewrap ends a rotation.
@@ -141,20 +141,37 @@ func (g *Gateway) correctKeys(ctx context.Context, record *openapi.Volume) error
 		return InUsef("volume %s is getting another master key", record.Name)
 	}
 	defer g.wrapping.Unlock()
+	if err := g.correctPlaintext(ctx, record); err != nil { // the request may have reached an older server
+		g.Logger.Info("the volume's record does not say whether it has plain blocks until the next open", "err", err)
+	}
 	stored := openapi.WrappedKeys(g.Volume.WrappedKeys())
 	if stored == *record.Encryption || slices.Contains(record.NextMasterKeys, stored.MasterKey) {
 		return nil
 	}
-	return g.recordKeys(ctx, stored)
+	return g.recordKeys(ctx, stored, "")
 }
 
-func (g *Gateway) recordKeys(ctx context.Context, keys openapi.WrappedKeys) error {
+// correctPlaintext has a record say whether the volume has plain blocks. It repeats "some", because a server that has
+// inferred that from an origin would forget it with the origin.
+func (g *Gateway) correctPlaintext(ctx context.Context, record *openapi.Volume) error {
+	found := openapi.PlaintextNone
+	if g.Volume.Stats().PartlyPlain {
+		found = openapi.PlaintextSome
+	}
+	if record.Plaintext == "" || (record.Plaintext == found && found == openapi.PlaintextNone) {
+		return nil
+	}
+	return g.recordKeys(ctx, *record.Encryption, found)
+}
+
+// recordKeys registers the newest checkpoint, and then its keys, or only its plaintext unless that is "".
+func (g *Gateway) recordKeys(ctx context.Context, keys openapi.WrappedKeys, plaintext openapi.Plaintext) error {
 	if err := g.Reporter.Now(ctx); err != nil {
 		return err
 	}
 	_, err := apicall.Checked(apiclient.ManageOps(g.API).RecordVolumeKeysWithResponse(ctx, g.who.Volume,
 		openapi.RecordVolumeKeysRequest{
-			WriterID: g.who.WriterID, Epoch: int64(g.who.Epoch), Nonce: g.who.Nonce, Keys: keys,
+			WriterID: g.who.WriterID, Epoch: int64(g.who.Epoch), Nonce: g.who.Nonce, Keys: keys, Plaintext: plaintext,
 		}))
 	return err
 }

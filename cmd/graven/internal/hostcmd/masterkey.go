@@ -191,7 +191,7 @@ that run keep their volume's key until they stop.`,
 		}
 		key, err := a.findKey(ctx, name)
 		if err == nil {
-			err = a.confirmDestroy(ctx, name, key.Volumes, *yes, *erase)
+			err = a.confirmDestroy(ctx, name, key, *yes, *erase)
 		}
 		if err != nil {
 			return err
@@ -206,14 +206,22 @@ that run keep their volume's key until they stop.`,
 	return cmd
 }
 
-func (a app) confirmDestroy(ctx context.Context, name string, volumes []string, yes, erase bool) error {
-	flags := "--yes"
+func (a app) confirmDestroy(ctx context.Context, name string, key openapi.MasterKey, yes, erase bool) error {
+	flags, volumes := "--yes", key.Volumes
 	if len(volumes) == 0 {
 		ui.Note(a.Err, "No volume that this cluster knows needs master key %s. Volumes that await adoption may, "+
 			"such as those that a restored etcd has forgotten.", name)
 	} else {
 		ui.Note(a.Err, "This erases these volumes, with their snapshots: %s.", strings.Join(volumes, ", "))
 		flags, yes = "--yes --erase-volumes", yes && erase
+	}
+	if len(key.PartlyPlainVolumes) > 0 {
+		ui.Note(a.Err, "warning: a part of these volumes is plain, and stays readable: %s. "+
+			"Encrypt it first with `graven volume flatten`.", strings.Join(key.PartlyPlainVolumes, ", "))
+	}
+	if len(key.UnexaminedVolumes) > 0 {
+		ui.Note(a.Err, "warning: a part of these volumes may be plain if they began as clones: %s. "+
+			"`graven volume flatten` encrypts such a part.", strings.Join(key.UnexaminedVolumes, ", "))
 	}
 	switch {
 	case yes:

@@ -27,6 +27,9 @@ func newFlatten(a *ui.App) *cobra.Command {
 clone is then an ordinary volume, and can be moved. A deleted origin disappears
 with its last clone.
 
+In an encrypted volume, this also encrypts the blocks of a plain origin, even if
+release 0.10.0 has flattened the volume before.
+
 A job does this while the volume is used. The volume's gateway takes the job.
 For an idle volume, an agent takes it, or this command if no agent reaches the
 store. The job outlives the command, and a repeated command waits for the same
@@ -61,6 +64,11 @@ cloned during its flatten.`,
 		r, err := flatten(cmd.Context(), a, m, request)
 		if err != nil {
 			return err
+		}
+		v, err := m.Find(cmd.Context(), r.Volume)
+		if err == nil && v.Plaintext != "" && v.Plaintext != openapi.PlaintextNone {
+			ui.Note(a.Err, "warning: a part of volume %s may still be plain: upgrade its gateway and all agents "+
+				"to 0.11.0 or later, and repeat the command", v.Name)
 		}
 		return a.ShowValue(map[string]any{"volume": r.Volume, "copied_bytes": r.Copied}, func(t *ui.Table) {
 			t.Row("volume", r.Volume)

@@ -64,7 +64,7 @@ func volumeDetails(t *ui.Table, v *openapi.Volume) {
 		t.Row("used", words.Size(r.UsedBytes))
 	}
 	if v.Encryption != nil {
-		t.Row("encrypted", "with master key "+v.Encryption.MasterKey)
+		t.Row("encrypted", encryptionText(v))
 	}
 	if len(v.NextMasterKeys) > 0 {
 		t.Row("rotation", "to "+words.List(v.NextMasterKeys)+", not finished")
@@ -217,3 +217,15 @@ func copyTable(t *ui.Table, title string, copies []openapi.VolumeCopy, opened bo
 }
 
 func wholeSeconds(s float64) string { return ui.Seconds(s).Round(time.Second).String() }
+
+func encryptionText(v *openapi.Volume) string {
+	key, flatten := "with master key "+v.Encryption.MasterKey, "`graven volume flatten "+v.Name+"`"
+	switch v.Plaintext {
+	case openapi.PlaintextSome:
+		return "in part, " + key + "; the blocks from its origin are plain until " + flatten
+	case openapi.PlaintextUnknown:
+		return key + "; a part may be plain if it began as a clone, which its next open tells"
+	default:
+		return key
+	}
+}
