@@ -19,6 +19,7 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/words"
@@ -191,7 +192,7 @@ func (c *Config) hasToken() bool { return c.Token != "" || c.TokenFile != "" }
 func (c *Config) token() (string, error) {
 	text := c.Token
 	if text == "" {
-		b, err := os.ReadFile(c.TokenFile)
+		b, err := smallfile.Read(c.TokenFile, smallfile.MaxText)
 		if err != nil {
 			return "", fmt.Errorf("graven: read the token: %w", err)
 		}

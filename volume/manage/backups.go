@@ -23,7 +23,13 @@ const reportTime = 3 * time.Second
 
 // InitTarget makes an existing folder or bucket a backup target, writes the target's file to [Options.Targets],
 // and returns the target's URL. It needs no cluster.
-func (m *Manager) InitTarget(ctx context.Context, name, place string) (_ string, err error) {
+func (m *Manager) InitTarget(ctx context.Context, name, place string) (string, error) {
+	return m.InitTargetWithCA(ctx, name, place, "")
+}
+
+// InitTargetWithCA is [Manager.InitTarget] for an S3 server with a private certificate authority. The target's file,
+// also an existing file, gets ca: the authority's certificates in PEM.
+func (m *Manager) InitTargetWithCA(ctx context.Context, name, place, ca string) (_ string, err error) {
 	defer classify(ctx, &err)
 	if m.targets == "" {
 		return "", fault.Invalidf("no folder is set for the files of targets")
@@ -31,7 +37,7 @@ func (m *Manager) InitTarget(ctx context.Context, name, place string) (_ string,
 	if limits.IsNone(name) {
 		return "", fault.Invalidf("the target is called %s, which in a policy means none: choose another name", name)
 	}
-	f, err := backup.Init(ctx, m.targets, name, place)
+	f, err := backup.InitWithCA(ctx, m.targets, name, place, ca)
 	if err != nil {
 		return "", err
 	}

@@ -84,7 +84,8 @@ func (s *S3) explainConnection(err error) error {
 	var unknown x509.UnknownAuthorityError
 	switch {
 	case errors.As(err, &unknown):
-		return fmt.Errorf("%w; if the certificate of %s is right, name a file with its authority's in $SSL_CERT_FILE", err, s.at.Endpoint)
+		return fmt.Errorf("%w; if the certificate of %s is right, name a file with its authority's in "+
+			"$SSL_CERT_FILE, or for a backup target with `graven target init --ca`", err, s.at.Endpoint)
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return fmt.Errorf("%w; give the endpoint as http://, not %s", err, s.at.Endpoint)
 	}

@@ -3,6 +3,7 @@ package objects
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/files/textfile"
 )
 
@@ -61,7 +63,7 @@ func (k *keys) readFile(v *credentials.Value) error {
 	var seen, damaged []string
 	for _, f := range [][2]string{{"AWS_SHARED_CREDENTIALS_FILE", "credentials"}, {"AWS_CONFIG_FILE", "config"}} {
 		path := k.path(f[0], f[1])
-		text, err := os.ReadFile(path)
+		text, err := smallfile.Read(path, smallfile.MaxText)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -111,6 +113,8 @@ type Keys struct {
 	ID, Secret string
 	// From tells the user where to correct them.
 	From string
+	// CA has the authorities of the server's certificate, in PEM; "" for those of the system.
+	CA string
 }
 
 // LastingKeys returns the keys of the environment, or zero if there are none, or if they expire.
@@ -124,17 +128,46 @@ func LastingKeys() Keys {
 
 // Open is [Open] with these keys.
 func (k Keys) Open(ctx context.Context, l Location, id string) (Store, error) {
-	if k.ID == "" || l.Dir != "" {
+	if l.Dir != "" {
 		return Open(ctx, l, id)
 	}
-	given := map[string]string{"AWS_ACCESS_KEY_ID": k.ID, "AWS_SECRET_ACCESS_KEY": k.Secret}
-	s, err := newS3(l, func(name string) string { return given[name] })
+	s, err := k.connect(l)
 	if err != nil {
 		return nil, err
 	}
-	s.keysHint = "they are in " + k.From
 	if err := s.recognize(ctx, id); err != nil {
 		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// Create is [Create] with these keys.
+func (k Keys) Create(ctx context.Context, l Location) (id string, _ error) {
+	if l.Dir != "" {
+		return Create(ctx, l)
+	}
+	s, err := k.connect(l)
+	if err != nil {
+		return "", err
+	}
+	defer s.Close()
+	return s.create(ctx, "")
+}
+
+func (k Keys) connect(l Location) (*S3, error) {
+	getenv, hint := os.Getenv, ""
+	if k.ID != "" {
+		given := map[string]string{"AWS_ACCESS_KEY_ID": k.ID, "AWS_SECRET_ACCESS_KEY": k.Secret}
+		getenv, hint = func(name string) string { return given[name] }, "they are in "+k.From
+	}
+	s, err := newS3(l, getenv)
+	if err != nil {
+		return nil, err
+	}
+	s.keysHint = hint
+	if config := s.transport.TLSClientConfig; config != nil && k.CA != "" {
+		config.RootCAs = x509.NewCertPool()
+		config.RootCAs.AppendCertsFromPEM([]byte(k.CA)) // without a certificate, no server is trusted
 	}
 	return s, nil
 }

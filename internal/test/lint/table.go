@@ -53,16 +53,16 @@ func Table() []Package {
 		// `graven ca`, `token` and `key`.
 		{Path: "cmd/graven/internal/authcmd", Imports: []string{
 			"cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/manager", "cmd/graven/internal/ui",
-			"identity", "internal/apicall", "internal/fault", "internal/files/atomicfile", "internal/revocation",
-			"internal/settings", "openapi",
+			"identity", "internal/apicall", "internal/fault", "internal/files/atomicfile", "internal/files/smallfile",
+			"internal/revocation", "internal/settings", "openapi",
 		}},
 		// `graven cluster`, `manager` and `etcd`.
 		{Path: "cmd/graven/internal/hostcmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/hosts/jointoken",
 			"cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/manager", "cmd/graven/internal/hosts/seats",
 			"cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault",
-			"internal/files/textfile", "internal/labels", "internal/release", "internal/settings",
-			"internal/volumes/masterkey", "internal/volumes/targetfile", "openapi",
+			"internal/files/smallfile", "internal/files/textfile", "internal/labels", "internal/release",
+			"internal/settings", "internal/volumes/masterkey", "internal/volumes/targetfile", "openapi",
 		}, Tests: []string{
 			"cmd/graven/internal/authcmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd",
 			"cmd/graven/internal/volumecmd",
@@ -75,12 +75,13 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/hosts/manager", Imports: []string{
 			"cmd/graven/internal/hosts/jointoken", "cmd/graven/internal/hosts/machine",
 			"cmd/graven/internal/hosts/seats", "identity", "internal/fault", "internal/files/atomicfile",
-			"internal/hostreport", "internal/revocation", "internal/volumes/masterkey", "internal/volumes/targetfile",
+			"internal/files/smallfile", "internal/hostreport", "internal/revocation", "internal/volumes/masterkey",
+			"internal/volumes/targetfile", "volume/objects",
 		}},
 		// A host's settings files, disks, addresses and services.
 		{Path: "cmd/graven/internal/hosts/machine", Imports: []string{
-			"cmd/graven/internal/ui", "internal/fault", "internal/files/atomicfile", "internal/files/textfile",
-			"internal/labels", "internal/settings", "pmemlog", "volume/copies",
+			"cmd/graven/internal/ui", "internal/fault", "internal/files/atomicfile", "internal/files/smallfile",
+			"internal/files/textfile", "internal/labels", "internal/settings", "pmemlog", "volume/copies",
 		}},
 		// Which hosts are members of etcd: decisions without I/O.
 		{Path: "cmd/graven/internal/hosts/seats", Pure: true},
@@ -98,7 +99,8 @@ func Table() []Package {
 		// `graven target` and `backup`, and `graven volume demote` and `promote`.
 		{Path: "cmd/graven/internal/backupcmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "internal/apicall", "internal/fault",
-			"internal/volumes/jobclient", "openapi", "volume/manage",
+			"internal/files/smallfile", "internal/files/textfile", "internal/volumes/jobclient", "openapi",
+			"volume/manage",
 		}},
 		// `graven job`, and how other commands create and follow jobs.
 		{Path: "cmd/graven/internal/jobcmd", Imports: []string{
@@ -146,9 +148,9 @@ func Table() []Package {
 		// What all commands share: streams, global flags, settings, the API client, tables, errors and hints.
 		{Path: "cmd/graven/internal/ui", Imports: []string{
 			".", "agent", "apiclient", "cmd/graven/internal/procs", "identity", "internal/apicall", "internal/fault",
-			"internal/files/textfile", "internal/labels", "internal/logopen", "internal/settings",
-			"internal/volumes/targetfile", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "replog",
-			"volume/manage",
+			"internal/files/smallfile", "internal/files/textfile", "internal/labels", "internal/logopen",
+			"internal/settings", "internal/volumes/targetfile", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs",
+			"replog", "volume/manage",
 		}, Tests: []string{"pmemlog/format"}},
 		// Gives a gateway or an agent as many of Go's processors as its load needs.
 		{Path: "cmd/graven/internal/procs", Imports: []string{"internal/files/aio"}},
@@ -159,8 +161,9 @@ func Table() []Package {
 		}},
 		// The Go package for programs that use volumes and logs.
 		{Path: ".", Imports: []string{
-			"apiclient", "identity", "internal/fault", "internal/files/textfile", "internal/settings", "openapi",
-			"pmemlog/format", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control", "volume/manage",
+			"apiclient", "identity", "internal/fault", "internal/files/smallfile", "internal/files/textfile",
+			"internal/settings", "openapi", "pmemlog/format", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control",
+			"volume/manage",
 		}},
 		// A released import path.
 		{Path: "history", Forwards: true, Imports: []string{"store/history"}},
@@ -275,7 +278,8 @@ func Table() []Package {
 		}},
 		// The files that describe backup targets.
 		{Path: "internal/volumes/targetfile", Imports: []string{
-			"internal/fault", "internal/files/atomicfile", "internal/files/textfile", "internal/volumes/limits",
+			"internal/fault", "internal/files/atomicfile", "internal/files/smallfile", "internal/files/textfile",
+			"internal/volumes/limits",
 		}},
 		// The bounds and defaults of a new volume, and its limits as users type them.
 		{Path: "internal/volumes/limits", Imports: []string{"internal/fault", "openapi", "volume/format"}},
@@ -372,7 +376,8 @@ func Table() []Package {
 		{Path: "volume/format", Pure: true, Imports: []string{"pmemlog/crc32c"}},
 		// The store of a volume's objects.
 		{Path: "volume/objects", Imports: []string{
-			"internal/files/aio", "internal/files/textfile", "volume/internal/direct", "volume/internal/pace",
+			"internal/files/aio", "internal/files/smallfile", "internal/files/textfile", "volume/internal/direct",
+			"volume/internal/pace",
 		}},
 		// Spreads the write of one object over time.
 		{Path: "volume/internal/pace"},
@@ -556,7 +561,7 @@ func Table() []Package {
 		{Path: "grant"},
 		// Master keys, in a folder or a key service, which wrap the data keys of volumes.
 		{Path: "internal/volumes/masterkey", Imports: []string{
-			"internal/fault", "internal/files/atomicfile", "internal/files/textfile",
+			"internal/fault", "internal/files/atomicfile", "internal/files/smallfile", "internal/files/textfile",
 		}},
 		// What servers and volumes both know of data keys.
 		{Path: "internal/volumes/datakeys", Pure: true},
@@ -707,6 +712,8 @@ func Table() []Package {
 		{Path: "internal/fault"},
 		// Sizes, durations, times and lists, in messages and as users type them.
 		{Path: "internal/words"},
+		// Reads files that must be small, such as keys.
+		{Path: "internal/files/smallfile"},
 		// Text files as editors save them: byte-order marks, UTF-16.
 		{Path: "internal/files/textfile", Pure: true},
 	}

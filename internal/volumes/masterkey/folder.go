@@ -18,6 +18,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gravenio/graven/internal/files/atomicfile"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/files/textfile"
 )
 
@@ -97,7 +98,7 @@ func (d Folder) open(name string) (cipher.AEAD, error) {
 	if d == "" {
 		return nil, unusablef("master key %s is missing: the API server has no --master-keys", name)
 	}
-	key, err := os.ReadFile(d.Path(name))
+	key, err := smallfile.Read(d.Path(name), smallfile.MaxSecret)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, unusablef("master key %s is missing: the API server has no file %s", name, d.Path(name))
 	}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"slices"
 	"strings"
@@ -92,6 +94,24 @@ func TestTransitAddresses(t *testing.T) {
 		got, err := NewTransit(address, "", "")
 		if (err == nil) != (want != "") || err == nil && got.mount.Path != want {
 			t.Errorf("%s: %v, %v", address, got, err)
+		}
+	}
+}
+
+func TestOversizedFilesAreRefused(t *testing.T) {
+	t.Parallel()
+	s := Source{Folder: Folder(t.TempDir())}
+	large := s.Folder.Path("a")
+	must(t, os.WriteFile(large, append(New(), strings.Repeat("\n", 2<<20)...), 0o600))
+	_, key := s.Wrap(t.Context(), "a", "v1", nil)
+	service := httptest.NewServer(http.NotFoundHandler())
+	defer service.Close()
+	_, authority := NewTransit(service.URL, "", large)
+	s.Transit, _ = NewTransit(service.URL, large, "")
+	_, token := s.Wrap(t.Context(), "transit:a", "v1", nil)
+	for name, err := range map[string]error{"key": key, "authority": authority, "token": token} {
+		if !strings.Contains(fmt.Sprint(err), "is too large") {
+			t.Errorf("%s: got %v, want a refusal for its size", name, err)
 		}
 	}
 }

@@ -13,11 +13,11 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/words"
 )
@@ -50,7 +50,7 @@ func NewTransit(address, tokenFile, caFile string) (*Transit, error) {
 	u.Path = "/v1/" + cmp.Or(mount, "transit")
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if caFile != "" {
-		text, err := os.ReadFile(caFile)
+		text, err := smallfile.Read(caFile, smallfile.MaxText)
 		if err != nil {
 			return nil, fault.Invalidf("--transit-ca: %s", err)
 		}
@@ -155,7 +155,7 @@ func (t *Transit) send(ctx context.Context, method string, to *url.URL, body []b
 	}
 	r.Header.Set("X-Vault-Request", "true")
 	if t.tokenFile != "" { // or else a local proxy adds the token
-		token, err := os.ReadFile(t.tokenFile)
+		token, err := smallfile.Read(t.tokenFile, smallfile.MaxText)
 		if err != nil {
 			return nil, fmt.Errorf("--transit-token-file: %w", err)
 		}

@@ -3,9 +3,9 @@ package targetfile
 import (
 	"bytes"
 	"cmp"
+	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/volumes/limits"
 )
@@ -31,6 +32,9 @@ type File struct {
 	Identity string `yaml:"identity"`
 	// Bandwidth limits each backup. It is written like a volume's limit.
 	Bandwidth string `yaml:"bandwidth,omitempty"`
+	// CA has the authorities of the S3 server's certificate, in PEM, in place of the system's. It is no path, so that
+	// the file suffices on any host.
+	CA string `yaml:"ca,omitempty"`
 }
 
 // BytesPerSecond returns the value of Bandwidth, or 0 for no limit.
@@ -70,7 +74,7 @@ func Parse(name string, content []byte) (*File, error) {
 	d.KnownFields(true)
 	if err := d.Decode(f); err != nil {
 		return nil, fmt.Errorf("%s is not NAME: VALUE with url, store-id, access-key-id, secret-access-key, "+
-			"identity or bandwidth", cmp.Or(lineInError.FindString(err.Error()), "line 1"))
+			"identity, bandwidth or ca", cmp.Or(lineInError.FindString(err.Error()), "line 1"))
 	}
 	switch _, err := age.ParseX25519Identity(f.Identity); {
 	case f.URL == "" || f.StoreID == "":
@@ -83,7 +87,25 @@ func Parse(name string, content []byte) (*File, error) {
 	if _, err := f.BytesPerSecond(); err != nil {
 		return nil, err
 	}
+	if f.CA != "" {
+		if err := CheckCA(f.CA); err != nil {
+			return nil, fmt.Errorf("ca %w", err)
+		}
+	}
 	return f, nil
+}
+
+// CheckCA returns an error unless a text can be [File.CA].
+func CheckCA(text string) error {
+	switch {
+	case len(text) > smallfile.MaxSecret/2: // the file must stay readable
+		return fmt.Errorf("has more than %d bytes: keep only the server's authority", smallfile.MaxSecret/2)
+	case strings.Contains(text, "PRIVATE KEY"):
+		return errors.New("has a private key, which all hosts would get: keep only the certificates")
+	case !x509.NewCertPool().AppendCertsFromPEM([]byte(text)):
+		return errors.New("must contain a certificate in PEM, from its BEGIN line to its END line")
+	}
+	return nil
 }
 
 // Encode returns the file's content.
@@ -98,7 +120,7 @@ func (f File) Encode() []byte {
 
 // Read reads a file at any path. The target is named after the file.
 func Read(path string) (*File, error) {
-	content, err := os.ReadFile(path)
+	content, err := smallfile.Read(path, smallfile.MaxSecret)
 	if err != nil {
 		return nil, fmt.Errorf("read the target's file: %w", err)
 	}

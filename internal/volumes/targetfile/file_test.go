@@ -18,7 +18,7 @@ func example(t testing.TB) *File {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &File{"offsite", "s3://b/p?region=x", "id", "007", "hush: #'", key.String(), ""}
+	return &File{"offsite", "s3://b/p?region=x", "id", "007", "hush: #'", key.String(), "", ""}
 }
 
 func TestFolderKeepsAKey(t *testing.T) {

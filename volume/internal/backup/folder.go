@@ -3,12 +3,13 @@ package backup
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
-	"syscall"
 	"time"
 
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -23,6 +24,7 @@ var errHangs = errors.New("its file system has not answered for 10 minutes")
 type folder struct {
 	*objects.Folder
 	path string
+	user account // who makes the requests
 }
 
 func inTime[T any](ctx context.Context, request func() (T, error)) (T, error) {
@@ -39,31 +41,67 @@ func doInTime(ctx context.Context, request func() error) error {
 	return err
 }
 
+// createFolder makes a folder a store, if possible as the agents' user, and returns the store's ID.
+func createFolder(ctx context.Context, path string) (string, error) {
+	return inTime(ctx, func() (id string, err error) {
+		create := func() (err error) {
+			id, err = objects.CreateFolder(path, "")
+			return err
+		}
+		if err = agentsOf(path).do(create); errors.Is(err, fs.ErrPermission) {
+			err = create()
+		}
+		if errors.Is(err, fs.ErrPermission) && os.Geteuid() == 0 {
+			err = fault.WithHint(err, "the file system refuses root: on its server, give the folder to the agents' "+
+				"user; or run this command as that user, with a folder of its own for --targets")
+		}
+		return id, err
+	})
+}
+
 func openFolder(ctx context.Context, path, id string) (folder, error) {
-	f, err := inTime(ctx, func() (*objects.Folder, error) { return objects.OpenFolder(path, id) })
-	return folder{f, path}, err
+	return inTime(ctx, func() (folder, error) {
+		f := folder{path: path}
+		open := func() (err error) {
+			f.Folder, err = objects.OpenFolder(path, id)
+			return err
+		}
+		err := open()
+		if errors.Is(err, fs.ErrPermission) {
+			f.user = agentsOf(path)
+			err = f.user.do(open)
+		}
+		return f, err
+	})
+}
+
+func (f folder) do(ctx context.Context, request func() error) error {
+	return doInTime(ctx, func() error { return f.user.do(request) })
 }
 
 func (f folder) Put(ctx context.Context, name string, b []byte) error {
-	return doInTime(ctx, func() error {
+	return f.do(ctx, func() error {
 		defer handOver(f.path, name)
 		return f.Folder.Put(ctx, name, b)
 	})
 }
 
 func (f folder) Get(ctx context.Context, name string, off int64, p []byte) error {
-	return doInTime(ctx, func() error {
+	return f.do(ctx, func() error {
 		defer f.Forget(name)
 		return f.Folder.Get(ctx, name, off, p)
 	})
 }
 
 func (f folder) Tail(ctx context.Context, name string, most int64) ([]byte, error) {
-	return inTime(ctx, func() ([]byte, error) { return f.Folder.Tail(ctx, name, most) })
+	return inTime(ctx, func() ([]byte, error) {
+		defer f.user.become()()
+		return f.Folder.Tail(ctx, name, most)
+	})
 }
 
 func (f folder) Delete(ctx context.Context, name string) error {
-	return doInTime(ctx, func() error { return f.Folder.Delete(ctx, name) })
+	return f.do(ctx, func() error { return f.Folder.Delete(ctx, name) })
 }
 
 // List has its time for each object. After an error, visit may be called once more.
@@ -73,6 +111,7 @@ func (f folder) List(ctx context.Context, prefix string, visit func(string, int6
 	hangs := time.AfterFunc(folderPatience, func() { cancel(errHangs) })
 	defer hangs.Stop()
 	_, err := wait.Unless(ctx, func() (bool, error) {
+		defer f.user.become()()
 		return true, f.Folder.List(ctx, prefix, func(name string, size int64) error {
 			hangs.Reset(folderPatience)
 			return visit(name, size)
@@ -83,7 +122,7 @@ func (f folder) List(ctx context.Context, prefix string, visit func(string, int6
 
 // tidy removes the half-written pieces and the empty folders of the runs that have ended.
 func (f folder) tidy(ctx context.Context, series string, hasEnded func(run string) bool) error {
-	return doInTime(ctx, func() error {
+	return f.do(ctx, func() error {
 		top := piecesFolder + series + "/"
 		err := objects.RemoveUnfinished(ctx, f.Folder, top, func(name string) bool {
 			return hasEnded(path.Base(path.Dir(name)))
@@ -96,21 +135,4 @@ func (f folder) tidy(ctx context.Context, series string, hasEnded func(run strin
 		}
 		return err
 	})
-}
-
-// handOver gives an object that root has written, and its folders, to the owner of the target's folder. Agents could
-// not use them otherwise. A file system that refuses this has its own rules for owners.
-func handOver(top, name string) {
-	var st syscall.Stat_t
-	if os.Geteuid() != 0 || syscall.Stat(top, &st) != nil || st.Uid == 0 {
-		return
-	}
-	root, err := os.OpenRoot(top)
-	if err != nil {
-		return
-	}
-	defer root.Close()
-	for ; name != "."; name = path.Dir(name) {
-		_ = root.Lchown(name, int(st.Uid), int(st.Gid))
-	}
 }

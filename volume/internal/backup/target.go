@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -49,20 +50,29 @@ type Target struct {
 
 // Init makes an existing folder or bucket a target, and writes the target's file. It completes an earlier call.
 func Init(ctx context.Context, files targetfile.Folder, name, url string) (*targetfile.File, error) {
+	return InitWithCA(ctx, files, name, url, "")
+}
+
+// InitWithCA is Init, and gives the new or existing file a certificate authority, unless ca is "".
+func InitWithCA(ctx context.Context, files targetfile.Folder, name, url, ca string) (*targetfile.File, error) {
 	where, err := locate(url)
+	if err == nil && ca != "" {
+		err = checkCA(where, ca)
+	}
 	if err != nil {
 		return nil, fault.Mark(err, fault.ErrInvalid)
 	}
 	f, err := files.Read(name)
 	isNew := errors.Is(err, fs.ErrNotExist)
 	if isNew {
-		f, err = newFile(ctx, name, where)
+		f, err = newFile(ctx, name, where, ca)
 	} else if err == nil && f.URL != where.String() {
 		err = fault.Invalidf("%s describes a target in another place: choose another name", files.Path(name))
 	}
 	if err != nil {
 		return nil, err
 	}
+	f.CA = cmp.Or(ca, f.CA)
 	t, err := connect(ctx, f)
 	if err != nil {
 		return nil, err
@@ -72,6 +82,11 @@ func Init(ctx context.Context, files targetfile.Folder, name, url string) (*targ
 		if err := t.wantUnused(ctx, where, files.Path(name)); err != nil {
 			return nil, err
 		}
+	}
+	if where.Dir != "" {
+		offerToAgents(where.Dir)
+	}
+	if isNew || ca != "" {
 		if err := files.Write(f); err != nil { // first, or the target could have a key that no file has
 			return nil, err
 		}
@@ -86,6 +101,16 @@ func Init(ctx context.Context, files targetfile.Folder, name, url string) (*targ
 	return f, t.put(ctx, keyCheck, sealed)
 }
 
+func checkCA(where objects.Location, ca string) error {
+	if !strings.HasPrefix(where.Endpoint, "https://") {
+		return errors.New("a certificate authority is only for a bucket whose endpoint begins with https://")
+	}
+	if err := targetfile.CheckCA(ca); err != nil {
+		return fmt.Errorf("the file of the certificate authority %w", err)
+	}
+	return nil
+}
+
 func locate(url string) (objects.Location, error) {
 	where, err := objects.ParseLocation(url)
 	if err != nil {
@@ -94,22 +119,20 @@ func locate(url string) (objects.Location, error) {
 	return where.Complete(os.Getenv)
 }
 
-func newFile(ctx context.Context, name string, where objects.Location) (*targetfile.File, error) {
+func newFile(ctx context.Context, name string, where objects.Location, ca string) (*targetfile.File, error) {
 	key, err := targetfile.NewKey()
 	if err != nil {
 		return nil, err
 	}
 	f := &targetfile.File{Name: name, URL: where.String(), Identity: key.String()}
-	if f.StoreID, err = objects.Create(ctx, where); err != nil {
-		return nil, err
-	}
 	if where.Dir != "" {
-		handOver(where.Dir, "graven-store")
-	} else {
-		keys := objects.LastingKeys()
-		f.AccessKeyID, f.SecretAccessKey = keys.ID, keys.Secret
+		f.StoreID, err = createFolder(ctx, where.Dir)
+		return f, err
 	}
-	return f, nil
+	keys := objects.LastingKeys()
+	f.AccessKeyID, f.SecretAccessKey = keys.ID, keys.Secret
+	f.StoreID, err = objects.Keys{CA: ca}.Create(ctx, where)
+	return f, err
 }
 
 // wantUnused refuses a place that has another key, or its backups.
@@ -153,7 +176,7 @@ func connect(ctx context.Context, f *targetfile.File) (*Target, error) {
 	case where.Dir != "":
 		t.store, err = openFolder(ctx, where.Dir, f.StoreID)
 	default:
-		keys := objects.Keys{ID: f.AccessKeyID, Secret: f.SecretAccessKey, From: "the target's file"}
+		keys := objects.Keys{ID: f.AccessKeyID, Secret: f.SecretAccessKey, From: "the target's file", CA: f.CA}
 		t.store, err = keys.Open(ctx, where, f.StoreID)
 	}
 	return t, t.failed(err)

@@ -19,6 +19,7 @@ import (
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/atomicfile"
+	"github.com/gravenio/graven/internal/files/smallfile"
 )
 
 // The names of an authority's files in its folder.
@@ -98,7 +99,7 @@ func MakeAuthority(dir, name string, validity time.Duration) error {
 func OpenAuthority(dir string) (*identity.Authority, error) {
 	var files identity.PEM
 	for name, to := range map[string]*[]byte{CACertName: &files.Cert, caKeyName: &files.Key} {
-		b, err := os.ReadFile(filepath.Join(dir, name))
+		b, err := smallfile.Read(filepath.Join(dir, name), smallfile.MaxText)
 		if err != nil {
 			return nil, noAuthority(err)
 		}
@@ -133,7 +134,7 @@ func writePair(cert, key string, p identity.PEM, replace bool) error {
 
 // replacePair puts the old key back if the certificate can't be replaced, so that the files match.
 func replacePair(cert, key string, p identity.PEM) error {
-	old, unread := os.ReadFile(key)
+	old, unread := smallfile.Read(key, smallfile.MaxText)
 	if err := atomicfile.Write(key, p.Key); err != nil {
 		return err
 	}

@@ -13,6 +13,8 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
+	"github.com/gravenio/graven/internal/files/textfile"
 )
 
 // NewTarget returns the command `graven target`.
@@ -40,13 +42,18 @@ repeat this command.`,
 		Args: ui.Exactly("TARGET", "URL"),
 	}
 	a.TargetsFlag(cmd.Flags())
+	caFile := cmd.Flags().String("ca", "", "copy the S3 server's private certificate authority from this `FILE`")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		ca, err := readCA(*caFile)
+		if err != nil {
+			return err
+		}
 		m, err := (&call{App: a}).manager()
 		if err != nil {
 			return err
 		}
 		name, file := args[0], a.Targets().Path(args[0])
-		url, err := m.InitTarget(cmd.Context(), name, args[1])
+		url, err := m.InitTargetWithCA(cmd.Context(), name, args[1], ca)
 		if errors.Is(err, fs.ErrPermission) {
 			return fault.DefaultHint(err, "run the command as root, or name your own folder with --targets")
 		} else if err != nil {
@@ -60,6 +67,22 @@ repeat this command.`,
 		})
 	}
 	return cmd
+}
+
+// readCA returns "" without a path.
+func readCA(path string) (string, error) {
+	if path == "" {
+		return "", nil
+	}
+	content, err := smallfile.Read(path, smallfile.MaxText)
+	if err != nil {
+		return "", fault.Invalidf("--ca: %s", err)
+	}
+	ca := string(textfile.Decode(content))
+	if ca == "" {
+		return "", fault.Invalidf("--ca: %s is empty", path)
+	}
+	return ca, nil
 }
 
 // listedTarget is a target that this host or the cluster knows.

@@ -3,7 +3,6 @@ package hostcmd
 import (
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/openapi"
 )
@@ -89,7 +89,7 @@ The command never replaces a key.`,
 		name, content := masterkey.DefaultName, masterkey.New()
 		if cmd.Flags().Changed("from") {
 			name = strings.TrimSuffix(filepath.Base(*from), ".key")
-			if content, err = os.ReadFile(*from); err == nil {
+			if content, err = smallfile.Read(*from, smallfile.MaxSecret); err == nil {
 				_, err = masterkey.Parse(content)
 			}
 			if err != nil {

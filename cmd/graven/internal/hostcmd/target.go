@@ -1,7 +1,6 @@
 package hostcmd
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 )
 
@@ -26,7 +26,8 @@ func (a app) newTargetAdd() *cobra.Command {
 		Short: "Give a target to all hosts",
 		Long: `Give a target to all hosts: this host's ` + targetfile.Default.Path("NAME") + `, or any
 other file, after which the target is named. Repeat the command after you have
-changed the file's S3 keys.`,
+changed the file's S3 keys. If the target is a folder, each host also lets its
+agent's service write there.`,
 		Example: `  graven cluster target add offsite
   graven cluster target add /media/safe/offsite.yaml`,
 		Args: ui.Exactly("NAME|FILE"),
@@ -36,7 +37,7 @@ changed the file's S3 keys.`,
 			if name == path {
 				path = h.Machine.Path(targetfile.Default.Path(name))
 			}
-			content, err := os.ReadFile(path)
+			content, err := smallfile.Read(path, smallfile.MaxSecret)
 			if err != nil {
 				return fault.WithHint(err, "create the target on this host first, or name its file")
 			}

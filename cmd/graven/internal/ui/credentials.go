@@ -16,6 +16,7 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/words"
@@ -62,7 +63,7 @@ func (c *Credentials) Token() (string, error) {
 		}
 		return text, nil
 	}
-	b, err := os.ReadFile(c.tokenFile)
+	b, err := smallfile.Read(c.tokenFile, smallfile.MaxText)
 	if err != nil {
 		return "", fmt.Errorf("--token-file: %w", err)
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -56,9 +57,10 @@ type Services struct {
 	name string
 	run  func(context.Context, machine.Unit) error
 
-	mu    sync.Mutex
-	off   bool
-	units map[machine.Unit]*unit
+	mu      sync.Mutex
+	off     bool
+	units   map[machine.Unit]*unit
+	allowed []string
 }
 
 type unit struct {
@@ -133,6 +135,24 @@ func (s *Services) Restart(ctx context.Context, name machine.Unit) error {
 		<-ended
 	}
 	return s.Start(ctx, name)
+}
+
+// Reload implements machine.Services.
+func (*Services) Reload(context.Context) error { return nil }
+
+// Allow implements machine.Services.
+func (s *Services) Allow(_ context.Context, _ machine.Unit, dir string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.allowed = append(s.allowed, dir)
+	return nil
+}
+
+// Allowed returns the folder of each call of Allow.
+func (s *Services) Allowed() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.allowed)
 }
 
 func (s *Services) halt(name machine.Unit, disable bool) chan struct{} {

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/internal/files/atomicfile"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/wait"
 )
 
@@ -50,7 +51,7 @@ func (m *Machine) Has(name string) bool {
 
 // Write replaces a file, unless it has these contents already. An existing file keeps its owner, group and mode.
 func (m *Machine) Write(name string, r Readers, content []byte) error {
-	if old, err := m.Read(name); err == nil && bytes.Equal(old, content) {
+	if old, err := smallfile.Read(m.Path(name), int64(len(content))); err == nil && bytes.Equal(old, content) {
 		return nil
 	}
 	return m.WriteFrom(name, r, atomicfile.Bytes(content))

@@ -109,6 +109,10 @@ type Services interface {
 	Stop(ctx context.Context, u Unit) error
 	// Restart ends the service if it runs, and starts it with its present drop-ins, even if the caller is killed meanwhile.
 	Restart(ctx context.Context, u Unit) error
+	// Reload has changed drop-ins count from each service's next start on.
+	Reload(ctx context.Context) error
+	// Allow lets a service write to an existing folder until the service ends. It starts no service.
+	Allow(ctx context.Context, u Unit, dir string) error
 }
 
 type systemd struct{}

@@ -185,7 +185,7 @@ func (h *Host) leave(ctx context.Context, st *state) error {
 	if err := errors.Join(m.Services.Stop(ctx, machine.AgentUnit), h.giveUpMember(ctx, st)); err != nil {
 		return err
 	}
-	if err := h.giveUpSecrets(st); err != nil {
+	if err := errors.Join(h.giveUpSecrets(st), m.Remove(machine.TargetsDropIn)); err != nil {
 		return err
 	}
 	secrets := []string{machine.AdminFile, machine.EtcdDir + "/ca.crt", machine.EtcdCAFile, machine.CAFile}

@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
 )
 
 // trialDir has the files with which a new host checks a restore, before its own files change.
@@ -84,8 +85,8 @@ func (h *Host) givenAuthorities(dir string) (both authorities, err error) {
 	}
 	dir = cmp.Or(dir, h.Machine.Path(machine.AuthorityDir))
 	read := func(dir string) (p identity.PEM, err error) {
-		if p.Cert, err = os.ReadFile(filepath.Join(dir, "ca.crt")); err == nil {
-			p.Key, err = os.ReadFile(filepath.Join(dir, "ca.key"))
+		if p.Cert, err = smallfile.Read(filepath.Join(dir, "ca.crt"), smallfile.MaxText); err == nil {
+			p.Key, err = smallfile.Read(filepath.Join(dir, "ca.key"), smallfile.MaxText)
 		}
 		if err == nil {
 			_, err = identity.ParseAuthority(p)

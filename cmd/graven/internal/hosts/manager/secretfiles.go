@@ -15,6 +15,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/files/atomicfile"
+	"github.com/gravenio/graven/internal/files/smallfile"
 )
 
 const (
@@ -39,6 +40,10 @@ func (h *Host) writeEditions(file string, e editions) error {
 	return h.Machine.Write(file, machine.OnlyRoot, text)
 }
 
+func (h *Host) readSecret(file string) ([]byte, error) {
+	return smallfile.Read(h.Machine.Path(file), maxSecret)
+}
+
 func (h *Host) writeSecret(file string, content []byte) error {
 	if err := h.Machine.MakeDir(filepath.Dir(file), machine.ServiceUser); err != nil {
 		return err
@@ -48,7 +53,7 @@ func (h *Host) writeSecret(file string, content []byte) error {
 
 // hashOfFile returns "" for a missing file.
 func (h *Host) hashOfFile(file string) string {
-	content, err := h.Machine.Read(file)
+	content, err := h.readSecret(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return ""
 	}
@@ -60,6 +65,9 @@ func (h *Host) holds(wanted editions) bool {
 	held := h.readEditions(heldFile)
 	for secret, e := range wanted {
 		if file, err := secret.File(); err != nil || h.hashOfFile(file) != e.SHA256 || held[secret].SHA256 != e.SHA256 {
+			return false
+		}
+		if kind, _ := secret.split(); kind == Target && !h.Machine.ListsTargets(h.targetFolders()) {
 			return false
 		}
 	}
@@ -146,7 +154,7 @@ func (h *Host) removeSecret(secret Secret, held edition) error {
 	if err != nil || !h.Machine.Has(file) {
 		return nil //nolint:nilerr // the kind is that of a later release
 	}
-	content, _ := h.Machine.Read(file) // a damaged file goes, too
+	content, _ := h.readSecret(file) // a damaged file goes, too
 	if key, err := secret.keyIn(content); err == nil && key != held.Key {
 		return nil
 	}

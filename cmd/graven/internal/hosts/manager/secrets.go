@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 )
@@ -23,7 +24,7 @@ const (
 	pathTakeSecret = pathAccess + "/take-secret"
 	pathSecret     = pathAccess + "/secret"
 
-	maxSecret = 64 << 10 // bytes
+	maxSecret = smallfile.MaxSecret
 )
 
 // SecretKind says where a secret's file is, and which hosts get it.
@@ -143,7 +144,7 @@ func (s *service) giveSecret(ctx context.Context, etcd *registry, r secretReques
 		if old.SHA256 == "" && old.Key != "" && old.Key != key {
 			return old, refuse("choose another name", "%s was destroyed, and its name takes no other key", r.Secret)
 		}
-		present, _ := s.Machine.Read(file) // or else there is no key to lose
+		present, _ := s.readSecret(file) // or else there is no key to lose
 		if own, err := r.Secret.keyIn(present); old.Key != "" && old.Key != key || err == nil && own != key {
 			remedy := "choose another name"
 			if old.Key == key {
@@ -223,7 +224,7 @@ func (s *service) sendSecret(r *http.Request, secret Secret) ([]byte, error) {
 	if err != nil || !v.knows(p) || !secret.isFor(seated) {
 		return nil, refuse("", "%.100s is not for the host %s", secret, p.name)
 	}
-	content, err := s.Machine.Read(file)
+	content, err := s.readSecret(file)
 	if err != nil || hashOf(content) != v.access.Secrets[secret].SHA256 {
 		return nil, errors.New("its host lacks the file, too; start the other members, or add the file again")
 	}

@@ -64,7 +64,7 @@ func (h *Host) Run(ctx context.Context, ready func()) error {
 		served <- server.Serve(tls.NewListener(netutil.LimitListener(ln, maxConnections), h.serverConfig()))
 	}()
 	stop := wait.Background(ctx, s.keepSeats, s.keepBackups, s.keepSmall, s.watchCorruption, s.keepReporting,
-		s.keepSecrets)
+		s.keepSecrets, s.keepTargetFolders)
 	s.followPlans(ctx, st.Self.Address, sync.OnceFunc(ready))
 	stop()
 	_ = server.Close() // Serve reports what has failed

@@ -1,0 +1,127 @@
+package backup
+
+import (
+	"io/fs"
+	"os"
+	"os/user"
+	"path"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// Root runs the commands, another user runs the agents, and both need all files in a target's folder. So root gives its
+// files to that user. NFS with root_squash refuses that, and root's reads, too; there root makes its requests as that
+// user. If root can do neither, the marker gets the folder's permissions, and each object gets those of the marker.
+
+const (
+	markerFile = "graven-store"
+	nobody     = 65534 // owns what a squashed root has created
+)
+
+// account is a user and a group. The user 0 stands for the process's own account.
+type account struct{ uid, gid int }
+
+// become has the goroutine use files as the account, until it calls back. It changes nothing without root's rights.
+func (a account) become() (back func()) {
+	if a.uid == 0 || os.Geteuid() != 0 {
+		return func() {}
+	}
+	runtime.LockOSThread() // these IDs belong to the thread
+	gid, _ := unix.SetfsgidRetGid(a.gid)
+	uid, _ := unix.SetfsuidRetUid(a.uid) // a refusal shows in the next request
+	return func() {
+		_ = unix.Setfsuid(uid) // a thread may always return to its own IDs
+		_ = unix.Setfsgid(gid)
+		runtime.UnlockOSThread()
+	}
+}
+
+func (a account) do(request func() error) error {
+	defer a.become()()
+	return request()
+}
+
+// agentsOf returns the account of the agents that use a folder, as far as root can tell: the folder's owner, or the
+// user of the packaged agent if the folder is no user's own.
+func agentsOf(dir string) account {
+	var st syscall.Stat_t
+	isHidden := syscall.Stat(dir, &st) != nil
+	owner := account{int(st.Uid), int(st.Gid)}
+	isCommon := (owner.uid == 0 || owner.uid == nobody) && sharedMode(st.Mode) != 0
+	if !isHidden && !isCommon {
+		return owner
+	}
+	if packaged, err := user.Lookup("graven"); err == nil {
+		owner.uid, _ = strconv.Atoi(packaged.Uid) // numbers on Linux
+		owner.gid, _ = strconv.Atoi(packaged.Gid)
+	}
+	return owner
+}
+
+// sharedMode returns the mode of a folder for all who may write to a file or folder with this mode, or 0 if only its
+// owner may.
+func sharedMode(mode uint32) fs.FileMode {
+	switch {
+	case mode&0o002 != 0:
+		return 0o777
+	case mode&0o020 != 0:
+		return 0o770
+	}
+	return 0
+}
+
+// offerToAgents lets the agents use a folder that root has made a target, now or earlier.
+func offerToAgents(dir string) {
+	if os.Geteuid() != 0 {
+		return
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return // root acts as the agents' user there
+	}
+	defer root.Close()
+
+	handOver(dir, markerFile)
+	var top, marker syscall.Stat_t
+	if syscall.Stat(dir, &top) != nil || syscall.Lstat(filepath.Join(dir, markerFile), &marker) != nil {
+		return
+	}
+	isRoots := marker.Uid == 0 || (marker.Uid == nobody && agentsOf(dir).uid != nobody)
+	if mode := sharedMode(top.Mode); isRoots && mode != 0 {
+		_ = root.Lchown(markerFile, -1, int(top.Gid))
+		_ = root.Chmod(markerFile, mode&0o666)
+	}
+	handOver(dir, keyCheck)
+}
+
+// handOver lets the target's other users use an object and its folders. A file system that refuses this has its own
+// rules for owners.
+func handOver(dir, name string) {
+	var marker syscall.Stat_t
+	_ = syscall.Lstat(filepath.Join(dir, markerFile), &marker) // or else nothing is shared
+	shared, agents := sharedMode(marker.Mode), account{}
+	if os.Geteuid() == 0 {
+		agents = agentsOf(dir)
+	}
+	if shared == 0 && agents.uid == 0 {
+		return
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return
+	}
+	defer root.Close()
+
+	for mode := shared & 0o666; name != "."; name, mode = path.Dir(name), shared {
+		if shared == 0 {
+			_ = root.Lchown(name, agents.uid, agents.gid)
+			continue
+		}
+		_ = root.Lchown(name, -1, int(marker.Gid))
+		_ = root.Chmod(name, mode)
+	}
+}
