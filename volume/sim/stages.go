@@ -78,6 +78,35 @@ func awaitWrites(context.Context, int, *volume.DamagedError) (giveUp bool, _ err
 	return false, nil
 }
 
+// crashWithRottenStage kills the resting gateway in a stream of writes, damages a stage in one copy, and reads the
+// disk. Chance rarely gets there: a stage is short-lived, and needs copies without trouble.
+func (w *world) crashWithRottenStage() string {
+	if !w.spread || w.version != format.Version3 {
+		return ""
+	}
+	g := w.old[len(w.old)-1]
+	w.burst(g.Volume)
+	w.burst(g.Volume)
+	w.setCurrent(nil)
+	g.way.kill()
+	s := w.open()
+	<-time.After(time.Minute) // until nothing of that gateway is on its way
+	_, head := w.log.newestHead()
+	if names := w.log.stagesFrom(w.id, head.Upto); len(names) > 0 {
+		w.store.spoil(names)
+	}
+
+	g, err := w.openVolume(context.Background(), s, w.options(s, s.epoch), true)
+	if err != nil {
+		return "open violated: " + err.Error()
+	}
+	w.old = append(w.old, g)
+	w.ledger.reopened()
+	w.setCurrent(g.Volume)
+	w.read(g.Volume, 0, w.disk)
+	return w.broken()
+}
+
 // burst writes enough whole blocks at once to have some of them staged.
 func (w *world) burst(v *volume.Volume) {
 	var running sync.WaitGroup

@@ -189,6 +189,9 @@ func run(seed uint64, s scale) string {
 	if broken := w.rest(); broken != "" {
 		return "at rest: " + broken + w.store.story()
 	}
+	if broken := w.crashWithRottenStage(); broken != "" {
+		return "with a rotten stage: " + broken + w.store.story()
+	}
 	return ""
 }
 
