@@ -3,6 +3,7 @@ package csi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
@@ -50,7 +51,7 @@ func (c *Controller) mayHave(r *spec.GetCapacityRequest) bool {
 // capacity returns how many bytes new volumes can store, or 0 if no log fits. The API does not know
 // the free space of a folder or a bucket, so that counts as the largest volume.
 func (c *Controller) capacity(ctx context.Context, o *manage.CreateOptions) (int64, error) {
-	if _, err := checked(c.API.GetPlacementWithResponse(ctx, placementOf(o))); openapi.IsProblem(err, openapi.ProblemNoPlacement) {
+	if err := c.placeLog(ctx, o); openapi.IsProblem(err, openapi.ProblemNoPlacement) {
 		return 0, nil
 	} else if err != nil {
 		return 0, err
@@ -71,6 +72,19 @@ func (c *Controller) capacity(ctx context.Context, o *manage.CreateOptions) (int
 		return 0, err
 	}
 	return rsp.JSON200.StoreBytes.Free / int64(cmp.Or(o.Copies, defaults.JSON200.DefaultCopies, 2)), nil
+}
+
+// placeLog returns nil if the log of a new volume can be placed, even if only degraded.
+func (c *Controller) placeLog(ctx context.Context, o *manage.CreateOptions) error {
+	params := placementOf(o)
+	_, err := checked(c.API.GetPlacementWithResponse(ctx, params))
+	// An older server names no hosts, and would refuse the parameter.
+	p, ok := errors.AsType[*openapi.ProblemError](err)
+	if ok && p.Problem.Placement != nil && len(p.Problem.Placement.DownHosts) > 0 {
+		params.AckQuorum = new(cmp.Or(o.AckQuorum, params.Replicas/2+1))
+		_, err = checked(c.API.GetPlacementWithResponse(ctx, params))
+	}
+	return err
 }
 
 // placementOf asks for the daemons of a new volume's log.

@@ -4621,6 +4621,18 @@ func NewGetPlacementRequest(server string, params *GetPlacementParams) (*http.Re
 			}
 		}
 
+		if params.AckQuorum != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "ack_quorum", *params.AckQuorum, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int32"}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
 		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "replica_size", params.ReplicaSize, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int64"}); err != nil {
 			return nil, err
 		} else {

@@ -520,6 +520,14 @@ paths:
           description: Number of daemons.
           schema: {type: integer, format: int32, minimum: 1, maximum: 7}
           example: 3
+        - name: ack_quorum
+          in: query
+          x-go-type-skip-optional-pointer: false
+          description: |
+            Places as for a new volume: if too few daemons are up, but at least this many, daemons that are down complete
+            the placement. They come last in the answer. Since 0.11.0.
+          schema: {type: integer, format: int32, minimum: 1, maximum: 7}
+          example: 2
         - name: replica_size
           in: query
           required: true
@@ -8804,6 +8812,10 @@ components:
           type: object
           description: Number of daemons that each rule excluded.
           additionalProperties: {type: integer, minimum: 1}
+        down_hosts:
+          type: array
+          description: Up to 16 hosts whose daemons are down or unreachable. Since 0.11.0.
+          items: {type: string}
         needed_bytes:
           type: integer
           format: int64

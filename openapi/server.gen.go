@@ -2142,6 +2142,19 @@ func (siw *ServerInterfaceWrapper) GetPlacement(w http.ResponseWriter, r *http.R
 		return
 	}
 
+	// ------------- Optional query parameter "ack_quorum" -------------
+
+	err = runtime.BindQueryParameterWithOptions("form", true, false, "ack_quorum", r.URL.Query(), &params.AckQuorum, runtime.BindQueryParameterOptions{Type: "integer", Format: "int32"})
+	if err != nil {
+		var requiredError *runtime.RequiredParameterError
+		if errors.As(err, &requiredError) {
+			siw.ErrorHandlerFunc(w, r, &RequiredParamError{ParamName: "ack_quorum"})
+		} else {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "ack_quorum", Err: err})
+		}
+		return
+	}
+
 	// ------------- Required query parameter "replica_size" -------------
 
 	err = runtime.BindQueryParameterWithOptions("form", true, true, "replica_size", r.URL.Query(), &params.ReplicaSize, runtime.BindQueryParameterOptions{Type: "integer", Format: "int64"})

@@ -3920,6 +3920,9 @@ type PlacementProblem struct {
 	// Domains Number of failure domains that the eligible daemons are in.
 	Domains int `json:"domains"`
 
+	// DownHosts Up to 16 hosts whose daemons are down or unreachable. Since 0.11.0.
+	DownHosts []string `json:"down_hosts,omitempty,omitzero"`
+
 	// Eligible Number of daemons that meet all rules except the failure domain.
 	Eligible int `json:"eligible"`
 
@@ -6627,6 +6630,10 @@ type SetOperatorLimitsParams struct {
 type GetPlacementParams struct {
 	// Replicas Number of daemons.
 	Replicas int32 `form:"replicas" json:"replicas"`
+
+	// AckQuorum Places as for a new volume: if too few daemons are up, but at least this many, daemons that are down complete
+	// the placement. They come last in the answer. Since 0.11.0.
+	AckQuorum *int32 `form:"ack_quorum,omitempty" json:"ack_quorum,omitempty"`
 
 	// ReplicaSize Size of the log on each daemon, in bytes; a multiple of 4096, 1 MiB to 1 TiB.
 	ReplicaSize LogCapacity `form:"replica_size" json:"replica_size"`

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
@@ -28,6 +29,7 @@ func (s *Server) CreateLog(ctx context.Context, r openapi.CreateLogRequestObject
 	if err != nil {
 		return nil, err
 	}
+	c.minUp = c.place.Replicas // only a volume's log is created degraded
 	// Look for the answer to the first request with this idempotency key before placing the
 	// log: its own replicas may have taken the space that a new placement would need.
 	l, err := s.store.CreatedLog(ctx, c.log.IdempotencyKey, c.log.RequestHash)
@@ -50,11 +52,11 @@ func (s *Server) CreateLog(ctx context.Context, r openapi.CreateLogRequestObject
 // attempt places the log by the view, which may be out of date, and the store's transaction checks the placement again.
 func create[T any](ctx context.Context, s *Server, c logCreation, with func(store.CreateLogRequest) (*T, error)) (*T, error) {
 	return backoff.Retry(ctx, func() (*T, error) {
-		ids, _, err := s.store.View().Place(c.place, rand.Uint64())
+		up, down, _, err := s.store.View().PlaceDegraded(c.place, c.minUp, rand.Uint64())
 		if err != nil {
 			return nil, backoff.Permanent(err)
 		}
-		c.log.Daemons = ids
+		c.log.Daemons, c.log.Down = slices.Concat(up, down), down
 		made, err := with(c.log)
 		if err != nil && !errors.Is(err, store.ErrConflict) {
 			return nil, backoff.Permanent(err)
@@ -75,6 +77,7 @@ func conflictBackOff() *backoff.ExponentialBackOff {
 // logCreation is a request to create a log, with its defaults filled in.
 type logCreation struct {
 	place placement.Request
+	minUp int // how many of the daemons must be up
 	log   store.CreateLogRequest
 }
 
@@ -98,6 +101,7 @@ func newCreate(b openapi.CreateLogRequest, key string) (logCreation, error) {
 		return logCreation{}, err
 	}
 	return logCreation{
+		minUp: int(b.AckQuorum),
 		place: placement.Request{
 			Replicas:      int(b.Replicas),
 			ReplicaBytes:  b.CapacityBytes + store.ReplicaOverheadBytes,

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
@@ -16,7 +18,7 @@ func (s *Server) GetPlacement(_ context.Context, r openapi.GetPlacementRequestOb
 		return nil, err
 	}
 	view := s.store.View()
-	ids, rev, err := view.Place(placement.Request{
+	up, down, rev, err := view.PlaceDegraded(placement.Request{
 		Replicas:      int(r.Params.Replicas),
 		ReplicaBytes:  r.Params.ReplicaSize + store.ReplicaOverheadBytes,
 		FailureDomain: placement.FailureDomain(deref(r.Params.FailureDomain)),
@@ -24,10 +26,11 @@ func (s *Server) GetPlacement(_ context.Context, r openapi.GetPlacementRequestOb
 		Media:         string(deref(r.Params.Media)),
 		Labels:        want,
 		Exclude:       r.Params.Exclude,
-	}, rand.Uint64())
+	}, int(cmp.Or(deref(r.Params.AckQuorum), r.Params.Replicas)), rand.Uint64())
 	if err != nil {
 		return nil, err
 	}
+	ids := slices.Concat(up, down)
 	body := openapi.GetPlacement200JSONResponse{Revision: s.generation().encode(rev), Daemons: make([]openapi.PlacedDaemon, len(ids))}
 	for i, id := range ids {
 		d, _ := view.Daemon(id) // If the daemon was deleted since, only its ID is known.

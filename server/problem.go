@@ -384,7 +384,7 @@ func fieldsOf(err error) []openapi.FieldProblem {
 func placementProblem(e *placement.NoPlacementError) *openapi.PlacementProblem {
 	p := &openapi.PlacementProblem{
 		Rule: string(e.Rule), Replicas: e.Replicas, Daemons: e.Daemons,
-		Eligible: e.Eligible, Domains: e.Domains, Removed: map[string]int{},
+		Eligible: e.Eligible, Domains: e.Domains, Removed: map[string]int{}, DownHosts: e.DownHosts,
 	}
 	for rule, n := range e.Removed {
 		if n > 0 {

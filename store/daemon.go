@@ -155,6 +155,8 @@ type daemonEntries struct {
 	live   *txn.RawRow // a whole inventory is slow to decode
 	space  *txn.Row[schema.SpaceRecord]
 	asOf   txn.Point // set by readDaemon
+
+	mayBeDown bool // bytes are reserved even if the daemon is down
 }
 
 // daemonAt returns a daemon's entries. They have yet to be read.

@@ -67,6 +67,9 @@ func (r *CreateLogRequest) check() error {
 		return refuse.Invalid("ack_quorum", "must be a majority of the replicas, %d to %d, not %d",
 			majority, n, r.AckQuorum)
 	}
+	if n-len(r.Down) < r.AckQuorum {
+		return refuse.Invalid("daemons", "an ack quorum of %d must be up, not %d", r.AckQuorum, n-len(r.Down))
+	}
 	if err := checkPlacementRules(&r.Placement); err != nil {
 		return err
 	}
@@ -122,6 +125,7 @@ func (s *Store) readCreation(ctx context.Context, c *creation) (read creationEnt
 	slots := read.idem.Places(read.name)
 	for _, id := range c.req.Daemons {
 		d := daemonAt(id)
+		d.mayBeDown = slices.Contains(c.req.Down, id)
 		read.daemons, slots = append(read.daemons, d), d.slots(slots...)
 	}
 	if c.volume != nil {
@@ -230,17 +234,19 @@ func (d *daemonEntries) fit(bytes int64) (schema.SpaceRecord, error) {
 	if !d.daemon.Exists() || !d.space.Exists() {
 		return schema.SpaceRecord{}, unfit("unknown")
 	}
-	if !d.live.Exists() {
-		return schema.SpaceRecord{}, unfit("down")
+	liveRec, err := schema.LiveState{FreeBytes: rec.CapacityBytes}, error(nil)
+	if d.live.Exists() {
+		liveRec, err = txn.Decode[schema.LiveState](d.live.Entry)
+	} else if !d.mayBeDown {
+		err = unfit("down")
 	}
-	liveRec, err := txn.Decode[schema.LiveState](d.live.Entry)
 	if err != nil {
 		return schema.SpaceRecord{}, err
 	}
 	if rec.Draining {
 		return schema.SpaceRecord{}, unfit("draining")
 	}
-	if view.IsUnreachable(liveRec.Health) {
+	if view.IsUnreachable(liveRec.Health) && !d.mayBeDown {
 		return schema.SpaceRecord{}, unfit("unreachable")
 	}
 	if view.IsReadOnly(liveRec.Health) {

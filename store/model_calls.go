@@ -116,6 +116,8 @@ type CreateLogRequest struct {
 	Daemons       []string `json:"daemons"`
 	AckQuorum     int      `json:"ack_quorum"`
 	CapacityBytes int64    `json:"capacity_bytes"`
+	// Down names those of Daemons that may be down. The others must be an ack quorum.
+	Down []string `json:"-"`
 	// Placement has the rules by which the daemons were chosen. They also apply to replacements.
 	Placement PlacementRules `json:"placement,omitzero"`
 	// With an IdempotencyKey, a repeated request returns the first answer; "" is none. The key

@@ -178,6 +178,14 @@ func (v *View) Place(r placement.Request, seed uint64) ([]string, int64, error) 
 	return ids, v.core.At, err
 }
 
+// PlaceDegraded is like Place, but completes the choice with daemons that are down if at least minUp others fit.
+func (v *View) PlaceDegraded(r placement.Request, minUp int, seed uint64) (up, down []string, rev int64, err error) {
+	v.core.RLock()
+	defer v.core.RUnlock()
+	up, down, err = v.t.index.PlaceDegraded(r, minUp, seed)
+	return up, down, v.core.At, err
+}
+
 // CheckPlacement returns nil if the daemon meets the request's rules. Errors are those of package
 // placement.
 func (v *View) CheckPlacement(r placement.Request, daemonID string) error {

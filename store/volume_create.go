@@ -68,7 +68,7 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 	}, copies: schema.CopySetRecord{
 		WantedCopies: r.Copies, MinCopies: r.MinCopies,
 		FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels,
-	}, PlacementHints: copies.PlacementHints{Exclude: r.Exclude}}
+	}, PlacementHints: copies.PlacementHints{Exclude: r.Exclude, MayBeDown: true}}
 	if r.Adopt != nil {
 		if err := s.beginAdoption(ctx, &v, r.Adopt); err != nil {
 			return nil, err

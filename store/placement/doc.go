@@ -19,6 +19,8 @@
 // A request can also name daemons that it prefers. They are chosen unless they are more than a
 // tenth of their capacity fuller than others, or much smaller, so all daemons still fill up evenly.
 //
+// PlaceDegraded also chooses daemons that are down, but only if there is no placement without them.
+//
 // A daemon that is marked as avoided is chosen only if there is no placement without such daemons.
 //
 // A daemon's failure domain is the value of its label "host", "rack" or "zone". In the

@@ -120,6 +120,8 @@ type NoPlacementError struct {
 	// none.
 	NeededBytes int64
 	Roomiest    []Room
+	// DownHosts names up to 16 hosts whose daemons are down or unreachable, sorted.
+	DownHosts []string
 }
 
 // Room is the free space of a daemon.
@@ -170,6 +172,9 @@ func (e *NoPlacementError) Error() string {
 	}
 	if space := e.Space(); space != "" {
 		s += "; " + space
+	}
+	if len(e.DownHosts) > 0 {
+		s += "; hosts that are down or unreachable: " + strings.Join(e.DownHosts, ", ")
 	}
 	if e.Rule == RuleFailureDomain {
 		s += fmt.Sprintf("; the others are in only %d failure domains: add a daemon in another one, or correct the labels; to test with several replicas on one machine, use the failure domain %s", e.Domains, SingleDaemon)

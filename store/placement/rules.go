@@ -117,7 +117,7 @@ func (x *Index) explain(r *Request) *NoPlacementError {
 		return cmp.Or(cmp.Compare(b.FreeBytes, a.FreeBytes), cmp.Compare(a.DaemonID, b.DaemonID))
 	})
 	e.Domains, e.Roomiest = len(domains), e.Roomiest[:min(len(e.Roomiest), maxRoomiest)]
-	e.Rule = e.failedRule()
+	e.Rule, e.DownHosts = e.failedRule(), x.downHosts()
 	if e.Rule == RuleFailureDomain {
 		e.Removed[RuleFailureDomain] = e.Eligible - e.Domains
 	}

@@ -152,6 +152,7 @@ func (c *creation) work(ctx context.Context, _ *openapi.Job) (_ *openapi.JobResu
 		return nil, err
 	}
 	explainRedundancy(c.Cluster, &c.made)
+	warnDegraded(c.Cluster, &c.made)
 	return created(&c.made, nil), nil
 }
 

@@ -77,6 +77,7 @@ func (j *job) completeCreation(ctx context.Context, v *openapi.Volume, o CreateO
 	if err != nil {
 		return nil, err
 	}
+	warnDegraded(c.Cluster, &c.made)
 	return created(&c.made, c.Feedback.Warnings()), nil
 }
 

@@ -6463,6 +6463,8 @@ export interface components {
             removed: {
                 [key: string]: number;
             };
+            /** @description Up to 16 hosts whose daemons are down or unreachable. Since 0.11.0. */
+            down_hosts?: string[];
             /**
              * Format: int64
              * @description The space of one replica or copy; absent if no daemon was excluded for lack of it.
@@ -7281,6 +7283,12 @@ export interface operations {
                  * @example 3
                  */
                 replicas: number;
+                /**
+                 * @description Places as for a new volume: if too few daemons are up, but at least this many, daemons that are down complete
+                 *     the placement. They come last in the answer. Since 0.11.0.
+                 * @example 2
+                 */
+                ack_quorum?: number;
                 /**
                  * @description Size of the log on each daemon, in bytes; a multiple of 4096, 1 MiB to 1 TiB.
                  * @example 268435456

@@ -73,6 +73,9 @@ func (e *NoDiskError) Error() string {
 	}
 	text := fmt.Sprintf("%s, and too few of the agents with a disk (%s) can take one: %s; see `graven daemon ls`",
 		wanted, refuse.ListNames(e.Disks), strings.Join(why, ", "))
+	if len(e.Err.DownHosts) > 0 {
+		text += "; hosts whose disks are down: " + strings.Join(e.Err.DownHosts, ", ")
+	}
 	if len(e.CutOff) > 0 {
 		text += fmt.Sprintf("; others can't connect to the disk of %s, see `graven daemon show %s`",
 			refuse.ListNames(e.CutOff), e.CutOff[0])
@@ -98,6 +101,8 @@ type PlacementHints struct {
 	older   bool     // the client would count two copies on one daemon twice
 	// replacing is the disk of a copy that is about to move, although nothing marks it as draining yet.
 	replacing string
+	// MayBeDown lets disks that are down complete the placement, if the set's MinCopies fit on others.
+	MayBeDown bool
 }
 
 // PlaceCopies adds n incomplete copies to a set, on disks in failure domains that the set does not
@@ -114,10 +119,11 @@ func (v *View) PlaceCopies(
 		w.Exclude = append(w.Exclude, v.t.disksOf[id]...)
 	}
 	ids, err := v.t.place(set, n, w)
-	if err != nil {
+	if err == nil {
+		ids = v.t.narrow(set, ids, w)
+	} else if ids = v.t.placeDegraded(set, n, w); ids == nil {
 		return nil, guard, err
 	}
-	ids = v.t.narrow(set, ids, w)
 	added = v.t.NewCopies(set.PartID, ids)
 	for i, id := range ids {
 		for _, c := range set.Copies {
@@ -131,6 +137,19 @@ func (v *View) PlaceCopies(
 	}
 	set.Copies = append(set.Copies, added...)
 	return added, guard, nil
+}
+
+// placeDegraded returns disks for n copies of which some are down, or nil. The volume's first gateway leaves those
+// copies incomplete, so they are rebuilt or replaced like any copy whose host has failed.
+func (t *Table) placeDegraded(set *schema.CopySetRecord, n int, w PlacementHints) []string {
+	if !w.MayBeDown {
+		return nil
+	}
+	up, down, err := t.diskIndex.PlaceDegraded(t.placementRequest(set, n, w), set.MinCopies, t.Random())
+	if err != nil {
+		return nil
+	}
+	return slices.Concat(up, down)
 }
 
 // smallCopies defines a small copy: that many copies of its size fit into the disk's free space.
@@ -223,7 +242,8 @@ func (t *Table) RequestExcluding(set *schema.CopySetRecord, n int, w PlacementHi
 func (v *View) HasDisks() bool {
 	v.RLock()
 	defer v.RUnlock()
-	_, err := v.t.diskIndex.Place(placement.Request{Replicas: schema.DefaultCopies, Media: mediaDurable}, 0)
+	r := placement.Request{Replicas: schema.DefaultCopies, Media: mediaDurable}
+	_, _, err := v.t.diskIndex.PlaceDegraded(r, 1, 0)
 	return err == nil
 }
 

@@ -109,6 +109,9 @@ func ProblemHint(p *openapi.Problem) string {
 	case openapi.ProblemLogOfVolume:
 		return "`graven volume serve` opens a volume, and `graven volume rm` deletes it with its log"
 	case openapi.ProblemNoPlacement:
+		if p.Placement != nil && p.Placement.Rule == "down" {
+			return "start the hosts that are down, or add others; `graven daemon ls` shows their daemons"
+		}
 		if p.Placement != nil && p.Placement.Rule == "failure-domain" {
 			return "add agents on other machines (the label host names the machine); for a test with several replicas on one machine, use --failure-domain daemon"
 		}

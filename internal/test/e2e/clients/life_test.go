@@ -160,14 +160,16 @@ func TestVolumeLifeInTypeScript(t *testing.T) {
 func TestVolumeLifeWaitsForAnAgent(t *testing.T) {
 	e2e.Long(t)
 	s := newJobSite(t, e2e.ShortLease)
-	away := s.Agents()[0]
-	s.OK(away.Kill())
-	s.Until("the daemon is down", func() bool {
-		return s.Show().Daemon(away.ID).State == openapi.DaemonDown
-	})
+	away := s.Agents()[1:] // an ack quorum would suffice
+	for _, a := range away {
+		s.OK(a.Kill())
+		s.Until("the daemon is down", func() bool { return s.Show().Daemon(a.ID).State == openapi.DaemonDown })
+	}
 	script := s.startExample(e2e.Path(lifeScript), "patient", 1)
 	await.Until(t, script.Stderr, func() bool { return hasEnded(script) || strings.Contains(script.Stderr(), "again after no-placement") })
-	s.OK(away.Start())
+	for _, a := range away {
+		s.OK(a.Start())
+	}
 	s.wantLife(script, "patient")
 }
 
