@@ -84,6 +84,10 @@ type Options struct {
 	// its records do. Its sessions use TCP, since an RDMA card needs all of the ring.
 	Short bool
 
+	// Origin is the LSN at which a log begins that has never had a record; a multiple of 64. If the open fails,
+	// repeat it with the same origin, or delete the log.
+	Origin uint64
+
 	// room returns how much memory the process may still use, in bytes. Tests replace it.
 	room func() uint64
 

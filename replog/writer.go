@@ -80,7 +80,7 @@ func start(g Grant, c Control, o Options, begun time.Time) (*Writer, error) {
 	w.opening.since = time.Now()
 	w.opening.times.Grant = w.opening.since.Sub(begun)
 	cfg := core.Config{
-		Term: g.Term, AckQuorum: g.AckQuorum, Capacity: g.Capacity, SetVersion: g.SetVersion,
+		Term: g.Term, AckQuorum: g.AckQuorum, Capacity: g.Capacity, SetVersion: g.SetVersion, Origin: o.Origin,
 		Daemon: w.daemonOf, Window: o.Window, Cut: func(from, to, most uint64) uint64 { return w.mirror.Cut(from, to, most) }, // which is mapped later
 	}
 	if !o.NoDeferral {

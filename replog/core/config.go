@@ -61,6 +61,10 @@ type Config struct {
 	// deferred; 0 for never. The driver must call [Core.Tick] then.
 	DeferAfter int
 
+	// Origin is the LSN at which a log begins that has never had a record; a multiple of 64. Until such a log has
+	// been open, all its writers must have the same origin.
+	Origin uint64
+
 	// Daemon returns the daemon of a replica, or "", for texts. It may be nil.
 	Daemon func(replica format.ID) string
 }
@@ -90,6 +94,8 @@ func (c Config) validate() error {
 		return fmt.Errorf("core: ack quorum %d of %d replicas: must be %d to %d", c.AckQuorum, n, n/2+1, n)
 	case c.Capacity == 0 || c.Capacity%format.Align != 0:
 		return fmt.Errorf("core: capacity of %d bytes: must be a multiple of %d", c.Capacity, format.Align)
+	case c.Origin%format.Align != 0:
+		return fmt.Errorf("core: origin at LSN %d: must be a multiple of %d", c.Origin, format.Align)
 	case c.Term.Epoch == 0:
 		return errors.New("core: epoch 0: the control plane hands out epochs from 1 on")
 	case c.Cut == nil:

@@ -65,6 +65,9 @@ func (c *Core) choose() {
 	}
 	c.forced = missing
 	c.chosen, c.phase, c.trim, c.tail = best.peer.Index, Loading, trim, best.report.Tail
+	if c.cfg.Origin > 0 && c.tail == 0 { // rule: only an unused log moves to its origin
+		c.trim, c.tail = format.TrimPoint{LSN: c.cfg.Origin}, c.cfg.Origin
+	}
 	c.emit(Effect{Kind: Load, Peer: best.peer, From: c.trim.LSN, To: c.tail, Trim: c.trim})
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/epochs"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog/core"
 )
@@ -27,6 +28,8 @@ type record struct {
 	replaces  format.ID
 	condemned []member
 	seen      map[format.ID]uint64 // the highest incarnation of each pool
+
+	handedOver bool // the log has a successor, and is granted to nobody
 }
 
 func (r record) clone() record {
@@ -308,7 +311,7 @@ func (c *control) backUp() {
 // grants epochs a second time.
 func (c *control) restore() {
 	b := c.backups[c.w.rng.IntN(len(c.backups))]
-	noticed := c.w.chance(0.5)
+	noticed := c.w.chance(0.5) || c.w.cfg.handovers
 	if !c.restorable(&b, noticed) {
 		return
 	}
@@ -323,6 +326,9 @@ func (c *control) rollBack(b *record, noticed bool) {
 		return
 	}
 	c.term.Epoch = c.highest // rule: a restore raises the epoch
+	if c.w.cfg.handovers {
+		c.term.Epoch = (c.highest>>epochs.GenerationShift + 1) << epochs.GenerationShift
+	}
 	for i, m := range c.set {
 		if !c.w.nodes[m.node].holds(m) {
 			c.w.damaged[m.id] = true

@@ -50,7 +50,7 @@ func (m *model) check(c *claim) {
 
 func (m *model) end() uint64 {
 	if len(m.committed) == 0 {
-		return 0
+		return m.w.cfg.origin
 	}
 	return m.committed[len(m.committed)-1].end
 }

@@ -43,7 +43,7 @@ func TestMutation(t *testing.T) {
 	t.Run("true-rules", func(t *testing.T) {
 		t.Parallel()
 		command := program.Without(t, "")
-		if broken := simulate(t, command); broken != "" {
+		if broken := simulate(t, command, "(TestSim|TestHandover)"); broken != "" {
 			t.Fatal(broken)
 		}
 		if !raced {
@@ -58,7 +58,7 @@ func TestMutation(t *testing.T) {
 			t.Parallel()
 			command := program.Without(t, m.rule)
 			t.Run("simulation", func(t *testing.T) {
-				expectBroken(t, m.rule, simulate(t, command))
+				expectBroken(t, m.rule, simulate(t, command, m.randomTest()))
 			})
 			if search := searchFor(m.rule); search != "" {
 				t.Run("search", func(t *testing.T) {
@@ -83,11 +83,19 @@ func expectBroken(t *testing.T, rule, broken string) {
 
 // simulate runs the scenarios, then random runs. It returns the violation that they find, or
 // "".
-func simulate(t *testing.T, command func(...string) *exec.Cmd) string {
+func simulate(t *testing.T, command func(...string) *exec.Cmd, random string) string {
 	if broken := play(t, command, "-test.run", "^TestScenario$"); broken != "" {
 		return broken
 	}
-	return play(t, command, "-test.run", "^TestSim$", "-seeds", fmt.Sprint(mutationSeeds))
+	return play(t, command, "-test.run", "^"+random+"$", "-seeds", fmt.Sprint(mutationSeeds))
+}
+
+// randomTest returns the test whose random runs need the rule.
+func (m mutation) randomTest() string {
+	if regexp.MustCompile("handover|announcement|origin").MatchString(m.rule) {
+		return "TestHandover"
+	}
+	return "TestSim"
 }
 
 // exported returns the mutation as package mutate has it.

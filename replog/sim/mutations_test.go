@@ -25,11 +25,12 @@ const (
 	coreStatus = "replog/core/status.go"
 	coreDefer  = "replog/core/deferral.go"
 
-	simControl = "replog/sim/control.go"
-	simNode    = "replog/sim/node.go"
-	simLink    = "replog/sim/link.go"
-	simWriter  = "replog/sim/writer.go"
-	simDaemon  = "replog/sim/small_daemon.go"
+	simHandover = "replog/sim/handover.go"
+	simControl  = "replog/sim/control.go"
+	simNode     = "replog/sim/node.go"
+	simLink     = "replog/sim/link.go"
+	simWriter   = "replog/sim/writer.go"
+	simDaemon   = "replog/sim/small_daemon.go"
 )
 
 // mutations lists the rules, each with the patches that remove it everywhere.
@@ -162,6 +163,27 @@ func mutations() []mutation {
 		{"a deferred replica catches up", []patch{{coreDefer, "case d.ticks%catchUpTicks == 0: // rule: a deferred replica catches up", "case false:"}}},
 		{"a lost session ends a deferral", []patch{{coreGo, "c.SendAll() // rule: a lost session ends a deferral", "// weakened"}}},
 		{"a replacement ends a deferral", []patch{{coreRepl, "c.SendAll() // rule: a replacement ends a deferral", "// weakened"}}},
+
+		// The rules of a handover to another log.
+		{"only an unused log moves to its origin", []patch{{
+			openGo, "if c.cfg.Origin > 0 && c.tail == 0 {",
+			"if c.cfg.Origin > 0 {",
+		}}},
+		{"an announcement is its writer's last record", []patch{
+			{simHandover, "return x.announced == 0", "return true"},
+		}},
+		{"a handover is announced on an ack quorum", []patch{{
+			simHandover, "if x.core.Commit() < x.announced {",
+			"if false {",
+		}}},
+		{"a handover compares the writer", []patch{{
+			simHandover, "c.stale(x.term); stale {",
+			"c.stale(x.term); stale && false {",
+		}}},
+		{"a restore leaves a handover in doubt", []patch{{
+			"internal/epochs/epochs.go",
+			"return announced>>GenerationShift == granted>>GenerationShift", "return true",
+		}}},
 
 		// The rules of the control plane, which this package simulates.
 		{"control compares the epoch", []patch{{simControl, "case now.Epoch > term.Epoch: // rule: control compares the epoch\n", "case now.Epoch > term.Epoch && term.Epoch > 0:\n\t\treturn nil, false\n\tcase now.Epoch > term.Epoch:\n"}}},

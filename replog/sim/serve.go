@@ -74,8 +74,9 @@ func (r *request) carryOut(s *pmemlog.Session) (a reply) {
 	case askFence:
 		a.report, a.err = s.Fence(r.term)
 	case askLoad:
-		a.data = make([]byte, r.to-r.from)
-		a.err = s.Read(r.from, a.data)
+		if a.data = make([]byte, r.to-r.from); len(a.data) > 0 { // the real writer, too, reads no empty log
+			a.err = s.Read(r.from, a.data)
+		}
 	case askReset:
 		a.err = s.Reset(r.trim)
 	case askAlign:

@@ -22,6 +22,9 @@ type Config struct {
 	Lanes    bool          // pools are in persistent memory, and most daemons let network cards write their rings
 	Thin     bool          // pools are thin; not with Lanes
 	Trace    bool          // record a line for each event
+
+	origin    uint64 // see core.Config.Origin
+	handovers bool   // writers hand the log over to a successor
 }
 
 func (c Config) withDefaults() Config {
@@ -140,13 +143,16 @@ type world struct {
 	stats     Stats
 	violation *Violation
 	trace     []string
+
+	successorFrom uint64 // the LSN at which the log was handed over, or 0; not affected by rollbacks
+	inDoubt       bool   // a writer has refused to continue the log, which may have been handed over
 }
 
 func newWorld(cfg Config) *world {
 	w := &world{cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0x67726176656e)), damaged: map[format.ID]bool{}}
 	w.control.w = w // daemons register with it
 	w.control.seen = map[format.ID]uint64{}
-	w.model = model{w: w, open: map[format.Term]bool{}}
+	w.model = model{w: w, trimmed: cfg.origin, open: map[format.Term]bool{}}
 	for i := range cfg.Replicas + cfg.Spares {
 		w.nodes = append(w.nodes, newNode(w, i))
 	}
@@ -236,7 +242,7 @@ func (w *world) checkLiveness() {
 	for !last.content() && w.now < end && w.step() {
 		last = w.writers[len(w.writers)-1] // a writer that was refused retries with a higher epoch
 	}
-	if w.violation == nil && !last.content() {
+	if w.violation == nil && !last.content() && w.successorFrom == 0 && !w.inDoubt {
 		w.fail("liveness", "after the faults, the last writer in epoch %d is %s with commit LSN %d: %s", last.term.Epoch, last.core.Phase(), last.core.Commit(), last.core.Waiting())
 	}
 }

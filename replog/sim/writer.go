@@ -33,6 +33,9 @@ type writer struct {
 	goal    int           // number of appends after which it is done
 	asked   bool          // it has requested its learner's promotion
 	ticking bool          // a tick is planned
+
+	announced uint64 // the end of the record that announces its handover, or 0
+	handsOver bool   // it has requested that handover
 }
 
 // newWriter starts a writer. It gets an epoch from the control plane and opens the log.
@@ -45,9 +48,9 @@ func (w *world) newWriterAbove(epoch uint64) *writer {
 	}
 	term := w.control.openAbove(epoch)
 	now := w.control.clone()
-	x := &writer{w: w, granted: now, goal: 10}
+	x := &writer{w: w, granted: now, goal: 10, dead: now.handedOver}
 	cfg := core.Config{
-		Term: term, AckQuorum: w.cfg.Ack, Capacity: w.cfg.Capacity, SetVersion: now.version,
+		Term: term, AckQuorum: w.cfg.Ack, Capacity: w.cfg.Capacity, SetVersion: now.version, Origin: w.cfg.origin,
 		Window: 1 + w.rng.IntN(3), MaxBatch: w.batch, DeferAfter: w.trial, SmallSend: w.small,
 	}
 	for _, m := range now.set {
@@ -213,6 +216,8 @@ func (x *writer) dispatch() {
 		}
 		x.w.model.check(&claims[i])
 	}
+	x.w.checkHandover()
+	x.handOverIfDue()
 	x.tickLater()
 }
 
@@ -291,6 +296,10 @@ func (x *writer) onOpened(t uint64) {
 	x.w.model.open[x.term] = true
 	x.w.control.truth = x.granted.clone()
 	x.w.note("epoch %d is open: [%d, %d)", x.term.Epoch, x.core.TrimPoint().LSN, t)
+	if x.w.cfg.handovers && x.isInDoubt() {
+		x.w.inDoubt = true
+		x.die()
+	}
 	if !x.w.byHand {
 		x.appendLater()
 	}
@@ -308,7 +317,12 @@ func (x *writer) appendAndGoOn() {
 	if x.later(x.appendAndGoOn) {
 		return
 	}
-	if !x.dead {
+	switch {
+	case x.dead, !x.mayAppend():
+		return
+	case x.w.cfg.handovers && x.w.faults && x.w.chance(0.03):
+		x.announce()
+	default:
 		x.appendOrTrim()
 	}
 	if !x.dead && x.core.Phase() != core.Over {

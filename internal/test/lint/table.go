@@ -312,6 +312,7 @@ func Table() []Package {
 		}},
 		// Block volumes: the gateway that keeps a disk in a log and a store.
 		{Path: "volume", Imports: []string{
+			"internal/epochs",
 			"internal/files/aio", "internal/volumes/datakeys", "pmemlog/format", "replog", "volume/format",
 			"volume/internal/direct", "volume/internal/fastread", "volume/internal/gather", "volume/internal/lookup",
 			"volume/internal/needs", "volume/internal/pace", "volume/internal/readcache", "volume/internal/reserve",
@@ -408,7 +409,7 @@ func Table() []Package {
 		}, Tests: []string{"pmemlog"}},
 		// Simulates replicated logs, also with weakened rules.
 		{Path: "replog/sim", Harness: true, Imports: []string{
-			"pmemlog", "pmemlog/format", "pmemlog/pmemtest", "replog/core",
+			"internal/epochs", "pmemlog", "pmemlog/format", "pmemlog/pmemtest", "replog/core",
 		}},
 		// The writer's decisions: which replica is fenced, chosen, rewritten or counted. No I/O, clock or
 		// goroutine.
@@ -481,6 +482,7 @@ func Table() []Package {
 		}},
 		// The part of a server's copy of etcd that all subjects share: daemons, logs, volumes and servers.
 		{Path: "store/internal/view", Imports: []string{
+			"internal/epochs",
 			"grant", "identity", "internal/network/transfer", "internal/revocation", "internal/volumes/imported",
 			"store/internal/etcd", "store/internal/refuse", "store/internal/schema", "store/internal/txn",
 			"store/planner",
@@ -706,6 +708,8 @@ func Table() []Package {
 		{Path: "internal/test/passed", Harness: true},
 		// The rules for labels, and labels as users type them.
 		{Path: "internal/labels", Imports: []string{"internal/fault", "internal/files/textfile"}},
+		// What an epoch says about the cluster generation.
+		{Path: "internal/epochs", Pure: true},
 		// Pauses, wake-ups, timers, background jobs and pipes.
 		{Path: "internal/wait"},
 		// Kinds of errors, and hints for the command line.

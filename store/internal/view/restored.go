@@ -1,6 +1,7 @@
 package view
 
 import (
+	"github.com/gravenio/graven/internal/epochs"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
@@ -14,7 +15,7 @@ func (v *View) PredatesRestore(rev int64) bool {
 }
 
 // GenerationShift gives each cluster generation 2^40 epochs, and leaves room for 2^13 generations.
-const GenerationShift = 40
+const GenerationShift = epochs.GenerationShift
 
 // Reconciliation says how far a volume's records can be trusted.
 type Reconciliation struct {
