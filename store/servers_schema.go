@@ -58,7 +58,7 @@ func (v *View) dueSchema() int {
 	due := row.cluster.V
 	unable := v.core.Downgrade || slices.Contains(slices.Collect(maps.Values(v.t.Servers)), view.ClonesLevel)
 	switch {
-	case v.t.jobs.HasLocks():
+	case v.t.jobs.HasLocks(), due >= schema.Release11Version:
 	case unable && len(v.t.OlderServers()) == 0:
 		due = schema.Version
 	case row.guarded, due == schema.LockedVersion:
@@ -148,4 +148,9 @@ func (s *Store) changeSchema(ctx context.Context) error {
 		s.log.Info("API servers older than 0.7.0 are admitted; see docs/operate/upgrade.md", "schema_version", due)
 	}
 	return err
+}
+
+// useRelease11 is [view.View.UseRelease] for the features of 0.11.0.
+func (s *Store) useRelease11(ctx context.Context, tx *txn.Txn, feature string) error {
+	return s.view.core.UseRelease(ctx, s.db, tx, view.Release11(), feature)
 }

@@ -104,10 +104,51 @@ func TestSchemaFollowsServers(t *testing.T) {
 	if rec.Generation != 0 || rec.ClusterID != s.ClusterID() {
 		t.Errorf("the cluster's record is %+v", rec)
 	}
-	rec.V = schema.LockedVersion + 1
+	rec.V = schema.Release11Version + 1
 	if _, err := schema.Decode[schema.ClusterRecord](schema.KeyCluster, []byte(schema.Encode(rec))); err == nil {
 		t.Error("the record of a later release was read")
 	}
+}
+
+// The first use of a release waits for all servers and agents. Then nothing admits older servers again, except a
+// restore of etcd to the time before that use.
+func TestUseRelease(t *testing.T) {
+	t.Parallel()
+	e, ctx := own(t, t.TempDir()), t.Context()
+	s, stop, err := start(e, Options{})
+	check(t, err)
+	t.Cleanup(stop)
+	do := func(op clientv3.Op) error { return handed(e.Client.Do(ctx, op)) }
+	use := func(meanwhile ...clientv3.Op) error {
+		return s.db.Run(ctx, "use", func(ctx context.Context, tx *txn.Txn) error {
+			if err := errors.Join(s.useRelease11(ctx, tx, "one"), s.useRelease11(ctx, tx, "two")); err != nil {
+				return err
+			}
+			for _, op := range meanwhile {
+				check(t, do(op))
+			}
+			return tx.Commit(ctx)
+		})
+	}
+	version := func(want int) error { return equal("version", recordedCluster(t, s).V, want) }
+	const server, agent = schema.PrefixServers + "older", schema.PrefixDaemons + "older"
+	announce := func(level view.Level) clientv3.Op {
+		return txn.Put(server, schema.ServerRecord{Header: schema.NewHeader(), Level: level})
+	}
+
+	check(t, answered(use(announce(view.LimitsLevel)), ErrOlderServers), do(clientv3.OpDelete(server)))
+	check(t, do(txn.Put(agent, schema.DaemonRecord{Header: schema.NewHeader(), Version: "0.10.0+1.gabcdef0"})),
+		answered(use(), ErrOlderServers), do(clientv3.OpDelete(agent)), version(schema.Version))
+	check(t, use(), version(schema.Release11Version))
+	check(t, do(announce(view.ClonesLevel)), use(), guard(s), version(schema.Release11Version))
+
+	restore := func(to int) error {
+		rewriteCluster(t, s, func(r *schema.ClusterRecord) { r.V, r.EtcdID = to, "another" })
+		return loaded(s.rollback.ReloadIdentity(ctx, rollback.NewGeneration{}))
+	}
+	check(t, restore(schema.Release11Version), version(schema.Release11Version))
+	check(t, restore(schema.Version), answered(use(), ErrOlderServers))
+	check(t, do(clientv3.OpDelete(server)), use(), version(schema.Release11Version))
 }
 
 // dueGuard has two servers without loops see a cluster that lacks its guard.

@@ -78,12 +78,12 @@ func (s *Service) CheckUnused(ctx context.Context, tx *txn.Txn, v *records.OwnVo
 func lockOutOlderServers(tx *txn.Txn, cluster etcd.Entry, seen int64) error {
 	rec, err := txn.Decode[schema.ClusterRecord](cluster)
 	tx.If(cluster.Unchanged())
-	if err != nil || rec.V == schema.LockedVersion {
+	if err != nil || rec.V >= schema.LockedVersion {
 		return err
 	}
 	rec.V = schema.LockedVersion
 	tx.If(txn.NothingNewer(schema.PrefixServers, seen))
-	tx.Put(cluster.Key, rec)
+	tx.RaiseCluster(rec)
 	return nil
 }
 

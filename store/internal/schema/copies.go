@@ -17,7 +17,7 @@ const (
 	// servers older than 0.9.0, which would have the third copy removed, and drop the parts.
 	SpreadVersion = 2
 	// SpreadLevel is the first level of clients that maintain three copies, and know parts.
-	SpreadLevel = 1
+	SpreadLevel int = 1
 )
 
 // CopySetRecord lists the copies of a volume. It exists as long as the volume or a clone needs the

@@ -25,6 +25,10 @@ const GuardedVersion = 2
 // servers older than 0.9.0, which would let a guest open the volume.
 const LockedVersion = 3
 
+// Release11Version is the schema version of the cluster record once any record has had a member that servers older
+// than 0.11.0 would drop or ignore. Unlike the versions before it, it never falls again.
+const Release11Version = 4
+
 // Header begins every record. V is the record's schema version.
 type Header struct {
 	V int `json:"v"`

@@ -44,7 +44,7 @@ const (
 	// 0.10.0, which would let an older gateway open the volume.
 	StagedVersion = 2
 	// StagedLevel is the first level of clients that read such volumes.
-	StagedLevel = 2
+	StagedLevel int = 2
 )
 
 func (VolumeRecord) newestSchema() int { return StagedVersion }
