@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
@@ -139,9 +140,7 @@ const (
 // An exclusive job gets the volume's ETag: a restore of etcd forgets the
 // idempotency key, so without the ETag a repeated request could destroy later writes.
 func (v *Volumes) Start(ctx context.Context, r openapi.JobRequest) (*openapi.Job, error) {
-	switch r.Kind { //nolint:exhaustive // the other kinds are not exclusive
-	case openapi.JobRollback, openapi.JobShrink, openapi.JobImport, openapi.JobUpgrade, openapi.JobRecover, openapi.JobDelete:
-	default:
+	if !jobkind.Of(r.Kind).NeedsETag() {
 		return v.jobs.Start(ctx, r, "")
 	}
 	first := &r.Volume

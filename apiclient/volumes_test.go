@@ -78,6 +78,13 @@ func TestVolumesRequests(t *testing.T) {
 	sends("{confirms:j0,kind:recover,volume:id} true")(v.Recover(ctx, "v", "j0"))
 	sends("{kind:delete,volume:id} true")(v.Delete(ctx, "v", false))
 	sends("{kind:delete,volume:id,with_snapshots:true} true")(v.Delete(ctx, "v", true))
+	for _, kind := range []openapi.JobKind{openapi.JobDemote, openapi.JobPromote, openapi.JobFollow} {
+		sends("{kind:" + string(kind) + ",volume:id} true")(v.Run(ctx, openapi.JobRequest{Kind: kind, Volume: "v"}))
+	}
+	// The volumes of these kinds need not exist.
+	for _, kind := range []openapi.JobKind{openapi.JobRestore, openapi.JobVerify, openapi.JobDeleteBackup} {
+		sends("{kind:" + string(kind) + ",volume:v} false")(v.Run(ctx, openapi.JobRequest{Kind: kind, Volume: "v"}))
+	}
 }
 
 // An outdated ETag is renewed, but not after a lost answer: that request may have rolled the volume

@@ -2925,30 +2925,32 @@ type JobReport struct {
 	WaitsFor string `json:"waits_for,omitempty,omitzero"`
 }
 
-// JobRequest | kind | needs, besides `volume` | takes |
-// | --- | --- | --- |
-// | `create` | `size_bytes` | `store`, `block_size_bytes`, `copies`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement`, `encrypt`, `master_key` |
-// | `clone` | `from` | `size_bytes`, and what `create` takes except `store` |
-// | `snapshot` | `snapshot` | `deadline_seconds` |
-// | `delete_snapshot`, `rollback` | `snapshot` | |
-// | `grow` | `size_bytes` | `reconnect` |
-// | `shrink` | `size_bytes` | |
-// | `flatten` | | `bytes_per_second` |
-// | `move` | `store` | `bytes_per_second` |
-// | `check` | | |
-// | `rewrap` | `master_key` | |
-// | `upgrade` | | `format_version` |
-// | `recover` | | `new_log`, `confirms` |
-// | `delete` | | `with_snapshots`, `keep_objects` |
-// | `backup` | `target` | `snapshot` |
-// | `restore` | `target`, `backup` | `standby`, `policies`, and what `create` takes |
-// | `verify` | `target` | `snapshot` |
-// | `delete_backup` | `target`, and `snapshot` or `all` | |
-// | `follow` | `target` | |
-// | `demote` | | `target`, `discard` |
-// | `promote` | | `target`, `force` |
+// JobRequest | kind | needs, besides `volume` | takes | exclusive | stoppable |
+// | --- | --- | --- | --- | --- |
+// | `create` | `size_bytes` | `store`, the options of a new volume | | |
+// | `clone` | `from` | `size_bytes`, the options of a new volume | | |
+// | `snapshot` | `snapshot` | `deadline_seconds`, `volumes` | | |
+// | `delete_snapshot` | `snapshot` | | | |
+// | `rollback` | `snapshot` | `volumes` | yes | |
+// | `grow` | `size_bytes` | `reconnect` | | |
+// | `shrink` | `size_bytes` | | yes | |
+// | `flatten` | | `bytes_per_second` | | yes |
+// | `move` | `store` | `bytes_per_second` | | |
+// | `import` | `upload` | `size_bytes`, `store`, the options of a new volume | yes | |
+// | `check` | | | | yes |
+// | `rewrap` | `master_key` | | | |
+// | `upgrade` | | `format_version` | yes | |
+// | `recover` | | `new_log`, `confirms` | yes | |
+// | `delete` | | `with_snapshots`, `keep_objects` | yes | |
+// | `backup` | `target` | `snapshot` | | yes |
+// | `restore` | `target`, `backup` | `standby`, `policies`, `store`, the options of a new volume | yes | yes |
+// | `verify` | `target` | `snapshot` | | yes |
+// | `delete_backup` | `target` | `snapshot`, `all` | | yes |
+// | `follow` | `target` | | yes | yes |
+// | `demote` | | `target`, `discard` | yes | |
+// | `promote` | | `target`, `force`, `volumes` | yes | |
 //
-// `snapshot`, `rollback` and `promote` take `volumes` instead of `volume`.
+// `volumes` replaces `volume`. `delete_backup` needs `snapshot` or `all`. Only an upload creates an `import`.
 //
 // Example: {"kind":"create","size_bytes":10737418240,"volume":"v1"}
 type JobRequest struct {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -17,46 +18,23 @@ import (
 const defaultDeadline = 60
 
 // membersOf returns the members of a request that a kind of job needs, and those that it takes besides.
-func membersOf(kind openapi.JobKind) (needs, takes []string, known bool) {
-	const ofNewVolumes = "block_size_bytes copies min_copies replicas ack_quorum log_capacity_bytes placement " +
-		"encrypt master_key"
-	m, known := map[openapi.JobKind][2]string{
-		openapi.JobCreate:         {"size_bytes", "store " + ofNewVolumes},
-		openapi.JobClone:          {"from", "size_bytes " + ofNewVolumes},
-		openapi.JobSnapshot:       {"snapshot", "deadline_seconds"},
-		openapi.JobDeleteSnapshot: {"snapshot"},
-		openapi.JobRollback:       {"snapshot"},
-		openapi.JobGrow:           {"size_bytes", "reconnect"},
-		openapi.JobShrink:         {"size_bytes"},
-		openapi.JobFlatten:        {"", "bytes_per_second"},
-		openapi.JobMove:           {"store", "bytes_per_second"},
-		openapi.JobImport:         {"upload", "size_bytes store " + ofNewVolumes},
-		openapi.JobCheck:          {},
-		openapi.JobRewrap:         {"master_key"},
-		openapi.JobUpgrade:        {"", "format_version"},
-		openapi.JobRecover:        {"", "new_log confirms"},
-		openapi.JobDelete:         {"", "with_snapshots keep_objects"},
-		openapi.JobBackup:         {"target", "snapshot"},
-		openapi.JobRestore:        {"target backup", "standby policies store " + ofNewVolumes},
-		openapi.JobVerify:         {"target", "snapshot"},
-		openapi.JobDeleteBackup:   {"target", "snapshot all"},
-		openapi.JobFollow:         {"target"},
-		openapi.JobDemote:         {"", "target discard"},
-		openapi.JobPromote:        {"", "target force"},
-	}[kind]
-	return strings.Fields("kind volume " + m[0]), strings.Fields("by_caller " + m[1]), known
+func membersOf(kind jobkind.Kind) (needs, takes []string) {
+	takes = strings.Fields("by_caller " + kind.Takes)
+	if kind.TakesSpec {
+		takes = append(takes, "block_size_bytes", "copies", "min_copies", "replicas", "ack_quorum",
+			"log_capacity_bytes", "placement", "encrypt", "master_key")
+	}
+	return strings.Fields("kind volume " + kind.Needs), takes
 }
 
 // checkMembers refuses a request that lacks a member that its kind needs, or has a member that its kind would ignore.
 func checkMembers(b *openapi.JobRequest) error {
-	needs, takes, known := membersOf(b.Kind)
-	if !known {
-		return invalid("kind", "must be create, clone, snapshot, delete_snapshot, rollback, grow, shrink, flatten, "+
-			"move, check, upgrade, recover, delete, backup, restore, verify, delete_backup, follow, "+
-			"demote, promote or rewrap, not %q", clip(string(b.Kind)))
+	kind := jobkind.Of(b.Kind)
+	if kind.Name == "" {
+		return invalid("kind", "must be one of %s, not %q", strings.Join(jobkind.Names(), ", "), clip(string(b.Kind)))
 	}
-	if len(b.Volumes) > 0 &&
-		(b.Kind == openapi.JobSnapshot || b.Kind == openapi.JobRollback || b.Kind == openapi.JobPromote) {
+	needs, takes := membersOf(kind)
+	if len(b.Volumes) > 0 && kind.Group {
 		if b.Volume != "" {
 			return invalid("volumes", "can't be combined with volume: name all volumes in volumes")
 		}
@@ -88,8 +66,7 @@ func (s *Server) jobRequest(b openapi.JobRequest) (store.CreateJobRequest, error
 	if err != nil {
 		return store.CreateJobRequest{}, err
 	}
-	creates := b.Kind == openapi.JobCreate || b.Kind == openapi.JobClone || b.Kind == openapi.JobRestore ||
-		b.Upload != nil && b.Upload.Create
+	creates := jobkind.Of(b.Kind).Creates || (b.Upload != nil && b.Upload.Create)
 	if creates {
 		if err := s.completeNewVolume(&b); err != nil {
 			return store.CreateJobRequest{}, err

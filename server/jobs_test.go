@@ -96,7 +96,7 @@ func TestBadJobsAreRefused(t *testing.T) {
 	c.do(http.MethodPost, "/v1/volumes", volumeBody("v1", "8192"))
 	before := c.contents()
 	for body, want := range map[string]string{
-		`"kind":"mend","volume":"v1"`:                                                   "invalid-request kind: must be create,",
+		`"kind":"mend","volume":"v1"`:                                                   "invalid-request kind:",
 		`"kind":"import","volume":"v1"`:                                                 "invalid-request kind: must not be import",
 		`"kind":"check"`:                                                                "invalid-request volume: is required",
 		`"kind":"grow","volume":"v1"`:                                                   "invalid-request size_bytes: is required",

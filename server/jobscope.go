@@ -9,38 +9,22 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/store"
 )
 
 // jobHeader names the claim for which a job's owner makes a request, as JOB_ID.CLAIM_ID.
 const jobHeader = "Graven-Job"
 
-// forOwners reports whether the owner of a job may need an operation. If kinds is nil, any job may
-// need the operation, also on the origins of its volumes. Otherwise only the jobs of these kinds need
-// it, and only on their own volumes.
-func forOwners(operation string) (kinds []string, ok bool) {
-	needs, ok := map[string]string{
-		"openLog": "", "renewLog": "", "closeLog": "", "changeReplicas": "", "startReplacement": "", "recordLogEvent": "",
-		"reportVolume": "", "changeCopies": "", "volumeArrived": "", "volumeFlattened": "", "reconcileVolume": "", "nextSnapshotTask": "", "claimTransfer": "",
-		"createVolume":     "",                                   // see enterJob
-		"deleteVolume":     "delete create clone import restore", // a creation that fails removes its volume
-		"recordVolumeKeys": "",
-		"rewrapVolumeKeys": "rewrap",
-		"unwrapVolumeKeys": "flatten import backup restore follow demote promote",
-		"retireVolume":     "delete",
-		"replaceVolumeLog": "recover",
-		"moveVolume":       "move",
-		"resizeVolume":     "grow clone",
-		"reserveGrowth":    "grow clone import restore follow promote",
-		"createSnapshot":   "snapshot backup",
-		"setProtection":    "restore",
-		"reportProtection": "backup restore verify delete_backup follow demote promote",
-		"deleteSnapshot":   "delete_snapshot snapshot", // a group's second owner removes the first owner's snapshots
-	}[operation]
-	if needs != "" {
-		kinds = strings.Fields(needs)
+// everyJobCalls reports whether the owner of any job may need an operation, also on the origins of the job's volumes.
+func everyJobCalls(operation string) bool {
+	switch operation {
+	case "openLog", "renewLog", "closeLog", "changeReplicas", "startReplacement", "recordLogEvent", "reportVolume",
+		"changeCopies", "volumeArrived", "volumeFlattened", "reconcileVolume", "nextSnapshotTask", "claimTransfer",
+		"createVolume", "recordVolumeKeys":
+		return true
 	}
-	return kinds, ok
+	return false
 }
 
 // enterJob returns the principal and the context for a request that may name a claim. An agent acts
@@ -51,8 +35,9 @@ func (s *Server) enterJob(ctx context.Context, r *http.Request, p identity.Princ
 	if header == "" || s.store == nil || info.operation == nil {
 		return ctx, p, nil
 	}
-	kinds, needed := forOwners(info.operation.OperationID)
-	if !needed {
+	byAll := everyJobCalls(info.operation.OperationID)
+	kinds := jobkind.Where(func(k jobkind.Kind) bool { return k.MayCall(info.operation.OperationID) })
+	if !byAll && len(kinds) == 0 {
 		return ctx, p, nil
 	}
 	jobID, claimID, ok := strings.Cut(header, ".")
@@ -71,7 +56,7 @@ func (s *Server) enterJob(ctx context.Context, r *http.Request, p identity.Princ
 	switch creates := info.operation.OperationID == "createVolume"; {
 	case named && !scope.Includes(volumeID), creates && !scope.Creates(): // the store compares a new volume, and an upload, with the job's
 		return ctx, p, nil
-	case creates, scope.IsAgent() && (kinds == nil || slices.Contains(kinds, scope.Kind()) && scope.Changes(volumeID)):
+	case creates, scope.IsAgent() && (byAll || (slices.Contains(kinds, scope.Kind()) && scope.Changes(volumeID))):
 		p = scope.AsCreator(p)
 	}
 	return scope.Within(ctx), p, nil

@@ -337,8 +337,8 @@ type ClientInterface interface {
 	// The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
 	// is the job's problem, with `job_id`.
 	//
-	// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. The kinds
-	// `rollback`, `shrink`, `import`, `upgrade`, `recover` and `delete` are exclusive: they are refused while the volume has a
+	// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+	// says which kinds are exclusive: they are refused while the volume has a
 	// gateway, a guest or another job, and no gateway can open the volume until they have ended.
 	//
 	// `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
@@ -355,8 +355,8 @@ type ClientInterface interface {
 	// The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
 	// is the job's problem, with `job_id`.
 	//
-	// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. The kinds
-	// `rollback`, `shrink`, `import`, `upgrade`, `recover` and `delete` are exclusive: they are refused while the volume has a
+	// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+	// says which kinds are exclusive: they are refused while the volume has a
 	// gateway, a guest or another job, and no gateway can open the volume until they have ended.
 	//
 	// `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
@@ -369,7 +369,7 @@ type ClientInterface interface {
 
 	// CancelJob Cancel or abandon a job
 	//
-	// A job that no owner has begun is cancelled at once. The owner of a `flatten` or a `check` is told to stop, and the job is
+	// A job that no owner has begun is cancelled at once. The owner of a stoppable job (see `JobRequest`) is told to stop, and the job is
 	// cancelled when the owner has stopped. Any other job that has begun may have changed the volume, and can only be abandoned.
 	// The job's creator, the volume's owners and admins may call this.
 	//
@@ -748,8 +748,8 @@ func (c *Client) ListJobs(ctx context.Context, params *ListJobsParams, reqEditor
 // The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
 // is the job's problem, with `job_id`.
 //
-// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. The kinds
-// `rollback`, `shrink`, `import`, `upgrade`, `recover` and `delete` are exclusive: they are refused while the volume has a
+// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+// says which kinds are exclusive: they are refused while the volume has a
 // gateway, a guest or another job, and no gateway can open the volume until they have ended.
 //
 // `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
@@ -776,8 +776,8 @@ func (c *Client) CreateJobWithBody(ctx context.Context, params *CreateJobParams,
 // The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
 // is the job's problem, with `job_id`.
 //
-// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. The kinds
-// `rollback`, `shrink`, `import`, `upgrade`, `recover` and `delete` are exclusive: they are refused while the volume has a
+// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+// says which kinds are exclusive: they are refused while the volume has a
 // gateway, a guest or another job, and no gateway can open the volume until they have ended.
 //
 // `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
@@ -800,7 +800,7 @@ func (c *Client) CreateJob(ctx context.Context, params *CreateJobParams, body Cr
 
 // CancelJob Cancel or abandon a job
 //
-// A job that no owner has begun is cancelled at once. The owner of a `flatten` or a `check` is told to stop, and the job is
+// A job that no owner has begun is cancelled at once. The owner of a stoppable job (see `JobRequest`) is told to stop, and the job is
 // cancelled when the owner has stopped. Any other job that has begun may have changed the volume, and can only be abandoned.
 // The job's creator, the volume's owners and admins may call this.
 //
@@ -2459,8 +2459,8 @@ type ClientWithResponsesInterface interface {
 	// The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
 	// is the job's problem, with `job_id`.
 	//
-	// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. The kinds
-	// `rollback`, `shrink`, `import`, `upgrade`, `recover` and `delete` are exclusive: they are refused while the volume has a
+	// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+	// says which kinds are exclusive: they are refused while the volume has a
 	// gateway, a guest or another job, and no gateway can open the volume until they have ended.
 	//
 	// `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
@@ -2477,8 +2477,8 @@ type ClientWithResponsesInterface interface {
 	// The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
 	// is the job's problem, with `job_id`.
 	//
-	// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. The kinds
-	// `rollback`, `shrink`, `import`, `upgrade`, `recover` and `delete` are exclusive: they are refused while the volume has a
+	// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+	// says which kinds are exclusive: they are refused while the volume has a
 	// gateway, a guest or another job, and no gateway can open the volume until they have ended.
 	//
 	// `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
@@ -2491,7 +2491,7 @@ type ClientWithResponsesInterface interface {
 
 	// CancelJobWithResponse Cancel or abandon a job
 	//
-	// A job that no owner has begun is cancelled at once. The owner of a `flatten` or a `check` is told to stop, and the job is
+	// A job that no owner has begun is cancelled at once. The owner of a stoppable job (see `JobRequest`) is told to stop, and the job is
 	// cancelled when the owner has stopped. Any other job that has begun may have changed the volume, and can only be abandoned.
 	// The job's creator, the volume's owners and admins may call this.
 	//
@@ -4506,8 +4506,8 @@ func (c *ClientWithResponses) ListJobsWithResponse(ctx context.Context, params *
 // The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
 // is the job's problem, with `job_id`.
 //
-// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. The kinds
-// `rollback`, `shrink`, `import`, `upgrade`, `recover` and `delete` are exclusive: they are refused while the volume has a
+// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+// says which kinds are exclusive: they are refused while the volume has a
 // gateway, a guest or another job, and no gateway can open the volume until they have ended.
 //
 // `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
@@ -4530,8 +4530,8 @@ func (c *ClientWithResponses) CreateJobWithBodyWithResponse(ctx context.Context,
 // The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
 // is the job's problem, with `job_id`.
 //
-// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. The kinds
-// `rollback`, `shrink`, `import`, `upgrade`, `recover` and `delete` are exclusive: they are refused while the volume has a
+// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+// says which kinds are exclusive: they are refused while the volume has a
 // gateway, a guest or another job, and no gateway can open the volume until they have ended.
 //
 // `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
@@ -4550,7 +4550,7 @@ func (c *ClientWithResponses) CreateJobWithResponse(ctx context.Context, params 
 
 // CancelJobWithResponse Cancel or abandon a job
 //
-// A job that no owner has begun is cancelled at once. The owner of a `flatten` or a `check` is told to stop, and the job is
+// A job that no owner has begun is cancelled at once. The owner of a stoppable job (see `JobRequest`) is told to stop, and the job is
 // cancelled when the owner has stopped. Any other job that has begun may have changed the volume, and can only be abandoned.
 // The job's creator, the volume's owners and admins may call this.
 //

@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/volumes/jobclient"
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/feedback"
@@ -132,7 +133,7 @@ func (o *caller) stanceOn(job *openapi.Job) stance {
 		return passes
 	case same, o.deletesSnapshotOf(job), o.undoesGrow(job):
 		return awaits
-	case kind == openapi.JobDelete && !jobKinds()[job.Kind].served, jobKinds()[job.Kind].long, byCommand && !killed:
+	case kind == openapi.JobDelete && !jobkind.Of(job.Kind).Served, jobkind.Of(job.Kind).Slow, byCommand && !killed:
 		return passes
 	}
 	return awaits

@@ -44,7 +44,8 @@ func (m *Manager) Host(ctx context.Context, o HostOptions) (err error) {
 	c.API, c.Hostname = apicall.WithHeader(c.API, apicall.PublicationHeader, o.VolumeID+"."+o.EntryID), "agent "+h.DaemonID
 	c.Owner = &gateway.Owner{Serves: true, Shared: true, Reaches: stores.reach}
 	return hosted.begin().Host(ctx, h, gateway.ServerOptions{
-		Socket: o.Socket, Migration: transfers, PageCache: o.PageCache, NoStaging: o.NoStaging, TakeJobs: hosted.takeServedJobs, JobKinds: kindsWhere(func(k jobKind) bool { return k.served }),
+		Socket: o.Socket, Migration: transfers, PageCache: o.PageCache, NoStaging: o.NoStaging,
+		TakeJobs: hosted.takeServedJobs, JobKinds: servedKinds(),
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/logopen"
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/feedback"
@@ -57,7 +58,7 @@ func (m *Manager) RunJob(ctx context.Context, jobID string) (_ *openapi.Job, err
 	if err := reachStores(ctx, m.begin(), found); err != nil {
 		return found, err
 	}
-	r := m.commandClaim(jobID, kindsWhere(func(jobKind) bool { return true })...)
+	r := m.commandClaim(jobID, jobkind.Names()...)
 	return owner.One(ctx, m.cluster.API, r, func(ctx context.Context, c *owner.Claim) (*openapi.JobResult, error) {
 		return m.doJob(ctx, c, &gateway.Owner{Name: "command"}, nil)
 	})
@@ -84,7 +85,7 @@ func (m *Manager) takeServedJobs(ctx context.Context, g *gateway.Gateway) {
 			Owner: m.process(apicall.RoleGateway).String(), VolumeID: g.Record.VolumeID, WriterID: g.WriterID(),
 		},
 		// The control plane hands out one short and one long job at a time.
-		Lanes: []owner.Lane{{Kinds: kindsWhere(func(k jobKind) bool { return k.served }), Slots: 3}},
+		Lanes: []owner.Lane{{Kinds: servedKinds(), Slots: 3}},
 		Work: func(ctx context.Context, c *owner.Claim) (*openapi.JobResult, error) {
 			return quiet.doJob(ctx, c, &gateway.Owner{Serves: true, Reaches: reaches}, g)
 		},
@@ -98,7 +99,7 @@ func (m *Manager) takeServedJobs(ctx context.Context, g *gateway.Gateway) {
 
 // doJob does a claimed job. g is nil unless this process serves the job's volume.
 func (m *Manager) doJob(ctx context.Context, c *owner.Claim, as *gateway.Owner, g *gateway.Gateway) (*openapi.JobResult, error) {
-	kind, known := jobKinds()[c.Job.Kind]
+	run, known := jobFuncs()[c.Job.Kind]
 	if !known || len(c.Job.Volumes) == 0 {
 		return nil, fmt.Errorf("this release can't do a job of the kind %q with %d volumes", c.Job.Kind, len(c.Job.Volumes))
 	}
@@ -123,16 +124,18 @@ func (m *Manager) doJob(ctx context.Context, c *owner.Claim, as *gateway.Owner, 
 	if as.Once = c.Job.Kind == openapi.JobImport; !as.Once { // no other owner could continue an upload
 		as.GiveUp = giveUp
 	}
-	result, err := kind.run(j, ctx)
+	result, err := run(j, ctx)
 	if classify(ctx, &err); err == nil || owner.IsDecided(err) {
 		return result, err
 	}
+	kind := jobkind.Of(c.Job.Kind)
 	switch unnamed, isUnnamed := errors.AsType[*unnamedError](err); {
-	case isUnnamed && kind.served && unnamed.asGiven != j.request.Store: // the gateway that was to do the work has stopped
-		return nil, owner.Wait(err, kind.opens && !as.HasOpened())
+	case isUnnamed && kind.Served && unnamed.asGiven != j.request.Store:
+		// the gateway that was to do the work has stopped
+		return nil, owner.Wait(err, kind.Opens && !as.HasOpened())
 	case gateway.IsTakenOver(err), errors.Is(err, ErrInUse), logopen.LacksReplicas(err),
 		errors.Is(err, gateway.ErrStalled):
-		return nil, owner.Wait(err, kind.opens && !as.HasOpened())
+		return nil, owner.Wait(err, kind.Opens && !as.HasOpened())
 	case isPassing(err):
 		return nil, owner.Wait(err, false)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/network/ports"
 	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
@@ -104,18 +105,18 @@ func (m *Manager) TakeJobs(ctx context.Context, o AgentOptions) error {
 	agent.cluster.Dedicated = false
 	memory := map[bool]*semaphore.Weighted{false: semaphore.NewWeighted(most), true: semaphore.NewWeighted(most)}
 	remoteMemory, half := semaphore.NewWeighted(most), (slots+1)/2
-	long := kindsWhere(func(k jobKind) bool { return k.long && !k.remote })
+	long := jobkind.Where(func(k jobkind.Kind) bool { return k.Slow && !k.HasTarget })
 	loop := &owner.Loop{
 		API: m.cluster.API, Logger: m.cluster.Logger, TargetSlots: half,
 		Request: openapi.ClaimJobRequest{Owner: name, DaemonID: o.DaemonID, Stores: stores.urls()},
 		Lanes: []owner.Lane{
-			{Kinds: kindsWhere(func(k jobKind) bool { return !k.long && !k.remote }), Slots: slots},
+			{Kinds: jobkind.Where(func(k jobkind.Kind) bool { return !k.Slow && !k.HasTarget }), Slots: slots},
 			{Kinds: append(long, imported.CleanupKind), Slots: half},
-			{Kinds: kindsWhere(func(k jobKind) bool { return k.remote }), Slots: targetsAtOnce * half},
+			{Kinds: jobkind.Where(func(k jobkind.Kind) bool { return k.HasTarget }), Slots: targetsAtOnce * half},
 		},
 		Work: func(ctx context.Context, c *owner.Claim) (*openapi.JobResult, error) {
-			lane, needs := memory[jobKinds()[c.Job.Kind].long], min(most, ringOf(ctx, c))
-			if jobKinds()[c.Job.Kind].remote {
+			lane, needs := memory[jobkind.Of(c.Job.Kind).Slow], min(most, ringOf(ctx, c))
+			if jobkind.Of(c.Job.Kind).HasTarget {
 				lane = remoteMemory
 			}
 			soon, cancel := context.WithTimeout(ctx, memoryPatience)

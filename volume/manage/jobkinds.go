@@ -3,60 +3,45 @@ package manage
 import (
 	"context"
 	"errors"
-	"slices"
 
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
-// jobKind says how the jobs of a kind are done.
-type jobKind struct {
-	// run does the job. It must be safe after an earlier owner has ended at any point.
-	run    func(*job, context.Context) (*openapi.JobResult, error)
-	long   bool // it can take hours
-	served bool // a gateway does it for the volume that it serves
-	remote bool // it uses a backup target
-	opens  bool // on an idle volume, it changes nothing before it has opened the volume's log
-}
+// jobFunc does a job. It must be safe after an earlier owner has ended at any point.
+type jobFunc func(*job, context.Context) (*openapi.JobResult, error)
 
-// jobKinds returns the kinds of jobs that this release does.
-func jobKinds() map[openapi.JobKind]jobKind {
-	return map[openapi.JobKind]jobKind{
-		openapi.JobCreate:         {run: (*job).create},
-		openapi.JobClone:          {run: (*job).create},
-		openapi.JobSnapshot:       {run: (*job).snapshot, served: true, opens: true},
-		openapi.JobDeleteSnapshot: {run: (*job).deleteSnapshot, served: true, opens: true},
-		openapi.JobRollback:       {run: (*job).rollback, opens: true},
-		openapi.JobGrow:           {run: (*job).resize, served: true, opens: true},
-		openapi.JobShrink:         {run: (*job).resize, opens: true},
-		openapi.JobFlatten:        {run: (*job).flatten, served: true, long: true, opens: true},
-		openapi.JobMove:           {run: (*job).move, served: true, long: true},
-		openapi.JobCheck:          {run: (*job).check, served: true, long: true, opens: true},
-		openapi.JobImport:         {run: (*job).importUpload, long: true},
-		openapi.JobUpgrade:        {run: (*job).upgrade, opens: true},
-		openapi.JobRewrap:         {run: (*job).rewrap, served: true, opens: true},
-		openapi.JobRecover:        {run: (*job).recover},
-		openapi.JobDelete:         {run: (*job).delete},
-		openapi.JobBackup:         {run: withTarget((*job).backup), remote: true, long: true},
-		openapi.JobRestore:        {run: withTarget((*job).restore), remote: true, long: true},
-		openapi.JobVerify:         {run: withTarget((*job).verify), remote: true, long: true},
-		openapi.JobDeleteBackup:   {run: withTarget((*job).deleteBackup), remote: true, long: true},
-		openapi.JobFollow:         {run: withTarget((*job).follow), remote: true},
-		openapi.JobDemote:         {run: withTarget((*job).demote), remote: true},
-		openapi.JobPromote:        {run: withTarget((*job).promote), remote: true},
+// jobFuncs returns the function for each row of package jobkind.
+func jobFuncs() map[openapi.JobKind]jobFunc {
+	return map[openapi.JobKind]jobFunc{
+		openapi.JobCreate:         (*job).create,
+		openapi.JobClone:          (*job).create,
+		openapi.JobSnapshot:       (*job).snapshot,
+		openapi.JobDeleteSnapshot: (*job).deleteSnapshot,
+		openapi.JobRollback:       (*job).rollback,
+		openapi.JobGrow:           (*job).resize,
+		openapi.JobShrink:         (*job).resize,
+		openapi.JobFlatten:        (*job).flatten,
+		openapi.JobMove:           (*job).move,
+		openapi.JobCheck:          (*job).check,
+		openapi.JobImport:         (*job).importUpload,
+		openapi.JobUpgrade:        (*job).upgrade,
+		openapi.JobRewrap:         (*job).rewrap,
+		openapi.JobRecover:        (*job).recover,
+		openapi.JobDelete:         (*job).delete,
+		openapi.JobBackup:         withTarget((*job).backup),
+		openapi.JobRestore:        withTarget((*job).restore),
+		openapi.JobVerify:         withTarget((*job).verify),
+		openapi.JobDeleteBackup:   withTarget((*job).deleteBackup),
+		openapi.JobFollow:         withTarget((*job).follow),
+		openapi.JobDemote:         withTarget((*job).demote),
+		openapi.JobPromote:        withTarget((*job).promote),
 	}
 }
 
-// kindsWhere returns the names of some kinds, in order.
-func kindsWhere(wanted func(jobKind) bool) (names []string) {
-	for name, kind := range jobKinds() {
-		if wanted(kind) {
-			names = append(names, string(name))
-		}
-	}
-	slices.Sort(names)
-	return names
-}
+// servedKinds returns the kinds of jobs that a gateway claims.
+func servedKinds() []string { return jobkind.Where(func(k jobkind.Kind) bool { return k.Served }) }
 
 // rollback can be repeated, because the job's lock has kept all guests out since its first owner.
 func (j *job) rollback(ctx context.Context) (*openapi.JobResult, error) {

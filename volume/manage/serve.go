@@ -127,7 +127,7 @@ func (m *Manager) start(ctx context.Context, name string, o GatewayOptions, fenc
 	return m.begin().Start(ctx, name, gateway.ServerOptions{
 		Socket: o.Socket, SocketUser: o.SocketUser, Migration: migration, Takeover: o.Takeover, Attached: o.Attached, Monitor: monitor,
 		ReadCache: o.ReadCache, ReadCacheSize: size, MapOnlySnapshots: o.MapOnlySnapshots, PageCache: o.PageCache, NoStaging: o.NoStaging,
-		Program: fenced != nil, Fenced: fenced, TakeJobs: m.takeServedJobs, JobKinds: kindsWhere(func(k jobKind) bool { return k.served }),
+		Program: fenced != nil, Fenced: fenced, TakeJobs: m.takeServedJobs, JobKinds: servedKinds(),
 	})
 }
 

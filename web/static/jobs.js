@@ -7,7 +7,8 @@ import { get, hasEnded, orElse } from "./requests.js";
 import { section } from "./tables.js";
 
 const GLANCE = 8;
-const STOPPABLE = ["flatten", "check", "backup", "restore", "verify", "delete_backup", "follow"];
+// `make generate` writes this list, from internal/volumes/jobkind.
+const STOPPABLE = ["backup", "check", "delete_backup", "flatten", "follow", "restore", "verify"];
 
 // subject says what a job does to its volume, besides its kind.
 /** @param {Job} job */

@@ -107,6 +107,7 @@ func Table() []Package {
 			"internal/volumes/jobclient",
 			"apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "openapi", "rdmaio/verbs",
 			"volume/manage",
+			"internal/volumes/jobkind",
 		}},
 		// `graven log` and `graven place`.
 		{Path: "cmd/graven/internal/logcmd", Imports: []string{
@@ -213,6 +214,7 @@ func Table() []Package {
 			"volume/internal/gateway", "volume/internal/image", "volume/internal/owner", "volume/internal/readcache",
 			"volume/internal/reserve", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/rbddiff",
 			"volume/serving",
+			"internal/volumes/jobkind",
 		}, Tests: []string{".", "pmemlog/format"}},
 		// Which volumes a store has that the cluster does not know, and in which order they are adopted.
 		{Path: "volume/internal/adoption", Imports: []string{
@@ -426,6 +428,7 @@ func Table() []Package {
 			"internal/volumes/datakeys", "internal/volumes/description", "internal/volumes/masterkey",
 			"internal/volumes/volumeorder", "openapi", "openapi/manageops", "openapi/volumeops", "store",
 			"store/history", "store/placement", "volume/hostlist", "web",
+			"internal/volumes/jobkind",
 		}, Tests: []string{"grant"}},
 		// The control state in etcd, and the comparisons that guard each change.
 		{Path: "store", Imports: []string{
@@ -456,6 +459,7 @@ func Table() []Package {
 			"identity", "internal/volumes/imported", "store/internal/copies", "store/internal/etcd",
 			"store/internal/records", "store/internal/refuse", "store/internal/schema", "store/internal/txn",
 			"store/internal/view", "volume/hostlist",
+			"internal/volumes/jobkind",
 		}},
 		// Finds out what a restored etcd has forgotten: replica sets, writers, clones and names.
 		{Path: "store/internal/restores", Imports: []string{
@@ -486,6 +490,7 @@ func Table() []Package {
 			"grant", "identity", "internal/network/transfer", "internal/revocation", "internal/volumes/imported",
 			"store/internal/etcd", "store/internal/refuse", "store/internal/schema", "store/internal/txn",
 			"store/planner",
+			"internal/release",
 		}},
 		// The errors of package store, and the checks of IDs and names.
 		{Path: "store/internal/refuse", Imports: []string{
@@ -573,6 +578,7 @@ func Table() []Package {
 		{Path: "apiclient", Imports: []string{
 			"internal/release",
 			"openapi", "openapi/manageops", "openapi/volumeops",
+			"internal/volumes/jobkind",
 		}},
 		// Certificates, tokens and roles of callers, and a certificate authority.
 		{Path: "identity", Imports: []string{
@@ -690,6 +696,8 @@ func Table() []Package {
 		{Path: "volume/internal/diskimage"},
 		// How a volume's report says that damage prevents the open.
 		{Path: "internal/volumes/damagetext"},
+		// The kinds of jobs, and their rules.
+		{Path: "internal/volumes/jobkind", Pure: true},
 		// The IDs and the size of a volume's parts.
 		{Path: "internal/volumes/partid"},
 		// When a policy takes a snapshot, and which snapshots and backups it keeps.

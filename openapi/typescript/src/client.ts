@@ -85,7 +85,7 @@ export class Client {
       path: path.replace(/\{(\w+)\}/g, (_, name: string) => encodeURIComponent(names?.[name] ?? "")) + search(query),
       ...content,
       signals: signal ? [signal] : [],
-      repeatable: repeatable ?? (method !== "post" || content.headers.has("Idempotency-Key")),
+      repeatable: repeatable ?? ((method !== "post" && method !== "patch") || content.headers.has("Idempotency-Key")),
     });
     const json = answer.headers.get("Content-Type")?.startsWith("application/json");
     return (json ? await answer.json() : void await answer.body?.cancel()) as Answer<paths[P][M]>;

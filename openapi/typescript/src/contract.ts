@@ -1458,8 +1458,8 @@ export interface paths {
          *     The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
          *     is the job's problem, with `job_id`.
          *
-         *     The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. The kinds
-         *     `rollback`, `shrink`, `import`, `upgrade`, `recover` and `delete` are exclusive: they are refused while the volume has a
+         *     The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+         *     says which kinds are exclusive: they are refused while the volume has a
          *     gateway, a guest or another job, and no gateway can open the volume until they have ended.
          *
          *     `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
@@ -1491,7 +1491,7 @@ export interface paths {
         post?: never;
         /**
          * Cancel or abandon a job
-         * @description A job that no owner has begun is cancelled at once. The owner of a `flatten` or a `check` is told to stop, and the job is
+         * @description A job that no owner has begun is cancelled at once. The owner of a stoppable job (see `JobRequest`) is told to stop, and the job is
          *     cancelled when the owner has stopped. Any other job that has begun may have changed the volume, and can only be abandoned.
          *     The job's creator, the volume's owners and admins may call this.
          */
@@ -2884,30 +2884,32 @@ export interface components {
         /** @enum {string} */
         JobState: "waiting" | "running" | "done" | "failed" | "cancelled";
         /**
-         * @description | kind | needs, besides `volume` | takes |
-         *     | --- | --- | --- |
-         *     | `create` | `size_bytes` | `store`, `block_size_bytes`, `copies`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement`, `encrypt`, `master_key` |
-         *     | `clone` | `from` | `size_bytes`, and what `create` takes except `store` |
-         *     | `snapshot` | `snapshot` | `deadline_seconds` |
-         *     | `delete_snapshot`, `rollback` | `snapshot` | |
-         *     | `grow` | `size_bytes` | `reconnect` |
-         *     | `shrink` | `size_bytes` | |
-         *     | `flatten` | | `bytes_per_second` |
-         *     | `move` | `store` | `bytes_per_second` |
-         *     | `check` | | |
-         *     | `rewrap` | `master_key` | |
-         *     | `upgrade` | | `format_version` |
-         *     | `recover` | | `new_log`, `confirms` |
-         *     | `delete` | | `with_snapshots`, `keep_objects` |
-         *     | `backup` | `target` | `snapshot` |
-         *     | `restore` | `target`, `backup` | `standby`, `policies`, and what `create` takes |
-         *     | `verify` | `target` | `snapshot` |
-         *     | `delete_backup` | `target`, and `snapshot` or `all` | |
-         *     | `follow` | `target` | |
-         *     | `demote` | | `target`, `discard` |
-         *     | `promote` | | `target`, `force` |
+         * @description | kind | needs, besides `volume` | takes | exclusive | stoppable |
+         *     | --- | --- | --- | --- | --- |
+         *     | `create` | `size_bytes` | `store`, the options of a new volume | | |
+         *     | `clone` | `from` | `size_bytes`, the options of a new volume | | |
+         *     | `snapshot` | `snapshot` | `deadline_seconds`, `volumes` | | |
+         *     | `delete_snapshot` | `snapshot` | | | |
+         *     | `rollback` | `snapshot` | `volumes` | yes | |
+         *     | `grow` | `size_bytes` | `reconnect` | | |
+         *     | `shrink` | `size_bytes` | | yes | |
+         *     | `flatten` | | `bytes_per_second` | | yes |
+         *     | `move` | `store` | `bytes_per_second` | | |
+         *     | `import` | `upload` | `size_bytes`, `store`, the options of a new volume | yes | |
+         *     | `check` | | | | yes |
+         *     | `rewrap` | `master_key` | | | |
+         *     | `upgrade` | | `format_version` | yes | |
+         *     | `recover` | | `new_log`, `confirms` | yes | |
+         *     | `delete` | | `with_snapshots`, `keep_objects` | yes | |
+         *     | `backup` | `target` | `snapshot` | | yes |
+         *     | `restore` | `target`, `backup` | `standby`, `policies`, `store`, the options of a new volume | yes | yes |
+         *     | `verify` | `target` | `snapshot` | | yes |
+         *     | `delete_backup` | `target` | `snapshot`, `all` | | yes |
+         *     | `follow` | `target` | | yes | yes |
+         *     | `demote` | | `target`, `discard` | yes | |
+         *     | `promote` | | `target`, `force`, `volumes` | yes | |
          *
-         *     `snapshot`, `rollback` and `promote` take `volumes` instead of `volume`.
+         *     `volumes` replaces `volume`. `delete_backup` needs `snapshot` or `all`. Only an upload creates an `import`.
          * @example {
          *       "kind": "create",
          *       "volume": "v1",

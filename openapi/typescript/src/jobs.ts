@@ -24,7 +24,8 @@ export type Send = (method: string, path: string, options: {
   header?: Record<string, string>; body?: unknown; signal?: AbortSignal | undefined; onLost?: () => void;
 }) => Promise<Response>;
 
-const EXCLUSIVE = ["rollback", "shrink", "import", "upgrade", "recover", "delete"];
+// `make generate` writes this list, from internal/volumes/jobkind.
+const NEEDS_ETAG = ["delete", "demote", "follow", "import", "promote", "recover", "rollback", "shrink", "upgrade"];
 const ETAG_ATTEMPTS = 5;
 const POLL = 250; // the shortest time between two requests
 const PATIENCE = 120_000; // while no server answers
@@ -55,7 +56,7 @@ export class Jobs {
    */
   async start(request: JobRequest, { signal }: Pick<WaitOptions, "signal"> = {}): Promise<Job> {
     let volume = request.volumes?.[0] ?? request.volume;
-    if (!volume || !EXCLUSIVE.includes(request.kind)) return this.#post(request, {}, signal);
+    if (!volume || !NEEDS_ETAG.includes(request.kind)) return this.#post(request, {}, signal);
     for (let attempt = 1; ; attempt++) {
       const answer = await this.#send("GET", `/v1/volumes/${encodeURIComponent(volume)}`, { signal });
       volume = (await answer.json() as Schemas["Volume"]).volume_id; // another volume may get the name meanwhile

@@ -3,7 +3,11 @@
 import type { components, paths } from "./contract.js";
 
 export type Schemas = components["schemas"];
-export type Method = "get" | "put" | "post" | "delete";
+
+type MethodsOf<Path> = { [M in keyof Path]-?: Path[M] extends { responses: unknown } ? M : never }[keyof Path];
+
+/** The methods that the contract uses. */
+export type Method = { [P in keyof paths]: MethodsOf<paths[P]> }[keyof paths];
 
 /** The paths that take a method. */
 export type PathOf<M extends Method> = { [P in keyof paths]: paths[P][M] extends { responses: unknown } ? P : never }[keyof paths];

@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
@@ -54,9 +55,9 @@ type CreateJobRequest struct {
 
 // CreateJob records a job.
 func (s *Service) CreateJob(ctx context.Context, r CreateJobRequest) (*Job, error) {
-	kind, known := jobKindOf(r.Kind)
+	kind := jobkind.Of(r.Kind)
 	switch {
-	case !known:
+	case kind.Name == "":
 		return nil, refuse.Invalid("kind", "%q is no kind of job", refuse.Clip(r.Kind))
 	case len(r.Volumes) == 0 || len(r.Volumes) > MaxJobVolumes || r.Creates && len(r.Volumes) > 1:
 		return nil, refuse.Invalid("volumes", "must be 1 to %d volumes, not %d", MaxJobVolumes, len(r.Volumes))
@@ -71,7 +72,7 @@ func (s *Service) CreateJob(ctx context.Context, r CreateJobRequest) (*Job, erro
 	return job, err
 }
 
-func (s *Service) create(ctx context.Context, r CreateJobRequest, kind jobKind) (*Job, error) {
+func (s *Service) create(ctx context.Context, r CreateJobRequest, kind jobkind.Kind) (*Job, error) {
 	ctx, cancel := s.DB.Deadline(ctx)
 	defer cancel()
 	c := &jobCreation{s: s, req: r, kind: kind, hash: records.RequestHash(ctx, "job", r.RequestHash)}
@@ -91,7 +92,7 @@ func (s *Service) create(ctx context.Context, r CreateJobRequest, kind jobKind) 
 type jobCreation struct {
 	s    *Service
 	req  CreateJobRequest
-	kind jobKind
+	kind jobkind.Kind
 	hash string
 
 	// Of the present attempt.
@@ -114,7 +115,7 @@ func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 		if err != nil {
 			return nil, err
 		}
-		if first.Repeated = true; !c.kind.once || first.Problem == "" || first.Problem == problemUnknown {
+		if first.Repeated = true; !c.kind.Once || first.Problem == "" || first.Problem == problemUnknown {
 			return first, nil
 		}
 	}
@@ -124,7 +125,7 @@ func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 	add := c.addVolumes
 	if r.Creates {
 		add = c.addNewVolume
-	} else if c.kind.inTarget {
+	} else if c.kind.InTarget {
 		add = c.addStoredVolume
 	}
 	if err := add(ctx); err != nil {
@@ -173,7 +174,7 @@ func (c *jobCreation) begin(ctx context.Context, at txn.Point, restored bool) er
 		Generation: ident.Generation, DeadlineSeconds: etcd.WholeSeconds(r.Deadline), CreatedAt: time.Now().UTC(),
 	}
 	c.rec.Policy = r.Policy
-	if err := c.addTarget(); err != nil || !c.kind.exclusive {
+	if err := c.addTarget(); err != nil || !c.kind.Exclusive {
 		return err
 	}
 	if restored {
@@ -245,7 +246,7 @@ func (c *jobCreation) addVolumes(ctx context.Context) error {
 			return err
 		case !v.Rec.DeletingSince.IsZero() && r.Kind != KindDelete:
 			return fmt.Errorf("volume %s is being deleted: %w", v.Rec.Name, refuse.ErrConflict)
-		case v.Rec.Standby && c.kind.onPrimary:
+		case v.Rec.Standby && c.kind.OnPrimary:
 			return v.CheckPrimary()
 		case v.Log.Unleased != nil: // the job would wait for an operator
 			return v.Log.CheckNotServed()
@@ -277,7 +278,7 @@ func (c *jobCreation) addVolumes(ctx context.Context) error {
 }
 
 func (c *jobCreation) admit(ctx context.Context, v *records.OwnVolume, to *schema.JobVolume) error {
-	if c.kind.exclusive {
+	if c.kind.Exclusive {
 		if err := c.s.CheckUnused(ctx, c.tx, v, c.rec.Generation); err != nil {
 			return err
 		}
@@ -292,10 +293,10 @@ func (c *jobCreation) admit(ctx context.Context, v *records.OwnVolume, to *schem
 			return err
 		}
 	}
-	if c.kind.admit == nil {
-		return nil
+	if admit := admissionOf(c.req.Kind); admit != nil {
+		return admit(&c.req, v, to)
 	}
-	return c.kind.admit(&c.req, v, to)
+	return nil
 }
 
 // enqueue appends the job to its queues.
@@ -304,7 +305,7 @@ func (c *jobCreation) enqueue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	mine := schema.QueuedJobRecord{JobID: c.id, Kind: c.rec.Kind, Long: c.kind.long, Locks: c.kind.exclusive}
+	mine := schema.QueuedJobRecord{JobID: c.id, Kind: c.rec.Kind, Long: c.kind.Background, Locks: c.kind.Exclusive}
 	for i, q := range queues {
 		name := c.rec.Volumes[min(i, len(c.rec.Volumes)-1)].Name
 		for _, other := range q.rec.Jobs {

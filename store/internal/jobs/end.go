@@ -52,7 +52,7 @@ func (s *Service) endJob(ctx context.Context, tx *txn.Txn, j *jobEntries, end *j
 		tx.If(q.entry.Unchanged())
 		tx.Do(op)
 	}
-	if j.kind.once && end.state == JobDone {
+	if j.kind.Once && end.state == JobDone {
 		if err := s.touchVolume(ctx, tx, rec.Volumes[0].VolumeID); err != nil {
 			return err
 		}
@@ -89,9 +89,9 @@ func (s *Service) tryCancelJob(ctx context.Context, tx *txn.Txn, j *jobEntries, 
 		return refuse.As(refuse.ErrConflict, "job %s has ended: its state is %s", j.id, rec.Outcome)
 	case j.outdated:
 		return s.endJob(ctx, tx, j, j.dueEnd())
-	case rec.Attempts == 0, j.kind.stoppable && !j.owner.Exists():
+	case rec.Attempts == 0, j.kind.Stoppable && !j.owner.Exists():
 		return s.endJob(ctx, tx, j, endCancelled())
-	case abandon && j.kind.long: // the request does not say why
+	case abandon && j.kind.Background: // the request does not say why
 		return s.endJob(ctx, tx, j, &jobEnd{
 			JobFailed, problemUnknown, "a client has ended the job, or is deleting its volume, " +
 				"so its work may be done wholly, partly or not at all",
@@ -101,7 +101,7 @@ func (s *Service) tryCancelJob(ctx context.Context, tx *txn.Txn, j *jobEntries, 
 			JobFailed, problemUnknown, "a client has abandoned the job, so its work may be done wholly, " +
 				"partly or not at all: look at the volume",
 		})
-	case !j.kind.stoppable:
+	case !j.kind.Stoppable:
 		return refuse.As(refuse.ErrConflict, "job %s (%s) has begun, and may have changed volume %s: "+
 			"wait for its end, or abandon it", j.id, rec.Kind, rec.Volumes[0].Name)
 	case rec.Cancelling:
@@ -131,11 +131,11 @@ func (j *jobEntries) endWithoutOwner() *jobEnd {
 	switch rec := &j.rec; {
 	case rec.Cancelling:
 		return endCancelled()
-	case rec.Attempts == 0 && rec.DeadlineSeconds > 0 && !j.deadline.Exists() && j.kind.once:
+	case rec.Attempts == 0 && rec.DeadlineSeconds > 0 && !j.deadline.Exists() && j.kind.Once:
 		return &jobEnd{JobFailed, problemFailed, fmt.Sprintf("no owner has begun the job within %d seconds, so nothing was changed: repeat the upload", rec.DeadlineSeconds)}
 	case rec.Attempts == 0 && rec.DeadlineSeconds > 0 && !j.deadline.Exists():
 		return &jobEnd{JobFailed, problemExpired, fmt.Sprintf("no owner has begun the job within %d seconds: start it again, if necessary with a larger deadline_seconds", rec.DeadlineSeconds)}
-	case rec.Attempts > 1 && j.kind.once:
+	case rec.Attempts > 1 && j.kind.Once:
 		return endOfUpload(rec)
 	case rec.Claimed && rec.Lost+1 >= MaxLostOwners:
 		return &jobEnd{

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
 )
@@ -17,8 +18,8 @@ const CleanupTime = 10 * time.Second
 
 // needsCleanup reports whether a job that has no owner is an upload that has had an owner.
 func needsCleanup(rec *schema.JobRecord) bool {
-	kind, _ := jobKindOf(rec.Kind)
-	return kind.once && rec.Attempts > 0
+	kind := jobkind.Of(rec.Kind)
+	return kind.Once && rec.Attempts > 0
 }
 
 // claimedAs returns the kind that a claim must name to get a job.

@@ -14,67 +14,23 @@ import (
 	"github.com/gravenio/graven/store/internal/view"
 )
 
-// jobKind has the rules for the jobs of a kind.
-type jobKind struct {
-	long      bool // later short jobs run beside it
-	exclusive bool // it locks its volumes, because a repetition would destroy later writes
-	stoppable bool // its owner can stop at any point, and leaves the disk as it was
-	once      bool // it can't be repeated, so it fails if its owner stops; see failed.go
-	// byTask says that any gateway does the work as a task, so an agent needs no access to the store
-	// of a served volume. beside says that an agent with that access does the work beside a gateway.
-	byTask, beside bool
-	// hasTarget says that the job uses a backup target. apart gives it a queue of its own, so that it is in the way
-	// of no other kind. inTarget says that it needs nothing of the volume.
-	hasTarget, apart, inTarget bool
-	onPrimary                  bool // it is refused on a standby
-	// admit checks the request against one existing volume, and completes the job's entry for it.
-	admit func(*CreateJobRequest, *records.OwnVolume, *schema.JobVolume) error
-}
+// admission checks a request against one existing volume, and completes the job's entry for that volume.
+type admission func(*CreateJobRequest, *records.OwnVolume, *schema.JobVolume) error
 
-// jobKindOf returns the rules for a kind, and false if this release does not know the kind.
-func jobKindOf(kind string) (jobKind, bool) {
-	switch kind {
-	case "create", "clone":
-		return jobKind{}, true
-	case "snapshot":
-		return jobKind{byTask: true, admit: admitNewSnapshot}, true
-	case "delete_snapshot":
-		return jobKind{byTask: true, admit: admitSnapshotDeletion}, true
-	case "grow":
-		return jobKind{byTask: true, onPrimary: true, admit: admitGrow}, true
-	case "move":
-		return jobKind{long: true, byTask: true}, true
-	case "check":
-		return jobKind{long: true, stoppable: true, beside: true}, true
-	case view.KindFlatten:
-		return jobKind{long: true, stoppable: true, admit: admitFlatten}, true
-	case "rewrap":
-		return jobKind{admit: admitRewrap}, true
-	case "rollback":
-		return jobKind{onPrimary: true, exclusive: true, admit: admitSnapshot}, true
-	case "shrink":
-		return jobKind{onPrimary: true, exclusive: true, admit: admitShrink}, true
-	case "import":
-		return jobKind{exclusive: true, once: true, onPrimary: true}, true
-	case "upgrade", "recover":
-		return jobKind{exclusive: true}, true
-	case KindBackup:
-		return jobKind{
-			long: true, stoppable: true, beside: true, hasTarget: true, apart: true, onPrimary: true,
-			admit: admitBackup,
-		}, true
-	case "verify", "delete_backup":
-		return jobKind{long: true, stoppable: true, hasTarget: true, apart: true, inTarget: true}, true
-	case "restore":
-		return jobKind{exclusive: true, stoppable: true, hasTarget: true}, true
-	case KindFollow:
-		return jobKind{exclusive: true, stoppable: true, hasTarget: true, admit: admitFollow}, true
-	case "demote", "promote":
-		return jobKind{exclusive: true, hasTarget: true}, true
-	case KindDelete:
-		return jobKind{exclusive: true, admit: admitDelete}, true
-	}
-	return jobKind{}, false
+// admissionOf returns nil if a kind has no check of its own.
+func admissionOf(kind string) admission {
+	return map[string]admission{
+		"snapshot":        admitNewSnapshot,
+		"delete_snapshot": admitSnapshotDeletion,
+		"rollback":        admitSnapshot,
+		"grow":            admitGrow,
+		"shrink":          admitShrink,
+		"rewrap":          admitRewrap,
+		view.KindFlatten:  admitFlatten,
+		KindBackup:        admitBackup,
+		KindFollow:        admitFollow,
+		KindDelete:        admitDelete,
+	}[kind]
 }
 
 // KindDelete is the kind of the job that deletes a volume.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -48,7 +49,7 @@ func (t *Table) needsOf(id string, rec *schema.JobRecord) jobNeeds {
 
 // needsInTurn is needsOf for a job that has no other job ahead of it.
 func (t *Table) needsInTurn(rec *schema.JobRecord) (n jobNeeds) {
-	kind, _ := jobKindOf(rec.Kind)
+	kind := jobkind.Of(rec.Kind)
 	if o := rec.Origin; o != nil { // the owner opens an origin that has no gateway
 		if l := t.VolumeLog(o.VolumeID); l != nil && l.Writer == nil {
 			if n.blocked = t.logBlocks(l, o.Name, kind); n.blocked != "" {
@@ -58,7 +59,7 @@ func (t *Table) needsInTurn(rec *schema.JobRecord) (n jobNeeds) {
 	}
 	for _, v := range rec.Volumes {
 		l := t.VolumeLog(v.VolumeID)
-		if l == nil || rec.Creates || kind.inTarget {
+		if l == nil || rec.Creates || kind.InTarget {
 			continue
 		}
 		if n.blocked = t.logBlocks(l, v.Name, kind); n.blocked != "" {
@@ -66,9 +67,9 @@ func (t *Table) needsInTurn(rec *schema.JobRecord) (n jobNeeds) {
 		}
 		if w := l.Writer; w != nil && view.IsGateway(w.Rec) {
 			if len(rec.Volumes) == 1 {
-				n.gateway, n.noAgent = w.Rec.WriterID, takesJobs(l.Rec, rec.Kind) || !kind.byTask && !kind.beside
+				n.gateway, n.noAgent = w.Rec.WriterID, takesJobs(l.Rec, rec.Kind) || !kind.ByTask && !kind.Beside
 			}
-			if kind.byTask {
+			if kind.ByTask {
 				continue
 			}
 		}
@@ -83,16 +84,16 @@ func (t *Table) needsInTurn(rec *schema.JobRecord) (n jobNeeds) {
 }
 
 // logBlocks returns why no owner can use a volume's log now, or "".
-func (t *Table) logBlocks(l *view.LogRow, volume string, kind jobKind) string {
+func (t *Table) logBlocks(l *view.LogRow, volume string, kind jobkind.Kind) string {
 	w := l.Writer
 	if serving := t.ConnectedGateway(l.Rec); w == nil && serving != nil {
 		return "volume " + volume + ", which is in use by " + records.UnleasedText(serving)
 	}
 	switch {
-	case w == nil && !kind.exclusive && t.awaitsGateway(l):
+	case w == nil && !kind.Exclusive && t.awaitsGateway(l):
 		return fmt.Sprintf("the gateway of volume %s on host %s, which has lost its lease and may return", volume,
 			l.Rec.Writer.Host)
-	case w == nil, w.Rec.Recovering, view.IsGateway(w.Rec) && !kind.exclusive:
+	case w == nil, w.Rec.Recovering, view.IsGateway(w.Rec) && !kind.Exclusive:
 		return ""
 	}
 	return fmt.Sprintf("process %d on host %s, which has volume %s open", w.Rec.PID, w.Rec.Host, volume)
@@ -175,7 +176,7 @@ func (t *Table) isOrphan(id string, row *JobRow) bool {
 	if needsCleanup(row.Rec) {
 		return t.claims[id] == "" && time.Since(view.Latest(row.Seen, row.Left)) >= CleanupTime
 	}
-	if kind, _ := jobKindOf(row.Rec.Kind); !kind.exclusive || !row.Rec.ByCaller || len(row.Rec.Volumes) > 1 ||
+	if kind := jobkind.Of(row.Rec.Kind); !kind.Exclusive || !row.Rec.ByCaller || len(row.Rec.Volumes) > 1 ||
 		t.claims[id] != "" {
 		return false
 	}

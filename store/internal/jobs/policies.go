@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
 )
@@ -70,9 +71,9 @@ func (t *Table) HasRoomFor(kind string) bool {
 
 // IsBusy reports whether a new job of a kind would have to wait in a queue, or be refused.
 func (t *Table) IsBusy(queueID, kind string) bool {
-	rules, _ := jobKindOf(kind)
+	rules := jobkind.Of(kind)
 	q := t.Queues[queueID]
-	return q != nil && (rules.long || rules.exclusive || q.Ahead("") != nil)
+	return q != nil && (rules.Background || rules.Exclusive || q.Ahead("") != nil)
 }
 
 // ReadsSnapshot reports whether an unfinished job backs a snapshot up, or clones it.

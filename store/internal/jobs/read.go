@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
@@ -20,7 +21,7 @@ type jobEntries struct {
 	job, owner, deadline etcd.Entry
 	rec                  schema.JobRecord
 	claim                schema.JobOwnerRecord // empty without an owner
-	kind                 jobKind
+	kind                 jobkind.Kind
 	outdated             bool // the job is of an earlier cluster generation
 	asOf                 txn.Point
 }
@@ -45,7 +46,7 @@ func (s *Service) readJob(ctx context.Context, id string) (*jobEntries, error) {
 	}
 	j := &jobEntries{id: id, job: job.Entry, owner: owner.Entry, deadline: deadline.Entry, asOf: at}
 	j.rec, j.claim = job.Rec, owner.Rec
-	j.kind, _ = jobKindOf(j.rec.Kind)
+	j.kind = jobkind.Of(j.rec.Kind)
 	j.outdated = j.rec.Generation != ident.Generation
 	return j, nil
 }

@@ -42,7 +42,7 @@ func (s *Service) ReportJob(ctx context.Context, id string, r JobReport) (job *J
 		}
 		err = s.applyReport(ctx, tx, j, &r)
 		job = s.jobAfter(id, &j.rec, r.State == JobRunning)
-		if job.State == JobRunning && j.claim.Agent && !j.kind.once {
+		if job.State == JobRunning && j.claim.Agent && !j.kind.Once {
 			job.WaitsFor = s.view.unavailableFor(&j.rec)
 		}
 		return err
@@ -55,7 +55,7 @@ func (s *Service) ReportJob(ctx context.Context, id string, r JobReport) (job *J
 
 func (s *Service) applyReport(ctx context.Context, tx *txn.Txn, j *jobEntries, r *JobReport) error {
 	same := bytes.Equal(j.rec.Progress, r.Progress) && bytes.Equal(j.rec.Notices, r.Notices)
-	if j.kind.long && j.rec.Progress != nil && !bytes.Equal(j.rec.Progress, r.Progress) {
+	if j.kind.Background && j.rec.Progress != nil && !bytes.Equal(j.rec.Progress, r.Progress) {
 		j.rec.Lost = 0 // a long job meets many outages, and continues where it was
 	}
 	j.rec.Progress, j.rec.Notices = r.Progress, r.Notices
@@ -64,7 +64,7 @@ func (s *Service) applyReport(ctx context.Context, tx *txn.Txn, j *jobEntries, r
 	case JobRunning:
 		return s.renewClaim(ctx, tx, j, same)
 	case JobWaiting:
-		if r.Untouched && (!j.kind.once || j.rec.Attempts == 1) { // the cleanup of an upload has one attempt
+		if r.Untouched && (!j.kind.Once || j.rec.Attempts == 1) { // the cleanup of an upload has one attempt
 			j.rec.Attempts--
 		}
 		j.rec.Claimed, j.rec.WaitsFor, j.rec.Progress = false, r.WaitsFor, nil

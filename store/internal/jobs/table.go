@@ -8,6 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
@@ -270,7 +271,7 @@ func (v *View) JobsToSweep() (due []string, orphans map[string]int64, surplus []
 // mustEnd is dueEnd by the view.
 func (t *Table) mustEnd(id string, rec *schema.JobRecord) bool {
 	j := jobEntries{rec: *rec, outdated: rec.Generation != t.Generation}
-	if j.kind, _ = jobKindOf(rec.Kind); t.claims[id] != "" {
+	if j.kind = jobkind.Of(rec.Kind); t.claims[id] != "" {
 		j.owner.ModRevision = 1
 	}
 	if t.deadlines[id] {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
@@ -77,13 +78,13 @@ func (t *Table) missingTarget(rec *schema.JobRecord) string {
 
 // addTarget records the job's target, if its kind has one.
 func (c *jobCreation) addTarget() error {
-	if !c.kind.hasTarget {
+	if !c.kind.HasTarget {
 		return nil
 	}
 	if name := c.req.Target; !schedule.IsName(name) && (name != "" || c.req.Kind != "promote") {
 		return refuse.Invalid("target", "%s, not %q", schedule.NameRule, refuse.Clip(name))
 	}
-	c.rec.V, c.rec.Target, c.rec.Apart = schema.ProtectedVersion, c.req.Target, c.kind.apart
+	c.rec.V, c.rec.Target, c.rec.Apart = schema.ProtectedVersion, c.req.Target, c.kind.Apart
 	return c.s.view.RequireLevel(view.ProtectionLevel)
 }
 
@@ -123,6 +124,6 @@ func ChangesRole(ctx context.Context, volumeID string) bool {
 	if c == nil {
 		return false
 	}
-	kind, _ := jobKindOf(c.Kind())
-	return kind.hasTarget && kind.exclusive && c.Changes(volumeID)
+	kind := jobkind.Of(c.Kind())
+	return kind.HasTarget && kind.Exclusive && c.Changes(volumeID)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
 )
@@ -13,10 +14,10 @@ import (
 // Such a job gets no agent, whose slot it would keep from other jobs.
 func (t *Table) unavailableFor(rec *schema.JobRecord) string {
 	volumes := rec.Volumes
-	switch kind, _ := jobKindOf(rec.Kind); {
+	switch kind := jobkind.Of(rec.Kind); {
 	case rec.Origin != nil:
 		volumes = []schema.JobVolume{*rec.Origin}
-	case rec.Creates, kind.inTarget, rec.Kind == KindDelete, rec.Kind == "recover":
+	case rec.Creates, kind.InTarget, rec.Kind == KindDelete, rec.Kind == "recover":
 		return ""
 	}
 	for _, v := range volumes {

@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
 )
@@ -124,9 +125,11 @@ func newCancel(a *ui.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cancel JOB",
 		Short: "Cancel a job",
-		Long: `Cancel a job that has not begun, or stop a flatten or a check. Any other job
-that has begun can only be abandoned: its work may then be done wholly, partly
-or not at all.`,
+		Long: `Cancel a job that has not begun, or stop a job of one of these kinds:
+` + strings.Join(jobkind.Where(func(k jobkind.Kind) bool { return k.Stoppable }), ", ") + `.
+
+Any other job that has begun can only be abandoned: its work may then be done
+wholly, partly or not at all.`,
 		Example: `  graven job cancel 0199c7a2
   graven job cancel 0199c7a2 --abandon`,
 		Args: ui.Exactly("JOB"),
