@@ -271,6 +271,15 @@ func create(ctx context.Context, l Location, id string) (string, error) {
 // Restore writes the marker of a store again that has lost it. It returns ErrNoStore unless there are objects of the volume: the
 // location may be a folder whose file system is not mounted.
 func Restore(ctx context.Context, l Location, id, volume string) error {
+	return Keys{}.restore(ctx, l, id, volume+"/", "of volume "+volume)
+}
+
+// Restore is [Restore] with these keys, for a store that has an object whose name begins with a prefix.
+func (k Keys) Restore(ctx context.Context, l Location, id, prefix string) error {
+	return k.restore(ctx, l, id, prefix, "that begin with "+prefix)
+}
+
+func (k Keys) restore(ctx context.Context, l Location, id, prefix, which string) error {
 	var s Store
 	var err error
 	if l.Dir != "" {
@@ -279,20 +288,24 @@ func Restore(ctx context.Context, l Location, id, volume string) error {
 			s = folderIn(l.Dir, root)
 		}
 	} else {
-		s, err = newS3(l, os.Getenv)
+		s, err = k.connect(l)
 	}
 	if err != nil {
 		return fmt.Errorf("open the store: %w", err)
 	}
 	defer s.Close()
 	found := errors.New("found")
-	switch err := s.List(ctx, volume+"/", func(string, int64) error { return found }); {
+	switch err := s.List(ctx, prefix, func(string, int64) error { return found }); {
 	case err == nil || errors.Is(err, ErrNotExist):
-		return fmt.Errorf("%w: %s has no objects of volume %s", ErrNoStore, l, volume)
+		return fmt.Errorf("%w: %s has no objects %s", ErrNoStore, l, which)
 	case !errors.Is(err, found):
 		return err
 	}
-	_, err = create(ctx, l, id)
+	if bucket, ok := s.(*S3); ok {
+		_, err = bucket.create(ctx, id)
+	} else {
+		_, err = create(ctx, l, id)
+	}
 	return err
 }
 

@@ -17,6 +17,10 @@ var (
 	ErrFull    = errors.New("the store is full")
 	ErrForeign = errors.New("this is not the volume's store")
 	ErrNoStore = errors.New("there is no store here")
+	// ErrDenied: the S3 server does not accept the keys, or they don't permit the request.
+	ErrDenied = errors.New("access is denied")
+	// ErrArchived: the object is in a storage class from which it must be restored before it can be read.
+	ErrArchived = errors.New("the object is archived")
 	// ErrLeft: the store was one of several with the same objects, and is no longer. Ask the others, also new ones.
 	ErrLeft = errors.New("this copy is no longer used")
 )

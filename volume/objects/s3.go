@@ -272,12 +272,17 @@ func (s *S3) Delete(ctx context.Context, name string) error {
 
 // List implements [Store].
 func (s *S3) List(ctx context.Context, prefix string, visit func(name string, size int64) error) error {
+	return s.ListClasses(ctx, prefix, func(name string, size int64, _ string) error { return visit(name, size) })
+}
+
+// ListClasses is List with each object's storage class, such as STANDARD or GLACIER.
+func (s *S3) ListClasses(ctx context.Context, prefix string, visit func(string, int64, string) error) error {
 	return s.list(ctx, prefix, minio.ListObjectsOptions{}, func(info *minio.ObjectInfo) error {
 		name := strings.TrimPrefix(info.Key, s.prefix)
 		if name == markerName || strings.HasSuffix(info.Key, "/") { // some programs store folders
 			return nil
 		}
-		return visit(name, info.Size)
+		return visit(name, info.Size, info.StorageClass)
 	})
 }
 

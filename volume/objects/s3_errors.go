@@ -50,7 +50,12 @@ func (s *S3) explain(err error) error {
 			s.at.Endpoint, answer.StatusCode, http.StatusText(answer.StatusCode))
 	}
 	said := fmt.Sprintf("%s (%s)", strings.TrimSuffix(answer.Error(), "."), answer.Code)
+	if isQuotaOfGarage(answer) {
+		return fmt.Errorf("%w: %s", ErrFull, said)
+	}
 	switch answer.Code {
+	case "InvalidObjectState":
+		return fmt.Errorf("%w: %s; restore it, and exempt the place from lifecycle rules", ErrArchived, said)
 	case minio.NoSuchKey:
 		return ErrNotExist
 	case minio.NoSuchBucket:
@@ -59,7 +64,8 @@ func (s *S3) explain(err error) error {
 		return fmt.Errorf("%w: %s", ErrFull, said)
 	case minio.AccessDenied, "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken":
 		s.keys.Expire() // they may have been replaced in the file
-		return fmt.Errorf("%s: check the S3 keys and what they permit; %s", said, cmp.Or(s.keysHint, keysAreReadFrom))
+		return fmt.Errorf("%w: %s: check the S3 keys and what they permit; %s", ErrDenied, said,
+			cmp.Or(s.keysHint, keysAreReadFrom))
 	case "RequestTimeTooSkewed":
 		return fmt.Errorf("%s: set this host's clock, or the S3 server's", said)
 	}
@@ -74,6 +80,11 @@ func (s *S3) explain(err error) error {
 		return fmt.Errorf("%w: %s", errBroken, said)
 	}
 	return errors.New(said)
+}
+
+// isQuotaOfGarage recognizes a full bucket that only the message tells from wrong keys.
+func isQuotaOfGarage(answer minio.ErrorResponse) bool {
+	return answer.Code == minio.AccessDenied && strings.Contains(strings.ToLower(answer.Message), "quota is reached")
 }
 
 // explainConnection says what to do when there was no answer.
