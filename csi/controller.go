@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -46,7 +47,7 @@ type Controller struct {
 const (
 	blockSize     = 4096
 	usualSize     = 1 << 30
-	deletedPrefix = "csi-deleted-" // of a volume that stays for its snapshots
+	deletedPrefix = schedule.DeletedClaimPrefix // of a volume that stays for its snapshots
 )
 
 var (
@@ -270,6 +271,9 @@ func (c *Controller) reap(ctx context.Context, id string) error {
 	case len(kept) == 0:
 		return c.change().delete(ctx, v.VolumeID, true)
 	case v.SizeBytes > blockSize && v.State != openapi.VolumeDeleting:
+		if err := c.unprotect(ctx, v); err != nil {
+			return err
+		}
 		return c.change().empty(ctx, v.VolumeID)
 	}
 	return nil

@@ -53,3 +53,12 @@ func (c *Controller) protect(ctx context.Context, v *openapi.Volume, r openapi.S
 	}
 	return err
 }
+
+// unprotect takes the policies from a volume whose disk is about to be emptied. Backups of the empty disk would
+// displace the real ones.
+func (c *Controller) unprotect(ctx context.Context, v *openapi.Volume) error {
+	if v.Protection == nil {
+		return nil
+	}
+	return c.protect(ctx, v, openapi.SetProtectionRequest{Policies: &[]string{}, Together: new("")})
+}

@@ -5100,6 +5100,11 @@ components:
           description: The backup targets for which the agent takes no further job now.
           maxItems: 64
           items: {$ref: '#/components/schemas/PolicyName'}
+        target_errors:
+          type: array
+          description: The targets that the agent can't use fully. Other agents get their jobs, if they can.
+          maxItems: 64
+          items: {$ref: '#/components/schemas/TargetError'}
         targets:
           type: array
           description: The backup targets whose files the agent has.
@@ -7883,6 +7888,9 @@ components:
         <<: *policySettings
         name: {$ref: '#/components/schemas/PolicyName'}
         volumes: {type: integer, format: int32, description: How many volumes have the policy; absent if none.}
+        retention_paused:
+          type: boolean
+          description: The policy comes from a backup of etcd, and deletes nothing until it is set again.
     PolicyList:
       type: object
       required: [items]
@@ -7899,6 +7907,18 @@ components:
           type: array
           description: The daemons that are up, and whose agents have the target's file.
           items: {$ref: '#/components/schemas/ID'}
+        errors:
+          type: array
+          description: What keeps some of these agents from using the target.
+          items: {$ref: '#/components/schemas/TargetError'}
+    TargetError:
+      type: object
+      required: [target, detail]
+      properties:
+        target: {$ref: '#/components/schemas/PolicyName'}
+        daemon_id: {$ref: '#/components/schemas/ID'}
+        detail: {type: string, maxLength: 512}
+        readable: {type: boolean, description: 'The agent can read the target, and only its writes fail.'}
     Backup:
       type: object
       description: A complete backup. The job `restore` takes it as `SERIES@BACKUP_ID`.
@@ -7948,6 +7968,29 @@ components:
         followed: {type: string, description: The identity of the snapshot that the volume has followed last.}
         discard: {type: boolean, description: The next follow replaces the disk although it was written.}
         split: {type: string, description: Says that both sites were written; absent if they were not.}
+        source: {$ref: '#/components/schemas/StandbySource'}
+        partners:
+          type: object
+          description: |
+            By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it.
+          additionalProperties:
+            type: array
+            items: {type: string}
+    StandbySource:
+      type: object
+      description: The volume that a standby has followed last, and the ownership under which it was permitted to.
+      x-go-type-skip-optional-pointer: false
+      required: [volume_id]
+      properties:
+        volume_id: {$ref: '#/components/schemas/UUID'}
+        owner: {type: string, maxLength: 128, description: That volume's owner at the time.}
+        groups:
+          type: array
+          description: That volume's groups at the time.
+          maxItems: 64
+          items: {type: string, maxLength: 128}
+        reader: {type: string, maxLength: 128, description: The standby's owner at the time.}
+        admin: {type: boolean, description: The reader is an admin.}
     NewestBackup:
       type: object
       required: [target]
@@ -7957,6 +8000,7 @@ components:
         snapshot: {$ref: '#/components/schemas/SnapshotName'}
         taken_at: {type: string, format: date-time, x-go-type-skip-optional-pointer: false}
         damage: {type: string, description: Which backups in the target can't be restored; absent if none is known.}
+        retention_error: {type: string, description: Why expired backups or their data stay; absent if they don't.}
     SetProtectionRequest:
       type: object
       description: An absent member keeps its value.
@@ -7993,6 +8037,8 @@ components:
         discard: {type: boolean, x-go-type-skip-optional-pointer: false}
         series: {type: string, maxLength: 64, x-go-type-skip-optional-pointer: false}
         followed: {type: string, maxLength: 128, x-go-type-skip-optional-pointer: false}
+        source: {$ref: '#/components/schemas/StandbySource'}
+        retention_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}
     QuotaList:
       type: object
       required: [items]
@@ -8605,8 +8651,8 @@ components:
         promised_bytes: {type: integer, format: int64, description: The sum of all volumes' sizes.}
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, volume-split, master-key, key-token]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmVolumeSplit, AlarmMasterKey, AlarmKeyToken]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, backup-target, retention-stopped, volume-split, master-key, key-token]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmBackupTarget, AlarmRetentionStopped, AlarmVolumeSplit, AlarmMasterKey, AlarmKeyToken]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.

@@ -10,6 +10,7 @@ import (
 // Defines values for AlarmKind.
 const (
 	AlarmBackupDamaged      AlarmKind = "backup-damaged"
+	AlarmBackupTarget       AlarmKind = "backup-target"
 	AlarmCertificate        AlarmKind = "certificate"
 	AlarmClientContested    AlarmKind = "client-contested"
 	AlarmCredentialFile     AlarmKind = "credential-file"
@@ -38,6 +39,7 @@ const (
 	AlarmReplacement        AlarmKind = "replacement"
 	AlarmReplicaMissing     AlarmKind = "replica-missing"
 	AlarmReplicaSuspect     AlarmKind = "replica-suspect"
+	AlarmRetentionStopped   AlarmKind = "retention-stopped"
 	AlarmStoreDisk          AlarmKind = "store-disk"
 	AlarmVolatileMedia      AlarmKind = "volatile-media"
 	AlarmVolumeCopies       AlarmKind = "volume-copies"
@@ -56,6 +58,8 @@ const (
 func (e AlarmKind) Valid() bool {
 	switch e {
 	case AlarmBackupDamaged:
+		return true
+	case AlarmBackupTarget:
 		return true
 	case AlarmCertificate:
 		return true
@@ -112,6 +116,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmReplicaMissing:
 		return true
 	case AlarmReplicaSuspect:
+		return true
+	case AlarmRetentionStopped:
 		return true
 	case AlarmStoreDisk:
 		return true
@@ -1727,6 +1733,9 @@ type ClaimJobRequest struct {
 
 	// Stores The folders and buckets that an agent reaches, as URLs. Each includes the places below it.
 	Stores []string `json:"stores,omitempty,omitzero"`
+
+	// TargetErrors The targets that the agent can't use fully. Other agents get their jobs, if they can.
+	TargetErrors []TargetError `json:"target_errors,omitempty,omitzero"`
 
 	// Targets The backup targets whose files the agent has.
 	Targets []PolicyName `json:"targets,omitempty,omitzero"`
@@ -3501,6 +3510,9 @@ type NewestBackup struct {
 	// Damage Which backups in the target can't be restored; absent if none is known.
 	Damage string `json:"damage,omitempty,omitzero"`
 
+	// RetentionError Why expired backups or their data stay; absent if they don't.
+	RetentionError string `json:"retention_error,omitempty,omitzero"`
+
 	// Snapshot Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
 	//
 	// Example: monday
@@ -4010,6 +4022,9 @@ type Policy struct {
 	// RefreshSeconds The age at which a backup sends unchanged data again, for a bucket with object lock.
 	RefreshSeconds int64 `json:"refresh_seconds,omitempty,omitzero"`
 
+	// RetentionPaused The policy comes from a backup of etcd, and deletes nothing until it is set again.
+	RetentionPaused bool `json:"retention_paused,omitempty,omitzero"`
+
 	// Volumes How many volumes have the policy; absent if none.
 	Volumes int32 `json:"volumes,omitempty,omitzero"`
 
@@ -4074,12 +4089,18 @@ type Protection struct {
 	Discard bool `json:"discard,omitempty,omitzero"`
 
 	// Followed The identity of the snapshot that the volume has followed last.
-	Followed       string       `json:"followed,omitempty,omitzero"`
-	NextSnapshotAt *time.Time   `json:"next_snapshot_at,omitempty"`
-	Policies       []PolicyName `json:"policies,omitempty,omitzero"`
+	Followed       string     `json:"followed,omitempty,omitzero"`
+	NextSnapshotAt *time.Time `json:"next_snapshot_at,omitempty"`
+
+	// Partners By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it.
+	Partners map[string][]string `json:"partners,omitempty,omitzero"`
+	Policies []PolicyName        `json:"policies,omitempty,omitzero"`
 
 	// Series The ID under which targets keep the backups; `volume_id` if absent.
 	Series string `json:"series,omitempty,omitzero"`
+
+	// Source The volume that a standby has followed last, and the ownership under which it was permitted to.
+	Source *StandbySource `json:"source,omitempty"`
 
 	// Split Says that both sites were written; absent if they were not.
 	Split string `json:"split,omitempty,omitzero"`
@@ -4726,19 +4747,23 @@ type ReplicaVerdictAction string
 //
 // Example: {"damage":"","target":"offsite"}
 type ReportProtectionRequest struct {
-	Damage   *string `json:"damage,omitempty"`
-	Discard  *bool   `json:"discard,omitempty"`
-	Followed *string `json:"followed,omitempty"`
-	Series   *string `json:"series,omitempty"`
-	Snapshot *string `json:"snapshot,omitempty"`
+	Damage         *string `json:"damage,omitempty"`
+	Discard        *bool   `json:"discard,omitempty"`
+	Followed       *string `json:"followed,omitempty"`
+	RetentionError *string `json:"retention_error,omitempty"`
+	Series         *string `json:"series,omitempty"`
+	Snapshot       *string `json:"snapshot,omitempty"`
 
 	// SnapshotID A UUID in lower-case hexadecimal with dashes.
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
-	SnapshotID UUID       `json:"snapshot_id,omitempty,omitzero"`
-	Split      *string    `json:"split,omitempty"`
-	Standby    *bool      `json:"standby,omitempty"`
-	TakenAt    *time.Time `json:"taken_at,omitempty"`
+	SnapshotID UUID `json:"snapshot_id,omitempty,omitzero"`
+
+	// Source The volume that a standby has followed last, and the ownership under which it was permitted to.
+	Source  *StandbySource `json:"source,omitempty"`
+	Split   *string        `json:"split,omitempty"`
+	Standby *bool          `json:"standby,omitempty"`
+	TakenAt *time.Time     `json:"taken_at,omitempty"`
 
 	// Target The name of a policy, or of a backup target.
 	//
@@ -5236,6 +5261,26 @@ type Space struct {
 	UsedBytes int64 `json:"used_bytes"`
 }
 
+// StandbySource The volume that a standby has followed last, and the ownership under which it was permitted to.
+type StandbySource struct {
+	// Admin The reader is an admin.
+	Admin bool `json:"admin,omitempty,omitzero"`
+
+	// Groups That volume's groups at the time.
+	Groups []string `json:"groups,omitempty,omitzero"`
+
+	// Owner That volume's owner at the time.
+	Owner string `json:"owner,omitempty,omitzero"`
+
+	// Reader The standby's owner at the time.
+	Reader string `json:"reader,omitempty,omitzero"`
+
+	// VolumeID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	VolumeID UUID `json:"volume_id"`
+}
+
 // StartReplacementRequest Example: {"replica":"d2","to":"d5"}
 type StartReplacementRequest struct {
 	// Replica The replica to replace, by its `replica_id` or its daemon's `daemon_id`.
@@ -5524,10 +5569,30 @@ type Target struct {
 	// Daemons The daemons that are up, and whose agents have the target's file.
 	Daemons []ID `json:"daemons"`
 
+	// Errors What keeps some of these agents from using the target.
+	Errors []TargetError `json:"errors,omitempty,omitzero"`
+
 	// Name The name of a policy, or of a backup target.
 	//
 	// Example: nightly
 	Name PolicyName `json:"name"`
+}
+
+// TargetError defines model for TargetError.
+type TargetError struct {
+	// DaemonID An ID or name.
+	//
+	// Example: d1
+	DaemonID ID     `json:"daemon_id,omitempty,omitzero"`
+	Detail   string `json:"detail"`
+
+	// Readable The agent can read the target, and only its writes fail.
+	Readable bool `json:"readable,omitempty,omitzero"`
+
+	// Target The name of a policy, or of a backup target.
+	//
+	// Example: nightly
+	Target PolicyName `json:"target"`
 }
 
 // TargetList defines model for TargetList.

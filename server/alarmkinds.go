@@ -165,6 +165,15 @@ var alarmKinds = []alarmRules{
 		},
 	},
 	{
+		kind: openapi.AlarmBackupTarget, severity: warning, many: "agents can't use {n} backup targets",
+		steps: steps{do("graven status --alarms", "names the agents and the error")},
+	},
+	{
+		kind: openapi.AlarmRetentionStopped, severity: warning,
+		one: "the retention of volume {volume} has been stopped", many: "the retention of {n} volumes has been stopped",
+		steps: steps{do("graven status --alarms", "says why old backups and snapshots stay")},
+	},
+	{
 		kind: openapi.AlarmPolicyLate, severity: warning,
 		one: "the policy of volume {volume} has been late", many: "the policies of {n} volumes have been late",
 		steps: steps{do("graven job ls --volume {volume}", "shows why the policy's jobs fail or wait")},

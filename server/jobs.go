@@ -127,7 +127,7 @@ func (s volumeOps) ClaimJob(ctx context.Context, r volumeops.ClaimJobRequestObje
 	wait, cancel := s.held(ctx, time.Duration(b.WaitSeconds)*time.Second)
 	defer cancel()
 	claim, err := s.store.ClaimJob(ctx, store.ClaimJobRequest{
-		Targets: b.Targets, BusyTargets: b.BusyTargets,
+		Targets: b.Targets, BusyTargets: b.BusyTargets, TargetErrors: targetErrorsOf(b),
 		ClaimID: b.ClaimID, Owner: b.Owner, Kinds: b.Kinds, Skip: b.Skip, DaemonID: b.DaemonID, Stores: b.Stores, Busy: b.Busy,
 		VolumeID: b.VolumeID, WriterID: b.WriterID, JobID: b.JobID, Host: b.Host, PID: int(b.PID),
 	}, wait.Done())

@@ -54,6 +54,8 @@ func (s *Server) enterJob(ctx context.Context, r *http.Request, p identity.Princ
 	}
 	volumeID, named := s.volumeOfRequest(info)
 	switch creates := info.operation.OperationID == "createVolume"; {
+	case info.operation.OperationID == "reportProtection" && scope.IsAgent() && scope.UsesTarget():
+		p = scope.AsCreator(p) // the backups in which a job finds damage can be those of any volume
 	case named && !scope.Includes(volumeID), creates && !scope.Creates(): // the store compares a new volume, and an upload, with the job's
 		return ctx, p, nil
 	case creates, scope.IsAgent() && (byAll || (slices.Contains(kinds, scope.Kind()) && scope.Changes(volumeID))):

@@ -35,7 +35,7 @@ func (s manageOps) SetPolicy(
 ) (manageops.SetPolicyResponseObject, error) {
 	p, _ := s.policyNamed(r.Policy)
 	p.Policy = decoded[store.PolicySettings](encoded(r.Body))
-	p.Name = r.Policy
+	p.Name, p.RetentionPaused = r.Policy, false
 	if err := s.store.SetPolicy(ctx, p.Policy); err != nil {
 		return nil, err
 	}
@@ -60,11 +60,24 @@ func (s manageOps) ListTargets(
 			daemons[p.Backup] = []string{}
 		}
 	}
+	failures := map[string][]openapi.TargetError{}
+	for _, e := range s.store.View().TargetErrors() {
+		failures[e.Target] = append(failures[e.Target], decoded[openapi.TargetError](encoded(e)))
+	}
 	list := manageops.ListTargets200JSONResponse{Items: []openapi.Target{}}
 	for _, name := range slices.Sorted(maps.Keys(daemons)) {
-		list.Items = append(list.Items, openapi.Target{Name: name, Daemons: daemons[name]})
+		list.Items = append(list.Items, openapi.Target{Name: name, Daemons: daemons[name], Errors: failures[name]})
 	}
 	return list, nil
+}
+
+func targetErrorsOf(b *openapi.ClaimJobRequest) (all []store.TargetError) {
+	for _, e := range b.TargetErrors {
+		all = append(all, store.TargetError{
+			Target: e.Target, DaemonID: b.DaemonID, Detail: e.Detail, Readable: e.Readable,
+		})
+	}
+	return all
 }
 
 func (s *Server) policyNamed(name string) (store.Policy, bool) {
@@ -78,7 +91,7 @@ func (s *Server) policyNamed(name string) (store.Policy, bool) {
 
 func policy(p store.Policy) openapi.Policy {
 	out := decoded[openapi.Policy](encoded(p.Policy))
-	out.Volumes = int32(p.Volumes)
+	out.Volumes, out.RetentionPaused = int32(p.Volumes), p.RetentionPaused
 	return out
 }
 

@@ -18,7 +18,9 @@ func (s manageOps) GetProtection(
 	if !ok {
 		return nil, &notFoundError{"volume", r.Volume}
 	}
-	return manageops.GetProtection200JSONResponse(deref(protection(v.Protection))), nil
+	out := deref(protection(v.Protection))
+	out.Partners = s.store.View().Partners(v.VolumeID)
+	return manageops.GetProtection200JSONResponse(out), nil
 }
 
 func (s manageOps) SetProtection(
@@ -37,7 +39,8 @@ func (s manageOps) ReportProtection(
 ) (manageops.ReportProtectionResponseObject, error) {
 	b := r.Body
 	report := store.ProtectionReport{
-		Target: b.Target, Damage: b.Damage, Split: b.Split,
+		Target: b.Target, Damage: b.Damage, Split: b.Split, RetentionError: b.RetentionError,
+		Source:  decoded[*store.StandbySource](encoded(b.Source)),
 		Standby: b.Standby, Discard: b.Discard, Series: b.Series, Followed: b.Followed,
 	}
 	if b.Snapshot != nil {
@@ -62,13 +65,13 @@ func protection(p *store.Protection) *openapi.Protection {
 	out := &openapi.Protection{
 		Policies: p.Policies, Together: p.Together, NextSnapshotAt: unlessZero(p.NextSnapshot), Standby: p.Standby,
 		Target: p.Site.Target, Series: p.Site.Series, Followed: p.Site.Followed, Discard: p.Site.Discard,
-		Split: p.Site.Split,
+		Split: p.Site.Split, Source: decoded[*openapi.StandbySource](encoded(p.Site.Source)),
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Targets)) {
 		t := p.Targets[name]
 		out.Backups = append(out.Backups, openapi.NewestBackup{
 			Target: name, SnapshotID: t.SnapshotID, Snapshot: t.Snapshot, TakenAt: unlessZero(t.TakenAt),
-			Damage: t.Damage,
+			Damage: t.Damage, RetentionError: t.RetentionError,
 		})
 	}
 	return out
@@ -96,6 +99,9 @@ func (s *Server) targetOfSites(volume string) (string, error) {
 }
 
 func protectionAlarms(view *store.View) (out []alarm) {
+	for _, text := range view.TargetProblems() {
+		out = append(out, newAlarm(openapi.AlarmBackupTarget, text))
+	}
 	for _, p := range view.ProtectionProblems(time.Now()) {
 		if l, ok := view.Log(p.LogID); ok {
 			out = append(out, logAlarm(openapi.AlarmKind(p.Kind), &l, "", "volume "+p.Volume+": "+p.Detail))

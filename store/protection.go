@@ -66,3 +66,18 @@ func (v *View) Targets() map[string][]string { return v.jobs.Targets() }
 func (v *View) ProtectionProblems(now time.Time) []ProtectionProblem {
 	return v.protection.Problems(now)
 }
+
+// TargetError says why an agent can't use a backup target, or can only read it.
+type TargetError = schema.TargetError
+
+// StandbySource is the volume that a standby has followed last.
+type StandbySource = schema.StandbySource
+
+// TargetErrors returns what all agents have reported, sorted by their IDs.
+func (v *View) TargetErrors() []TargetError { return v.jobs.TargetErrors() }
+
+// TargetProblems returns a text for each backup target whose errors deserve an alarm.
+func (v *View) TargetProblems() []string { return v.protection.TargetProblems() }
+
+// Partners returns, by policy, the series of the volumes that are taken at one moment with a volume.
+func (v *View) Partners(volumeID string) map[string][]string { return v.protection.Partners(volumeID) }

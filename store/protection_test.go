@@ -24,14 +24,17 @@ type nights struct {
 	now     time.Time
 	writers map[string]WriterRef // by volume ID
 	reports int64
-	stalled string // the kind of the jobs that are left waiting
-	failing string // the kind of the jobs that fail
+	stalled string          // the kind of the jobs that are left waiting
+	failing string          // the kind of the jobs that fail
+	slow    map[string]bool // the IDs of the volumes whose backups are left waiting
 	done    map[string]int
+	backups map[string]int // by the snapshot's name
 }
 
 func newNights(t *testing.T, policies ...PolicySettings) *nights {
 	t.Helper()
 	n := &nights{t: t, s: jobStore(t), writers: map[string]WriterRef{}, done: map[string]int{}}
+	n.backups = map[string]int{}
 	n.now = time.Now().UTC().Truncate(schedule.Day).Add(36 * time.Hour)
 	for _, p := range policies {
 		check(t, n.s.SetPolicy(t.Context(), p))
@@ -66,7 +69,9 @@ func (n *nights) pass(days int) {
 	for worked := true; worked && !n.t.Failed(); {
 		check(n.t, leader.Round(n.t.Context(), n.now), leader.Round(n.t.Context(), n.now))
 		all, _ := n.s.View().Jobs("", MaxJobs, JobFilter{Unfinished: true})
-		all = slices.DeleteFunc(all, func(j Job) bool { return j.Kind == n.stalled })
+		all = slices.DeleteFunc(all, func(j Job) bool {
+			return j.Kind == n.stalled || (j.Kind == "backup" && n.slow[j.Volumes[0].VolumeID])
+		})
 		for _, j := range all {
 			n.do(&j)
 		}
@@ -87,6 +92,7 @@ func (n *nights) do(j *Job) {
 		case "delete_snapshot":
 			n.report(v.VolumeID, slices.DeleteFunc(all, func(s Snapshot) bool { return s.SnapshotID == v.SnapshotID }))
 		case "backup":
+			n.backups[v.Snapshot]++
 			newest := &TargetState{SnapshotID: v.SnapshotID, Snapshot: v.Snapshot, TakenAt: at}
 			check(n.t, n.s.ReportProtection(ctx, v.VolumeID, ProtectionReport{Target: "offsite", Newest: newest}))
 		}
@@ -236,6 +242,78 @@ func TestPolicyWaitsAfterARestore(t *testing.T) {
 	n.pass(2)
 	n.has(v, "monday")
 	n.alarms("policy-late", "`graven volume reconcile`")
+
+	other := n.volume("a")
+	for range 3 {
+		n.pass(1)
+	}
+	n.has(other, "monday a2 a1 a0")
+	check(t, n.s.SetPolicy(t.Context(), nightly("a", "")))
+	n.pass(0)
+	n.has(other, "monday a1 a0")
+}
+
+func TestPolicyBacksUpACommonMoment(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "offsite"))
+	a, b := n.volume("a"), n.volume("a")
+	for _, v := range []*Volume{a, b} {
+		check(t, n.s.SetProtection(t.Context(), v.Name, ProtectionChange{Together: new("vm1")}))
+	}
+	check(t, equal("partners", fmt.Sprint(n.s.View().Partners(a.VolumeID)["a"]), "["+b.VolumeID+"]"))
+	n.slow = map[string]bool{a.VolumeID: true}
+	n.pass(0)
+	n.slow[b.VolumeID] = true
+	for range 4 {
+		n.pass(1)
+	}
+	n.slow = map[string]bool{b.VolumeID: true}
+	n.pass(0)
+	frontier := schedule.SnapshotName("a", n.now.AddDate(0, 0, -3))
+	check(t, equal("backups of the slow member's moment", n.backups[frontier], 1))
+}
+
+func TestPolicyRechecksItsNewestBackup(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "offsite"))
+	n.volume("a")
+	n.pass(0)
+	leader := n.s.protection.NewScheduler()
+	leader.RecheckEvery = 0
+	check(t, leader.Round(t.Context(), n.now))
+	n.failing = "backup"
+	n.pass(0)
+	n.alarms("policy-late", "the bucket is full")
+	n.failing = ""
+	n.pass(0)
+	n.alarms("", "")
+}
+
+func TestPolicySparesADeletedClaim(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "offsite"))
+	v := makeVolume(t, n.s)
+	check(t, protect(t.Context(), n.s, v, "a"), n.s.RenameVolume(t.Context(), v.Name, schedule.DeletedClaimPrefix+"x"))
+	n.failing = "snapshot"
+	n.pass(3)
+	check(t, equal("kinds of jobs", len(n.done), 0))
+	n.alarms("", "")
+}
+
+func TestPolicyAvoidsAnAgentThatCannotWrite(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "offsite"))
+	d := daemon(t, n.s, func(r *RegisterRequest) { r.LeaseTTL = MaxLeaseTTL })
+	agent := ClaimJobRequest{DaemonID: d.DaemonID, Stores: []string{"/"}, Targets: []string{"offsite"}}
+	agent.TargetErrors = []TargetError{{Target: "offsite", DaemonID: d.DaemonID, Detail: "read-only", Readable: true}}
+	wantClaim(t, n.s, "an agent without jobs", agent, nil)
+	check(t, equal("problems of a target that no policy writes", len(n.s.View().TargetProblems()), 0))
+
+	n.volume("a")
+	n.stalled = "backup"
+	n.pass(0)
+	wantClaim(t, n.s, "an agent that can't write", agent, nil)
+	check(t, equal("problems", len(n.s.View().TargetProblems()), 1))
 }
 
 func TestPolicyOfAFormerLeader(t *testing.T) {
@@ -407,6 +485,11 @@ func protectionMutations() (all []mutate.Mutation) {
 		{"a running backup keeps its snapshot", "protection/plan", "!t.jobs.ReadsSnapshot(id)", "true"},
 		{"no backup overtakes another", "protection/plan", "has && first < s.position", "has && first < 0"},
 		{"restored records cause no job", "protection/plan", "!t.Reconciliation(v.VolumeRow).Due", "true"},
+		{"a restored policy deletes nothing", "protection/plan", "t.isPaused(p)", "false"},
+		{"a frontier keeps its snapshots", "protection/plan", "!slices.Contains(shared, id)", "true"},
+		{"a deleted claim gets no job", "protection/table", "schedule.DeletedClaimPrefix", `"/"`},
+		{"a failure is told at once", "protection/problems", "!t.hasFailed(v, p)", "true"},
+		{"the better agent gets the job", "jobs/targets", "access == writable", "true"},
 		{"only a job changes a role", "protection/volume", "!jobs.ChangesRole(ctx, v.ID)", "false"},
 		{"a user's job waits for a policy's", "jobs/create", "s.view.outwaits(ctx, err)", "false"},
 		{"policies spare the journal", "jobs/scope", `c.rec.Policy != ""`, "false"},

@@ -193,6 +193,20 @@ groups:
           summary: Backups can't be restored
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#backup-damaged
+      - alert: GravenBackupTarget
+        expr: max by (job, kind, severity) (graven_alarms{kind="backup-target"}) > 0
+        for: 5m
+        annotations:
+          summary: Agents can't use a backup target
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#backup-target
+      - alert: GravenRetentionStopped
+        expr: max by (job, kind, severity) (graven_alarms{kind="retention-stopped"}) > 0
+        for: 5m
+        annotations:
+          summary: Expired backups or snapshots are not deleted
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#retention-stopped
       - alert: GravenPolicyLate
         expr: max by (job, kind, severity) (graven_alarms{kind="policy-late"}) > 0
         for: 5m

@@ -3,6 +3,7 @@ package manage
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -54,6 +55,7 @@ func (m *Manager) ListBackups(ctx context.Context, target string, of SnapshotNam
 // VerifyBackups reads all data of backups. Damage is part of the result, and no error.
 func (m *Manager) VerifyBackups(ctx context.Context, target string, of SnapshotName) ([]openapi.Backup, error) {
 	return m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
+		t.Outlast = commandOutageTime
 		return t.verify(ctx, of.query(nil))
 	})
 }
@@ -70,11 +72,15 @@ func (m *Manager) ExportBackup(
 	ctx context.Context, target string, of SnapshotName, out io.Writer,
 ) (*openapi.Backup, error) {
 	written, err := m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
-		b, err := t.newest(ctx, of.query(nil))
+		t.Outlast = commandOutageTime
+		found, err := t.findExactly(ctx, of.query(nil))
 		if err != nil {
 			return nil, err
 		}
-		return []*backup.Backup{b}, t.WriteImage(ctx, b, out)
+		b := backup.Newest(found, of.Volume)
+		err = t.WriteImage(ctx, b, out)
+		t.tellOfDamage(ctx, b, err)
+		return []*backup.Backup{b}, err
 	})
 	if err != nil {
 		return nil, err
@@ -109,8 +115,9 @@ func rightsOf(name string, groups []string, admin bool) func(string, []string) b
 // openTarget is a backup target during one operation.
 type openTarget struct {
 	*backup.Target
-	m     *Manager // shows no progress, because only the target knows how much is left
-	notes *feedback.Sink
+	m      *Manager // shows no progress, because only the target knows how much is left
+	notes  *feedback.Sink
+	caller identity.Principal // see backup.Site
 }
 
 // inTarget runs an operation on a target, and shows its progress.
@@ -146,25 +153,28 @@ func (m *Manager) inTarget(
 
 func (t *openTarget) progress() feedback.Progress {
 	done, total := t.Progress.Done.Load(), t.Progress.Total.Load()
-	if total = max(done, total); total == 0 {
+	total = max(done, total)
+	if err := t.Outage(); err != nil {
+		return feedback.Progress{Text: "waiting for " + err.Error(), Done: done, Left: total - done}
+	}
+	if total == 0 {
 		return feedback.Progress{Text: "working with target " + t.Name}
 	}
 	return feedback.Progress{Text: words.Size(done) + " of " + words.Size(total), Done: done, Left: total - done}
 }
 
-func (t *openTarget) findExactly(ctx context.Context, q backup.Query) ([]*backup.Backup, error) {
+func wantVolume(q backup.Query) error {
 	if q.Volume == "" {
-		return nil, fault.Invalidf("%q names no volume: write VOLUME or VOLUME@SNAPSHOT", q)
+		return fault.Invalidf("%q names no volume: write VOLUME or VOLUME@SNAPSHOT", q)
 	}
-	return t.FindExactly(ctx, q)
+	return nil
 }
 
-func (t *openTarget) newest(ctx context.Context, q backup.Query) (*backup.Backup, error) {
-	found, err := t.findExactly(ctx, q)
-	if err != nil {
+func (t *openTarget) findExactly(ctx context.Context, q backup.Query) ([]*backup.Backup, error) {
+	if err := wantVolume(q); err != nil {
 		return nil, err
 	}
-	return found[len(found)-1], nil
+	return t.FindExactly(ctx, q)
 }
 
 func (t *openTarget) verify(ctx context.Context, q backup.Query) ([]*backup.Backup, error) {
@@ -183,12 +193,42 @@ func (t *openTarget) delete(ctx context.Context, q backup.Query) ([]*backup.Back
 			return nil, err
 		}
 	}
-	found, err := t.findExactly(ctx, q)
+	if err := wantVolume(q); err != nil {
+		return nil, err
+	}
+	found, err := t.ToDelete(ctx, q)
+	if err == nil && q.Snapshot == "" {
+		err = t.wantNoNamesake(ctx, q.Volume, found[0].Public().VolumeID)
+	}
 	if err != nil {
 		return nil, err
 	}
 	defer t.tellCluster(ctx, found)
 	return found, t.Delete(ctx, found, all, t.notes)
+}
+
+// wantNoNamesake refuses a name that means another volume in the cluster than in the target, unless the backups'
+// volume is gone. A standby's name is refused in any case: its primary may be in another cluster.
+func (t *openTarget) wantNoNamesake(ctx context.Context, name, writerID string) error {
+	ctx, cancel := context.WithTimeout(ctx, reportTime)
+	defer cancel()
+	named, err := t.m.Find(ctx, name)
+	if err != nil || named.VolumeID == writerID {
+		return nil //nolint:nilerr // a deletion needs no cluster
+	}
+	hasFollowed := named.Protection != nil && named.Protection.Followed != ""
+	if _, err := t.m.Find(ctx, writerID); errors.Is(err, ErrNotFound) && !hasFollowed {
+		return nil
+	}
+	return fault.Invalidf("volume %s has no backup in target %s; those with its name are of another volume: "+
+		"to delete them, name %s", name, t.Name, writerID)
+}
+
+// tellOfDamage raises the alarm if a restore has ended with damage.
+func (t *openTarget) tellOfDamage(ctx context.Context, b *backup.Backup, err error) {
+	if errors.Is(err, backup.ErrDamaged) {
+		t.tellCluster(ctx, []*backup.Backup{b})
+	}
 }
 
 // tellCluster updates the records of the volumes that have written some backups, if a cluster answers and has

@@ -5,11 +5,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/openapi"
@@ -28,7 +30,7 @@ func (t *openTarget) site(ctx context.Context, volumeID string, primary bool) (*
 	}
 	return &backup.Site{
 		Target: t.Target, Volume: &siteVolume{t.m, volumeID, primary}, Description: *description.Of(v),
-		Record: *cmp.Or(v.Protection, &openapi.Protection{}), Feedback: t.notes,
+		Record: *cmp.Or(v.Protection, &openapi.Protection{}), Feedback: t.notes, Caller: t.caller,
 		MasterKey: cmp.Or(v.Encryption, &openapi.WrappedKeys{}).MasterKey,
 	}, nil
 }
@@ -84,7 +86,41 @@ func (s *siteVolume) Confirm(ctx context.Context) error {
 
 func (s *siteVolume) Report(ctx context.Context, r openapi.ReportProtectionRequest) error {
 	api := apiclient.ManageOps(s.m.cluster.API)
-	_, err := apicall.Checked(api.ReportProtectionWithResponse(apiclient.Repeatable(ctx), s.id, r))
+	ctx = apiclient.Optional(apiclient.Repeatable(ctx), "source", "retention_error")
+	_, err := apicall.Checked(api.ReportProtectionWithResponse(ctx, s.id, r))
+	return err
+}
+
+func (s *siteVolume) Retention(ctx context.Context, name string) (*backup.Retention, error) {
+	api := apiclient.ManageOps(s.m.cluster.API)
+	has, err := apicall.Answer[openapi.Protection](api.GetProtectionWithResponse(ctx, s.id))
+	if err != nil || !slices.Contains(has.Policies, name) {
+		return nil, err
+	}
+	policy, err := apicall.Answer[openapi.Policy](api.GetPolicyWithResponse(ctx, name))
+	if err != nil || policy.RetentionPaused || policy.Backup == "" {
+		return nil, err
+	}
+	counts, err := scheduleOf(&policy)
+	return &backup.Retention{Schedule: counts, Partners: has.Partners[name]}, err
+}
+
+// wantNoAnchor refuses to delete the snapshot by which a standby knows that it has no writes of its own.
+func (c *target) wantNoAnchor(ctx context.Context, doomed []*openapi.Snapshot) error {
+	if p := c.volume.Protection; p == nil || !p.Standby {
+		return nil
+	}
+	listed, err := c.listSnapshots(ctx)
+	var anchor string
+	for _, s := range listed {
+		if siteSnapshot(s).CanAnchor() {
+			anchor = s.Name
+		}
+	}
+	if slices.ContainsFunc(doomed, func(s *openapi.Snapshot) bool { return s.Name == anchor }) {
+		return fault.Invalidf("standby %s needs snapshot %s to follow its primary: delete it after the next backup",
+			c.volume.Name, anchor)
+	}
 	return err
 }
 

@@ -87,6 +87,7 @@ func (c *creation) fromImage(ctx context.Context) error {
 		return err
 	}
 	i := importer{target: &target{Cluster: c.Cluster, volume: c.made}, image: im, created: true, noRoomCheck: c.o.Image.NoSpaceCheck}
+	i.to = c.o.Image.to
 	if err := i.steps(ctx); err != nil {
 		name := c.made.Name
 		if derr := deleteVolume(context.WithoutCancel(ctx), c.Cluster, &c.made, false); derr != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/internal/backup"
 	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/internal/image"
 )
@@ -26,6 +27,8 @@ type Image struct {
 	Format string
 	// NoSpaceCheck copies the image even if the store seems to have no room for it.
 	NoSpaceCheck bool
+
+	from, to backup.Position // of a restore's step
 }
 
 // open opens the image. pipe is the command that reads an image from a pipe, for hints.
@@ -85,7 +88,7 @@ func (m *Manager) Import(ctx context.Context, name string, from Image, o ImportO
 		return nil, err
 	}
 	defer func() { _ = im.Close() }() // it was only read
-	i := importer{target: c, image: im, o: o, noRoomCheck: from.NoSpaceCheck}
+	i := importer{target: c, image: im, o: o, noRoomCheck: from.NoSpaceCheck, from: from.from, to: from.to}
 	i.upload, _ = from.Reader.(*upload)
 	if err := i.steps(ctx); err != nil {
 		return nil, i.failed(ctx, err)

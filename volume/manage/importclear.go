@@ -14,7 +14,7 @@ import (
 func (i *importer) clearDisk(ctx context.Context, v *volume.Volume, to *image.BoundedDisk) (finish func(context.Context) error, _ error) {
 	nothing := func(context.Context) error { return nil }
 	switch {
-	case i.image.Header().From != "" || v.Stats().Used == 0:
+	case i.image.Header().From != "" || i.from != 0 || v.Stats().Used == 0:
 		return nothing, nil
 	case !hasSnapshots(v):
 		return nothing, v.Discard(ctx, 0, v.Size())

@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/internal/backup"
 	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/internal/image"
@@ -27,6 +28,9 @@ type importer struct {
 	noRoomCheck bool
 	created     bool    // the volume was created for the image, and may be larger
 	upload      *upload // the image's source, if that is an upload
+	// from, unless zero, keeps what the earlier steps of a restore have written. to, unless zero, leaves the import
+	// unfinished for the next step.
+	from, to backup.Position
 
 	copied    atomic.Uint64
 	unchanged bool                 // the volume had the snapshot already, and its disk stays
@@ -49,7 +53,7 @@ func (i *importer) steps(ctx context.Context) error {
 		i.next = nil
 		err := i.openGateway(ctx, "", func(g *gateway.Gateway) error {
 			err := step(ctx, g)
-			if err == nil && i.next == nil {
+			if err == nil && i.next == nil && i.to == 0 {
 				i.frees = time.Minute + time.Since(begun) // so that freeing keeps up with imports of any size
 			}
 			return err
@@ -148,6 +152,9 @@ func (i *importer) finish(ctx context.Context, g *gateway.Gateway) error {
 	if now := gateway.UnfinishedImport(g.Volume); i.mark != nil && (now == nil || now.Mark.ID != i.mark.Mark.ID) {
 		i.mark = nil
 		return fault.WithHint(fmt.Errorf("another command has changed volume %s during the import", i.volume.Name), "repeat the command")
+	}
+	if i.to != 0 {
+		return i.markPosition(ctx, g)
 	}
 	if name := i.image.Header().To; name != "" {
 		id := imported.Unchecked()

@@ -30,6 +30,10 @@ func (i *importer) setMark(ctx context.Context, g *gateway.Gateway, left *import
 	}
 	var err error
 	switch {
+	case left != nil && i.from == 0 && left.HasPosition(): // the disk is about to lose what the mark vouches for
+		if err = gateway.TakeMark(ctx, g.Volume, imported.Mark(imported.Creates)); err == nil {
+			err = g.Unmark(ctx, gateway.UnfinishedImport(g.Volume))
+		}
 	case left != nil:
 	case i.created:
 		err = gateway.TakeMark(ctx, g.Volume, imported.Mark(imported.Creates))
@@ -42,6 +46,16 @@ func (i *importer) setMark(ctx context.Context, g *gateway.Gateway, left *import
 		return err
 	}
 	return g.Snapshots.Report(ctx, "")
+}
+
+// markPosition replaces the mark. A snapshot follows all earlier writes in the log, so its position is never ahead
+// of the disk.
+func (i *importer) markPosition(ctx context.Context, g *gateway.Gateway) error {
+	if err := gateway.TakeMark(ctx, g.Volume, imported.MarkPosition(uint64(i.to))); err != nil {
+		return err
+	}
+	i.mark = gateway.UnfinishedImport(g.Volume)
+	return g.Unmark(ctx, i.mark)
 }
 
 // giveUpFormer replaces the mark by a mark that does not keep the former disk, which has been emptied.
@@ -75,7 +89,7 @@ func (i *importer) withinRoom(ctx context.Context, g *gateway.Gateway) (*image.B
 		return nil, err
 	}
 	to := &image.BoundedDisk{Disk: disk, Most: math.MaxUint64}
-	stats, replaces := g.Volume.Stats(), i.image.Header().From == ""
+	stats, replaces := g.Volume.Stats(), i.image.Header().From == "" && i.from == 0
 	kept := uint64(0)
 	if !replaces {
 		kept = stats.Used
@@ -157,7 +171,7 @@ func (i *importer) free(ctx context.Context) error {
 
 // failed undoes an import that was refused halfway, and says what has become of the disk.
 func (i *importer) failed(ctx context.Context, err error) error {
-	if i.mark == nil {
+	if i.mark == nil || i.from != 0 { // a restore continues, or deletes its volume
 		return err
 	}
 	if _, refused := errors.AsType[refusal](err); refused && i.mark.RollbackTo != "" {

@@ -103,7 +103,7 @@ func (m *Manager) doJob(ctx context.Context, c *owner.Claim, as *gateway.Owner, 
 	if !known || len(c.Job.Volumes) == 0 {
 		return nil, fmt.Errorf("this release can't do a job of the kind %q with %d volumes", c.Job.Kind, len(c.Job.Volumes))
 	}
-	own := &Manager{cluster: m.cluster, targets: m.targets}
+	own := &Manager{cluster: m.cluster, targets: m.targets, offered: m.offered}
 	own.cluster.API, own.cluster.Owner = c.API, as
 	own.notify = func(n feedback.Notice) {
 		if c.Notify(n); m.notify != nil {
@@ -119,27 +119,34 @@ func (m *Manager) doJob(ctx context.Context, c *owner.Claim, as *gateway.Owner, 
 	if !j.again() && c.Job.Kind == openapi.JobSnapshot { // a later owner must look whether the snapshot exists
 		as.Deadline = c.Deadline
 	}
+	claimed := ctx
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	if as.Once = c.Job.Kind == openapi.JobImport; !as.Once { // no other owner could continue an upload
 		as.GiveUp = giveUp
 	}
 	result, err := run(j, ctx)
-	if classify(ctx, &err); err == nil || owner.IsDecided(err) {
-		return result, err
+	if classify(ctx, &err); err != nil && !owner.IsDecided(err) {
+		result, err = nil, j.verdictOn(err, as)
 	}
-	kind := jobkind.Of(c.Job.Kind)
+	j.dropPartial(claimed, err)
+	return result, err
+}
+
+// verdictOn decides whether the job fails with an error, or waits for its next owner.
+func (j *job) verdictOn(err error, as *gateway.Owner) error {
+	kind := jobkind.Of(j.Job.Kind)
 	switch unnamed, isUnnamed := errors.AsType[*unnamedError](err); {
 	case isUnnamed && kind.Served && unnamed.asGiven != j.request.Store:
 		// the gateway that was to do the work has stopped
-		return nil, owner.Wait(err, kind.Opens && !as.HasOpened())
+		return owner.Wait(err, kind.Opens && !as.HasOpened())
 	case gateway.IsTakenOver(err), errors.Is(err, ErrInUse), logopen.LacksReplicas(err),
 		errors.Is(err, gateway.ErrStalled):
-		return nil, owner.Wait(err, kind.Opens && !as.HasOpened())
+		return owner.Wait(err, kind.Opens && !as.HasOpened())
 	case isPassing(err):
-		return nil, owner.Wait(err, false)
+		return owner.Wait(err, false)
 	}
-	return nil, owner.Fail(problemOf(err), withNames(err, c.Job))
+	return owner.Fail(problemOf(err), withNames(err, j.Job))
 }
 
 // namedError is an error with names in place of the IDs by which a job finds its volumes and snapshots.

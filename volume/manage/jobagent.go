@@ -129,7 +129,9 @@ func (m *Manager) TakeJobs(ctx context.Context, o AgentOptions) error {
 		},
 	}
 	if m.targets != "" {
-		loop.Targets = newOfferedTargets(m.targets, m.cluster.Logger).names
+		agent.offered = newOfferedTargets(m.targets, m.cluster.Logger)
+		defer agent.offered.wait()
+		loop.Targets = func() ([]string, []openapi.TargetError) { return agent.offered.announce(ctx) }
 	}
 	defer wait.Background(ctx, func(ctx context.Context) {
 		who := openapi.ClaimTransferRequest{DaemonID: o.DaemonID, Stores: stores.urls()}

@@ -1,15 +1,10 @@
 package manage
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"io"
-	"strings"
 
-	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/backup"
@@ -23,9 +18,16 @@ type targetWork func(*job, context.Context, *openTarget) ([]*backup.Backup, erro
 
 func withTarget(work targetWork) func(*job, context.Context) (*openapi.JobResult, error) {
 	return func(j *job, ctx context.Context) (*openapi.JobResult, error) {
-		r := &openapi.JobResult{}
+		r, opened := &openapi.JobResult{}, false
 		do := func(t *openTarget) ([]*backup.Backup, error) {
 			defer func() { r.Warnings = t.notes.Warnings() }()
+			opened = true
+			if j.Job.Policy == nil {
+				t.caller = j.creator()
+			}
+			if j.outlasts() {
+				t.Outlast = outageTime
+			}
 			return work(j, ctx, t)
 		}
 		if j.request.Force {
@@ -43,8 +45,26 @@ func withTarget(work targetWork) func(*job, context.Context) (*openapi.JobResult
 		if len(all) > maxBackups {
 			j.begin().Feedback.Infof("The result lists %d of the job's %d backups.", maxBackups, len(all))
 		}
-		return r, err
+		return r, j.afterTarget(ctx, err, opened)
 	}
+}
+
+func (j *job) creator() identity.Principal {
+	role := identity.RoleClient
+	if j.Job.CreatorIsAdmin {
+		role = identity.RoleAdmin
+	}
+	return identity.Principal{
+		Name: j.Job.CreatedBy, Groups: j.Job.CreatorGroups, Roles: []identity.Role{role}, Via: identity.ViaToken,
+	}
+}
+
+func scheduleOf(p *openapi.Policy) (*schedule.Schedule, error) {
+	return schedule.New(schedule.Policy{
+		Name: p.Name, EverySeconds: p.EverySeconds, At: p.At, Zone: p.Zone, Backup: p.Backup,
+		RefreshSeconds: p.RefreshSeconds, KeepLast: p.KeepLast, KeepHourly: p.KeepHourly, KeepDaily: p.KeepDaily,
+		KeepWeekly: p.KeepWeekly, KeepMonthly: p.KeepMonthly,
+	})
 }
 
 // query selects the backups that the job's creator may use.
@@ -56,11 +76,7 @@ func (j *job) backup(ctx context.Context, t *openTarget) ([]*backup.Backup, erro
 	s, err := t.site(ctx, j.volume.VolumeID, true)
 	var policy *schedule.Schedule
 	if p := j.Job.Policy; err == nil && p != nil {
-		policy, err = schedule.New(schedule.Policy{
-			Name: p.Name, EverySeconds: p.EverySeconds, At: p.At, Zone: p.Zone, Backup: p.Backup,
-			RefreshSeconds: p.RefreshSeconds, KeepLast: p.KeepLast, KeepHourly: p.KeepHourly, KeepDaily: p.KeepDaily,
-			KeepWeekly: p.KeepWeekly, KeepMonthly: p.KeepMonthly,
-		})
+		policy, err = scheduleOf(p)
 	}
 	if err != nil {
 		return nil, err
@@ -105,62 +121,6 @@ func (j *job) deleteBackup(ctx context.Context, t *openTarget) ([]*backup.Backup
 		return nil, nil
 	}
 	return deleted, err
-}
-
-// restore creates the job's volume from a backup. The job's lock keeps gateways out until a standby has its role.
-func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
-	name, snapshot, _ := strings.Cut(j.request.Backup, "@")
-	b, err := t.newest(ctx, j.query(name, snapshot))
-	if err != nil {
-		return nil, err
-	}
-	err = t.Restore(ctx, b, func(ctx context.Context, export io.Reader) error {
-		return j.createFrom(ctx, t, b, export)
-	})
-	if err == nil && j.request.Standby {
-		var s *backup.Site
-		if s, err = t.site(ctx, j.volume.VolumeID, false); err == nil {
-			err = s.Join(ctx, b)
-		}
-	}
-	var change openapi.SetProtectionRequest
-	if len(j.request.Policies) > 0 {
-		change.Policies = &j.request.Policies
-	}
-	if j.request.Standby && b.Together != "" {
-		change.Together = &b.Together
-	}
-	if err == nil && change != (openapi.SetProtectionRequest{}) {
-		_, err = apicall.Checked(apiclient.ManageOps(j.cluster.API).SetProtectionWithResponse(
-			ctx, j.volume.VolumeID, change))
-	}
-	return []*backup.Backup{b}, err
-}
-
-// createFrom creates the job's volume, or fills the volume that an earlier owner has created.
-func (j *job) createFrom(ctx context.Context, t *openTarget, b *backup.Backup, export io.Reader) error {
-	m := t.m
-	if _, err := m.Find(ctx, j.volume.VolumeID); err == nil {
-		return (&siteVolume{m: m, id: j.volume.VolumeID}).Import(ctx, export)
-	} else if !errors.Is(err, ErrNotFound) {
-		return err
-	}
-	o := j.createOptions()
-	o.Image = new(backupImage(export))
-	o.BlockSize, o.LogCapacity = cmp.Or(o.BlockSize, b.Volume.BlockSize), cmp.Or(o.LogCapacity, b.Volume.LogBytes)
-	inherits := b.MasterKey != "" && o.MasterKey == "" && (o.Encrypt == nil || *o.Encrypt)
-	if inherits {
-		var err error
-		if o.MasterKey, err = t.lastMasterKey(ctx, b); err != nil {
-			return err
-		}
-	}
-	_, err := m.Create(ctx, j.volume.Name, o)
-	if inherits && errors.Is(err, ErrKeys) {
-		return fault.WithHint(err, "the backup's volume was encrypted under that key, but any key will do: "+
-			"name one with --master-key, or restore a plain volume with --encrypt=false")
-	}
-	return err
 }
 
 func (j *job) follow(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {

@@ -1,40 +1,64 @@
 package manage
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/targetfile"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/internal/backup"
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// probePatience is how long an agent waits for a look at a target's folder, whose file system may hang.
-const probePatience = 100 * time.Millisecond
+const (
+	// searchTimeout is how long an agent waits for a look at a target's folder, whose file system may hang.
+	searchTimeout = 100 * time.Millisecond
+	// An agent reads each target every probeEvery. It writes less often, since a bucket may keep each version.
+	probeEvery, writeProbeEvery = 30 * time.Second, 5 * time.Minute
+	probeTimeout                = time.Minute
+	maxTargetError              = 512 // bytes
+)
 
-// offeredTargets are the backup targets that an agent announces. It announces a folder once it has found that
-// folder, so that a host without the mount takes no jobs from the others. It is not safe for concurrent use.
+// offeredTargets are the backup targets that an agent announces, and what keeps it from using them. It announces a
+// folder once it has found that folder, so that a host without the mount takes no jobs from the others. A nil value
+// ignores the outcomes of jobs.
 type offeredTargets struct {
 	files  targetfile.Folder
 	log    *slog.Logger
-	probes map[string]*targetProbe // one for each file
-	logged string
+	probes sync.WaitGroup
+
+	mu      sync.Mutex
+	targets map[string]*offeredTarget // one for each file
+	logged  string
 }
 
-// targetProbe is the search for a target's folder.
-type targetProbe struct {
-	result        chan error // nil unless a look is under way
+type offeredTarget struct {
+	search        chan error // nil unless a look for the folder is under way
 	found, logged bool
+
+	file            targetfile.File // as it was probed
+	probing         bool
+	probed, written time.Time
+	failure         *openapi.TargetError
+	failingSince    time.Time
 }
 
 func newOfferedTargets(files targetfile.Folder, log *slog.Logger) *offeredTargets {
-	return &offeredTargets{files: files, log: log, probes: map[string]*targetProbe{}}
+	return &offeredTargets{files: files, log: log, targets: map[string]*offeredTarget{}}
 }
 
-// names returns the sorted names. It logs each new trouble once.
-func (o *offeredTargets) names() []string {
+// announce returns the sorted names and the known errors. It starts the probes that are due, which end with ctx.
+func (o *offeredTargets) announce(ctx context.Context) (names []string, failures []openapi.TargetError) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	names, err := o.files.Names()
 	if len(names) > targetfile.Max {
 		names, err = names[:targetfile.Max], fmt.Errorf("%s has more than %d targets", o.files, targetfile.Max)
@@ -43,38 +67,51 @@ func (o *offeredTargets) names() []string {
 		o.logged = err.Error()
 		o.log.Warn("the agent does not announce all backup targets", "err", err)
 	}
-	maps.DeleteFunc(o.probes, func(name string, _ *targetProbe) bool { return !slices.Contains(names, name) })
-	return slices.DeleteFunc(names, func(name string) bool { return !o.isFound(name) })
+	maps.DeleteFunc(o.targets, func(name string, _ *offeredTarget) bool { return !slices.Contains(names, name) })
+	names = slices.DeleteFunc(names, func(name string) bool { return !o.isFound(name) })
+
+	for _, name := range names {
+		t := o.targets[name]
+		o.probeIfDue(ctx, name, t)
+		if t.failure != nil {
+			failures = append(failures, *t.failure)
+		}
+	}
+	return names, failures
 }
 
+// wait returns when all probes have ended.
+func (o *offeredTargets) wait() { o.probes.Wait() }
+
 func (o *offeredTargets) isFound(name string) bool {
-	p := o.probes[name]
-	if p == nil {
-		p = &targetProbe{}
-		o.probes[name] = p
+	t := o.targets[name]
+	if t == nil {
+		t = &offeredTarget{}
+		o.targets[name] = t
 	}
-	if p.found {
+	if t.found {
 		return true
 	}
-	if p.result == nil {
+	if t.search == nil {
 		result := make(chan error, 1)
 		go func() { result <- o.findFolder(name) }()
-		p.result = result
-	} else if len(p.result) == 0 {
+		t.search = result
+	} else if len(t.search) == 0 {
 		return false
 	}
 	select {
-	case err := <-p.result:
-		if p.result, p.found = nil, err == nil; !p.found && !p.logged {
-			p.logged = true
+	case err := <-t.search:
+		t.search, t.found = nil, err == nil || errors.Is(err, fs.ErrPermission)
+		if !t.found && !t.logged {
+			t.logged = true
 			o.log.Warn("the agent takes no jobs of a backup target until it has its folder", "target", name, "err", err)
 		}
-	case <-time.After(probePatience):
+	case <-time.After(searchTimeout):
 	}
-	return p.found
+	return t.found
 }
 
-// findFolder returns nil for a bucket, and for a wrong file, which a job explains to its user.
+// findFolder returns nil for a bucket, and for a wrong file, which the probe reports.
 func (o *offeredTargets) findFolder(name string) error {
 	var where objects.Location
 	f, err := o.files.Read(name)
@@ -89,4 +126,83 @@ func (o *offeredTargets) findFolder(name string) error {
 		return err
 	}
 	return folder.Close()
+}
+
+func (o *offeredTargets) probeIfDue(ctx context.Context, name string, t *offeredTarget) {
+	f, err := o.files.Read(name)
+	if err != nil {
+		t.file = targetfile.File{}
+		t.fail(name, err, false)
+		return
+	}
+	if t.probing || (*f == t.file && time.Since(t.probed) < probeEvery) {
+		return
+	}
+
+	writes := *f != t.file || t.failure != nil || time.Since(t.written) >= writeProbeEvery
+	t.file, t.probing, t.probed = *f, true, time.Now()
+	if writes {
+		t.written = t.probed
+	}
+	o.probes.Go(func() {
+		readable, err := probeTarget(ctx, f, writes)
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		t.probing = false
+		if err != nil {
+			t.fail(name, err, readable)
+		} else if writes {
+			t.failure = nil
+		}
+	})
+}
+
+func probeTarget(ctx context.Context, f *targetfile.File, writes bool) (readable bool, _ error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, probeTimeout, errors.New("it has not answered for a minute"))
+	defer cancel()
+	t, err := backup.Open(ctx, f)
+	if err != nil {
+		return false, err
+	}
+	defer t.Close()
+	if !writes {
+		return true, nil
+	}
+	return true, t.ProbeWrite(ctx)
+}
+
+func (t *offeredTarget) fail(name string, err error, readable bool) {
+	if t.failure == nil {
+		t.failingSince = time.Now()
+	}
+	t.failure = &openapi.TargetError{Target: name, Detail: words.Clip(err.Error(), maxTargetError), Readable: readable}
+}
+
+// noteFailure announces a job's error until the next probe. It returns since when the target fails, or zero.
+func (o *offeredTargets) noteFailure(name string, err error, readable bool) (since time.Time) {
+	o.change(name, func(t *offeredTarget) {
+		t.fail(name, err, readable)
+		t.probed, since = time.Now(), t.failingSince
+	})
+	return since
+}
+
+// noteSuccess has a failing target probed at once.
+func (o *offeredTargets) noteSuccess(name string) {
+	o.change(name, func(t *offeredTarget) {
+		if t.failure != nil {
+			t.probed = time.Time{}
+		}
+	})
+}
+
+func (o *offeredTargets) change(name string, do func(*offeredTarget)) {
+	if o == nil {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if t := o.targets[name]; t != nil {
+		do(t)
+	}
 }

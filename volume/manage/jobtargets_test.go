@@ -27,11 +27,16 @@ func TestAgentOffersOnlyFoldersThatItHas(t *testing.T) {
 	ok(os.Rename(share, share+"-unmounted"))
 	ok(os.Mkdir(share, 0o700))
 	offered := newOfferedTargets(files, slog.New(slog.DiscardHandler))
-	await.Until(t, "the mounted folder", func() bool { return slices.Contains(offered.names(), "usb") })
-	if names := offered.names(); len(names) != 1 {
+	defer offered.wait()
+	announced := func() []string {
+		names, _ := offered.announce(t.Context())
+		return names
+	}
+	await.Until(t, "the mounted folder", func() bool { return slices.Contains(announced(), "usb") })
+	if names := announced(); len(names) != 1 {
 		t.Errorf("the agent offers %v", names)
 	}
 	ok(os.Remove(share))
 	ok(os.Rename(share+"-unmounted", share))
-	await.Until(t, "both folders", func() bool { return len(offered.names()) == 2 })
+	await.Until(t, "both folders", func() bool { return len(announced()) == 2 })
 }

@@ -76,6 +76,7 @@ type Manager struct {
 	progress func(feedback.Progress)
 	asJobs   bool // see WithJobs
 	targets  targetfile.Folder
+	offered  *offeredTargets // nil unless the manager is an agent's
 }
 
 // New checks the options. It does not connect.

@@ -138,6 +138,9 @@ func (c *target) deleteSnapshots(ctx context.Context, names []string, removed fu
 		}
 		left = append(left, s)
 	}
+	if err := c.wantNoAnchor(ctx, left); err != nil {
+		return err
+	}
 	for ; len(left) > 0 && c.volume.State == openapi.VolumeServed; left = left[1:] {
 		_, err := apicall.Checked(c.API.DeleteSnapshotWithResponse(ctx, c.volume.VolumeID, left[0].SnapshotID, apicall.AsStep))
 		if openapi.IsProblem(err, openapi.ProblemNotServed) {

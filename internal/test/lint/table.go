@@ -224,6 +224,7 @@ func Table() []Package {
 		}},
 		// Backups in a bucket or a folder, and the standbys that follow them.
 		{Path: "volume/internal/backup", Imports: []string{
+			"identity",
 			"internal/fault", "internal/files/atomicfile", "internal/volumes/description", "internal/volumes/imported",
 			"internal/volumes/schedule", "internal/volumes/targetfile", "openapi", "volume/format",
 			"volume/internal/feedback", "volume/internal/image", "volume/objects", "volume/rbddiff",

@@ -9,7 +9,7 @@ const (
 	Replaces Kind = marks + iota
 	// Changes: the same, and the import applies an increment to the snapshot with the mark's identity.
 	Changes
-	// Creates: the volume was created for the import.
+	// Creates: the volume was created for the import. The identity is how far a restore has come, or zero.
 	Creates
 	// Overwrites: the former disk was given up for room. The identity is its size.
 	Overwrites
@@ -23,6 +23,9 @@ func MarkChanges(base ID) ID { return newID(byte(Changes), identity(base)) }
 
 // MarkOverwrites returns the ID for a mark that does not keep the former disk, which had this size.
 func MarkOverwrites(size uint64) ID { return newID(byte(Overwrites), size) }
+
+// MarkPosition returns the ID for a mark of the kind Creates that has a part of a backup.
+func MarkPosition(position uint64) ID { return newID(byte(Creates), position) }
 
 // IsMark reports whether a snapshot is a mark.
 func IsMark(id ID) bool { return id[6]>>4 == version && id[kindAt] >= marks }
@@ -43,6 +46,9 @@ type Unfinished struct {
 	// Size is that of the disk before the import.
 	Size uint64
 }
+
+// HasPosition reports whether the mark is one of [MarkPosition].
+func (u *Unfinished) HasPosition() bool { return u.Kind == Creates && identity(u.Mark.ID) != 0 }
 
 // Find returns the unfinished import of a volume with these snapshots, the oldest first, or nil. A mark before an imported snapshot is only left over.
 func Find(all []Snapshot) *Unfinished {

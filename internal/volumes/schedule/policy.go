@@ -127,3 +127,7 @@ func IsAutomatic(name string) bool {
 	policy, _ := ParseSnapshot(name)
 	return policy != ""
 }
+
+// DeletedClaimPrefix begins the name of a volume that the CSI driver keeps only for its snapshots. The driver empties
+// its disk, so no policy may work on it.
+const DeletedClaimPrefix = "csi-deleted-"

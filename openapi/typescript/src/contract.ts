@@ -3286,6 +3286,8 @@ export interface components {
             daemon_id?: components["schemas"]["ID"];
             /** @description The backup targets for which the agent takes no further job now. */
             busy_targets?: components["schemas"]["PolicyName"][];
+            /** @description The targets that the agent can't use fully. Other agents get their jobs, if they can. */
+            target_errors?: components["schemas"]["TargetError"][];
             /** @description The backup targets whose files the agent has. */
             targets?: components["schemas"]["PolicyName"][];
             /** @description The folders and buckets that an agent reaches, as URLs. Each includes the places below it. */
@@ -5795,6 +5797,8 @@ export interface components {
              * @description How many volumes have the policy; absent if none.
              */
             volumes?: number;
+            /** @description The policy comes from a backup of etcd, and deletes nothing until it is set again. */
+            retention_paused?: boolean;
         };
         PolicyList: {
             items: components["schemas"]["Policy"][];
@@ -5803,6 +5807,15 @@ export interface components {
             name: components["schemas"]["PolicyName"];
             /** @description The daemons that are up, and whose agents have the target's file. */
             daemons: components["schemas"]["ID"][];
+            /** @description What keeps some of these agents from using the target. */
+            errors?: components["schemas"]["TargetError"][];
+        };
+        TargetError: {
+            target: components["schemas"]["PolicyName"];
+            daemon_id?: components["schemas"]["ID"];
+            detail: string;
+            /** @description The agent can read the target, and only its writes fail. */
+            readable?: boolean;
         };
         /** @description A complete backup. The job `restore` takes it as `SERIES@BACKUP_ID`. */
         Backup: {
@@ -5865,6 +5878,23 @@ export interface components {
             discard?: boolean;
             /** @description Says that both sites were written; absent if they were not. */
             split?: string;
+            source?: components["schemas"]["StandbySource"];
+            /** @description By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it. */
+            partners?: {
+                [key: string]: string[];
+            };
+        };
+        /** @description The volume that a standby has followed last, and the ownership under which it was permitted to. */
+        StandbySource: {
+            volume_id: components["schemas"]["UUID"];
+            /** @description That volume's owner at the time. */
+            owner?: string;
+            /** @description That volume's groups at the time. */
+            groups?: string[];
+            /** @description The standby's owner at the time. */
+            reader?: string;
+            /** @description The reader is an admin. */
+            admin?: boolean;
         };
         NewestBackup: {
             target: components["schemas"]["PolicyName"];
@@ -5874,6 +5904,8 @@ export interface components {
             taken_at?: string;
             /** @description Which backups in the target can't be restored; absent if none is known. */
             damage?: string;
+            /** @description Why expired backups or their data stay; absent if they don't. */
+            retention_error?: string;
         };
         /**
          * @description An absent member keeps its value.
@@ -5911,6 +5943,8 @@ export interface components {
             discard?: boolean;
             series?: string;
             followed?: string;
+            source?: components["schemas"]["StandbySource"];
+            retention_error?: string;
         };
         QuotaList: {
             items: components["schemas"]["Quota"][];
@@ -6373,7 +6407,7 @@ export interface components {
             promised_bytes: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "volume-split" | "master-key" | "key-token";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "backup-target" | "retention-stopped" | "volume-split" | "master-key" | "key-token";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */

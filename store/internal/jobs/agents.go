@@ -38,7 +38,9 @@ func (s *Service) announceAgent(ctx context.Context, r *ClaimJobRequest) (ready 
 	}
 	slices.Sort(next.Kinds)
 	next.Kinds = slices.Compact(next.Kinds)
-	if known.lease == lease && slices.Equal(next.Kinds, known.rec.Kinds) && slices.Equal(next.Stores, known.rec.Stores) {
+	next.TargetErrors = r.TargetErrors
+	if known.lease == lease && slices.Equal(next.Kinds, known.rec.Kinds) &&
+		slices.Equal(next.Stores, known.rec.Stores) && slices.Equal(next.TargetErrors, known.rec.TargetErrors) {
 		return ready, nil
 	}
 	tx := s.DB.Begin()
@@ -52,13 +54,17 @@ func (s *Service) announceAgent(ctx context.Context, r *ClaimJobRequest) (ready 
 
 // hasAgent reports whether an agent that is up takes a job.
 func (t *Table) hasAgent(kind string, stores []string) bool {
-	for id, a := range t.agents {
-		if d := t.Daemons[id]; d != nil && d.State() == view.DaemonUp && slices.Contains(a.rec.Kinds, kind) &&
-			ReachesAll(a.rec.Stores, stores) {
+	for id := range t.agents {
+		if t.takes(id, kind, stores) {
 			return true
 		}
 	}
 	return false
+}
+
+func (t *Table) takes(daemonID, kind string, stores []string) bool {
+	d, a := t.Daemons[daemonID], t.agents[daemonID].rec
+	return d != nil && d.State() == view.DaemonUp && slices.Contains(a.Kinds, kind) && ReachesAll(a.Stores, stores)
 }
 
 // ReachesAll reports whether each store is at or below one of an agent's places. The agent checks

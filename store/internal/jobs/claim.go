@@ -41,6 +41,8 @@ type ClaimJobRequest struct {
 	Targets []string
 	// BusyTargets are those for which it takes no further job now.
 	BusyTargets []string
+	// TargetErrors say which of them it can't use fully.
+	TargetErrors []schema.TargetError
 	// Busy only records which jobs the agent takes.
 	Busy bool
 

@@ -237,7 +237,8 @@ func (t *Table) offersJob(id string, r *ClaimJobRequest, claimant string) bool {
 	case n.blocked != "" || t.mustEnd(id, row.Rec):
 		return false
 	case r.DaemonID != "":
-		return !n.noAgent && ReachesAll(r.Stores, n.stores) && !row.rests() && t.unavailableFor(row.Rec) == ""
+		return !n.noAgent && ReachesAll(r.Stores, n.stores) && !row.rests() && t.unavailableFor(row.Rec) == "" &&
+			!t.hasBetterAgent(r.TargetErrors, row.Rec, n.stores)
 	case r.VolumeID != "":
 		return n.gateway != "" && n.gateway == r.WriterID
 	}

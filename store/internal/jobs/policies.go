@@ -92,6 +92,23 @@ func (t *Table) countReader(rec *schema.JobRecord, n int) {
 	}
 }
 
+// LastOfPolicy returns the newest finished job of a kind that a policy has created for a volume, or nil.
+func (t *Table) LastOfPolicy(kind, volumeID, target string) *JobRow {
+	return t.ofPolicies.newest[policyWork{kind, volumeID, target}]
+}
+
+// BacksUp returns the name of the snapshot that an unfinished job copies to a target, or "".
+func (t *Table) BacksUp(volumeID, target string) string {
+	q := t.Queues[schema.TargetQueue(target, volumeID)]
+	if q == nil {
+		return ""
+	}
+	if row := t.JobRowOf(q.Jobs[0].JobID); row != nil && row.Rec.Kind == KindBackup {
+		return row.Rec.Volumes[0].Snapshot
+	}
+	return ""
+}
+
 // WhyUndone says what keeps a policy's job of a kind from success; "" if that is not known.
 func (t *Table) WhyUndone(kind string, v schema.JobVolume, target string) string {
 	rec := &schema.JobRecord{Kind: kind, Volumes: []schema.JobVolume{v}, Target: target, Apart: kind == KindBackup}

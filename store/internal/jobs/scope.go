@@ -50,6 +50,9 @@ func (c *JobScope) Kind() string { return c.rec.Kind }
 // IsAgent reports whether the owner is an agent. Other owners have their own rights on the job's volumes.
 func (c *JobScope) IsAgent() bool { return c.agent }
 
+// UsesTarget reports whether the job works in a backup target.
+func (c *JobScope) UsesTarget() bool { return c.rec.Target != "" }
+
 // Creates reports whether the job creates a volume.
 func (c *JobScope) Creates() bool { return c.rec.Creates }
 

@@ -50,6 +50,53 @@ func (v *View) Targets() map[string][]string {
 	return all
 }
 
+// TargetErrors returns what all agents have reported, sorted by their IDs.
+func (t *Table) TargetErrors() (all []schema.TargetError) {
+	for _, id := range slices.Sorted(maps.Keys(t.agents)) {
+		all = append(all, t.agents[id].rec.TargetErrors...)
+	}
+	return all
+}
+
+// TargetErrors is that of the table.
+func (v *View) TargetErrors() []schema.TargetError {
+	v.RLock()
+	defer v.RUnlock()
+	return v.t.TargetErrors()
+}
+
+// The degrees to which an agent can use a target.
+const (
+	unusable = iota
+	readable
+	writable
+)
+
+func accessTo(target string, failures []schema.TargetError) int {
+	switch i := slices.IndexFunc(failures, func(e schema.TargetError) bool { return e.Target == target }); {
+	case i < 0:
+		return writable
+	case failures[i].Readable:
+		return readable
+	}
+	return unusable
+}
+
+// hasBetterAgent reports whether an agent with these errors should leave a job to another one. If all agents are
+// alike, any gets the job: the error may have passed, and otherwise the job's creator learns of it.
+func (t *Table) hasBetterAgent(failures []schema.TargetError, rec *schema.JobRecord, stores []string) bool {
+	access := accessTo(rec.Target, failures)
+	if access == writable {
+		return false
+	}
+	for id, a := range t.agents {
+		if t.takes(id, rec.Kind, stores) && accessTo(rec.Target, a.rec.TargetErrors) > access {
+			return true
+		}
+	}
+	return false
+}
+
 // IsOffered reports whether any agent has the file of a backup target.
 func (t *Table) IsOffered(name string) bool {
 	for id := range t.agents {
@@ -60,10 +107,15 @@ func (t *Table) IsOffered(name string) bool {
 	return false
 }
 
-// HasTarget reports whether a daemon's agent has the file of a backup target.
+// HasTarget reports whether a daemon's agent has the file of a backup target, and can read it unless no agent can.
 func (t *Table) HasTarget(daemonID, name string) bool {
 	a, ok := t.agents[daemonID]
-	return ok && slices.Contains(a.rec.Stores, targetScheme+name)
+	if !ok || !slices.Contains(a.rec.Stores, targetScheme+name) {
+		return false
+	}
+	job := &schema.JobRecord{Kind: KindBackup, Target: name}
+	return accessTo(name, a.rec.TargetErrors) != unusable ||
+		!t.hasBetterAgent(a.rec.TargetErrors, job, []string{targetScheme + name})
 }
 
 // missingTarget says that no agent has a job's target, or returns "".

@@ -6,7 +6,8 @@
 // want, and creates jobs under its term, with the rights of the volume's owner. So the next leader simply goes on.
 //
 // A policy deletes only the snapshots that bear its name. The snapshots of the newest backup and of a running
-// backup stay. A volume whose records come from a backup of etcd gets no job until it is reconciled.
+// backup stay. A volume whose records come from a backup of etcd gets no job until it is reconciled, and a
+// policy from such a backup deletes nothing until it is set again. The volumes of a group back up a common moment.
 //
 // Only the owner of a job that has locked a volume changes the volume's role.
 //

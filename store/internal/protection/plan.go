@@ -17,12 +17,13 @@ const maxFollowPause = 10 * time.Minute
 
 // order is a job that a policy wants.
 type order struct {
-	kind     string
-	policy   *policyRow
-	volumes  []string
-	snapshot string // the name of a new snapshot, or else an ID
-	target   string
-	owner    *schema.LogRecord
+	kind      string
+	policy    *policyRow
+	volumes   []string
+	snapshot  string // the name of a new snapshot, or else an ID
+	target    string
+	owner     *schema.LogRecord
+	isRecheck bool
 	// key stays the same as long as the order's jobs fail.
 	key string
 }
@@ -37,14 +38,13 @@ func (t *Table) isReady(v volume) bool {
 	return !t.Reconciliation(v.VolumeRow).Due && (v.Rec.Standby || v.UnfinishedImport() == nil)
 }
 
-// ordersFor returns the jobs that a volume's policies want, whether or not they can begin now. groups has the
-// volumes of each group.
-func (t *Table) ordersFor(v volume, groups map[string][]volume, now time.Time) (all []order) {
+// ordersFor returns the jobs that a volume's policies want, whether or not they can begin now. group has the
+// volumes of its group.
+func (t *Table) ordersFor(v volume, group []volume, now time.Time) (all []order) {
 	if !t.isReady(v) {
 		return nil
 	}
-	policies := t.policiesOf(v)
-	for _, p := range policies {
+	for _, p := range t.policiesOf(v) {
 		switch newest := v.newestOf(p.Name, now); {
 		case v.Rec.Standby && p.Backup != "":
 			o := v.order(jobs.KindFollow, p, "")
@@ -53,53 +53,64 @@ func (t *Table) ordersFor(v volume, groups map[string][]volume, now time.Time) (
 		case !v.Rec.Standby && p.IsDue(v.group(), newest.at, now):
 			o := v.order("snapshot", p, newest.at.String())
 			o.snapshot = schedule.SnapshotName(p.Name, now)
-			for _, other := range groups[v.group()] {
-				if other.id != v.id && !other.Policies[p.Name].IsZero() && !other.Rec.Standby && t.isReady(other) {
+			for _, other := range v.partners(group, p.Name) {
+				if t.isReady(other) {
 					o.volumes = append(o.volumes, other.id)
 				}
 			}
 			all = append(all, o)
 		}
-		for _, id := range t.expired(v, p, now) {
+		for _, id := range t.expired(v, group, p, now) {
 			all = append(all, v.order("delete_snapshot", p, id))
 		}
 	}
 	if v.Rec.Standby {
 		return all
 	}
-	return append(all, v.backups(policies, now)...)
+	return append(all, t.backups(v, group, now)...)
 }
 
-// backups returns one order for each target that lacks a policy's newest snapshot. A target takes no snapshot
-// that is older than its newest backup, so the oldest of these snapshots goes first.
-func (v volume) backups(policies []*policyRow, now time.Time) []order {
+// backups returns one order for each target that lacks a policy's newest snapshot, or a frontier of the group.
+// A target takes no snapshot that is older than its newest backup, so the oldest of these snapshots goes first.
+func (t *Table) backups(v volume, group []volume, now time.Time) []order {
 	orders, oldest := map[string]order{}, map[string]int{}
-	for _, p := range policies {
-		s, last := v.newestOf(p.Name, now), v.Targets[p.Backup]
+	for _, p := range t.policiesOf(v) {
+		last := v.Targets[p.Backup]
 		position := slices.IndexFunc(v.Snapshots, func(s schema.Snapshot) bool {
 			return s.SnapshotID == last.SnapshotID
 		})
-		switch first, has := oldest[p.Backup]; {
-		case p.Backup == "", s.Snapshot == nil, s.position <= position, has && first < s.position:
-		case position < 0 && s.at.Before(last.TakenAt) && !schedule.IsFuture(last.TakenAt, now):
-		default:
-			o := v.order(jobs.KindBackup, p, s.SnapshotID)
-			o.target = p.Backup
-			orders[p.Backup], oldest[p.Backup] = o, s.position
+		for _, s := range append(t.frontiers(v, group, p), v.newestOf(p.Name, now)) {
+			switch first, has := oldest[p.Backup]; {
+			case p.Backup == "", s.Snapshot == nil, s.position <= position, has && first < s.position:
+			case position < 0 && s.at.Before(last.TakenAt) && !schedule.IsFuture(last.TakenAt, now):
+			default:
+				o := v.order(jobs.KindBackup, p, s.SnapshotID)
+				o.target = p.Backup
+				orders[p.Backup], oldest[p.Backup] = o, s.position
+			}
 		}
 	}
 	return slices.Collect(maps.Values(orders))
 }
 
 // expired returns the IDs of the policy's snapshots that nothing keeps.
-func (t *Table) expired(v volume, p *policyRow, now time.Time) (ids []string) {
+func (t *Table) expired(v volume, group []volume, p *policyRow, now time.Time) (ids []string) {
+	if t.isPaused(p) {
+		return nil
+	}
+	shared := []string{v.commonOfStandbys(group, p.Name)}
+	for _, s := range t.frontiers(v, group, p) {
+		shared = append(shared, s.SnapshotID)
+	}
+
 	own := v.snapshotsOf(p.Name)
 	times := make([]time.Time, len(own))
 	for i, s := range own {
 		times[i] = s.at
 	}
 	for i, kept := range p.Kept(times, now) {
-		if id := own[i].SnapshotID; !kept && !t.isBase(v, id) && !t.jobs.ReadsSnapshot(id) {
+		id := own[i].SnapshotID
+		if !kept && !slices.Contains(shared, id) && !t.isBase(v, id) && !t.jobs.ReadsSnapshot(id) {
 			ids = append(ids, id)
 		}
 	}

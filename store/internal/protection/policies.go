@@ -41,8 +41,13 @@ func (s *Service) SetPolicy(ctx context.Context, p schedule.Policy) error {
 		return err
 	}
 	return s.DB.Run(ctx, "policy "+p.Name, func(ctx context.Context, tx *txn.Txn) error {
-		row, err := txn.Get[schema.PolicyRecord](ctx, s.DB, schema.PrefixPolicies+p.Name)
-		if err != nil || row.Rec.Policy == p {
+		row := txn.At[schema.PolicyRecord](schema.PrefixPolicies + p.Name)
+		at, err := s.DB.Load(ctx, row)
+		if err != nil {
+			return err
+		}
+		cluster, err := s.Rollback.IdentityIn(ctx, at)
+		if err != nil || (row.Rec.Policy == p && row.Rec.Generation == cluster.Generation) {
 			return err
 		}
 		if !row.Exists() && len(s.view.Policies()) >= maxPolicies {
@@ -50,6 +55,7 @@ func (s *Service) SetPolicy(ctx context.Context, p schedule.Policy) error {
 				maxPolicies)
 		}
 		next := schema.PolicyRecord{Header: schema.NewHeader(), Policy: p, ChangedAt: row.Rec.ChangedAt}
+		next.Generation = cluster.Generation
 		if p.EverySeconds != row.Rec.EverySeconds || p.Backup != row.Rec.Backup {
 			next.ChangedAt = time.Now().UTC()
 		}

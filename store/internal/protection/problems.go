@@ -17,6 +17,7 @@ const (
 	late    = "policy-late"
 	damaged = "backup-damaged"
 	split   = "volume-split"
+	stopped = "retention-stopped"
 )
 
 // setUpTime is how long a new policy may name a target that no agent has.
@@ -24,7 +25,7 @@ const setUpTime = 5 * time.Minute
 
 // Problem is the cause of an alarm about a volume's protection.
 type Problem struct {
-	// Kind is policy-late, backup-damaged or volume-split.
+	// Kind is policy-late, backup-damaged, retention-stopped or volume-split.
 	Kind                    string
 	VolumeID, Volume, LogID string
 	Detail                  string
@@ -60,9 +61,35 @@ func (v *View) Problems(now time.Time) (all []Problem) {
 		add(split, one.Site.Split)
 		add(damaged, damages...)
 		add(late, delays...)
+		add(stopped, v.t.whyNothingExpires(one)...)
 	}
 	slices.SortStableFunc(all, func(a, b Problem) int { return strings.Compare(a.Volume, b.Volume) })
 	return all
+}
+
+func (t *Table) whyNothingExpires(v volume) (all []string) {
+	for _, p := range t.policiesOf(v) {
+		if t.isPaused(p) && t.isReady(v) {
+			all = append(all, "etcd was restored, so policy "+p.Name+" deletes nothing: check its counts and its "+
+				"volumes, and run `graven policy set "+p.Name+"`")
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(v.Targets)) {
+		if text := v.Targets[name].RetentionError; text != "" {
+			all = append(all, text)
+		}
+	}
+	return all
+}
+
+// hasFailed reports whether the newest job that a policy has run in its target for the volume has failed.
+func (t *Table) hasFailed(v volume, p *policyRow) bool {
+	kind := jobs.KindBackup
+	if v.Rec.Standby {
+		kind = jobs.KindFollow
+	}
+	last := t.jobs.LastOfPolicy(kind, v.id, p.Backup)
+	return last != nil && last.Rec.Outcome == string(jobs.JobFailed) && last.Rec.EndedBy != ""
 }
 
 // delay says what a policy is late with, and why; "" if it is on time.
@@ -93,7 +120,7 @@ func (t *Table) delay(v volume, name string, now time.Time) string {
 	switch snapshot := v.newestOf(name, now).at; {
 	case !v.Rec.Standby && isLate(snapshot, patience):
 		return text("has taken no snapshot", snapshot, "snapshot", "")
-	case p.Backup == "" || !isLate(backup, forBackup):
+	case p.Backup == "" || (!isLate(backup, forBackup) && !t.hasFailed(v, p)):
 		return ""
 	case v.Rec.Standby:
 		return text("has found no backup for the standby in "+p.Backup, backup, jobs.KindFollow, p.Backup)

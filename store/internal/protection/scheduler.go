@@ -28,6 +28,9 @@ const (
 
 // Scheduler creates the jobs of the policies. It remembers only what saves work.
 type Scheduler struct {
+	// RecheckEvery is how often a job looks at each volume's newest backup.
+	RecheckEvery time.Duration
+
 	s     *Service
 	tried map[string]attempt // by the key of an order
 	quiet map[string]rest    // by volume ID
@@ -53,7 +56,7 @@ type state struct {
 }
 
 // NewScheduler returns the scheduler of one term.
-func (s *Service) NewScheduler() *Scheduler { return &Scheduler{s: s} }
+func (s *Service) NewScheduler() *Scheduler { return &Scheduler{s: s, RecheckEvery: recheckEvery} }
 
 // Run creates jobs until ctx ends. The context must carry the leader's term; see txn.While.
 func (c *Scheduler) Run(ctx context.Context) {
@@ -103,11 +106,7 @@ func (c *Scheduler) plan(now time.Time) (due []order) {
 	defer c.s.view.RUnlock()
 	t := c.s.view.t
 	wanted, before, taken := c.wanted(t, now), c.tried, map[string]bool{}
-	// Deletions precede follows, which a standby always wants.
-	urgency := []string{"snapshot", jobs.KindBackup, "delete_snapshot", jobs.KindFollow}
-	slices.SortStableFunc(wanted, func(a, b order) int {
-		return slices.Index(urgency, a.kind) - slices.Index(urgency, b.kind)
-	})
+	slices.SortStableFunc(wanted, func(a, b order) int { return a.rank() - b.rank() })
 	c.tried = map[string]attempt{}
 	for _, o := range wanted {
 		last, queues := before[o.key], o.volumes
@@ -127,14 +126,18 @@ func (c *Scheduler) plan(now time.Time) (due []order) {
 	return due
 }
 
+// rank is lowest for the most urgent order. Deletions precede follows, which a standby always wants.
+func (o *order) rank() int {
+	kinds := []string{"snapshot", jobs.KindBackup, "delete_snapshot", jobs.KindFollow}
+	if o.isRecheck {
+		return len(kinds)
+	}
+	return slices.Index(kinds, o.kind)
+}
+
 // wanted returns the orders of all volumes.
 func (c *Scheduler) wanted(t *Table, now time.Time) (all []order) {
-	groups, before := map[string][]volume{}, c.quiet
-	for v := range t.all {
-		if v.Together != "" {
-			groups[v.group()] = append(groups[v.group()], v)
-		}
-	}
+	groups, before := t.groups(), c.quiet
 	c.quiet = make(map[string]rest, len(before))
 	for v := range t.all {
 		is := state{protection: v.ProtectionRecord, policies: t.changes}
@@ -145,7 +148,8 @@ func (c *Scheduler) wanted(t *Table, now time.Time) (all []order) {
 			c.quiet[v.id] = r
 			continue
 		}
-		orders := t.ordersFor(v, groups, now)
+		orders := t.ordersFor(v, groups[v.group()], now)
+		orders = append(orders, c.rechecks(t, v, orders)...)
 		if all = append(all, orders...); len(orders) == 0 && t.isReady(v) {
 			c.quiet[v.id] = rest{is, now.Add(min(quietTime, t.nextSnapshot(v, now).Sub(now)))}
 		}

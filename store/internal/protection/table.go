@@ -3,6 +3,7 @@ package protection
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -33,7 +34,15 @@ type Table struct {
 
 type policyRow struct {
 	*schedule.Schedule
-	changedAt time.Time
+	changedAt  time.Time
+	created    int64 // a revision
+	generation uint64
+}
+
+// isPaused reports whether a policy comes from a backup of etcd. An admin may have raised its counts since, or taken
+// it from a volume, so it deletes nothing until an admin sets it again.
+func (t *Table) isPaused(p *policyRow) bool {
+	return p.created < t.RestoredAt && p.generation < t.Generation
 }
 
 // NewTable returns an empty table.
@@ -51,7 +60,7 @@ func (t *Table) Set(table, id string, e etcd.Entry) error {
 	return view.Load(e, func(rec *schema.PolicyRecord) {
 		t.Remove(table, id)
 		if s, err := schedule.New(rec.Policy); err == nil { // otherwise its volumes raise an alarm
-			t.policies[id] = &policyRow{s, rec.ChangedAt}
+			t.policies[id] = &policyRow{s, rec.ChangedAt, e.CreateRevision, rec.Generation}
 		}
 	})
 }
@@ -83,9 +92,11 @@ func (t *Table) volume(id string) (volume, bool) {
 	return volume{t.Volumes[id], rec, id, log.Rec}, true
 }
 
+// all yields the volumes on which policies work.
 func (t *Table) all(yield func(volume) bool) {
 	for id := range t.volumes {
-		if v, ok := t.volume(id); ok && !yield(v) {
+		v, ok := t.volume(id)
+		if ok && !strings.HasPrefix(v.Rec.Name, schedule.DeletedClaimPrefix) && !yield(v) {
 			return
 		}
 	}
@@ -140,6 +151,8 @@ type Policy struct {
 	schedule.Policy
 	// Volumes counts the volumes that have the policy.
 	Volumes int
+	// RetentionPaused says that the policy deletes nothing, because etcd was restored.
+	RetentionPaused bool
 }
 
 // Policies returns all policies, sorted by name.
@@ -153,7 +166,8 @@ func (v *View) Policies() (all []Policy) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.t.policies)) {
-		all = append(all, Policy{v.t.policies[name].Policy, users[name]})
+		p := v.t.policies[name]
+		all = append(all, Policy{p.Policy, users[name], v.t.isPaused(p)})
 	}
 	return all
 }

@@ -35,13 +35,15 @@ type Change struct {
 // Report is what a client has found in a backup target, or done there. A nil member keeps its value.
 type Report struct {
 	Target string
-	// Newest has no Damage.
-	Newest *schema.TargetState
-	Damage *string
-	Split  *string
+	// Newest has neither Damage nor RetentionError.
+	Newest                 *schema.TargetState
+	Damage, RetentionError *string
+	Split                  *string
 	// Only the owner of a job that has locked the volume may set the other members.
 	Standby, Discard *bool
 	Series, Followed *string
+	// Source counts only beside Followed, and from an agent or an admin.
+	Source *schema.StandbySource
 }
 
 // editor changes a volume's record within a transaction. It returns a text for the journal, or "".
@@ -146,7 +148,8 @@ func (s *Service) checkGroup(v volume) error {
 
 // ReportProtection records a report.
 func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Report) error {
-	if !schedule.IsName(r.Target) && (r.Target != "" || r.Newest != nil || r.Damage != nil) {
+	needsTarget := r.Newest != nil || r.Damage != nil || r.RetentionError != nil
+	if !schedule.IsName(r.Target) && (r.Target != "" || needsTarget) {
 		return refuse.Invalid("target", "%s, not %q", schedule.NameRule, refuse.Clip(r.Target))
 	}
 	return s.change(ctx, idOrName, func(
@@ -161,7 +164,9 @@ func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Repor
 				"run `graven volume demote` or `graven volume promote`", v.Rec.Name)
 		}
 		// A series gives access to its backups. An agent has checked the rights of the job's creator.
-		if p, ok := caller.In(ctx); ok && r.Series != nil && !jobs.ClaimIn(ctx).IsAgent() && !p.Is(caller.RoleAdmin) {
+		if p, ok := caller.In(ctx); !ok || jobs.ClaimIn(ctx).IsAgent() || p.Is(caller.RoleAdmin) {
+			rec.Site.Source = cmp.Or(r.Source, rec.Site.Source)
+		} else if r.Series != nil {
 			return "", refuse.As(refuse.ErrConflict, "only an agent or an admin makes volume %s a standby of "+
 				"another volume: give the target's file to the hosts", v.Rec.Name)
 		}
@@ -186,10 +191,11 @@ func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Repor
 // noteTarget records the state of a target. Above the limit, it forgets the target with the oldest backup.
 func (r *Report) noteTarget(rec *schema.ProtectionRecord) {
 	next := rec.Targets[r.Target]
-	damage := next.Damage
-	set(&next, r.Newest)
-	set(&damage, r.Damage)
-	next.Damage = damage
+	if n := r.Newest; n != nil {
+		next.SnapshotID, next.Snapshot, next.TakenAt = n.SnapshotID, n.Snapshot, n.TakenAt
+	}
+	set(&next.Damage, r.Damage)
+	set(&next.RetentionError, r.RetentionError)
 	if delete(rec.Targets, r.Target); next == (schema.TargetState{}) {
 		return
 	}

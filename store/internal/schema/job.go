@@ -156,6 +156,15 @@ func (q *JobQueueRecord) Ahead(jobID string) *QueuedJobRecord {
 // JobAgentRecord says which jobs a daemon's agent takes. It expires with the daemon's lease.
 type JobAgentRecord struct {
 	Header
-	Kinds  []string `json:"kinds"`
-	Stores []string `json:"stores,omitempty"`
+	Kinds        []string      `json:"kinds"`
+	Stores       []string      `json:"stores,omitempty"`
+	TargetErrors []TargetError `json:"target_errors,omitempty"`
+}
+
+// TargetError says why an agent can't use a backup target, or can only read it.
+type TargetError struct {
+	Target   string `json:"target"`
+	DaemonID string `json:"daemon_id"`
+	Detail   string `json:"detail"`
+	Readable bool   `json:"readable,omitempty"`
 }

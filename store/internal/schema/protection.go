@@ -26,6 +26,8 @@ type PolicyRecord struct {
 	schedule.Policy
 	// ChangedAt is the time from which the policy's volumes can be late.
 	ChangedAt time.Time `json:"changed_at"`
+	// Generation is the cluster generation in which an admin has last set the policy.
+	Generation uint64 `json:"generation,omitempty"`
 }
 
 // ProtectionRecord has a volume's policies, and what the owners of its jobs have reported.
@@ -47,6 +49,8 @@ type TargetState struct {
 	TakenAt    time.Time `json:"taken_at,omitzero"`
 	// Damage says which backups can't be restored; "" if none is known.
 	Damage string `json:"damage,omitempty"`
+	// RetentionError says why expired backups stay; "" if they don't.
+	RetentionError string `json:"retention_error,omitempty"`
 }
 
 // Site is a volume's part in a series of backups that it shares with volumes of other clusters.
@@ -60,6 +64,18 @@ type Site struct {
 	Discard bool `json:"discard,omitempty"`
 	// Split says how both sides were written; "" if they were not.
 	Split string `json:"split,omitempty"`
+	// Source is nil until the volume has followed with 0.11.0 or later.
+	Source *StandbySource `json:"source,omitempty"`
+}
+
+// StandbySource is the volume that a standby has followed last, with the owners of both at the time.
+type StandbySource struct {
+	VolumeID string   `json:"volume_id"`
+	Owner    string   `json:"owner,omitempty"`
+	Groups   []string `json:"groups,omitempty"`
+	// Reader has owned the standby. Admin says that this client is an admin.
+	Reader string `json:"reader,omitempty"`
+	Admin  bool   `json:"admin,omitempty"`
 }
 
 // SetStandby changes the volume's role.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -54,62 +53,31 @@ func (w *writer) complete(ctx context.Context, policy *schedule.Schedule) (*Back
 	if err != nil {
 		return nil, err
 	}
-	earlier := runs.manifests().where(func(r *run) bool { return w.isOwn(r) && r.name < m.name })
-	if err := w.reportSplit(ctx, runs, earlier.backups().newest()); err != nil {
+
+	previous := runs.backups().where(func(r *run) bool { return w.isOwn(r) && r.name < m.name }).newest()
+	if w.existed {
+		previous = m.run
+	}
+	if err := w.reportSplit(ctx, runs, previous); err != nil {
 		return nil, err
 	}
-	if err := w.prune(ctx, m.run, earlier, policy); err != nil {
-		w.Feedback.Notef("the backup is complete, but the space of older backups was not freed: %v", err)
+	if err := w.tidy(ctx, runs, m.run, previous, policy); err != nil {
+		return nil, err
 	}
 	return &Backup{run: m.run, header: m.header}, w.ReportState(ctx)
 }
 
-// prune removes the volume's abandoned runs, the damaged backups that made replaces, and the backups that the policy
-// no longer keeps. A day's first run also sweeps, and so does the run after an abandoned one.
-func (w *writer) prune(ctx context.Context, made *run, earlier listing, policy *schedule.Schedule) error {
-	// The first listing also has abandoned runs that are newer than a backup that has existed.
-	doomed := slices.Concat(
-		w.runs.manifests().where(func(r *run) bool { return w.isOwn(r) && r.name > made.name && !r.isDone() }),
-		earlier.where(func(r *run) bool { return !r.isDone() || r.identity == made.identity }))
-	last := earlier.backups().newest()
-	sweeps := len(doomed) > 0 ||
-		last != nil && !last.time.Truncate(schedule.Day).Equal(made.time.Truncate(schedule.Day))
-	if policy != nil {
-		doomed = append(doomed, w.expired(made, earlier, policy)...)
-	}
-	for _, r := range doomed {
-		if err := w.remove(ctx, r.object(), r.object()+doneSuffix); err != nil {
-			return err
-		}
-	}
-	if !sweeps {
-		return nil
-	}
-	return w.sweep(ctx, made.series)
-}
-
-func (w *writer) expired(made *run, earlier listing, policy *schedule.Schedule) (all listing) {
-	own := earlier.backups().where(func(r *run) bool { return r.policy == policy.Name && r.identity != made.identity })
-	var times []time.Time
-	for _, r := range own {
-		times = append(times, r.time)
-	}
-	kept := policy.Kept(append(times, made.time), w.now())
-	for i, r := range own {
-		if !kept[i] && !w.isHeld(r) {
-			all = append(all, r)
-		}
-	}
-	return all
-}
-
 // reportSplit raises the alarm if another volume has begun a backup as a primary while this one was a primary, too.
-// It clears the alarm when that volume is demoted. previous is this volume's backup before the present one, or nil.
+// It clears the alarm when that volume is demoted, or its backups are deleted. previous is this volume's backup
+// before the present one, or nil.
 func (s *Site) reportSplit(ctx context.Context, runs listing, previous *run) error {
 	other := runs.manifests().where(s.isForeign).newest()
 	isNews := other != nil && previous != nil && other.name > previous.name && other.identity != s.Record.Followed
-	if other == nil || s.Record.Standby || !isNews && s.Record.Split == "" {
+	if s.Record.Standby || (!isNews && s.Record.Split == "") {
 		return nil
+	}
+	if other == nil {
+		return s.report(ctx, openapi.ReportProtectionRequest{Split: new("")})
 	}
 	theirs, err := s.header(ctx, other)
 	switch {
@@ -118,7 +86,8 @@ func (s *Site) reportSplit(ctx context.Context, runs listing, previous *run) err
 	case err != nil || !isNews:
 		return unlessDamage(err)
 	}
-	if ours, err := s.header(ctx, previous); err != nil || ours.Final {
+	// A volume that has followed since its previous backup was a standby, even if its final backup is gone.
+	if ours, err := s.header(ctx, previous); err != nil || ours.Final || ours.Followed != s.Record.Followed {
 		return unlessDamage(err)
 	}
 	text := fmt.Sprintf("volume %s (%s) is a primary, too, and has backed up %s to target %s",
@@ -140,9 +109,9 @@ func (s *Site) ReportState(ctx context.Context) error {
 	}
 	var r openapi.ReportProtectionRequest
 	switch newest := runs.backups().where(s.isOwn).newest(); {
-	case s.Record.Standby && (newest == nil || newest != runs.backups().newest()):
+	case s.Record.Standby && (newest == nil || newest.identity != local.anchor().identity()):
 	case newest == nil:
-		r.Snapshot = new("")
+		r.Snapshot, r.RetentionError = new(""), new("")
 	default:
 		h, err := s.header(ctx, newest)
 		if unlessDamage(err) != nil {

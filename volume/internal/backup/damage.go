@@ -56,21 +56,16 @@ func (t *Target) markManifest(ctx context.Context, r *run, err error) {
 // markMissing marks the pieces of backups that were not listed, unless they have been written since.
 func (t *Target) markMissing(ctx context.Context, series string, runs listing, needed, stored pieceSet) error {
 	known, unfinished := runs.damaged(), runs.where(func(r *run) bool { return !r.isDone() })
+	suspects := pieceSet{}
 	for run, regions := range needed {
-		err := each(ctx, regions, func(ctx context.Context, region int32) error {
-			if stored.has(run, region) || known.has(run, region) || unfinished.has(run) {
-				return nil
+		for _, region := range regions {
+			if !stored.has(run, region) && !known.has(run, region) && !unfinished.has(run) {
+				suspects.add(run, region)
 			}
-			if _, err := t.get(ctx, pieceName(series, run, region), 1); !errors.Is(err, ErrDamaged) {
-				return err
-			}
-			return t.put(ctx, damageMarker(series, run, region), nil)
-		})
-		if err != nil {
-			return err
 		}
 	}
-	return nil
+	_, err := t.markUnreadable(ctx, series, suspects)
+	return err
 }
 
 // isAffected reports whether a backup's manifest is damaged, or names a damaged piece.
@@ -85,17 +80,28 @@ func (t *Target) isAffected(ctx context.Context, r *run, damaged pieceSet) (bool
 	return m.needsAny(damaged), nil
 }
 
-// damageText says which backups are known to be damaged, or returns "".
-func (t *Target) damageText(ctx context.Context, runs listing) (string, error) {
-	var affected listing
+// intact returns the backups of which no damage is known.
+func (t *Target) intact(ctx context.Context, runs listing) (found listing, _ error) {
 	damaged := runs.damaged()
 	for _, r := range runs.backups() {
-		if is, err := t.isAffected(ctx, r, damaged); err != nil {
-			return "", err
-		} else if is {
-			affected = append(affected, r)
+		affected, err := t.isAffected(ctx, r, damaged)
+		if err != nil {
+			return nil, err
+		}
+		if !affected {
+			found = append(found, r)
 		}
 	}
+	return found, nil
+}
+
+// damageText says which backups are known to be damaged, or returns "".
+func (t *Target) damageText(ctx context.Context, runs listing) (string, error) {
+	intact, err := t.intact(ctx, runs)
+	if err != nil {
+		return "", err
+	}
+	affected := runs.backups().where(func(r *run) bool { return !intact.has(r.name) })
 	if len(affected) == 0 {
 		return "", nil
 	}

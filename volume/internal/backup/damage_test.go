@@ -59,10 +59,11 @@ func TestSweepFindsAMissingPiece(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	v := w.volume()
-	w.stored.Delete(w.names(piecesFolder)[0])
+	w.must(v.write(perRegion).backup(nil))
+	w.stored.Delete(w.names(piecesFolder)[1]) // the newest backup does without it
 	for _, damaged := range []bool{true, false} {
 		w.clock = w.clock.Add(schedule.Day)
-		w.must(v.write().backupKeeping(1, nil))
+		w.must(v.write().backupKeeping(3, nil))
 		w.want((v.damage != "") == damaged, "the report is %q", v.damage)
 	}
 	w.wantWhole()

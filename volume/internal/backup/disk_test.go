@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/image"
 	"github.com/gravenio/graven/volume/rbddiff"
@@ -97,6 +98,16 @@ type fakeVolume struct {
 	newest, damage  string
 	claim           error
 	fullImports     int
+	policy          *schedule.Schedule
+	paused          bool
+	partners        []string
+}
+
+func (v *fakeVolume) Retention(context.Context, string) (rule *Retention, _ error) {
+	if !v.paused {
+		rule = &Retention{v.policy, v.partners}
+	}
+	return rule, nil
 }
 
 func (v *fakeVolume) Snapshots(context.Context) ([]Snapshot, error) {
@@ -120,6 +131,10 @@ func (v *fakeVolume) Report(_ context.Context, r openapi.ReportProtectionRequest
 	update(&v.record.Split, r.Split)
 	update(&v.newest, r.Snapshot)
 	update(&v.damage, r.Damage)
+	v.record.Source = cmp.Or(r.Source, v.record.Source)
+	if r.RetentionError != nil {
+		v.record.Backups = []openapi.NewestBackup{{Target: r.Target, RetentionError: *r.RetentionError}}
+	}
 	return nil
 }
 

@@ -12,7 +12,8 @@
 //     an unreadable manifest, and spares the pieces that are newer than every marker that it has seen.
 //
 // A restore returns the snapshot's bytes or an error. A [Site] never overwrites writes that the other site lacks, and
-// without force at most one of two sites is the primary.
+// without force at most one of two sites is the primary. A standby only moves forward, and with its owner's rights.
+// Retention keeps a backup that can be restored, and a group's common moment.
 //
 // # What it assumes
 //

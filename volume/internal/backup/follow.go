@@ -18,7 +18,7 @@ const splitAdvice = "on the site whose writes you give up, run `graven volume de
 // Join makes a volume that was restored from a backup a standby of the backup's series.
 func (s *Site) Join(ctx context.Context, b *Backup) error {
 	s.hold(ctx, b.run, s.Description.VolumeID)
-	r, err := s.followed(ctx, b.run)
+	r, err := s.followed(ctx, b.run, &b.header)
 	if r.Standby, r.Series = new(true), &b.series; err != nil {
 		return err
 	}
@@ -26,12 +26,14 @@ func (s *Site) Join(ctx context.Context, b *Backup) error {
 }
 
 // followed returns the report that the disk equals a backup.
-func (s *Site) followed(ctx context.Context, to *run) (openapi.ReportProtectionRequest, error) {
+func (s *Site) followed(ctx context.Context, to *run, h *header) (openapi.ReportProtectionRequest, error) {
 	local, err := s.history(ctx)
 	copied := local.find(to.identity)
 	r := newestIs(to, copied.Name, copied)
 	s.Record.Followed, s.Record.Discard = to.identity, false
 	r.Followed, r.Discard, r.Split = &to.identity, new(false), new("")
+	s.Record.Source = s.sourceFor(h)
+	r.Source = s.Record.Source
 	return r, err
 }
 
@@ -47,23 +49,39 @@ func (s *Site) undo(ctx context.Context) (history, error) {
 	return s.history(ctx)
 }
 
-// Follow imports the newest backup, if another volume has written it. It returns nil if there is nothing to do.
+// Follow imports the newest backup of its primary. It returns nil if there is nothing to do.
 func (s *Site) Follow(ctx context.Context) (*Backup, error) {
 	local, err := s.undo(ctx)
 	if err != nil {
 		return nil, err
 	}
 	runs, err := s.list(ctx, s.series())
-	to := runs.backups().where(func(r *run) bool { return !s.Record.Discard || s.isForeign(r) }).newest()
-	if to == nil || s.isOwn(to) {
+	if err != nil {
 		return nil, err
 	}
-	s.holdOnly(ctx, runs, s.Description.VolumeID, func(r *run) bool {
-		return r == to || r.isBackup() && r.identity == s.Record.Followed
-	})
-	if to.identity == s.Record.Followed && !s.Record.Discard {
+	to, err := s.next(ctx, runs, local.anchor())
+	if err != nil || to == nil || s.isOwn(to) {
+		return nil, err
+	}
+	hold := func() {
+		s.holdOnly(ctx, runs, s.Description.VolumeID, func(r *run) bool {
+			return r == to || (r.isBackup() && r.identity == s.Record.Followed)
+		})
+	}
+	if s.hasFollowed(to) {
+		hold()
 		return nil, nil
 	}
+
+	h, err := s.header(ctx, to)
+	s.markManifest(ctx, to, err)
+	if err != nil || s.isBehind(runs, local, &manifest{run: to, header: h}) {
+		return nil, err
+	}
+	if err := s.wantRights(&h); err != nil {
+		return nil, err
+	}
+	hold() // before the manifest is read, so that a sweep sees one of them
 	m, err := s.manifest(ctx, to)
 	if err != nil {
 		return nil, err
@@ -75,11 +93,16 @@ func (s *Site) Follow(ctx context.Context) (*Backup, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := s.followed(ctx, to)
+	r, err := s.followed(ctx, to, &m.header)
 	if err != nil {
 		return nil, err
 	}
 	return &Backup{run: to, header: m.header}, s.report(ctx, r)
+}
+
+// hasFollowed reports whether the record has a backup already, and with it the standby's rights.
+func (s *Site) hasFollowed(to *run) bool {
+	return to.identity == s.Record.Followed && !s.Record.Discard && s.Record.Source != nil
 }
 
 // wantNoOwnWrites returns snapshots that equal the disk, and whose data the other site has, or the user has given
@@ -108,5 +131,7 @@ func (s *Site) apply(ctx context.Context, runs listing, local, equal history, to
 	if local.named(to.Snapshot).Name != "" {
 		to.Snapshot = words.Clip(to.Snapshot, 54) + ":" + uuid.NewString()[:8]
 	}
+	_, total := differences(base, &to)
+	s.begin(total)
 	return s.export(ctx, base, &to, equal.find(cmp.Or(base.run, &run{}).identity), s.Volume.Import)
 }

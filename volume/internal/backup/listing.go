@@ -92,7 +92,7 @@ type listing []*run
 // listAll returns the runs with a prefix, by their series.
 func (t *Target) listAll(ctx context.Context, prefix string) (map[string]listing, error) {
 	runs := map[string]*run{}
-	err := t.store.List(ctx, prefix, func(object string, size int64) error {
+	visit := func(object string, size int64) error {
 		series, name, _ := strings.Cut(strings.TrimPrefix(object, runsFolder), "/")
 		r, suffix := parseRun(series, name)
 		if r == nil || uuid.Validate(series) != nil {
@@ -105,9 +105,13 @@ func (t *Target) listAll(ctx context.Context, prefix string) (map[string]listing
 			r.markers = append(r.markers, suffix)
 		}
 		return nil
+	}
+	err := t.repeat(ctx, func() error {
+		clear(runs)
+		return t.store.List(ctx, prefix, visit)
 	})
 	if err != nil {
-		return nil, t.failed(err)
+		return nil, err
 	}
 	all := map[string]listing{}
 	for _, object := range slices.Sorted(maps.Keys(runs)) {
@@ -166,14 +170,31 @@ func pieceName(series, run string, region int32) string {
 // listPieces returns the pieces of a run, or of all runs for "".
 func (t *Target) listPieces(ctx context.Context, series, run string) (pieceSet, error) {
 	found := pieceSet{}
-	err := t.store.List(ctx, path.Join(piecesFolder, series, run)+"/", func(name string, _ int64) error {
-		if region, err := strconv.ParseInt(path.Base(name), 10, 32); err == nil {
-			found.add(path.Base(path.Dir(name)), int32(region))
-		}
-		return nil
-	})
+	err := t.eachPiece(ctx, series, run, func(p piece, _ int64, _ string) { found.add(p.run, p.region) })
 	if err != nil {
-		return nil, t.failed(err)
+		return nil, err
 	}
 	return found, nil
+}
+
+// classLister is a store with storage classes.
+type classLister interface {
+	ListClasses(ctx context.Context, prefix string, visit func(name string, size int64, class string) error) error
+}
+
+// eachPiece visits such pieces with their sizes and storage classes; after an outage, some of them twice.
+func (t *Target) eachPiece(ctx context.Context, series, run string, visit func(piece, int64, string)) error {
+	prefix := path.Join(piecesFolder, series, run) + "/"
+	parse := func(name string, size int64, class string) error {
+		if region, err := strconv.ParseInt(path.Base(name), 10, 32); err == nil {
+			visit(piece{series, path.Base(path.Dir(name)), int32(region)}, size, class)
+		}
+		return nil
+	}
+	return t.repeat(ctx, func() error {
+		if bucket, ok := t.store.(classLister); ok {
+			return bucket.ListClasses(ctx, prefix, parse)
+		}
+		return t.store.List(ctx, prefix, func(name string, size int64) error { return parse(name, size, "") })
+	})
 }

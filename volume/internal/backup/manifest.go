@@ -13,6 +13,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/gravenio/graven/internal/volumes/description"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/image"
 )
@@ -48,6 +49,8 @@ type header struct {
 	MasterKey string `json:"master_key,omitempty"`
 	// Together is the volume's group for snapshots, which a standby inherits.
 	Together string `json:"together,omitempty"`
+	// Source is what the volume has followed last, if it has been a standby.
+	Source *openapi.StandbySource `json:"source,omitempty"`
 }
 
 // contents is the second line of a manifest.

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -20,11 +20,15 @@ import (
 // errFull differs from objects.ErrFull, which callers take for the state of the volume's store.
 var errFull = errors.New("the target is full")
 
-// attempts is how often a request is sent. A run of hours should outlast a busy server.
-const attempts = 4
+const (
+	// attempts is how often a request is sent at least.
+	attempts = 4
+	// maxDoublings limits the pause between two attempts.
+	maxDoublings = 3
+)
 
-// failed names the target in an error of its store. It drops the causes: a job must not take the target's outage
-// for the cluster's, and wait for its end.
+// failed names the target in an error of its store, and gives the error a kind. It drops the causes: a job must not
+// take the target's outage for the cluster's.
 func (t *Target) failed(err error) error {
 	if err == nil {
 		return nil
@@ -33,30 +37,43 @@ func (t *Target) failed(err error) error {
 	switch {
 	case errors.Is(err, objects.ErrNotExist):
 		return fault.Mark(fault.Mark(named, objects.ErrNotExist), ErrDamaged)
-	case errors.Is(err, objects.ErrUnreadable):
+	case errors.Is(err, objects.ErrUnreadable), errors.Is(err, objects.ErrArchived), errors.Is(err, objects.ErrShort):
 		return fault.Mark(named, ErrDamaged)
 	case errors.Is(err, objects.ErrFull):
 		return fault.WithHint(fault.Mark(named, errFull),
 			"give the target more room, or delete backups with `graven backup rm`")
 	case errors.Is(err, syscall.EROFS), errors.Is(err, fs.ErrPermission):
-		return fault.WithHint(named, "an agent must own the folder, and its unit must name it in ReadWritePaths")
+		return fault.WithHint(fault.Mark(named, ErrDenied),
+			"an agent must own the folder, and its unit must name it in ReadWritePaths")
+	case errors.Is(err, objects.ErrDenied), errors.Is(err, objects.ErrForeign), errors.Is(err, objects.ErrRefused),
+		errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.EISDIR):
+		return fault.Mark(named, ErrDenied)
 	}
-	return named
+	return fault.Mark(named, ErrOutage)
 }
 
 // repeat sends a request again after an error that may pass.
 func (t *Target) repeat(ctx context.Context, request func() error) error {
-	lasting := []error{
-		objects.ErrNotExist, objects.ErrUnreadable, objects.ErrFull, fs.ErrPermission, syscall.EROFS, errHangs,
-	}
-	for n := 1; ; n++ {
-		err := request()
-		lasts := slices.ContainsFunc(lasting, func(kind error) bool { return errors.Is(err, kind) })
-		if err == nil || lasts || n == attempts || wait.Sleep(ctx, t.pause<<(n-1)) != nil {
-			return t.failed(err)
+	defer t.outage.Store(nil)
+	for n, begun := 1, time.Now(); ; n++ {
+		cause := request()
+		err := t.failed(cause)
+		if !errors.Is(err, ErrOutage) || errors.Is(cause, errHangs) {
+			return err
+		}
+		if n >= attempts && time.Since(begun) >= t.Outlast {
+			return err
+		}
+
+		t.outage.Store(&err)
+		if wait.Sleep(ctx, t.pause<<min(n-1, maxDoublings)) != nil {
+			return err
 		}
 	}
 }
+
+// Outage returns the error after which a request is being repeated, or nil.
+func (t *Target) Outage() error { return *cmp.Or(t.outage.Load(), new(error)) }
 
 func (t *Target) put(ctx context.Context, name string, b []byte) error {
 	return t.repeat(ctx, func() error { return t.store.Put(ctx, name, b) })

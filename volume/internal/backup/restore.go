@@ -29,18 +29,15 @@ func (t *Target) WriteImage(ctx context.Context, b *Backup, out io.Writer) error
 	})
 }
 
-// Restore passes a backup to read, as a checked export.
-func (t *Target) Restore(ctx context.Context, b *Backup, read func(context.Context, io.Reader) error) error {
-	return t.holding(ctx, b, func(m *manifest) error { return t.export(ctx, &manifest{}, m, Snapshot{}, read) })
-}
-
 // holding keeps policies from a backup while it is used. The manifest is read after the hold was written, so a
 // sweep sees one of them.
 func (t *Target) holding(ctx context.Context, b *Backup, use func(*manifest) error) error {
 	hold := t.hold(ctx, b.run, uuid.NewString())
 	defer func() { _ = t.store.Delete(ctx, hold) }() // it expires
 	m, err := t.manifest(ctx, b.run)
+	t.markManifest(ctx, b.run, err)
 	if err == nil {
+		t.begin(m.Data)
 		err = use(m)
 	}
 	if errors.Is(err, ErrDamaged) {
@@ -100,8 +97,7 @@ func differences(base, m *manifest) (all []incoming, bytes int64) {
 
 // restore writes what makes the disk of base that of m, in ascending order.
 func (t *Target) restore(ctx context.Context, base, m *manifest, w image.PartWriter) error {
-	regions, total := differences(base, m)
-	t.begin(total)
+	regions, _ := differences(base, m)
 	return inParallel(ctx, restoresAtOnce, regions, func() func(context.Context, incoming) error {
 		b := new(buffer)
 		return func(ctx context.Context, in incoming) error {

@@ -37,9 +37,15 @@ func (s *Site) Demote(ctx context.Context, discard bool) (*Backup, error) {
 		return nil, err
 	}
 	s.Record.Standby = true
-	of, err := s.finalSnapshot(ctx, local.milestone())
-	if err != nil || of.isImported() {
+	if is, err := s.equalsSuccessor(ctx, local); err != nil || (is && !discard) {
 		return nil, err
+	}
+	of, err := s.finalSnapshot(ctx, local.milestone())
+	if err != nil {
+		return nil, err
+	}
+	if of.isImported() {
+		return nil, s.report(ctx, openapi.ReportProtectionRequest{Discard: &discard})
 	}
 	made, err := (&writer{Site: s, of: of, final: true}).complete(ctx, nil)
 	if err != nil {
@@ -50,6 +56,19 @@ func (s *Site) Demote(ctx context.Context, discard bool) (*Backup, error) {
 		s.Feedback.Infof("Snapshot %s keeps the present disk.", of.Name)
 	}
 	return made, s.report(ctx, openapi.ReportProtectionRequest{Discard: &discard})
+}
+
+// equalsSuccessor reports whether the volume has handed over, and has only got a policy's snapshots since.
+func (s *Site) equalsSuccessor(ctx context.Context, local history) (bool, error) {
+	if !local.isDemoted() || local.milestone().isDemotion() {
+		return false, nil
+	}
+	runs, err := s.list(ctx, s.series())
+	if err != nil || !s.hasHandedOver(runs, local) {
+		return false, err
+	}
+	equal, err := s.Volume.Equal(ctx, history{local.anchor()})
+	return len(equal) > 0, err
 }
 
 // finalSnapshot keeps the snapshot of an earlier demotion, because the other site may have followed it already.
@@ -148,13 +167,22 @@ func Force(ctx context.Context, all []*Site) (err error) {
 	for i := 0; err == nil && i < len(sites); i++ {
 		err = sites[i].settle(ctx, locals[i], common)
 	}
-	for i := 0; err == nil && i < len(sites); i++ {
-		_, err = sites[i].take(ctx, promoted)
+	for i := 0; err == nil && i < len(all); i++ {
+		err = all[i].markPromotion(ctx)
 	}
 	if err != nil {
 		return err
 	}
 	return makePrimaries(ctx, all)
+}
+
+// markPromotion also takes the snapshot on a primary whose demotion the control plane has forgotten.
+func (s *Site) markPromotion(ctx context.Context) error {
+	local, err := s.history(ctx)
+	if err == nil && (s.Record.Standby || local.isDemoted()) {
+		_, err = s.take(ctx, promoted)
+	}
+	return err
 }
 
 // commonSnapshot returns the name to which the volumes roll back. It returns "" if a disk may have writes of its
@@ -188,12 +216,7 @@ func (s *Site) settle(ctx context.Context, local history, name string) error {
 	if !at.isImported() {
 		return nil
 	}
-	taken := at.takenAt()
-	for _, b := range s.Record.Backups { // an imported snapshot has the time of its import
-		if b.SnapshotID == at.ID.String() && b.TakenAt != nil {
-			taken = *b.TakenAt
-		}
-	}
+	taken := s.timeOf(at)
 	s.Feedback.Warnf("volume %s has the disk of %s, which is %v old (snapshot %s); it lacks all later writes",
 		s.Description.Name, words.Time(taken), time.Since(taken).Round(time.Second), at.Name)
 	return s.report(ctx, openapi.ReportProtectionRequest{Followed: new(at.identity())})

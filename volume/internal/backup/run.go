@@ -24,6 +24,8 @@ type writer struct {
 
 	local history
 	runs  listing
+	// existed says that the target had the snapshot's backup, so the run has only inspected it.
+	existed bool
 }
 
 // switches reports whether the backup is part of a change of roles.
@@ -37,13 +39,17 @@ func (w *writer) write(ctx context.Context) (m *manifest, err error) {
 	if w.runs, err = w.list(ctx, w.series()); err != nil {
 		return nil, err
 	}
-	parent, err := w.newestReadable(ctx, w.runs.backups().where(w.local.has))
+	if err := w.wantPrimary(); err != nil {
+		return nil, err
+	}
+	parent, err := w.inspectedParent(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var base Snapshot
 	if parent.run != nil {
 		if base = w.local.find(parent.identity); base.ID == w.of.ID && !parent.needsAny(w.runs.damaged()) {
+			w.existed = true
 			return parent, nil
 		}
 	}
@@ -61,6 +67,19 @@ func (w *writer) write(ctx context.Context) (m *manifest, err error) {
 	defer reader.Close()
 	from.Snapshot = reader
 	return w.writeFrom(objects.InBackground(ctx), from, parent)
+}
+
+// inspectedParent returns the newest backup whose snapshot the volume has. Its lost pieces have markers in w.runs.
+func (w *writer) inspectedParent(ctx context.Context) (*manifest, error) {
+	parent, err := w.newestReadable(ctx, w.runs.backups().where(w.local.has))
+	if err != nil || parent.run == nil {
+		return parent, err
+	}
+	marked, err := w.inspect(ctx, parent, w.runs.damaged())
+	if marked {
+		w.runs, err = w.list(ctx, w.series())
+	}
+	return parent, err
 }
 
 // newestReadable returns an empty manifest without a run if none of the runs has an intact manifest.
@@ -115,7 +134,7 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 	return &manifest{run: r, contents: contents{[]string{}, []region{}}, header: header{
 		Version: manifestVersion, Object: r.object(), Volume: w.Description, Snapshot: w.of.Name, SnapshotID: w.of.ID,
 		Size: size, Parent: cmp.Or(parent.run, &run{}).identity, Followed: w.Record.Followed, Final: w.final,
-		MasterKey: w.MasterKey, Together: w.Record.Together,
+		MasterKey: w.MasterKey, Together: w.Record.Together, Source: w.Record.Source,
 	}}
 }
 
@@ -144,7 +163,7 @@ func (w *writer) unfinished(ctx context.Context, parent string) (*manifest, piec
 		return nil, nil, err
 	}
 	m, err := w.manifest(ctx, r)
-	if err != nil || m.Parent != parent || m.Final {
+	if err != nil || m.Parent != parent || m.Final || m.needsAny(w.runs.damaged()) {
 		return nil, nil, unlessDamage(err)
 	}
 	return m, sent, nil

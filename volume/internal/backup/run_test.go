@@ -64,11 +64,11 @@ func TestListsThatHaveParted(t *testing.T) {
 	w.want(s.disk.equals(v.disk), "the standby differs")
 }
 
-// counting returns a hook that counts the requests for pieces, and the other requests.
-func counting(pieces, others *int) hook {
+// counting returns a hook that counts one kind of requests for pieces, and the other requests.
+func counting(verb string, pieces, others *int) hook {
 	*pieces, *others = 0, 0
 	return func(r request) error {
-		if strings.HasPrefix(r.name, piecesFolder) {
+		if strings.HasPrefix(r.name, piecesFolder) && r.verb == verb {
 			*pieces++
 		} else {
 			*others++
@@ -84,16 +84,16 @@ func TestRequestsAreFew(t *testing.T) {
 	s := v.standby()
 	var pieces, others int
 	for range 12 {
-		w.must(v.write(0).backupKeeping(8, counting(&pieces, &others)))
-		w.want(pieces == 1 && others <= 10, "a backup has made %d requests for pieces and %d others", pieces, others)
-		w.must(s.follow(counting(&pieces, &others)))
-		w.want(pieces == 1 && others <= 5, "a follow has made %d requests for pieces and %d others", pieces, others)
+		w.must(v.write(0).backupKeeping(8, counting("put", &pieces, &others)))
+		w.want(pieces == 1 && others <= 14, "a backup has made %d requests for pieces and %d others", pieces, others)
+		w.must(s.follow(counting("get", &pieces, &others)))
+		w.want(pieces == 1 && others <= 6, "a follow has made %d requests for pieces and %d others", pieces, others)
 	}
-	w.must(cmp.Or(s.follow(nil), s.follow(counting(&pieces, &others))))
+	w.must(cmp.Or(s.follow(nil), s.follow(counting("get", &pieces, &others))))
 	w.want(pieces+others == 1, "a follow without news has made %d requests", pieces+others)
-	w.must(v.backup(counting(&pieces, &others)))
+	w.must(v.backup(counting("put", &pieces, &others)))
 	w.want(pieces == 0 && len(w.backups()) == 8, "a repeated backup has sent %d pieces", pieces)
-	w.must(w.restore(counting(&pieces, &others), w.backups()[7]))
+	w.must(w.restore(counting("get", &pieces, &others), w.backups()[7]))
 	w.want(pieces <= 4, "a restore of two regions has read %d pieces", pieces)
 }
 
@@ -158,7 +158,7 @@ func TestRefresh(t *testing.T) {
 	v, policy := w.volume(), schedule.Policy{Name: "p", EverySeconds: 60, KeepLast: 1, Backup: "t", RefreshSeconds: 120}
 	for i, want := range []int{0, 2, 0, 2} {
 		var pieces, others int
-		w.must(v.write().backupBy(policy, counting(&pieces, &others)))
+		w.must(v.write().backupBy(policy, counting("put", &pieces, &others)))
 		w.want(pieces == want, "run %d has sent %d pieces, want %d", i, pieces, want)
 	}
 	w.wantWhole()

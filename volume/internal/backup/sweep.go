@@ -14,26 +14,22 @@ import (
 
 var errChanged = errors.New("another client has changed the backups meanwhile")
 
-// Delete removes backups of one series, and frees their space. With all, it also removes the unfinished runs.
+// Delete removes backups of one series, and frees their space. With all, it also removes the unfinished runs
+// of their volume.
 func (t *Target) Delete(ctx context.Context, backups []*Backup, all bool, notes *feedback.Sink) error {
-	series := backups[0].series
+	series, writer := backups[0].series, backups[0].volumeID
 	runs, err := t.list(ctx, series)
 	if err != nil {
 		return err
 	}
-	doomed := runs.manifests().where(func(r *run) bool { return all && !r.isDone() })
+	doomed := runs.manifests().where(func(r *run) bool { return all && !r.isDone() && r.volumeID == writer })
 	for _, b := range backups {
 		doomed = append(doomed, b.run)
 	}
 	if err := each(ctx, doomed, t.drop); err != nil {
 		return err
 	}
-	for range attempts {
-		if err = t.sweep(ctx, series); !errors.Is(err, errChanged) {
-			break
-		}
-	}
-	if err != nil {
+	if err := t.sweepSettled(ctx, series); err != nil {
 		notes.Notef("the space was not freed: %v; a later backup frees it, or `graven backup rm %s --all` "+
 			"if no backup is left", err, series)
 	}
@@ -68,6 +64,16 @@ func (t *Target) drop(ctx context.Context, r *run) error {
 	return t.put(ctx, r.object()+doneSuffix, nil)
 }
 
+// sweepSettled repeats a sweep that another client has disturbed.
+func (t *Target) sweepSettled(ctx context.Context, series string) (err error) {
+	for range attempts {
+		if err = t.sweep(ctx, series); !errors.Is(err, errChanged) {
+			break
+		}
+	}
+	return err
+}
+
 // sweep deletes the pieces that no manifest names, and marks the pieces that backups lack.
 func (t *Target) sweep(ctx context.Context, series string) error {
 	stored, err := t.listPieces(ctx, series, "")
@@ -82,6 +88,7 @@ func (t *Target) sweep(ctx context.Context, series string) error {
 	horizon := cmp.Or(runs.where((*run).isDone).newest(), &run{}).name
 	inUse := cmp.Or(runs.where(func(r *run) bool { return !r.exists && t.isHeld(r) }).newest(), &run{}).name
 	isFree := func(run string) bool { return run <= horizon && run > inUse }
+	var denied error // a piece that can't be deleted must not keep those of other runs
 	for run, regions := range stored {
 		err := each(ctx, regions, func(ctx context.Context, region int32) error {
 			if needed.has(run, region) || !isFree(run) {
@@ -89,9 +96,14 @@ func (t *Target) sweep(ctx context.Context, series string) error {
 			}
 			return t.remove(ctx, pieceName(series, run, region))
 		})
-		if err != nil {
+		if errors.Is(err, ErrDenied) {
+			denied = err
+		} else if err != nil {
 			return err
 		}
+	}
+	if denied != nil {
+		return denied
 	}
 	if f, ok := t.store.(folder); ok {
 		hasEnded := func(run string) bool { return isFree(run) && !runs.has(run) }

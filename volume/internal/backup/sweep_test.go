@@ -181,7 +181,7 @@ func TestFullTargetGivesUpExpiredData(t *testing.T) {
 func TestFullTargetSaysWhyItStaysFull(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	err := w.volume().write(perRegion).backupKeeping(1, func(r request) error {
+	err := w.emptyVolume().write(perRegion).backupKeeping(1, func(r request) error {
 		if !strings.HasPrefix(r.name, piecesFolder) {
 			return nil
 		}

@@ -26,6 +26,9 @@ var (
 	ErrNoBackup = errors.New("there is no such backup")
 	ErrDamaged  = errors.New("it is damaged or missing")
 	ErrSplit    = errors.New("both sites were written")
+	// ErrOutage may pass by itself. ErrDenied lasts until the keys, the permissions or the mount are changed.
+	ErrOutage = errors.New("the target does not answer")
+	ErrDenied = errors.New("the target refuses this client")
 )
 
 // keyCheck names an object that has only its own name, by which a client knows that it has the right key.
@@ -39,6 +42,8 @@ type Target struct {
 	Name string
 	// Progress counts the bytes of data that the present operation has copied, and has to copy.
 	Progress struct{ Done, Total atomic.Int64 }
+	// Outlast is how long a request is repeated during an outage. Without it, that takes a few seconds.
+	Outlast time.Duration
 
 	store objects.Store
 	key   *age.X25519Identity
@@ -46,6 +51,8 @@ type Target struct {
 	pause time.Duration // before a request is repeated; it doubles
 
 	bandwidth int64 // how many bytes a backup reads in a second; 0 for no limit
+
+	outage atomic.Pointer[error] // of a request that is being repeated
 }
 
 // Init makes an existing folder or bucket a target, and writes the target's file. It completes an earlier call.
@@ -74,6 +81,9 @@ func InitWithCA(ctx context.Context, files targetfile.Folder, name, url, ca stri
 	}
 	f.CA = cmp.Or(ca, f.CA)
 	t, err := connect(ctx, f)
+	if err != nil && !isNew && restoreMarker(ctx, f, where) == nil {
+		t, err = connect(ctx, f)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -99,6 +109,19 @@ func InitWithCA(ctx context.Context, files targetfile.Folder, name, url, ca stri
 		return nil, err
 	}
 	return f, t.put(ctx, keyCheck, sealed)
+}
+
+// restoreMarker gives a target its lost marker back. An empty mount point has no keyCheck, and so gets none.
+func restoreMarker(ctx context.Context, f *targetfile.File, where objects.Location) error {
+	restore := func() error { return keysOf(f).Restore(ctx, where, f.StoreID, keyCheck) }
+	if where.Dir == "" {
+		return restore()
+	}
+	return doInTime(ctx, func() error { return agentsOf(where.Dir).do(restore) })
+}
+
+func keysOf(f *targetfile.File) objects.Keys {
+	return objects.Keys{ID: f.AccessKeyID, Secret: f.SecretAccessKey, From: "the target's file", CA: f.CA}
 }
 
 func checkCA(where objects.Location, ca string) error {
@@ -173,11 +196,11 @@ func connect(ctx context.Context, f *targetfile.File) (*Target, error) {
 	}
 	switch {
 	case err != nil:
+		return t, fault.Mark(fmt.Errorf("target %s: %s", t.Name, err.Error()), ErrDenied)
 	case where.Dir != "":
 		t.store, err = openFolder(ctx, where.Dir, f.StoreID)
 	default:
-		keys := objects.Keys{ID: f.AccessKeyID, Secret: f.SecretAccessKey, From: "the target's file", CA: f.CA}
-		t.store, err = keys.Open(ctx, where, f.StoreID)
+		t.store, err = keysOf(f).Open(ctx, where, f.StoreID)
 	}
 	return t, t.failed(err)
 }

@@ -122,3 +122,19 @@ func TestManualRestoresAFolderWithoutGraven(t *testing.T) {
 	w.must(cmp.Or(err, diskReader{now: v.disk}.Read(t.Context(), want, 0)))
 	w.want(bytes.Equal(got, want), "the image differs from the snapshot")
 }
+
+func TestInitRepairsLostObjects(t *testing.T) {
+	t.Parallel()
+	w, files, dir := newWorld(t), targetfile.Folder(t.TempDir()), t.TempDir()
+	f, err := Init(t.Context(), files, "t", dir)
+	w.must(err)
+	for _, name := range []string{markerFile, keyCheck} {
+		w.must(os.Remove(filepath.Join(dir, name)))
+		w.must(errorOf(Init(t.Context(), files, "t", dir)))
+		target, err := Open(t.Context(), f)
+		w.must(err)
+		target.Close()
+	}
+	w.must(cmp.Or(os.RemoveAll(dir), os.Mkdir(dir, 0o700)))
+	w.want(errorOf(Init(t.Context(), files, "t", dir)) != nil, "an empty mount point has become the target")
+}

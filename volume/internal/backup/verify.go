@@ -53,7 +53,7 @@ func (v *verifier) verify(ctx context.Context, backups []*Backup) ([]*Backup, er
 	runs, err := v.list(ctx, v.series)
 	v.marked = runs.damaged()
 	for i := 0; err == nil && i < len(backups); i++ {
-		backups[i].damaged, err = v.isDamaged(ctx, backups[i].run)
+		backups[i].damaged, err = v.isDamagedBeyond(ctx, backups[i].run, &manifest{})
 	}
 	if v.unrecorded != nil {
 		v.notes.Warnf("later backups don't learn of this result, because it was not recorded: %v", v.unrecorded)
@@ -64,7 +64,8 @@ func (v *verifier) verify(ctx context.Context, backups []*Backup) ([]*Backup, er
 	return slices.DeleteFunc(backups, func(b *Backup) bool { return b.damaged && !runs.has(b.name) }), err
 }
 
-func (v *verifier) isDamaged(ctx context.Context, r *run) (bool, error) {
+// isDamagedBeyond reads the pieces of a backup, except those that it shares with another one.
+func (v *verifier) isDamagedBeyond(ctx context.Context, r *run, other *manifest) (bool, error) {
 	m, err := v.manifest(ctx, r)
 	if unlessDamage(err) != nil {
 		return false, err
@@ -72,9 +73,13 @@ func (v *verifier) isDamaged(ctx context.Context, r *run) (bool, error) {
 	if v.record(ctx, r.object()+damageSuffix+theManifest, r.hasDamagedManifest(), err); err != nil {
 		return true, unlessDamage(err)
 	}
+	shared := pieceSet{}
+	for run, region := range other.pieces {
+		shared.add(run, region)
+	}
 	var unread []piece
 	for run, region := range m.pieces {
-		if !v.read.has(run, region) {
+		if !v.read.has(run, region) && !shared.has(run, region) {
 			v.read.add(run, region)
 			unread = append(unread, piece{v.series, run, region})
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -29,6 +30,8 @@ type Volume interface {
 	Confirm(ctx context.Context) error
 	// Report changes the volume's record.
 	Report(ctx context.Context, r openapi.ReportProtectionRequest) error
+	// Retention returns what a policy keeps now, or nil if it must delete nothing.
+	Retention(ctx context.Context, policy string) (*Retention, error)
 	// Take takes a snapshot.
 	Take(ctx context.Context, name string) (Snapshot, error)
 	// Undo rolls an unfinished import back, if there is one; to a snapshot if the import has not kept the disk.
@@ -98,6 +101,8 @@ type Site struct {
 	// Record is the volume's when the job begins.
 	Record   openapi.Protection
 	Feedback *feedback.Sink
+	// Caller is the user who has asked for the operation; zero for a policy.
+	Caller caller.Principal
 }
 
 func (s *Site) series() string { return cmp.Or(s.Record.Series, s.Description.VolumeID) }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -238,6 +239,7 @@ func (v *fakeVolume) backupKeeping(n int32, h hook) error {
 func (v *fakeVolume) backupBy(p schedule.Policy, h hook) error {
 	policy, err := schedule.New(p)
 	v.must(err)
+	v.policy = policy
 	return errorOf(v.site(h).Backup(v.Context(), v.snapshots[len(v.snapshots)-1].ID.String(), policy))
 }
 
@@ -246,6 +248,7 @@ func (v *fakeVolume) standby() *fakeVolume {
 	all, err := v.target(nil).Find(v.Context(), Query{Volume: v.id})
 	v.must(err)
 	s, b := v.emptyVolume(), all[len(all)-1]
+	s.owner = v.owner
 	v.must(cmp.Or(v.target(nil).Restore(v.Context(), b, s.Import), s.site(nil).Join(v.Context(), b)))
 	return s
 }
@@ -297,4 +300,9 @@ func (w *world) wantNoGarbage() {
 	for _, name := range w.names("") {
 		w.want(needed[name], "%s is left over", name)
 	}
+}
+
+// Restore passes a small backup to read.
+func (t *Target) Restore(ctx context.Context, b *Backup, read func(context.Context, io.Reader) error) error {
+	return t.RestoreFrom(ctx, b, 0, func(ctx context.Context, s Step) error { return read(ctx, s.Export) })
 }

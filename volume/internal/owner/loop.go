@@ -46,9 +46,9 @@ type Loop struct {
 	Lanes   []Lane
 	Work    Work
 	Logger  *slog.Logger
-	// Targets, unless nil, returns the sorted names of the owner's backup targets. Each runs up to TargetSlots jobs
-	// at a time, so that a stalled target does not fill its lane.
-	Targets     func() []string
+	// Targets, unless nil, returns the sorted names of the owner's backup targets, and their errors. Each runs up to
+	// TargetSlots jobs at a time, so that a stalled target does not fill its lane.
+	Targets     func() ([]string, []openapi.TargetError)
 	TargetSlots int
 
 	mu      sync.Mutex
@@ -99,7 +99,7 @@ func (l *Loop) request(id string) *openapi.ClaimJobRequest {
 	r := l.Request
 	r.ClaimID, r.WaitSeconds = id, pollSeconds
 	if l.Targets != nil {
-		r.Targets = l.Targets()
+		r.Targets, r.TargetErrors = l.Targets()
 		isFree := func(name string) bool { return l.using[name] < l.TargetSlots }
 		r.BusyTargets = slices.DeleteFunc(slices.Clone(r.Targets), isFree)
 	}
@@ -138,7 +138,8 @@ func (l *Loop) poll(ctx context.Context, r *openapi.ClaimJobRequest) (*Claim, er
 		}
 	}, func(ctx context.Context) {
 		for l.Targets != nil && wait.Sleep(ctx, targetsPoll) == nil {
-			if !slices.Equal(l.Targets(), r.Targets) {
+			names, failures := l.Targets()
+			if !slices.Equal(names, r.Targets) || !slices.Equal(failures, r.TargetErrors) {
 				end(errFreed)
 			}
 		}

@@ -81,6 +81,11 @@ func IsDecided(err error) bool {
 	return ok
 }
 
+// Ends reports whether a job gets no further owner after work that has returned err. ctx is that of the work.
+func Ends(ctx context.Context, err error) bool {
+	return outcome(ctx, nil, err).State != openapi.JobWaiting
+}
+
 // outcome returns the last report for work that has returned. ctx is the context of that work.
 func outcome(ctx context.Context, result *openapi.JobResult, err error) openapi.JobReport {
 	v, decided := errors.AsType[*verdict](err)

@@ -165,7 +165,7 @@ whole, and the volume keeps its snapshot. A restore of this backup fails.`,
 		Args:    ui.Exactly("VOLUME[@SNAPSHOT]"),
 	}
 	c := newCall(a, cmd, theOnlyTarget)
-	all := cmd.Flags().Bool("all", false, "delete all backups of the volume and of its standbys")
+	all := cmd.Flags().Bool("all", false, "delete all backups that the volume has written")
 	yes := cmd.Flags().BoolP("yes", "y", false, "with --all, don't ask")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()

@@ -125,6 +125,9 @@ func policyRows(t *ui.Table, policies ...openapi.Policy) {
 				keeps = append(keeps, fmt.Sprint(n, " ", keepPeriods()[i]))
 			}
 		}
+		if p.RetentionPaused {
+			keeps = append(keeps, "and all others until it is set again")
+		}
 		backup := cmp.Or(p.Backup, "-")
 		if p.RefreshSeconds > 0 {
 			backup += ", refreshed after " + intervalText(p.RefreshSeconds)
@@ -190,6 +193,9 @@ func protectionRows(t *ui.Table, p *openapi.Protection) {
 		}
 		if b.Damage != "" {
 			t.Row("damaged backups", b.Target+": "+b.Damage)
+		}
+		if b.RetentionError != "" {
+			t.Row("retention stopped", b.RetentionError)
 		}
 	}
 	if p.Split != "" {

@@ -1,0 +1,77 @@
+package protection
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/gravenio/graven/store/internal/records"
+)
+
+// The volumes of a group get their snapshots at one moment, but back them up at their own speeds. If each took its
+// newest snapshot, slow members would skip different moments, and no moment would be in the backups of all.
+//
+// A member's frontier is the snapshot that it is backing up, or has backed up last. No member passes the frontier of
+// another one without a backup of that moment. So all members have the moment of the slowest, and none waits. The
+// snapshots of all frontiers stay in all members, and the owners of backup jobs keep the common moment.
+
+// partners returns the other primaries of a group that have a policy.
+func (v volume) partners(group []volume, policy string) []volume {
+	return slices.DeleteFunc(slices.Clone(group), func(o volume) bool {
+		return o.id == v.id || o.Rec.Standby || o.Policies[policy].IsZero()
+	})
+}
+
+// frontiers returns the volume's snapshots that are frontiers of its partners.
+func (t *Table) frontiers(v volume, group []volume, p *policyRow) []ownSnapshot {
+	var names []string
+	for _, o := range v.partners(group, p.Name) {
+		names = append(names, cmp.Or(t.jobs.BacksUp(o.id, p.Backup), o.Targets[p.Backup].Snapshot))
+	}
+	return slices.DeleteFunc(v.snapshotsOf(p.Name), func(s ownSnapshot) bool { return !slices.Contains(names, s.Name) })
+}
+
+// commonOfStandbys returns the ID of a standby's newest snapshot that all standbys of its group have, or "". A forced
+// promotion rolls them back to it.
+func (v volume) commonOfStandbys(group []volume, policy string) string {
+	common := v.snapshotsOf(policy)
+	for _, o := range group {
+		if o.Rec.Standby && !o.Policies[policy].IsZero() {
+			common = slices.DeleteFunc(common, func(s ownSnapshot) bool {
+				return records.FindSnapshot(o.Snapshots, s.Name) == nil
+			})
+		}
+	}
+	if !v.Rec.Standby || len(common) == 0 {
+		return ""
+	}
+	return common[len(common)-1].SnapshotID
+}
+
+// Partners returns, by policy, the sorted series of the volumes that are taken at one moment with a volume.
+func (v *View) Partners(volumeID string) map[string][]string {
+	v.RLock()
+	defer v.RUnlock()
+	one, ok := v.t.volume(volumeID)
+	if !ok || one.Together == "" {
+		return nil
+	}
+	group, all := v.t.groups()[one.group()], map[string][]string{}
+	for policy := range one.Policies {
+		for _, o := range one.partners(group, policy) {
+			all[policy] = append(all[policy], cmp.Or(o.Site.Series, o.id))
+		}
+		slices.Sort(all[policy])
+	}
+	return all
+}
+
+// groups returns the volumes of each group.
+func (t *Table) groups() map[string][]volume {
+	groups := map[string][]volume{}
+	for v := range t.all {
+		if v.Together != "" {
+			groups[v.group()] = append(groups[v.group()], v)
+		}
+	}
+	return groups
+}

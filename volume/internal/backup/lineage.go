@@ -1,0 +1,120 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/schedule"
+)
+
+// The newest backup of a series is not always a step forward for a standby. Newer backups may have been deleted or
+// lost, a second target may lag, and another standby may have been promoted for a drill. This file decides.
+
+// anchor returns the snapshot that the disk of a standby equals.
+func (h history) anchor() Snapshot { return h.last(Snapshot.CanAnchor) }
+
+// CanAnchor reports whether both sites have the snapshot. A standby must keep the newest such snapshot.
+func (s Snapshot) CanAnchor() bool { return s.isImported() || s.isDemotion() }
+
+// next returns the backup that a standby should equal, or nil. A standby stays with the volume that it follows
+// until that volume hands over by a demotion.
+func (s *Site) next(ctx context.Context, runs listing, at Snapshot) (*run, error) {
+	if s.Record.Discard {
+		return runs.backups().where(s.isForeign).newest(), nil
+	}
+	newest, source := runs.backups().newest(), s.sourceOf(runs, at)
+	if newest == nil || !at.isImported() || source == "" || newest.volumeID == source {
+		return newest, nil
+	}
+
+	last := runs.backups().where(func(r *run) bool { return r.volumeID == source }).newest()
+	h, err := s.header(ctx, newest)
+	switch {
+	case err != nil:
+		return last, unlessDamage(err)
+	case h.Followed == at.identity() && strings.HasPrefix(at.Name, demoted):
+		return newest, nil
+	case last == nil || h.Followed != last.identity:
+		return last, nil
+	}
+	if h, err = s.header(ctx, last); h.Final {
+		return newest, nil
+	}
+	return last, err
+}
+
+// sourceOf returns the ID of the volume from which a snapshot was imported, or "" if that is unknown.
+func (s *Site) sourceOf(runs listing, at Snapshot) string {
+	if r := runs.firstOf(at); r != nil {
+		return r.volumeID
+	}
+	if s.Record.Source != nil {
+		return s.Record.Source.VolumeID
+	}
+	return ""
+}
+
+// firstOf returns the first run of a snapshot, or nil.
+func (l listing) firstOf(s Snapshot) *run {
+	identity := s.identity()
+	if i := slices.IndexFunc(l, func(r *run) bool { return r.identity == identity }); i >= 0 {
+		return l[i]
+	}
+	return nil
+}
+
+// isBehind reports whether a backup is older than the standby's disk. Clocks decide only if descent does not.
+func (s *Site) isBehind(runs listing, local history, to *manifest) bool {
+	at := local.anchor()
+	switch {
+	case at.Name == "", s.Record.Discard:
+		return false
+	case local.has(to.run):
+		return local.position(local.find(to.identity)) < local.position(at)
+	case to.Parent == at.identity(), to.Followed == at.identity():
+		return false
+	}
+	if r := runs.firstOf(at); r != nil {
+		return to.name < r.name || (to.time.Before(r.time) && !schedule.IsFuture(r.time, s.now()))
+	}
+	since := s.timeOf(at)
+	return !to.time.After(since) && !schedule.IsFuture(since, s.now())
+}
+
+// timeOf returns when a snapshot's original was taken. An imported snapshot itself has the time of its import.
+func (s *Site) timeOf(at Snapshot) time.Time {
+	for _, b := range s.Record.Backups {
+		if b.SnapshotID == at.ID.String() && b.TakenAt != nil {
+			return *b.TakenAt
+		}
+	}
+	return at.takenAt()
+}
+
+// isDemoted reports whether the volume's last change of roles was a demotion, as far as its snapshots tell.
+func (h history) isDemoted() bool {
+	return h.last(func(s Snapshot) bool {
+		return s.isDemotion() || (!s.isImported() && strings.HasPrefix(s.Name, promoted))
+	}).isDemotion()
+}
+
+// hasHandedOver reports whether another volume has taken over after this volume's demotion. A restored etcd or an
+// adoption can have forgotten that.
+func (s *Site) hasHandedOver(runs listing, local history) bool {
+	own := runs.backups().where(s.isOwn).newest()
+	return local.isDemoted() && own != nil && own != runs.backups().newest() && local.find(own.identity).isDemotion()
+}
+
+// wantPrimary keeps the outdated disk of such a volume from becoming the newest backup.
+func (w *writer) wantPrimary() error {
+	if w.switches() || !w.hasHandedOver(w.runs, w.local) {
+		return nil
+	}
+	name := w.Description.Name
+	return fault.WithHint(fmt.Errorf("volume %s was demoted, and another volume has taken over", name),
+		"run `graven volume demote %s` again; if the other site is lost, `graven volume promote %[1]s --force`", name)
+}

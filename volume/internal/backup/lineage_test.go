@@ -1,0 +1,113 @@
+package backup
+
+import (
+	"cmp"
+	"errors"
+	"testing"
+
+	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/fault"
+)
+
+func TestStandbyOnlyMovesForward(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	w.must(cmp.Or(a.write(0).backup(nil), a.write(1).backup(nil), b.follow(nil)))
+	for left := 2; left >= 0; left-- {
+		w.must(cmp.Or(w.rm(nil, w.backups()[left]), b.follow(nil)))
+		w.want(b.disk.equals(a.disk), "with %d backups left, the standby has gone back", left)
+	}
+	w.must(cmp.Or(a.write(2).backup(nil), b.follow(nil)))
+	w.want(b.disk.equals(a.disk), "the standby has stopped")
+}
+
+func TestDrillLeavesProductionAlone(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	drill := a.standby()
+	drill.name = "drill"
+	w.must(cmp.Or(w.force(drill), drill.write(0).backup(nil), b.follow(nil)))
+	w.want(b.disk.equals(a.disk), "the standby has followed the drill")
+	w.want(Newest(w.backups(), a.name).volumeID == a.id, "a restore would get the drill")
+
+	w.must(a.write(1).backup(nil))
+	_, err := w.target(nil).ToDelete(t.Context(), Query{Volume: "drill", Snapshot: a.newest})
+	w.want(errors.Is(err, ErrNoBackup), "production's backup by the drill's name: %v", err)
+	doomed, err := w.target(nil).ToDelete(t.Context(), Query{Volume: "drill"})
+	w.must(err)
+	w.must(cmp.Or(w.rm(nil, doomed...), a.backup(nil)))
+	w.want(w.wantWhole() == 2 && a.record.Split == "", "%d backups are left; %s", len(w.backups()), a.record.Split)
+
+	drill.name = a.name
+	w.must(drill.write(0).backup(nil))
+	_, err = w.target(nil).ToDelete(t.Context(), Query{Volume: a.name})
+	w.want(errors.Is(err, fault.ErrInvalid), "a name of two writers: %v", err)
+	w.must(cmp.Or(errorOf(b.site(nil).Demote(t.Context(), true)), b.follow(nil)))
+	w.want(b.disk.equals(drill.disk), "the standby can't be told to change its primary")
+}
+
+func TestThirdSiteFollowsASwitch(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	c := a.standby()
+	w.must(cmp.Or(a.write(0).demote(nil), b.promote(nil), b.write(1).backup(nil), c.follow(nil)))
+	w.want(c.disk.equals(b.disk), "the third site has stayed behind")
+}
+
+func TestStandbyNeedsPresentRights(t *testing.T) {
+	t.Parallel()
+	for _, role := range []caller.Role{caller.RoleClient, caller.RoleAdmin} {
+		w := newWorld(t)
+		a := w.emptyVolume()
+		a.owner = "ann"
+		w.must(a.write(0).backup(nil))
+		b := a.standby()
+		b.owner = "site2"
+		site := b.site(nil)
+		site.Caller = caller.Principal{Name: b.owner, Roles: []caller.Role{role}}
+		w.must(site.Join(t.Context(), w.backups()[0]))
+		w.must(cmp.Or(a.demote(nil), b.promote(nil), b.write(1).demote(nil), a.promote(nil)))
+
+		for _, c := range []struct {
+			primary, standby string
+			follows          bool
+		}{
+			{"ann", "site2", true},
+			{"bob", "site2", role == caller.RoleAdmin},
+			{"bob", "ann", false},
+			{"bob", "bob", true},
+		} {
+			a.owner, b.owner = c.primary, c.standby
+			w.must(a.write(2).backup(nil))
+			err := b.follow(nil)
+			w.want(b.disk.equals(a.disk) == c.follows && (err == nil) == c.follows, "%s, %+v: %v", role, c, err)
+		}
+	}
+}
+
+func TestForgottenDemotion(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	saved := a.record
+	w.must(cmp.Or(a.demote(nil), b.promote(nil), b.write(0).backup(nil), a.follow(nil), b.write(1).backup(nil)))
+	a.record = saved
+	w.want(a.write().backup(nil) != nil, "an outdated disk has become the newest backup")
+	w.must(cmp.Or(a.demote(nil), a.follow(nil), b.write().backup(nil)))
+	w.wantOrderly(a, b)
+
+	a.record = saved
+	w.must(cmp.Or(w.force(a), a.write(2).backup(nil)))
+}
+
+func TestDeletedFinalBackupIsNoSplit(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	w.must(cmp.Or(a.demote(nil), b.promote(nil), a.follow(nil), w.rm(nil, w.backups()[1]), b.write(0).backup(nil)))
+	w.must(cmp.Or(w.force(a), a.write(1).backup(nil)))
+	w.want(a.record.Split == "", "a lost site is taken for a split")
+}

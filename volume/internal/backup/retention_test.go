@@ -1,0 +1,134 @@
+package backup
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// restorable counts the backups that can be restored, and leaves no marker.
+func (w *world) restorable() (n int) {
+	for _, b := range w.backups() {
+		if w.restore(refusing("put", "", objects.ErrDenied), b) == nil {
+			n++
+		}
+	}
+	return n
+}
+
+func refusing(verb, prefix string, err error) hook {
+	return func(r request) error {
+		if r.verb == verb && strings.HasPrefix(r.name, prefix) {
+			return err
+		}
+		return nil
+	}
+}
+
+func TestRetentionAfterALostPiece(t *testing.T) {
+	t.Parallel()
+	for _, content := range [][]byte{nil, {}} {
+		w := newWorld(t)
+		v := w.volume()
+		w.must(v.write(0).backupKeeping(2, nil))
+		lost := w.names(piecesFolder)[2]
+		w.stored.Store(lost, content)
+		if content == nil {
+			w.stored.Delete(lost)
+		}
+		w.must(v.write(perRegion).backupKeeping(2, nil))
+		w.want(w.restorable() == 2 && v.damage != "", "%d backups restore; reported: %q", w.restorable(), v.damage)
+	}
+}
+
+func TestRetentionAfterARottenPiece(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	v := w.volume()
+	w.must(v.write(0).backupKeeping(2, nil))
+	w.content(w.names(piecesFolder)[2])[200] ^= 1
+	for _, want := range []int{1, 2, 2} {
+		w.must(v.write(perRegion).backupKeeping(2, nil))
+		w.want(w.restorable() == want, "%d backups restore, want %d", w.restorable(), want)
+	}
+	w.want(w.wantWhole() == 2 && v.damage == "", "damaged backups stay: %s", v.damage)
+}
+
+func TestArchivedPiecesAreSentAgain(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	v := w.volume()
+	w.stored.Store(w.names(piecesFolder)[0], make([]byte, minArchived))
+	archive := refusing("get", piecesFolder+v.id+"/0000000001", objects.ErrArchived)
+	w.must(cmp.Or(v.write().backup(archive), w.restore(archive, w.backups()[1])))
+	w.want(strings.HasPrefix(v.damage, "1 of 2"), "the report is %q", v.damage)
+}
+
+func TestRetentionPassesWhatItCannotDelete(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	v := w.volume()
+	locked := refusing("delete", w.backups()[0].object(), objects.ErrDenied)
+	for range 3 {
+		w.must(v.write(0).backupKeeping(1, locked))
+	}
+	w.want(w.wantWhole() == 2 && v.record.Backups[0].RetentionError != "", "the record is %+v", v.record)
+	w.must(v.backupKeeping(1, nil))
+	w.want(w.wantWhole() == 1 && v.record.Backups[0].RetentionError == "", "the record is %+v", v.record)
+}
+
+func TestPausedRetention(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	v := w.volume()
+	v.paused = true
+	w.must(v.write(0).backupKeeping(1, nil))
+	w.want(w.wantWhole() == 2, "a backup was deleted")
+}
+
+func TestGroupKeepsACommonMoment(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	fast, slow := w.emptyVolume(), w.emptyVolume()
+	fast.partners, slow.partners = []string{slow.id}, []string{fast.id}
+	for round := range 9 {
+		w.must(fast.write(0).backupKeeping(1, nil))
+		switch round % 3 {
+		case 0:
+			w.clock = w.clock.Add(-time.Minute)
+			slow.write(0)
+			fast.snapshots = fast.snapshots[len(fast.snapshots)-1:]
+		case 2:
+			w.must(slow.backupKeeping(1, nil))
+		}
+		all := w.backups()
+		for _, b := range writtenBy(all, []string{slow.id}) {
+			isSame := func(o *Backup) bool { return o != b && o.Snapshot == b.Snapshot }
+			w.want(slices.ContainsFunc(all, isSame), "round %d: only the slow volume has %s", round, b.Snapshot)
+		}
+		w.want(len(all) <= 5, "round %d: %d backups stay", round, len(all))
+	}
+}
+
+func TestRequestsOutlastAnOutage(t *testing.T) {
+	t.Parallel()
+	for cause, want := range map[error]error{errAway: nil, objects.ErrDenied: ErrDenied} {
+		w, failures := newWorld(t), 20*attempts
+		w.volume()
+		target := w.target(func(r request) error {
+			if r.verb != "get" || failures == 0 {
+				return nil
+			}
+			failures--
+			return cause
+		})
+		target.Outlast = time.Hour
+		err := target.Restore(t.Context(), w.backups()[0], w.emptyVolume().Import)
+		w.want(errors.Is(err, want), "after %q: got %v, want %v", cause, err, want)
+	}
+}

@@ -1,0 +1,53 @@
+package backup
+
+import (
+	"fmt"
+	"slices"
+
+	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/openapi"
+)
+
+// A standby's owner can read all that the standby imports. A policy's job has no credentials of that owner, and two
+// clusters may have different names for one party. So the standby records under which ownership of both volumes a
+// user has had the right, and the right lasts as long as that ownership.
+
+// sourceFor returns the record that permits the standby's present owner to follow a backup's volume.
+func (s *Site) sourceFor(h *header) *openapi.StandbySource {
+	owner, was := s.Description.Owner, s.Record.Source
+	isAdmin := was != nil && was.Admin && was.Reader == owner
+	if s.Caller.Name == owner {
+		isAdmin = s.Caller.Is(caller.RoleAdmin)
+	}
+	return &openapi.StandbySource{
+		VolumeID: h.Volume.VolumeID, Owner: h.Volume.Owner, Groups: h.Volume.Groups, Reader: owner, Admin: isAdmin,
+	}
+}
+
+func (s *Site) mayRead(h *header) bool {
+	owner, ours, theirs := s.Description.Owner, s.Record.Source, h.Source
+	isRemoved := func(group string) bool { return !slices.Contains(h.Volume.Groups, group) }
+	switch {
+	case owner == "", owner == h.Volume.Owner: // a volume without an owner belongs to the admins
+		return true
+	case s.Caller.Name == owner && s.Caller.Owns(h.Volume.Owner, h.Volume.Groups):
+		return true
+	case ours == nil && theirs == nil: // 0.10.0 has set the pair up
+		return true
+	case theirs != nil && theirs.Owner == owner && theirs.Reader == h.Volume.Owner: // the roles were switched
+		return true
+	case ours == nil || ours.Reader != owner:
+		return false
+	}
+	return ours.Admin || (ours.Owner == h.Volume.Owner && !slices.ContainsFunc(ours.Groups, isRemoved))
+}
+
+func (s *Site) wantRights(h *header) error {
+	if s.mayRead(h) {
+		return nil
+	}
+	err := fmt.Errorf("standby %s belongs to %q, who has no right to the newest backup of its primary",
+		s.Description.Name, s.Description.Owner)
+	return fault.WithHint(err, "give both volumes the same owner, or restore the standby anew")
+}

@@ -1,0 +1,83 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gravenio/graven/internal/fault"
+)
+
+// A query finds a whole series, to which a volume and its promoted standbys have written. Deletions and restores
+// must tell these writers apart: a standby may have been promoted only for a drill.
+
+// writersNamed returns the IDs of the volumes that have an ID or a name. A former name counts only if it is no
+// volume's last name.
+func writersNamed(series []*Backup, name string) []string {
+	last, ever := map[string]bool{}, map[string]bool{}
+	for _, b := range series {
+		delete(last, b.volumeID)
+		if b.volumeID == name || b.Volume.Name == name {
+			last[b.volumeID], ever[b.volumeID] = true, true
+		}
+	}
+	if len(last) == 0 {
+		last = ever
+	}
+	return slices.Sorted(maps.Keys(last))
+}
+
+func writtenBy(all []*Backup, writers []string) []*Backup {
+	return slices.DeleteFunc(slices.Clone(all), func(b *Backup) bool { return !slices.Contains(writers, b.volumeID) })
+}
+
+// ToDelete is FindExactly for the backups that the named volume itself has written.
+func (t *Target) ToDelete(ctx context.Context, q Query) ([]*Backup, error) {
+	found, err := t.FindExactly(ctx, q)
+	if err != nil || (q.Snapshot != "" && q.Volume == found[0].series) {
+		return found, err
+	}
+	series := found
+	if q.Snapshot != "" {
+		if series, err = t.List(ctx, Query{Volume: found[0].series, Owns: q.Owns}); err != nil {
+			return nil, err
+		}
+	}
+
+	writers := writersNamed(series, q.Volume)
+	own := writtenBy(found, writers)
+	switch {
+	case len(own) == 0:
+		err = fault.Mark(fmt.Errorf("target %s has no backup of %s", t.Name, q), ErrNoBackup)
+		return nil, fault.WithHint(err, "to delete what volume %s has written, name %s",
+			found[0].Volume.Name, found[0].volumeID)
+	case len(writers) > 1 && q.Snapshot == "":
+		return nil, fault.Invalidf("%d volumes called %s have written to target %s: name %s",
+			len(writers), q, t.Name, strings.Join(writers, " or "))
+	}
+	return own, nil
+}
+
+// Newest returns, of what FindExactly has found, the newest backup of the named volume. If that volume has handed
+// over by a demotion, Newest returns the newest backup of the series.
+func Newest(found []*Backup, volume string) *Backup {
+	if own := writtenBy(found, writersNamed(found, volume)); len(own) > 0 && !own[len(own)-1].Final {
+		return own[len(own)-1]
+	}
+	return found[len(found)-1]
+}
+
+// MayFollow refuses a standby of a volume that has left the query's client since a backup.
+func (t *Target) MayFollow(ctx context.Context, q Query, b *Backup) error {
+	if q.Owns == nil {
+		return nil
+	}
+	series, err := t.Find(ctx, Query{Volume: b.series})
+	if err != nil || q.permits(Newest(series, b.volumeID)) {
+		return err
+	}
+	return fault.Invalidf("volume %s has another owner now, so you can't follow it: restore the backup without "+
+		"--standby", b.Volume.Name)
+}

@@ -1,0 +1,125 @@
+package manage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/volume/internal/owner"
+)
+
+// restore creates the job's volume from a backup. The job's lock keeps gateways out until a standby has its role.
+func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
+	b, err := j.restoreDisk(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	if j.request.Standby {
+		var s *backup.Site
+		if s, err = t.site(ctx, j.volume.VolumeID, false); err == nil {
+			err = s.Join(ctx, b)
+		}
+	}
+	var change openapi.SetProtectionRequest
+	if len(j.request.Policies) > 0 {
+		change.Policies = &j.request.Policies
+	}
+	if j.request.Standby && b.Together != "" {
+		change.Together = &b.Together
+	}
+	if err == nil && change != (openapi.SetProtectionRequest{}) {
+		_, err = apicall.Checked(apiclient.ManageOps(j.cluster.API).SetProtectionWithResponse(
+			ctx, j.volume.VolumeID, change))
+	}
+	return []*backup.Backup{b}, err
+}
+
+// restoreDisk imports a backup in steps. After each step, the mark of the unfinished import has the position. So a
+// later owner continues there, and with the same backup, even if the target has a newer one by then.
+func (j *job) restoreDisk(ctx context.Context, t *openTarget) (*backup.Backup, error) {
+	name, snapshot, _ := strings.Cut(j.request.Backup, "@")
+	q := j.query(name, snapshot)
+	found, err := t.findExactly(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	left, err := (&siteVolume{m: t.m, id: j.volume.VolumeID}).Snapshots(ctx)
+	if err != nil && !openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return nil, err
+	}
+
+	b, from := backup.Newest(found, name), backup.Position(0)
+	for _, s := range left {
+		at := backup.Position(imported.Identity(s.ID))
+		switch i := slices.IndexFunc(found, func(b *backup.Backup) bool { return b.Has(at) || b.IsOf(s.ID) }); {
+		case i < 0:
+		case imported.IsMark(s.ID):
+			b, from = found[i], at
+		default:
+			return found[i], nil
+		}
+	}
+	if j.request.Standby {
+		if err := t.MayFollow(ctx, q, b); err != nil {
+			return nil, err
+		}
+	}
+
+	err = t.RestoreFrom(ctx, b, from, func(ctx context.Context, step backup.Step) error {
+		part := backupImage(step.Export)
+		part.from, part.to = step.From, step.To
+		return j.createFrom(ctx, t, b, part)
+	})
+	t.tellOfDamage(ctx, b, err)
+	return b, err
+}
+
+// createFrom creates the job's volume, or fills the volume that an earlier step or owner has created.
+func (j *job) createFrom(ctx context.Context, t *openTarget, b *backup.Backup, part Image) error {
+	m := t.m
+	if _, err := m.Find(ctx, j.volume.VolumeID); err == nil {
+		_, err = m.Import(ctx, j.volume.VolumeID, part, ImportOptions{Replace: true})
+		return err
+	} else if !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	o := j.createOptions()
+	o.Image = &part
+	o.BlockSize, o.LogCapacity = cmp.Or(o.BlockSize, b.Volume.BlockSize), cmp.Or(o.LogCapacity, b.Volume.LogBytes)
+	inherits := b.MasterKey != "" && o.MasterKey == "" && (o.Encrypt == nil || *o.Encrypt)
+	if inherits {
+		var err error
+		if o.MasterKey, err = t.lastMasterKey(ctx, b); err != nil {
+			return err
+		}
+	}
+	_, err := m.Create(ctx, j.volume.Name, o)
+	if inherits && errors.Is(err, ErrKeys) {
+		return fault.WithHint(err, "the backup's volume was encrypted under that key, but any key will do: "+
+			"name one with --master-key, or restore a plain volume with --encrypt=false")
+	}
+	return err
+}
+
+// dropPartial deletes the volume of a restore that ends with an error before the disk is complete.
+func (j *job) dropPartial(ctx context.Context, failed error) {
+	if j.Job.Kind != openapi.JobRestore || failed == nil || !owner.Ends(ctx, failed) {
+		return
+	}
+	ctx = context.WithoutCancel(ctx)
+	c, err := findTarget(ctx, j.begin(), j.volume.VolumeID)
+	if err != nil || c.volume.UnfinishedImport == nil {
+		return
+	}
+	if err := deleteVolume(ctx, c.Cluster, &c.volume, false); err != nil {
+		c.Feedback.Warnf("volume %s has only a part of the backup, and was not deleted: %v", c.volume.Name, err)
+	}
+}
