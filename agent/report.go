@@ -34,6 +34,9 @@ func (a *Agent) registration() openapi.RegisterRequest {
 		LeaseTTLSeconds: openapi.LeaseTTL(a.opts.LeaseTTL.Seconds()),
 	}
 	r.Connected = a.connected(r.Replicas)
+	if self.ThinSize > 0 {
+		r.ThinPoolBytes = self.Size
+	}
 	if a.card.name != "" { // lanes are set up over the TCP connection and need no port
 		r.Transports, r.RNICAddr = append(r.Transports, openapi.TransportVerbs), a.card.at.String()
 	}

@@ -53,6 +53,9 @@ func (r *running) hangUp(w *writer) {
 func TestThinPoolThatIsFull(t *testing.T) {
 	t.Parallel()
 	c, a := startThin(t, time.Hour)
+	if got, want := c.daemon(a.ID()).ThinPoolBytes, a.pool.Identity().Size; got != want {
+		t.Errorf("the API shows a pool of %d bytes, want %d", got, want)
+	}
 	var logs [5]*openapi.Log
 	for i := range logs {
 		logs[i] = c.createLog(fmt.Sprint("l", i), 1)

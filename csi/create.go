@@ -72,6 +72,10 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 	if err != nil {
 		return nil, err
 	}
+	bandwidth := cmp.Or(r.GetMutableParameters()["bandwidth"], r.GetParameters()["bandwidth"])
+	if note := words.RateNote(bandwidth); note != "" {
+		warnings = append(warnings, "the bandwidth "+note)
+	}
 	made := c.describe(v)
 	made.ContentSource = r.GetVolumeContentSource()
 	if text := strings.Join(warnings, "; "); text != "" {

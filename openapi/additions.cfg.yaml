@@ -1,4 +1,4 @@
-# Generates the client and the server interfaces of one release's new operations, in a subpackage.
+# Generates the client and the server interfaces of volumeops and manageops, which are released.
 # The subpackage's go:generate line names the package and the operations; see "Changing the API"
 # in docs/CONTRIBUTING.md.
 output: api.gen.go
@@ -10,6 +10,7 @@ generate:
 additional-imports:
   - package: github.com/gravenio/graven/openapi
 output-options:
+  overlay: {path: ../released.overlay.yaml}
   prefer-skip-optional-pointer: true
   prefer-skip-optional-pointer-with-omitzero: true
   name-normalizer: ToCamelCaseWithInitialisms

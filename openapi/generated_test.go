@@ -15,6 +15,8 @@ func TestEveryOperationIsGeneratedOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	servers, _ := filepath.Glob("../server/internal/*/api.gen.go") // the pattern is valid
+	files = append(files, servers...)
 	var code string
 	for _, name := range append(files, "client.gen.go", "server.gen.go") {
 		text, err := os.ReadFile(name)

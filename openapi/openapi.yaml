@@ -623,7 +623,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '409':
           description: The name is taken, or too few daemons meet the placement rules.
-          x-problem-types: [name-taken, no-placement, conflict]
+          x-problem-types: [name-taken, no-placement, conflict, quota-exceeded]
           content: *problem
         '422': {$ref: '#/components/responses/IdempotencyMismatch'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -1010,6 +1010,11 @@ paths:
           x-go-type-skip-optional-pointer: false
           description: Only the volumes with this `host`.
           schema: {type: string, minLength: 1, maxLength: 256}
+        - name: owner
+          in: query
+          x-go-type-skip-optional-pointer: false
+          description: Only the volumes of this owner.
+          schema: {type: string, minLength: 1, maxLength: 128}
         - name: recent
           in: query
           x-go-type-skip-optional-pointer: false
@@ -1169,10 +1174,10 @@ paths:
       operationId: updateVolume
       x-roles: [client]
       tags: [volumes]
-      summary: Change a volume's name, size, limits, copies or owner
+      summary: Change a volume's name, size, limits, policies, copies or owner
       description: |
-        The server makes the changes one after the other, the size first, and stops at the first refusal.
-        The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
+        The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+        disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
         The body may also be declared as `application/merge-patch+json`.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -1307,7 +1312,7 @@ paths:
           description: |
             A writer has the old log open, too few daemons meet the placement rules, or the volume is being deleted, was changed at the
             same time, or an API server is of an older release (conflict).
-          x-problem-types: [log-in-use, no-placement, set-behind, conflict]
+          x-problem-types: [log-in-use, no-placement, set-behind, conflict, quota-exceeded]
           content: *problem
         '412':
           description: The volume has another log than `log_id`, for example because that log has been replaced.
@@ -1504,6 +1509,8 @@ paths:
       summary: Change how many copies a volume has, and whether they follow its gateway
       description: |
         The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+      parameters:
+        - $ref: '#/components/parameters/IfMatch'
       requestBody:
         required: true
         content:
@@ -1518,6 +1525,7 @@ paths:
           description: No disk can take a third copy, the volume's guest is migrating, or its gateway or an API server is older than 0.9.0.
           x-problem-types: [conflict, no-placement]
           content: *problem
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/limits:
@@ -1545,7 +1553,9 @@ paths:
       summary: Replace a volume's limits on IOPS and bandwidth
       description: |
         A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-        removes all. Gateways before 0.10.0 ignore limits. A clone does not inherit them.
+        removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+      parameters:
+        - $ref: '#/components/parameters/IfMatch'
       requestBody:
         required: true
         content:
@@ -1564,6 +1574,7 @@ paths:
           description: An API server is older than 0.10.0, or another change was made at the same time.
           x-problem-types: [conflict]
           content: *problem
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/growth:
@@ -1696,6 +1707,70 @@ paths:
         '429': {$ref: '#/components/responses/TooManyJobs'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/rollback:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: rollbackVolume
+      x-roles: [client]
+      tags: [volumes]
+      summary: Roll an idle volume back to a snapshot
+      description: All writes since the snapshot are lost, and newer snapshots stay. This is an exclusive [job](#operation/createJob).
+      parameters:
+        - $ref: '#/components/parameters/Prefer'
+        - $ref: '#/components/parameters/IdempotencyKey'
+        - $ref: '#/components/parameters/IfMatch'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/RollbackVolumeRequest'}
+      responses:
+        '204':
+          description: The disk has the content of the snapshot.
+        '202': {$ref: '#/components/responses/Unfinished'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: The volume has a gateway, a guest or another job, or the job has failed.
+          x-problem-types: *routeProblems
+          content: *problem
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
+        '422': {$ref: '#/components/responses/IdempotencyMismatch'}
+        '429': {$ref: '#/components/responses/TooManyJobs'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/backups:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    get:
+      operationId: listVolumeBackups
+      x-roles: [client]
+      tags: [protection]
+      summary: List the backups of a volume
+      description: |
+        Agents read the targets in which the cluster knows backups of the volume, and those of its policies. For a deleted
+        volume, [ask the target](#operation/listBackups).
+      parameters:
+        - name: target
+          in: query
+          description: Read this target instead.
+          schema: {type: string, maxLength: 40}
+      responses:
+        '200':
+          description: The backups by target, the oldest first.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BackupList'}
+              examples: {BackupList: {$ref: '#/components/examples/BackupList'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: No agent can read the target.
+          x-problem-types: [store-unreachable, transfer-failed]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/name:
     parameters:
       - $ref: '#/components/parameters/VolumeRef'
@@ -1705,6 +1780,8 @@ paths:
       tags: [volumes]
       summary: Give a volume another name
       description: Its ID, snapshots and clones stay. No gateway may serve it meanwhile.
+      parameters:
+        - $ref: '#/components/parameters/IfMatch'
       requestBody:
         required: true
         content:
@@ -1719,6 +1796,7 @@ paths:
           description: Another volume has the name, a gateway serves this one, or it is being deleted (conflict).
           x-problem-types: [name-taken, log-in-use, conflict]
           content: *problem
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/publication:
@@ -2906,6 +2984,8 @@ paths:
       summary: Change a volume's policies
       description: |
         A policy that is taken away leaves its snapshots and backups. A clone does not inherit policies.
+      parameters:
+        - $ref: '#/components/parameters/IfMatch'
       requestBody:
         required: true
         content:
@@ -2924,6 +3004,7 @@ paths:
           description: An API server is older than 0.10.0, or another change was made at the same time.
           x-problem-types: [conflict]
           content: *problem
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/protection/report:
@@ -4320,6 +4401,7 @@ components:
         rnic_addr: {$ref: '#/components/schemas/RNICAddr'}
         rnic_port: {$ref: '#/components/schemas/RNICPort'}
         capacity_bytes: {$ref: '#/components/schemas/Bytes'}
+        thin_pool_bytes: {type: integer, format: int64, minimum: 0, maximum: 1125899906842624, description: 'The disk space that a thin pool may take, while `capacity_bytes` is what it can promise. Absent for other pools.'}
         free_bytes: {$ref: '#/components/schemas/Bytes'}
         media: {$ref: '#/components/schemas/Media'}
         transports:
@@ -5325,6 +5407,7 @@ components:
           type: array
           items: {x-go-type: FlushMode, anyOf: [{$ref: '#/components/schemas/FlushMode'}, {type: string}]}
         capacity_bytes: {$ref: '#/components/schemas/Bytes'}
+        thin_pool_bytes: {type: integer, format: int64, minimum: 0, maximum: 1125899906842624, description: 'The disk space that a thin pool may take, while `capacity_bytes` is what it can promise. Absent for other pools.'}
         free_bytes:
           type: integer
           format: int64
@@ -7250,6 +7333,13 @@ components:
           description: A deleted origin whose objects nothing needs any more. Absent when the volume is no longer a clone.
           allOf:
             - $ref: '#/components/schemas/UUID'
+    RollbackVolumeRequest:
+      type: object
+      required: [snapshot]
+      additionalProperties: false
+      example: {snapshot: monday}
+      properties:
+        snapshot: {$ref: '#/components/schemas/SnapshotName'}
     UpdateVolumeRequest:
       type: object
       description: An absent member keeps its value. `name` and `block_size_bytes` need an idle volume.
@@ -7269,6 +7359,14 @@ components:
             iops: {type: integer, format: int64, nullable: true, minimum: 1, maximum: 100000000}
             bytes_per_second: {type: integer, format: int64, nullable: true, minimum: 65536, maximum: 1099511627776}
             burst_seconds: {type: number, format: double, nullable: true, minimum: 0.1, maximum: 3600}
+            locked: {type: boolean, nullable: true}
+        policies:
+          type: array
+          description: As in `SetProtectionRequest`.
+          x-go-type-skip-optional-pointer: false
+          maxItems: 8
+          items: {$ref: '#/components/schemas/PolicyName'}
+        together: {type: string, maxLength: 63, x-go-type-skip-optional-pointer: false, description: As in `SetProtectionRequest`.}
         owner: {type: string, minLength: 1, maxLength: 128, description: As in `SetLogOwnerRequest`.}
         groups:
           type: array
@@ -7769,6 +7867,7 @@ components:
           description: A guest may save what it leaves unused for this long, and spend it at full speed; 0.1 if absent.
           minimum: 0.1
           maximum: 3600
+        locked: {type: boolean, description: 'Only admins may change the limits, and clones inherit them.'}
     SetVolumeLimitsRequest:
       type: object
       additionalProperties: false
@@ -7802,6 +7901,12 @@ components:
           description: The largest number of volumes; no bound if absent.
           minimum: 1
           maximum: 1000000000
+        log_bytes: &quotaLogs
+          type: integer
+          format: int64
+          description: The most that the capacities of all logs may add up to. If absent, it is `size_bytes` plus 256 MiB for each volume.
+          minimum: 1
+          maximum: 4611686018427387904
       example: {size_bytes: 2199023255552, volumes: 20}
     Quota:
       type: object
@@ -7811,6 +7916,8 @@ components:
         name: {type: string}
         size_bytes: *quotaSize
         volumes: *quotaVolumes
+        log_bytes: *quotaLogs
+        used_log_bytes: {type: integer, format: int64, description: The sum of the logs' capacities.}
         used_size_bytes: {type: integer, format: int64, description: "The sum of the sizes, with pending growth."}
         used_volumes: {type: integer, format: int64, description: The number of volumes.}
         exceeded: {type: boolean, description: The use is above a bound.}
@@ -7933,6 +8040,7 @@ components:
         size_bytes: {type: integer, format: int64, description: The size of the disk.}
         data_bytes: {type: integer, format: int64, description: How much of the disk holds data.}
         added_bytes: {type: integer, format: int64, description: 'The data that it has sent, before compression.'}
+        target: {type: string, maxLength: 40, description: The target's name; only in the list of a volume's backups.}
         final: {type: boolean, description: The volume was demoted with this backup.}
         damaged: {type: boolean, description: The backup is known to lack a piece or its manifest.}
     BackupList:
@@ -8357,6 +8465,7 @@ components:
           required: [capacity, free, reserved, quarantined, condemned]
           properties:
             capacity: {type: integer, format: int64, minimum: 0}
+            pools: {type: integer, format: int64, minimum: 0, description: 'The real size of the pools, which is below `capacity` if some are thin.'}
             free:
               type: integer
               format: int64

@@ -5,3 +5,7 @@ info: {title: Released Go signatures, version: v1}
 actions:
   - {target: "$.paths['/v1/volumes/{volume}/resize'].post.parameters", remove: true}
   - {target: "$.paths['/v1/volumes/{volume}/snapshots/{snapshot}'].delete.parameters", remove: true}
+  - {target: "$.paths['/v1/volumes/{volume}/limits'].put.parameters", remove: true}
+  - {target: "$.paths['/v1/volumes/{volume}/protection'].patch.parameters", remove: true}
+  - {target: "$.paths['/v1/volumes/{volume}/name'].put.parameters", remove: true}
+  - {target: "$.paths['/v1/volumes/{volume}/copies/policy'].put.parameters", remove: true}

@@ -1574,6 +1574,9 @@ type Backup struct {
 	// TakenAt When the snapshot was taken.
 	TakenAt time.Time `json:"taken_at"`
 
+	// Target The target's name; only in the list of a volume's backups.
+	Target string `json:"target,omitempty,omitzero"`
+
 	// Volume The volume's name at the time; empty if it is unknown.
 	Volume string `json:"volume"`
 
@@ -2141,9 +2144,12 @@ type Daemon struct {
 	TCPAddr Host `json:"tcp_addr"`
 
 	// TCPPort Example: 7001
-	TCPPort    Port        `json:"tcp_port"`
-	Transports []Transport `json:"transports"`
-	Version    string      `json:"version"`
+	TCPPort Port `json:"tcp_port"`
+
+	// ThinPoolBytes The disk space that a thin pool may take, while `capacity_bytes` is what it can promise. Absent for other pools.
+	ThinPoolBytes int64       `json:"thin_pool_bytes,omitempty,omitzero"`
+	Transports    []Transport `json:"transports"`
+	Version       string      `json:"version"`
 }
 
 // DaemonList defines model for DaemonList.
@@ -4293,10 +4299,16 @@ type Quota struct {
 	// Exceeded The use is above a bound.
 	Exceeded bool      `json:"exceeded"`
 	Kind     QuotaKind `json:"kind"`
-	Name     string    `json:"name"`
+
+	// LogBytes The most that the capacities of all logs may add up to. If absent, it is `size_bytes` plus 256 MiB for each volume.
+	LogBytes int64  `json:"log_bytes,omitempty,omitzero"`
+	Name     string `json:"name"`
 
 	// SizeBytes The most that the volumes' sizes may add up to; no bound if absent. Snapshots don't count.
 	SizeBytes int64 `json:"size_bytes,omitempty,omitzero"`
+
+	// UsedLogBytes The sum of the logs' capacities.
+	UsedLogBytes int64 `json:"used_log_bytes,omitempty,omitzero"`
 
 	// UsedSizeBytes The sum of the sizes, with pending growth.
 	UsedSizeBytes int64 `json:"used_size_bytes"`
@@ -4514,6 +4526,9 @@ type RegisterRequest struct {
 
 	// TCPPort Example: 7001
 	TCPPort Port `json:"tcp_port"`
+
+	// ThinPoolBytes The disk space that a thin pool may take, while `capacity_bytes` is what it can promise. Absent for other pools.
+	ThinPoolBytes int64 `json:"thin_pool_bytes,omitempty,omitzero"`
 
 	// Transports The protocols by which writers and readers can reach the pool; only `tcp` if absent.
 	Transports []Transport `json:"transports,omitempty,omitzero"`
@@ -5021,6 +5036,14 @@ type RewrapVolumeKeysRequest struct {
 	WriterID WriterID `json:"writer_id"`
 }
 
+// RollbackVolumeRequest Example: {"snapshot":"monday"}
+type RollbackVolumeRequest struct {
+	// Snapshot Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
+	//
+	// Example: monday
+	Snapshot SnapshotName `json:"snapshot"`
+}
+
 // SetCopyPolicyRequest An absent member keeps its value.
 //
 // Example: {"copies":3}
@@ -5095,6 +5118,9 @@ type SetProtectionRequest struct {
 //
 // Example: {"size_bytes":2199023255552,"volumes":20}
 type SetQuotaRequest struct {
+	// LogBytes The most that the capacities of all logs may add up to. If absent, it is `size_bytes` plus 256 MiB for each volume.
+	LogBytes int64 `json:"log_bytes,omitempty,omitzero"`
+
 	// SizeBytes The most that the volumes' sizes may add up to; no bound if absent. Snapshots don't count.
 	SizeBytes int64 `json:"size_bytes,omitempty,omitzero"`
 
@@ -5112,6 +5138,9 @@ type SetVolumeLimitsRequest struct {
 
 	// IOPS Reads, writes, discards and zeroes a second.
 	IOPS int64 `json:"iops,omitempty,omitzero"`
+
+	// Locked Only admins may change the limits, and clones inherit them.
+	Locked bool `json:"locked,omitempty,omitzero"`
 }
 
 // Severity `critical`: clients wait or get errors, or the control plane does not work. `warning`: the cluster works, and needs an
@@ -5364,7 +5393,10 @@ type ByteCounts struct {
 	Condemned int64 `json:"condemned"`
 
 	// Free Space for new replicas, on daemons that are up.
-	Free        int64 `json:"free"`
+	Free int64 `json:"free"`
+
+	// Pools The real size of the pools, which is below `capacity` if some are thin.
+	Pools       int64 `json:"pools,omitempty,omitzero"`
 	Quarantined int64 `json:"quarantined"`
 	Reserved    int64 `json:"reserved"`
 }
@@ -5740,8 +5772,14 @@ type UpdateVolumeRequest struct {
 	// Owner As in `SetLogOwnerRequest`.
 	Owner string `json:"owner,omitempty,omitzero"`
 
+	// Policies As in `SetProtectionRequest`.
+	Policies *[]PolicyName `json:"policies,omitempty"`
+
 	// SizeBytes At least the present size.
 	SizeBytes VolumeSize `json:"size_bytes,omitempty,omitzero"`
+
+	// Together As in `SetProtectionRequest`.
+	Together *string `json:"together,omitempty"`
 }
 
 // Volume defines model for Volume.
@@ -6099,6 +6137,9 @@ type VolumeLimits struct {
 
 	// IOPS Reads, writes, discards and zeroes a second.
 	IOPS int64 `json:"iops,omitempty,omitzero"`
+
+	// Locked Only admins may change the limits, and clones inherit them.
+	Locked bool `json:"locked,omitempty,omitzero"`
 }
 
 // VolumeList defines model for VolumeList.
@@ -6741,6 +6782,9 @@ type ListVolumesParams struct {
 	// Host Only the volumes with this `host`.
 	Host *string `form:"host,omitempty" json:"host,omitempty"`
 
+	// Owner Only the volumes of this owner.
+	Owner *string `form:"owner,omitempty" json:"owner,omitempty"`
+
 	// Recent Each volume also has `recent_iops`.
 	Recent *bool `form:"recent,omitempty" json:"recent,omitempty"`
 
@@ -6818,6 +6862,12 @@ type UpdateVolumeParams struct {
 	IfMatch *IfMatch `json:"If-Match,omitempty"`
 }
 
+// ListVolumeBackupsParams defines parameters for ListVolumeBackups.
+type ListVolumeBackupsParams struct {
+	// Target Read this target instead.
+	Target string `form:"target,omitempty" json:"target,omitempty,omitzero"`
+}
+
 // UploadVolumeParams defines parameters for UploadVolume.
 type UploadVolumeParams struct {
 	// Format Detected from the first bytes if absent. Name it if a guest could have written the image's beginning.
@@ -6892,6 +6942,22 @@ type UnpublishVolumeParams struct {
 
 // RetireVolumeParams defines parameters for RetireVolume.
 type RetireVolumeParams struct {
+	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+	// every version; a weak tag (`W/"42"`) matches none.
+	IfMatch *IfMatch `json:"If-Match,omitempty"`
+}
+
+// RollbackVolumeParams defines parameters for RollbackVolume.
+type RollbackVolumeParams struct {
+	// Prefer `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+	// alone means `wait=0`.
+	Prefer *Prefer `json:"Prefer,omitempty"`
+
+	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
+	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
+
 	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
 	// every version; a weak tag (`W/"42"`) matches none.
 	IfMatch *IfMatch `json:"If-Match,omitempty"`
@@ -7098,6 +7164,9 @@ type ReportVolumeJSONRequestBody = ReportVolumeRequest
 
 // ResizeVolumeJSONRequestBody defines body for ResizeVolume for application/json ContentType.
 type ResizeVolumeJSONRequestBody = ResizeVolumeRequest
+
+// RollbackVolumeJSONRequestBody defines body for RollbackVolume for application/json ContentType.
+type RollbackVolumeJSONRequestBody = RollbackVolumeRequest
 
 // NextSnapshotTaskJSONRequestBody defines body for NextSnapshotTask for application/json ContentType.
 type NextSnapshotTaskJSONRequestBody = NextSnapshotTaskRequest

@@ -78,6 +78,7 @@ func daemon(d *store.Daemon) openapi.Daemon {
 		TCPAddr: d.TCPAddr, TCPPort: int32(d.TCPPort), RNICAddr: d.RNICAddr, RNICPort: int32(d.RNICPort),
 		Transports: convert[openapi.Transport](d.Transports), FlushModes: convert[openapi.FlushMode](d.FlushModes),
 		CapacityBytes: d.CapacityBytes, FreeBytes: d.FreeBytes, ReservedBytes: d.ReservedBytes,
+		ThinPoolBytes:    d.ThinBytes,
 		QuarantinedBytes: d.QuarantinedBytes, Labels: labelsOf(d.Labels), Version: d.Version,
 		Health: health(d.Health), LeaseTTLSeconds: d.LeaseTTLSeconds, ReplicaCount: d.Placed,
 		Quarantined: convert[string](d.Quarantined), Missing: convert[string](d.Missing),

@@ -78,7 +78,10 @@ func (s volumeOps) MoveCopy(ctx context.Context, r volumeops.MoveCopyRequestObje
 
 // SetCopyPolicy implements volumeops.StrictServerInterface.
 func (s volumeOps) SetCopyPolicy(ctx context.Context, r volumeops.SetCopyPolicyRequestObject) (volumeops.SetCopyPolicyResponseObject, error) {
-	if err := s.store.SetCopyPolicy(ctx, r.Volume, store.CopyPolicy{Copies: int(r.Body.Copies), Locality: r.Body.Locality}); err != nil {
+	err := s.ifUnchanged(ctx, r.Volume, func(ctx context.Context, id string) error {
+		return s.store.SetCopyPolicy(ctx, id, store.CopyPolicy{Copies: int(r.Body.Copies), Locality: r.Body.Locality})
+	})
+	if err != nil {
 		return nil, err
 	}
 	return volumeops.SetCopyPolicy204Response{}, nil

@@ -219,6 +219,7 @@ func TestReplayedKeyWithAnotherBody(t *testing.T) {
 	}
 	// TestSnapshots, TestReplaceVolumeLog, TestRepeatedUpload and TestRoutesRepeated in volume/manage have what these need.
 	elsewhere := []string{"createSnapshot", "replaceVolumeLog", "uploadVolume", "deleteSnapshot", "deleteVolume", "resizeVolume", "updateVolume"}
+	elsewhere = append(elsewhere, "rollbackVolume") // TestRouteRollsBack
 	for _, op := range operations(t) {
 		if _, ok := bodies[op.id]; !ok && op.takes("Idempotency-Key") && !slices.Contains(elsewhere, op.id) {
 			t.Errorf("%s takes an Idempotency-Key: give replayed its bodies", op.id)

@@ -21,7 +21,10 @@ func (s manageOps) GetVolumeLimits(
 func (s manageOps) SetVolumeLimits(
 	ctx context.Context, r manageops.SetVolumeLimitsRequestObject,
 ) (manageops.SetVolumeLimitsResponseObject, error) {
-	if err := s.setLimits(ctx, r.Volume, *r.Body); err != nil {
+	err := s.ifUnchanged(ctx, r.Volume, func(ctx context.Context, id string) error {
+		return s.setLimits(ctx, id, *r.Body)
+	})
+	if err != nil {
 		return nil, err
 	}
 	return manageops.SetVolumeLimits200JSONResponse(*r.Body), nil
@@ -29,10 +32,12 @@ func (s manageOps) SetVolumeLimits(
 
 func (s *Server) setLimits(ctx context.Context, volume string, to openapi.SetVolumeLimitsRequest) error {
 	return s.store.SetLimits(ctx, volume, store.VolumeLimits{
-		IOPS: to.IOPS, BytesPerSecond: to.BytesPerSecond, BurstSeconds: to.BurstSeconds,
+		IOPS: to.IOPS, BytesPerSecond: to.BytesPerSecond, BurstSeconds: to.BurstSeconds, Locked: to.Locked,
 	})
 }
 
 func volumeLimits(l store.VolumeLimits) openapi.VolumeLimits {
-	return openapi.VolumeLimits{IOPS: l.IOPS, BytesPerSecond: l.BytesPerSecond, BurstSeconds: l.BurstSeconds}
+	return openapi.VolumeLimits{
+		IOPS: l.IOPS, BytesPerSecond: l.BytesPerSecond, BurstSeconds: l.BurstSeconds, Locked: l.Locked,
+	}
 }

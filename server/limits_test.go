@@ -101,6 +101,7 @@ func TestQuotas(t *testing.T) {
 	admin.replaces(path, `{"size_bytes":4096}`)
 	want := openapi.Quota{
 		Kind: "owner", Name: "ann@example.com", SizeBytes: 4096, UsedSizeBytes: 12288, UsedVolumes: 3, Exceeded: true,
+		UsedLogBytes: 3 * 64 << 20,
 	}
 	if got := get[openapi.QuotaList](ann, "/v1/quotas").Items; len(got) != 1 || got[0] != want {
 		t.Errorf("below the use: %+v", got)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/openapi/manageops"
 	"github.com/gravenio/graven/store"
@@ -34,7 +35,7 @@ func (s manageOps) SetPolicy(
 	ctx context.Context, r manageops.SetPolicyRequestObject,
 ) (manageops.SetPolicyResponseObject, error) {
 	p, _ := s.policyNamed(r.Policy)
-	p.Policy = decoded[store.PolicySettings](encoded(r.Body))
+	p.Policy = schedule.Normalized(decoded[store.PolicySettings](encoded(r.Body)))
 	p.Name, p.RetentionPaused = r.Policy, false
 	if err := s.store.SetPolicy(ctx, p.Policy); err != nil {
 		return nil, err

@@ -27,7 +27,10 @@ func (s manageOps) SetProtection(
 	ctx context.Context, r manageops.SetProtectionRequestObject,
 ) (manageops.SetProtectionResponseObject, error) {
 	change := store.ProtectionChange{Policies: r.Body.Policies, Together: r.Body.Together}
-	if err := s.store.SetProtection(ctx, r.Volume, change); err != nil {
+	err := s.ifUnchanged(ctx, r.Volume, func(ctx context.Context, id string) error {
+		return s.store.SetProtection(ctx, id, change)
+	})
+	if err != nil {
 		return nil, err
 	}
 	v, _ := s.store.View().Volume(r.Volume)

@@ -33,7 +33,7 @@ func (s manageOps) GetQuota(
 func (s manageOps) SetQuota(
 	ctx context.Context, r manageops.SetQuotaRequestObject,
 ) (manageops.SetQuotaResponseObject, error) {
-	most := store.QuotaAmount{SizeBytes: r.Body.SizeBytes, Volumes: r.Body.Volumes}
+	most := store.QuotaAmount{SizeBytes: r.Body.SizeBytes, Volumes: r.Body.Volumes, LogBytes: r.Body.LogBytes}
 	q, err := s.store.SetQuota(ctx, store.QuotaHolder{Kind: string(r.Kind), Name: r.Name}, most)
 	if err != nil {
 		return nil, err
@@ -63,5 +63,6 @@ func quota(q *store.Quota) openapi.Quota {
 	return openapi.Quota{
 		Kind: openapi.QuotaKind(q.Kind), Name: q.Name, SizeBytes: q.Most.SizeBytes, Volumes: q.Most.Volumes,
 		UsedSizeBytes: q.Used.SizeBytes, UsedVolumes: q.Used.Volumes, Exceeded: q.Exceeded(),
+		LogBytes: q.Most.LogBytes, UsedLogBytes: q.Used.LogBytes,
 	}
 }

@@ -45,7 +45,7 @@ func preferenceOf(h http.Header) preference {
 
 type preferenceKey struct{}
 
-// preferenceIn returns the preference of a request that has passed withJobs.
+// preferenceIn returns the preference of a request that has passed withPreference.
 func preferenceIn(ctx context.Context) preference {
 	if p, ok := ctx.Value(preferenceKey{}).(preference); ok {
 		return p
@@ -61,7 +61,14 @@ func (s *Server) withJobs(next http.HandlerFunc) http.HandlerFunc {
 		if p.waits {
 			s.confirmWait(w, p.wait)
 		}
-		next(w, r.WithContext(context.WithValue(r.Context(), preferenceKey{}, p)))
+		withPreference(next)(w, r)
+	}
+}
+
+// withPreference passes the headers to an operation whose released signature lacks them.
+func withPreference(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		next(w, r.WithContext(context.WithValue(r.Context(), preferenceKey{}, preferenceOf(r.Header))))
 	}
 }
 

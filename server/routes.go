@@ -13,7 +13,7 @@ import (
 
 // newRouter returns the router with a route for every operation in the contract.
 func (s *Server) newRouter() *chi.Mux {
-	api, volumeAPI, manageAPI := s.operations(), s.volumeOps(), s.manageOps()
+	api, volumeAPI, manageAPI, api11 := s.operations(), s.volumeOps(), s.manageOps(), s.api11()
 	r := chi.NewRouter()
 	r.Use(s.identify, linger, s.observe, s.recoverPanic, s.shareWithOrigins, s.guardOrigin, s.route, answerEarly, s.applyPreference, s.admit, s.nameServers, s.requireView, s.validate)
 	notFound := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.fail(w, r, errNoPath) })
@@ -61,13 +61,15 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/volumes/{volume}/copies/move", volumeAPI.MoveCopy)
 	r.Put("/v1/daemons/{daemon_id}/disks/{number}", volumeAPI.DrainDisk)
 	r.Delete("/v1/daemons/{daemon_id}/disks/{number}", volumeAPI.ForgetDisk)
-	r.Put("/v1/volumes/{volume}/copies/policy", volumeAPI.SetCopyPolicy)
+	r.Put("/v1/volumes/{volume}/copies/policy", withPreference(volumeAPI.SetCopyPolicy))
 	r.Post("/v1/volumes/{volume}/move", api.MoveVolume)
 	r.Post("/v1/volumes/{volume}/arrived", api.VolumeArrived)
 	r.Post("/v1/volumes/{volume}/flattened", volumeAPI.VolumeFlattened)
 	r.Post("/v1/volumes/{volume}/reconcile", volumeAPI.ReconcileVolume)
 	r.Post("/v1/volumes/{volume}/resize", s.withJobs(api.ResizeVolume))
-	r.Put("/v1/volumes/{volume}/name", api.RenameVolume)
+	r.Post("/v1/volumes/{volume}/rollback", s.withJobs(api11.RollbackVolume))
+	r.Get("/v1/volumes/{volume}/backups", s.unhurried(api11.ListVolumeBackups))
+	r.Put("/v1/volumes/{volume}/name", withPreference(api.RenameVolume))
 	r.Put("/v1/volumes/{volume}/publication", volumeAPI.PublishVolume)
 	r.Delete("/v1/volumes/{volume}/publication", volumeAPI.UnpublishVolume)
 	r.Post(publicationReportPath, volumeAPI.ReportPublication)
@@ -90,7 +92,7 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/transfer-claims", volumeAPI.ClaimTransfer)
 
 	r.Get("/v1/volumes/{volume}/limits", manageAPI.GetVolumeLimits)
-	r.Put("/v1/volumes/{volume}/limits", manageAPI.SetVolumeLimits)
+	r.Put("/v1/volumes/{volume}/limits", withPreference(manageAPI.SetVolumeLimits))
 	r.Put("/v1/volumes/{volume}/growth", manageAPI.ReserveGrowth)
 	r.Get("/v1/master-keys", manageAPI.ListMasterKeys)
 	r.Put("/v1/volumes/{volume}/keys", manageAPI.RecordVolumeKeys)
@@ -108,7 +110,7 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Get("/v1/targets", manageAPI.ListTargets)
 	r.Get("/v1/targets/{target}/backups", s.unhurried(manageAPI.ListBackups))
 	r.Get("/v1/volumes/{volume}/protection", manageAPI.GetProtection)
-	r.Patch("/v1/volumes/{volume}/protection", manageAPI.SetProtection)
+	r.Patch("/v1/volumes/{volume}/protection", withPreference(manageAPI.SetProtection))
 	r.Post("/v1/volumes/{volume}/protection/report", manageAPI.ReportProtection)
 
 	r.Get(jobsPath, volumeAPI.ListJobs)

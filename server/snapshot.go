@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -237,6 +238,7 @@ func (p *snapshots) putLog(id string, l *store.Log) {
 func partOfDaemon(d *store.Daemon) *daemonPart {
 	p := &daemonPart{daemon: d, tags: daemonTags(d), alarms: daemonAlarms(d), bytes: openapi.ByteCounts{
 		Capacity: d.CapacityBytes, Reserved: d.ReservedBytes, Quarantined: d.QuarantinedBytes, Condemned: d.CondemnedBytes,
+		Pools: cmp.Or(d.ThinBytes, d.CapacityBytes),
 	}}
 	if d.State == store.DaemonUp {
 		p.bytes.Free = d.FreeBytes
@@ -257,6 +259,7 @@ func (p *snapshots) countDaemon(d *daemonPart, times int) {
 	n := int64(times)
 	b := &p.sum.bytes
 	b.Capacity += n * d.bytes.Capacity
+	b.Pools += n * d.bytes.Pools
 	b.Free += n * d.bytes.Free
 	b.Reserved += n * d.bytes.Reserved
 	b.Quarantined += n * d.bytes.Quarantined

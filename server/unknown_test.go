@@ -60,6 +60,7 @@ func bodies(w openapi.OpenedLog, setVersion int64) map[string]string {
 		"listHost":           `{"action":"takeover","entry_id":"00000000-0000-4000-8000-000000000001","host":"h1"}`,
 		"announceGateway":    `{}`,
 		"updateVolume":       `{"size_bytes":8192}`,
+		"rollbackVolume":     `{"snapshot":"monday"}`,
 		"resizeVolume":       `{"size_bytes":8192}`,
 		"replaceVolumeLog":   `{"log_id":"00000000-0000-4000-8000-000000000001"}`,
 		"createSnapshot":     `{"name":"monday"}`,

@@ -2,10 +2,10 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 
-	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/openapi/manageops"
 	"github.com/gravenio/graven/store"
@@ -21,7 +21,9 @@ func (s *Server) ResizeVolume(
 	case b.BlockSizeBytes != 0 && (b.SizeBytes != 0 || b.Reconnect || b.Shrink):
 		err = invalid("block_size_bytes", "must be without size_bytes, shrink and reconnect")
 	case b.BlockSizeBytes != 0:
-		err = s.store.SetBlockSize(ctx, r.Volume, int(b.BlockSizeBytes))
+		err = s.ifUnchanged(ctx, r.Volume, func(ctx context.Context, id string) error {
+			return s.store.SetBlockSize(ctx, id, int(b.BlockSizeBytes))
+		})
 	case b.Shrink:
 		request := openapi.JobRequest{Kind: openapi.JobShrink, Volume: r.Volume, SizeBytes: b.SizeBytes, Reconnect: b.Reconnect}
 		_, err = s.runJob(ctx, preferenceIn(ctx), request, false)
@@ -47,14 +49,7 @@ func (s manageOps) UpdateVolume(
 	ctx context.Context, r manageops.UpdateVolumeRequestObject,
 ) (manageops.UpdateVolumeResponseObject, error) {
 	id, err := s.once(ctx, []any{"update", r.Volume, r.Body}, s.volumeID(ctx, r.Volume), func(id string) error {
-		v, err := s.store.OwnVolume(ctx, id)
-		if err != nil {
-			return err
-		}
-		if err := s.checkUpdate(v, r.Body, r.Params.IfMatch); err != nil {
-			return err
-		}
-		return applyUpdates(s.updatesOf(ctx, v, r.Body))
+		return s.update(ctx, id, r.Body, r.Params.IfMatch)
 	})
 	if err != nil {
 		return nil, err
@@ -71,7 +66,7 @@ func (s manageOps) UpdateVolume(
 }
 
 // checkUpdate refuses what can be refused before the first change.
-func (s *Server) checkUpdate(v *store.Volume, b *openapi.UpdateVolumeRequest, etags *string) error {
+func (s *Server) checkUpdate(v *store.Volume, b *openapi.UpdateVolumeRequest) error {
 	other, taken := s.store.View().Volume(b.Name)
 	switch idle := v.State != store.VolumeServed && v.Publication == nil; {
 	case taken && other.VolumeID != v.VolumeID:
@@ -85,12 +80,7 @@ func (s *Server) checkUpdate(v *store.Volume, b *openapi.UpdateVolumeRequest, et
 	case b.SizeBytes > v.SizeBytes && differs(b.Owner, v.Log.Owner): // the job has the caller's rights
 		return invalid("owner", "can't change together with size_bytes: send two requests")
 	}
-	return ifMatch(s.generation(), etags, func(version *int64) error {
-		if version != nil && *version != v.ModRevision {
-			return fmt.Errorf("volume %s was changed: %w", v.Name, store.ErrPrecondition)
-		}
-		return nil
-	})
+	return nil
 }
 
 // differs reports whether a member of a request is present, and has a new value.
@@ -99,62 +89,93 @@ func differs[T comparable](wanted, present T) bool {
 	return wanted != absent && wanted != present
 }
 
-// update is one of the changes of UpdateVolume.
-type update struct {
-	what   string
-	wanted bool
-	apply  func() error
+// errGrowFirst discards a transaction that was made only to find out whether it would be refused.
+var errGrowFirst = errors.New("the disk must grow first")
+
+// update changes all settings in one transaction. Growth is a job, and can't be undone. So the disk grows only after
+// the store has accepted the settings on trial, and the settings change only after the job was accepted.
+func (s *Server) update(ctx context.Context, id string, b *openapi.UpdateVolumeRequest, etags *string) error {
+	err := s.changeVolume(ctx, id, etags, func(ctx context.Context, v *store.Volume) error {
+		if err := s.checkUpdate(v, b); err != nil {
+			return err
+		}
+		if err := s.applyUpdate(ctx, v, b); err != nil || b.SizeBytes <= v.SizeBytes {
+			return err
+		}
+		return errGrowFirst
+	})
+	if !errors.Is(err, errGrowFirst) {
+		return err
+	}
+
+	grow := openapi.JobRequest{Kind: openapi.JobGrow, Volume: id, SizeBytes: b.SizeBytes}
+	_, outcome := s.runJob(ctx, preference{wait: preferenceIn(ctx).wait, etags: etags}, grow, false)
+	if outcome != nil && !is[*unfinishedJobError](outcome) {
+		return outcome
+	}
+	err = s.changeVolume(context.WithoutCancel(ctx), id, nil, func(ctx context.Context, v *store.Volume) error {
+		return s.applyUpdate(ctx, v, b)
+	})
+	if err != nil {
+		return fmt.Errorf("the request has changed only the size: %w", err)
+	}
+	return outcome
 }
 
-// updatesOf begins with the changes that a lack of room refuses, and ends with those after which the caller's
-// path or rights may be gone.
-func (s *Server) updatesOf(ctx context.Context, v *store.Volume, b *openapi.UpdateVolumeRequest) []update {
+// applyUpdate changes the owners last, because the caller may lose its rights with that.
+func (s *Server) applyUpdate(ctx context.Context, v *store.Volume, b *openapi.UpdateVolumeRequest) (err error) {
 	id, block := v.VolumeID, int(b.BlockSizeBytes)
-	return []update{
-		{"the size", b.SizeBytes > v.SizeBytes, func() error {
-			grow := openapi.JobRequest{Kind: openapi.JobGrow, Volume: id, SizeBytes: b.SizeBytes}
-			_, err := s.runJob(ctx, preference{wait: preferenceIn(ctx).wait}, grow, false)
-			return err
-		}},
-		{"the copies", b.Copies != 0 || b.Locality != nil, func() error {
-			return s.store.SetCopyPolicy(ctx, id, store.CopyPolicy{Copies: int(b.Copies), Locality: b.Locality})
-		}},
-		{"the limits", len(b.Limits) > 0, func() error { return s.setLimits(ctx, id, mergedLimits(v.Limits, b.Limits)) }},
-		{"the block size", differs(block, v.BlockSize), func() error { return s.store.SetBlockSize(ctx, id, block) }},
-		{"the name", differs(b.Name, v.Name), func() error { return s.store.RenameVolume(ctx, id, b.Name) }},
-		{"the owners", b.Owner != "" || b.Groups != nil, func() error {
-			return s.store.SetLogOwner(ctx, v.Log.LogID, store.Ownership{Owner: b.Owner, Groups: deref(b.Groups)}, 0)
-		}},
+	if b.Copies != 0 || b.Locality != nil {
+		err = s.store.SetCopyPolicy(ctx, id, store.CopyPolicy{Copies: int(b.Copies), Locality: b.Locality})
 	}
+	if err == nil && len(b.Limits) > 0 {
+		err = s.setLimits(ctx, id, mergedLimits(v.Limits, b.Limits))
+	}
+	if err == nil && (b.Policies != nil || b.Together != nil) {
+		err = s.store.SetProtection(ctx, id, store.ProtectionChange{Policies: b.Policies, Together: b.Together})
+	}
+	if err == nil && differs(block, v.BlockSize) {
+		err = s.store.SetBlockSize(ctx, id, block)
+	}
+	if err == nil && differs(b.Name, v.Name) {
+		err = s.store.RenameVolume(ctx, id, b.Name)
+	}
+	if err == nil && (b.Owner != "" || b.Groups != nil) {
+		err = s.store.SetLogOwner(ctx, v.Log.LogID, store.Ownership{Owner: b.Owner, Groups: deref(b.Groups)}, 0)
+	}
+	return err
 }
 
-// applyUpdates stops at the first refusal, and then says what it has changed. It does not stop for an unfinished job.
-func applyUpdates(all []update) (unfinished error) {
-	var changed []string
-	for _, u := range all {
-		if !u.wanted {
-			continue
-		}
-		switch err := u.apply(); {
-		case is[*unfinishedJobError](err):
-			unfinished = err
-		case err != nil && len(changed) > 0:
-			return fmt.Errorf("the request has changed %s, and has stopped at %s: %w", words.List(changed), u.what, err)
-		case err != nil:
-			return err
-		}
-		changed = append(changed, u.what)
-	}
-	return unfinished
+// changeVolume is store.ChangeVolume with the ETags of If-Match.
+func (s *Server) changeVolume(
+	ctx context.Context, volume string, etags *string, change func(context.Context, *store.Volume) error,
+) error {
+	return ifMatch(s.generation(), etags, func(version *int64) error {
+		return s.store.ChangeVolume(ctx, volume, written(version), change)
+	})
 }
 
-// mergedLimits applies a merge patch (RFC 7396). A burst ends with the last limit.
+// ifUnchanged makes the change of a route for one setting, unless the request has an outdated If-Match.
+func (s *Server) ifUnchanged(ctx context.Context, volume string, change func(context.Context, string) error) error {
+	etags := preferenceIn(ctx).etags
+	if etags == nil {
+		return change(ctx, volume)
+	}
+	return s.changeVolume(ctx, volume, etags, func(ctx context.Context, v *store.Volume) error {
+		return change(ctx, v.VolumeID)
+	})
+}
+
+// mergedLimits applies a merge patch (RFC 7396). A burst and a lock end with the last limit.
 func mergedLimits(present store.VolumeLimits, patch map[string]any) openapi.SetVolumeLimitsRequest {
 	all := decoded[map[string]any](encoded(volumeLimits(present)))
 	maps.Copy(all, patch)
 	to := decoded[openapi.SetVolumeLimitsRequest](encoded(all))
 	if to.IOPS == 0 && to.BytesPerSecond == 0 && patch["burst_seconds"] == nil {
 		to.BurstSeconds = 0
+	}
+	if to.IOPS == 0 && to.BytesPerSecond == 0 && patch["locked"] == nil {
+		to.Locked = false
 	}
 	return to
 }

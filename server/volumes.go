@@ -56,7 +56,10 @@ func retired(r *store.RetiredVolume) *openapi.RetiredVolume {
 
 // RenameVolume implements openapi.StrictServerInterface.
 func (s *Server) RenameVolume(ctx context.Context, r openapi.RenameVolumeRequestObject) (openapi.RenameVolumeResponseObject, error) {
-	if err := s.store.RenameVolume(ctx, r.Volume, r.Body.Name); err != nil {
+	err := s.ifUnchanged(ctx, r.Volume, func(ctx context.Context, id string) error {
+		return s.store.RenameVolume(ctx, id, r.Body.Name)
+	})
+	if err != nil {
 		return nil, err
 	}
 	return openapi.RenameVolume204Response{}, nil

@@ -227,7 +227,9 @@ func (g *registering) newRecord(name string, verdicts []ReplicaVerdict) schema.D
 	rec := schema.DaemonRecord{
 		Header: schema.NewHeader(), PoolID: r.PoolID, Incarnation: r.Incarnation, Addresses: r.Addresses,
 		CapacityBytes: r.Capacity, Media: r.Media, Transports: r.Transports, FlushModes: r.FlushModes,
-		Labels: r.Labels, Version: r.Version, Draining: g.rec.Draining, Identity: name, RegisteredAt: time.Now().UTC(),
+		ThinBytes: r.ThinBytes,
+		Labels:    r.Labels, Version: r.Version, Draining: g.rec.Draining, Identity: name,
+		RegisteredAt: time.Now().UTC(),
 	}
 	for i, v := range verdicts {
 		if v.Verdict == VerdictQuarantine {

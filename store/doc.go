@@ -155,6 +155,7 @@
 //	RenameVolume        volume and writer unchanged, the new name absent
 //	SetBlockSize        volume and writer unchanged
 //	SetLimits           volume unchanged
+//	ChangeVolume        volume unchanged, and all that its calls compare
 //	SetVolumeKeys       volume unchanged, and the log (and with it its writer); the former key's rotations unchanged
 //	SetPartlyPlain      volume unchanged, and the log (and with it its writer)
 //	SetProtection       volume and its protection unchanged; each new policy not deleted
@@ -166,7 +167,7 @@
 //	                    disks: as CreateLog for the copies
 //	VolumeArrived       volume and log unchanged (and with it the writer); from the daemons' disks: the set
 //	                    unchanged, and the daemons of its copies not deleted
-//	SetCopyPolicy       log unchanged (and with it the writer's level); the set unchanged. An older
+//	SetCopyPolicy       volume and log unchanged (and with it the writer's level); the set unchanged. An older
 //	                    client's OpenLog compares the set, too
 //	MoveCopy            no task that moves a copy newer than the view
 //	ChangeCopies        log unchanged (and with it the writer); the set unchanged; the daemon of a copy that

@@ -170,6 +170,9 @@ func (s *Store) tryCreate(ctx context.Context, tx *txn.Txn, c *creation) (*Log, 
 			return nil, err
 		}
 	}
+	if err := s.chargeCreation(ctx, tx, c, &rec); err != nil {
+		return nil, err
+	}
 	tx.Journal(s.records.EntryOfLog(&records.Log{ID: c.id, Rec: rec}, c.entry(&rec)))
 	tx.If(read.name.Unchanged(), at.Cluster.Unchanged())
 	tx.Put(schema.PrefixLogs+c.id, rec)
@@ -202,6 +205,9 @@ func (c *creation) record(ctx context.Context) schema.LogRecord {
 		SetVersion: 1, CreatedAt: time.Now().UTC(), Placement: c.req.Placement, Generation: c.generation,
 	}
 	rec.Owner, rec.Groups = ownerOfNew(ctx)
+	if c.volume != nil {
+		rec.Owner, rec.Groups = ownerOfNewVolume(ctx)
+	}
 	rec.Unserved = c.volume != nil && c.volume.adopt == nil
 	if c.volume != nil && c.volume.adopt != nil {
 		c.volume.adopt.complete(&rec)

@@ -80,5 +80,6 @@ func (s *Store) trySetLogOwner(ctx context.Context, tx *txn.Txn, l *records.Log,
 	}))
 	tx.If(l.Entry.Unchanged(), l.Writer.Unchanged())
 	tx.Put(l.Entry.Key, next)
+	v.RaiseETag(tx)
 	return tx.Commit(ctx)
 }

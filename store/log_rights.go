@@ -18,6 +18,17 @@ func ownerOfNew(ctx context.Context) (name string, groups []string) {
 	return p.Name, slices.Clone(p.Groups)
 }
 
+// ownerOfNewVolume is ownerOfNew for a volume. An admin acts for the cluster, so the cluster's hosts may serve the
+// volume, whatever groups the admin's token or certificate has.
+func ownerOfNewVolume(ctx context.Context) (name string, groups []string) {
+	name, groups = ownerOfNew(ctx)
+	isAdmin := name != "" && !records.IsTenant(ctx)
+	if isAdmin && !slices.Contains(groups, records.HostsGroup) && len(groups) < caller.MaxGroups {
+		groups = append(groups, records.HostsGroup)
+	}
+	return name, groups
+}
+
 // mayRenew is MayWrite for the log's present writer, by the view. If it returns false, etcd must be
 // read.
 func (v *View) mayRenew(ctx context.Context, w WriterRef) bool {

@@ -67,6 +67,7 @@ type Daemon struct {
 	MaintenanceUntil time.Time `json:"maintenance_until,omitzero"`
 	Addresses
 	CapacityBytes int64 `json:"capacity_bytes"`
+	ThinBytes     int64 `json:"thin_bytes,omitempty"` // the real size of a thin pool, for display
 	// FreeBytes is the space for new replicas: the capacity less reserved and quarantined bytes,
 	// and never more than the daemon has reported.
 	FreeBytes        int64             `json:"free_bytes"`

@@ -14,6 +14,7 @@ type RegisterRequest struct {
 	Incarnation uint64            `json:"incarnation"`
 	Addresses                     // TCPAddr and TCPPort are required.
 	Capacity    int64             `json:"capacity_bytes"`
+	ThinBytes   int64             `json:"thin_bytes,omitempty"` // the real size of a thin pool, for display
 	Free        int64             `json:"free_bytes"`
 	Media       string            `json:"media"`
 	Transports  []string          `json:"transports"`

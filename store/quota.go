@@ -77,7 +77,8 @@ type Quota struct {
 
 // Exceeded reports whether the holder has more than it may have.
 func (q *Quota) Exceeded() bool {
-	return exceeds(q.Used.SizeBytes, q.Most.SizeBytes) || exceeds(q.Used.Volumes, q.Most.Volumes)
+	return exceeds(q.Used.SizeBytes, q.Most.SizeBytes) || exceeds(q.Used.Volumes, q.Most.Volumes) ||
+		exceeds(q.Used.LogBytes, q.Most.LogBytes)
 }
 
 func exceeds(n, most int64) bool { return most > 0 && n > most }
@@ -86,7 +87,7 @@ func exceeds(n, most int64) bool { return most > 0 && n > most }
 //
 // Errors: ErrInvalid; ErrOlderServers; ErrConflict; ErrUnavailable.
 func (s *Store) SetQuota(ctx context.Context, h QuotaHolder, most QuotaAmount) (Quota, error) {
-	if most.SizeBytes < 0 || most.Volumes < 0 || most == (QuotaAmount{}) {
+	if most.SizeBytes < 0 || most.Volumes < 0 || most.LogBytes < 0 || most == (QuotaAmount{}) {
 		return Quota{}, refuse.Invalid("size_bytes", "must be positive, or volumes; to have no bound, delete the quota")
 	}
 	if err := cmp.Or(s.view.core.RequireLevel(view.LimitsLevel), s.view.checkRoomForQuota(h)); err != nil {
@@ -126,6 +127,11 @@ func (s *Store) changeQuota(ctx context.Context, h QuotaHolder, most QuotaAmount
 		case most == row.Rec.QuotaAmount:
 			return nil
 		}
+		if most.LogBytes > 0 {
+			if err := s.useRelease11(ctx, tx, "a quota for logs"); err != nil {
+				return err
+			}
+		}
 		detail := fmt.Sprintf("%s: %s; before: %s", h, describeQuota(most), describeQuota(row.Rec.QuotaAmount))
 		tx.Journal(JournalEntry{Kind: JournalQuotaChanged, Detail: detail})
 		tx.Do(write)
@@ -140,6 +146,9 @@ func describeQuota(most QuotaAmount) string {
 	}
 	if most.Volumes > 0 {
 		parts = append(parts, words.Count(uint64(most.Volumes), "volume"))
+	}
+	if most.LogBytes > 0 {
+		parts = append(parts, "logs of "+words.Size(most.LogBytes))
 	}
 	return cmp.Or(strings.Join(parts, " and "), "no quota")
 }
@@ -175,6 +184,17 @@ func (t *tables) withUse(bounds map[QuotaHolder]QuotaAmount) []Quota {
 			if q, ok := quotas[h]; ok {
 				q.Used.Volumes++
 				q.Used.SizeBytes += t.chargedSize(id)
+				quotas[h] = q
+			}
+		}
+	}
+	for _, l := range t.Logs {
+		if l.Rec == nil {
+			continue
+		}
+		for _, h := range holdersOf(l.Rec.Owner, l.Rec.Groups) {
+			if q, ok := quotas[h]; ok {
+				q.Used.LogBytes += l.Rec.CapacityBytes
 				quotas[h] = q
 			}
 		}

@@ -88,29 +88,59 @@ func (q *Quota) admit(more QuotaAmount) error {
 		return refuse.As(ErrQuotaExceeded,
 			"%s has a quota of %s, uses %s, and needs %s more: delete a volume, or have an admin raise the quota",
 			q.QuotaHolder, words.Size(q.Most.SizeBytes), words.Size(q.Used.SizeBytes), words.Size(more.SizeBytes))
+	case more.LogBytes > 0 && exceeds(q.Used.LogBytes+more.LogBytes, q.maxLogBytes(more.Volumes)):
+		return refuse.As(ErrQuotaExceeded, "%s may have logs of %s, has %s, and needs %s more: "+
+			"choose a smaller capacity for the log, or have an admin raise the quota's bound for logs", q.QuotaHolder,
+			words.Size(q.maxLogBytes(more.Volumes)), words.Size(q.Used.LogBytes), words.Size(more.LogBytes))
 	}
 	return nil
+}
+
+// freeLogBytes is the default capacity of a volume's log.
+const freeLogBytes = 256 << 20
+
+// maxLogBytes returns the bound for the logs' capacities. Without a bound of its own, each volume may have a log of the
+// default capacity, and the bound for sizes limits the rest.
+func (q *Quota) maxLogBytes(newVolumes int64) int64 {
+	if q.Most.LogBytes > 0 || q.Most.SizeBytes == 0 {
+		return q.Most.LogBytes
+	}
+	return q.Most.SizeBytes + (q.Used.Volumes+newVolumes)*freeLogBytes
+}
+
+// chargeCreation is charge for a new log, and for the volume that is created with it.
+func (s *Store) chargeCreation(ctx context.Context, tx *txn.Txn, c *creation, rec *schema.LogRecord) error {
+	more := QuotaAmount{LogBytes: rec.CapacityBytes}
+	switch {
+	case c.replaces != nil:
+		more.LogBytes -= c.replaces.old.Rec.CapacityBytes
+	case c.volume != nil && c.volume.adopt != nil:
+		return nil
+	case c.volume != nil:
+		more.SizeBytes, more.Volumes = c.volume.rec.SizeBytes, 1
+	}
+	return s.charge(ctx, tx, holdersOf(rec.Owner, rec.Groups), func(*tables) QuotaAmount { return more })
 }
 
 // chargeNewHolders is charge for a volume whose log gets another owner or other groups. v is nil for a plain log.
 func (s *Store) chargeNewHolders(
 	ctx context.Context, tx *txn.Txn, v *records.Volume, from, to *schema.LogRecord,
 ) error {
-	if v == nil {
-		return nil
-	}
 	before, after := holdersOf(from.Owner, from.Groups), holdersOf(to.Owner, to.Groups)
-	if p, ok := caller.In(ctx); ok && !p.Is(caller.RoleAdmin) && records.IsOwnedBy(to, p) {
-		if err := s.checkNoEvasion(ctx, v, holdersExcept(before, after)); err != nil {
-			return err
-		}
+	if err := s.checkTransfer(ctx, before, to); err != nil {
+		return err
+	}
+	if v == nil {
+		return s.charge(ctx, tx, holdersExcept(after, before), func(*tables) QuotaAmount {
+			return QuotaAmount{LogBytes: to.CapacityBytes}
+		})
 	}
 	growth := txn.Raw(schema.PrefixGrowth + v.ID)
 	if _, err := s.db.Load(ctx, growth); err != nil {
 		return err
 	}
 	err := s.charge(ctx, tx, holdersExcept(after, before), func(t *tables) QuotaAmount {
-		return QuotaAmount{SizeBytes: t.chargedSize(v.ID), Volumes: 1}
+		return QuotaAmount{SizeBytes: t.chargedSize(v.ID), Volumes: 1, LogBytes: to.CapacityBytes}
 	})
 	tx.If(growth.Unchanged(), v.Entry.Unchanged())
 	return err
@@ -120,13 +150,24 @@ func holdersExcept(all, others []QuotaHolder) []QuotaHolder {
 	return slices.DeleteFunc(slices.Clone(all), func(h QuotaHolder) bool { return slices.Contains(others, h) })
 }
 
-// checkNoEvasion refuses a caller that keeps a volume, and takes it out of one of the caller's own quotas.
-func (s *Store) checkNoEvasion(ctx context.Context, v *records.Volume, leaving []QuotaHolder) error {
-	es, _, err := s.readQuotas(ctx, leaving)
+// checkTransfer keeps a tenant from filling the quota of others, and from taking a log or a volume out of its own quota
+// while it keeps its rights.
+func (s *Store) checkTransfer(ctx context.Context, before []QuotaHolder, to *schema.LogRecord) error {
+	if !records.IsTenant(ctx) {
+		return nil
+	}
+	own, after := holdersOf(ownerOfNew(ctx)), holdersOf(to.Owner, to.Groups)
+	changed := slices.Concat(holdersExcept(before, after), holdersExcept(after, before))
+	es, _, err := s.readQuotas(ctx, changed)
 	for i, e := range es {
-		if e.Exists() && slices.Contains(holdersOf(ownerOfNew(ctx)), leaving[i]) {
-			return refuse.As(ErrForeignLog, "volume %s would leave the quota of %s while you keep "+
-				"your rights on it: ask an admin to make this change", v.Rec.Name, leaving[i])
+		switch isOwn, joins := slices.Contains(own, changed[i]), slices.Contains(after, changed[i]); {
+		case !e.Exists():
+		case joins && !isOwn:
+			return refuse.As(ErrForeignLog, "the request would use the quota of %s, which is not yours: "+
+				"ask an admin to make this change", changed[i])
+		case !joins && isOwn && records.IsOwnedBy(to, caller.From(ctx)):
+			return refuse.As(ErrForeignLog, "the volume or log would leave the quota of %s while you keep "+
+				"your rights on it: ask an admin to make this change", changed[i])
 		}
 	}
 	return err
@@ -136,7 +177,7 @@ func (s *Store) checkNoEvasion(ctx context.Context, v *records.Volume, leaving [
 // It reserves nothing.
 func (s *Store) checkQuotasOfJob(ctx context.Context, r *CreateJobRequest) (err error) {
 	if r.Creates {
-		err = s.charge(ctx, txn.Unguarded(), holdersOf(ownerOfNew(ctx)), newVolumeOf(r.SizeBytes))
+		err = s.charge(ctx, txn.Unguarded(), holdersOf(ownerOfNewVolume(ctx)), newVolumeOf(r.SizeBytes))
 	} else if r.Kind == "grow" {
 		v, _ := s.view.Volume(r.Volumes[0])
 		err = s.charge(ctx, txn.Unguarded(), holdersOf(v.Log.Owner, v.Log.Groups), growthTo(v.VolumeID, r.SizeBytes))

@@ -62,6 +62,7 @@ func (n tenant) uses(gib, volumes int64) error {
 	check(n.t, s.view.WaitRevision(n.ctx, etcdRevision(n.t, s)))
 	for _, q := range s.View().Quotas() {
 		if q.QuotaHolder == n.QuotaHolder {
+			q.Used.LogBytes = 0
 			return equal("the use", q.Used, QuotaAmount{SizeBytes: gib << 30, Volumes: volumes})
 		}
 	}
@@ -210,7 +211,11 @@ func quotaRaces() []race {
 			n := ownerOfGiB(t, 0)
 			v, w := n.served()
 			check(t, s.CloseLog(t.Context(), w))
-			p.before = func() error { return s.SetLogOwner(n.ctx, v.Log.LogID, Ownership{Owner: "ann"}, 0) }
+			p.before = func() error { // as a server of 0.10.0 does, which leaves the volume's record alone
+				rec, e := recordOf[schema.LogRecord](t, schema.PrefixLogs+v.Log.LogID)
+				rec.Owner = "ann"
+				return byHand(t.Context(), e.Key, *rec)
+			}
 			return answered(edges.SetLogOwner(p.in(n.ctx), v.Log.LogID, Ownership{Owner: "bob"}, 0), ErrForeignLog)
 		}},
 		{"SetLogOwner", "the writer returns", schema.TableWriters, func(t *testing.T, p *plan) error {
@@ -222,6 +227,14 @@ func quotaRaces() []race {
 				return err
 			}
 			return answered(edges.SetLogOwner(p.in(n.ctx), v.Log.LogID, Ownership{Owner: "bob"}, 0), ErrLogInUse)
+		}},
+		{"ChangeVolume", "changed meanwhile", schema.TableVolumes, func(t *testing.T, p *plan) error {
+			v, ctx := makeVolume(t, s), t.Context()
+			p.before = func() error { return s.SetLimits(ctx, v.Name, VolumeLimits{IOPS: 1}) }
+			err := edges.ChangeVolume(p.in(ctx), v.Name, v.ModRevision, func(ctx context.Context, _ *Volume) error {
+				return edges.SetLimits(ctx, v.Name, VolumeLimits{IOPS: 2})
+			})
+			return answered(err, ErrPrecondition)
 		}},
 		{"SetLimits", "deleted meanwhile", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v, ctx := makeVolume(t, s), t.Context()
@@ -240,6 +253,14 @@ func lostOfQuotas() []lostAnswer {
 			v := makeVolume(t, s)
 			return func(ctx context.Context, s *Store) (any, error) {
 				return nil, s.SetLimits(ctx, v.Name, VolumeLimits{IOPS: 1})
+			}, func() error { return equal("entries", entriesOf(t, s, JournalVolumeLimits, v.Log.LogID), 1) }
+		}},
+		{action: "ChangeVolume", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
+			v := makeVolume(t, s)
+			return func(ctx context.Context, s *Store) (any, error) {
+				return nil, s.ChangeVolume(ctx, v.Name, 0, func(ctx context.Context, _ *Volume) error {
+					return s.SetLimits(ctx, v.Name, VolumeLimits{IOPS: 1})
+				})
 			}, func() error { return equal("entries", entriesOf(t, s, JournalVolumeLimits, v.Log.LogID), 1) }
 		}},
 		{action: "ReserveGrowth", stage: func(t *testing.T, _ *Store) (lostCall, func() error) {

@@ -7,7 +7,7 @@ import (
 
 // VolumeFigures is the part of a [Volume] by which lists are sorted.
 type VolumeFigures struct {
-	VolumeID, Name, Host              string
+	VolumeID, Name, Host, Owner       string
 	State                             VolumeState
 	SizeBytes, UsedBytes, StoredBytes int64
 	Guest                             history.GuestRates
@@ -26,7 +26,7 @@ func (v *View) VolumeFigures() ([]VolumeFigures, int64) {
 		}
 		f := VolumeFigures{
 			VolumeID: id, Name: name, Host: v.t.servingHost(id, l), State: volumeState(row.Rec, nil),
-			SizeBytes: row.Rec.SizeBytes, Guest: v.t.guestRates(row.Rec.LogID),
+			SizeBytes: row.Rec.SizeBytes, Guest: v.t.guestRates(row.Rec.LogID), Owner: l.Rec.Owner,
 		}
 		if l.Writer != nil {
 			f.State = volumeState(row.Rec, &l.Writer.Rec.Writer)

@@ -84,6 +84,7 @@ func (t *tables) daemon(id string, d *view.DaemonRow) Daemon {
 		DaemonID: id, PoolID: d.Rec.PoolID, Incarnation: d.Rec.Incarnation,
 		State: d.State(), Draining: d.Rec.Draining, Addresses: d.Addresses(),
 		CapacityBytes: d.Rec.CapacityBytes, FreeBytes: d.Free(), ReservedBytes: d.Reserved,
+		ThinBytes:        d.Rec.ThinBytes,
 		QuarantinedBytes: d.Rec.QuarantinedBytes, Media: d.Rec.Media,
 		Transports: slices.Clone(d.Rec.Transports), FlushModes: slices.Clone(d.Rec.FlushModes),
 		Labels: maps.Clone(d.Rec.Labels), Version: d.Rec.Version,

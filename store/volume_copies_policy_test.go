@@ -79,9 +79,20 @@ func copyPolicyRaces() []race {
 			p.before = opened(t, v.Log.LogID, asGateway)
 			return answered(shared.edges.SetCopyPolicy(p.in(t.Context()), v.VolumeID, three), ErrConflict)
 		}},
+		{"SetCopyPolicy", "renamed meanwhile", schema.TableVolumes, func(t *testing.T, p *plan) error {
+			v, _ := idleDiskVolume(t, s)
+			p.before = func() error { return s.RenameVolume(t.Context(), v.VolumeID, v.Name+"2") }
+			err := shared.edges.SetCopyPolicy(p.in(t.Context()), v.VolumeID, three)
+			rec, _ := recordOf[schema.VolumeRecord](t, schema.PrefixVolumes+v.VolumeID)
+			return errors.Join(err, equal("the name", rec.Name, v.Name+"2"))
+		}},
 		{"SetCopyPolicy", "set meanwhile", schema.TableCopies, func(t *testing.T, p *plan) error {
 			v, _ := idleDiskVolume(t, s)
-			p.before = func() error { return s.SetCopyPolicy(t.Context(), v.VolumeID, three) }
+			p.before = func() error { // as a server of 0.10.0 does, which leaves the volume's record alone
+				set, e := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID)
+				set.Want(3)
+				return byHand(t.Context(), e.Key, *set)
+			}
 			err := shared.edges.SetCopyPolicy(p.in(t.Context()), v.VolumeID, CopyPolicy{Locality: new(false)})
 			set, _ := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID)
 			return errors.Join(err, equal("the wanted copies", set.Wanted(), 3))

@@ -165,10 +165,8 @@ func (v *volumeCreation) addToLog(
 			return err
 		}
 	}
-	if v.adopt == nil {
-		if err := s.charge(ctx, tx, holdersOf(ownerOfNew(ctx)), newVolumeOf(v.rec.SizeBytes)); err != nil {
-			return err
-		}
+	if err := s.addFirstLimits(ctx, tx, v); err != nil {
+		return err
 	}
 	blockSize, err := s.firstBlockSize(ctx, v)
 	if err != nil {

@@ -20,11 +20,8 @@ type VolumeLimits = schema.VolumeLimits
 // Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; ErrConflict, also while a gateway of an older
 // release serves the volume; ErrUnavailable.
 func (s *Store) SetLimits(ctx context.Context, idOrName string, to VolumeLimits) error {
-	switch {
-	case to.IOPS < 0 || to.BytesPerSecond < 0 || to.BurstSeconds < 0:
-		return refuse.Invalid("limits", "must not be negative")
-	case to.BurstSeconds > 0 && to.IOPS == 0 && to.BytesPerSecond == 0:
-		return refuse.Invalid("burst_seconds", "needs a limit: add iops or bytes_per_second")
+	if err := checkVolumeLimits(to); err != nil {
+		return err
 	}
 	return s.db.Run(ctx, "limits of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		h, err := s.records.ReadHosts(ctx, idOrName)
@@ -35,6 +32,10 @@ func (s *Store) SetLimits(ctx context.Context, idOrName string, to VolumeLimits)
 		if err := h.Log.MayOwn(ctx); err != nil || h.Limits == to {
 			return err
 		}
+		if (h.Limits.Locked || to.Locked) && records.IsTenant(ctx) {
+			return refuse.As(ErrForeignLog, "only an admin may lock the limits of volume %s, or change locked limits",
+				h.Rec.Name)
+		}
 		if err := s.checkLimitsHold(h); err != nil && to != (VolumeLimits{}) {
 			return err
 		}
@@ -42,10 +43,44 @@ func (s *Store) SetLimits(ctx context.Context, idOrName string, to VolumeLimits)
 			Kind: JournalVolumeLimits, Volume: h.Rec.Name,
 			Detail: fmt.Sprintf("to %s; before: %s", describeLimits(to), describeLimits(h.Limits)),
 		}))
-		tx.Put(schema.PrefixLimits+h.ID, schema.LimitsRecord{Header: schema.NewHeader(), VolumeLimits: to})
-		tx.If(h.Unchanged()...)
+		if err := s.putLimits(ctx, tx, h.ID, to); err != nil {
+			return err
+		}
+		h.RaiseETag(tx)
 		return tx.Commit(ctx)
 	})
+}
+
+func checkVolumeLimits(l VolumeLimits) error {
+	switch none := l.IOPS == 0 && l.BytesPerSecond == 0; {
+	case l.IOPS < 0 || l.BytesPerSecond < 0 || l.BurstSeconds < 0:
+		return refuse.Invalid("limits", "must not be negative")
+	case none && l.BurstSeconds > 0:
+		return refuse.Invalid("burst_seconds", "needs a limit: add iops or bytes_per_second")
+	case none && l.Locked:
+		return refuse.Invalid("locked", "needs a limit: add iops or bytes_per_second")
+	}
+	return nil
+}
+
+func (s *Store) putLimits(ctx context.Context, tx *txn.Txn, volumeID string, l VolumeLimits) error {
+	tx.Put(schema.PrefixLimits+volumeID, schema.LimitsRecord{Header: schema.NewHeader(), VolumeLimits: l})
+	if l.Locked {
+		return s.useRelease11(ctx, tx, "a lock on limits")
+	}
+	return nil
+}
+
+// addFirstLimits gives a clone the locked limits of its origin. A tenant could otherwise lift them with a clone.
+func (s *Store) addFirstLimits(ctx context.Context, tx *txn.Txn, v *volumeCreation) error {
+	if v.from == nil {
+		return nil
+	}
+	origin, err := txn.Get[schema.LimitsRecord](ctx, s.db, schema.PrefixLimits+v.rec.Origin.VolumeID)
+	if err != nil || !origin.Rec.Locked {
+		return err
+	}
+	return s.putLimits(ctx, tx, v.id, origin.Rec.VolumeLimits)
 }
 
 // checkLimitsHold returns an error if a running server or the volume's gateway would ignore limits.
@@ -61,5 +96,9 @@ func (s *Store) checkLimitsHold(h *records.Hosts) error {
 }
 
 func describeLimits(l VolumeLimits) string {
-	return words.Limits(l.IOPS, l.BytesPerSecond, l.BurstSeconds)
+	text := words.Limits(l.IOPS, l.BytesPerSecond, l.BurstSeconds)
+	if l.Locked {
+		text += " (locked)"
+	}
+	return text
 }

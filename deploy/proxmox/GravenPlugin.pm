@@ -668,6 +668,7 @@ sub get_identity { return graven(undef, ['status'])->{cluster_id} =~ /\A([0-9a-f
 sub limit_flags {
     my ($scfg, $disk, $present) = @_;
     return if $disk->{name} =~ /\Avm-[0-9]+-state-/;
+    return if $present && $present->{locked};
     my @limits = (['iops', 'iops', 1, ''], ['bandwidth', 'bytes_per_second', MIB, 'MiB']);
     push @limits, ['burst', 'burst_seconds', 1, 's'] if $scfg->{graven_iops} || $scfg->{graven_bandwidth};
     my @flags;

@@ -14,10 +14,11 @@ var (
 	durationUnits = map[string]string{
 		"ns": "ns", "us": "us", "µs": "us", "μs": "us", "ms": "ms", "s": "s", "m": "m", "h": "h", "d": "d",
 		"sec": "s", "second": "s", "seconds": "s", "min": "m", "minute": "m", "minutes": "m", "hour": "h", "hours": "h", "day": "d", "days": "d",
+		"w": "w", "week": "w", "weeks": "w",
 	}
 )
 
-// ParseDuration reads 30s, 1h30m, 10 min or 1d12h; a day has 24 hours.
+// ParseDuration reads 30s, 1h30m, 10 min, 1d12h or 1w; a day has 24 hours.
 func ParseDuration(text string) (time.Duration, error) {
 	rest := strings.TrimSpace(text)
 	rest, negative := strings.CutPrefix(rest, "-")
@@ -36,8 +37,11 @@ func ParseDuration(text string) (time.Duration, error) {
 		}
 		rest = rest[len(m[0]):]
 		unit, times := durationUnits[m[2]], time.Duration(1)
-		if unit == "d" {
+		switch unit {
+		case "d":
 			unit, times = "h", 24
+		case "w":
+			unit, times = "h", 7*24
 		}
 		d, err := time.ParseDuration(m[1] + unit)
 		if err != nil || d*times/times != d || total+d*times < total {

@@ -82,3 +82,18 @@ func wholeBytes(n *big.Rat, power int) *big.Int {
 	}
 	return steps.Mul(steps, step)
 }
+
+var bitRate = regexp.MustCompile(`^\s*(.*[KMGTkmgt]i?b)(?:/s)?\s*$`)
+
+// RateNote says how a rate such as 1Gb/s is read, since its unit looks like bits. It returns "" for other texts.
+func RateNote(text string) string {
+	m := bitRate.FindStringSubmatch(text)
+	if m == nil {
+		return ""
+	}
+	n, err := ParseSize(m[1])
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%s is read as %s/s, in bytes; if you mean bits, write %s", text, Size(n), FlagSize(n/8))
+}

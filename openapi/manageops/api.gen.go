@@ -360,10 +360,10 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/targets/{target}/backups (the `ListBackups` operationId).
 	ListBackups(ctx context.Context, target PolicyName, params *ListBackupsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// UpdateVolumeWithBody Change a volume's name, size, limits, copies or owner
+	// UpdateVolumeWithBody Change a volume's name, size, limits, policies, copies or owner
 	//
-	// The server makes the changes one after the other, the size first, and stops at the first refusal.
-	// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
+	// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+	// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
 	// The body may also be declared as `application/merge-patch+json`.
 	//
 	// Takes any type of body and a specified content type.
@@ -371,10 +371,10 @@ type ClientInterface interface {
 	// Corresponds with PATCH /v1/volumes/{volume} (the `UpdateVolume` operationId).
 	UpdateVolumeWithBody(ctx context.Context, volume VolumeRef, params *UpdateVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// UpdateVolume Change a volume's name, size, limits, copies or owner
+	// UpdateVolume Change a volume's name, size, limits, policies, copies or owner
 	//
-	// The server makes the changes one after the other, the size first, and stops at the first refusal.
-	// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
+	// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+	// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
 	// The body may also be declared as `application/merge-patch+json`.
 	//
 	// Takes a body of the `application/json` content type.
@@ -464,7 +464,7 @@ type ClientInterface interface {
 	// SetVolumeLimitsWithBody Replace a volume's limits on IOPS and bandwidth
 	//
 	// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-	// removes all. Gateways before 0.10.0 ignore limits. A clone does not inherit them.
+	// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -474,7 +474,7 @@ type ClientInterface interface {
 	// SetVolumeLimits Replace a volume's limits on IOPS and bandwidth
 	//
 	// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-	// removes all. Gateways before 0.10.0 ignore limits. A clone does not inherit them.
+	// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -811,10 +811,10 @@ func (c *Client) ListBackups(ctx context.Context, target PolicyName, params *Lis
 	return c.Client.Do(req)
 }
 
-// UpdateVolumeWithBody Change a volume's name, size, limits, copies or owner
+// UpdateVolumeWithBody Change a volume's name, size, limits, policies, copies or owner
 //
-// The server makes the changes one after the other, the size first, and stops at the first refusal.
-// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
+// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
 // The body may also be declared as `application/merge-patch+json`.
 //
 // Takes any type of body and a specified content type.
@@ -832,10 +832,10 @@ func (c *Client) UpdateVolumeWithBody(ctx context.Context, volume VolumeRef, par
 	return c.Client.Do(req)
 }
 
-// UpdateVolume Change a volume's name, size, limits, copies or owner
+// UpdateVolume Change a volume's name, size, limits, policies, copies or owner
 //
-// The server makes the changes one after the other, the size first, and stops at the first refusal.
-// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
+// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
 // The body may also be declared as `application/merge-patch+json`.
 //
 // Takes a body of the `application/json` content type.
@@ -1025,7 +1025,7 @@ func (c *Client) GetVolumeLimits(ctx context.Context, volume VolumeRef, reqEdito
 // SetVolumeLimitsWithBody Replace a volume's limits on IOPS and bandwidth
 //
 // A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-// removes all. Gateways before 0.10.0 ignore limits. A clone does not inherit them.
+// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
 //
 // Takes any type of body and a specified content type.
 //
@@ -1045,7 +1045,7 @@ func (c *Client) SetVolumeLimitsWithBody(ctx context.Context, volume VolumeRef, 
 // SetVolumeLimits Replace a volume's limits on IOPS and bandwidth
 //
 // A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-// removes all. Gateways before 0.10.0 ignore limits. A clone does not inherit them.
+// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -2374,10 +2374,10 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/targets/{target}/backups (the `ListBackups` operationId).
 	ListBackupsWithResponse(ctx context.Context, target PolicyName, params *ListBackupsParams, reqEditors ...RequestEditorFn) (*ListBackupsResponse, error)
 
-	// UpdateVolumeWithBodyWithResponse Change a volume's name, size, limits, copies or owner
+	// UpdateVolumeWithBodyWithResponse Change a volume's name, size, limits, policies, copies or owner
 	//
-	// The server makes the changes one after the other, the size first, and stops at the first refusal.
-	// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
+	// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+	// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
 	// The body may also be declared as `application/merge-patch+json`.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
@@ -2385,10 +2385,10 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with PATCH /v1/volumes/{volume} (the `UpdateVolume` operationId).
 	UpdateVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *UpdateVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*UpdateVolumeResponse, error)
 
-	// UpdateVolumeWithResponse Change a volume's name, size, limits, copies or owner
+	// UpdateVolumeWithResponse Change a volume's name, size, limits, policies, copies or owner
 	//
-	// The server makes the changes one after the other, the size first, and stops at the first refusal.
-	// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
+	// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+	// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
 	// The body may also be declared as `application/merge-patch+json`.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
@@ -2480,7 +2480,7 @@ type ClientWithResponsesInterface interface {
 	// SetVolumeLimitsWithBodyWithResponse Replace a volume's limits on IOPS and bandwidth
 	//
 	// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-	// removes all. Gateways before 0.10.0 ignore limits. A clone does not inherit them.
+	// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -2490,7 +2490,7 @@ type ClientWithResponsesInterface interface {
 	// SetVolumeLimitsWithResponse Replace a volume's limits on IOPS and bandwidth
 	//
 	// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-	// removes all. Gateways before 0.10.0 ignore limits. A clone does not inherit them.
+	// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -3952,6 +3952,8 @@ type SetVolumeLimitsResponse struct {
 	ApplicationProblemJSON404 *NotFound
 	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
 	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
+	ApplicationProblemJSON412 *PreconditionFailed
 	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
 	ApplicationProblemJSON503 *Unavailable
 	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
@@ -3978,6 +3980,11 @@ func (r SetVolumeLimitsResponse) GetApplicationProblemJSON404() *NotFound {
 // GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
 func (r SetVolumeLimitsResponse) GetApplicationProblemJSON409() *Problem {
 	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
+func (r SetVolumeLimitsResponse) GetApplicationProblemJSON412() *PreconditionFailed {
+	return r.ApplicationProblemJSON412
 }
 
 // GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
@@ -4097,6 +4104,8 @@ type SetProtectionResponse struct {
 	ApplicationProblemJSON404 *NotFound
 	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
 	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
+	ApplicationProblemJSON412 *PreconditionFailed
 	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
 	ApplicationProblemJSON503 *Unavailable
 	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
@@ -4123,6 +4132,11 @@ func (r SetProtectionResponse) GetApplicationProblemJSON404() *NotFound {
 // GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
 func (r SetProtectionResponse) GetApplicationProblemJSON409() *Problem {
 	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
+func (r SetProtectionResponse) GetApplicationProblemJSON412() *PreconditionFailed {
+	return r.ApplicationProblemJSON412
 }
 
 // GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
@@ -4541,10 +4555,10 @@ func (c *ClientWithResponses) ListBackupsWithResponse(ctx context.Context, targe
 	return ParseListBackupsResponse(rsp)
 }
 
-// UpdateVolumeWithBodyWithResponse Change a volume's name, size, limits, copies or owner
+// UpdateVolumeWithBodyWithResponse Change a volume's name, size, limits, policies, copies or owner
 //
-// The server makes the changes one after the other, the size first, and stops at the first refusal.
-// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
+// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
 // The body may also be declared as `application/merge-patch+json`.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
@@ -4558,10 +4572,10 @@ func (c *ClientWithResponses) UpdateVolumeWithBodyWithResponse(ctx context.Conte
 	return ParseUpdateVolumeResponse(rsp)
 }
 
-// UpdateVolumeWithResponse Change a volume's name, size, limits, copies or owner
+// UpdateVolumeWithResponse Change a volume's name, size, limits, policies, copies or owner
 //
-// The server makes the changes one after the other, the size first, and stops at the first refusal.
-// The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
+// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
 // The body may also be declared as `application/merge-patch+json`.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
@@ -4713,7 +4727,7 @@ func (c *ClientWithResponses) GetVolumeLimitsWithResponse(ctx context.Context, v
 // SetVolumeLimitsWithBodyWithResponse Replace a volume's limits on IOPS and bandwidth
 //
 // A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-// removes all. Gateways before 0.10.0 ignore limits. A clone does not inherit them.
+// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4729,7 +4743,7 @@ func (c *ClientWithResponses) SetVolumeLimitsWithBodyWithResponse(ctx context.Co
 // SetVolumeLimitsWithResponse Replace a volume's limits on IOPS and bandwidth
 //
 // A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-// removes all. Gateways before 0.10.0 ignore limits. A clone does not inherit them.
+// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -6063,6 +6077,13 @@ func ParseSetVolumeLimitsResponse(rsp *http.Response) (*SetVolumeLimitsResponse,
 		}
 		response.ApplicationProblemJSON409 = &dest
 
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
+		var dest PreconditionFailed
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON412 = &dest
+
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
 		var dest Unavailable
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
@@ -6183,6 +6204,13 @@ func ParseSetProtectionResponse(rsp *http.Response) (*SetProtectionResponse, err
 			return nil, err
 		}
 		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
+		var dest PreconditionFailed
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON412 = &dest
 
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
 		var dest Unavailable
@@ -6374,7 +6402,7 @@ type ServerInterface interface {
 	// ListBackups List the backups in a target
 	// (GET /v1/targets/{target}/backups)
 	ListBackups(w http.ResponseWriter, r *http.Request, target PolicyName, params ListBackupsParams)
-	// UpdateVolume Change a volume's name, size, limits, copies or owner
+	// UpdateVolume Change a volume's name, size, limits, policies, copies or owner
 	// (PATCH /v1/volumes/{volume})
 	UpdateVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef, params UpdateVolumeParams)
 	// ReserveGrowth Reserve a larger size in the quotas of a volume's owner and groups
@@ -6491,7 +6519,7 @@ func (_ Unimplemented) ListBackups(w http.ResponseWriter, r *http.Request, targe
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// UpdateVolume Change a volume's name, size, limits, copies or owner
+// UpdateVolume Change a volume's name, size, limits, policies, copies or owner
 // (PATCH /v1/volumes/{volume})
 func (_ Unimplemented) UpdateVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef, params UpdateVolumeParams) {
 	w.WriteHeader(http.StatusNotImplemented)
@@ -7376,19 +7404,7 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Put(options.BaseURL+"/v1/daemons/{daemon_id}/maintenance", wrapper.BeginMaintenance)
 	})
 	r.Group(func(r chi.Router) {
-		r.Patch(options.BaseURL+"/v1/volumes/{volume}", wrapper.UpdateVolume)
-	})
-	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/volumes/{volume}/limits", wrapper.GetVolumeLimits)
-	})
-	r.Group(func(r chi.Router) {
-		r.Put(options.BaseURL+"/v1/volumes/{volume}/limits", wrapper.SetVolumeLimits)
-	})
-	r.Group(func(r chi.Router) {
-		r.Put(options.BaseURL+"/v1/volumes/{volume}/growth", wrapper.ReserveGrowth)
-	})
-	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/volumes/{volume}/snapshots/{snapshot}", wrapper.GetSnapshot)
+		r.Get(options.BaseURL+"/v1/master-keys", wrapper.ListMasterKeys)
 	})
 	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/policies", wrapper.ListPolicies)
@@ -7403,10 +7419,43 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Put(options.BaseURL+"/v1/policies/{policy}", wrapper.SetPolicy)
 	})
 	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/quotas", wrapper.ListQuotas)
+	})
+	r.Group(func(r chi.Router) {
+		r.Delete(options.BaseURL+"/v1/quotas/{kind}/{name}", wrapper.DeleteQuota)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/quotas/{kind}/{name}", wrapper.GetQuota)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/quotas/{kind}/{name}", wrapper.SetQuota)
+	})
+	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/targets", wrapper.ListTargets)
 	})
 	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/targets/{target}/backups", wrapper.ListBackups)
+	})
+	r.Group(func(r chi.Router) {
+		r.Patch(options.BaseURL+"/v1/volumes/{volume}", wrapper.UpdateVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/growth", wrapper.ReserveGrowth)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/keys", wrapper.RecordVolumeKeys)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/keys/rewrap", wrapper.RewrapVolumeKeys)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/keys/unwrap", wrapper.UnwrapVolumeKeys)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/volumes/{volume}/limits", wrapper.GetVolumeLimits)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/limits", wrapper.SetVolumeLimits)
 	})
 	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/volumes/{volume}/protection", wrapper.GetProtection)
@@ -7418,28 +7467,7 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Post(options.BaseURL+"/v1/volumes/{volume}/protection/report", wrapper.ReportProtection)
 	})
 	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/master-keys", wrapper.ListMasterKeys)
-	})
-	r.Group(func(r chi.Router) {
-		r.Put(options.BaseURL+"/v1/volumes/{volume}/keys", wrapper.RecordVolumeKeys)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/keys/unwrap", wrapper.UnwrapVolumeKeys)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/keys/rewrap", wrapper.RewrapVolumeKeys)
-	})
-	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/quotas", wrapper.ListQuotas)
-	})
-	r.Group(func(r chi.Router) {
-		r.Delete(options.BaseURL+"/v1/quotas/{kind}/{name}", wrapper.DeleteQuota)
-	})
-	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/quotas/{kind}/{name}", wrapper.GetQuota)
-	})
-	r.Group(func(r chi.Router) {
-		r.Put(options.BaseURL+"/v1/quotas/{kind}/{name}", wrapper.SetQuota)
+		r.Get(options.BaseURL+"/v1/volumes/{volume}/snapshots/{snapshot}", wrapper.GetSnapshot)
 	})
 
 	return r
@@ -9193,6 +9221,22 @@ func (response SetVolumeLimits409ApplicationProblemPlusJSONResponse) VisitSetVol
 	return err
 }
 
+type SetVolumeLimits412ApplicationProblemPlusJSONResponse struct {
+	PreconditionFailedApplicationProblemPlusJSONResponse
+}
+
+func (response SetVolumeLimits412ApplicationProblemPlusJSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(412)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type SetVolumeLimits503ApplicationProblemPlusJSONResponse struct {
 	UnavailableApplicationProblemPlusJSONResponse
 }
@@ -9363,6 +9407,22 @@ func (response SetProtection409ApplicationProblemPlusJSONResponse) VisitSetProte
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type SetProtection412ApplicationProblemPlusJSONResponse struct {
+	PreconditionFailedApplicationProblemPlusJSONResponse
+}
+
+func (response SetProtection412ApplicationProblemPlusJSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(412)
 	_, err := buf.WriteTo(w)
 	return err
 }
@@ -9611,7 +9671,7 @@ type StrictServerInterface interface {
 	// ListBackups List the backups in a target
 	// (GET /v1/targets/{target}/backups)
 	ListBackups(ctx context.Context, request ListBackupsRequestObject) (ListBackupsResponseObject, error)
-	// UpdateVolume Change a volume's name, size, limits, copies or owner
+	// UpdateVolume Change a volume's name, size, limits, policies, copies or owner
 	// (PATCH /v1/volumes/{volume})
 	UpdateVolume(ctx context.Context, request UpdateVolumeRequestObject) (UpdateVolumeResponseObject, error)
 	// ReserveGrowth Reserve a larger size in the quotas of a volume's owner and groups

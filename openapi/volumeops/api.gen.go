@@ -3823,6 +3823,8 @@ type SetCopyPolicyResponse struct {
 	ApplicationProblemJSON404 *NotFound
 	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
 	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
+	ApplicationProblemJSON412 *PreconditionFailed
 	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
 	ApplicationProblemJSON503 *Unavailable
 	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
@@ -3844,6 +3846,11 @@ func (r SetCopyPolicyResponse) GetApplicationProblemJSON404() *NotFound {
 // GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
 func (r SetCopyPolicyResponse) GetApplicationProblemJSON409() *Problem {
 	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
+func (r SetCopyPolicyResponse) GetApplicationProblemJSON412() *PreconditionFailed {
+	return r.ApplicationProblemJSON412
 }
 
 // GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
@@ -5926,6 +5933,13 @@ func ParseSetCopyPolicyResponse(rsp *http.Response) (*SetCopyPolicyResponse, err
 		}
 		response.ApplicationProblemJSON409 = &dest
 
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
+		var dest PreconditionFailed
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON412 = &dest
+
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
 		var dest Unavailable
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
@@ -7458,40 +7472,10 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Put(options.BaseURL+"/v1/daemons/{daemon_id}/disks/{number}", wrapper.DrainDisk)
 	})
 	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/flattened", wrapper.VolumeFlattened)
-	})
-	r.Group(func(r chi.Router) {
-		r.Put(options.BaseURL+"/v1/volumes/{volume}/copies/policy", wrapper.SetCopyPolicy)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/copies/move", wrapper.MoveCopy)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/reconcile", wrapper.ReconcileVolume)
-	})
-	r.Group(func(r chi.Router) {
-		r.Delete(options.BaseURL+"/v1/volumes/{volume}/publication", wrapper.UnpublishVolume)
-	})
-	r.Group(func(r chi.Router) {
-		r.Put(options.BaseURL+"/v1/volumes/{volume}/publication", wrapper.PublishVolume)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/publication/report", wrapper.ReportPublication)
-	})
-	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/volumes/{volume}/clients", wrapper.GetVolumeClients)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/volumes/{volume}/clients", wrapper.ChangeVolumeClient)
-	})
-	r.Group(func(r chi.Router) {
 		r.Put(options.BaseURL+"/v1/daemons/{daemon_id}/proxy", wrapper.AnnounceProxy)
 	})
 	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/volumes/{volume}/snapshots/{snapshot}/changes", wrapper.ListSnapshotChanges)
-	})
-	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/transfer-claims", wrapper.ClaimTransfer)
+		r.Post(options.BaseURL+"/v1/job-claims", wrapper.ClaimJob)
 	})
 	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/jobs", wrapper.ListJobs)
@@ -7509,10 +7493,40 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Post(options.BaseURL+"/v1/jobs/{job_id}/report", wrapper.ReportJob)
 	})
 	r.Group(func(r chi.Router) {
-		r.Post(options.BaseURL+"/v1/job-claims", wrapper.ClaimJob)
+		r.Get(options.BaseURL+"/v1/space", wrapper.GetSpace)
 	})
 	r.Group(func(r chi.Router) {
-		r.Get(options.BaseURL+"/v1/space", wrapper.GetSpace)
+		r.Post(options.BaseURL+"/v1/transfer-claims", wrapper.ClaimTransfer)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/volumes/{volume}/clients", wrapper.GetVolumeClients)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/clients", wrapper.ChangeVolumeClient)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/copies/move", wrapper.MoveCopy)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/copies/policy", wrapper.SetCopyPolicy)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/flattened", wrapper.VolumeFlattened)
+	})
+	r.Group(func(r chi.Router) {
+		r.Delete(options.BaseURL+"/v1/volumes/{volume}/publication", wrapper.UnpublishVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/publication", wrapper.PublishVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/publication/report", wrapper.ReportPublication)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/reconcile", wrapper.ReconcileVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/volumes/{volume}/snapshots/{snapshot}/changes", wrapper.ListSnapshotChanges)
 	})
 
 	return r
@@ -8903,6 +8917,22 @@ func (response SetCopyPolicy409ApplicationProblemPlusJSONResponse) VisitSetCopyP
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type SetCopyPolicy412ApplicationProblemPlusJSONResponse struct {
+	PreconditionFailedApplicationProblemPlusJSONResponse
+}
+
+func (response SetCopyPolicy412ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(412)
 	_, err := buf.WriteTo(w)
 	return err
 }

@@ -19,6 +19,9 @@ func comparePackages(released, current source) (changes []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, name := range newNames(before, after) {
+		fmt.Println("New:", name)
+	}
 	undoMoves(before, after)
 	for _, c := range apidiff.ModuleChanges(before, after).Changes {
 		if !c.Compatible {
@@ -26,6 +29,36 @@ func comparePackages(released, current source) (changes []string, err error) {
 		}
 	}
 	return changes, nil
+}
+
+// newNames returns the new exported names and methods outside the packages that are meant for users.
+func newNames(before, after *apidiff.Module) []string {
+	return missing(incidentalNames(after), incidentalNames(before))
+}
+
+func incidentalNames(m *apidiff.Module) (names []string) {
+	for _, p := range m.Packages {
+		path := strings.TrimPrefix(p.Path(), m.Path+"/")
+		if path == m.Path || path == "apiclient" || path == "volume/manage" || strings.HasPrefix(path, "openapi") {
+			continue
+		}
+		for _, name := range p.Scope().Names() {
+			object := p.Scope().Lookup(name)
+			if !object.Exported() {
+				continue
+			}
+			names = append(names, path+"."+name)
+			if _, isType := object.(*types.TypeName); !isType {
+				continue
+			}
+			for method := range types.NewMethodSet(types.NewPointer(object.Type())).Methods() {
+				if method.Obj().Exported() {
+					names = append(names, path+"."+name+"."+method.Obj().Name())
+				}
+			}
+		}
+	}
+	return names
 }
 
 // undoMoves makes each type that has moved within the module look as if its released package still

@@ -190,10 +190,29 @@ func TestRouteMergesLimits(t *testing.T) {
 	if got := d.wantRoute(200, "GET /V", ""); got.SizeBytes != 8192 {
 		t.Errorf("after the refusal: %+v", got)
 	}
-	status, answer := d.route("PATCH /V", `{"locality": false, "limits": {"burst_seconds": 2}}`)
-	if status != 400 || !bytes.Contains(answer, []byte("has changed the copies")) {
-		t.Errorf("stopped halfway: %d %s", status, answer)
+	d.wantRoute(400, "PATCH /V", `{"locality": false, "size_bytes": 16384, "limits": {"burst_seconds": 2}}`)
+	if v := get(d.Find(t.Context(), d.name))(t); v.NoLocality || v.SizeBytes != 8192 {
+		t.Errorf("a refused request has changed the volume: %+v", v)
 	}
+	d.wantRoute(200, "PATCH /V", `{"locality": false, "size_bytes": 16384}`, waiting)
+	if v := get(d.Find(t.Context(), d.name))(t); !v.NoLocality || v.SizeBytes != 16384 {
+		t.Errorf("got %+v, want 16384 bytes without locality", v)
+	}
+}
+
+func TestRouteRollsBack(t *testing.T) {
+	t.Parallel()
+	d := newDisk(t, small(8192))
+	d.wantRoute(201, "POST /V/snapshots", `{"name": "s"}`, waiting)
+	for _, want := range []int64{8192, 16384} { // the repetition changes nothing
+		d.wantRoute(204, "POST /V/resize", `{"size_bytes": 16384}`, waiting)
+		d.wantRoute(204, "POST /V/rollback", `{"snapshot": "s"}`, waiting, "Idempotency-Key: "+d.name)
+		if got := d.wantRoute(200, "GET /V", "").SizeBytes; got != want {
+			t.Errorf("the size is %d, want %d", got, want)
+		}
+	}
+	d.wantRoute(412, "POST /V/rollback", `{"snapshot": "s"}`, `If-Match: "1"`)
+	d.wantRoute(404, "POST /V/rollback", `{"snapshot": "other"}`)
 }
 
 func TestRouteChangesRecords(t *testing.T) {

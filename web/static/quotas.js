@@ -32,6 +32,7 @@ export const quotasFor = (caller) => ({
     State: (q) => tag(state(q)),
     Size: (q) => use(q.used_size_bytes, q.size_bytes, size),
     Volumes: (q) => use(q.used_volumes, q.volumes, number),
+    Logs: (q) => (q.log_bytes ? use(q.used_log_bytes ?? 0, q.log_bytes, size) : size(q.used_log_bytes ?? 0)),
     ...(isAdmin(caller) && {
       Actions: (q) => buttons(...[["quota", "Change"], ["delete-quota", "Remove"]]
         .map(([action, text]) => button(action, text, { item: pathOf(q) }, `${text} the quota of ${q.name}`))),
@@ -53,6 +54,8 @@ export const quotaForms = {
         }),
         size_bytes: bound("size", "Size in GiB", q?.size_bytes, { unit: UNITS.GiB, least: 0.001, step: "any" }),
         volumes: bound("volumes", "Number of volumes", q?.volumes),
+        log_bytes: bound("logs", "Logs in GiB", q?.log_bytes,
+          { unit: UNITS.GiB, least: 0.001, step: "any", placeholder: "by the size" }),
       },
       steps: ({ kind = q.kind, name = q.name, ...body }) =>
         [{ names: [name], method: "PUT", path: `v1/quotas/${pathOf({ kind, name })}`, body }],

@@ -29,7 +29,11 @@ const daemons = {
     Host: (d) => link("hosts", hostOf(d)),
     State: (d) => [tag(d.state), d.state !== "down" && d.health.state !== "ok" ? note(d.health.state, d.health.reason ?? "") : ""],
     Media: (d) => (d.media === "volatile" ? tag("volatile") : d.media),
-    Space: (d) => [`logs: ${size(d.free_bytes)} of ${size(d.capacity_bytes)} free`, ...(d.disks ?? [d.store]).map(disk)],
+    Space: (d) => [
+      d.thin_pool_bytes ? `logs: ${size(d.thin_pool_bytes)} thin, ${size(d.reserved_bytes)} promised`
+        : `logs: ${size(d.free_bytes)} of ${size(d.capacity_bytes)} free`,
+      ...(d.disks ?? [d.store]).map(disk),
+    ],
     Replicas: (d) => [String(d.replica_count), d.missing.length ? note("missing", String(d.missing.length)) : ""],
     Labels: (d) => own(Object.entries(d.labels).sort().map(([k, v]) => `${k}=${v}`).join(", ") || none()),
     "Last seen": (d) => (d.down_since ? ["went down ", ago(d.down_since)] : ago(d.last_seen)),

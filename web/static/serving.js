@@ -90,8 +90,11 @@ export const servingForms = {
           { unit: UNITS.MiB, least: 1 / 16, step: "any" }),
         burst_seconds: bound("burst", "Burst in seconds", now.burst_seconds,
           { least: 0.1, step: "any", placeholder: "0.1" }),
+        lock: choice("lock", "Who may change them",
+          [["", "As before"], ["yes", "Only admins"], ["no", "Owners and admins"]]),
       },
-      steps: (got) => volumes.map((v) => request(v, "PUT", "limits", got.iops || got.bytes_per_second ? got : {})),
+      steps: ({ lock, ...got }) => volumes.map((v) => request(v, "PUT", "limits", got.iops || got.bytes_per_second
+        ? { ...got, ...((lock ? lock === "yes" : v.limits?.locked) && { locked: true }) } : {})),
       done: (what, got) => `${got.iops || got.bytes_per_second ? "Set" : "Removed"} the limits of ${what}.`,
     };
   },

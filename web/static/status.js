@@ -80,6 +80,7 @@ export function tiles(s, jobs) {
   const v = s.volumes ?? { served: 0, idle: 0, deleting: 0 };
   const logs = l.open + l.closed + l.degraded + l.recovering + l.unavailable;
   const critical = s.incidents?.some((i) => i.severity === "critical" && i.volumes.count > 0);
+  const thin = b.pools < b.capacity ? `${size(b.pools)} thin for logs` : "";
   const store = s.store_bytes?.size ? s.store_bytes : null;
   return el("section", { id: "tiles", "aria-label": "Summary" },
     tile("Hosts", "#/daemons", d.down ? "bad" : "", `${number(h.total - h.down)} of ${number(h.total)} up`,
@@ -90,6 +91,7 @@ export function tiles(s, jobs) {
     tile("Logs", "#/logs", l.unavailable ? "bad" : l.degraded ? "warn" : "", `${number(l.open + l.closed)} of ${number(logs)} healthy`,
       listed({ unavailable: l.unavailable, degraded: l.degraded, recovering: l.recovering, open: l.open, closed: l.closed })),
     tile("Space", store ? "#/space" : "#/daemons", "", `${size((store ?? b).free)} free`,
-      store ? `of ${size(store.size)} for volumes` : `of ${size(b.capacity)} for logs`, store ? `${size(b.free)} of ${size(b.capacity)} for logs` : ""),
+      store ? `of ${size(store.size)} for volumes` : (thin && `to promise; ${thin}`) || `of ${size(b.capacity)} for logs`,
+      store ? thin || `${size(b.free)} of ${size(b.capacity)} for logs` : ""),
     jobsTile(jobs));
 }

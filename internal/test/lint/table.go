@@ -430,6 +430,7 @@ func Table() []Package {
 			"internal/volumes/volumeorder", "openapi", "openapi/manageops", "openapi/volumeops", "store",
 			"store/history", "store/placement", "volume/hostlist", "web",
 			"internal/volumes/jobkind",
+			"internal/volumes/schedule", "server/internal/ops11",
 		}, Tests: []string{"grant"}},
 		// The control state in etcd, and the comparisons that guard each change.
 		{Path: "store", Imports: []string{
@@ -580,6 +581,7 @@ func Table() []Package {
 			"internal/release",
 			"openapi", "openapi/manageops", "openapi/volumeops",
 			"internal/volumes/jobkind",
+			"openapi/ops11",
 		}},
 		// Certificates, tokens and roles of callers, and a certificate authority.
 		{Path: "identity", Imports: []string{
@@ -595,6 +597,10 @@ func Table() []Package {
 		{Path: "internal/settings", Imports: []string{"internal/files/textfile"}},
 		// Replaces a file durably, and keeps its owner, group and mode.
 		{Path: "internal/files/atomicfile"},
+		// The server interfaces of the operations of release 0.11.0.
+		{Path: "server/internal/ops11", Imports: []string{"openapi"}},
+		// The client of the operations of release 0.11.0.
+		{Path: "openapi/ops11", Imports: []string{"openapi"}},
 		// The client and the server interfaces of the operations after release 0.9.0.
 		{Path: "openapi/manageops", Imports: []string{"openapi"}},
 		// The client and the server interfaces for jobs, changed blocks and transfers.

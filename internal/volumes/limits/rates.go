@@ -21,6 +21,8 @@ const RateNames = "bandwidth burst iops"
 type Change struct {
 	IOPS, BytesPerSecond *int64
 	Burst                *time.Duration
+	// Locked lets only admins change the limits.
+	Locked *bool
 }
 
 // UnlessNone returns a value without the spaces around it, or "" if it means none.
@@ -107,9 +109,14 @@ func Apply(c Change, l openapi.VolumeLimits) (openapi.VolumeLimits, error) {
 	if c.Burst != nil {
 		l.BurstSeconds = c.Burst.Seconds()
 	}
+	if c.Locked != nil {
+		l.Locked = *c.Locked
+	}
 	switch {
 	case l.IOPS != 0 || l.BytesPerSecond != 0:
 		return l, nil
+	case c.Locked != nil && *c.Locked:
+		return l, fault.Invalidf("a lock needs a limit: also set iops or bandwidth")
 	case c.Burst != nil && *c.Burst != 0:
 		return l, fault.Invalidf("the burst of %s needs a limit: also set iops or bandwidth", *c.Burst)
 	}

@@ -138,3 +138,21 @@ func FuzzParseSnapshot(f *testing.F) {
 		}
 	})
 }
+
+func TestNormalized(t *testing.T) {
+	t.Parallel()
+	for typed, want := range map[string]string{
+		"2am": "02:00", "12 AM": "00:00", "2:30 p.m.": "14:30", "02:00:00": "02:00", "02:00:30": "02:00:30", "": "",
+	} {
+		if got := Normalized(Policy{At: typed}).At; got != want {
+			t.Errorf("%q is %q, want %q", typed, got, want)
+		}
+	}
+	for _, want := range []string{
+		"Europe/Berlin", "UTC", "US/Eastern", "America/Port-au-Prince", "Antarctica/McMurdo", "Etc/GMT+1", "../utc", "",
+	} {
+		if got := Normalized(Policy{Zone: strings.ToLower(want)}).Zone; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -605,9 +605,9 @@ export interface paths {
         options?: never;
         head?: never;
         /**
-         * Change a volume's name, size, limits, copies or owner
-         * @description The server makes the changes one after the other, the size first, and stops at the first refusal.
-         *     The problem's `detail` then says what has changed. The server checks `If-Match` once, before the first change.
+         * Change a volume's name, size, limits, policies, copies or owner
+         * @description The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+         *     disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
          *     The body may also be declared as `application/merge-patch+json`.
          */
         patch: operations["updateVolume"];
@@ -885,7 +885,7 @@ export interface paths {
         /**
          * Replace a volume's limits on IOPS and bandwidth
          * @description A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-         *     removes all. Gateways before 0.10.0 ignore limits. A clone does not inherit them.
+         *     removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
          */
         put: operations["setVolumeLimits"];
         post?: never;
@@ -999,6 +999,59 @@ export interface paths {
          *     With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
          */
         post: operations["resizeVolume"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/rollback": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Roll an idle volume back to a snapshot
+         * @description All writes since the snapshot are lost, and newer snapshots stay. This is an exclusive [job](#operation/createJob).
+         */
+        post: operations["rollbackVolume"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/backups": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        /**
+         * List the backups of a volume
+         * @description Agents read the targets in which the cluster knows backups of the volume, and those of its policies. For a deleted
+         *     volume, [ask the target](#operation/listBackups).
+         */
+        get: operations["listVolumeBackups"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -2519,6 +2572,11 @@ export interface components {
             rnic_addr?: components["schemas"]["RNICAddr"];
             rnic_port?: components["schemas"]["RNICPort"];
             capacity_bytes: components["schemas"]["Bytes"];
+            /**
+             * Format: int64
+             * @description The disk space that a thin pool may take, while `capacity_bytes` is what it can promise. Absent for other pools.
+             */
+            thin_pool_bytes?: number;
             free_bytes: components["schemas"]["Bytes"];
             media: components["schemas"]["Media"];
             /** @description The protocols by which writers and readers can reach the pool; only `tcp` if absent. */
@@ -3499,6 +3557,11 @@ export interface components {
             transports: (components["schemas"]["Transport"] | string)[];
             flush_modes: (components["schemas"]["FlushMode"] | string)[];
             capacity_bytes: components["schemas"]["Bytes"];
+            /**
+             * Format: int64
+             * @description The disk space that a thin pool may take, while `capacity_bytes` is what it can promise. Absent for other pools.
+             */
+            thin_pool_bytes?: number;
             /**
              * Format: int64
              * @description Space that is available for new replicas, in bytes; never more than the daemon reported.
@@ -5180,6 +5243,14 @@ export interface components {
             empty_origin?: components["schemas"]["UUID"];
         };
         /**
+         * @example {
+         *       "snapshot": "monday"
+         *     }
+         */
+        RollbackVolumeRequest: {
+            snapshot: components["schemas"]["SnapshotName"];
+        };
+        /**
          * @description An absent member keeps its value. `name` and `block_size_bytes` need an idle volume.
          * @example {
          *       "size_bytes": 21474836480,
@@ -5202,7 +5273,12 @@ export interface components {
                 bytes_per_second?: number | null;
                 /** Format: double */
                 burst_seconds?: number | null;
+                locked?: boolean | null;
             };
+            /** @description As in `SetProtectionRequest`. */
+            policies?: components["schemas"]["PolicyName"][];
+            /** @description As in `SetProtectionRequest`. */
+            together?: string;
             /** @description As in `SetLogOwnerRequest`. */
             owner?: string;
             /** @description As in `SetLogOwnerRequest`. */
@@ -5611,6 +5687,8 @@ export interface components {
              * @description A guest may save what it leaves unused for this long, and spend it at full speed; 0.1 if absent.
              */
             burst_seconds?: number;
+            /** @description Only admins may change the limits, and clones inherit them. */
+            locked?: boolean;
         };
         /**
          * @example {
@@ -5635,6 +5713,8 @@ export interface components {
              * @description A guest may save what it leaves unused for this long, and spend it at full speed; 0.1 if absent.
              */
             burst_seconds?: number;
+            /** @description Only admins may change the limits, and clones inherit them. */
+            locked?: boolean;
         };
         ReserveGrowthRequest: {
             size_bytes: components["schemas"]["VolumeSize"];
@@ -5662,6 +5742,11 @@ export interface components {
              * @description The largest number of volumes; no bound if absent.
              */
             volumes?: number;
+            /**
+             * Format: int64
+             * @description The most that the capacities of all logs may add up to. If absent, it is `size_bytes` plus 256 MiB for each volume.
+             */
+            log_bytes?: number;
         };
         Quota: {
             kind: components["schemas"]["QuotaKind"] | string;
@@ -5676,6 +5761,16 @@ export interface components {
              * @description The largest number of volumes; no bound if absent.
              */
             volumes?: number;
+            /**
+             * Format: int64
+             * @description The most that the capacities of all logs may add up to. If absent, it is `size_bytes` plus 256 MiB for each volume.
+             */
+            log_bytes?: number;
+            /**
+             * Format: int64
+             * @description The sum of the logs' capacities.
+             */
+            used_log_bytes?: number;
             /**
              * Format: int64
              * @description The sum of the sizes, with pending growth.
@@ -5847,6 +5942,8 @@ export interface components {
              * @description The data that it has sent, before compression.
              */
             added_bytes: number;
+            /** @description The target's name; only in the list of a volume's backups. */
+            target?: string;
             /** @description The volume was demoted with this backup. */
             final?: boolean;
             /** @description The backup is known to lack a piece or its manifest. */
@@ -6188,6 +6285,11 @@ export interface components {
             bytes: {
                 /** Format: int64 */
                 capacity: number;
+                /**
+                 * Format: int64
+                 * @description The real size of the pools, which is below `capacity` if some are thin.
+                 */
+                pools?: number;
                 /**
                  * Format: int64
                  * @description Space for new replicas, on daemons that are up.
@@ -8023,6 +8125,8 @@ export interface operations {
                 reverse?: boolean;
                 /** @description Only the volumes with this `host`. */
                 host?: string;
+                /** @description Only the volumes of this owner. */
+                owner?: string;
                 /** @description Each volume also has `recent_iops`. */
                 recent?: boolean;
                 /** @description The answer also has `unlisted` and `retired`, which list the volumes that can be adopted. */
@@ -8721,7 +8825,14 @@ export interface operations {
     setCopyPolicy: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /**
+                 * @description An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+                 *     every version; a weak tag (`W/"42"`) matches none.
+                 * @example "42"
+                 */
+                "If-Match"?: components["parameters"]["IfMatch"];
+            };
             path: {
                 /**
                  * @description A volume's `volume_id` or its name.
@@ -8755,6 +8866,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            412: components["responses"]["PreconditionFailed"];
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };
@@ -8791,7 +8903,14 @@ export interface operations {
     setVolumeLimits: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /**
+                 * @description An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+                 *     every version; a weak tag (`W/"42"`) matches none.
+                 * @example "42"
+                 */
+                "If-Match"?: components["parameters"]["IfMatch"];
+            };
             path: {
                 /**
                  * @description A volume's `volume_id` or its name.
@@ -8827,6 +8946,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            412: components["responses"]["PreconditionFailed"];
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };
@@ -9022,10 +9142,123 @@ export interface operations {
             default: components["responses"]["Other"];
         };
     };
+    rollbackVolume: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+                 *     alone means `wait=0`.
+                 * @example wait=10
+                 */
+                Prefer?: components["parameters"]["Prefer"];
+                /**
+                 * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+                 *     the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+                 *     Each authenticated client has its own keys.
+                 */
+                "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
+                /**
+                 * @description An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+                 *     every version; a weak tag (`W/"42"`) matches none.
+                 * @example "42"
+                 */
+                "If-Match"?: components["parameters"]["IfMatch"];
+            };
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RollbackVolumeRequest"];
+            };
+        };
+        responses: {
+            202: components["responses"]["Unfinished"];
+            /** @description The disk has the content of the snapshot. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description The volume has a gateway, a guest or another job, or the job has failed. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            412: components["responses"]["PreconditionFailed"];
+            422: components["responses"]["IdempotencyMismatch"];
+            429: components["responses"]["TooManyJobs"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    listVolumeBackups: {
+        parameters: {
+            query?: {
+                /** @description Read this target instead. */
+                target?: string;
+            };
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The backups by target, the oldest first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BackupList"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description No agent can read the target. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
     renameVolume: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /**
+                 * @description An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+                 *     every version; a weak tag (`W/"42"`) matches none.
+                 * @example "42"
+                 */
+                "If-Match"?: components["parameters"]["IfMatch"];
+            };
             path: {
                 /**
                  * @description A volume's `volume_id` or its name.
@@ -9059,6 +9292,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            412: components["responses"]["PreconditionFailed"];
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };
@@ -10755,7 +10989,14 @@ export interface operations {
     setProtection: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /**
+                 * @description An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+                 *     every version; a weak tag (`W/"42"`) matches none.
+                 * @example "42"
+                 */
+                "If-Match"?: components["parameters"]["IfMatch"];
+            };
             path: {
                 /**
                  * @description A volume's `volume_id` or its name.
@@ -10791,6 +11032,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            412: components["responses"]["PreconditionFailed"];
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };

@@ -83,6 +83,7 @@ func (s *Service) trySetCopyPolicy(
 	}))
 	tx.If(l.Entry.Unchanged(), stored.Unchanged())
 	tx.Put(stored.Key, set)
+	v.RaiseETag(tx)
 	return tx.Commit(ctx)
 }
 

@@ -158,3 +158,12 @@ func (v *Volume) CheckPrimary() error {
 	return refuse.As(refuse.ErrOtherHost, "volume %s is a standby, which only its backups change: "+
 		"run `graven volume promote %[1]s`, or clone one of its snapshots", v.Rec.Name)
 }
+
+// RaiseETag rewrites the volume's record, if there is a volume. Its revision is the volume's ETag, which must also
+// change with the settings that other keys store.
+func (v *Volume) RaiseETag(tx *txn.Txn) {
+	if v != nil {
+		tx.If(v.Entry.Unchanged())
+		tx.Touch(v.Entry)
+	}
+}

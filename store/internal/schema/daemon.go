@@ -9,6 +9,7 @@ type DaemonRecord struct {
 	Incarnation      uint64            `json:"incarnation"`
 	Addresses        Addresses         `json:"addresses"`
 	CapacityBytes    int64             `json:"capacity_bytes"`
+	ThinBytes        int64             `json:"thin_bytes,omitempty"` // the real size of a thin pool, for display
 	QuarantinedBytes int64             `json:"quarantined_bytes,omitempty"`
 	Quarantined      []string          `json:"quarantined,omitempty"`
 	Media            string            `json:"media"`

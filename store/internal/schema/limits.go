@@ -15,6 +15,8 @@ type VolumeLimits struct {
 	IOPS           int64   `json:"iops,omitempty"`
 	BytesPerSecond int64   `json:"bytes_per_second,omitempty"`
 	BurstSeconds   float64 `json:"burst_seconds,omitempty"`
+	// Locked lets only admins change the limits. It needs Release11Version.
+	Locked bool `json:"locked,omitempty"`
 }
 
 // LimitsRecord has a volume's limits.
@@ -27,6 +29,8 @@ type LimitsRecord struct {
 type QuotaAmount struct {
 	SizeBytes int64 `json:"size_bytes,omitempty"`
 	Volumes   int64 `json:"volumes,omitempty"`
+	// LogBytes is the sum of the capacities of all logs, with or without a volume. It needs Release11Version.
+	LogBytes int64 `json:"log_bytes,omitempty"`
 }
 
 // QuotaRecord has the bounds of an owner or a group. Zero is no bound.

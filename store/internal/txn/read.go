@@ -98,6 +98,10 @@ func (db *DB) readOnce(ctx context.Context, keys []string) ([]etcd.Entry, Point,
 	if err := check(ctx, h, at.Cluster); err != nil {
 		return nil, Point{}, err
 	}
+	if batch := db.batchIn(ctx); batch != nil {
+		batch.overlay(entries)
+		at.Cluster = entries[len(keys)]
+	}
 	return entries[:len(keys)], at, nil
 }
 

@@ -55,7 +55,7 @@ func (tx *Txn) RaiseCluster(rec schema.ClusterRecord) {
 		return
 	}
 	tx.cluster = rec.V
-	tx.ops = slices.DeleteFunc(tx.ops, func(op clientv3.Op) bool { return string(op.KeyBytes()) == schema.KeyCluster })
+	tx.ops = slices.DeleteFunc(tx.ops, puts(schema.KeyCluster))
 	tx.Put(schema.KeyCluster, rec)
 }
 
@@ -86,6 +86,10 @@ func (tx *Txn) Commit(ctx context.Context) error {
 		return nil
 	}
 	db := tx.db
+	if batch := db.batchIn(ctx); batch != nil {
+		batch.absorb(tx)
+		return nil
+	}
 	ctx, cancel := db.Deadline(ctx)
 	defer cancel()
 	ops, err := tx.writes(ctx)

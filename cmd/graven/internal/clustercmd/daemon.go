@@ -89,7 +89,9 @@ func DaemonRows(t *ui.Table, daemons []openapi.Daemon) {
 		if d.Store != nil {
 			copies = strconv.Itoa(int(d.Store.CopyCount))
 		}
-		t.Row(d.DaemonID, daemonState(&d)+maintenanceMark(t, &d), d.Media, words.Size(d.CapacityBytes), words.Size(d.FreeBytes), d.ReplicaCount, storeDiskText(d.Store), copies,
+		size, free := poolSpace(&d)
+		t.Row(d.DaemonID, daemonState(&d)+maintenanceMark(t, &d), d.Media, size, free, d.ReplicaCount,
+			storeDiskText(d.Store), copies,
 			DaemonAddress(&d), ui.LabelText(d.Labels), release.Number(d.Version))
 	}
 }
@@ -158,8 +160,9 @@ func DaemonDetails(t *ui.Table, d *openapi.Daemon) {
 	t.Row("transports", transportText(d))
 	t.Row("pool", d.PoolID)
 	t.Row("media", d.Media)
-	t.Row("capacity", words.Size(d.CapacityBytes))
-	t.Row("free", words.Size(d.FreeBytes))
+	size, free := poolSpace(d)
+	t.Row("capacity", size)
+	t.Row("free", free)
 	t.Row("reserved", words.Size(d.ReservedBytes))
 	t.Row("replicas", d.ReplicaCount)
 	if len(d.Missing) > 0 {
@@ -256,4 +259,12 @@ host returns, its agent stops and leaves its pool unchanged.`,
 func isDown(ctx context.Context, api *openapi.ClientWithResponses, id string) bool {
 	rsp, err := apicall.Checked(api.GetDaemonWithResponse(ctx, id))
 	return err == nil && rsp.JSON200 != nil && rsp.JSON200.State == openapi.DaemonDown
+}
+
+// poolSpace describes a daemon's pool. A thin pool can promise far more than its size.
+func poolSpace(d *openapi.Daemon) (size, free string) {
+	if d.ThinPoolBytes > 0 {
+		return words.Size(d.ThinPoolBytes) + " thin", words.Size(d.FreeBytes) + " to promise"
+	}
+	return words.Size(d.CapacityBytes), words.Size(d.FreeBytes)
 }

@@ -89,7 +89,7 @@ func StatusRows(t *ui.Table, s *openapi.Status, now time.Time, each bool) {
 	}
 	upkeepRows(t, s)
 	t.Row("daemons", fmt.Sprintf("%d up, %d down, %d draining", s.Daemons.Up, s.Daemons.Down, s.Daemons.Draining))
-	t.Row("space", fmt.Sprintf("%s free of %s, %s reserved", words.Size(s.Bytes.Free), words.Size(s.Bytes.Capacity), words.Size(s.Bytes.Reserved)))
+	t.Row("space", poolsText(s.Bytes))
 	if s.Bytes.Condemned > 0 {
 		t.Row("to be freed", words.Size(s.Bytes.Condemned)+" of the reserved space")
 	}
@@ -133,4 +133,11 @@ func taskText(o *openapi.OperatorCounts) string {
 		return text + "; no leader"
 	}
 	return text + "; leader " + o.Leader
+}
+
+func poolsText(b openapi.ByteCounts) string {
+	if b.Pools > 0 && b.Pools < b.Capacity {
+		return fmt.Sprintf("%s, thin, %s promised to logs", words.Size(b.Pools), words.Size(b.Reserved))
+	}
+	return fmt.Sprintf("%s free of %s, %s reserved", words.Size(b.Free), words.Size(b.Capacity), words.Size(b.Reserved))
 }

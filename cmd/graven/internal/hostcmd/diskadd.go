@@ -50,7 +50,11 @@ func (c *diskChange) add(ctx context.Context, path string) error {
 	if d.Shares != "" {
 		ui.Note(c.Err, "warning: %s is on the file system of the store disk %s, whose free space now counts twice; is its disk mounted?", d.Dir, d.Shares)
 	}
-	if disk := diskIn(&c.daemon, d.Dir); disk.Draining {
+	disk := diskIn(&c.daemon, d.Dir)
+	if disk.Volatile {
+		ui.Note(c.Err, "warning: %s is on %s, so it loses its copies then; is its disk mounted?", d.Dir, disk.Place)
+	}
+	if disk.Draining {
 		return c.setDraining(ctx, disk, false)
 	}
 	return nil

@@ -98,6 +98,7 @@ func (a *App) Execute(ctx context.Context, root *cobra.Command, args []string) i
 	root.SetIn(a.In)
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)
+	noteBitRates(a.Err, args)
 	cmd, err := root.ExecuteContextC(ctx)
 	a.closeClients()
 	if err != nil {

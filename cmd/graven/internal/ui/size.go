@@ -2,6 +2,7 @@ package ui
 
 import (
 	"errors"
+	"io"
 	"regexp"
 	"strings"
 
@@ -60,4 +61,18 @@ func (d decimal) Set(text string) error {
 		return errors.New("is out of range")
 	}
 	return nil
+}
+
+// noteBitRates says how the rates in a command line are read, if their units look like bits.
+func noteBitRates(w io.Writer, args []string) {
+	for i, arg := range args {
+		name, value, joined := strings.Cut(arg, "=")
+		if !joined && i+1 < len(args) {
+			value = args[i+1]
+		}
+		isRate := name == "--bandwidth" || (strings.HasPrefix(name, "--") && strings.HasSuffix(name, "-rate"))
+		if note := words.RateNote(value); isRate && note != "" {
+			Note(w, "note: %s %s", name, note)
+		}
+	}
 }

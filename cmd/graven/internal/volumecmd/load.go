@@ -73,7 +73,11 @@ func rateText(perSecond float64) string {
 }
 
 func limitsText(l openapi.VolumeLimits) string {
-	return words.Limits(l.IOPS, l.BytesPerSecond, l.BurstSeconds)
+	text := words.Limits(l.IOPS, l.BytesPerSecond, l.BurstSeconds)
+	if l.Locked {
+		text += " (locked)"
+	}
+	return text
 }
 
 // loadRows adds a volume's limits and the requests of its guest.

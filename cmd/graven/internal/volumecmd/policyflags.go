@@ -19,7 +19,7 @@ import (
 func keepPeriods() []string { return []string{"last", "hourly", "daily", "weekly", "monthly"} }
 
 func addPolicyFlags(f *pflag.FlagSet) {
-	f.String("every", "", "`INTERVAL` between snapshots, such as 15m, 1h, 1d or 7d; weeks begin on Monday")
+	f.String("every", "", "`INTERVAL` between snapshots, such as 15m, 1h, daily or 1w; weeks begin on Monday")
 	f.String("at", "", "`TIME` of day at which an interval begins; 00:00 at first")
 	f.String("zone", "", "time `ZONE`, such as Europe/Berlin; UTC at first")
 	f.Int32("keep-last", 0, "keep the newest `N` snapshots")
@@ -52,6 +52,7 @@ func readPolicyFlags(f *pflag.FlagSet, p *schedule.Policy) error {
 	if p.EverySeconds == 0 {
 		return fault.Invalidf("--every is missing: say how often, such as --every 1d")
 	}
+	*p = schedule.Normalized(*p)
 	_, err := schedule.New(*p)
 	if e, ok := errors.AsType[*schedule.RuleError](err); ok {
 		return fault.Invalidf("--%s %s", strings.NewReplacer("_seconds", "", "_", "-").Replace(e.Member), e.Rule)
@@ -64,7 +65,8 @@ func readSeconds(f *pflag.FlagSet, name string, to *int64) error {
 		return nil
 	}
 	text := cmp.Or(limits.UnlessNone(f.Lookup(name).Value.String()), "0s")
-	d, err := words.ParseDuration(text)
+	named := map[string]string{"hourly": "1h", "daily": "1d", "nightly": "1d", "weekly": "1w"}
+	d, err := words.ParseDuration(cmp.Or(named[strings.ToLower(text)], text))
 	if err != nil || d%time.Second != 0 {
 		return fault.Invalidf("--%s is %q: must be whole seconds with a unit, such as 15m, 1h or 7d", name, text)
 	}

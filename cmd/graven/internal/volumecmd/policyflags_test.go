@@ -23,9 +23,14 @@ func TestPolicyFlags(t *testing.T) {
 	if got, err := read("--every=1 day|--at= 2:00|--keep-monthly=3|--backup=None"); got != want || err != nil {
 		t.Errorf("got %+v, %v", got, err)
 	}
+	want = before
+	want.EverySeconds, want.RefreshSeconds, want.At, want.Zone = 86400, 7*86400, "02:00", "Europe/Berlin"
+	if got, err := read("--every=Daily|--refresh=1w|--at=2am|--zone=europe/berlin"); got != want || err != nil {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
 	for args, flag := range map[string]string{
 		"--keep-daily=0": "--keep-last", "--every=60": "--every", "--every=36h": "--every", "--every=none": "--every",
-		"--at=2am": "--at", "--zone=Berlin": "--zone", "--refresh=1s": "--refresh", "--backup=/mnt": "--backup",
+		"--at=14pm": "--at", "--zone=Berlin": "--zone", "--refresh=1s": "--refresh", "--backup=/mnt": "--backup",
 	} {
 		if _, err := read(args); err == nil || !strings.HasPrefix(err.Error(), flag+" ") {
 			t.Errorf("%s: %v", args, err)

@@ -66,21 +66,23 @@ it is. A quota below the present use is accepted: the volumes stay and work.`,
 	who.register(f)
 	f.String("size", "", "`SIZE` that the volumes' sizes may add up to, or none")
 	f.String("volumes", "", "largest `NUMBER` of volumes, or none")
+	f.String("logs", "", "`SIZE` that the logs' capacities may add up to, or none for --size plus 256MiB a volume")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		kind, name, err := who.holder()
 		size, wrongSize := readBound(f, "size", "a size above zero with a unit, such as 500GiB", limits.SizeWithUnit)
 		count, wrongCount := readBound(f, "volumes", "a whole number from 1 to 1000000000", parseCount)
-		if err := cmp.Or(err, wrongSize, wrongCount); err != nil {
+		logs, wrongLogs := readBound(f, "logs", "a size above zero with a unit, such as 4GiB", limits.SizeWithUnit)
+		if err := cmp.Or(err, wrongSize, wrongCount, wrongLogs); err != nil {
 			return err
 		}
-		if size == nil && count == nil {
-			return fault.Invalidf("--size or --volumes is missing: say what to bound")
+		if size == nil && count == nil && logs == nil {
+			return fault.Invalidf("--logs, --size or --volumes is missing: say what to bound")
 		}
 		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		q, err := setQuota(cmd.Context(), apiclient.ManageOps(api), kind, name, size, count)
+		q, err := setQuota(cmd.Context(), apiclient.ManageOps(api), kind, name, size, count, logs)
 		if err != nil {
 			return err
 		}
@@ -111,13 +113,15 @@ func parseCount(text string) (int64, bool) {
 
 // setQuota keeps a bound for which it gets nil.
 func setQuota(
-	ctx context.Context, api *manageops.ClientWithResponses, kind openapi.QuotaKind, name string, size, count *int64,
+	ctx context.Context, api *manageops.ClientWithResponses, kind openapi.QuotaKind, name string,
+	size, count, logs *int64,
 ) (q openapi.Quota, _ error) {
 	q, err := apicall.Answer[openapi.Quota](api.GetQuotaWithResponse(ctx, kind, name))
 	if err != nil && !openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return q, err
 	}
 	to := openapi.SetQuotaRequest{SizeBytes: *cmp.Or(size, &q.SizeBytes), Volumes: *cmp.Or(count, &q.Volumes)}
+	to.LogBytes = *cmp.Or(logs, &q.LogBytes)
 	if to == (openapi.SetQuotaRequest{}) {
 		return q, fault.Invalidf("the quota would bound nothing: `graven quota rm --%s %s` removes it",
 			kind, words.Shell(name))
@@ -174,7 +178,7 @@ func newQuotaLs(a *ui.App) *cobra.Command {
 }
 
 func quotaRows(t *ui.Table, quotas ...openapi.Quota) {
-	t.Row("KIND", "NAME", "SIZE", "VOLUMES", "STATE")
+	t.Row("KIND", "NAME", "SIZE", "VOLUMES", "STATE", "LOGS")
 	for _, q := range quotas {
 		size, count, state := words.Size(q.UsedSizeBytes), strconv.FormatInt(q.UsedVolumes, 10), "ok"
 		if q.SizeBytes > 0 {
@@ -188,7 +192,11 @@ func quotaRows(t *ui.Table, quotas ...openapi.Quota) {
 		} else if q.UsedVolumes > 0 && (q.UsedVolumes == q.Volumes || q.UsedSizeBytes == q.SizeBytes) {
 			state = "full"
 		}
-		t.Row(q.Kind, q.Name, size, count, state)
+		logs := words.Size(q.UsedLogBytes)
+		if q.LogBytes > 0 {
+			logs += " of " + words.Size(q.LogBytes)
+		}
+		t.Row(q.Kind, q.Name, size, count, state, logs)
 	}
 }
 

@@ -11,12 +11,16 @@ import (
 	"github.com/gravenio/graven/volume/manage"
 )
 
-// limitFlags adds --iops, --bandwidth and --burst, and returns the function that reads them.
+// limitFlags adds --iops, --bandwidth, --burst and --lock-limits, and returns the function that reads them.
 func limitFlags(f *pflag.FlagSet) func() (manage.LimitsChange, error) {
 	f.String("iops", "", "largest `NUMBER` of requests a second, or none")
 	f.String("bandwidth", "", "largest `SIZE` that is read and written in a second, or none")
 	f.String("burst", "", "`DURATION` for which a guest may save what it leaves unused, or none")
+	locked := f.Bool("lock-limits", false, "let only admins change the limits; --lock-limits=false ends that")
 	return func() (change manage.LimitsChange, _ error) {
+		if f.Changed("lock-limits") {
+			change.Locked = locked
+		}
 		for name := range strings.FieldsSeq(limits.RateNames) {
 			if !f.Changed(name) {
 				continue
