@@ -56,7 +56,7 @@ linters:
               desc: flags, environment and files are read in cmd/graven and handed on as Options
         http:
           list-mode: lax
-          files: ["!**/server/**", "!**/openapi/**", "!**/cmd/graven/**", "!**/internal/test/e2e/**", "!**/tools/compat/**"]
+          files: ["!**/server/**", "!**/openapi/**", "!**/cmd/graven/**", "!**/internal/test/e2e/**", "!**/internal/test/life/**", "!**/tools/compat/**"]
           deny:
             - pkg: github.com/go-chi
               desc: routing is server's

@@ -155,9 +155,16 @@ func Table() []Package {
 		}, Tests: []string{"pmemlog/format"}},
 		// Gives a gateway or an agent as many of Go's processors as its load needs.
 		{Path: "cmd/graven/internal/procs", Imports: []string{"internal/files/aio"}},
+		// The random test of a volume's whole life, with its backups and standbys.
+		{Path: "internal/test/life", Harness: true, Imports: []string{
+			"apiclient", "csi", "internal/apicall", "internal/test/await", "internal/test/mutate",
+			"internal/test/testcluster", "internal/test/testseed", "internal/volumes/masterkey",
+			"internal/volumes/schedule", "internal/volumes/targetfile", "openapi", "volume/manage",
+		}},
 		// A control plane and agents in a test's process.
 		{Path: "internal/test/testcluster", Harness: true, Imports: []string{
-			".", "agent", "internal/published/agentside", "internal/test/await", "internal/test/controlplane",
+			".", "agent", "identity", "internal/published/agentside", "internal/test/await",
+			"internal/test/controlplane",
 			"internal/test/testport", "openapi", "rdmaio", "replog", "store", "volume/copies", "volume/manage",
 		}},
 		// The Go package for programs that use volumes and logs.

@@ -14,7 +14,6 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/gravenio/graven"
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/controlplane"
@@ -31,14 +30,17 @@ const (
 
 // Cluster is a running cluster.
 type Cluster struct {
-	URL string // of the API
+	URL    string // of the API
+	Folder string // see WithTenants
 
 	plane   *controlplane.Plane // runs etcd and the agents' API server; nil if it has failed to start
 	options controlplane.Options
-	dir     string         // has the folders of the agents
-	ends    []func() error // of the agents, in the order of their starts
-	repairs bool           // the agents repair idle volumes, and have the default lease
+	dir     string            // has the folders of the agents
+	ends    []func() error    // of the agents, in the order of their starts
+	repairs bool              // the agents repair idle volumes, and have the default lease
+	tokens  map[string]string // by name; nil without tenants
 
+	takers   sync.Map // the function that interrupts an agent's jobs, by daemon ID
 	gateways sync.Map // the function that ends the newest gateway of a published volume, by its ID
 	detours  sync.Map // the argument of Redirect, by daemon ID
 }
@@ -153,6 +155,9 @@ func (c *Cluster) startAgent(id, url string) error {
 		ID: id, Dir: filepath.Join(c.dir, id), Media: agent.MediaVolatile, PoolSize: poolSize, Endpoints: []string{url},
 		StoreDir: disk, Labels: map[string]string{"host": id}, LeaseTTL: time.Minute, Logger: slog.New(slog.DiscardHandler), TakeJobs: c.takeJobs, Publish: c.publish,
 	}
+	if token := c.tokens[id]; token != "" {
+		o.API.Token, o.PoolSize = func() (string, error) { return token, nil }, 4*poolSize
+	}
 	if c.repairs {
 		o.LeaseTTL, o.Tend = 0, func(ctx context.Context, volumeID string) error {
 			return c.asAgent(id, func(m *manage.Manager) error { return m.RepairCopies(ctx, volumeID, "agent "+id) })
@@ -168,13 +173,23 @@ func (c *Cluster) startAgent(id, url string) error {
 }
 
 func (c *Cluster) takeJobs(ctx context.Context, daemonID string) error {
-	return c.asAgent(daemonID, func(m *manage.Manager) error {
-		return m.TakeJobs(ctx, manage.AgentOptions{DaemonID: daemonID, TransferListen: "127.0.0.1:0"})
+	return c.asAgent(daemonID, func(m *manage.Manager) (err error) {
+		o := manage.AgentOptions{DaemonID: daemonID, TransferListen: "127.0.0.1:0"}
+		if c.Folder != "" {
+			o.Stores = []string{c.Folder}
+		}
+		for err == nil && ctx.Err() == nil {
+			taking, end := context.WithCancel(ctx)
+			c.takers.Store(daemonID, end)
+			err = m.TakeJobs(taking, o)
+			end()
+		}
+		return err
 	})
 }
 
 func (c *Cluster) asAgent(daemonID string, f func(*manage.Manager) error) error {
-	client, err := graven.Connect(graven.Config{API: c.URL, Via: "tcp", NoEnvironment: true})
+	client, err := c.Connect(daemonID)
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"net"
 
-	"github.com/gravenio/graven"
 	"github.com/gravenio/graven/internal/published/agentside"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
@@ -23,7 +22,7 @@ func (c *Cluster) EndGateway(volumeID string) {
 // publish serves published volumes, with gateways in this process.
 func (c *Cluster) publish(ctx context.Context, daemonID string) error {
 	const anyPort = "127.0.0.1:0"
-	client, err := graven.Connect(graven.Config{API: c.URL, NoEnvironment: true})
+	client, err := c.Connect(daemonID)
 	if err != nil {
 		return err
 	}

@@ -25,10 +25,14 @@ func Restorable(t *testing.T) *Cluster {
 // RestorableWithParts is Restorable with this size for the parts of volumes.
 func RestorableWithParts(t *testing.T, partBytes int64) *Cluster {
 	t.Helper()
+	c := &Cluster{options: controlplane.Options{Store: store.Options{PartBytes: partBytes}}}
+	return c.startRestorable(t)
+}
+
+func (c *Cluster) startRestorable(t *testing.T) *Cluster {
+	t.Helper()
 	address, dir := testport.Reserve(t), t.TempDir()
-	c := &Cluster{repairs: true, options: controlplane.Options{
-		Store: store.Options{PartBytes: partBytes}, Listen: func() net.Listener { return testport.Listen(t, address) },
-	}}
+	c.repairs, c.options.Listen = true, func() net.Listener { return testport.Listen(t, address) }
 	t.Cleanup(func() {
 		if err := c.stop(); err != nil {
 			t.Error(err)
