@@ -265,7 +265,7 @@ workflow-lint: ## lint the workflows for GitHub
 # programs, or move much data through code that the short tests and volume/sim run, too.
 # The race detector runs only the short tests of SHORT_RACED.
 SHORT_RACED := volume/manage cmd/graven/internal/hostcmd cmd/graven/internal/hosts/manager volume/serving volume pmemlog
-LONG := internal/test/e2e/... internal/test/lint $(SHORT_RACED) cmd/graven cmd/graven/internal/benchcmd replog/sim store/planner volume/copyset volume/layout
+LONG := internal/test/e2e/... internal/test/life internal/test/lint $(SHORT_RACED) cmd/graven cmd/graven/internal/benchcmd replog/sim store/planner volume/copyset volume/layout
 RACED = $$(go list ./... | grep -vxF "$$(go list $(LONG:%=./%))")
 # By default, the race detector maps new pages for each large allocation, which takes two thirds of the time of some tests.
 RACE := GORACE='clear_shadow_mmap_threshold=1073741824 atexit_sleep_ms=0' GODEBUG=madvdontneed=0

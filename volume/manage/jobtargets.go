@@ -44,11 +44,11 @@ type offeredTarget struct {
 	search        chan error // nil unless a look for the folder is under way
 	found, logged bool
 
-	file            targetfile.File // as it was probed
-	probing         bool
-	probed, written time.Time
-	failure         *openapi.TargetError
-	failingSince    time.Time
+	file                  targetfile.File // as it was probed
+	probing               bool
+	read, probed, written time.Time
+	failure               *openapi.TargetError
+	failingSince          time.Time
 }
 
 func newOfferedTargets(files targetfile.Folder, log *slog.Logger) *offeredTargets {
@@ -129,6 +129,10 @@ func (o *offeredTargets) findFolder(name string) error {
 }
 
 func (o *offeredTargets) probeIfDue(ctx context.Context, name string, t *offeredTarget) {
+	if time.Since(t.read) < time.Second { // an agent announces its targets with each claim
+		return
+	}
+	t.read = time.Now()
 	f, err := o.files.Read(name)
 	if err != nil {
 		t.file = targetfile.File{}

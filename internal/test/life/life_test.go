@@ -22,6 +22,9 @@ import (
 	"github.com/gravenio/graven/volume/manage"
 )
 
+// pollPause keeps the waits of many lives from taking the CPUs.
+const pollPause = 50 * time.Millisecond
+
 // life is what one seed does, and what the checker knows of it.
 type life struct {
 	*testing.T
@@ -101,6 +104,7 @@ func (l *life) act(action func(*life)) {
 
 func (l *life) awaitTargets() {
 	await.Until(l, "the agents have the targets", func() bool {
+		time.Sleep(pollPause)
 		list := get(apicall.Checked(apiclient.ManageOps(l.admin.api).ListTargetsWithResponse(l.Context())))(l).JSON200
 		return slices.ContainsFunc(list.Items, func(t openapi.Target) bool {
 			return t.Name == l.s3.name && len(t.Daemons) == 3
@@ -280,6 +284,7 @@ func (l *life) awaitBackup(v *volume, snapshot string) {
 	l.Helper()
 	what := func() string { return fmt.Sprintf("the backup of %s; %+v", snapshot, l.alarms("", v.name)) }
 	await.Until(l, what, func() bool {
+		time.Sleep(pollPause)
 		return slices.ContainsFunc(l.record(v).Protection.Backups, func(b openapi.NewestBackup) bool {
 			return b.Target == l.main.name && b.Snapshot >= snapshot && schedule.IsAutomatic(b.Snapshot)
 		})

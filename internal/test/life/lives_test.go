@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
 	"github.com/getkin/kin-openapi/openapi3"
@@ -23,8 +24,8 @@ var lives = flag.Int("lives", 0, "how many seeds TestLives plays")
 
 const (
 	livesPerWorld = 12
-	// Each life is dealt some actions, so that the first world has all. It draws the others.
-	drawnActions = 2
+	// The lives of the first seeds are dealt all actions. Later lives draw theirs.
+	drawnActions = 3
 )
 
 func actions() []func(*life) {
@@ -82,7 +83,7 @@ func playWorld(t *testing.T, first uint64, n int) {
 	w.Restore(t, saved)
 	w.EndRestoreGrace(t)
 	each("restored", (*life).restored)
-	if n == livesPerWorld && !t.Failed() {
+	if first == 1 && n == livesPerWorld && !t.Failed() {
 		w.wantAllUsed(t)
 	}
 }
@@ -94,14 +95,16 @@ func (l *life) play(t *testing.T, name string, phase func(*life)) {
 	})
 }
 
+func (l *life) isDealt() bool { return l.seed <= livesPerWorld }
+
 func (l *life) youth() {
 	var hand []func(*life)
 	for i, action := range actions() {
-		if uint64(i)%livesPerWorld == l.seed%livesPerWorld {
+		if l.isDealt() && uint64(i)%livesPerWorld == l.seed%livesPerWorld {
 			hand = append(hand, action)
 		}
 	}
-	for i := 0; i < drawnActions && !testing.Short(); i++ {
+	for i := 0; i < drawnActions && !l.isDealt(); i++ {
 		hand = append(hand, pick(l, actions()))
 	}
 	l.random.Shuffle(len(hand), func(i, j int) { hand[i], hand[j] = hand[j], hand[i] })
@@ -131,7 +134,10 @@ func (l *life) forgotten() {
 func (l *life) restored() {
 	l.isPaused = true
 	for _, v := range where([]*volume{l.primary, l.partner, l.standby}, func(v *volume) bool { return v != nil }) {
-		await.NoError(l, func() error { return errorOf(l.admin.Reconcile(l.Context(), v.id)) })
+		await.NoError(l, func() error {
+			time.Sleep(pollPause)
+			return errorOf(l.admin.Reconcile(l.Context(), v.id))
+		})
 	}
 	l.awaitTargets()
 	if l.orphan != nil {
@@ -144,7 +150,7 @@ func (l *life) restored() {
 	l.setPolicy(l.keeps)
 	l.isPaused = false
 	l.wantAlarm(openapi.AlarmRetentionStopped, l.primary, false)
-	if !testing.Short() {
+	if !l.isDealt() && l.seed%4 > 1 {
 		l.act(pick(l, actions()))
 	}
 }

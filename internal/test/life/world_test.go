@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"testing"
@@ -47,6 +48,7 @@ func TestMain(m *testing.M) {
 	if os.Setenv("AWS_ACCESS_KEY_ID", "id") != nil || os.Setenv("AWS_SECRET_ACCESS_KEY", "secret") != nil {
 		os.Exit(1)
 	}
+	debug.SetGCPercent(400)
 	os.Exit(m.Run())
 }
 
