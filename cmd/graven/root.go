@@ -9,7 +9,6 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/doctorcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/hostcmd"
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
 	"github.com/gravenio/graven/cmd/graven/internal/jobcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/logcmd"
@@ -17,6 +16,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/cmd/graven/internal/volumecmd"
+	"github.com/gravenio/graven/internal/hosts/machine"
 )
 
 func newRootCommand(a *ui.App) *cobra.Command {

@@ -91,3 +91,6 @@ func environmentIn(file string) []string {
 	}
 	return EnvironmentFile(b)
 }
+
+// AdminFile has the settings of root's commands on a host that `graven cluster` has set up.
+const AdminFile = "/etc/graven/admin.yaml"

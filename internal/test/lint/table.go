@@ -36,7 +36,7 @@ func Table() []Package {
 		{Path: "cmd/graven", Imports: []string{Everything}},
 		// `graven doctor` and `graven support`.
 		{Path: "cmd/graven/internal/doctorcmd", Imports: []string{
-			"agent", "apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/hosts/machine",
+			"agent", "apiclient", "cmd/graven/internal/clustercmd", "internal/hosts/machine",
 			"cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd", "cmd/graven/internal/ui", "identity",
 			"internal/apicall", "internal/fault", "internal/files/textfile", "internal/release", "internal/settings",
 			"internal/volumes/masterkey", "openapi", "pmemlog", "pmemlog/format", "rdmaio", "rdmaio/verbs", "replog",
@@ -52,14 +52,14 @@ func Table() []Package {
 		}},
 		// `graven ca`, `token` and `key`.
 		{Path: "cmd/graven/internal/authcmd", Imports: []string{
-			"cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/manager", "cmd/graven/internal/ui",
+			"internal/hosts/machine", "internal/hosts/manager", "cmd/graven/internal/ui",
 			"identity", "internal/apicall", "internal/fault", "internal/files/atomicfile", "internal/files/smallfile",
 			"internal/revocation", "internal/settings", "openapi",
 		}},
 		// `graven cluster`, `manager` and `etcd`.
 		{Path: "cmd/graven/internal/hostcmd", Imports: []string{
-			"apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/hosts/jointoken",
-			"cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/manager", "cmd/graven/internal/hosts/seats",
+			"apiclient", "cmd/graven/internal/clustercmd", "internal/hosts/jointoken",
+			"internal/hosts/machine", "internal/hosts/manager", "internal/hosts/seats",
 			"cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault",
 			"internal/files/smallfile", "internal/files/textfile", "internal/labels", "internal/release",
 			"internal/settings", "internal/volumes/masterkey", "internal/volumes/targetfile", "openapi",
@@ -67,26 +67,6 @@ func Table() []Package {
 			"cmd/graven/internal/authcmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd",
 			"cmd/graven/internal/volumecmd",
 		}},
-		// Hosts in a test's process.
-		{Path: "cmd/graven/internal/hosts/hosttest", Harness: true, Imports: []string{
-			"cmd/graven/internal/hosts/machine", "internal/subprocess",
-		}},
-		// Admits hosts, renews their certificates, moves the seats in etcd, and saves and restores etcd.
-		{Path: "cmd/graven/internal/hosts/manager", Imports: []string{
-			"cmd/graven/internal/hosts/jointoken", "cmd/graven/internal/hosts/machine",
-			"cmd/graven/internal/hosts/seats", "identity", "internal/fault", "internal/files/atomicfile",
-			"internal/files/smallfile", "internal/hostreport", "internal/revocation", "internal/volumes/masterkey",
-			"internal/volumes/targetfile", "volume/objects",
-		}},
-		// A host's settings files, disks, addresses and services.
-		{Path: "cmd/graven/internal/hosts/machine", Imports: []string{
-			"cmd/graven/internal/ui", "internal/fault", "internal/files/atomicfile", "internal/files/smallfile",
-			"internal/files/textfile", "internal/labels", "internal/settings", "pmemlog", "volume/copies",
-		}},
-		// Which hosts are members of etcd: decisions without I/O.
-		{Path: "cmd/graven/internal/hosts/seats", Pure: true},
-		// The token with which a host joins.
-		{Path: "cmd/graven/internal/hosts/jointoken", Imports: []string{"internal/fault"}},
 		// `graven volume`, `top` and `quota`.
 		{Path: "cmd/graven/internal/volumecmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/backupcmd",
@@ -137,6 +117,7 @@ func Table() []Package {
 		}},
 		// Starts and stops the gateway and the keeper of a volume that is attached to this host.
 		{Path: "cmd/graven/internal/attach", Imports: []string{
+			"internal/hosts/systemctl",
 			"cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/files/atomicfile",
 			"internal/socket", "volume/kernel",
 		}},
@@ -148,6 +129,7 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/cmdtest", Harness: true, Imports: []string{"cmd/graven/internal/ui", "openapi"}},
 		// What all commands share: streams, global flags, settings, the API client, tables, errors and hints.
 		{Path: "cmd/graven/internal/ui", Imports: []string{
+			"internal/hosts/systemctl",
 			".", "agent", "apiclient", "cmd/graven/internal/procs", "identity", "internal/apicall", "internal/fault",
 			"internal/files/smallfile", "internal/files/textfile", "internal/labels", "internal/logopen",
 			"internal/settings", "internal/volumes/targetfile", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs",
@@ -167,6 +149,28 @@ func Table() []Package {
 			"internal/test/controlplane",
 			"internal/test/testport", "openapi", "rdmaio", "replog", "store", "volume/copies", "volume/manage",
 		}},
+		// Hosts in a test's process.
+		{Path: "internal/hosts/hosttest", Harness: true, Imports: []string{
+			"internal/hosts/machine", "internal/subprocess",
+		}},
+		// Admits hosts, renews their certificates, moves the seats in etcd, and saves and restores etcd.
+		{Path: "internal/hosts/manager", Imports: []string{
+			"internal/hosts/jointoken", "internal/hosts/machine",
+			"internal/hosts/seats", "identity", "internal/fault", "internal/files/atomicfile",
+			"internal/files/smallfile", "internal/hostreport", "internal/revocation", "internal/volumes/masterkey",
+			"internal/volumes/targetfile", "volume/objects",
+		}},
+		// A host's settings files, disks, addresses and services.
+		{Path: "internal/hosts/machine", Imports: []string{
+			"internal/hosts/systemctl", "internal/fault", "internal/files/atomicfile", "internal/files/smallfile",
+			"internal/files/textfile", "internal/labels", "internal/settings", "pmemlog", "volume/copies",
+		}},
+		// Which hosts are members of etcd: decisions without I/O.
+		{Path: "internal/hosts/seats", Pure: true},
+		// The token with which a host joins.
+		{Path: "internal/hosts/jointoken", Imports: []string{"internal/fault"}},
+		// Runs systemctl.
+		{Path: "internal/hosts/systemctl"},
 		// The Go package for programs that use volumes and logs.
 		{Path: ".", Imports: []string{
 			"apiclient", "identity", "internal/fault", "internal/files/smallfile", "internal/files/textfile",

@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/hosts/systemctl"
 	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
@@ -174,7 +175,7 @@ func (t *Attachment) start(ctx context.Context) (r kernel.Record, err error) {
 		if err := ui.Systemctl(ctx, "start", t.name); err != nil {
 			return r, fault.WithHint(fmt.Errorf("start the gateway of volume %s: %w", t.name, err), "`journalctl -u graven-volume@%s` says why", t.name)
 		}
-		err = ui.RunSystemctl(ctx, "start", "graven-disk@"+t.name+".service", "--no-block")
+		err = systemctl.Run(ctx, "start", "graven-disk@"+t.name+".service", "--no-block")
 	} else {
 		err = t.startKeeper(r.Socket)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/hosts/systemctl"
 )
 
 // atOnce is for a detach by a service that stops its guests while the host shuts down. systemd would stop the disk's
@@ -40,7 +41,8 @@ func (t *Attachment) remove(ctx context.Context) error {
 	}
 	return t.disk.Remove(ctx, func(pid int) error {
 		if t.byUnits(r) {
-			if err := ui.RunSystemctl(ctx, "stop", "graven-disk@"+t.name+".service", atOnce); err != nil || !r.OwnsGateway {
+			err := systemctl.Run(ctx, "stop", "graven-disk@"+t.name+".service", atOnce)
+			if err != nil || !r.OwnsGateway {
 				return err
 			}
 			return ui.Systemctl(ctx, "stop", t.name, atOnce)

@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/atomicfile"
+	"github.com/gravenio/graven/internal/hosts/systemctl"
 	"github.com/gravenio/graven/volume/kernel"
 )
 
@@ -52,7 +53,8 @@ func (t *Attachment) rememberDrivers() {
 // forgetDrivers removes the choice, unless the disk is attached at each boot.
 func (t *Attachment) forgetDrivers(ctx context.Context) error {
 	path := filepath.Join(chosenDrivers, t.name)
-	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || ui.RunSystemctl(ctx, "is-enabled", "graven-disk@"+t.name+".service") == nil {
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) ||
+		systemctl.Run(ctx, "is-enabled", "graven-disk@"+t.name+".service") == nil {
 		return nil
 	}
 	return os.Remove(path)

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/words"
 )
 

@@ -10,9 +10,9 @@ import (
 	"syscall"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/openapi"

@@ -7,10 +7,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/openapi"
 )

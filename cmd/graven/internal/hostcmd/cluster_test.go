@@ -15,10 +15,10 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/hosttest"
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/hosts/hosttest"
+	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )

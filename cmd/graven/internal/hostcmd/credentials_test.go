@@ -14,9 +14,9 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/authcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/hosttest"
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/hosts/hosttest"
+	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/test/await"
 )
 

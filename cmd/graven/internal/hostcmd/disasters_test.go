@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/test/await"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/release"
 )
 

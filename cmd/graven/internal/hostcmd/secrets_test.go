@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/hosttest"
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/hosts/hosttest"
+	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 )

@@ -14,10 +14,10 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/hosttest"
-	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/cmd/graven/internal/volumecmd"
+	"github.com/gravenio/graven/internal/hosts/hosttest"
+	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"

@@ -16,7 +16,7 @@ import (
 )
 
 // AdminFile has the settings of root's commands on a host that `graven cluster` has set up.
-const AdminFile = "/etc/graven/admin.yaml"
+const AdminFile = settings.AdminFile
 
 // withAdminFile returns the sources with the admin's file, unless the user has named a config file,
 // a server or credentials, or the command runs a service that has settings of its own.
