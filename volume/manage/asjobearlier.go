@@ -110,6 +110,29 @@ func (o *caller) settle(ctx context.Context, id string) (joined *openapi.Job, _ 
 	return nil, nil //nolint:nilnil // the operation remains to be done
 }
 
+// stanceOn decides what an operation does about an unfinished job.
+//
+// A job outlives its owner, and its next owner repeats it. An operation that simply went ahead could therefore be
+// undone seconds later: a deleted snapshot is taken again, or a deleted volume is created again. But an operation
+// that always waited would hang behind a move of hours, or behind a job that nobody can take. The first row applies:
+//
+//	operation      earlier job                          stance    why
+//	check          any other work                       passes    a check changes nothing
+//	any            a command's, and nobody can take it  replaces  it would stay in the way for ever
+//	same, delete   a command's, killed on this host     replaces  no need to wait until its claim expires
+//	move back      the move, unless a command runs it   replaces  its next owner would move again
+//	delete         create or clone                      replaces  its next owner would create the volume again
+//	delete         one that yields, or a follow         replaces  its result would be deleted anyway
+//	any            one that nobody can take             passes    a wait would not end; see settle
+//	check          the same check                       passes    each check reads for itself
+//	recover        another kind, which is waiting       passes    it may be waiting for the recovery
+//	any            the same work, or what it undoes     awaits    the job does the work, or would redo its own
+//	delete         one that needs an idle volume        passes    the deletion is refused if the job has a lock
+//	any            a slow one, or a living command's    passes    it runs beside, or the operation is refused
+//	any            any other                            awaits    it ends within seconds
+//
+// The rows that replace precede the row for jobs without a taker, or a dead command's lock would stay. That row
+// precedes those that await, or a repeated command would wait for itself.
 func (o *caller) stanceOn(job *openapi.Job) stance {
 	kind, same := o.request.Kind, o.repeats(job)
 	byCommand := job.State == openapi.JobRunning && apicall.OwnerOf(job).Role == apicall.RoleCommand

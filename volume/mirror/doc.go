@@ -24,6 +24,23 @@
 // An object is absent only if every copy says so, and one of them is complete. While one of them can't be asked, a read of an object that the others lack fails with an error that
 // may be temporary. An incomplete copy whose disk is lost lacks every object.
 //
+// # The states of a copy
+//
+// etcd knows what a copy was given, but a disk can lose files, and a new gateway does not know how far its predecessor
+// has come. So a copy has one state on record, and three in the gateway's memory. They are independent:
+//
+//	complete     etcd says that no PUT has succeeded without the copy. Only such a copy can vouch for the volume.
+//	compared     This gateway has listed the copy, and has noted since which objects it lacks. A complete copy can
+//	             lack objects, and an uncompared copy only seems to lack none.
+//	doubted      The comparison may be out of date, because a read has missed an object, or the disk may have
+//	             changed unseen. The copy still answers reads, but does not become complete before a new comparison.
+//	unconfirmed  The copy has vanished from its disk, and the control plane has not listed it since. Its agent may
+//	             have removed it together with the volume, so the gateway must not create it again.
+//
+// rebuilder.go has the way from any of these states to a complete copy.
+//
+// # The parts
+//
 // Each job has a type, in the file of that name:
 //
 //	registry      the registered copy set, and a member (a connection) for each copy

@@ -18,6 +18,24 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
+// # A rebuild
+//
+// A copy must get all objects while the guest adds some, and the collector deletes others. A new copy, a copy that was
+// away, and a complete copy that has lost files all take the same steps. doc.go explains the states.
+//
+//  1. An unconfirmed copy is looked up in the control plane. To create it first would bring back the folder of a
+//     volume that has been deleted.
+//  2. An incomplete copy is created on its disk, if necessary. A complete copy never is: an empty folder would then
+//     vouch for the volume.
+//  3. The auditor compares the copy, unless it is compared and not doubted. It clears the doubt before it lists the
+//     copy. In the other order, it would erase a doubt that arises during the listing.
+//  4. The rebuilder copies what is missing, if the disk has room for all of it. The guest's PUTs go to the copy, too,
+//     and each that fails adds to what is missing. So this step repeats until nothing is left.
+//  5. The rebuilder asks for a head that names the copy, and wakes the reconciler, which registers the copy as
+//     complete. The head comes first, because after a restore of etcd only the heads say which copies are complete.
+//
+// The rebuilder itself registers and removes nothing. If it stops anywhere, the next one begins again with step 1.
+
 // parallelCopies is how many objects are copied at a time.
 const parallelCopies = 4
 

@@ -23,6 +23,32 @@ import (
 	"github.com/gravenio/graven/internal/wait"
 )
 
+// # How all hosts come to agree about credentials
+//
+// A host must refuse a revoked certificate while etcd is down, so it keeps the access in files. Either side can be
+// out of date: a host was off, or etcd was restored. Neither may simply overwrite the other, because that would take a
+// revocation back. So they merge, part by part:
+//
+//	revocations  the union; none is ever removed
+//	names        for each name, the higher count of changes; an odd count means that the name is in use
+//	secrets      for each secret, the edition with more changes, and of equals that with the higher hash
+//	tokens       those of etcd, without the revoked ones
+//
+// The first three take a maximum. The order of merges therefore does not matter, a repeated merge changes nothing,
+// and no merge goes back. A removal is one more change, and stays on record: without it, a host that has missed the
+// removal would bring the name or the secret back. Tokens flow one way, so a restore can lose a new token, which is
+// safe. It can't revive a removed token, because the removal is also a revocation.
+//
+// In each round, followAccess does this:
+//
+//  1. The host sends the digest of its files. A member answers with etcd's access if that differs.
+//  2. The host merges the answer into its files. This comes before step 3, so that a revocation takes effect even if
+//     etcd takes no writes.
+//  3. If the host knows more than etcd, it sends the merged access. The member merges that into etcd's present value,
+//     since other hosts may have written meanwhile.
+//
+// After one round of each host, etcd has all that any host knows. After a second round, each host has.
+
 // access is what all hosts must know about credentials. It is in etcd, and in files on each host.
 // Revocations, names and secrets are merged in both directions, so a restored etcd learns them again. Tokens
 // come only from etcd. A value does not change.

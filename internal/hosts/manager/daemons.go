@@ -12,6 +12,23 @@ import (
 	"github.com/gravenio/graven/internal/hosts/machine"
 )
 
+// # How an agent gets its ID
+//
+// Logs name their replicas by the IDs of daemons, and count on what these have acknowledged. An ID therefore belongs
+// to a pool, and not to a host: an empty pool under a known ID would answer for records that it never had. The
+// control plane refuses such an agent, so a host that joins must choose an ID that will be accepted.
+//
+//  1. The host says which pool it has, if any: the pool's ID, its daemon and its cluster.
+//  2. The cluster takes that pool if it is of this cluster, was not declared lost, and no other pool has registered
+//     under its daemon's ID. The agent then keeps that ID, whatever the host is called, and its replicas catch up.
+//  3. Otherwise the agent gets the first of h3, h3-2, h3-3 that no daemon has or has had, and that no host has been
+//     promised. A refused pool is set aside and not deleted, since it may have the last copy of some records.
+//  4. If the former host of that name had another daemon, the succession names that daemon, so that the join can give
+//     it up.
+//
+// The pool is asked before the name. In the other order, a reinstalled host that has kept its pool would get a new ID,
+// and its intact replicas would be given up.
+
 // The keys of package store that say which pools the cluster takes. Managers only read them, also from a backup.
 const (
 	clusterIDKey = "/graven/cluster"

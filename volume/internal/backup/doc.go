@@ -1,5 +1,18 @@
 // Package backup keeps incremental backups of volumes in a folder or a bucket, and lets a standby follow them.
 //
+// Backups share data, so a deletion must find out what no backup needs, while other hosts and clusters add backups.
+// A target offers only put, get, list and delete, and any client can die between two requests. The terms are:
+//
+//	series    all backups of a volume, and of its standbys
+//	run       one attempt to back a snapshot up; the names of a series' runs sort by age
+//	region    32 MiB of the disk
+//	piece     what one run has sent of one region: all its data, or the changes since the parent
+//	parent    the earlier backup whose pieces a run builds on
+//	manifest  a run's list of the pieces that make up the disk, also those of earlier runs
+//	marker    an empty object beside a manifest; "the marker" says that the run has sent all its pieces
+//	hold      a marker with an expiry, by which a restore or a standby keeps retention from a backup
+//	sweep     the deletion of the pieces that no manifest names; sweep.go has the argument
+//
 // # What it promises
 //
 // A backup counts while its manifest and its marker both exist, and then no client has deleted a piece that it needs.

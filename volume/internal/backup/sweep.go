@@ -12,6 +12,30 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
+// # A sweep that races with a backup
+//
+// To delete a backup is to delete its manifest. A sweep frees the pieces later. Meanwhile a new run may have chosen
+// that very backup as its parent, and rely on pieces that no manifest names. There is no lock, so each side first
+// writes what it intends, and then reads what the other has done:
+//
+//	the run                              the deletion and its sweep
+//	R1  writes its manifest              S1  deletes the parent's manifest
+//	R2  lists the runs, and gives up     S2  lists the pieces
+//	    if its parent is gone            S3  lists the runs, and reads all manifests, also unfinished ones
+//	R3  writes its pieces                S4  lists the runs again, and stops after a difference
+//	R4  writes its marker                S5  deletes the pieces of S2 that no manifest names
+//
+// If R2 finds the parent, then R1 came before S1. So S3 reads the new manifest, and the parent's pieces stay. If S2
+// finds a piece of the run, then R1 came before S2, and that piece stays for the same reason.
+//
+// Any other order loses data:
+//
+//   - With R3 before R1, a sweep sees pieces without a manifest, and deletes them. R4 then completes a backup that
+//     can't be restored.
+//   - With S3 before S2, a whole run fits between the two. The sweep sees its pieces, but not its manifest.
+//   - Without S4, the sweep trusts a listing that is no snapshot. One page can predate a new manifest, and another
+//     can follow the deletion of its parent, so that neither manifest is listed.
+
 var errChanged = errors.New("another client has changed the backups meanwhile")
 
 // Delete removes backups of one series, and frees their space. With all, it also removes the unfinished runs
@@ -84,14 +108,19 @@ func (t *Target) sweep(ctx context.Context, series string) error {
 	if err != nil {
 		return err
 	}
-	// An empty listing shows no marker. A hold without a manifest is that of a restore that began during retention.
-	horizon := cmp.Or(runs.where((*run).isDone).newest(), &run{}).name
-	inUse := cmp.Or(runs.where(func(r *run) bool { return !r.exists && t.isHeld(r) }).newest(), &run{}).name
-	isFree := func(run string) bool { return run <= horizon && run > inUse }
+
+	// A run after the newest finished one may still be writing. If the listing was wrongly empty, no run counts as
+	// finished, and nothing is deleted.
+	newestFinished := cmp.Or(runs.where((*run).isDone).newest(), &run{}).name
+	// A restore may be reading a backup whose manifest has just been deleted. Its pieces are unknown, so those of
+	// that run and of all older runs stay.
+	newestHeld := cmp.Or(runs.where(func(r *run) bool { return !r.exists && t.isHeld(r) }).newest(), &run{}).name
+	mayDelete := func(run string) bool { return run <= newestFinished && run > newestHeld }
+
 	var denied error // a piece that can't be deleted must not keep those of other runs
 	for run, regions := range stored {
 		err := each(ctx, regions, func(ctx context.Context, region int32) error {
-			if needed.has(run, region) || !isFree(run) {
+			if needed.has(run, region) || !mayDelete(run) {
 				return nil
 			}
 			return t.remove(ctx, pieceName(series, run, region))
@@ -106,7 +135,7 @@ func (t *Target) sweep(ctx context.Context, series string) error {
 		return denied
 	}
 	if f, ok := t.store.(folder); ok {
-		hasEnded := func(run string) bool { return isFree(run) && !runs.has(run) }
+		hasEnded := func(run string) bool { return mayDelete(run) && !runs.has(run) }
 		if err := f.tidy(ctx, series, hasEnded); err != nil {
 			return t.failed(err)
 		}
@@ -126,7 +155,8 @@ func (t *Target) survey(ctx context.Context, series string) (listing, pieceSet, 
 		if errors.Is(err, objects.ErrNotExist) {
 			err = errChanged
 		}
-		if t.markManifest(ctx, r, err); err != nil {
+		if err != nil { // an unread manifest may name any piece
+			t.markManifest(ctx, r, err)
 			return nil, nil, err
 		}
 		for run, region := range m.pieces {

@@ -11,6 +11,21 @@ import (
 	"github.com/gravenio/graven/internal/files/aio"
 )
 
+// # When a read can block
+//
+// A quiet gateway has one processor, and begins its reads with io_submit on the goroutine that serves the guest. That
+// call is only asynchronous if the file system can find the blocks without I/O and without a lock. inspect sorts each
+// file into one of three classes:
+//
+//	not async  Other file systems than ext4 and XFS may do the whole read inside the call. CanQueue refuses them.
+//	async      The call can wait now and then: for the journal, if it updates the access time, or on ext4 for a
+//	           block with the file's extents. Go's scheduler is told of the call, and gives the processor away.
+//	prompt     Neither can happen. The scheduler is not told, which saves waking its monitor thread.
+//
+// A file that is wrongly taken for prompt stops the whole process while its disk hangs, also the renewal of leases.
+// The opposite error costs only CPU time, so a file is prompt only by proof. On ext4 the proof is that the file takes
+// no more blocks than its data needs: all its extents are then in the inode, which is in memory while the file is open.
+
 // File is an object that is open with O_DIRECT.
 type File struct {
 	*os.File
@@ -58,7 +73,11 @@ func (f *File) CanQueue(off int64, n int) bool {
 	return f.async && n <= MaxQueued && (off|int64(n))%aio.Unit == 0 && !f.disk.refused.Load() && !f.disk.Hangs()
 }
 
-// IsCold reports whether a range should be read directly: the page cache seems to lack it, and it was not asked for lately.
+// IsCold reports whether a range should be read directly: the page cache seems to lack it, and it was not asked for
+// lately. A direct read leaves nothing in the cache, so a block that is read again must go through the cache once.
+//
+// IsCold therefore records the read. Call it once for each read: a second call takes the first for an earlier read, and
+// returns false. Ask CanQueue first, or a read that was never begun counts, too.
 func (f *File) IsCold(off int64, n int) bool {
 	return f.has(off, n) && f.seemsUncached(off, n) && !f.recent.note(off/aio.Unit, int64(len(f.mapping))/aio.Unit+1)
 }
