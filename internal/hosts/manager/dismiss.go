@@ -94,7 +94,8 @@ func (s *service) keep(ctx context.Context, etcd *registry, r nameRequest) (stru
 func (r *records) keep(name string) (change, error) {
 	one := r.byName[name]
 	if one.Status == removed {
-		return change{}, refuse("finish the removal by repeating it, and add the host anew: see docs/operate/cluster.md", "%s is already removed", name)
+		return change{}, refuse("finish the removal by repeating it, and add the host anew: see docs/operate/hosts.md",
+			"%s is already removed", name)
 	}
 	if !one.isHost() {
 		return change{}, refuse("`graven cluster ls` lists the hosts", "the cluster has no host %s", name)

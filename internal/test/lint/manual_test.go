@@ -100,3 +100,17 @@ func TestPagesNamedInCode(t *testing.T) {
 		t.Errorf("%d mentions were found (%v)", mentions, err)
 	}
 }
+
+func TestTroubleshootingIndexIsWhole(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../../docs/operate/troubleshooting.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	index, entries, _ := strings.Cut(string(page), "\n## ")
+	for _, heading := range regexp.MustCompile(`(?m)^### (.+)`).FindAllStringSubmatch(entries, -1) {
+		if !strings.Contains(index, "["+heading[1]+"](#") {
+			t.Errorf("the index of troubleshooting.md lacks %q", heading[1])
+		}
+	}
+}

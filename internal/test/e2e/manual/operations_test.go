@@ -33,13 +33,18 @@ func commandsOf(text string) (out []docCommand) {
 		case strings.HasPrefix(line, "```"):
 			inside = line == "```sh"
 		case inside:
-			command, until, _ := strings.Cut(line, " # until: ")
-			out = append(out, docCommand{heading: heading, line: i + 1, text: command, until: until})
+			command, shown, _ := strings.Cut(strings.Replace(line, "# repeat until it ", "# ", 1), " # shows: ")
+			out = append(out, docCommand{heading: heading, line: i + 1, text: command, until: patternOf(shown)})
 		case strings.HasPrefix(line, "#"):
 			heading = strings.TrimLeft(line, "# ")
 		}
 	}
 	return out
+}
+
+// patternOf returns the regular expression for output as a page shows it.
+func patternOf(shown string) string {
+	return strings.NewReplacer(" … ", ".*", "…", ".*", " ", " +").Replace(regexp.QuoteMeta(shown))
 }
 
 // hosts is what the document's commands find in the shell: other hosts, and what
@@ -62,20 +67,20 @@ graven log create l1 --replicas 3 --ack 2 --capacity 1MiB
 echo "a record" | graven log append l1 -`,
 	"Remove a host": `
 ssh root@h4 systemctl start graven-agent
-graven daemon show d4 # until: state +up`,
+graven daemon show d4 # repeat until it shows: state up`,
 	"A host is down": `
 ssh root@h3 systemctl kill graven-agent
-graven status # until: daemon-down
+graven status # repeat until it shows: daemon-down
 graven log verify l1 || true`,
 	"The journal": `
 ssh root@h5 systemctl start graven-agent
-graven daemon show d5 # until: state +up
+graven daemon show d5 # repeat until it shows: state up
 ssh root@h4 systemctl kill graven-agent
-graven status # until: daemon-down
+graven status # repeat until it shows: daemon-down
 graven daemon rm d4 --lost
-graven log show l1 # until: d5 +up +present
+graven log show l1 # repeat until it shows: d5 up present
 ssh root@h4 systemctl start graven-agent
-ssh root@h4 journalctl -u graven-agent # until: daemon-gone
+ssh root@h4 journalctl -u graven-agent # repeat until it shows: daemon-gone
 echo "another record" | graven log append l1 -`,
 }
 
@@ -172,7 +177,7 @@ func TestOperations(t *testing.T) {
 			}
 			continue
 		}
-		want := regexp.MustCompile(c.until)
+		want := regexp.MustCompile(strings.Replace(c.until, "h3 ", "d3 ", 1)) // this site names its agents so
 		var out string
 		await.Until(t, func() string {
 			return fmt.Sprintf("%s:%d: %s prints %q:\n%s", c.page, c.line, c.text, c.until, out)

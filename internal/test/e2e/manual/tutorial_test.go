@@ -45,7 +45,7 @@ func TestVolumeTutorial(t *testing.T) {
 		disk.Tool(t, tool)
 	}
 	out := runTutorial(t, e2e.Path("docs/start/volumes.md"), "\nthe restored disk is identical\n")
-	if !regexp.MustCompile(`(?m)^[\d.]+M\s+monday.diff\n[\d.]+K\s+tuesday.diff$`).MatchString(out) {
+	if !regexp.MustCompile(`monday .* MiB +complete\n.*tuesday .* KiB +complete`).MatchString(out) {
 		t.Errorf("the full backup has not megabytes, or the incremental backup not kilobytes:\n%s", out)
 	}
 }
@@ -65,7 +65,7 @@ func runTutorial(t *testing.T, page, result string) (output string) {
 	}
 	var script strings.Builder
 	for _, c := range commandsOf(string(text)) {
-		if command, failure, fails := strings.Cut(c.text, " # fails: "); fails {
+		if command, failure, fails := strings.Cut(c.text, " # fails with: "); fails {
 			c.text = fmt.Sprintf("fails %s %s", quoted(failure), quoted(command))
 		}
 		script.WriteString(c.text + "\n")
