@@ -29,7 +29,8 @@
 //
 // Package volume/layout makes these decisions, without I/O. This package carries them out. The
 // overview of checkpoints is at the top of checkpoint.go, the overview of clones at the top of
-// clone.go and flatten.go, that of encryption in keys.go, and that of live migration in package volume/serving.
+// clone.go and flatten.go, that of encryption in keys.go, that of a change of the log in handover.go,
+// and that of live migration in package volume/serving.
 //
 // # What it assumes
 //

@@ -118,6 +118,9 @@ func (v *Volume) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := v.checkHandover(); err != nil {
+		return err
+	}
 	if err := v.beginStore(ctx, newest); err != nil {
 		return err
 	}
@@ -139,6 +142,9 @@ func (v *Volume) open(ctx context.Context) error {
 		return err
 	}
 	if err := v.stages.load(ctx, &v.opts, changes, newest.Upto); err != nil {
+		return err
+	}
+	if err := v.withdrawHandover(ctx, newest, changes); err != nil {
 		return err
 	}
 	before := *newest
@@ -171,9 +177,11 @@ func (v *Volume) readLog() (*format.Head, []layout.Change, error) {
 	payloads := map[int]uint32{} // lengths of those that have to be decoded, by index in changes
 	_, err := v.log.Headers(v.log.TrimLSN(), func(h logformat.Header) error {
 		c, err := format.DecodeChange(h.Meta, h.Length)
-		switch {
+		switch v.announced = 0; {
 		case err != nil:
 			return fmt.Errorf("volume: record at LSN %d of its log: %w", h.LSN, err)
+		case c.Op == format.OpHandover:
+			v.announced = h.Epoch
 		case c.Op == format.OpHead:
 			newest = &h
 		default:

@@ -19,6 +19,9 @@ type appendOrder struct {
 
 	pause       *pause      // nil unless writes wait for a snapshot
 	endedPauses []format.ID // the newest last
+
+	draining chan struct{} // nil unless writes wait for a handover; closed if that is given up
+	ended    bool          // the log is being handed over, and takes no more changes
 }
 
 // lockedRange is a range of blocks that is locked for one read-modify-write cycle.

@@ -53,6 +53,9 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 	if err != nil {
 		return nil, err
 	}
+	if v.checkHandover() != nil { // the head may name outdated copies, and a checkpoint that was deleted
+		head = nil
+	}
 	if err := v.beginStore(ctx, head); err != nil {
 		return nil, err
 	}

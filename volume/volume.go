@@ -183,6 +183,8 @@ type Volume struct {
 	settler     settler
 	ahead       prefetcher
 	reclaim     reclaimer
+
+	announced uint64 // set by readLog: the epoch of the last record if that announces a handover, or 0
 }
 
 // Size returns the size of the disk in bytes. [Volume.Resize] changes it.

@@ -205,6 +205,9 @@ func (v *Volume) tryAppend(r *request, c format.Change, payload []byte, size uin
 	if p := v.order.pause; p != nil {
 		return nil, p.ended, nil
 	}
+	if v.order.draining != nil {
+		return nil, v.order.draining, nil
+	}
 	first, blocks := c.Offset/block, uint64(c.Length)/block
 	if l := v.order.lockOn(first, first+blocks); l != nil && l != own {
 		return nil, l.released, nil
@@ -222,6 +225,9 @@ func (v *Volume) tryAppend(r *request, c format.Change, payload []byte, size uin
 
 // submit appends a change, and tells the layout. The caller holds order.mu.
 func (v *Volume) submit(r *request, c format.Change, payload []byte, change layout.Change) (Ticket, error) {
+	if v.order.ended {
+		return nil, ErrClosed
+	}
 	t, err := v.log.Submit(r, logformat.Record{Payload: payload, Meta: c.Encode()})
 	if err != nil {
 		return nil, v.stopped(err)

@@ -47,7 +47,7 @@ func TestChange(t *testing.T) {
 		{Change{OpZero, 0, 4096}, 4096, ErrCorrupt},
 		{Change{OpHead, 0, 4096}, 0, ErrCorrupt},
 		{Change{OpSnapshot, 0, 4096}, 0, ErrCorrupt},
-		{Change{6, 0, 4096}, 4096, ErrVersion},
+		{Change{7, 0, 4096}, 4096, ErrVersion},
 	} {
 		if got, err := DecodeChange(c.Encode(), c.payload); !errors.Is(err, c.want) {
 			t.Errorf("%+v: %+v, %v; want %v", c, got, err, c.want)

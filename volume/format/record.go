@@ -25,6 +25,7 @@ const (
 	OpHead     Op = 3 // the payload is a Head
 	OpSnapshot Op = 4 // the payload is a SnapshotChange
 	OpStaged   Op = 5 // the data that the payload names replace the range; see Staged
+	OpHandover Op = 6 // as the last record: the volume may have moved to another log; no payload
 )
 
 // Change is what a log record changes on the disk.
@@ -49,7 +50,7 @@ func (c Change) Encode() (meta [16]byte) {
 func DecodeChange(meta [16]byte, payload uint32) (Change, error) {
 	le := binary.LittleEndian
 	c := Change{Op: Op(meta[0]), Length: le.Uint32(meta[4:]), Offset: le.Uint64(meta[8:])}
-	if meta[1] != 0 || meta[2] != 0 || meta[3] != 0 || c.Op < OpWrite || c.Op > OpStaged {
+	if meta[1] != 0 || meta[2] != 0 || meta[3] != 0 || c.Op < OpWrite || c.Op > OpHandover {
 		return c, fmt.Errorf("%w: log record with metadata %x", ErrVersion, meta)
 	}
 	aligned := c.Offset%BlockSize == 0 && c.Length%BlockSize == 0 && c.Length > 0 && c.Offset <= MaxSize && c.End() <= MaxSize
@@ -58,6 +59,7 @@ func DecodeChange(meta [16]byte, payload uint32) (Change, error) {
 	case c.Op == OpStaged && aligned && uint64(payload) == stagedSize(uint64(c.Length)/BlockSize):
 	case c.Op == OpZero && aligned && payload == 0:
 	case (c.Op == OpHead || c.Op == OpSnapshot) && c.Length == 0 && c.Offset == 0:
+	case c == Change{Op: OpHandover} && payload == 0:
 	default:
 		return c, fmt.Errorf("%w: log record with metadata %x and %d bytes of payload", ErrCorrupt, meta, payload)
 	}
