@@ -712,6 +712,8 @@ type ClientInterface interface {
 	// The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 	// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
 	//
+	// With `handover`, the request is a step of the job `reconfigure` instead, and loses nothing.
+	//
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
@@ -723,6 +725,8 @@ type ClientInterface interface {
 	// their daemons remove them.
 	// The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 	// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+	//
+	// With `handover`, the request is a step of the job `reconfigure` instead, and loses nothing.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -2195,6 +2199,8 @@ func (c *Client) AnnounceGateway(ctx context.Context, volume VolumeRef, entryID 
 // The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 // that command without `--new-log` loses less. The new log's epochs follow those of the old one.
 //
+// With `handover`, the request is a step of the job `reconfigure` instead, and loses nothing.
+//
 // Takes any type of body and a specified content type.
 //
 // Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
@@ -2216,6 +2222,8 @@ func (c *Client) ReplaceVolumeLogWithBody(ctx context.Context, volume VolumeRef,
 // their daemons remove them.
 // The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 // that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+//
+// With `handover`, the request is a step of the job `reconfigure` instead, and loses nothing.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -6711,6 +6719,8 @@ type ClientWithResponsesInterface interface {
 	// The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 	// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
 	//
+	// With `handover`, the request is a step of the job `reconfigure` instead, and loses nothing.
+	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
@@ -6722,6 +6732,8 @@ type ClientWithResponsesInterface interface {
 	// their daemons remove them.
 	// The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 	// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+	//
+	// With `handover`, the request is a step of the job `reconfigure` instead, and loses nothing.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -12784,6 +12796,8 @@ func (c *ClientWithResponses) AnnounceGatewayWithResponse(ctx context.Context, v
 // The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 // that command without `--new-log` loses less. The new log's epochs follow those of the old one.
 //
+// With `handover`, the request is a step of the job `reconfigure` instead, and loses nothing.
+//
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
 // Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
@@ -12801,6 +12815,8 @@ func (c *ClientWithResponses) ReplaceVolumeLogWithBodyWithResponse(ctx context.C
 // their daemons remove them.
 // The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 // that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+//
+// With `handover`, the request is a step of the job `reconfigure` instead, and loses nothing.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //

@@ -1290,6 +1290,8 @@ paths:
         their daemons remove them.
         The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
         that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+
+        With `handover`, the request is a step of the job `reconfigure` instead, and loses nothing.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
@@ -4862,9 +4864,9 @@ components:
     JobKind:
       type: string
       enum: [create, clone, snapshot, delete_snapshot, rollback, grow, shrink, flatten, move, import, check, upgrade, recover, delete,
-        backup, restore, verify, delete_backup, follow, demote, promote, rewrap]
+        backup, restore, verify, delete_backup, follow, demote, promote, rewrap, reconfigure]
       x-enum-varnames: [JobCreate, JobClone, JobSnapshot, JobDeleteSnapshot, JobRollback, JobGrow, JobShrink, JobFlatten, JobMove, JobImport, JobCheck, JobUpgrade, JobRecover, JobDelete,
-        JobBackup, JobRestore, JobVerify, JobDeleteBackup, JobFollow, JobDemote, JobPromote, JobRewrap]
+        JobBackup, JobRestore, JobVerify, JobDeleteBackup, JobFollow, JobDemote, JobPromote, JobRewrap, JobReconfigure]
     JobState:
       type: string
       enum: [waiting, running, done, failed, cancelled]
@@ -4886,6 +4888,7 @@ components:
         | `import` | `upload` | `size_bytes`, `store`, the options of a new volume | yes | |
         | `check` | | | | yes |
         | `rewrap` | `master_key` | | | |
+        | `reconfigure` | | `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` | | |
         | `upgrade` | | `format_version` | yes | |
         | `recover` | | `new_log`, `confirms` | yes | |
         | `delete` | | `with_snapshots`, `keep_objects` | yes | |
@@ -5871,6 +5874,15 @@ components:
           items: {$ref: '#/components/schemas/Replica'}
         ack_quorum: {type: integer, format: int32, minimum: 1, maximum: 7}
         capacity_bytes: {$ref: '#/components/schemas/LogCapacity'}
+        placement:
+          type: object
+          description: The log's `PlacementRules`, without `exclude`. Since 0.11.0.
+          x-go-type: PlacementRules
+          properties:
+            failure_domain: {type: string}
+            transport: {type: string}
+            media: {type: string}
+            labels: {$ref: '#/components/schemas/Labels'}
         replica_bytes:
           type: integer
           format: int64
@@ -6137,6 +6149,27 @@ components:
           x-go-type-skip-optional-pointer: false
           allOf:
             - $ref: '#/components/schemas/PlacementRules'
+        handover:
+          x-go-type-skip-optional-pointer: false
+          allOf:
+            - $ref: '#/components/schemas/Handover'
+    Handover:
+      type: object
+      description: |
+        A step with which the writer of `log_id` moves the volume to a new log. `prepare` creates the log `next-v-VOLUME_ID`.
+        `commit` puts that log in the old log's place, and `abort` deletes it. Since 0.11.0.
+      required: [step, writer_id, epoch, nonce]
+      additionalProperties: false
+      properties:
+        step:
+          type: string
+          enum: [prepare, commit, abort]
+          x-enum-varnames: [HandoverPrepare, HandoverCommit, HandoverAbort]
+        writer_id: {$ref: '#/components/schemas/WriterID'}
+        epoch: {$ref: '#/components/schemas/Epoch'}
+        nonce: {$ref: '#/components/schemas/Nonce'}
+        next_log_id: {$ref: '#/components/schemas/UUID'}
+        next_writer_id: {$ref: '#/components/schemas/WriterID'}
     Adoption:
       type: object
       description: A volume whose objects are in a store, and that the cluster does not know. It can't be combined with `from`.
@@ -7350,6 +7383,14 @@ components:
         block_size_bytes: {$ref: '#/components/schemas/BlockSize'}
         copies: {$ref: '#/components/schemas/CopyCount'}
         locality: {type: boolean, x-go-type-skip-optional-pointer: false, description: As in `SetCopyPolicyRequest`.}
+        replicas: {type: integer, format: int32, minimum: 1, maximum: 7, description: 'This and the next three members start a job `reconfigure`, and exclude all others.'}
+        ack_quorum: {type: integer, format: int32, minimum: 1, maximum: 7, description: 'With `replicas`, the default is a majority.'}
+        log_capacity_bytes: {type: integer, format: int64, minimum: 67108864, maximum: 1099511627776, multipleOf: 4096}
+        placement:
+          description: Replaces all rules.
+          x-go-type-skip-optional-pointer: false
+          allOf:
+            - $ref: '#/components/schemas/PlacementRules'
         limits:
           type: object
           description: As in `VolumeLimits`. An absent member keeps its value, and null removes it.
@@ -8254,6 +8295,7 @@ components:
         | `volume-created`, `volume-deleting`, `volume-deleted` | a volume was created with its log, its deletion has begun, or it was deleted with its log |
         | `volume-store-moved` | a volume's store has another address or path |
         | `volume-log-replaced` | a volume got a new, empty log; writes that only the old log had are lost |
+        | `volume-reconfigured` | a volume has moved to a log with other replicas, capacity or rules, without a loss |
         | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
         | `volume-resized` | a volume's disk has another size; `detail` has both |
         | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
@@ -8286,8 +8328,8 @@ components:
         | `grant-key-rotated` | a key for signing grants was published, started to sign, or was retired |
         | `set-adopted` | after etcd was rolled back, a log's newer replica set was restored from the seals that daemons reported |
         | `etcd-restored` | etcd was rolled back or replaced, as a server or a daemon's revision watermark showed; new epochs start far above the old ones |
-      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, volume-renamed, volume-hosts-changed, volume-taken-over, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored, daemon-down, daemon-up, daemon-restarted, quorum-lost, quorum-back, gateway-lost, gateway-back, store-failing, store-back, volume-publication-changed, volume-client-changed, maintenance-begun, maintenance-ended, volume-limits-changed, quota-changed, policy-changed, volume-protection-changed]
-      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumeTakenOver, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored, JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack, JournalVolumePublication, JournalVolumeClient, JournalMaintenanceBegun, JournalMaintenanceEnded, JournalVolumeLimits, JournalQuotaChanged, JournalPolicyChanged, JournalVolumeProtectionChanged]
+      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-reconfigured, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, volume-renamed, volume-hosts-changed, volume-taken-over, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored, daemon-down, daemon-up, daemon-restarted, quorum-lost, quorum-back, gateway-lost, gateway-back, store-failing, store-back, volume-publication-changed, volume-client-changed, maintenance-begun, maintenance-ended, volume-limits-changed, quota-changed, policy-changed, volume-protection-changed]
+      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeReconfigured, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumeTakenOver, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored, JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack, JournalVolumePublication, JournalVolumeClient, JournalMaintenanceBegun, JournalMaintenanceEnded, JournalVolumeLimits, JournalQuotaChanged, JournalPolicyChanged, JournalVolumeProtectionChanged]
       example: log-taken-over
     JournalEntry:
       type: object

@@ -397,6 +397,27 @@ func (e GrantKeyState) Valid() bool {
 	}
 }
 
+// Defines values for HandoverStep.
+const (
+	HandoverAbort   HandoverStep = "abort"
+	HandoverCommit  HandoverStep = "commit"
+	HandoverPrepare HandoverStep = "prepare"
+)
+
+// Valid indicates whether the value is a known member of the HandoverStep enum.
+func (e HandoverStep) Valid() bool {
+	switch e {
+	case HandoverAbort:
+		return true
+	case HandoverCommit:
+		return true
+	case HandoverPrepare:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for HealthState.
 const (
 	HealthDegraded    HealthState = "degraded"
@@ -458,6 +479,7 @@ const (
 	JobImport         JobKind = "import"
 	JobMove           JobKind = "move"
 	JobPromote        JobKind = "promote"
+	JobReconfigure    JobKind = "reconfigure"
 	JobRecover        JobKind = "recover"
 	JobRestore        JobKind = "restore"
 	JobRewrap         JobKind = "rewrap"
@@ -498,6 +520,8 @@ func (e JobKind) Valid() bool {
 	case JobMove:
 		return true
 	case JobPromote:
+		return true
+	case JobReconfigure:
 		return true
 	case JobRecover:
 		return true
@@ -596,6 +620,7 @@ const (
 	JournalVolumeLogReplaced       JournalKind = "volume-log-replaced"
 	JournalVolumeProtectionChanged JournalKind = "volume-protection-changed"
 	JournalVolumePublication       JournalKind = "volume-publication-changed"
+	JournalVolumeReconfigured      JournalKind = "volume-reconfigured"
 	JournalVolumeRenamed           JournalKind = "volume-renamed"
 	JournalVolumeResized           JournalKind = "volume-resized"
 	JournalVolumeRolledBack        JournalKind = "volume-rolled-back"
@@ -701,6 +726,8 @@ func (e JournalKind) Valid() bool {
 	case JournalVolumeProtectionChanged:
 		return true
 	case JournalVolumePublication:
+		return true
+	case JournalVolumeReconfigured:
 		return true
 	case JournalVolumeRenamed:
 		return true
@@ -2523,6 +2550,39 @@ type GuestRates struct {
 	WrittenBytesPerSecond float64 `json:"written_bytes_per_second"`
 }
 
+// Handover A step with which the writer of `log_id` moves the volume to a new log. `prepare` creates the log `next-v-VOLUME_ID`.
+// `commit` puts that log in the old log's place, and `abort` deletes it. Since 0.11.0.
+type Handover struct {
+	// Epoch The writer's term; each open gets a higher one. 0 before the first open.
+	//
+	// Example: 3
+	Epoch Epoch `json:"epoch"`
+
+	// NextLogID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	NextLogID UUID `json:"next_log_id,omitempty,omitzero"`
+
+	// NextWriterID ID that the server gives a writer when it opens the log.
+	//
+	// Example: 0b6b3c55-1f6c-4f2e-8d0e-6a3f9a4a7f10
+	NextWriterID WriterID `json:"next_writer_id,omitempty,omitzero"`
+
+	// Nonce Distinguishes two opens with the same epoch, which can happen after etcd was restored from a backup.
+	//
+	// Example: 9f86d081884c7d65
+	Nonce Nonce        `json:"nonce"`
+	Step  HandoverStep `json:"step"`
+
+	// WriterID ID that the server gives a writer when it opens the log.
+	//
+	// Example: 0b6b3c55-1f6c-4f2e-8d0e-6a3f9a4a7f10
+	WriterID WriterID `json:"writer_id"`
+}
+
+// HandoverStep defines model for Handover.Step.
+type HandoverStep string
+
 // Health A daemon's health, as the daemon reports it.
 //
 // Example: {"state":"ok"}
@@ -2954,6 +3014,7 @@ type JobReport struct {
 // | `import` | `upload` | `size_bytes`, `store`, the options of a new volume | yes | |
 // | `check` | | | | yes |
 // | `rewrap` | `master_key` | | | |
+// | `reconfigure` | | `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` | | |
 // | `upgrade` | | `format_version` | yes | |
 // | `recover` | | `new_log`, `confirms` | yes | |
 // | `delete` | | `with_snapshots`, `keep_objects` | yes | |
@@ -3239,6 +3300,7 @@ type JournalEntry struct {
 // | `volume-created`, `volume-deleting`, `volume-deleted` | a volume was created with its log, its deletion has begun, or it was deleted with its log |
 // | `volume-store-moved` | a volume's store has another address or path |
 // | `volume-log-replaced` | a volume got a new, empty log; writes that only the old log had are lost |
+// | `volume-reconfigured` | a volume has moved to a log with other replicas, capacity or rules, without a loss |
 // | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
 // | `volume-resized` | a volume's disk has another size; `detail` has both |
 // | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
@@ -3383,6 +3445,9 @@ type Log struct {
 
 	// Owner Name of the client that the log belongs to, at first its creator; absent if the server did not authenticate clients then.
 	Owner string `json:"owner,omitempty,omitzero"`
+
+	// Placement The log's `PlacementRules`, without `exclude`. Since 0.11.0.
+	Placement PlacementRules `json:"placement,omitempty,omitzero"`
 
 	// ReplicaBytes Space that each replica uses in its pool, in bytes; the ring and its headers.
 	ReplicaBytes int64     `json:"replica_bytes"`
@@ -4600,7 +4665,8 @@ type RenewedLog struct {
 type ReplaceVolumeLogRequest struct {
 	// AckQuorum How many replicas must persist a write before it is acknowledged: at least a majority, at most all. If it is absent, but
 	// `replicas` is not, it is a majority.
-	AckQuorum int32 `json:"ack_quorum,omitempty,omitzero"`
+	AckQuorum int32     `json:"ack_quorum,omitempty,omitzero"`
+	Handover  *Handover `json:"handover,omitempty"`
 
 	// LogCapacityBytes Size of the log's ring.
 	LogCapacityBytes int64 `json:"log_capacity_bytes,omitempty,omitzero"`
@@ -5746,6 +5812,9 @@ type UnwrapVolumeKeysRequest struct {
 //
 // Example: {"limits":{"iops":2000},"size_bytes":21474836480}
 type UpdateVolumeRequest struct {
+	// AckQuorum With `replicas`, the default is a majority.
+	AckQuorum int32 `json:"ack_quorum,omitempty,omitzero"`
+
 	// BlockSizeBytes The logical block size, 512 or 4096, of the disk that `graven volume attach` makes. Virtual machines see what QEMU is told.
 	//
 	// Example: 512
@@ -5762,7 +5831,8 @@ type UpdateVolumeRequest struct {
 	Limits map[string]any `json:"limits,omitempty,omitzero"`
 
 	// Locality As in `SetCopyPolicyRequest`.
-	Locality *bool `json:"locality,omitempty"`
+	Locality         *bool `json:"locality,omitempty"`
+	LogCapacityBytes int64 `json:"log_capacity_bytes,omitempty,omitzero"`
 
 	// Name An ID or name.
 	//
@@ -5772,8 +5842,14 @@ type UpdateVolumeRequest struct {
 	// Owner As in `SetLogOwnerRequest`.
 	Owner string `json:"owner,omitempty,omitzero"`
 
+	// Placement Replaces all rules.
+	Placement *PlacementRules `json:"placement,omitempty"`
+
 	// Policies As in `SetProtectionRequest`.
 	Policies *[]PolicyName `json:"policies,omitempty"`
+
+	// Replicas This and the next three members start a job `reconfigure`, and exclude all others.
+	Replicas int32 `json:"replicas,omitempty,omitzero"`
 
 	// SizeBytes At least the present size.
 	SizeBytes VolumeSize `json:"size_bytes,omitempty,omitzero"`

@@ -93,6 +93,7 @@ func log(l *store.Log) openapi.Log {
 		Replicas: replicas(l.Replicas), AckQuorum: int32(l.AckQuorum), CapacityBytes: l.CapacityBytes,
 		ReplicaBytes: l.ReplicaBytes, SetVersion: int64(l.SetVersion), Epoch: int64(l.Epoch),
 		Writer: writer(l.Writer), Owner: l.Owner, Groups: l.Groups, CreatedAt: l.CreatedAt.UTC(), Volume: l.Volume,
+		Placement: placementRules(l.Placement),
 	}
 }
 

@@ -16,7 +16,7 @@ func forHostedGateways(operation string) bool {
 	case "openLog", "renewLog", "closeLog", "changeReplicas", "startReplacement", "recordLogEvent",
 		"reportVolume", "changeCopies", "volumeArrived", "volumeFlattened", "reconcileVolume", "nextSnapshotTask",
 		"claimJob", "reportJob", "claimTransfer", "createSnapshot", "deleteSnapshot", "resizeVolume", "moveVolume",
-		"unwrapVolumeKeys", "rewrapVolumeKeys", "recordVolumeKeys":
+		"unwrapVolumeKeys", "rewrapVolumeKeys", "recordVolumeKeys", "replaceVolumeLog":
 		return true
 	}
 	return false

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/volumes/jobkind"
+	"github.com/gravenio/graven/internal/volumes/successor"
 	"github.com/gravenio/graven/store"
 )
 
@@ -72,5 +73,5 @@ func (s *Server) volumeOfRequest(info *requestInfo) (id string, named bool) {
 	}
 	ref, named := info.params["log"]
 	l, _ := s.store.View().Log(ref)
-	return l.VolumeID, named
+	return cmp.Or(l.VolumeID, successor.VolumeOf(cmp.Or(l.Name, ref))), named
 }

@@ -49,6 +49,9 @@ func (s manageOps) UpdateVolume(
 	ctx context.Context, r manageops.UpdateVolumeRequestObject,
 ) (manageops.UpdateVolumeResponseObject, error) {
 	id, err := s.once(ctx, []any{"update", r.Volume, r.Body}, s.volumeID(ctx, r.Volume), func(id string) error {
+		if changesLog(r.Body) {
+			return s.updateLog(ctx, id, *r.Body, r.Params.IfMatch)
+		}
 		return s.update(ctx, id, r.Body, r.Params.IfMatch)
 	})
 	if err != nil {

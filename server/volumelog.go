@@ -15,8 +15,10 @@ func (s *Server) ReplaceVolumeLog(ctx context.Context, r openapi.ReplaceVolumeLo
 	if err != nil {
 		return nil, err
 	}
-	v, err := s.store.CreatedVolume(ctx, key, hash)
-	if err == nil && v == nil {
+	var v *store.Volume
+	if r.Body.Handover != nil {
+		v, err = s.handOver(ctx, r.Volume, r.Body, key, hash)
+	} else if v, err = s.store.CreatedVolume(ctx, key, hash); err == nil && v == nil {
 		v, err = s.replaceVolumeLog(ctx, r.Volume, r.Body, key, hash)
 	}
 	if err != nil {
@@ -59,10 +61,13 @@ func (s *Server) likeLog(old *store.Log, b *openapi.ReplaceVolumeLogRequest) ope
 		out.Placement = *b.Placement
 		return out
 	}
-	rules := s.store.View().PlacementRules(old.LogID)
-	out.Placement = openapi.PlacementRules{
+	out.Placement = placementRules(old.Placement)
+	return out
+}
+
+func placementRules(rules store.PlacementRules) openapi.PlacementRules {
+	return openapi.PlacementRules{
 		FailureDomain: openapi.FailureDomain(rules.FailureDomain), Transport: openapi.Transport(rules.Transport),
 		Media: openapi.Media(rules.Media), Labels: rules.Labels,
 	}
-	return out
 }

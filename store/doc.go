@@ -141,7 +141,8 @@
 //	DeleteLog           log unchanged, writer absent; per daemon: not given up; with a clone: its origin
 //	                    not deleted, or the retired record of that unchanged; with a volume that is
 //	                    retired: the volume and its queue of jobs unchanged, and no clone newer than the view; with a volume that
-//	                    has copies: these unchanged, and their daemons not deleted
+//	                    has copies: these unchanged, and their daemons not deleted; by a handover: the
+//	                    volume, both logs, their writers, and copies that get other rules unchanged
 //	DeleteVolume        volume and its queue of jobs unchanged, writer absent, no clone is newer than the view
 //	                    in which there was none; then as DeleteLog
 //	DropOrigin          volume and the retired record unchanged; then what DeleteLog compares for a clone, and

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Limits on jobs.
@@ -81,6 +82,11 @@ type CreateJobRequest = jobs.CreateJobRequest
 // ErrJobConflict, as a JobError; ErrLogInUse and ErrOtherHost for an exclusive job;
 // ErrJobsUnavailable; ErrTooManyJobs; ErrConflict; ErrIdempotencyMismatch; ErrUnavailable.
 func (s *Store) CreateJob(ctx context.Context, r CreateJobRequest) (*Job, error) {
+	if r.Kind == jobs.KindReconfigure { // only a check: a job that fails must not rule out a downgrade
+		if err := s.useHandovers(ctx, txn.Unguarded()); err != nil {
+			return nil, err
+		}
+	}
 	return s.jobs.CreateJob(ctx, r)
 }
 

@@ -23,6 +23,7 @@ const (
 	JournalVolumeDeleted         JournalKind = "volume-deleted"
 	JournalVolumeStoreMoved      JournalKind = "volume-store-moved"
 	JournalVolumeLogReplaced     JournalKind = "volume-log-replaced"
+	JournalVolumeReconfigured    JournalKind = "volume-reconfigured"
 	JournalVolumeSnapshotCreated             = schema.JournalVolumeSnapshotCreated
 	JournalVolumeSnapshotDeleted             = schema.JournalVolumeSnapshotDeleted
 	JournalVolumeRolledBack      JournalKind = "volume-rolled-back"

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/volumes/successor"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -24,6 +25,9 @@ import (
 // can no longer take its replica: place the log again and retry; ErrIdempotencyMismatch;
 // ErrUnavailable.
 func (s *Store) CreateLog(ctx context.Context, r CreateLogRequest) (*Log, error) {
+	if successor.VolumeOf(r.Name) != "" {
+		return nil, refuse.Invalid("name", "is reserved for the next log of a volume; choose another name")
+	}
 	return s.createLog(ctx, creation{req: r})
 }
 
@@ -110,6 +114,7 @@ type creation struct {
 
 	volume   *volumeCreation // the volume that is created with the log, or nil
 	replaces *logReplacement // the volume's log that the new log replaces, or nil
+	succeeds *Handover       // for which the log is prepared, or nil
 }
 
 // creationEntries holds the keys on which the creation of a log is based.
@@ -155,6 +160,8 @@ func (s *Store) tryCreate(ctx context.Context, tx *txn.Txn, c *creation) (*Log, 
 		err = c.replaces.replaceLog(ctx, tx, s, c.id, &rec)
 	case read.name.Exists():
 		err = fmt.Errorf("log %s: %w", c.req.Name, ErrNameTaken)
+	case c.succeeds != nil:
+		err = s.addSuccessor(ctx, tx, c.succeeds, &rec)
 	}
 	if err != nil {
 		return nil, err

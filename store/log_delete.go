@@ -60,6 +60,9 @@ func (s *Store) tryDeleteLog(ctx context.Context, tx *txn.Txn, id string, ifMatc
 	}
 	entry := JournalEntry{Kind: JournalLogDeleted, Detail: describeLog(&l.Rec)}
 	if v != nil {
+		if err := s.deleteSuccessor(ctx, tx, v.Volume); err != nil {
+			return err
+		}
 		entry = JournalEntry{
 			Kind: JournalVolumeDeleted, Volume: v.Rec.Name,
 			Detail: describeVolume(&v.Rec) + v.detail + "; its log: " + describeLog(&l.Rec),

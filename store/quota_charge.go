@@ -114,6 +114,8 @@ func (s *Store) chargeCreation(ctx context.Context, tx *txn.Txn, c *creation, re
 	switch {
 	case c.replaces != nil:
 		more.LogBytes -= c.replaces.old.Rec.CapacityBytes
+	case c.succeeds != nil: // else a full quota would not even let a log shrink
+		more.LogBytes -= c.succeeds.formerCapacity
 	case c.volume != nil && c.volume.adopt != nil:
 		return nil
 	case c.volume != nil:

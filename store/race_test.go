@@ -30,7 +30,7 @@ func races() []race {
 	return slices.Concat(daemonRaces(), bookRaces(), createRaces(), writerRaces(), setRaces(), adoptRaces(), deleteRaces(), clusterRaces(),
 		lifeRaces(), keyRaces(), lostRaces(), taskRaces(), leaderRaces(), volumeRaces(), snapshotRaces(), transferRaces(), cloneRaces(), retireRaces(), flattenRaces(), newLogRaces(), copyRaces(), diskRaces(), moveRaces(),
 		hostRaces(), renameRaces(), blockSizeRaces(), copyPolicyRaces(), outageRaces(), schemaRaces(), waitingCloneRaces(), snapshotChangeRaces(), volumeAdoptionRaces(), jobRaces(), publicationRaces(), maintenanceRaces(),
-		quotaRaces(), racesOfProtection(), racesOfVolumeKeys())
+		handoverRaces(), quotaRaces(), racesOfProtection(), racesOfVolumeKeys())
 }
 
 func (r *race) title() string {

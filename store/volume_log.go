@@ -83,7 +83,7 @@ func (r *logReplacement) replaceLog(
 	}
 	r.volume, r.old = v, l
 	rec.Owner, rec.Groups, rec.EpochsFrom = l.Rec.Owner, l.Rec.Groups, l.Rec.LastEpoch()
-	if err := s.deleteLogRecord(ctx, tx, l); err != nil {
+	if err := cmp.Or(s.deleteLogRecord(ctx, tx, l), s.deleteSuccessor(ctx, tx, v)); err != nil {
 		return err
 	}
 	next := v.Rec

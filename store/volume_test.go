@@ -361,6 +361,10 @@ func tellingsOfVolumes() []telling {
 			to := VolumeStore{StoreID: v.Stores[0].StoreID, URL: "file:///elsewhere"}
 			return func(ctx context.Context) error { return s.MoveVolumeStore(ctx, v.VolumeID, to, 0) }, v.Log.LogID
 		}},
+		{kind: JournalVolumeReconfigured, stage: func(t *testing.T, s *Store) (acts, string) {
+			h, next := preparedHandover(t, s)
+			return func(ctx context.Context) error { return s.CommitHandover(ctx, h, next) }, next.Log
+		}},
 		{kind: JournalVolumeLogReplaced, stage: func(t *testing.T, s *Store) (acts, string) {
 			v, r := makeVolume(t, s), newLogReq(t, s)
 			return func(ctx context.Context) error {

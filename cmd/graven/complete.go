@@ -146,6 +146,7 @@ func flagValues(c *cobra.Command, flag string) []string {
 				openapi.JournalOperatorLimits, openapi.JournalOperatorsPaused, openapi.JournalOperatorsResumed,
 				openapi.JournalReplacementAbandoned, openapi.JournalReplacementDone, openapi.JournalReplacementStarted,
 				openapi.JournalSetAdopted, openapi.JournalVolumeCopies, openapi.JournalVolumeCreated, openapi.JournalVolumeDeleted,
+				openapi.JournalVolumeReconfigured,
 				openapi.JournalVolumeDeleting, openapi.JournalVolumeLogReplaced, openapi.JournalVolumeResized, openapi.JournalVolumeRolledBack, openapi.JournalVolumeSnapshotCreated, openapi.JournalVolumeSnapshotDeleted,
 				openapi.JournalVolumeStoreMoved, openapi.JournalVolumeLimits, openapi.JournalQuotaChanged,
 				openapi.JournalPolicyChanged, openapi.JournalVolumeProtectionChanged,

@@ -28,6 +28,7 @@ func jobFuncs() map[openapi.JobKind]jobFunc {
 		openapi.JobImport:         (*job).importUpload,
 		openapi.JobUpgrade:        (*job).upgrade,
 		openapi.JobRewrap:         (*job).rewrap,
+		openapi.JobReconfigure:    (*job).reconfigure,
 		openapi.JobRecover:        (*job).recover,
 		openapi.JobDelete:         (*job).delete,
 		openapi.JobBackup:         withTarget((*job).backup),

@@ -36,6 +36,9 @@ type SetOptions struct {
 	Limits LimitsChange
 	// Protection has the volume's policies and its group.
 	Protection openapi.SetProtectionRequest
+	// Log moves the volume to a new log, also while it is served. That is a job, which goes on if ctx ends.
+	// It excludes all other changes.
+	Log LogChange
 }
 
 // GroupsChange names the groups that a volume gains and loses.
@@ -50,10 +53,16 @@ type RecordResult struct {
 // Set changes a volume's record. It copies no data.
 func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *RecordResult, err error) {
 	defer classify(ctx, &err)
+	if o.Log != (LogChange{}) && o != (SetOptions{Log: o.Log}) {
+		return nil, fault.Invalidf("a volume's log can't change together with other settings: make two changes")
+	}
 	c := m.begin()
 	v, err := c.Find(ctx, name)
 	if err == nil && o.Store == "" {
 		reconcileIfPossible(ctx, c, &v)
+	}
+	if err == nil && o.Log != (LogChange{}) {
+		err = m.setLog(ctx, c, &v, o.Log)
 	}
 	if err == nil && o.Limits != (LimitsChange{}) {
 		err = setLimits(ctx, c, &v, o.Limits)

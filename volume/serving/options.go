@@ -22,6 +22,8 @@ var (
 	ErrGone = errors.New("there is no such volume any more")
 	// ErrFenced: another process has opened the volume's log.
 	ErrFenced = errors.New("another process has opened the volume's log")
+	// ErrReopen: the volume has ended only to be opened again.
+	ErrReopen = errors.New("the volume is moving to another log")
 )
 
 // Options configure a gateway.
@@ -72,7 +74,7 @@ type Volume interface {
 	Listen() (net.Listener, error)
 	// Final reports whether a request would fail again with this error, at any gateway.
 	Final(err error) bool
-	// Done is closed when the volume has ended. Then Err says why: ErrFenced, or another error.
+	// Done is closed when the volume has ended. Then Err says why: ErrFenced, ErrReopen, or another error.
 	Done() <-chan struct{}
 	Err() error
 	// Close closes volume and log. With store, it first stores what only the log has.

@@ -47,6 +47,10 @@ func (g *Gateway) noticeEnd() error {
 	}
 	why := g.own.Err()
 	err := g.closeLog(false)
+	if errors.Is(why, ErrReopen) {
+		g.warnOf(err)
+		return nil
+	}
 	if !errors.Is(why, ErrFenced) {
 		return ended{errors.Join(why, err)}
 	}

@@ -35,6 +35,7 @@ func actions() []func(*life) {
 		(*life).secondTarget, (*life).rollBack, (*life).resize, (*life).rename, (*life).clone, (*life).move,
 		(*life).upload, (*life).maintain, (*life).configure, (*life).pin, (*life).restore, (*life).deleteSnapshot,
 		(*life).changePolicy, (*life).deleteVolume, (*life).publish, (*life).serve, (*life).verify, (*life).tick,
+		(*life).reconfigure,
 	}
 }
 
@@ -43,7 +44,6 @@ func exemptions() map[string]string {
 	const copies = "it changes where the blocks lie, which no backup sees"
 	return map[string]string{
 		"moveCopy": copies, "changeCopies": copies, "moveVolumeStore": copies,
-		"replaceVolumeLog":   "it needs the loss of replicas, and so of the other lives' volumes",
 		"changeVolumeClient": "it admits clients of a proxy, and changes neither the disk nor its rights",
 		"announceGateway":    "it names a gateway's address for a live migration",
 	}

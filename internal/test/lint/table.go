@@ -65,7 +65,7 @@ func Table() []Package {
 			"internal/settings", "internal/volumes/masterkey", "internal/volumes/targetfile", "openapi",
 		}, Tests: []string{
 			"cmd/graven/internal/authcmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd",
-			"cmd/graven/internal/volumecmd",
+			"cmd/graven/internal/volumecmd", "cmd/graven/internal/backupcmd", ".", "csi", "volume/manage",
 		}},
 		// `graven volume`, `top` and `quota`.
 		{Path: "cmd/graven/internal/volumecmd", Imports: []string{
@@ -247,6 +247,7 @@ func Table() []Package {
 		}},
 		// Opens a volume's stores, its log and the volume, and connects them to the control plane.
 		{Path: "volume/internal/gateway", Imports: []string{
+			"internal/volumes/successor",
 			"internal/network/rawsock",
 			"apiclient", "identity", "internal/apicall", "internal/fault", "internal/logopen", "internal/network/ports",
 			"internal/published/nbdproxy", "internal/published/roster", "internal/release", "internal/socket",
@@ -434,6 +435,7 @@ func Table() []Package {
 		}},
 		// The HTTP API, as the contract describes it, and the causes of alarms.
 		{Path: "server", Imports: []string{
+			"internal/volumes/successor",
 			"internal/volumes/damagetext",
 			"identity", "internal/apicall", "internal/files/textfile", "internal/hostreport", "internal/labels",
 			"internal/network/httplog", "internal/network/transfer", "internal/published/roster", "internal/revocation",
@@ -445,6 +447,7 @@ func Table() []Package {
 		}, Tests: []string{"grant"}},
 		// The control state in etcd, and the comparisons that guard each change.
 		{Path: "store", Imports: []string{
+			"internal/volumes/successor",
 			"internal/volumes/schedule", "store/internal/protection",
 			"grant", "identity", "internal/hostreport", "internal/labels", "internal/published/roster",
 			"internal/volumes/headroom", "internal/volumes/imported", "internal/volumes/partid", "store/history",
@@ -734,6 +737,8 @@ func Table() []Package {
 		{Path: "internal/test/passed", Harness: true},
 		// The rules for labels, and labels as users type them.
 		{Path: "internal/labels", Imports: []string{"internal/fault", "internal/files/textfile"}},
+		// The name of the log that is to take the place of a volume's log.
+		{Path: "internal/volumes/successor"},
 		// What an epoch says about the cluster generation.
 		{Path: "internal/epochs", Pure: true},
 		// Pauses, wake-ups, timers, background jobs and pipes.

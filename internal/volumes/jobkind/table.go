@@ -73,6 +73,12 @@ var table = []Kind{
 		Served: true, Opens: true,
 	},
 	{
+		Name: "reconfigure", Takes: "replicas ack_quorum log_capacity_bytes placement",
+		Does:   "[changes the volume's log](../volumes/redundancy.md); `placement` replaces all rules",
+		Calls:  "replaceVolumeLog",
+		Served: true, Opens: true,
+	},
+	{
 		Name: "upgrade", Takes: "format_version",
 		Does:      "gives the volume format 2, or 3 with `format_version`",
 		Exclusive: true, Opens: true,

@@ -690,6 +690,8 @@ export interface paths {
          *     their daemons remove them.
          *     The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
          *     that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+         *
+         *     With `handover`, the request is a step of the job `reconfigure` instead, and loses nothing.
          */
         post: operations["replaceVolumeLog"];
         delete?: never;
@@ -2938,7 +2940,7 @@ export interface components {
             length_bytes?: number;
         };
         /** @enum {string} */
-        JobKind: "create" | "clone" | "snapshot" | "delete_snapshot" | "rollback" | "grow" | "shrink" | "flatten" | "move" | "import" | "check" | "upgrade" | "recover" | "delete" | "backup" | "restore" | "verify" | "delete_backup" | "follow" | "demote" | "promote" | "rewrap";
+        JobKind: "create" | "clone" | "snapshot" | "delete_snapshot" | "rollback" | "grow" | "shrink" | "flatten" | "move" | "import" | "check" | "upgrade" | "recover" | "delete" | "backup" | "restore" | "verify" | "delete_backup" | "follow" | "demote" | "promote" | "rewrap" | "reconfigure";
         /** @enum {string} */
         JobState: "waiting" | "running" | "done" | "failed" | "cancelled";
         /**
@@ -2956,6 +2958,7 @@ export interface components {
          *     | `import` | `upload` | `size_bytes`, `store`, the options of a new volume | yes | |
          *     | `check` | | | | yes |
          *     | `rewrap` | `master_key` | | | |
+         *     | `reconfigure` | | `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` | | |
          *     | `upgrade` | | `format_version` | yes | |
          *     | `recover` | | `new_log`, `confirms` | yes | |
          *     | `delete` | | `with_snapshots`, `keep_objects` | yes | |
@@ -3965,6 +3968,13 @@ export interface components {
             /** Format: int32 */
             ack_quorum: number;
             capacity_bytes: components["schemas"]["LogCapacity"];
+            /** @description The log's `PlacementRules`, without `exclude`. Since 0.11.0. */
+            placement?: {
+                failure_domain?: string;
+                transport?: string;
+                media?: string;
+                labels?: components["schemas"]["Labels"];
+            };
             /**
              * Format: int64
              * @description Space that each replica uses in its pool, in bytes; the ring and its headers.
@@ -4165,6 +4175,20 @@ export interface components {
              */
             log_capacity_bytes?: number;
             placement?: components["schemas"]["PlacementRules"];
+            handover?: components["schemas"]["Handover"];
+        };
+        /**
+         * @description A step with which the writer of `log_id` moves the volume to a new log. `prepare` creates the log `next-v-VOLUME_ID`.
+         *     `commit` puts that log in the old log's place, and `abort` deletes it. Since 0.11.0.
+         */
+        Handover: {
+            /** @enum {string} */
+            step: "prepare" | "commit" | "abort";
+            writer_id: components["schemas"]["WriterID"];
+            epoch: components["schemas"]["Epoch"];
+            nonce: components["schemas"]["Nonce"];
+            next_log_id?: components["schemas"]["UUID"];
+            next_writer_id?: components["schemas"]["WriterID"];
         };
         /** @description A volume whose objects are in a store, and that the cluster does not know. It can't be combined with `from`. */
         Adoption: {
@@ -5265,6 +5289,20 @@ export interface components {
             copies?: components["schemas"]["CopyCount"];
             /** @description As in `SetCopyPolicyRequest`. */
             locality?: boolean;
+            /**
+             * Format: int32
+             * @description This and the next three members start a job `reconfigure`, and exclude all others.
+             */
+            replicas?: number;
+            /**
+             * Format: int32
+             * @description With `replicas`, the default is a majority.
+             */
+            ack_quorum?: number;
+            /** Format: int64 */
+            log_capacity_bytes?: number;
+            /** @description Replaces all rules. */
+            placement?: components["schemas"]["PlacementRules"];
             /** @description As in `VolumeLimits`. An absent member keeps its value, and null removes it. */
             limits?: {
                 /** Format: int64 */
@@ -6134,6 +6172,7 @@ export interface components {
          *     | `volume-created`, `volume-deleting`, `volume-deleted` | a volume was created with its log, its deletion has begun, or it was deleted with its log |
          *     | `volume-store-moved` | a volume's store has another address or path |
          *     | `volume-log-replaced` | a volume got a new, empty log; writes that only the old log had are lost |
+         *     | `volume-reconfigured` | a volume has moved to a log with other replicas, capacity or rules, without a loss |
          *     | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
          *     | `volume-resized` | a volume's disk has another size; `detail` has both |
          *     | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
@@ -6169,7 +6208,7 @@ export interface components {
          * @example log-taken-over
          * @enum {string}
          */
-        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "volume-renamed" | "volume-hosts-changed" | "volume-taken-over" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored" | "daemon-down" | "daemon-up" | "daemon-restarted" | "quorum-lost" | "quorum-back" | "gateway-lost" | "gateway-back" | "store-failing" | "store-back" | "volume-publication-changed" | "volume-client-changed" | "maintenance-begun" | "maintenance-ended" | "volume-limits-changed" | "quota-changed" | "policy-changed" | "volume-protection-changed";
+        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-reconfigured" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "volume-renamed" | "volume-hosts-changed" | "volume-taken-over" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored" | "daemon-down" | "daemon-up" | "daemon-restarted" | "quorum-lost" | "quorum-back" | "gateway-lost" | "gateway-back" | "store-failing" | "store-back" | "volume-publication-changed" | "volume-client-changed" | "maintenance-begun" | "maintenance-ended" | "volume-limits-changed" | "quota-changed" | "policy-changed" | "volume-protection-changed";
         /**
          * @description An event that operators may need to look up later. The control plane makes no decisions by the journal. Repeated
          *     refusals of the same client share one entry, which counts them.

@@ -26,6 +26,7 @@ func admissionOf(kind string) admission {
 		"grow":            admitGrow,
 		"shrink":          admitShrink,
 		"rewrap":          admitRewrap,
+		KindReconfigure:   admitReconfigure,
 		view.KindFlatten:  admitFlatten,
 		KindBackup:        admitBackup,
 		KindFollow:        admitFollow,
@@ -93,6 +94,17 @@ func admitFlatten(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume
 	if w := v.Log.WriterRec; view.IsGateway(w) && !takesJobs(&v.Log.Rec, r.Kind) {
 		return refuse.As(ErrJobsUnavailable, "the gateway of volume %s on host %s can't flatten: "+
 			"upgrade it to 0.9.0 or later, or stop it", v.Rec.Name, w.Host)
+	}
+	return nil
+}
+
+// KindReconfigure is the kind of the job that moves a volume to a new log.
+const KindReconfigure = "reconfigure"
+
+func admitReconfigure(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
+	if w := v.Log.WriterRec; view.IsGateway(w) && !takesJobs(&v.Log.Rec, r.Kind) {
+		return refuse.As(ErrJobsUnavailable, "the gateway of volume %s on host %s can't change its log: "+
+			"upgrade it to 0.11.0 or later, or stop it", v.Rec.Name, w.Host)
 	}
 	return nil
 }

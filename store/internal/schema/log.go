@@ -54,6 +54,20 @@ type LogRecord struct {
 	TakesJobs string `json:"takes_jobs,omitempty"`
 	// WriterLevel is the client level that the last writer has announced.
 	WriterLevel int `json:"writer_level,omitempty"`
+	// Succeeds is the ID of the volume's log whose place this log is to take, or has taken, by a handover.
+	Succeeds string `json:"succeeds,omitempty"`
+}
+
+// HandedTo returns the record that the log's successor has after a handover. It keeps all that this record says
+// about the volume, such as its owner and its tenure.
+func (l LogRecord) HandedTo(next *LogRecord) LogRecord {
+	l.AckQuorum, l.CapacityBytes, l.ReplicaBytes = next.AckQuorum, next.CapacityBytes, next.ReplicaBytes
+	l.Replicas, l.SetVersion, l.Placement = next.Replicas, next.SetVersion, next.Placement
+	l.Epoch, l.EpochsFrom, l.Nonce, l.Generation = next.Epoch, next.EpochsFrom, next.Nonce, next.Generation
+	l.Writer, l.TTLSeconds, l.ClientKey = next.Writer, next.TTLSeconds, next.ClientKey
+	l.ClosedEpoch, l.ReportedEpoch = next.ClosedEpoch, next.ReportedEpoch
+	l.CreatedAt, l.Succeeds = next.CreatedAt, next.Succeeds
+	return l
 }
 
 // Members returns the size of the log's replica set.

@@ -76,6 +76,8 @@ type Log struct {
 	Groups []string `json:"groups,omitempty"`
 	// ModRevision is the etcd revision of the log's record.
 	ModRevision int64 `json:"mod_revision"`
+	// Placement has the rules for the log's replicas.
+	Placement schema.PlacementRules `json:"placement,omitzero"`
 	// Volume is the name of the volume that the log belongs to, or "".
 	Volume string `json:"volume,omitempty"`
 	// VolumeID is the ID of that volume.

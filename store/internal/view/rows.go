@@ -138,7 +138,7 @@ func (t *Tables) Log(id string, l *LogRow) Log {
 		CapacityBytes: l.Rec.CapacityBytes, ReplicaBytes: l.Rec.ReplicaBytes,
 		SetVersion: l.Rec.SetVersion, Epoch: l.Rec.Epoch,
 		Replicas:  make([]Replica, len(l.Rec.Replicas)),
-		CreatedAt: l.Rec.CreatedAt, ModRevision: l.Mod, State: LogClosed,
+		CreatedAt: l.Rec.CreatedAt, ModRevision: l.Mod, State: LogClosed, Placement: l.Rec.Placement,
 		Owner: l.Rec.Owner, Groups: slices.Clone(l.Rec.Groups), Volume: t.VolumeNameOf(id, l.Rec.Name),
 	}
 	if out.Volume != "" {

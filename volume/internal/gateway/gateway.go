@@ -82,6 +82,9 @@ type Gateway struct {
 	meter   *meter      // in the mode serve
 
 	wrapping sync.Mutex // held while the keys in the record are changed
+
+	restarts   atomic.Bool // a handover ends the volume, or is about to
+	handedOver atomic.Bool // the volume has another log
 }
 
 // Use opens a volume, by its name or ID, and calls f, which has to call [Gateway.Close]. Then Use
@@ -165,6 +168,8 @@ func (g *Gateway) closeLog() {
 	}
 	if err := g.writer.Close(); err != nil && !errors.Is(err, replog.ErrTrimLost) { // the next gateway trims it again
 		g.Logger.Warn("the log was not closed; its lease will expire", "err", err)
+	} else if g.keepsLease() {
+		return
 	} else if err := g.lock.Update(g.Record.VolumeID, func(r *socket.Record) { r.WriterID = "" }); err != nil {
 		g.Logger.Warn("the socket's lock file still names this gateway", "err", err)
 	}

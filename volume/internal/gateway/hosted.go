@@ -27,7 +27,17 @@ type Hosting struct {
 }
 
 // Host serves a published volume until ctx ends, the volume is unpublished, or another agent has it.
-func (c *Cluster) Host(ctx context.Context, h Hosting, o ServerOptions) (err error) {
+func (c *Cluster) Host(ctx context.Context, h Hosting, o ServerOptions) error {
+	for logger := c.Logger; ; c.Logger = logger {
+		if err := c.hostOnce(ctx, h, o); !errors.Is(err, serving.ErrReopen) {
+			return err
+		} else if ctx.Err() != nil {
+			return nil
+		}
+	}
+}
+
+func (c *Cluster) hostOnce(ctx context.Context, h Hosting, o ServerOptions) (err error) {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	r := &hostReporter{Cluster: c, Hosting: h, end: end, cutOff: newCutOff()}

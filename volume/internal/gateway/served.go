@@ -117,6 +117,8 @@ func (s *servedVolume) Err() error {
 		return nil
 	case errors.Is(err, replog.ErrFenced), errors.Is(err, replog.ErrSuperseded):
 		return fault.WithHint(fault.Mark(fmt.Errorf("another gateway has taken over volume %s: %w", name, err), serving.ErrFenced), "`graven volume show %s` names it", name)
+	case s.g.restarts.Load():
+		return serving.ErrReopen
 	}
 	return fmt.Errorf("volume %s ended: %w", name, err)
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/gravenio/graven/internal/hosts/hosttest"
 	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -49,6 +50,7 @@ func newHost(t *testing.T, network hosttest.Network, number int) *host {
 		switch u {
 		case machine.AgentUnit:
 			command, args = servicecmd.NewAgent, []string{"agent", "--config", h.Path(machine.AgentFile)}
+			args = append(args, "--targets", h.Path(string(targetfile.Default)))
 		case machine.ServerUnit:
 			command, args = servicecmd.NewServer, []string{"server", "--config", h.Path(machine.ServerFile)}
 		case machine.EtcdUnit:

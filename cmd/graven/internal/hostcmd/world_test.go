@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/backupcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/poolcmd"
@@ -101,7 +102,7 @@ func (s *server) setup() []string {
 func (w *world) runFor(limit time.Duration, on *server, args ...string) (out, errs string, ok bool) {
 	command := map[string]cmdtest.Command{
 		"cluster": on.cluster, "volume": volumecmd.New, "daemon": clustercmd.NewDaemon, "status": clustercmd.NewStatus,
-		"pool": poolcmd.New, "store": poolcmd.NewStore,
+		"pool": poolcmd.New, "store": poolcmd.NewStore, "backup": backupcmd.New, "target": backupcmd.NewTarget,
 	}[args[0]]
 	line := args
 	if args[0] != "cluster" {

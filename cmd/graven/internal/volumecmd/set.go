@@ -10,6 +10,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -22,7 +23,7 @@ func newSet(a *ui.App) *cobra.Command {
 	var fl ui.OwnerFlags
 	cmd := &cobra.Command{
 		Use:   "set NAME",
-		Short: "Change a volume's limits, policies, copies, store or owner",
+		Short: "Change a volume's limits, policies, redundancy, store or owner",
 		Long: `Change a volume's record.
 
 --iops and --bandwidth limit all of the volume's clients together, at once, also
@@ -45,6 +46,12 @@ A partition table is only found with the block size for which it was made.
 --copies is how many copies the volume has on the daemons' disks. A copy is
 added or removed in the background, while the volume is used.
 
+--replicas, --ack, --capacity and the placement rules move the volume to a new
+log, also while it is served; the guest's requests wait for a moment. Rules that
+you don't name stay, and an empty --media, --transport or --label removes that
+rule. The copies follow --failure-domain and --label in the background. These
+flags can't be combined with the others.
+
 --owner and --group are the client and the groups that may serve, change and
 delete the volume. Only its owner and admins may change them. --group replaces
 all groups; --add-group and --remove-group keep the others.`,
@@ -55,6 +62,7 @@ all groups; --add-group and --remove-group keep the others.`,
   graven volume set v1 --store /mnt/new/volumes
   graven volume set v1 --block-size 512
   graven volume set v1 --copies 3
+  graven volume set v1 --replicas 3 --capacity 1GiB --failure-domain rack
   graven volume set v1 --add-group gateways  # all members may serve it
   graven volume set v1 --owner vm-h2`,
 		Args: ui.Exactly("NAME"),
@@ -65,24 +73,31 @@ all groups; --add-group and --remove-group keep the others.`,
 	cmd.Flags().Var(&locality, "locality", "whether a copy moves to the host on which the volume has been served for an hour")
 	fl.Register(cmd.Flags())
 	shared, readLimits, readGroups := sharedFlag(cmd), limitFlags(cmd.Flags()), groupFlags(cmd.Flags())
-	readProtection := protectionFlags(cmd.Flags())
+	readProtection, log := protectionFlags(cmd.Flags()), newLogFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		owner, err := fl.Request(cmd.Flags())
 		rates, wrongLimits := readLimits()
 		groups, wrongGroups := readGroups()
-		if err := cmp.Or(err, wrongLimits, wrongGroups); err != nil {
+		logChange, wrongLog := log.change()
+		if err := cmp.Or(err, wrongLimits, wrongGroups, wrongLog); err != nil {
 			return err
 		}
 		o := manage.SetOptions{
 			Store: store, BlockSize: int32(block), Copies: int32(copies), Locality: locality.on,
-			Owner: owner, Groups: groups, Limits: rates, Protection: readProtection(),
+			Owner: owner, Groups: groups, Limits: rates, Protection: readProtection(), Log: logChange,
 		}
 		if o == (manage.SetOptions{}) && shared() == nil {
-			return fault.Invalidf("--policy, --together, --iops, --bandwidth, " +
+			return fault.Invalidf("--replicas, --ack, --capacity, --policy, --together, --iops, --bandwidth, " +
 				"--shared, --copies, --locality, --block-size, --store, --owner or --group is missing: say what to change")
+		}
+		if logChange != (manage.LogChange{}) && shared() != nil {
+			return fault.Invalidf("--shared can't change together with the volume's log: run two commands")
 		}
 		m, err := a.Volumes(ui.TransportFlags{})
 		if err != nil {
+			return err
+		}
+		if err := log.keepOtherRules(cmd.Context(), m, args[0], o.Log.Placement); err != nil {
 			return err
 		}
 		r, err := m.Set(cmd.Context(), args[0], o)
@@ -105,6 +120,10 @@ func showSet(a *ui.App, v *openapi.Volume, o *manage.SetOptions) error {
 	if changesLimits {
 		result["limits"] = v.Limits
 	}
+	changesLog := o.Log != manage.LogChange{}
+	if changesLog {
+		result["log"] = v.Log
+	}
 	if v.Protection != nil {
 		result["protection"] = v.Protection
 	}
@@ -120,6 +139,11 @@ func showSet(a *ui.App, v *openapi.Volume, o *manage.SetOptions) error {
 			t.Row("block size", v.BlockSizeBytes)
 		}
 		t.Row("store", v.Stores[0].URL)
+		if changesLog {
+			t.Row("replicas", len(apicall.Members(&v.Log)))
+			t.Row("ack quorum", v.Log.AckQuorum)
+			t.Row("log capacity", words.Size(v.Log.CapacityBytes))
+		}
 		if o.Copies != 0 {
 			t.Row("copies", v.WantedCopies)
 		}
