@@ -56,14 +56,22 @@ func (s *Snapshots) renumber() {
 	}
 }
 
+// holdAttempts is how often Settle tries a hold that times out. If the host of a copy is down, the store waits for
+// that copy about as long as one attempt lasts.
+const holdAttempts = 3
+
 // Settle carries out all tasks that wait, and reports their results. It is for a volume that is open only for that.
 func (s *Snapshots) Settle(ctx context.Context) error {
-	for {
+	for failed := 0; ; {
 		task, err := s.next(ctx, 0, "")
 		if err != nil || task == nil {
 			return err
 		}
-		if s.result = s.carryOut(ctx, task); s.result == nil && task.Kind == openapi.SnapshotTaskHold {
+		begun := time.Now()
+		if s.result = s.carryOut(ctx, task); s.result != nil || task.Kind != openapi.SnapshotTaskHold {
+			continue
+		}
+		if failed++; failed == holdAttempts || time.Since(begun) < answerTime {
 			return fmt.Errorf("volume %s: the store or the control plane does not take the checkpoint that keeps snapshot %s", s.g.Volume, task.Name)
 		}
 	}

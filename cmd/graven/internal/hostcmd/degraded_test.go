@@ -127,6 +127,7 @@ func TestNewVolumesWhileAHostIsOff(t *testing.T) {
 			s.grow()
 			s.awaitWell()
 			s.backUpOrigin()
+			token := strings.TrimSpace(s.hosts[0].auth(t, "", "token", "new", "me", "--role", "admin"))
 			off := s.hosts[2]
 			s.lose(off)
 
@@ -136,7 +137,7 @@ func TestNewVolumesWhileAHostIsOff(t *testing.T) {
 			names := s.createByCommand()
 			if fate == "returns" {
 				names = append(names, s.createByCSI()...)
-				t.Run("dashboard", func(t *testing.T) { names = append(names, s.createByDashboard(t)...) })
+				t.Run("dashboard", func(t *testing.T) { names = append(names, s.createByDashboard(t, token)...) })
 			}
 			for _, name := range names {
 				s.put(name, 8192, name)
@@ -190,7 +191,7 @@ func (s *shop) createByCommand() (names []string) {
 		args := strings.Fields(fmt.Sprintf(line, "again-"+name))
 		s.runFor(time.Millisecond<<(3+s.random.IntN(7)), s.hosts[0], args...)
 		await.Until(s.t, "the repetition of "+line, func() bool {
-			_, errs, ok := s.run(s.hosts[0], args...)
+			_, errs, ok := s.run(s.hosts[0], append(args, "-o", "json")...)
 			return ok || strings.Contains(errs, "name-taken")
 		})
 		names = append(names, "command-"+name, "again-"+name)
@@ -231,9 +232,8 @@ func (s *shop) createByCSI() (names []string) {
 	return names
 }
 
-func (s *shop) createByDashboard(t *testing.T) (names []string) {
+func (s *shop) createByDashboard(t *testing.T, token string) (names []string) {
 	ctx := browser.Start(t, chromedp.IgnoreCertErrors)
-	token := strings.TrimSpace(s.hosts[0].auth(t, "", "token", "new", "me", "--role", "admin"))
 	browser.Look(ctx, t, "sign-in", chromedp.Navigate(s.url), browser.Shows("#link", "not signed in"),
 		chromedp.SendKeys("#token", token), chromedp.Click("#sign-in button"))
 	for _, form := range []struct{ name, page, button string }{
