@@ -244,7 +244,7 @@ func (s *shop) createByDashboard(t *testing.T, token string) (names []string) {
 		browser.Look(ctx, t, form.name, chromedp.Navigate(s.url+"/#/"+form.page), browser.Press(form.button),
 			browser.Fill("#ask[open] #ask-name", form.name))
 		if form.name == "page-new" {
-			browser.Look(ctx, t, "size", browser.Fill("#ask[open] #ask-size", "1MiB"))
+			browser.Look(ctx, t, "size", browser.Fill("#ask[open] #ask-size", "1"))
 		}
 		browser.Look(ctx, t, form.name+"-done", chromedp.Click("#ask-submit"), browser.Lacks("#ask[open]"),
 			browser.Shows("#reports", "volume "+form.name+" is degraded"))

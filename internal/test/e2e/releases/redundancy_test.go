@@ -33,7 +33,6 @@ func TestDegradedVolumeBeside0100(t *testing.T) {
 	h.Begin(1)
 	h.PutObjects()
 
-	h.OK(h.Servers()[0].Stop())
 	h.Serves(h.Servers()[0], old)
 	h.OK(h.Agent("d2").Start())
 	h.WithoutLoad(func() { h.TwoComplete("v1") })
@@ -56,10 +55,8 @@ func TestLogChangeBeside0100(t *testing.T) {
 	restartAs(h.Site, h.Agent("d3"), old)
 	h.Fails("first upgrade agent d3", set...)
 	restartAs(h.Site, h.Agent("d3"), "graven")
-	h.OK(server.Stop())
 	h.Serves(server, old) // no refusal has ruled that out
 	h.Fails("0.11.0", set...)
-	h.OK(server.Stop())
 	h.Serves(server, "graven")
 	h.Up()
 
