@@ -85,6 +85,9 @@ func (j *job) restoreDisk(ctx context.Context, t *openTarget) (*backup.Backup, e
 // createFrom creates the job's volume, or fills the volume that an earlier step or owner has created.
 func (j *job) createFrom(ctx context.Context, t *openTarget, b *backup.Backup, part Image) error {
 	m := t.m
+	if part.from != 0 { // each step would repeat the notices of the first
+		m = m.WithFeedback(nil, nil)
+	}
 	if _, err := m.Find(ctx, j.volume.VolumeID); err == nil {
 		_, err = m.Import(ctx, j.volume.VolumeID, part, ImportOptions{Replace: true})
 		return err

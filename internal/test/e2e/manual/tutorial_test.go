@@ -45,7 +45,7 @@ func TestVolumeTutorial(t *testing.T) {
 		disk.Tool(t, tool)
 	}
 	out := runTutorial(t, e2e.Path("docs/start/volumes.md"), "\nthe restored disk is identical\n")
-	if !regexp.MustCompile(`monday .* MiB +complete\n.*tuesday .* KiB +complete`).MatchString(out) {
+	if !regexp.MustCompile(`monday .* MiB +complete.*\n.*tuesday .* KiB +complete`).MatchString(out) {
 		t.Errorf("the full backup has not megabytes, or the incremental backup not kilobytes:\n%s", out)
 	}
 }
