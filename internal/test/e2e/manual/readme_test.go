@@ -20,7 +20,7 @@ func TestReadme(t *testing.T) {
 mkdir bin graven-data
 ln -s "$(command -v graven)" bin/graven
 `
-	runAgainstDev(t, "README.md", clone, `test -z "$(git status --porcelain | tee /dev/stderr)"`)
+	runAgainstDev(t, "README.md", clone, "if git status --porcelain | grep .; then exit 1; fi")
 }
 
 func TestLeasesPage(t *testing.T) {
