@@ -2,6 +2,7 @@ package apiclient
 
 import (
 	"context"
+	"encoding/json"
 	"io"
 	"net/http"
 	"net/url"
@@ -40,6 +41,8 @@ type UploadOptions struct {
 	BlockSizeBytes, Copies, MinCopies, Replicas, AckQuorum int32
 	Encrypt                                                *bool
 	MasterKey                                              string
+	// Spec, unless nil, has all options of the new volume. The fields above have precedence.
+	Spec *openapi.VolumeSpec
 }
 
 // Upload copies a raw image or a diff to an idle volume, or creates a volume from it. Unlike other
@@ -53,6 +56,13 @@ func (v *Volumes) Upload(ctx context.Context, volume string, from io.Reader, o U
 	setQuery(query, "format", o.Format)
 	setQuery(query, "store", o.Store)
 	setQuery(query, "master_key", o.MasterKey)
+	if o.Spec != nil {
+		text, err := json.Marshal(o.Spec)
+		if err != nil {
+			return nil, err
+		}
+		query.Set("spec", string(text))
+	}
 	if o.Encrypt != nil {
 		query.Set("encrypt", strconv.FormatBool(*o.Encrypt))
 	}

@@ -71,7 +71,7 @@ func (c *Controller) capacity(ctx context.Context, o *manage.CreateOptions) (int
 	if err != nil || rsp.JSON200.StoreBytes == nil {
 		return 0, err
 	}
-	return rsp.JSON200.StoreBytes.Free / int64(cmp.Or(o.Copies, defaults.JSON200.DefaultCopies, 2)), nil
+	return rsp.JSON200.StoreBytes.Free / int64(cmp.Or(o.Spec.Copies, defaults.JSON200.DefaultCopies, 2)), nil
 }
 
 // placeLog returns nil if the log of a new volume can be placed, even if only degraded.
@@ -81,7 +81,7 @@ func (c *Controller) placeLog(ctx context.Context, o *manage.CreateOptions) erro
 	// An older server names no hosts, and would refuse the parameter.
 	p, ok := errors.AsType[*openapi.ProblemError](err)
 	if ok && p.Problem.Placement != nil && len(p.Problem.Placement.DownHosts) > 0 {
-		params.AckQuorum = new(cmp.Or(o.AckQuorum, params.Replicas/2+1))
+		params.AckQuorum = new(cmp.Or(o.Spec.AckQuorum, params.Replicas/2+1))
 		_, err = checked(c.API.GetPlacementWithResponse(ctx, params))
 	}
 	return err
@@ -89,8 +89,11 @@ func (c *Controller) placeLog(ctx context.Context, o *manage.CreateOptions) erro
 
 // placementOf asks for the daemons of a new volume's log.
 func placementOf(o *manage.CreateOptions) *openapi.GetPlacementParams {
-	rules := &o.Placement
-	p := &openapi.GetPlacementParams{Replicas: cmp.Or(o.Replicas, limits.DefaultReplicas), ReplicaSize: cmp.Or(o.LogCapacity, limits.DefaultLogCapacity)}
+	rules := &o.Spec.Placement
+	p := &openapi.GetPlacementParams{
+		Replicas:    cmp.Or(o.Spec.Replicas, limits.DefaultReplicas),
+		ReplicaSize: cmp.Or(o.Spec.LogCapacityBytes, limits.DefaultLogCapacity),
+	}
 	if rules.FailureDomain != "" {
 		p.FailureDomain = &rules.FailureDomain
 	}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
@@ -52,7 +53,8 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 		v, err = nil, c.change().delete(ctx, v.VolumeID, false)
 	}
 	var warnings []string
-	if err == nil && v == nil {
+	isNew := err == nil && v == nil
+	if isNew {
 		if warnings, err = c.create(ctx, name, r, class); err == nil {
 			v, err = c.volume(ctx, name)
 		}
@@ -64,7 +66,7 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 		err = c.complete(ctx, v, r)
 	}
 	if err == nil {
-		err = cmp.Or(c.limit(ctx, v, rates), c.protect(ctx, v, protection))
+		err = c.settle(ctx, v, isNew, rates, protection)
 	}
 	if err == nil && shared {
 		_, err = c.Volumes.Publish(ctx, v.VolumeID, manage.PublishOptions{Shared: &shared})
@@ -82,6 +84,19 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 		made.VolumeContext = map[string]string{warningsKey: words.Clip(text, maxWarnings)}
 	}
 	return &spec.CreateVolumeResponse{Volume: made}, nil
+}
+
+// settle gives a volume its limits and policies, which servers of 0.10.0 don't take at its creation. If they are
+// refused, it deletes a new volume, because Kubernetes does not ask for that after a final error.
+func (c *Controller) settle(
+	ctx context.Context, v *openapi.Volume, isNew bool, rates limits.Change, protection openapi.SetProtectionRequest,
+) error {
+	err := c.modify(ctx, v, rates, protection)
+	if isNew && (openapi.IsProblem(err, openapi.ProblemInvalidRequest) ||
+		openapi.IsProblem(err, openapi.ProblemForeignLog)) {
+		return cmp.Or(c.change().delete(ctx, v.VolumeID, false), err)
+	}
+	return err
 }
 
 func (c *Controller) checkTopology(r *spec.TopologyRequirement) error {

@@ -56,6 +56,25 @@ func (c *Controller) limit(ctx context.Context, v *openapi.Volume, change limits
 	return err
 }
 
+// modify changes both limits and policies, or neither. Only a server of 0.10.0 gets two requests.
+func (c *Controller) modify(
+	ctx context.Context, v *openapi.Volume, change limits.Change, p openapi.SetProtectionRequest,
+) error {
+	to, err := limits.Apply(change, v.Limits)
+	if err != nil {
+		return err
+	}
+	if isOlder := v.Spec.Replicas == 0; isOlder || to == v.Limits || p == (openapi.SetProtectionRequest{}) {
+		if err := c.protect(ctx, v, p); err != nil {
+			return err
+		}
+		return c.limit(ctx, v, change)
+	}
+	body := openapi.UpdateVolumeRequest{Policies: p.Policies, Together: p.Together, Limits: limits.Patch(to)}
+	_, err = checked(apiclient.ManageOps(c.API).UpdateVolumeWithResponse(ctx, v.VolumeID, nil, body))
+	return err
+}
+
 // ControllerModifyVolume implements the CSI. A setting that the request does not name stays as it is.
 func (c *Controller) ControllerModifyVolume(
 	ctx context.Context, r *spec.ControllerModifyVolumeRequest,
@@ -70,5 +89,5 @@ func (c *Controller) ControllerModifyVolume(
 	if err != nil {
 		return nil, err
 	}
-	return &spec.ControllerModifyVolumeResponse{}, cmp.Or(c.limit(ctx, v, change), c.protect(ctx, v, protection))
+	return &spec.ControllerModifyVolumeResponse{}, c.modify(ctx, v, change, protection)
 }

@@ -2356,6 +2356,12 @@ paths:
           schema: {type: boolean}
         - {name: size_bytes, in: query, description: The size of the image if absent., schema: {$ref: '#/components/schemas/VolumeSize'}}
         - {name: store, in: query, schema: {type: string, minLength: 1, maxLength: 2048}}
+        - name: spec
+          in: query
+          description: All options of the new volume, as JSON. The next parameters have precedence.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/VolumeSpec'}
         - {name: block_size_bytes, in: query, schema: {$ref: '#/components/schemas/BlockSize'}}
         - {name: copies, in: query, schema: {$ref: '#/components/schemas/CopyCount'}}
         - {name: min_copies, in: query, schema: {type: integer, format: int32, minimum: 1, maximum: 2}}
@@ -4871,13 +4877,75 @@ components:
       type: string
       enum: [waiting, running, done, failed, cancelled]
       x-enum-varnames: [JobWaiting, JobRunning, JobDone, JobFailed, JobCancelled]
+    VolumeSpec:
+      type: object
+      description: All that a user chooses for a volume, besides its name, size and store. An absent member has its default.
+      additionalProperties: false
+      properties: &volumeSpec
+        block_size_bytes:
+          description: If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
+          allOf:
+            - $ref: '#/components/schemas/BlockSize'
+        replicas:
+          type: integer
+          format: int32
+          description: Number of replicas of the volume's log, each on another daemon; 3 if absent.
+          minimum: 1
+          maximum: 7
+        ack_quorum:
+          type: integer
+          format: int32
+          description: |
+            How many replicas must persist a write before it is acknowledged: at least a majority (the default), at most all.
+          minimum: 1
+          maximum: 7
+        log_capacity_bytes:
+          type: integer
+          format: int64
+          description: |
+            Size of the log's ring, which holds the newest writes until the store has them. The gateway keeps a copy in memory.
+            If absent, it is 268435456 (256 MiB).
+          minimum: 67108864
+          maximum: 1099511627776
+          multipleOf: 4096
+        placement: {$ref: '#/components/schemas/PlacementRules'}
+        copies: {$ref: '#/components/schemas/CopyCount'}
+        min_copies:
+          type: integer
+          format: int32
+          description: |
+            With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
+            With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
+          minimum: 1
+          maximum: 2
+        encrypt:
+          type: boolean
+          x-go-type-skip-optional-pointer: false
+          description: |
+            Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
+            if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
+        master_key: {$ref: '#/components/schemas/MasterKeyName'}
+        locality: {type: boolean, x-go-type-skip-optional-pointer: false, description: As in `SetCopyPolicyRequest`; true if absent.}
+        owner: {type: string, minLength: 1, maxLength: 128, description: The creator if absent. Only an admin may name another client.}
+        groups:
+          type: array
+          description: The groups that have the owner's rights. A new volume also gets the groups of its creator.
+          maxItems: 32
+          items: {type: string, minLength: 1, maxLength: 128}
+        limits: {$ref: '#/components/schemas/SetVolumeLimitsRequest'}
+        policies:
+          type: array
+          description: The policies for snapshots and backups.
+          maxItems: 8
+          items: {$ref: '#/components/schemas/PolicyName'}
+        together: {type: string, maxLength: 63, description: As in `SetProtectionRequest`.}
     JobRequest:
       type: object
       description: |
         | kind | needs, besides `volume` | takes | exclusive | stoppable |
         | --- | --- | --- | --- | --- |
-        | `create` | `size_bytes` | `store`, the options of a new volume | | |
-        | `clone` | `from` | `size_bytes`, the options of a new volume | | |
+        | `create` | `size_bytes` | `store`, all of `VolumeSpec` | | |
+        | `clone` | `from` | `size_bytes`, all of `VolumeSpec` | | |
         | `snapshot` | `snapshot` | `deadline_seconds`, `volumes` | | |
         | `delete_snapshot` | `snapshot` | | | |
         | `rollback` | `snapshot` | `volumes` | yes | |
@@ -4885,7 +4953,7 @@ components:
         | `shrink` | `size_bytes` | | yes | |
         | `flatten` | | `bytes_per_second` | | yes |
         | `move` | `store` | `bytes_per_second` | | |
-        | `import` | `upload` | `size_bytes`, `store`, the options of a new volume | yes | |
+        | `import` | `upload` | `size_bytes`, `store`, all of `VolumeSpec` | yes | |
         | `check` | | | | yes |
         | `rewrap` | `master_key` | | | |
         | `reconfigure` | | `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` | | |
@@ -4893,7 +4961,7 @@ components:
         | `recover` | | `new_log`, `confirms` | yes | |
         | `delete` | | `with_snapshots`, `keep_objects` | yes | |
         | `backup` | `target` | `snapshot` | | yes |
-        | `restore` | `target`, `backup` | `standby`, `policies`, `store`, the options of a new volume | yes | yes |
+        | `restore` | `target`, `backup` | `standby`, `without`, `store`, all of `VolumeSpec` | yes | yes |
         | `verify` | `target` | `snapshot` | | yes |
         | `delete_backup` | `target` | `snapshot`, `all` | | yes |
         | `follow` | `target` | | yes | yes |
@@ -4931,15 +4999,7 @@ components:
             of the list of volumes. An agent takes a job in a folder or a bucket only if its settings name that place.
           minLength: 1
           maxLength: 2048
-        block_size_bytes: {$ref: '#/components/schemas/BlockSize'}
-        copies: {$ref: '#/components/schemas/CopyCount'}
-        min_copies: {type: integer, format: int32, minimum: 1, maximum: 2, description: As in `CreateVolumeRequest`.}
-        encrypt: {type: boolean, x-go-type-skip-optional-pointer: false, description: As in `CreateVolumeRequest`.}
-        master_key: {$ref: '#/components/schemas/MasterKeyName'}
-        replicas: {type: integer, format: int32, minimum: 1, maximum: 7, description: As in `CreateVolumeRequest`.}
-        ack_quorum: {type: integer, format: int32, minimum: 1, maximum: 7, description: As in `CreateVolumeRequest`.}
-        log_capacity_bytes: {type: integer, format: int64, minimum: 67108864, maximum: 1099511627776, multipleOf: 4096, description: As in `CreateVolumeRequest`.}
-        placement: {$ref: '#/components/schemas/PlacementRules'}
+        <<: *volumeSpec
         deadline_seconds:
           type: integer
           format: int32
@@ -4985,11 +5045,11 @@ components:
           minLength: 1
           maxLength: 256
         standby: {type: boolean, description: The new volume is a standby that can follow later backups.}
-        policies:
+        without:
           type: array
-          description: The policies of the restored volume.
-          maxItems: 8
-          items: {$ref: '#/components/schemas/PolicyName'}
+          description: The options that a restored volume does not inherit, by the names of their flags, such as `policy`.
+          maxItems: 64
+          items: {type: string, maxLength: 32}
         all: {type: boolean, description: Delete all backups of the volume.}
         discard: {type: boolean, description: 'Keep the disk as a snapshot, and follow the other site.'}
         force: {type: boolean, description: 'Promote without the last writes of the other site, which is lost.'}
@@ -5007,6 +5067,7 @@ components:
         from: {type: object, description: As in `JobRequest`., required: [volume, snapshot], properties: {volume: {type: string}, snapshot: {type: string}}}
         placement: {type: object, description: As in `JobRequest`.}
         upload: {type: object, description: As in `JobRequest`.}
+        limits: {$ref: '#/components/schemas/VolumeLimits'}
     Job:
       type: object
       description: A change of a volume, with its progress and its outcome.
@@ -6053,10 +6114,6 @@ components:
           description: Required without `from`. A clone has the snapshot's size, unless this is larger.
           allOf:
             - $ref: '#/components/schemas/VolumeSize'
-        block_size_bytes:
-          description: If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
-          allOf:
-            - $ref: '#/components/schemas/BlockSize'
         store: {type: string, minLength: 1, maxLength: 2048, description: 'As in `JobRequest`; the default store if absent.'}
         stores:
           type: array
@@ -6064,45 +6121,14 @@ components:
           minItems: 1
           maxItems: 1
           items: {$ref: '#/components/schemas/NewVolumeStore'}
-        replicas:
-          type: integer
-          format: int32
-          description: Number of replicas of the volume's log, each on another daemon; 3 if absent.
-          minimum: 1
-          maximum: 7
-        ack_quorum:
-          type: integer
-          format: int32
+        <<: *volumeSpec
+        inherited:
           description: |
-            How many replicas must persist a write before it is acknowledged: at least a majority (the default), at most all.
-          minimum: 1
-          maximum: 7
-        log_capacity_bytes:
-          type: integer
-          format: int64
-          description: |
-            Size of the log's ring, which holds the newest writes until the store has them. The gateway keeps a copy in memory.
-            If absent, it is 268435456 (256 MiB).
-          minimum: 67108864
-          maximum: 1099511627776
-          multipleOf: 4096
-        placement: {$ref: '#/components/schemas/PlacementRules'}
-        copies: {$ref: '#/components/schemas/CopyCount'}
-        min_copies:
-          type: integer
-          format: int32
-          description: |
-            With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
-            With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
-          minimum: 1
-          maximum: 2
-        encrypt:
-          type: boolean
+            With `stores`: the specification that the volume had in a backup, or before its adoption. It fills in the absent
+            members, except for encryption. The server leaves out what the cluster or the caller's rights don't allow.
           x-go-type-skip-optional-pointer: false
-          description: |
-            Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
-            if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
-        master_key: {$ref: '#/components/schemas/MasterKeyName'}
+          allOf:
+            - $ref: '#/components/schemas/VolumeSpec'
         for_import:
           type: boolean
           description: The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended.
@@ -6281,6 +6307,14 @@ components:
       type: object
       required: [volume_id, name, state, size_bytes, stores, log, report, created_at]
       properties:
+        spec:
+          type: object
+          x-go-type: VolumeSpec
+          description: The volume's present `VolumeSpec`. Servers before 0.11.0 leave it out.
+          properties:
+            <<: *volumeSpec
+            placement: {type: object, additionalProperties: true, description: As in `PlacementRules`.}
+            limits: {$ref: '#/components/schemas/VolumeLimits'}
         volume_id: {$ref: '#/components/schemas/UUID'}
         name: {$ref: '#/components/schemas/ID'}
         state: {x-go-type: VolumeState, anyOf: [{$ref: '#/components/schemas/VolumeState'}, {type: string}]}
@@ -8164,7 +8198,7 @@ components:
           items: {$ref: '#/components/schemas/PolicyName'}
         together:
           type: string
-          description: A policy takes one owner's volumes with this group's name at one moment; empty for no group.
+          description: A policy takes one party's volumes with this group's name at one moment; empty for no group.
           x-go-type-skip-optional-pointer: false
           maxLength: 63
     ReportProtectionRequest:

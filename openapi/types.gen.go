@@ -2050,6 +2050,19 @@ type CreateVolumeRequest struct {
 	// From A snapshot of a volume, each by its ID or name.
 	From *SnapshotOf `json:"from,omitempty"`
 
+	// Groups The groups that have the owner's rights. A new volume also gets the groups of its creator.
+	Groups []string `json:"groups,omitempty,omitzero"`
+
+	// Inherited With `stores`: the specification that the volume had in a backup, or before its adoption. It fills in the absent
+	// members, except for encryption. The server leaves out what the cluster or the caller's rights don't allow.
+	Inherited *VolumeSpec `json:"inherited,omitempty"`
+
+	// Limits Example: {"burst_seconds":10,"bytes_per_second":104857600,"iops":2000}
+	Limits SetVolumeLimitsRequest `json:"limits,omitempty,omitzero"`
+
+	// Locality As in `SetCopyPolicyRequest`; true if absent.
+	Locality *bool `json:"locality,omitempty"`
+
 	// LogCapacityBytes Size of the log's ring, which holds the newest writes until the store has them. The gateway keeps a copy in memory.
 	// If absent, it is 268435456 (256 MiB).
 	LogCapacityBytes int64 `json:"log_capacity_bytes,omitempty,omitzero"`
@@ -2066,8 +2079,14 @@ type CreateVolumeRequest struct {
 	// Name An ID or name.
 	//
 	// Example: d1
-	Name      ID             `json:"name"`
+	Name ID `json:"name"`
+
+	// Owner The creator if absent. Only an admin may name another client.
+	Owner     string         `json:"owner,omitempty,omitzero"`
 	Placement PlacementRules `json:"placement,omitempty,omitzero"`
+
+	// Policies The policies for snapshots and backups.
+	Policies []PolicyName `json:"policies,omitempty,omitzero"`
 
 	// Replicas Number of replicas of the volume's log, each on another daemon; 3 if absent.
 	Replicas int32 `json:"replicas,omitempty,omitzero"`
@@ -2080,6 +2099,9 @@ type CreateVolumeRequest struct {
 
 	// Stores For a client that has prepared the store itself. Refused with `from`, because a clone uses its origin's store.
 	Stores []NewVolumeStore `json:"stores,omitempty,omitzero"`
+
+	// Together As in `SetProtectionRequest`.
+	Together string `json:"together,omitempty,omitzero"`
 }
 
 // Daemon defines model for Daemon.
@@ -3002,8 +3024,8 @@ type JobReport struct {
 
 // JobRequest | kind | needs, besides `volume` | takes | exclusive | stoppable |
 // | --- | --- | --- | --- | --- |
-// | `create` | `size_bytes` | `store`, the options of a new volume | | |
-// | `clone` | `from` | `size_bytes`, the options of a new volume | | |
+// | `create` | `size_bytes` | `store`, all of `VolumeSpec` | | |
+// | `clone` | `from` | `size_bytes`, all of `VolumeSpec` | | |
 // | `snapshot` | `snapshot` | `deadline_seconds`, `volumes` | | |
 // | `delete_snapshot` | `snapshot` | | | |
 // | `rollback` | `snapshot` | `volumes` | yes | |
@@ -3011,7 +3033,7 @@ type JobReport struct {
 // | `shrink` | `size_bytes` | | yes | |
 // | `flatten` | | `bytes_per_second` | | yes |
 // | `move` | `store` | `bytes_per_second` | | |
-// | `import` | `upload` | `size_bytes`, `store`, the options of a new volume | yes | |
+// | `import` | `upload` | `size_bytes`, `store`, all of `VolumeSpec` | yes | |
 // | `check` | | | | yes |
 // | `rewrap` | `master_key` | | | |
 // | `reconfigure` | | `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` | | |
@@ -3019,7 +3041,7 @@ type JobReport struct {
 // | `recover` | | `new_log`, `confirms` | yes | |
 // | `delete` | | `with_snapshots`, `keep_objects` | yes | |
 // | `backup` | `target` | `snapshot` | | yes |
-// | `restore` | `target`, `backup` | `standby`, `policies`, `store`, the options of a new volume | yes | yes |
+// | `restore` | `target`, `backup` | `standby`, `without`, `store`, all of `VolumeSpec` | yes | yes |
 // | `verify` | `target` | `snapshot` | | yes |
 // | `delete_backup` | `target` | `snapshot`, `all` | | yes |
 // | `follow` | `target` | | yes | yes |
@@ -3030,7 +3052,7 @@ type JobReport struct {
 //
 // Example: {"kind":"create","size_bytes":10737418240,"volume":"v1"}
 type JobRequest struct {
-	// AckQuorum As in `CreateVolumeRequest`.
+	// AckQuorum How many replicas must persist a write before it is acknowledged: at least a majority (the default), at most all.
 	AckQuorum int32 `json:"ack_quorum,omitempty,omitzero"`
 
 	// All Delete all backups of the volume.
@@ -3039,9 +3061,7 @@ type JobRequest struct {
 	// Backup The backup to restore, as `VOLUME` for the newest or as `VOLUME@SNAPSHOT`.
 	Backup string `json:"backup,omitempty,omitzero"`
 
-	// BlockSizeBytes The logical block size, 512 or 4096, of the disk that `graven volume attach` makes. Virtual machines see what QEMU is told.
-	//
-	// Example: 512
+	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
 	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
 
 	// ByCaller The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds.
@@ -3064,7 +3084,8 @@ type JobRequest struct {
 	// Discard Keep the disk as a snapshot, and follow the other site.
 	Discard bool `json:"discard,omitempty,omitzero"`
 
-	// Encrypt As in `CreateVolumeRequest`.
+	// Encrypt Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
+	// if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
 	Encrypt *bool `json:"encrypt,omitempty"`
 
 	// Force Promote without the last writes of the other site, which is lost.
@@ -3076,11 +3097,21 @@ type JobRequest struct {
 	// From A snapshot of a volume, each by its ID or name.
 	From *SnapshotOf `json:"from,omitempty"`
 
+	// Groups The groups that have the owner's rights. A new volume also gets the groups of its creator.
+	Groups []string `json:"groups,omitempty,omitzero"`
+
 	// KeepObjects Leave the volume's objects in its folder or bucket.
 	KeepObjects bool    `json:"keep_objects,omitempty,omitzero"`
 	Kind        JobKind `json:"kind"`
 
-	// LogCapacityBytes As in `CreateVolumeRequest`.
+	// Limits Example: {"burst_seconds":10,"bytes_per_second":104857600,"iops":2000}
+	Limits SetVolumeLimitsRequest `json:"limits,omitempty,omitzero"`
+
+	// Locality As in `SetCopyPolicyRequest`; true if absent.
+	Locality *bool `json:"locality,omitempty"`
+
+	// LogCapacityBytes Size of the log's ring, which holds the newest writes until the store has them. The gateway keeps a copy in memory.
+	// If absent, it is 268435456 (256 MiB).
 	LogCapacityBytes int64 `json:"log_capacity_bytes,omitempty,omitzero"`
 
 	// MasterKey The name of a file in the API servers' folder without `.key`, or `transit:` and the name of a key in OpenBao or Vault.
@@ -3088,20 +3119,24 @@ type JobRequest struct {
 	// Example: default
 	MasterKey MasterKeyName `json:"master_key,omitempty,omitzero"`
 
-	// MinCopies As in `CreateVolumeRequest`.
+	// MinCopies With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
+	// With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
 	MinCopies int32 `json:"min_copies,omitempty,omitzero"`
 
 	// NewLog Replace the volume's log, of which no replica may be left.
-	NewLog    bool           `json:"new_log,omitempty,omitzero"`
+	NewLog bool `json:"new_log,omitempty,omitzero"`
+
+	// Owner The creator if absent. Only an admin may name another client.
+	Owner     string         `json:"owner,omitempty,omitzero"`
 	Placement PlacementRules `json:"placement,omitempty,omitzero"`
 
-	// Policies The policies of the restored volume.
+	// Policies The policies for snapshots and backups.
 	Policies []PolicyName `json:"policies,omitempty,omitzero"`
 
 	// Reconnect End the connections of NBD clients that reconnect, because a client learns the size only when it connects.
 	Reconnect bool `json:"reconnect,omitempty,omitzero"`
 
-	// Replicas As in `CreateVolumeRequest`.
+	// Replicas Number of replicas of the volume's log, each on another daemon; 3 if absent.
 	Replicas int32 `json:"replicas,omitempty,omitzero"`
 
 	// SizeBytes Size of the disk in bytes.
@@ -3122,6 +3157,9 @@ type JobRequest struct {
 	// Target A backup target. For `demote` and `promote`, the default is that of the volume's policy.
 	Target PolicyName `json:"target,omitempty,omitzero"`
 
+	// Together As in `SetProtectionRequest`.
+	Together string `json:"together,omitempty,omitzero"`
+
 	// Upload The parameters of the upload that has created an `import` job. A client can't post this member.
 	Upload *JobUpload `json:"upload,omitempty"`
 
@@ -3134,6 +3172,9 @@ type JobRequest struct {
 
 	// WithSnapshots Delete the volume although it has snapshots.
 	WithSnapshots bool `json:"with_snapshots,omitempty,omitzero"`
+
+	// Without The options that a restored volume does not inherit, by the names of their flags, such as `policy`.
+	Without []string `json:"without,omitempty,omitzero"`
 }
 
 // JobResult What a job has done. Each kind sets some of the members.
@@ -5176,7 +5217,7 @@ type SetProtectionRequest struct {
 	// Policies All policies of the volume.
 	Policies *[]PolicyName `json:"policies,omitempty"`
 
-	// Together A policy takes one owner's volumes with this group's name at one moment; empty for no group.
+	// Together A policy takes one party's volumes with this group's name at one moment; empty for no group.
 	Together *string `json:"together,omitempty"`
 }
 
@@ -5959,8 +6000,11 @@ type Volume struct {
 	SizeBytes VolumeSize `json:"size_bytes"`
 
 	// SnapshotCount How many snapshots the volume has; absent if it has none, and from servers of older releases.
-	SnapshotCount int32       `json:"snapshot_count,omitempty,omitzero"`
-	State         VolumeState `json:"state"`
+	SnapshotCount int32 `json:"snapshot_count,omitempty,omitzero"`
+
+	// Spec The volume's present `VolumeSpec`. Servers before 0.11.0 leave it out.
+	Spec  VolumeSpec  `json:"spec,omitempty,omitzero"`
+	State VolumeState `json:"state"`
 
 	// Stores One store; two while the volume is being moved from the first to the second.
 	Stores []VolumeStore `json:"stores"`
@@ -6313,6 +6357,58 @@ type VolumeReport struct {
 //
 // Example: 10737418240
 type VolumeSize = int64
+
+// VolumeSpec All that a user chooses for a volume, besides its name, size and store. An absent member has its default.
+type VolumeSpec struct {
+	// AckQuorum How many replicas must persist a write before it is acknowledged: at least a majority (the default), at most all.
+	AckQuorum int32 `json:"ack_quorum,omitempty,omitzero"`
+
+	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
+	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
+
+	// Copies How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
+	// origin, and another volume has the `default_copies` of the list of volumes.
+	Copies CopyCount `json:"copies,omitempty,omitzero"`
+
+	// Encrypt Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
+	// if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
+	Encrypt *bool `json:"encrypt,omitempty"`
+
+	// Groups The groups that have the owner's rights. A new volume also gets the groups of its creator.
+	Groups []string `json:"groups,omitempty,omitzero"`
+
+	// Limits Example: {"burst_seconds":10,"bytes_per_second":104857600,"iops":2000}
+	Limits SetVolumeLimitsRequest `json:"limits,omitempty,omitzero"`
+
+	// Locality As in `SetCopyPolicyRequest`; true if absent.
+	Locality *bool `json:"locality,omitempty"`
+
+	// LogCapacityBytes Size of the log's ring, which holds the newest writes until the store has them. The gateway keeps a copy in memory.
+	// If absent, it is 268435456 (256 MiB).
+	LogCapacityBytes int64 `json:"log_capacity_bytes,omitempty,omitzero"`
+
+	// MasterKey The name of a file in the API servers' folder without `.key`, or `transit:` and the name of a key in OpenBao or Vault.
+	//
+	// Example: default
+	MasterKey MasterKeyName `json:"master_key,omitempty,omitzero"`
+
+	// MinCopies With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
+	// With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
+	MinCopies int32 `json:"min_copies,omitempty,omitzero"`
+
+	// Owner The creator if absent. Only an admin may name another client.
+	Owner     string         `json:"owner,omitempty,omitzero"`
+	Placement PlacementRules `json:"placement,omitempty,omitzero"`
+
+	// Policies The policies for snapshots and backups.
+	Policies []PolicyName `json:"policies,omitempty,omitzero"`
+
+	// Replicas Number of replicas of the volume's log, each on another daemon; 3 if absent.
+	Replicas int32 `json:"replicas,omitempty,omitzero"`
+
+	// Together As in `SetProtectionRequest`.
+	Together string `json:"together,omitempty,omitzero"`
+}
 
 // VolumeState `served`: a gateway has the volume open. `idle`: no gateway has it open. `deleting`: its deletion has begun, and no gateway can open
 // it. The volume's log has a state of its own.
@@ -6965,8 +7061,11 @@ type UploadVolumeParams struct {
 	Create bool `form:"create,omitempty" json:"create,omitempty,omitzero"`
 
 	// SizeBytes The size of the image if absent.
-	SizeBytes        VolumeSize    `form:"size_bytes,omitempty" json:"size_bytes,omitempty,omitzero"`
-	Store            string        `form:"store,omitempty" json:"store,omitempty,omitzero"`
+	SizeBytes VolumeSize `form:"size_bytes,omitempty" json:"size_bytes,omitempty,omitzero"`
+	Store     string     `form:"store,omitempty" json:"store,omitempty,omitzero"`
+
+	// Spec All options of the new volume, as JSON. The next parameters have precedence.
+	Spec             VolumeSpec    `form:"spec,omitempty" json:"spec,omitempty,omitzero"`
 	BlockSizeBytes   BlockSize     `form:"block_size_bytes,omitempty" json:"block_size_bytes,omitempty,omitzero"`
 	Copies           CopyCount     `form:"copies,omitempty" json:"copies,omitempty,omitzero"`
 	MinCopies        int32         `form:"min_copies,omitempty" json:"min_copies,omitempty,omitzero"`

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/network/transfer"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/openapi/manageops"
 )
@@ -44,6 +45,11 @@ func (s manageOps) ListBackups(
 func (s *Server) checkBackupJob(b *openapi.JobRequest) error {
 	if b.Kind == openapi.JobDeleteBackup && b.All == (b.Snapshot != "") {
 		return invalid("snapshot", "or all is required for the kind delete_backup, but not both")
+	}
+	for _, name := range b.Without {
+		if _, ok := spec.Named(name); !ok {
+			return invalid("without", "must list options such as policy or failure-domain, not %q", name)
+		}
 	}
 	for _, name := range b.Policies {
 		switch p, ok := s.policyNamed(name); {

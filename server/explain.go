@@ -70,6 +70,8 @@ func schemaProblem(e *openapi3.SchemaError, outer string) openapi.FieldProblem {
 	}
 	name := outer
 	switch {
+	case name == "spec" && len(path) > 0: // the one parameter with members
+		rule += " (its member " + clip(strings.Join(path, ".")) + ")"
 	case name != "":
 	case len(path) == 0:
 		name = "body"
@@ -101,7 +103,7 @@ func explainDecoding(r *http.Request, err error) error {
 		if len(r.URL.Query()[p.Name]) > 1 || len(r.Header.Values(p.Name)) > 1 {
 			return invalid(p.Name, "must be given only once")
 		}
-		return invalid(p.Name, "must be %s", typeText(p.Schema.Value))
+		return invalid(p.Name, "must be %s", parameterText(p))
 	}
 	return invalid("body", "%s", otherRule)
 }

@@ -100,7 +100,11 @@ func TestEveryFieldIsExplained(t *testing.T) {
 				})
 			}
 			for _, p := range slices.Concat(item.Parameters, op.Parameters) {
-				for _, text := range wrongTexts(p.Value.Schema.Value) {
+				texts := []string{"{", "7", `{"copies":9}`, `{"typo":1}`} // for a parameter in JSON
+				if p.Value.Schema != nil {
+					texts = wrongTexts(p.Value.Schema.Value)
+				}
+				for _, text := range texts {
 					name, to, headers := p.Value.Name, path, []string{}
 					switch p.Value.In {
 					case "query":

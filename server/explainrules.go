@@ -99,9 +99,9 @@ func parsingRule(e *openapi3filter.RequestError) string {
 	case errors.Is(e.Err, strconv.ErrRange):
 		return "is too large a number"
 	case unparsed && e.Parameter != nil && parse.Value != nil:
-		return fmt.Sprintf("must be %s, not %s", typeText(e.Parameter.Schema.Value), valueText(parse.Value))
+		return fmt.Sprintf("must be %s, not %s", parameterText(e.Parameter), valueText(parse.Value))
 	case e.Parameter != nil:
-		return "must be " + typeText(e.Parameter.Schema.Value)
+		return "must be " + parameterText(e.Parameter)
 	}
 	return otherRule
 }
@@ -148,3 +148,11 @@ func valueText(value any) string {
 
 // plain writes a number such as 1048576 in full, and not as 1.048576e+06.
 func plain(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
+
+// parameterText is typeText for a parameter, which has content in place of a schema if its value is JSON.
+func parameterText(p *openapi3.Parameter) string {
+	if p.Schema == nil {
+		return "an object in JSON"
+	}
+	return typeText(p.Schema.Value)
+}

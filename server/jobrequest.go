@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/jobkind"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -21,8 +22,7 @@ const defaultDeadline = 60
 func membersOf(kind jobkind.Kind) (needs, takes []string) {
 	takes = strings.Fields("by_caller " + kind.Takes)
 	if kind.TakesSpec {
-		takes = append(takes, "block_size_bytes", "copies", "min_copies", "replicas", "ack_quorum",
-			"log_capacity_bytes", "placement", "encrypt", "master_key")
+		takes = append(takes, spec.Members()...)
 	}
 	return strings.Fields("kind volume " + kind.Needs), takes
 }
@@ -97,7 +97,7 @@ func (s *Server) jobRequest(b openapi.JobRequest) (store.CreateJobRequest, error
 	return store.CreateJobRequest{
 		Kind: string(b.Kind), Volumes: volumes, Creates: creates, From: snapshotOf(b.From), Snapshot: b.Snapshot, SizeBytes: b.SizeBytes,
 		WithSnapshots: b.WithSnapshots, Store: b.Store, Deadline: deadline, ByCaller: b.ByCaller,
-		Request: encoded(b), RequestHash: hash, Target: b.Target,
+		Request: encoded(b), RequestHash: hash, Target: b.Target, HasNewMembers: hasNewMembers(b),
 	}, checkStoreURL(b.Store)
 }
 

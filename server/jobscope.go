@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/volumes/successor"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
 
@@ -61,6 +62,9 @@ func (s *Server) enterJob(ctx context.Context, r *http.Request, p identity.Princ
 		return ctx, p, nil
 	case creates, scope.IsAgent() && (byAll || (slices.Contains(kinds, scope.Kind()) && scope.Changes(volumeID))):
 		p = scope.AsCreator(p)
+	}
+	if info.operation.OperationID == "createVolume" {
+		ctx = context.WithValue(ctx, jobKey{}, decoded[openapi.JobRequest](scope.Request()))
 	}
 	return scope.Within(ctx), p, nil
 }

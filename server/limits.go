@@ -31,9 +31,13 @@ func (s manageOps) SetVolumeLimits(
 }
 
 func (s *Server) setLimits(ctx context.Context, volume string, to openapi.SetVolumeLimitsRequest) error {
-	return s.store.SetLimits(ctx, volume, store.VolumeLimits{
+	return s.store.SetLimits(ctx, volume, storeLimits(to))
+}
+
+func storeLimits(to openapi.SetVolumeLimitsRequest) store.VolumeLimits {
+	return store.VolumeLimits{
 		IOPS: to.IOPS, BytesPerSecond: to.BytesPerSecond, BurstSeconds: to.BurstSeconds, Locked: to.Locked,
-	})
+	}
 }
 
 func volumeLimits(l store.VolumeLimits) openapi.VolumeLimits {

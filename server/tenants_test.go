@@ -3,6 +3,7 @@ package server_test
 import (
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -114,9 +115,44 @@ func TestUpdateRefusesAnOutdatedETag(t *testing.T) {
 		{"PATCH /volumes/v1", `{"limits":{"iops":%d}}`},
 		{"PATCH /volumes/v1", `{"groups":["g%d"]}`},
 		{"PUT /volumes/v1/limits", `{"iops":1%d}`},
+		{"PATCH /volumes/v1/protection", `{"together":"vm%d"}`},
 	} {
 		etag := admin.answers(200, "GET /volumes/v1", "").header.Get("ETag")
 		admin.answers(200, c[0], fmt.Sprintf(c[1], 1), "If-Match", etag)
 		admin.answers(412, c[0], fmt.Sprintf(c[1], 2), "If-Match", etag)
+	}
+}
+
+func volumeWith(name, members string) string {
+	return "{" + members + "," + volumeBody(name, "4096")[1:]
+}
+
+func TestRefusedCreationLeavesNothing(t *testing.T) {
+	t.Parallel()
+	admin, ann := tenants(t)
+	admin.answers(200, "PUT /quotas/group/team-b", `{"volumes":1}`)
+	for members, status := range map[string]int{
+		`"policies":["missing"]`: 400, `"together":"No Name"`: 400, `"limits":{"locked":true}`: 400,
+		`"groups":["no name"]`: 400, `"groups":["team-b"]`: 403, `"owner":"bob"`: 403,
+	} {
+		ann.answers(status, "POST /volumes", volumeWith("v1", members))
+	}
+}
+
+// The cluster has one daemon, without labels and without a store disk.
+func TestSmallerClusterKeepsWhatItCan(t *testing.T) {
+	t.Parallel()
+	admin, ann := tenants(t)
+	admin.answers(200, "PUT /quotas/group/team-b", `{"volumes":1}`)
+	const rules = `"placement":{"labels":{"site":"a"},"failure_domain":"daemon","transport":"verbs"}`
+	ann.answers(409, "POST /volumes", volumeWith("v1", rules))
+	ann.answers(201, "POST /volumes", volumeWith("v1", `"inherited":{`+rules+`,"replicas":5,"ack_quorum":5,"copies":3,`+
+		`"min_copies":2,"owner":"bob","groups":["team-b"],"policies":["missing"],"limits":{"iops":7},"together":"a"}`))
+	want := openapi.VolumeSpec{
+		Replicas: 1, AckQuorum: 1, LogCapacityBytes: 64 << 20, BlockSizeBytes: 512, Owner: "ann", Together: "a",
+		Placement: openapi.PlacementRules{FailureDomain: "daemon"}, Limits: openapi.SetVolumeLimitsRequest{IOPS: 7},
+	}
+	if got := get[openapi.Volume](ann, "/v1/volumes/v1").Spec; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

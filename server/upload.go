@@ -1,7 +1,9 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/network/transfer"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -186,7 +189,7 @@ func uploadRequest(r *http.Request) (b openapi.JobRequest, _ error) {
 	if q.Has("encrypt") {
 		b.Encrypt = new(isTrue(q.Get("encrypt")))
 	}
-	return openapi.JobRequest{
+	b = openapi.JobRequest{
 		Kind: openapi.JobImport, Volume: infoOf(r).params["volume"], Store: q.Get("store"), SizeBytes: number("size_bytes"), LogCapacityBytes: number("log_capacity_bytes"),
 		BlockSizeBytes: small("block_size_bytes"), Copies: small("copies"), MinCopies: small("min_copies"), Replicas: small("replicas"), AckQuorum: small("ack_quorum"),
 		Encrypt: b.Encrypt, MasterKey: q.Get("master_key"),
@@ -195,7 +198,13 @@ func uploadRequest(r *http.Request) (b openapi.JobRequest, _ error) {
 			Replace: isTrue(q.Get("replace")), Rollback: isTrue(q.Get("rollback")), OwnBase: isTrue(q.Get("own_base")),
 			NoSpaceCheck: isTrue(q.Get("no_space_check")),
 		},
-	}, nil
+	}
+	var more spec.Spec
+	if err := json.Unmarshal([]byte(cmp.Or(q.Get("spec"), "{}")), &more); err != nil {
+		return b, invalid("spec", "must be a JSON object: %v", err)
+	}
+	spec.Into(&b, spec.Or(spec.Of(&b), more))
+	return b, nil
 }
 
 // connectImporter waits for the owner of an upload's job. It waits longer for an agent that exists, but is busy.

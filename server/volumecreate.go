@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -26,6 +27,8 @@ func (s *Server) CreateVolume(
 		err = invalid("store", "can't be combined with stores, adopt or for_import")
 	case step && b.From == nil && len(b.Stores) == 0:
 		err = invalid("stores", "is required with adopt or for_import, and for a step of a job")
+	case b.Inherited != nil && len(b.Stores) == 0:
+		err = invalid("inherited", "needs stores")
 	case step:
 		v, err = s.recordVolume(ctx, b, key)
 	case b.From != nil && b.SizeBytes == 0 && b.Store == "" && !p.waits:
@@ -47,31 +50,16 @@ func (s *Server) CreateVolume(
 
 // recordVolume creates a volume's records and its log. The first gateway makes the disk.
 func (s *Server) recordVolume(ctx context.Context, b openapi.CreateVolumeRequest, key string) (*store.Volume, error) {
-	b.LogCapacityBytes = cmp.Or(b.LogCapacityBytes, defaultVolumeLog)
-	log, err := newCreate(openapi.CreateLogRequest{
-		Replicas: b.Replicas, AckQuorum: b.AckQuorum, CapacityBytes: b.LogCapacityBytes, Placement: b.Placement,
-	}, key)
+	hashed := b
+	hashed.LogCapacityBytes = cmp.Or(b.LogCapacityBytes, defaultVolumeLog) // as in earlier releases
+	hash, err := hashOf(hashed)
 	if err != nil {
 		return nil, err
 	}
-	if log.log.RequestHash, err = hashOf(b); err != nil {
-		return nil, err
+	if v, err := s.store.CreatedVolume(ctx, key, hash); v != nil || err != nil {
+		return v, err
 	}
-	v, err := s.store.CreatedVolume(ctx, log.log.IdempotencyKey, log.log.RequestHash)
-	if err == nil && v == nil {
-		v, err = create(ctx, s, log, func(l store.CreateLogRequest) (*store.Volume, error) {
-			return s.store.CreateVolume(ctx, store.CreateVolumeRequest{
-				Name: b.Name, From: snapshotOf(b.From), SizeBytes: b.SizeBytes, Stores: storeStores(b.Stores), Copies: int(b.Copies), MinCopies: int(b.MinCopies), Exclude: b.Placement.Exclude, Log: l,
-				BlockSize: int(b.BlockSizeBytes),
-				Adopt:     adoption(b.Adopt),
-				ForImport: b.ForImport,
-				Keys: func(ctx context.Context, id string, origin store.OriginKeys) (*store.VolumeKeys, error) {
-					return s.keysForNewVolume(ctx, b, id, origin)
-				},
-			})
-		})
-	}
-	return v, err
+	return s.recordInheriting(ctx, b, key, hash)
 }
 
 func (s *Server) createByJob(
@@ -79,10 +67,8 @@ func (s *Server) createByJob(
 ) (*store.Volume, error) {
 	request := openapi.JobRequest{
 		Kind: openapi.JobCreate, Volume: b.Name, From: b.From, SizeBytes: b.SizeBytes, Store: b.Store,
-		BlockSizeBytes: b.BlockSizeBytes, Copies: b.Copies, MinCopies: b.MinCopies,
-		Encrypt: b.Encrypt, MasterKey: b.MasterKey,
-		Replicas: b.Replicas, AckQuorum: b.AckQuorum, LogCapacityBytes: b.LogCapacityBytes, Placement: b.Placement,
 	}
+	spec.Into(&request, spec.Of(&b))
 	if b.From != nil {
 		request.Kind = openapi.JobClone
 	}

@@ -166,6 +166,7 @@ func volume(v *store.Volume) openapi.Volume {
 	if g := v.LostGateway; g != nil {
 		out.LostGateway = &openapi.LostGateway{Host: g.Host, Since: instant(g.Since), Stopped: g.Stopped}
 	}
+	showSpec(&out, v)
 	return out
 }
 

@@ -169,17 +169,20 @@ func (s *Store) tryCreate(ctx context.Context, tx *txn.Txn, c *creation) (*Log, 
 	if err := reserve(tx, rec.ReplicaBytes, read.daemons...); err != nil {
 		return nil, err
 	}
-	answer := publicLog(c.id, &rec)
-	s.records.Remember(tx, read.idem, c.hash, answer)
 	if c.volume != nil {
 		c.volume.Prefer = c.req.Daemons
 		if err := c.volume.addToLog(ctx, tx, s, c.id, c.generation, read.volumeName.Entry); err != nil {
+			return nil, err
+		}
+		if err := s.addSettings(ctx, tx, c.volume, &rec); err != nil {
 			return nil, err
 		}
 	}
 	if err := s.chargeCreation(ctx, tx, c, &rec); err != nil {
 		return nil, err
 	}
+	answer := publicLog(c.id, &rec)
+	s.records.Remember(tx, read.idem, c.hash, answer)
 	tx.Journal(s.records.EntryOfLog(&records.Log{ID: c.id, Rec: rec}, c.entry(&rec)))
 	tx.If(read.name.Unchanged(), at.Cluster.Unchanged())
 	tx.Put(schema.PrefixLogs+c.id, rec)

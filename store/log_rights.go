@@ -1,11 +1,13 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -27,6 +29,20 @@ func ownerOfNewVolume(ctx context.Context) (name string, groups []string) {
 		groups = append(groups, records.HostsGroup)
 	}
 	return name, groups
+}
+
+// giveFirstOwners gives the log of a new volume the owner and the further groups that its request names.
+func (s *Store) giveFirstOwners(ctx context.Context, log *schema.LogRecord, wanted Ownership) error {
+	before := holdersOf(log.Owner, log.Groups)
+	if wanted.Owner != "" && wanted.Owner != log.Owner && records.IsTenant(ctx) {
+		return refuse.As(ErrForeignLog, "only an admin may create a volume for %q: leave the owner out", wanted.Owner)
+	}
+	log.Owner = cmp.Or(wanted.Owner, log.Owner)
+	if len(wanted.Groups) == 0 {
+		return nil
+	}
+	log.Groups = slices.Compact(slices.Sorted(slices.Values(slices.Concat(log.Groups, wanted.Groups))))
+	return cmp.Or(records.CheckOwnership(Ownership{Groups: log.Groups}), s.checkTransfer(ctx, before, log))
 }
 
 // mayRenew is MayWrite for the log's present writer, by the view. If it returns false, etcd must be

@@ -234,6 +234,26 @@ func TestPolicyTakesAGroupAtOneMoment(t *testing.T) {
 	check(t, equal("jobs", len(waiting), 2), equal("volumes by creator", fmt.Sprint(taken), "map[bob:1 graven:2]"))
 }
 
+// Two hosts have each created a disk of one guest. A tenant copies their group of clients and their group's name.
+func TestPolicyJoinsTheGroupsOfOneParty(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", ""))
+	for name, groups := range map[string][]string{"vm-h1": {"gateways"}, "vm-h2": {"gateways"}, "eve": nil} {
+		v := makeVolume(t, n.s)
+		check(t, n.s.SetLogOwner(t.Context(), v.Log.LogID, Ownership{Owner: name, Groups: []string{"gateways"}}, 0),
+			protect(t.Context(), n.s, v, "a"),
+			n.s.SetProtection(as(t, name, "client", groups...), v.Name, ProtectionChange{Together: new("pve-100")}))
+	}
+	n.stalled = "snapshot"
+	n.pass(0)
+	taken := map[string]int{}
+	waiting, _ := n.s.View().Jobs("", MaxJobs, JobFilter{})
+	for _, j := range waiting {
+		taken[j.Creator] = len(j.Volumes)
+	}
+	check(t, equal("volumes by creator", fmt.Sprint(taken), "map[eve:1 graven:2]"))
+}
+
 func TestPolicyWaitsAfterARestore(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, nightly("a", ""))
@@ -481,6 +501,7 @@ func protectionMutations() (all []mutate.Mutation) {
 		{"a policy deletes only its own snapshots", "protection/table", "of == policy", `of != ""`},
 		{"a snapshot from the future delays no run", "protection/table", "!schedule.IsFuture(s.at, now)", "true"},
 		{"a group has one owner", "protection/table", `v.log.Owner + "/" + v.Together`, "v.Together"},
+		{"a tenant joins no other party", "protection/parties", "!slices.Contains(p.Groups, g)", "false"},
 		{"the newest backup keeps its snapshot", "protection/plan", "!t.isBase(v, id)", "true"},
 		{"a running backup keeps its snapshot", "protection/plan", "!t.jobs.ReadsSnapshot(id)", "true"},
 		{"no backup overtakes another", "protection/plan", "has && first < s.position", "has && first < 0"},

@@ -82,7 +82,7 @@ func (t *tables) volumeWithoutCopies(id string) (Volume, bool) {
 	out.ModRevision, out.Snapshots = v.Mod, len(v.Snapshots)
 	out.ClonedFrom, out.Clones = t.clonedFrom(id, v.Rec.Origin), v.CloneCount()
 	if set := t.copies.FirstSet(id); set != nil {
-		out.WantedCopies, out.NoLocality = set.Wanted(), set.NoLocality
+		out.WantedCopies, out.MinCopies, out.NoLocality = set.Wanted(), set.MinCopies, set.NoLocality
 	}
 	out.Hosts = v.Hosts.InGeneration(t.Generation).Entries
 	out.Publication, out.Clients = t.publications.PublicationOf(id), t.publications.ClientsOf(id)

@@ -46,6 +46,8 @@ type Volume struct {
 	SizeBytes int64
 	// BlockSize is the logical block size of its attached disks, in bytes.
 	BlockSize int
+	// MinCopies is 0 unless the volume is on store disks.
+	MinCopies int
 	// Stores has one store, or two while the volume is being moved to the second store.
 	Stores []VolumeStore
 	Former []FormerStore

@@ -34,6 +34,14 @@ type CreateVolumeRequest struct {
 	// Copies is how many copies the volume has on store disks. With 0, a clone has as many as its origin, and
 	// another volume has [Store.DefaultCopies].
 	Copies int `json:",omitempty"`
+	// NoLocality keeps the copies from following the volume's gateway.
+	NoLocality bool
+	// Owners has an owner in place of the caller, and groups besides the caller's.
+	Owners Ownership
+	Limits VolumeLimits
+	// Policies and Together are as in [ProtectionChange].
+	Policies []string
+	Together string
 	// ForImport marks the new volume as having an unfinished import.
 	ForImport bool
 	// Exclude has the daemons on which the initial copies must not be placed.
@@ -66,9 +74,10 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 		Header: schema.NewHeader(), Name: r.Name, SizeBytes: r.SizeBytes, Stores: r.Stores, CreatedAt: time.Now().UTC(),
 		InitialFormat: NewVolumeFormat, ForImport: r.ForImport && r.From == nil,
 	}, copies: schema.CopySetRecord{
-		WantedCopies: r.Copies, MinCopies: r.MinCopies,
+		WantedCopies: r.Copies, MinCopies: r.MinCopies, NoLocality: r.NoLocality,
 		FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels,
 	}, PlacementHints: copies.PlacementHints{Exclude: r.Exclude, MayBeDown: true}}
+	v.wanted = &r
 	if r.Adopt != nil {
 		if err := s.beginAdoption(ctx, &v, r.Adopt); err != nil {
 			return nil, err
@@ -92,7 +101,8 @@ func (r *CreateVolumeRequest) check() error {
 	if err := refuse.CheckLogName(r.Name); err != nil {
 		return err
 	}
-	if err := r.Log.checkForVolume(); err != nil {
+	err := cmp.Or(r.Log.checkForVolume(), checkVolumeLimits(r.Limits), records.CheckOwnershipIfSet(r.Owners))
+	if err != nil {
 		return err
 	}
 	if r.MinCopies < 0 || r.MinCopies > schema.DefaultCopies {
@@ -131,6 +141,7 @@ func (r *CreateLogRequest) checkForVolume() error {
 
 // volumeCreation is the volume's part of the transaction that creates its log.
 type volumeCreation struct {
+	wanted                *CreateVolumeRequest
 	id                    string
 	from                  *SnapshotOf
 	adopt                 *Adoption
@@ -165,9 +176,6 @@ func (v *volumeCreation) addToLog(
 			return err
 		}
 	}
-	if err := s.addFirstLimits(ctx, tx, v); err != nil {
-		return err
-	}
 	blockSize, err := s.firstBlockSize(ctx, v)
 	if err != nil {
 		return err
@@ -178,6 +186,14 @@ func (v *volumeCreation) addToLog(
 	tx.Put(schema.PrefixVolumes+v.id, v.rec)
 	tx.Put(name.Key, schema.VolumeNameRecord{Header: schema.NewHeader(), VolumeID: v.id})
 	return nil
+}
+
+// addSettings adds a new volume's owners, limits and policies to the transaction that creates it.
+func (s *Store) addSettings(ctx context.Context, tx *txn.Txn, v *volumeCreation, log *schema.LogRecord) error {
+	if err := cmp.Or(s.giveFirstOwners(ctx, log, v.wanted.Owners), s.addFirstLimits(ctx, tx, v)); err != nil {
+		return err
+	}
+	return s.protection.AddFirst(ctx, tx, v.id, log, v.wanted.Policies, v.wanted.Together)
 }
 
 // CreatedVolume returns the volume that CreateVolume made under this idempotency key and request

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -71,16 +72,27 @@ func (s *Store) putLimits(ctx context.Context, tx *txn.Txn, volumeID string, l V
 	return nil
 }
 
-// addFirstLimits gives a clone the locked limits of its origin. A tenant could otherwise lift them with a clone.
+// addFirstLimits stores the limits of a new volume. A clone gets the locked limits of its origin, unless an admin
+// names others: a tenant could otherwise lift them with a clone.
 func (s *Store) addFirstLimits(ctx context.Context, tx *txn.Txn, v *volumeCreation) error {
-	if v.from == nil {
+	to, none := v.wanted.Limits, VolumeLimits{}
+	if v.from != nil {
+		origin, err := txn.Get[schema.LimitsRecord](ctx, s.db, schema.PrefixLimits+v.rec.Origin.VolumeID)
+		switch {
+		case err != nil:
+			return err
+		case !origin.Rec.Locked:
+		case to == none:
+			to = origin.Rec.VolumeLimits
+		case to != origin.Rec.VolumeLimits && records.IsTenant(ctx):
+			return refuse.As(ErrForeignLog, "the limits of volume %s are locked, and its clones inherit them: "+
+				"leave the limits out", v.rec.Origin.Volume)
+		}
+	}
+	if to == none {
 		return nil
 	}
-	origin, err := txn.Get[schema.LimitsRecord](ctx, s.db, schema.PrefixLimits+v.rec.Origin.VolumeID)
-	if err != nil || !origin.Rec.Locked {
-		return err
-	}
-	return s.putLimits(ctx, tx, v.id, origin.Rec.VolumeLimits)
+	return cmp.Or(s.view.core.RequireLevel(view.LimitsLevel), s.putLimits(ctx, tx, v.id, to))
 }
 
 // checkLimitsHold returns an error if a running server or the volume's gateway would ignore limits.

@@ -8,6 +8,7 @@ import (
 
 // A package can embed only its own files.
 //go:generate cp ../docs/operate/troubleshooting.md static/troubleshooting.markdown
+//go:generate go test -vet=off ../internal/volumes/spec -run TestDashboardOptions -update
 
 //go:embed static
 var static embed.FS

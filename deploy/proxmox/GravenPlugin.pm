@@ -591,6 +591,11 @@ sub properties {
             minimum => SMALLEST_LOG_MIB,
             default => 256,
         },
+        graven_options => {
+            description => "Further flags of 'graven volume create' for new disks, as NAME=VALUE with spaces between.",
+            type => 'string',
+            pattern => '[a-z][a-z-]*=[^ ]+( +[a-z][a-z-]*=[^ ]+)*',
+        },
         graven_policy => {
             description => "Graven's policies for each guest's disks, with commas; none removes them.",
             type => 'string',
@@ -621,7 +626,7 @@ sub options {
     return {
         graven_prefix => { optional => 1, fixed => 1 },
         map { $_ => { optional => 1 } } qw(graven_store graven_replicas graven_log_size nodes disable content bwlimit),
-            qw(graven_iops graven_bandwidth graven_burst graven_policy graven_encrypt graven_master_key),
+            qw(graven_iops graven_bandwidth graven_burst graven_policy graven_encrypt graven_master_key graven_options),
     };
 }
 
@@ -781,11 +786,20 @@ sub key_flags {
     return defined $scfg->{graven_encrypt} && !$is_clone ? '--encrypt=false' : ();
 }
 
+sub option_flags {
+    my ($scfg) = @_;
+    my @flags = map { "--$_" } ($scfg->{graven_options} // '') =~ /([a-z][a-z-]*=\S+)/g;
+    for my $flag (grep { /\A--(?:size|from|store|shared|no-wait|output)=/ } @flags) {
+        die "graven_options has $flag, which the plugin chooses itself: remove it\n";
+    }
+    return @flags;
+}
+
 sub create_volume {
     my ($scfg, $disk, $bytes) = @_;
     my @store = map { "--store=$_" } ($scfg->{graven_store} // '') =~ /\A(.+)\z/;
     my $size = max(whole_blocks($bytes), BLOCK);
-    my @flags = (log_flags($scfg, $disk, $size), @store, key_flags($scfg, 0));
+    my @flags = (log_flags($scfg, $disk, $size), @store, key_flags($scfg, 0), option_flags($scfg));
     graven($disk->{volume}, ['volume', 'create', $disk->{volume}, "--size=$size", @flags]);
     return;
 }
@@ -883,7 +897,7 @@ sub clone_image {
     my $clone = disk($scfg, $class->find_free_diskname($storeid, $scfg, $vmid));
     my @log = log_flags($scfg, $clone, scalar $class->volume_size_info($scfg, $storeid, $volname));
     graven($clone->{volume}, ['volume', 'create', $clone->{volume}, '--from=' . export_of($source, $snap), @log,
-        key_flags($scfg, 1)]);
+        key_flags($scfg, 1), option_flags($scfg)]);
     return volname(length $snap ? undef : $source->{name}, $clone->{name});
 }
 

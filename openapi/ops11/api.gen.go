@@ -47,6 +47,7 @@ type RollbackVolumeRequest = openapi.RollbackVolumeRequest
 type Snapshot = openapi.Snapshot
 type SnapshotName = openapi.SnapshotName
 type UUID = openapi.UUID
+type VolumeLimits = openapi.VolumeLimits
 type VolumeSize = openapi.VolumeSize
 type Writer = openapi.Writer
 type WriterID = openapi.WriterID

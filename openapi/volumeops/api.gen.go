@@ -115,6 +115,7 @@ type ReportedGateway = openapi.ReportedGateway
 type ReportedProxy = openapi.ReportedProxy
 type RetiredVolume = openapi.RetiredVolume
 type SetCopyPolicyRequest = openapi.SetCopyPolicyRequest
+type SetVolumeLimitsRequest = openapi.SetVolumeLimitsRequest
 type Snapshot = openapi.Snapshot
 type SnapshotName = openapi.SnapshotName
 type SnapshotOf = openapi.SnapshotOf

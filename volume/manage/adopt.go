@@ -9,8 +9,10 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/internal/adoption"
@@ -207,8 +209,14 @@ func (r *adopter) adopt(ctx context.Context, s *adoption.Step, store openapi.Vol
 		if r.o.Replicas != 0 {
 			req.Replicas, req.AckQuorum = r.o.Replicas, 0
 		}
-		if _, err := apicall.Checked(r.API.CreateVolumeWithResponse(ctx, &openapi.CreateVolumeParams{IdempotencyKey: &key}, req)); err != nil {
+		req.Inherited = new(spec.Without(spec.Inheritable(*req.Inherited, spec.Of(&req)), "owner"))
+		rsp, err := apicall.Checked(r.API.CreateVolumeWithResponse(apiclient.Optional(ctx, "inherited"),
+			&openapi.CreateVolumeParams{IdempotencyKey: &key}, req))
+		if err != nil {
 			return out, err
+		}
+		if rsp.JSON201 != nil {
+			warnUnmet(r.Cluster, rsp.JSON201, req.Inherited)
 		}
 	}
 	if len(s.Unadopted) > 0 { // their own adoption may fail, or come much later

@@ -4,13 +4,16 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/volumes/masterkey"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/gateway"
@@ -47,6 +50,10 @@ type CreateOptions struct {
 	LogCapacity         int64
 	Placement           openapi.PlacementRules
 
+	// Spec has all options, such as groups, limits and policies. The fields above have precedence.
+	Spec openapi.VolumeSpec
+
+	inherited *spec.Spec // from a backup
 	// holdOnly leaves the disk of a clone to its first gateway, once the origin keeps the snapshot. The
 	// creation then need not wait until the new log's replicas are written.
 	holdOnly bool
@@ -65,7 +72,23 @@ type CreateResult struct {
 }
 
 // Encrypts reports whether the options ask for an encrypted volume.
-func (o *CreateOptions) Encrypts() bool { return o.MasterKey != "" || o.Encrypt != nil && *o.Encrypt }
+func (o *CreateOptions) Encrypts() bool {
+	s := o.spec()
+	return s.MasterKey != "" || (s.Encrypt != nil && *s.Encrypt)
+}
+
+// spec joins Spec and the fields that were released before it.
+func (o *CreateOptions) spec() spec.Spec {
+	s := spec.Or(spec.Spec{
+		BlockSizeBytes: o.BlockSize, Copies: o.Copies, MinCopies: o.MinCopies, Encrypt: o.Encrypt,
+		MasterKey: o.MasterKey, Replicas: o.Replicas, AckQuorum: o.AckQuorum, LogCapacityBytes: o.LogCapacity,
+		Placement: o.Placement,
+	}, o.Spec)
+	if s.MinCopies == 1 { // the default, so that equal jobs have equal requests
+		s.MinCopies = 0
+	}
+	return s
+}
 
 func (o *CreateOptions) isClone() bool { return o.From != SnapshotName{} }
 
@@ -96,18 +119,17 @@ func (m *Manager) Create(ctx context.Context, name string, o CreateOptions) (_ *
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	c := &creation{Cluster: m.begin(), o: o, request: openapi.CreateVolumeRequest{
-		Name: name, Replicas: cmp.Or(o.Replicas, limits.DefaultReplicas), AckQuorum: o.AckQuorum, Placement: o.Placement,
-		LogCapacityBytes: cmp.Or(o.LogCapacity, limits.DefaultLogCapacity), BlockSizeBytes: o.BlockSize,
-	}}
-	c.request.Copies, c.request.Encrypt, c.request.MasterKey = o.Copies, o.Encrypt, o.MasterKey
-	if o.MinCopies > 1 { // 1 is the default
-		c.request.MinCopies = o.MinCopies
+	wanted := o.spec()
+	if o.inherited == nil {
+		wanted.Replicas = cmp.Or(wanted.Replicas, limits.DefaultReplicas)
+		wanted.LogCapacityBytes = cmp.Or(wanted.LogCapacityBytes, limits.DefaultLogCapacity)
 	}
+	c := &creation{Cluster: m.begin(), o: o, request: openapi.CreateVolumeRequest{Name: name, Inherited: o.inherited}}
+	spec.Into(&c.request, wanted)
 	if err := m.do(ctx, c.Cluster, operation{request: c.jobRequest(), work: c.work, adopt: c.adopt}); err != nil {
 		return nil, err
 	}
-	if o.Placement.Media == "" && apicall.IsVolatile(ctx, c.API, c.made.Log.Replicas) {
+	if wanted.Placement.Media == "" && apicall.IsVolatile(ctx, c.API, c.made.Log.Replicas) {
 		c.Feedback.Warnf("%s", apicall.VolatileWarning)
 	}
 	r := &CreateResult{resultOf(c.Cluster, &c.made), c.made, c.body, c.place}
@@ -151,6 +173,7 @@ func (c *creation) work(ctx context.Context, _ *openapi.Job) (_ *openapi.JobResu
 	if err != nil {
 		return nil, err
 	}
+	warnUnmet(c.Cluster, &c.made, c.o.inherited)
 	explainRedundancy(c.Cluster, &c.made)
 	warnDegraded(c.Cluster, &c.made)
 	return created(&c.made, nil), nil
@@ -188,6 +211,7 @@ func (c *creation) record(ctx context.Context) error {
 
 func (c *creation) post(ctx context.Context) error {
 	key := uuid.NewString()
+	ctx = apiclient.Optional(ctx, "inherited")
 	rsp, err := apicall.Checked(c.API.CreateVolumeWithResponse(ctx,
 		&openapi.CreateVolumeParams{IdempotencyKey: &key}, c.request, apicall.AsStep))
 	if err != nil {
@@ -253,6 +277,21 @@ func (c *creation) withoutCopies(ctx context.Context) error {
 		return fault.WithHint(fmt.Errorf("%w; its record is left: %w", err, derr), "upgrade all API servers, run `graven volume rm %s`, and repeat the command", v.Name)
 	}
 	return fault.WithHint(err, "upgrade all API servers, then repeat the command")
+}
+
+// warnUnmet names the inherited options that a new volume has not got.
+func warnUnmet(c *gateway.Cluster, v *openapi.Volume, inherited *spec.Spec) {
+	if inherited == nil {
+		return
+	}
+	wanted := *inherited
+	if !apicall.InCluster(v) {
+		wanted = spec.Without(wanted, "copies", "min-copies", "locality")
+	}
+	if unmet := spec.Unmet(wanted, spec.OfVolume(v)); len(unmet) > 0 {
+		c.Feedback.Warnf("volume %s does not have its former %s, because this cluster lacks the hosts or the "+
+			"policies, or you lack the rights or the quota; see `graven volume set`", v.Name, strings.Join(unmet, " "))
+	}
 }
 
 // warnThin warns if the store can't hold the whole size of the new volume.

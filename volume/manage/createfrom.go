@@ -82,7 +82,7 @@ func (c *creation) fromImage(ctx context.Context) error {
 	} else if err := im.CheckSize(uint64(size)); err != nil {
 		return fault.Infer(err, ErrInvalid)
 	}
-	c.request.ForImport, c.request.BlockSizeBytes = true, cmp.Or(c.o.BlockSize, im.BlockSize)
+	c.request.ForImport, c.request.BlockSizeBytes = true, cmp.Or(c.request.BlockSizeBytes, im.BlockSize)
 	if err := c.inStore(ctx, size); err != nil {
 		return err
 	}

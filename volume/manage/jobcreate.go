@@ -6,6 +6,7 @@ import (
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/jobclient"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -15,14 +16,8 @@ func (o *CreateOptions) JobRequest(name string) (r openapi.JobRequest, err error
 	if o.Image != nil {
 		return r, fault.Invalidf("a job can't read an image")
 	}
-	r = openapi.JobRequest{
-		Kind: openapi.JobCreate, Volume: name, SizeBytes: o.Size, BlockSizeBytes: o.BlockSize, Copies: o.Copies,
-		Replicas: o.Replicas, AckQuorum: o.AckQuorum, LogCapacityBytes: o.LogCapacity, Placement: o.Placement,
-		Encrypt: o.Encrypt, MasterKey: o.MasterKey,
-	}
-	if o.MinCopies > 1 { // so that equal jobs have equal requests
-		r.MinCopies = o.MinCopies
-	}
+	r = openapi.JobRequest{Kind: openapi.JobCreate, Volume: name, SizeBytes: o.Size}
+	spec.Into(&r, o.spec())
 	if o.isClone() {
 		r.Kind, r.From = openapi.JobClone, &openapi.SnapshotOf{Volume: o.From.Volume, Snapshot: o.From.Snapshot}
 	}
@@ -33,11 +28,7 @@ func (o *CreateOptions) JobRequest(name string) (r openapi.JobRequest, err error
 // createOptions is the reverse of JobRequest.
 func (j *job) createOptions() CreateOptions {
 	q := &j.request
-	return CreateOptions{
-		Size: q.SizeBytes, Store: q.Store, BlockSize: q.BlockSizeBytes, Copies: q.Copies, MinCopies: q.MinCopies,
-		Replicas: q.Replicas, AckQuorum: q.AckQuorum, LogCapacity: q.LogCapacityBytes, Placement: q.Placement, holdOnly: true,
-		Encrypt: q.Encrypt, MasterKey: q.MasterKey,
-	}
+	return CreateOptions{Size: q.SizeBytes, Store: q.Store, Spec: spec.Of(q), holdOnly: true}
 }
 
 // create creates a volume or a clone. The volume gets the job's ID, by which a later owner knows it.

@@ -1,7 +1,6 @@
 package manage
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/backup"
 	"github.com/gravenio/graven/volume/internal/owner"
@@ -32,7 +32,8 @@ func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, err
 	if len(j.request.Policies) > 0 {
 		change.Policies = &j.request.Policies
 	}
-	if j.request.Standby && b.Together != "" {
+	keepsGroup := j.request.Together == "" && !slices.Contains(j.request.Without, "together")
+	if j.request.Standby && b.Together != "" && keepsGroup {
 		change.Together = &b.Together
 	}
 	if err == nil && change != (openapi.SetProtectionRequest{}) {
@@ -96,20 +97,47 @@ func (j *job) createFrom(ctx context.Context, t *openTarget, b *backup.Backup, p
 	}
 	o := j.createOptions()
 	o.Image = &part
-	o.BlockSize, o.LogCapacity = cmp.Or(o.BlockSize, b.Volume.BlockSize), cmp.Or(o.LogCapacity, b.Volume.LogBytes)
-	inherits := b.MasterKey != "" && o.MasterKey == "" && (o.Encrypt == nil || *o.Encrypt)
+	inherited, err := j.inheritedFrom(ctx, b)
+	if err != nil {
+		return err
+	}
+	o.inherited, o.BlockSize = &inherited, inherited.BlockSizeBytes
+	o.Spec.Policies = nil // the server takes them from the job; for one of 0.10.0, restore sets them
+	inherits := b.MasterKey != "" && o.Spec.MasterKey == "" && (o.Spec.Encrypt == nil || *o.Spec.Encrypt)
 	if inherits {
-		var err error
 		if o.MasterKey, err = t.lastMasterKey(ctx, b); err != nil {
 			return err
 		}
 	}
-	_, err := m.Create(ctx, j.volume.Name, o)
+	_, err = m.Create(ctx, j.volume.Name, o)
 	if inherits && errors.Is(err, ErrKeys) {
 		return fault.WithHint(err, "the backup's volume was encrypted under that key, but any key will do: "+
 			"name one with --master-key, or restore a plain volume with --encrypt=false")
 	}
 	return err
+}
+
+// inheritedFrom returns the options that the job's volume gets from a backup.
+func (j *job) inheritedFrom(ctx context.Context, b *backup.Backup) (spec.Spec, error) {
+	former := b.Volume.Specification()
+	switch original, err := j.Find(ctx, b.Volume.VolumeID); {
+	case err == nil:
+		// Whoever has lost the original gets no rights on its copy. In the original's group, a copy for a drill would
+		// delay the guest's snapshots.
+		former.Groups = slices.DeleteFunc(slices.Clone(former.Groups), func(g string) bool {
+			return !slices.Contains(original.Log.Groups, g)
+		})
+		if former.Owner != original.Log.Owner {
+			former.Owner = ""
+		}
+		former.Together = ""
+	case !errors.Is(err, ErrNotFound):
+		return former, err
+	}
+	if !j.Job.CreatorIsAdmin {
+		former.Owner = ""
+	}
+	return spec.Without(spec.Inheritable(former, spec.Of(&j.request)), j.request.Without...), nil
 }
 
 // dropPartial deletes the volume of a restore that ends with an error before the disk is complete.

@@ -3,10 +3,11 @@
 
 import { button, buttons, mayCreate } from "./buttons.js";
 import { el } from "./dom.js";
-import { choice, encryption, volumeName } from "./fields.js";
+import { choice, volumeName } from "./fields.js";
 import { UNKNOWN, ago, clock, count, dim, named, own, size, tag } from "./format.js";
 import { job } from "./forms.js";
 import { get } from "./requests.js";
+import { specification } from "./spec.js";
 
 const backupsOf = (/** @type {Volume} */ v) => v.protection?.backups ?? [];
 
@@ -77,11 +78,11 @@ export const backupForms = {
       text: ["The backup becomes a new volume. No existing volume changes.", ...failures],
       fields: {
         index: choice("backup", "Backup", all.map((b, i) => [`${i}`, title(b)])), name: volumeName(),
-        keys: encryption(),
+        spec: specification(),
       },
-      steps: ({ index, name, keys }) => {
+      steps: ({ index, name, spec }) => {
         const { target, series, backup_id: id } = all[index];
-        return [job([name], { kind: "restore", volume: name, target, backup: `${series}@${id}`, ...keys })];
+        return [job([name], { kind: "restore", volume: name, target, backup: `${series}@${id}`, ...spec })];
       },
       done: (what) => `Restored ${what}.`,
     };

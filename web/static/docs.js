@@ -78,7 +78,8 @@ function operation(path, method, op, shared = []) {
     el("summary", {}, el("code", {}, `${method.toUpperCase()} ${path}`), ` ${op.summary}`),
     ...markdown(op.description),
     el("p", { class: "dim" }, `Roles: ${op["x-roles"].join(", ")}`),
-    ...(parameters.length > 0 ? [el("h4", {}, "Parameters"), rows(parameters.map((p) => [p.name, p.required, p.schema, p.description]))] : []),
+    ...(parameters.length > 0 ? [el("h4", {}, "Parameters"), rows(parameters.map((p) =>
+      [p.name, p.required, p.schema ?? p.content["application/json"].schema, p.description]))] : []),
     ...(op.requestBody ? [el("h4", {}, "Request"), ...request(op.requestBody.content)] : []),
     el("h4", {}, "Answers"),
     el("div", { class: "scroll" }, el("table", {}, el("tbody", {}, ...Object.entries(op.responses).map(answer)))),

@@ -1,8 +1,9 @@
 // What the buttons ask that change the data of volumes, and the jobs that they post.
 
-import { UNITS, bytes, choice, confirmation, encryption, snapshotName, volumeName } from "./fields.js";
+import { UNITS, bytes, choice, confirmation, snapshotName, volumeName } from "./fields.js";
 import { count, named, size } from "./format.js";
 import { get, inTurns } from "./requests.js";
+import { specification } from "./spec.js";
 
 const MOST_TOGETHER = 16; // volumes in one job
 
@@ -32,8 +33,8 @@ export const dataForms = {
   create: () => ({
     title: "Create a volume", submit: "Create",
     text: ["The volume is empty, and takes space in the default store only as it is written."],
-    fields: { name: volumeName(), size: bytes("Size", 10 * UNITS.GiB), keys: encryption() },
-    steps: (got) => [job([got.name], { kind: "create", volume: got.name, size_bytes: got.size, ...got.keys })],
+    fields: { name: volumeName(), size: bytes("Size", 10 * UNITS.GiB), spec: specification() },
+    steps: (got) => [job([got.name], { kind: "create", volume: got.name, size_bytes: got.size, ...got.spec })],
     done: (what) => `Created ${what}.`,
   }),
 
@@ -55,9 +56,9 @@ export const dataForms = {
     title: `Clone ${v.name}@${s.name}`, submit: "Clone",
     text: [`The clone is a new volume of ${size(s.size_bytes)}. It shares the snapshot's data, and takes space only for
       its own writes.`],
-    fields: { name: volumeName(), keys: encryption() },
-    steps: ({ name, keys }) => [
-      job([name], { kind: "clone", volume: name, from: { volume: v.volume_id, snapshot: s.snapshot_id }, ...keys }),
+    fields: { name: volumeName(), spec: specification() },
+    steps: ({ name, spec }) => [
+      job([name], { kind: "clone", volume: name, from: { volume: v.volume_id, snapshot: s.snapshot_id }, ...spec }),
     ],
     done: (what) => `Cloned ${what} from ${v.name}@${s.name}.`,
   }),

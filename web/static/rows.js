@@ -5,6 +5,7 @@ import { protectionFacts } from "./backups.js";
 import { el } from "./dom.js";
 import { ago, clock, count, dim, duration, hostOf, inUnits, link, number, own, rate, size, tag } from "./format.js";
 import { jobs } from "./jobs.js";
+import { placementText } from "./spec.js";
 import { activeClients } from "./serving.js";
 import { space } from "./space.js";
 
@@ -179,6 +180,7 @@ const volumes = {
     Limits: (v) => limitsText(v) || none(),
     ...protectionFacts,
     Encryption: masterKey,
+    Placement: (v) => own(placementText(v) || "default"),
     Store: store,
     "Not stored yet": (v) => [size(v.report?.unstored_bytes), v.report?.unstored_since ? dim("the oldest from ", ago(v.report.unstored_since)) : ""],
     Log: (v) => tag(v.log.state),

@@ -1,9 +1,10 @@
 // Uploads and downloads of disks.
 
 import { el } from "./dom.js";
-import { choice, confirmation, encryption, files, volumeName } from "./fields.js";
+import { choice, confirmation, files, volumeName } from "./fields.js";
 import { named, size } from "./format.js";
 import { randomID, session } from "./requests.js";
+import { specification } from "./spec.js";
 import { api } from "./stream.js";
 
 const MOST_DOWNLOADS = 4; // a browser has six connections to a server without HTTP/2
@@ -66,10 +67,11 @@ export const transferForms = {
       ? "Several volumes are named after their files: leave the name empty." : "");
     return {
       title: "Create volumes from files", submit: "Upload", text: [UPLOAD_TEXT],
-      fields: { files: chosen, name, keys: encryption() },
+      fields: { files: chosen, name, spec: specification() },
       steps: (got) => got.files.map((/** @type {File} */ file) => {
         const volume = got.name || nameFor(file);
-        const query = new URLSearchParams({ create: "true", ...got.keys });
+        const query = new URLSearchParams({ create: "true" });
+        if (Object.keys(got.spec).length) query.set("spec", JSON.stringify(got.spec));
         return { names: [volume], method: "PUT", path: `v1/volumes/${volume}/content?${query}`, file };
       }),
       done: (what) => `Uploaded ${what}.`,

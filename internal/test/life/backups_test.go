@@ -24,6 +24,7 @@ import (
 func (l *life) restoring(b stored) openapi.JobRequest {
 	return openapi.JobRequest{
 		Kind: openapi.JobRestore, Volume: l.newName(), Target: b.target.name, Backup: b.Volume.ID + "@" + b.id(),
+		Without: []string{"policy"}, // the actions decide when a standby follows
 	}
 }
 

@@ -75,12 +75,14 @@ func Table() []Package {
 			"internal/volumes/jobclient", "internal/volumes/limits", "internal/volumes/schedule",
 			"internal/volumes/volumeorder", "openapi", "openapi/manageops", "rdmaio/verbs", "replog", "volume",
 			"volume/control", "volume/format", "volume/kernel", "volume/manage", "volume/mirror", "volume/objects",
-		}, Tests: []string{"store", "store/history"}},
+			"internal/volumes/spec",
+		}, Tests: []string{"csi", "internal/volumes/masterkey", "store", "store/history"}},
 		// `graven target` and `backup`, and `graven volume demote` and `promote`.
 		{Path: "cmd/graven/internal/backupcmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "internal/apicall", "internal/fault",
 			"internal/files/smallfile", "internal/files/textfile", "internal/volumes/jobclient", "openapi",
 			"volume/manage",
+			"internal/volumes/spec",
 		}},
 		// `graven job`, and how other commands create and follow jobs.
 		{Path: "cmd/graven/internal/jobcmd", Imports: []string{
@@ -134,6 +136,7 @@ func Table() []Package {
 			"internal/files/smallfile", "internal/files/textfile", "internal/labels", "internal/logopen",
 			"internal/settings", "internal/volumes/targetfile", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs",
 			"replog", "volume/manage",
+			"internal/volumes/spec",
 		}, Tests: []string{"pmemlog/format"}},
 		// Gives a gateway or an agent as many of Go's processors as its load needs.
 		{Path: "cmd/graven/internal/procs", Imports: []string{"internal/files/aio"}},
@@ -212,6 +215,7 @@ func Table() []Package {
 			"apiclient", "internal/apicall", "internal/fault", "internal/labels", "internal/network/transfer",
 			"internal/release", "internal/settings", "internal/volumes/jobclient", "internal/volumes/limits",
 			"internal/volumes/masterkey", "internal/volumes/schedule", "openapi", "volume/manage", "volume/objects",
+			"internal/volumes/spec",
 		}, Tests: []string{".", "volume/nbd"}},
 		// Every operation on volumes, for the commands, the CSI driver, the agents and other programs.
 		{Path: "volume/manage", Imports: []string{
@@ -226,6 +230,7 @@ func Table() []Package {
 			"volume/internal/reserve", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/rbddiff",
 			"volume/serving",
 			"internal/volumes/jobkind",
+			"internal/volumes/spec",
 		}, Tests: []string{".", "pmemlog/format"}},
 		// Which volumes a store has that the cluster does not know, and in which order they are adopted.
 		{Path: "volume/internal/adoption", Imports: []string{
@@ -296,8 +301,6 @@ func Table() []Package {
 			"internal/fault", "internal/files/atomicfile", "internal/files/smallfile", "internal/files/textfile",
 			"internal/volumes/limits",
 		}},
-		// The bounds and defaults of a new volume, and its limits as users type them.
-		{Path: "internal/volumes/limits", Imports: []string{"internal/fault", "openapi", "volume/format"}},
 		// A range of ports for live migrations, downloads and uploads.
 		{Path: "internal/network/ports"},
 		// A volume as a disk of this host, by ublk or NBD, which outlasts gateways.
@@ -388,8 +391,6 @@ func Table() []Package {
 		}},
 		// Where each block of a volume is, and what is stored next: decisions without I/O.
 		{Path: "volume/layout", Pure: true, Imports: []string{"volume/format"}},
-		// The bytes of a volume's records and objects.
-		{Path: "volume/format", Pure: true, Imports: []string{"pmemlog/crc32c"}},
 		// The store of a volume's objects.
 		{Path: "volume/objects", Imports: []string{
 			"internal/files/aio", "internal/files/smallfile", "internal/files/textfile", "volume/internal/direct",
@@ -444,6 +445,7 @@ func Table() []Package {
 			"store/history", "store/placement", "volume/hostlist", "web",
 			"internal/volumes/jobkind",
 			"internal/volumes/schedule", "server/internal/ops11",
+			"internal/volumes/spec",
 		}, Tests: []string{"grant"}},
 		// The control state in etcd, and the comparisons that guard each change.
 		{Path: "store", Imports: []string{
@@ -535,7 +537,21 @@ func Table() []Package {
 			"grant", "internal/network/bulktls",
 		}},
 		// A volume's name, size and origin, as they are kept beside its objects.
-		{Path: "internal/volumes/description", Imports: []string{"openapi"}},
+		{Path: "internal/volumes/description", Imports: []string{
+			"openapi",
+			"internal/volumes/spec",
+		}},
+		// All that a user chooses for a volume, and its text form.
+		{Path: "internal/volumes/spec", Imports: []string{
+			"internal/labels", "internal/settings", "internal/volumes/limits", "internal/volumes/masterkey",
+			"internal/volumes/schedule", "openapi",
+		}},
+		// The bounds and defaults of a new volume, and its limits as users type them.
+		{Path: "internal/volumes/limits", Imports: []string{"internal/fault", "openapi"}, Tests: []string{
+			"volume/format",
+		}},
+		// The bytes of a volume's records and objects.
+		{Path: "volume/format", Pure: true, Imports: []string{"pmemlog/crc32c"}},
 		// The guests' requests, the appends, the stores' lag and the space of the last hour, in memory.
 		{Path: "store/history"},
 		// On which host a volume is, and what its gateways do about that: decisions without I/O.

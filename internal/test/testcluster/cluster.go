@@ -158,6 +158,7 @@ func (c *Cluster) startAgent(id, url string) error {
 	if token := c.tokens[id]; token != "" {
 		o.API.Token, o.PoolSize = func() (string, error) { return token, nil }, 4*poolSize
 	}
+	o.Labels["site"] = "a"
 	if c.repairs {
 		o.LeaseTTL, o.Tend = 0, func(ctx context.Context, volumeID string) error {
 			return c.asAgent(id, func(m *manage.Manager) error { return m.RepairCopies(ctx, volumeID, "agent "+id) })

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"slices"
 
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -31,6 +32,9 @@ type Description struct {
 	Replicas      int32 `json:"replicas,omitempty"`
 	AckQuorum     int32 `json:"ack_quorum,omitempty"`
 	LogBytes      int64 `json:"log_capacity_bytes,omitempty"`
+
+	// Spec repeats the members above, which releases before 0.11.0 read and write. See [Description.Specification].
+	Spec spec.Spec `json:"spec,omitzero"`
 }
 
 // Origin is the snapshot as which a clone began.
@@ -53,12 +57,17 @@ func Of(v *openapi.Volume) *Description {
 	if c := v.ClonedFrom; c != nil {
 		d.Origin = &Origin{VolumeID: c.VolumeID, SnapshotID: c.SnapshotID, Volume: c.Volume, Snapshot: c.Snapshot}
 	}
-	for i := range v.Log.Replicas {
-		if v.Log.Replicas[i].State != openapi.ReplicaLearner {
-			d.Replicas++
-		}
-	}
+	d.Spec = spec.Inheritable(spec.OfVolume(v), spec.Spec{})
+	d.Replicas, d.MinCopies = d.Spec.Replicas, d.Spec.MinCopies
 	return d
+}
+
+// Specification returns the volume's specification, as far as the description's release has stored it.
+func (d *Description) Specification() spec.Spec {
+	return spec.Or(d.Spec, spec.Spec{
+		BlockSizeBytes: d.BlockSize, Owner: d.Owner, Groups: d.Groups, Copies: d.Copies, MinCopies: d.MinCopies,
+		Replicas: d.Replicas, AckQuorum: d.AckQuorum, LogCapacityBytes: d.LogBytes,
+	})
 }
 
 // Matches reports whether the description has those values of a volume that its objects don't have.

@@ -57,7 +57,7 @@ func rows(row func(Kind) string) string {
 }
 
 func contractRow(k Kind) string {
-	takes := members(k.Takes+when(k.Group, " volumes")) + when(k.TakesSpec, ", the options of a new volume")
+	takes := members(k.Takes+when(k.Group, " volumes")) + when(k.TakesSpec, ", all of `VolumeSpec`")
 	return fmt.Sprintf("        | `%s` | %s | %s | %s | %s |", k.Name, members(k.Needs), takes,
 		when(k.Exclusive, "yes"), when(k.Stoppable, "yes"))
 }

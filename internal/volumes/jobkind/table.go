@@ -103,7 +103,7 @@ var table = []Kind{
 		Background: true, Slow: true, Stoppable: true, OnPrimary: true, Beside: true, HasTarget: true, Apart: true,
 	},
 	{
-		Name: "restore", Needs: "target backup", Takes: "standby policies store",
+		Name: "restore", Needs: "target backup", Takes: "standby without store",
 		Does:    "creates a volume from a backup",
 		Calls:   "deleteVolume unwrapVolumeKeys reserveGrowth setProtection reportProtection",
 		Creates: true, TakesSpec: true, Exclusive: true, Slow: true, Stoppable: true, HasTarget: true,

@@ -5,7 +5,6 @@ import (
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
-	"github.com/gravenio/graven/volume/format"
 )
 
 // The defaults of a volume's log, and its least capacity in bytes.
@@ -15,10 +14,14 @@ const (
 	MinLogCapacity     = 64 << 20
 )
 
+// maxSize is format.MaxSize. API servers use this package, and must not depend on the data plane.
+const maxSize int64 = 16 << 40
+
 // CheckVolumeSize returns an error if no disk can have the size. The user knows the size as what.
 func CheckVolumeSize(what string, bytes int64) error {
-	if bytes < 4096 || bytes%4096 != 0 || bytes > format.MaxSize {
-		return fault.Invalidf("%s is %s: must be a multiple of 4KiB, from 4KiB to %s", what, words.FlagSize(bytes), words.FlagSize(format.MaxSize))
+	if bytes < 4096 || bytes%4096 != 0 || bytes > maxSize {
+		return fault.Invalidf("%s is %s: must be a multiple of 4KiB, from 4KiB to %s",
+			what, words.FlagSize(bytes), words.FlagSize(maxSize))
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package limits
 import (
 	"errors"
 	"math"
+	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
@@ -121,4 +122,17 @@ func Apply(c Change, l openapi.VolumeLimits) (openapi.VolumeLimits, error) {
 		return l, fault.Invalidf("the burst of %s needs a limit: also set iops or bandwidth", *c.Burst)
 	}
 	return openapi.VolumeLimits{}, nil
+}
+
+// Patch returns the merge patch that gives a volume exactly these limits.
+func Patch(l openapi.VolumeLimits) map[string]any {
+	patch := map[string]any{
+		"iops": l.IOPS, "bytes_per_second": l.BytesPerSecond, "burst_seconds": l.BurstSeconds, "locked": l.Locked,
+	}
+	for name, value := range patch {
+		if reflect.ValueOf(value).IsZero() {
+			patch[name] = nil
+		}
+	}
+	return patch
 }

@@ -248,7 +248,8 @@ function reason(failure: unknown): string {
 
 /** The path's query: lists repeat their name, and undefined values are left out. */
 function search(query: Record<string, unknown> = {}): string {
-  const values = Object.entries(query).flatMap(([name, v]) => [v].flat().filter((one) => one !== undefined).map((one) => [name, String(one)]));
+  const values = Object.entries(query).flatMap(([name, v]) => [v].flat().filter((one) => one !== undefined)
+    .map((one) => [name, typeof one === "object" ? JSON.stringify(one) : String(one)]));
   return values.length > 0 ? `?${new URLSearchParams(values)}` : "";
 }
 

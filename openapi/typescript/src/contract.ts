@@ -2943,11 +2943,57 @@ export interface components {
         JobKind: "create" | "clone" | "snapshot" | "delete_snapshot" | "rollback" | "grow" | "shrink" | "flatten" | "move" | "import" | "check" | "upgrade" | "recover" | "delete" | "backup" | "restore" | "verify" | "delete_backup" | "follow" | "demote" | "promote" | "rewrap" | "reconfigure";
         /** @enum {string} */
         JobState: "waiting" | "running" | "done" | "failed" | "cancelled";
+        /** @description All that a user chooses for a volume, besides its name, size and store. An absent member has its default. */
+        VolumeSpec: {
+            /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
+            block_size_bytes?: components["schemas"]["BlockSize"];
+            /**
+             * Format: int32
+             * @description Number of replicas of the volume's log, each on another daemon; 3 if absent.
+             */
+            replicas?: number;
+            /**
+             * Format: int32
+             * @description How many replicas must persist a write before it is acknowledged: at least a majority (the default), at most all.
+             */
+            ack_quorum?: number;
+            /**
+             * Format: int64
+             * @description Size of the log's ring, which holds the newest writes until the store has them. The gateway keeps a copy in memory.
+             *     If absent, it is 268435456 (256 MiB).
+             */
+            log_capacity_bytes?: number;
+            placement?: components["schemas"]["PlacementRules"];
+            copies?: components["schemas"]["CopyCount"];
+            /**
+             * Format: int32
+             * @description With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
+             *     With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
+             */
+            min_copies?: number;
+            /**
+             * @description Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
+             *     if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
+             */
+            encrypt?: boolean;
+            master_key?: components["schemas"]["MasterKeyName"];
+            /** @description As in `SetCopyPolicyRequest`; true if absent. */
+            locality?: boolean;
+            /** @description The creator if absent. Only an admin may name another client. */
+            owner?: string;
+            /** @description The groups that have the owner's rights. A new volume also gets the groups of its creator. */
+            groups?: string[];
+            limits?: components["schemas"]["SetVolumeLimitsRequest"];
+            /** @description The policies for snapshots and backups. */
+            policies?: components["schemas"]["PolicyName"][];
+            /** @description As in `SetProtectionRequest`. */
+            together?: string;
+        };
         /**
          * @description | kind | needs, besides `volume` | takes | exclusive | stoppable |
          *     | --- | --- | --- | --- | --- |
-         *     | `create` | `size_bytes` | `store`, the options of a new volume | | |
-         *     | `clone` | `from` | `size_bytes`, the options of a new volume | | |
+         *     | `create` | `size_bytes` | `store`, all of `VolumeSpec` | | |
+         *     | `clone` | `from` | `size_bytes`, all of `VolumeSpec` | | |
          *     | `snapshot` | `snapshot` | `deadline_seconds`, `volumes` | | |
          *     | `delete_snapshot` | `snapshot` | | | |
          *     | `rollback` | `snapshot` | `volumes` | yes | |
@@ -2955,7 +3001,7 @@ export interface components {
          *     | `shrink` | `size_bytes` | | yes | |
          *     | `flatten` | | `bytes_per_second` | | yes |
          *     | `move` | `store` | `bytes_per_second` | | |
-         *     | `import` | `upload` | `size_bytes`, `store`, the options of a new volume | yes | |
+         *     | `import` | `upload` | `size_bytes`, `store`, all of `VolumeSpec` | yes | |
          *     | `check` | | | | yes |
          *     | `rewrap` | `master_key` | | | |
          *     | `reconfigure` | | `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` | | |
@@ -2963,7 +3009,7 @@ export interface components {
          *     | `recover` | | `new_log`, `confirms` | yes | |
          *     | `delete` | | `with_snapshots`, `keep_objects` | yes | |
          *     | `backup` | `target` | `snapshot` | | yes |
-         *     | `restore` | `target`, `backup` | `standby`, `policies`, `store`, the options of a new volume | yes | yes |
+         *     | `restore` | `target`, `backup` | `standby`, `without`, `store`, all of `VolumeSpec` | yes | yes |
          *     | `verify` | `target` | `snapshot` | | yes |
          *     | `delete_backup` | `target` | `snapshot`, `all` | | yes |
          *     | `follow` | `target` | | yes | yes |
@@ -2995,32 +3041,49 @@ export interface components {
              *     of the list of volumes. An agent takes a job in a folder or a bucket only if its settings name that place.
              */
             store?: string;
+            /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
             block_size_bytes?: components["schemas"]["BlockSize"];
-            copies?: components["schemas"]["CopyCount"];
             /**
              * Format: int32
-             * @description As in `CreateVolumeRequest`.
-             */
-            min_copies?: number;
-            /** @description As in `CreateVolumeRequest`. */
-            encrypt?: boolean;
-            master_key?: components["schemas"]["MasterKeyName"];
-            /**
-             * Format: int32
-             * @description As in `CreateVolumeRequest`.
+             * @description Number of replicas of the volume's log, each on another daemon; 3 if absent.
              */
             replicas?: number;
             /**
              * Format: int32
-             * @description As in `CreateVolumeRequest`.
+             * @description How many replicas must persist a write before it is acknowledged: at least a majority (the default), at most all.
              */
             ack_quorum?: number;
             /**
              * Format: int64
-             * @description As in `CreateVolumeRequest`.
+             * @description Size of the log's ring, which holds the newest writes until the store has them. The gateway keeps a copy in memory.
+             *     If absent, it is 268435456 (256 MiB).
              */
             log_capacity_bytes?: number;
             placement?: components["schemas"]["PlacementRules"];
+            copies?: components["schemas"]["CopyCount"];
+            /**
+             * Format: int32
+             * @description With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
+             *     With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
+             */
+            min_copies?: number;
+            /**
+             * @description Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
+             *     if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
+             */
+            encrypt?: boolean;
+            master_key?: components["schemas"]["MasterKeyName"];
+            /** @description As in `SetCopyPolicyRequest`; true if absent. */
+            locality?: boolean;
+            /** @description The creator if absent. Only an admin may name another client. */
+            owner?: string;
+            /** @description The groups that have the owner's rights. A new volume also gets the groups of its creator. */
+            groups?: string[];
+            limits?: components["schemas"]["SetVolumeLimitsRequest"];
+            /** @description The policies for snapshots and backups. */
+            policies?: components["schemas"]["PolicyName"][];
+            /** @description As in `SetProtectionRequest`. */
+            together?: string;
             /**
              * Format: int32
              * @description The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent. Owners round the remaining time down to whole seconds.
@@ -3055,8 +3118,8 @@ export interface components {
             backup?: string;
             /** @description The new volume is a standby that can follow later backups. */
             standby?: boolean;
-            /** @description The policies of the restored volume. */
-            policies?: components["schemas"]["PolicyName"][];
+            /** @description The options that a restored volume does not inherit, by the names of their flags, such as `policy`. */
+            without?: string[];
             /** @description Delete all backups of the volume. */
             all?: boolean;
             /** @description Keep the disk as a snapshot, and follow the other site. */
@@ -3090,33 +3153,50 @@ export interface components {
              *     of the list of volumes. An agent takes a job in a folder or a bucket only if its settings name that place.
              */
             store?: string;
+            /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
             block_size_bytes?: components["schemas"]["BlockSize"];
-            copies?: components["schemas"]["CopyCount"];
             /**
              * Format: int32
-             * @description As in `CreateVolumeRequest`.
-             */
-            min_copies?: number;
-            /** @description As in `CreateVolumeRequest`. */
-            encrypt?: boolean;
-            master_key?: components["schemas"]["MasterKeyName"];
-            /**
-             * Format: int32
-             * @description As in `CreateVolumeRequest`.
+             * @description Number of replicas of the volume's log, each on another daemon; 3 if absent.
              */
             replicas?: number;
             /**
              * Format: int32
-             * @description As in `CreateVolumeRequest`.
+             * @description How many replicas must persist a write before it is acknowledged: at least a majority (the default), at most all.
              */
             ack_quorum?: number;
             /**
              * Format: int64
-             * @description As in `CreateVolumeRequest`.
+             * @description Size of the log's ring, which holds the newest writes until the store has them. The gateway keeps a copy in memory.
+             *     If absent, it is 268435456 (256 MiB).
              */
             log_capacity_bytes?: number;
             /** @description As in `JobRequest`. */
             placement?: Record<string, never>;
+            copies?: components["schemas"]["CopyCount"];
+            /**
+             * Format: int32
+             * @description With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
+             *     With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
+             */
+            min_copies?: number;
+            /**
+             * @description Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
+             *     if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
+             */
+            encrypt?: boolean;
+            master_key?: components["schemas"]["MasterKeyName"];
+            /** @description As in `SetCopyPolicyRequest`; true if absent. */
+            locality?: boolean;
+            /** @description The creator if absent. Only an admin may name another client. */
+            owner?: string;
+            /** @description The groups that have the owner's rights. A new volume also gets the groups of its creator. */
+            groups?: string[];
+            limits?: components["schemas"]["VolumeLimits"];
+            /** @description The policies for snapshots and backups. */
+            policies?: components["schemas"]["PolicyName"][];
+            /** @description As in `SetProtectionRequest`. */
+            together?: string;
             /**
              * Format: int32
              * @description The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent. Owners round the remaining time down to whole seconds.
@@ -3151,8 +3231,8 @@ export interface components {
             backup?: string;
             /** @description The new volume is a standby that can follow later backups. */
             standby?: boolean;
-            /** @description The policies of the restored volume. */
-            policies?: components["schemas"]["PolicyName"][];
+            /** @description The options that a restored volume does not inherit, by the names of their flags, such as `policy`. */
+            without?: string[];
             /** @description Delete all backups of the volume. */
             all?: boolean;
             /** @description Keep the disk as a snapshot, and follow the other site. */
@@ -4110,12 +4190,12 @@ export interface components {
             adopt?: components["schemas"]["Adoption"];
             /** @description Required without `from`. A clone has the snapshot's size, unless this is larger. */
             size_bytes?: components["schemas"]["VolumeSize"];
-            /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
-            block_size_bytes?: components["schemas"]["BlockSize"];
             /** @description As in `JobRequest`; the default store if absent. */
             store?: string;
             /** @description For a client that has prepared the store itself. Refused with `from`, because a clone uses its origin's store. */
             stores?: components["schemas"]["NewVolumeStore"][];
+            /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
+            block_size_bytes?: components["schemas"]["BlockSize"];
             /**
              * Format: int32
              * @description Number of replicas of the volume's log, each on another daemon; 3 if absent.
@@ -4146,6 +4226,22 @@ export interface components {
              */
             encrypt?: boolean;
             master_key?: components["schemas"]["MasterKeyName"];
+            /** @description As in `SetCopyPolicyRequest`; true if absent. */
+            locality?: boolean;
+            /** @description The creator if absent. Only an admin may name another client. */
+            owner?: string;
+            /** @description The groups that have the owner's rights. A new volume also gets the groups of its creator. */
+            groups?: string[];
+            limits?: components["schemas"]["SetVolumeLimitsRequest"];
+            /** @description The policies for snapshots and backups. */
+            policies?: components["schemas"]["PolicyName"][];
+            /** @description As in `SetProtectionRequest`. */
+            together?: string;
+            /**
+             * @description With `stores`: the specification that the volume had in a backup, or before its adoption. It fills in the absent
+             *     members, except for encryption. The server leaves out what the cluster or the caller's rights don't allow.
+             */
+            inherited?: components["schemas"]["VolumeSpec"];
             /** @description The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended. */
             for_import?: boolean;
         };
@@ -4260,6 +4356,55 @@ export interface components {
             held: boolean;
         };
         Volume: {
+            /** @description The volume's present `VolumeSpec`. Servers before 0.11.0 leave it out. */
+            spec?: {
+                /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
+                block_size_bytes?: components["schemas"]["BlockSize"];
+                /**
+                 * Format: int32
+                 * @description Number of replicas of the volume's log, each on another daemon; 3 if absent.
+                 */
+                replicas?: number;
+                /**
+                 * Format: int32
+                 * @description How many replicas must persist a write before it is acknowledged: at least a majority (the default), at most all.
+                 */
+                ack_quorum?: number;
+                /**
+                 * Format: int64
+                 * @description Size of the log's ring, which holds the newest writes until the store has them. The gateway keeps a copy in memory.
+                 *     If absent, it is 268435456 (256 MiB).
+                 */
+                log_capacity_bytes?: number;
+                /** @description As in `PlacementRules`. */
+                placement?: {
+                    [key: string]: unknown;
+                };
+                copies?: components["schemas"]["CopyCount"];
+                /**
+                 * Format: int32
+                 * @description With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
+                 *     With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
+                 */
+                min_copies?: number;
+                /**
+                 * @description Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
+                 *     if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
+                 */
+                encrypt?: boolean;
+                master_key?: components["schemas"]["MasterKeyName"];
+                /** @description As in `SetCopyPolicyRequest`; true if absent. */
+                locality?: boolean;
+                /** @description The creator if absent. Only an admin may name another client. */
+                owner?: string;
+                /** @description The groups that have the owner's rights. A new volume also gets the groups of its creator. */
+                groups?: string[];
+                limits?: components["schemas"]["VolumeLimits"];
+                /** @description The policies for snapshots and backups. */
+                policies?: components["schemas"]["PolicyName"][];
+                /** @description As in `SetProtectionRequest`. */
+                together?: string;
+            };
             volume_id: components["schemas"]["UUID"];
             name: components["schemas"]["ID"];
             state: components["schemas"]["VolumeState"] | string;
@@ -6054,7 +6199,7 @@ export interface components {
         SetProtectionRequest: {
             /** @description All policies of the volume. */
             policies?: components["schemas"]["PolicyName"][];
-            /** @description A policy takes one owner's volumes with this group's name at one moment; empty for no group. */
+            /** @description A policy takes one party's volumes with this group's name at one moment; empty for no group. */
             together?: string;
         };
         /**
@@ -10123,6 +10268,8 @@ export interface operations {
                 /** @description The size of the image if absent. */
                 size_bytes?: components["schemas"]["VolumeSize"];
                 store?: string;
+                /** @description All options of the new volume, as JSON. The next parameters have precedence. */
+                spec?: string;
                 block_size_bytes?: components["schemas"]["BlockSize"];
                 copies?: components["schemas"]["CopyCount"];
                 min_copies?: number;

@@ -1,8 +1,9 @@
 import type { Job, JobRequest, Jobs, WaitOptions } from "./jobs.js";
+import type { Schemas } from "./operations.js";
 
 /** The options of a wait, and these members of a job's request. */
 type Options<Member extends keyof JobRequest = never> = WaitOptions & Pick<JobRequest, Member>;
-type OfNewVolume = "block_size_bytes" | "min_copies" | "replicas" | "ack_quorum" | "log_capacity_bytes" | "placement";
+type OfNewVolume = keyof Schemas["VolumeSpec"];
 
 /**
  * Changes volumes. Each method creates a job and returns it when it is done; its `result` has the outcome and the warnings.

@@ -35,7 +35,8 @@ async function scripted(t, answers) {
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => { server.close(); server.closeAllConnections(); });
   const url = `http://127.0.0.1:${/** @type {import("node:net").AddressInfo} */ (server.address()).port}`;
-  return { volumes: new Client({ servers: [url, url] }).volumes, posts };
+  const client = new Client({ servers: [url, url] });
+  return { client, volumes: client.volumes, posts };
 }
 
 test("each call sends its job, and the exclusive kinds name the volume's ID and ETag", async (t) => {
@@ -68,6 +69,22 @@ test("a call for several volumes sends one job, and a rollback names the first v
   assert.deepEqual(posts.map((p) => [p.body, p.etag]), [
     [{ kind: "snapshot", volumes: ["a", "b"], snapshot: "s" }, undefined], [{ kind: "rollback", volumes: ["id", "b"], snapshot: "s" }, '"1"'],
   ]);
+});
+
+test("only the exclusive jobs of existing volumes get an ETag", async (t) => {
+  const { client, posts } = await scripted(t, Array(4).fill(job("done")));
+  for (const kind of ["restore", "verify", "delete_backup", "demote"]) await client.jobs.run({ kind, volume: "v" });
+  assert.deepEqual(posts.map((p) => p.etag), [undefined, undefined, undefined, '"1"']);
+});
+
+test("a creation takes the whole specification, and both PATCH routes have types", async (t) => {
+  const { client, posts } = await scripted(t, [job("done")]);
+  const spec = { encrypt: true, copies: 3, groups: ["g"], limits: { iops: 5 }, policies: ["p"] };
+  await client.volumes.create("v", 4096, spec);
+  assert.deepEqual(posts[0]?.body, { kind: "create", volume: "v", size_bytes: 4096, ...spec });
+  const path = { volume: "v" };
+  await client.call("patch", "/v1/volumes/{volume}", { path, body: { limits: { iops: null } } });
+  await client.call("patch", "/v1/volumes/{volume}/protection", { path, body: { together: "vm1" } });
 });
 
 test("a call reports progress, and outlasts an outage", async (t) => {

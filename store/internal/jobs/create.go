@@ -43,6 +43,8 @@ type CreateJobRequest struct {
 	ByCaller bool
 	// NeedsTaker refuses the job with ErrNotServed unless an agent or a gateway can take it.
 	NeedsTaker bool
+	// HasNewMembers says that servers before 0.11.0 would pass only a part of Request on.
+	HasNewMembers bool
 	// Request is passed to the job's owners.
 	Request json.RawMessage
 	// IfMatch is the ModRevision that the first volume must have, or 0.
@@ -63,6 +65,9 @@ func (s *Service) CreateJob(ctx context.Context, r CreateJobRequest) (*Job, erro
 		return nil, refuse.Invalid("volumes", "must be 1 to %d volumes, not %d", MaxJobVolumes, len(r.Volumes))
 	}
 	if err := refuse.CheckIdempotencyKey(r.IdempotencyKey); err != nil {
+		return nil, err
+	}
+	if err := s.view.RequireLevel(view.Release11().Level); err != nil && r.HasNewMembers {
 		return nil, err
 	}
 	job, err := s.create(ctx, r, kind)

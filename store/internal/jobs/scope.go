@@ -47,6 +47,9 @@ func (c *JobScope) Changes(volumeID string) bool { return c.rec.Volume(volumeID)
 // Kind returns the job's kind.
 func (c *JobScope) Kind() string { return c.rec.Kind }
 
+// Request returns the job's request.
+func (c *JobScope) Request() json.RawMessage { return c.rec.Request }
+
 // IsAgent reports whether the owner is an agent. Other owners have their own rights on the job's volumes.
 func (c *JobScope) IsAgent() bool { return c.agent }
 

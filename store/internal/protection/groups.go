@@ -64,14 +64,3 @@ func (v *View) Partners(volumeID string) map[string][]string {
 	}
 	return all
 }
-
-// groups returns the volumes of each group.
-func (t *Table) groups() map[string][]volume {
-	groups := map[string][]volume{}
-	for v := range t.all {
-		if v.Together != "" {
-			groups[v.group()] = append(groups[v.group()], v)
-		}
-	}
-	return groups
-}

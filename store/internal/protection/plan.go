@@ -50,12 +50,15 @@ func (t *Table) ordersFor(v volume, group []volume, now time.Time) (all []order)
 			o := v.order(jobs.KindFollow, p, "")
 			o.target = p.Backup
 			all = append(all, o)
-		case !v.Rec.Standby && p.IsDue(v.group(), newest.at, now):
+		case !v.Rec.Standby && p.IsDue(v.phase(), newest.at, now):
 			o := v.order("snapshot", p, newest.at.String())
 			o.snapshot = schedule.SnapshotName(p.Name, now)
 			for _, other := range v.partners(group, p.Name) {
 				if t.isReady(other) {
 					o.volumes = append(o.volumes, other.id)
+				}
+				if other.log.Owner != v.log.Owner { // no owner need have rights on all, so the cluster takes them
+					o.owner = &schema.LogRecord{}
 				}
 			}
 			all = append(all, o)

@@ -1,6 +1,7 @@
 package protection
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -112,7 +113,10 @@ func (t *Table) policiesOf(v volume) (all []*policyRow) {
 	return all
 }
 
-// group identifies the volumes that are taken at one moment. Another owner can't join a group by its name.
+// phase decides when in its interval a policy takes the volume. It is the same for all volumes of a group.
+func (v volume) phase() string { return cmp.Or(v.Together, v.id) }
+
+// group identifies one owner's volumes that are taken at one moment; parties.go joins those of several owners.
 func (v volume) group() string {
 	if v.Together == "" {
 		return v.id
@@ -202,7 +206,7 @@ func (t *Table) Of(volumeID string, now time.Time) *Protection {
 
 func (t *Table) nextSnapshot(v volume, now time.Time) (first time.Time) {
 	for _, p := range t.policiesOf(v) {
-		if next := p.Next(v.group(), v.newestOf(p.Name, now).at, now); first.IsZero() || next.Before(first) {
+		if next := p.Next(v.phase(), v.newestOf(p.Name, now).at, now); first.IsZero() || next.Before(first) {
 			first = next.UTC()
 		}
 	}

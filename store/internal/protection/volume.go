@@ -86,21 +86,55 @@ func (s *Service) change(ctx context.Context, idOrName string, edit editor) erro
 func (s *Service) SetProtection(ctx context.Context, idOrName string, c Change) error {
 	return s.change(ctx, idOrName, func(
 		ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, rec *schema.ProtectionRecord,
-	) (_ string, err error) {
-		if c.Policies != nil {
-			if rec.Policies, err = s.attach(ctx, tx, *c.Policies, rec.Policies); err != nil {
-				return "", err
-			}
+	) (string, error) {
+		before := schema.Encode(rec)
+		err := s.apply(ctx, tx, volume{ProtectionRecord: rec, id: v.ID, log: &l.Rec}, c)
+		if schema.Encode(rec) != before {
+			v.RaiseETag(tx)
 		}
-		set(&rec.Together, c.Together)
 		detail := "policies: " + cmp.Or(strings.Join(slices.Sorted(maps.Keys(rec.Policies)), ", "), "none")
-		if rec.Together == "" {
-			return detail, nil
+		if rec.Together != "" {
+			detail += "; together: " + rec.Together
 		}
-		return detail + "; together: " + rec.Together, s.checkGroup(volume{
-			ProtectionRecord: rec, id: v.ID, log: &l.Rec,
-		})
+		return detail, err
 	})
+}
+
+// AddFirst adds the policies and the group of a new volume to the transaction that creates it.
+func (s *Service) AddFirst(
+	ctx context.Context, tx *txn.Txn, volumeID string, log *schema.LogRecord, policies []string, together string,
+) error {
+	if len(policies) == 0 && together == "" {
+		return nil
+	}
+	v := volume{ProtectionRecord: &schema.ProtectionRecord{Header: schema.NewHeader()}, id: volumeID, log: log}
+	if err := s.apply(ctx, tx, v, Change{&policies, &together}); err != nil {
+		return err
+	}
+	tx.Put(schema.PrefixProtection+volumeID, v.ProtectionRecord)
+	return s.view.RequireLevel(view.ProtectionLevel)
+}
+
+// apply changes a volume's record.
+func (s *Service) apply(ctx context.Context, tx *txn.Txn, v volume, c Change) (err error) {
+	if c.Policies != nil {
+		if v.Policies, err = s.attach(ctx, tx, *c.Policies, v.Policies); err != nil {
+			return err
+		}
+	}
+	if c.Together != nil && *c.Together != v.Together {
+		v.Together, v.Parties = *c.Together, nil
+	}
+	if v.Together == "" {
+		return nil
+	}
+	if c.Together != nil {
+		parties := append(partiesOf(ctx, v.log), v.Parties...)
+		v.Parties = slices.DeleteFunc(slices.Clone(v.log.Groups), func(g string) bool {
+			return !slices.Contains(parties, g)
+		})
+	}
+	return s.checkGroup(v)
 }
 
 func set[T any](to, from *T) {
@@ -135,15 +169,6 @@ func (s *Service) attach(
 		}
 	}
 	return next, nil
-}
-
-// checkGroup refuses a group that no job could take.
-func (s *Service) checkGroup(v volume) error {
-	others := s.view.namesOf(func(o volume) bool { return o.id != v.id && o.group() == v.group() })
-	if len(others) >= jobs.MaxJobVolumes {
-		return refuse.Invalid("together", "group %s has %d volumes, which is the limit", v.Together, len(others))
-	}
-	return refuse.CheckID("together", v.Together)
 }
 
 // ReportProtection records a report.

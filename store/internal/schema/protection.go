@@ -36,6 +36,9 @@ type ProtectionRecord struct {
 	// Policies has the time at which the volume got each policy.
 	Policies map[string]time.Time `json:"policies,omitempty"`
 	Together string               `json:"together,omitempty"`
+	// Parties has the groups of clients for which Together was set. A server of 0.10.0 drops it, and so only returns
+	// to its own rule: a group has one owner.
+	Parties []string `json:"parties,omitempty"`
 	// Targets is by name.
 	Targets map[string]TargetState `json:"targets,omitempty"`
 	Site    Site                   `json:"site,omitzero"`

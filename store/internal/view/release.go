@@ -17,12 +17,12 @@ import (
 
 // Release is the gate for all features of one release.
 type Release struct {
-	level   Level
+	Level   Level
 	version int // of the cluster's record
 }
 
 // Release11 returns the gate of 0.11.0.
-func Release11() Release { return Release{level: 6, version: schema.Release11Version} }
+func Release11() Release { return Release{Level: 6, version: schema.Release11Version} }
 
 // UseRelease lets a transaction write what only a release and its successors understand. The first use needs that
 // release on all servers and agents, and rules out a downgrade. So call it only if the request uses a new feature,
@@ -48,7 +48,7 @@ func (v *View) UseRelease(ctx context.Context, db *txn.DB, tx *txn.Txn, r Releas
 	}
 	if older := v.lacking(r); len(older) > 0 {
 		return refuse.As(refuse.ErrOlderServers, "%s needs %s or later on all API servers and agents, "+
-			"without --allow-downgrade: first upgrade %s", feature, firstRelease(r.level), words.List(older))
+			"without --allow-downgrade: first upgrade %s", feature, firstRelease(r.Level), words.List(older))
 	}
 	rec.V = r.version
 	tx.If(txn.NothingNewer(schema.PrefixServers, at.Revision))
@@ -60,14 +60,14 @@ func (v *View) UseRelease(ctx context.Context, db *txn.DB, tx *txn.Txn, r Releas
 func (v *View) lacking(r Release) (names []string) {
 	v.RLock()
 	defer v.RUnlock()
-	for _, name := range v.Tables.ServersBelow(r.level) {
+	for _, name := range v.Tables.ServersBelow(r.Level) {
 		names = append(names, "server "+name)
 	}
-	if len(names) == 0 && (v.Downgrade || v.Tables.LowestLevel() < r.level) {
+	if len(names) == 0 && (v.Downgrade || v.Tables.LowestLevel() < r.Level) {
 		names = append(names, "the server that is starting")
 	}
 	for id, d := range v.Tables.Daemons {
-		if d.Rec != nil && release.IsBefore(d.Rec.Version, firstRelease(r.level)) {
+		if d.Rec != nil && release.IsBefore(d.Rec.Version, firstRelease(r.Level)) {
 			names = append(names, "agent "+id)
 		}
 	}

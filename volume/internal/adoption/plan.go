@@ -180,7 +180,7 @@ func (p *planner) step(v *Volume) (*Step, error) {
 		BlockSizeBytes: cmp.Or(v.about.BlockSize, format.BlockSize), // the only one of releases without descriptions
 		Replicas:       v.about.Replicas, AckQuorum: v.about.AckQuorum, LogCapacityBytes: v.about.LogBytes,
 	}}
-	s.Request.Copies = v.about.Copies
+	s.Request.Copies, s.Request.Inherited = v.about.Copies, new(v.about.Spec)
 	if v.about.MinCopies > 1 {
 		s.Request.MinCopies = v.about.MinCopies
 	}

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	describeEvery = 2 * time.Second  // how often a gateway looks whether size or store have changed
-	describeAgain = 30 * time.Second // after a failure
+	describeEvery  = 2 * time.Second  // how often a gateway looks whether size or store have changed
+	describeAgain  = 30 * time.Second // after a failure
+	respecifyEvery = time.Minute      // how often it asks for the specification, which others change
 )
 
 // PutDescription stores a description, unless the store has it.
@@ -108,10 +109,11 @@ type described struct {
 // keepDescribed keeps the description of the open volume up to date until stop.
 func (g *Gateway) keepDescribed(ctx context.Context) (stop func()) {
 	var last described
+	var lastAt time.Time
 	update := func() error {
 		place := g.store.Current()
 		now := described{g.Volume.Size(), place.ID}
-		if now == last || place.Kept {
+		if (now == last && time.Since(lastAt) < respecifyEvery) || place.Kept {
 			return nil
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), hangTime)
@@ -125,7 +127,7 @@ func (g *Gateway) keepDescribed(ctx context.Context) (stop func()) {
 		}
 		v.SizeBytes = int64(now.size)
 		if err = PutDescription(ctx, place.Store, description.Of(&v)); err == nil {
-			last = now
+			last, lastAt = now, time.Now()
 		}
 		return err
 	}

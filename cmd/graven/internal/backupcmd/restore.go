@@ -3,13 +3,16 @@ package backupcmd
 import (
 	"context"
 	"os"
-	"strings"
+	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/jobclient"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -23,6 +26,9 @@ func newRestore(a *ui.App) *cobra.Command {
 		Long: `Restore a backup, or the volume's newest backup. --to works in any cluster, also
 in a new one. --out needs only the target's file.
 
+The new volume has the options of the backup's volume, as far as this cluster
+allows. A flag replaces an option, and its value none removes the option.
+
 With --standby, no gateway may serve the new volume. Its policy then imports
 each later backup, until ` + "`graven volume promote`" + ` makes it the primary.`,
 		Example: `  graven backup restore v1 --target offsite --to v2
@@ -35,17 +41,26 @@ each later backup, until ` + "`graven volume promote`" + ` makes it the primary.
 	out := f.String("out", "", "write a raw image to this new `FILE`; - for the standard output")
 	f.StringVar(&r.Volume, "to", "", "`NAME` of the new volume")
 	f.BoolVar(&r.Standby, "standby", false, "make the new volume a standby of the backup's volume")
-	f.StringSliceVar(&r.Policies, "policy", nil, "`POLICY` of the new volume; repeatable")
 	f.StringVar(&r.Store, "store", "", "folder or S3 `URL` for the new volume's data (default the cluster's)")
-	f.Int32Var(&r.Replicas, "replicas", 0, "`NUMBER` of replicas of the new volume's log (default 3)")
-	f.Int32Var(&r.Copies, "copies", 0, "`NUMBER` of the new volume's copies, 2 or 3 (default the cluster's)")
+	f.Int32Var(&r.Replicas, "replicas", 0, "`NUMBER` of replicas of the new volume's log (default the backup's)")
+	f.Int32Var(&r.Copies, "copies", 0, "`NUMBER` of the new volume's copies, 2 or 3 (default the backup's)")
 	encrypt := ui.EncryptFlags(f)
+	readSpec := ui.SpecFlags(f)
 	c.noWaitFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if (r.Volume == "") == (*out == "") {
 			return fault.Invalidf("name either a new volume with --to, or a file with --out")
 		}
-		for name := range strings.FieldsSeq("standby policy store replicas copies encrypt master-key no-wait") {
+		wanted, err := readSpec()
+		if err != nil {
+			return err
+		}
+		var o manage.CreateOptions
+		encrypt(&o)
+		wanted.Replicas, wanted.Copies, wanted.Encrypt, wanted.MasterKey = r.Replicas, r.Copies, o.Encrypt, o.MasterKey
+		spec.Into(&r, wanted)
+		r.Without = removedOptions(f, &wanted)
+		for _, name := range slices.Concat(spec.Names(wanted), r.Without, []string{"standby", "store", "no-wait"}) {
 			if *out != "" && f.Changed(name) {
 				return fault.Invalidf("--%s is for a new volume: leave it out, or use --to", name)
 			}
@@ -57,24 +72,32 @@ each later backup, until ` + "`graven volume promote`" + ` makes it the primary.
 		if r.Backup = args[0]; *out != "" {
 			return c.writeImage(cmd.Context(), local, n, *out)
 		}
-		var o manage.CreateOptions
-		encrypt(&o)
-		r.Encrypt, r.MasterKey = o.Encrypt, o.MasterKey
 		return c.createVolume(cmd.Context(), r)
 	}
 	return cmd
+}
+
+// removedOptions returns the options whose flags say none.
+func removedOptions(f *pflag.FlagSet, wanted *spec.Spec) (names []string) {
+	for _, o := range spec.Options() {
+		if f.Changed(o.Name) && !o.IsSet(wanted) {
+			names = append(names, o.Name)
+		}
+	}
+	return names
 }
 
 func (c *call) createVolume(ctx context.Context, r openapi.JobRequest) (err error) {
 	if r.Store, err = jobclient.StoreURL(r.Store); err != nil {
 		return err
 	}
-	from, err := c.job(ctx, r)
+	from, err := c.job(apiclient.Optional(ctx, "without"), r) // a server of 0.10.0 lets a volume inherit nothing
 	if openapi.IsProblem(err, openapi.ProblemNameTaken) {
 		return fault.WithHint(err, "a restore makes a new volume: choose another name, or rename the existing volume")
 	}
 	if err == nil && r.Standby && len(r.Policies) == 0 {
-		ui.Note(c.Err, "note: the standby follows once it has a policy: graven volume set %s --policy NAME", r.Volume)
+		ui.Note(c.Err, "note: a standby follows only with a policy; if it has inherited none: "+
+			"graven volume set %s --policy NAME", r.Volume)
 	}
 	return c.show(from, restored, err)
 }

@@ -86,6 +86,7 @@ volume is deleted; if the command is killed, repeat it.`,
 	encrypt := ui.EncryptFlags(f)
 	transport.Register(f, verbs.Auto)
 	shared := f.Bool("shared", false, "publish the volume for many writers at once, such as the nodes of a cluster file system")
+	readSpec := ui.SpecFlags(f)
 	var job jobFlags
 	job.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -97,6 +98,9 @@ volume is deleted; if the command is killed, repeat it.`,
 			return err
 		}
 		var err error
+		if o.Spec, err = readSpec(); err != nil {
+			return err
+		}
 		switch o.Placement = r.Placement(); {
 		case *shared && job.noWait:
 			err = fault.Invalidf("--no-wait can't be combined with --shared: run `graven volume set --shared` after the job")

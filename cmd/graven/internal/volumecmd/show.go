@@ -2,12 +2,14 @@ package volumecmd
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
@@ -145,6 +147,7 @@ func volumeDetails(t *ui.Table, v *openapi.Volume) {
 	t.Row("created", t.Stamp(v.CreatedAt))
 	t.Row("log", fmt.Sprintf("%s, %s, %s", v.Log.Name, v.Log.State, words.Size(v.Log.CapacityBytes)))
 	t.Row("acknowledged by", fmt.Sprintf("%d of %d", v.Log.AckQuorum, len(apicall.Members(&v.Log))))
+	optionRows(t, v)
 	ui.ReplicaRows(t, &v.Log)
 	copyRows(t, v)
 }
@@ -227,5 +230,22 @@ func encryptionText(v *openapi.Volume) string {
 		return key + "; a part may be plain if it began as a clone, which its next open tells"
 	default:
 		return key
+	}
+}
+
+// optionRows adds the options of a volume that have no row of their own.
+func optionRows(t *ui.Table, v *openapi.Volume) {
+	rest := spec.Without(v.Spec, "replicas", "capacity", "copies", "locality", "block-size", "encrypt", "master-key",
+		"owner", "iops", "bandwidth", "policy", "together")
+	if v.Log.Owner != "" {
+		rest.Groups = nil
+	}
+	if rest.MinCopies == 1 {
+		rest.MinCopies = 0
+	}
+	for _, o := range spec.Options() {
+		if o.IsSet(&rest) {
+			t.Row(strings.ReplaceAll(o.Name, "-", " "), ui.Printable(o.Text(&rest)))
+		}
 	}
 }

@@ -3,6 +3,7 @@ package hypervisors
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/e2e"
@@ -68,6 +69,21 @@ func TestProxmoxEncryption(t *testing.T) {
 	for _, name := range []string{"vm-101-disk-0", "vm-101-state-a"} {
 		if p.Volume(name).Encryption == nil {
 			t.Errorf("%s is not encrypted", name)
+		}
+	}
+}
+
+func TestProxmoxOptions(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n := p.node("a", 15)
+	p.vms[100], p.vms[101] = "a", "a"
+	p.storages["gv"]["graven_options"] = "failure-domain=daemon group=a,b"
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-0", 1024)
+	n.call("vdisk_create_base", "gv:vm-100-disk-0")
+	n.call("vdisk_clone", "gv:base-100-disk-0", 101)
+	for _, name := range []string{"base-100-disk-0", "vm-101-disk-0"} {
+		if s := p.Volume(name).Spec; s.Placement.FailureDomain != "daemon" || !slices.Contains(s.Groups, "b") {
+			t.Errorf("%s has %+v, want the storage's options", name, s)
 		}
 	}
 }

@@ -1,0 +1,10 @@
+// Package spec has the one specification of a volume: all that a user chooses besides its name, size and store.
+//
+// The schema VolumeSpec in openapi.yaml defines the members. Requests have the same members at their top level; [Of]
+// and [Into] copy them. The table in options.go gives each option a name and a text form, from which the flags, the
+// parameters of a StorageClass and the dashboard's fields follow. Descriptions store the specification, so backups
+// and adoptions keep it.
+//
+// A new option needs a member in VolumeSpec and a row in options.go. server/volumespec.go passes it to the store and
+// back. TestEveryEntrance in package volumecmd fails until the option survives every way in.
+package spec

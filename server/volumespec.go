@@ -1,0 +1,111 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/gravenio/graven/internal/volumes/spec"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/store/placement"
+)
+
+// recordWith creates a volume's records with a specification.
+func (s *Server) recordWith(
+	ctx context.Context, b openapi.CreateVolumeRequest, wanted spec.Spec, key, hash string,
+) (*store.Volume, error) {
+	spec.Into(&b, wanted)
+	log, err := newCreate(openapi.CreateLogRequest{
+		Replicas: b.Replicas, AckQuorum: b.AckQuorum, Placement: b.Placement,
+		CapacityBytes: cmp.Or(b.LogCapacityBytes, defaultVolumeLog),
+	}, key)
+	if err != nil {
+		return nil, err
+	}
+	log.log.RequestHash = hash
+	return create(ctx, s, log, func(l store.CreateLogRequest) (*store.Volume, error) {
+		return s.store.CreateVolume(ctx, store.CreateVolumeRequest{
+			Name: b.Name, From: snapshotOf(b.From), SizeBytes: b.SizeBytes, Stores: storeStores(b.Stores), Log: l,
+			Adopt: adoption(b.Adopt), ForImport: b.ForImport, BlockSize: int(b.BlockSizeBytes),
+			Copies: int(b.Copies), MinCopies: int(b.MinCopies), Exclude: b.Placement.Exclude,
+			NoLocality: b.Locality != nil && !*b.Locality, Owners: store.Ownership{Owner: b.Owner, Groups: b.Groups},
+			Limits: storeLimits(b.Limits), Policies: b.Policies, Together: b.Together,
+			Keys: func(ctx context.Context, id string, origin store.OriginKeys) (*store.VolumeKeys, error) {
+				return s.keysForNewVolume(ctx, b, id, origin)
+			},
+		})
+	})
+}
+
+// showSpec adds the specification to a volume's answer. It begins with the options that no other member shows.
+func showSpec(out *openapi.Volume, v *store.Volume) {
+	out.Spec = spec.Spec{MinCopies: int32(v.MinCopies)}
+	out.Spec = spec.OfVolume(out)
+}
+
+// jobKey is the key of a context's value: the request of the job whose volume is being created.
+type jobKey struct{}
+
+// maxFits bounds the attempts of recordInheriting. Placement has eight options, which have 256 subsets.
+const maxFits = 512
+
+// recordInheriting creates a volume's records with all that its request and its job ask for, and with as much of the
+// inherited specification as possible. A refusal leaves nothing behind, and points to some options. So it searches
+// breadth first: without one of these options, then without two. If nothing helps, it returns the last refusal.
+func (s *Server) recordInheriting(
+	ctx context.Context, b openapi.CreateVolumeRequest, key, hash string,
+) (v *store.Volume, err error) {
+	job, _ := ctx.Value(jobKey{}).(openapi.JobRequest)
+	own := spec.Or(spec.Of(&b), spec.Since11(spec.Of(&job))) // an older owner of the job leaves these out
+	inherited := spec.Inheritable(deref(b.Inherited), own)
+	inherited.Policies = slices.DeleteFunc(inherited.Policies, func(name string) bool {
+		p, exists := s.policyNamed(name)
+		return !exists || (job.Standby && differs(p.Backup, job.Target)) // it would follow another target
+	})
+
+	queue, seen := []spec.Spec{inherited}, map[string]bool{string(encoded(inherited)): true}
+	for i := 0; i < min(len(queue), maxFits); i++ {
+		v, err = s.recordWith(ctx, b, spec.Or(own, queue[i]), key, hash)
+		suspects := suspectsOf(err)
+		if len(suspects) == 0 {
+			break
+		}
+		for _, name := range suspects {
+			less := spec.Without(queue[i], name)
+			if text := string(encoded(less)); !seen[text] {
+				seen[text], queue = true, append(queue, less)
+			}
+		}
+	}
+	return v, err
+}
+
+// suspectsOf returns the options that may have caused a refusal. Those that protect data come last.
+func suspectsOf(err error) []string {
+	field, isInvalid := errors.AsType[*store.InvalidError](err)
+	switch {
+	case is[*placement.NoPlacementError](err), is[*placement.RefusedError](err), is[*store.NoDiskError](err):
+		return []string{"capacity", "transport", "media", "label", "ack", "failure-domain", "copies", "replicas"}
+	case errors.Is(err, store.ErrQuotaExceeded), errors.Is(err, store.ErrForeignLog):
+		return []string{"capacity", "group", "owner"}
+	case errors.Is(err, store.ErrOlderServers):
+		return []string{"lock-limits", "iops", "bandwidth", "together", "policy", "copies"}
+	case isInvalid:
+		for _, o := range spec.Options() {
+			if o.Member == field.Field {
+				return []string{o.Name}
+			}
+		}
+	}
+	return nil
+}
+
+// hasNewMembers reports whether a server of 0.10.0 would drop a part of a job's specification.
+func hasNewMembers(b openapi.JobRequest) bool {
+	if b.Kind == openapi.JobRestore {
+		b.Policies = nil
+	}
+	return len(spec.Names(spec.Since11(spec.Of(&b))))+len(b.Without) > 0
+}
