@@ -26,6 +26,9 @@ func (s *Site) next(ctx context.Context, runs listing, at Snapshot) (*run, error
 	if s.Record.Discard {
 		return runs.backups().where(s.isForeign).newest(), nil
 	}
+	if at.isDemotion() {
+		return s.newestOfSuccessor(ctx, runs, at)
+	}
 	newest, source := runs.backups().newest(), s.sourceOf(runs, at)
 	if newest == nil || !at.isImported() || source == "" || newest.volumeID == source {
 		return newest, nil
@@ -45,6 +48,26 @@ func (s *Site) next(ctx context.Context, runs listing, at Snapshot) (*run, error
 		return newest, nil
 	}
 	return last, err
+}
+
+// newestOfSuccessor returns the newest backup of the volume that was promoted after a demotion. If there is none,
+// it returns the newest backup of any volume.
+func (s *Site) newestOfSuccessor(ctx context.Context, runs listing, demotion Snapshot) (*run, error) {
+	seen := map[string]bool{}
+	for _, r := range slices.Backward(runs.backups()) {
+		if s.isOwn(r) {
+			break
+		}
+		if seen[r.volumeID] {
+			continue
+		}
+		seen[r.volumeID] = true
+		h, err := s.header(ctx, r)
+		if unlessDamage(err) != nil || h.Followed == demotion.identity() {
+			return r, err
+		}
+	}
+	return runs.backups().newest(), nil
 }
 
 // sourceOf returns the ID of the volume from which a snapshot was imported, or "" if that is unknown.

@@ -48,6 +48,16 @@ func TestDrillLeavesProductionAlone(t *testing.T) {
 	w.want(b.disk.equals(drill.disk), "the standby can't be told to change its primary")
 }
 
+func TestDrillAfterASwitchIsNoSplit(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	w.must(cmp.Or(a.demote(nil), b.promote(nil), b.write(0).backup(nil)))
+	drill := b.standby()
+	w.must(cmp.Or(w.force(drill), drill.write(1).backup(nil), a.follow(nil)))
+	w.wantOrderly(a, b)
+}
+
 func TestThirdSiteFollowsASwitch(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
