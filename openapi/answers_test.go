@@ -130,7 +130,9 @@ func TestObjectsInAnswersAreOpen(t *testing.T) {
 			body := op.RequestBody.Value.Content["application/json"].Schema.Value
 			walk(method+" "+path, body, seen, func(path string, s *openapi3.Schema) {
 				// These parts appear in answers, and no user types them.
-				passedOn := op.OperationID == "reportJob" && s != body || s.Properties["sealed"] != nil
+				byOwners := op.OperationID == "reportJob" || op.OperationID == "claimJob" ||
+					op.OperationID == "reportProtection"
+				passedOn := (byOwners && s != body) || s.Properties["sealed"] != nil
 				if len(s.Properties) > 0 && !closed(s) && !passedOn {
 					t.Errorf("%s lacks additionalProperties: false", path)
 				}
