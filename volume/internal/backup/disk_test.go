@@ -91,16 +91,16 @@ func (r diskReader) Changes(_ context.Context, _ string, off, n uint64, f func(u
 // fakeVolume implements Volume, with the record that a control plane would have.
 type fakeVolume struct {
 	*world
-	id, name, owner string
-	disk, marked    *disk // marked is the disk before an unfinished import
-	snapshots       history
-	record          openapi.Protection
-	newest, damage  string
-	claim           error
-	fullImports     int
-	policy          *schedule.Schedule
-	paused          bool
-	partners        []string
+	id, name, owner  string
+	disk, marked     *disk // marked is the disk before an unfinished import
+	snapshots        history
+	record           openapi.Protection
+	newest, damage   string
+	claim            error
+	fullImports      int
+	policy           *schedule.Schedule
+	paused           bool
+	groups, partners []string
 }
 
 func (v *fakeVolume) Retention(context.Context, string) (rule *Retention, _ error) {

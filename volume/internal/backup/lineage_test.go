@@ -98,6 +98,20 @@ func TestStandbyNeedsPresentRights(t *testing.T) {
 	}
 }
 
+func TestStandbyStopsForAGroupThatItsPrimaryHasLost(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.emptyVolume()
+	a.groups = []string{"team"}
+	w.must(a.write(0).backup(nil))
+	b := a.standby()
+	a.groups = nil
+	w.must(a.write(1).backup(nil))
+	w.want(b.follow(nil) != nil && !b.disk.equals(a.disk), "a former group can read new data")
+	b.groups = nil
+	w.must(b.follow(nil))
+}
+
 func TestForgottenDemotion(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

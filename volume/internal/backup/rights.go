@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -44,6 +45,13 @@ func (s *Site) mayRead(h *header) bool {
 }
 
 func (s *Site) wantRights(h *header) error {
+	for _, group := range cmp.Or(s.Record.Source, &openapi.StandbySource{}).Groups {
+		// A standby inherits its primary's groups, whose members must not keep reading through it.
+		if slices.Contains(s.Description.Groups, group) && !slices.Contains(h.Volume.Groups, group) {
+			return fault.WithHint(fmt.Errorf("standby %s has the group %q, which its primary has lost",
+				s.Description.Name, group), "take that group from the standby, too")
+		}
+	}
 	if s.mayRead(h) {
 		return nil
 	}

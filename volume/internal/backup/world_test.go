@@ -215,7 +215,7 @@ func (w *world) volume() *fakeVolume {
 }
 
 func (v *fakeVolume) site(h hook) *Site {
-	d := description.Description{VolumeID: v.id, Name: v.name, Owner: v.owner}
+	d := description.Description{VolumeID: v.id, Name: v.name, Owner: v.owner, Groups: v.groups}
 	return &Site{Target: v.target(h), Volume: v, Description: d, Record: v.record, Feedback: &feedback.Sink{}}
 }
 
@@ -248,7 +248,7 @@ func (v *fakeVolume) standby() *fakeVolume {
 	all, err := v.target(nil).Find(v.Context(), Query{Volume: v.id})
 	v.must(err)
 	s, b := v.emptyVolume(), all[len(all)-1]
-	s.owner = v.owner
+	s.owner, s.groups = v.owner, v.groups
 	v.must(cmp.Or(v.target(nil).Restore(v.Context(), b, s.Import), s.site(nil).Join(v.Context(), b)))
 	return s
 }
