@@ -62,18 +62,24 @@ func ChangeGroups(
 		if err != nil {
 			return l, err
 		}
-		groups := append([]string{}, add...) // not nil, which would leave them as they are
-		for _, name := range l.Groups {
-			if !slices.Contains(add, name) && !slices.Contains(remove, name) {
-				groups = append(groups, name)
-			}
-		}
+		groups := ChangedGroups(l.Groups, add, remove)
 		unchanged := &openapi.SetLogOwnerParams{IfMatch: new(rsp.HTTPResponse.Header.Get("ETag"))}
 		l, err = setOwner(ctx, api, log, unchanged, &openapi.SetLogOwnerRequest{Groups: groups})
 		if attempt == attempts || !openapi.IsProblem(err, openapi.ProblemPreconditionFailed) {
 			return l, err
 		}
 	}
+}
+
+// ChangedGroups returns the groups after a change; never nil, which in a request would leave them as they are.
+func ChangedGroups(present, add, remove []string) []string {
+	groups := append([]string{}, add...)
+	for _, name := range present {
+		if !slices.Contains(add, name) && !slices.Contains(remove, name) {
+			groups = append(groups, name)
+		}
+	}
+	return groups
 }
 
 func setOwner(

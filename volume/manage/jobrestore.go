@@ -22,6 +22,9 @@ func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, err
 	if err != nil {
 		return nil, err
 	}
+	if v, err := j.Find(ctx, j.volume.VolumeID); err == nil && j.again() { // an earlier owner's warnings are gone
+		warnDegraded(t.m.begin(), v)
+	}
 	if j.request.Standby {
 		var s *backup.Site
 		if s, err = t.site(ctx, j.volume.VolumeID, false); err == nil {

@@ -50,12 +50,14 @@ type RecordResult struct {
 	Record openapi.Volume
 }
 
-// Set changes a volume's record. It copies no data.
+// Set changes a volume's record. It copies no data. If one change is refused, Set makes none.
 func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *RecordResult, err error) {
 	defer classify(ctx, &err)
 	if o.Log != (LogChange{}) && o != (SetOptions{Log: o.Log}) {
 		return nil, fault.Invalidf("a volume's log can't change together with other settings: make two changes")
 	}
+	// A guest's start sets these, so it does not wait until the agents have described them.
+	isQuick := o != SetOptions{} && o == SetOptions{Limits: o.Limits, Protection: o.Protection}
 	c := m.begin()
 	v, err := c.Find(ctx, name)
 	if err == nil && o.Store == "" {
@@ -63,6 +65,9 @@ func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *Record
 	}
 	if err == nil && o.Log != (LogChange{}) {
 		err = m.setLog(ctx, c, &v, o.Log)
+	}
+	if err == nil && o.requests() > 1 {
+		o, err = setAtOnce(ctx, c, &v, o)
 	}
 	if err == nil && o.Limits != (LimitsChange{}) {
 		err = setLimits(ctx, c, &v, o.Limits)
@@ -91,8 +96,7 @@ func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *Record
 	if err != nil {
 		return nil, err
 	}
-	undescribed := SetOptions{Limits: o.Limits, Protection: o.Protection}
-	if o == (SetOptions{}) || o != undescribed {
+	if !isQuick || !apicall.InCluster(&v) {
 		c.Describe(ctx, &v)
 	}
 	return &RecordResult{resultOf(c, &v), v}, nil
@@ -109,24 +113,35 @@ func setProtection(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, r
 }
 
 func changeGroups(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, change *GroupsChange) (err error) {
+	change.noteAbsent(c, v)
+	v.Log, err = apicall.ChangeGroups(ctx, c.API, v.Log.LogID, change.Add, change.Remove)
+	return err
+}
+
+func (change *GroupsChange) noteAbsent(c *gateway.Cluster, v *openapi.Volume) {
 	for _, name := range change.Remove {
 		if !slices.Contains(v.Log.Groups, name) {
 			c.Feedback.Notef("volume %s does not have the group %q", v.Name, name)
 		}
 	}
-	v.Log, err = apicall.ChangeGroups(ctx, c.API, v.Log.LogID, change.Add, change.Remove)
-	return err
 }
 
-func setBlockSize(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to int32) error {
+func checkBlockSize(c *gateway.Cluster, v *openapi.Volume, to int32) error {
 	if v.BlockSizeBytes == 0 {
 		return fault.WithHint(errors.New("the API server is too old for --block-size"), "upgrade all API servers")
 	}
-	if v.BlockSizeBytes == to && gateway.RefuseDifferences(v, openapi.DifferenceBlockSize) == nil {
+	if v.BlockSizeBytes == to || isStored(v, openapi.DifferenceBlockSize, strconv.Itoa(int(to))) {
 		return nil
 	}
-	if err := cmp.Or(c.MayRewrite(v, ""), c.Unused(v)); err != nil && v.BlockSizeBytes != to && !isStored(v, openapi.DifferenceBlockSize, strconv.Itoa(int(to))) {
+	return cmp.Or(c.MayRewrite(v, ""), c.Unused(v))
+}
+
+func setBlockSize(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to int32) error {
+	if err := checkBlockSize(c, v, to); err != nil {
 		return err
+	}
+	if v.BlockSizeBytes == to && gateway.RefuseDifferences(v, openapi.DifferenceBlockSize) == nil {
+		return nil
 	}
 	if _, err := apicall.Checked(c.API.ResizeVolumeWithResponse(ctx, v.VolumeID, openapi.ResizeVolumeRequest{BlockSizeBytes: to})); err != nil {
 		return apicall.VolumeHint(err)
@@ -139,6 +154,11 @@ func setCopyPolicy(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, r
 	if _, err := apicall.Checked(apiclient.VolumeOps(c.API).SetCopyPolicyWithResponse(ctx, v.VolumeID, r)); err != nil {
 		return apicall.OlderServer(err)
 	}
+	noteCopyPolicy(c, v, r)
+	return nil
+}
+
+func noteCopyPolicy(c *gateway.Cluster, v *openapi.Volume, r openapi.SetCopyPolicyRequest) {
 	if r.Copies > v.WantedCopies {
 		c.Feedback.Infof("The new copy is built in the background; `graven volume show %s` says when it is complete.", v.Name)
 	}
@@ -149,7 +169,6 @@ func setCopyPolicy(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, r
 		v.WantedCopies = r.Copies
 		explainRedundancy(c, v)
 	}
-	return nil
 }
 
 // explainRedundancy says what keeps a volume with three copies from surviving the loss of two hosts.
@@ -167,20 +186,27 @@ func explainRedundancy(c *gateway.Cluster, v *openapi.Volume) {
 	}
 }
 
-// setStore records the place to which the volume's store has moved.
-func setStore(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, store string) error {
-	if apicall.InCluster(v) && gateway.NamesCluster(store) {
-		return fmt.Errorf("volume %s is on the daemons' disks: its gateway moves it when they are drained or lost", v.Name)
-	}
-	moved := openapi.VolumeStore{StoreID: v.VolumeID, URL: apicall.ClusterStore} // as `volume move` names it
+// movedStore returns the volume's store at the place to which it has moved.
+func movedStore(ctx context.Context, v *openapi.Volume, store string) (none openapi.VolumeStore, _ error) {
 	if !gateway.NamesCluster(store) {
 		where, _, err := gateway.ParseStore(store)
 		if err != nil {
-			return err
+			return none, err
 		}
-		if moved, err = findStore(ctx, v, where); err != nil {
-			return err
-		}
+		return findStore(ctx, v, where)
+	}
+	if apicall.InCluster(v) {
+		return none, fmt.Errorf(
+			"volume %s is on the daemons' disks: its gateway moves it when they are drained or lost", v.Name)
+	}
+	return openapi.VolumeStore{StoreID: v.VolumeID, URL: apicall.ClusterStore}, nil // as `volume move` names it
+}
+
+// setStore records the place to which the volume's store has moved.
+func setStore(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, store string) error {
+	moved, err := movedStore(ctx, v, store)
+	if err != nil {
+		return err
 	}
 	if _, err := apicall.Checked(c.API.MoveVolumeStoreWithResponse(ctx, v.VolumeID, nil, moved)); openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return fault.WithHint(err, "if the volume is still there, the API server is too old for this command: upgrade it")

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"strings"
 
@@ -191,7 +193,7 @@ func create(ctx context.Context, a *ui.App, transport ui.TransportFlags, name st
 	v := &r.Record
 	if shared {
 		if err := share(ctx, m, v, &shared); err != nil {
-			return fault.WithHint(err, "the volume was created; `graven volume set %s --shared` completes this command", v.Name)
+			return undoUnshared(ctx, m, v, err)
 		}
 		if r.JSON, err = json.Marshal(v); err != nil {
 			return err
@@ -233,4 +235,15 @@ func copiesPlace(v *openapi.Volume) string {
 		return "1 copy, on the disk of " + hosts[0]
 	}
 	return fmt.Sprintf("%d copies, on the disks of %s", len(hosts), words.List(hosts))
+}
+
+// undoUnshared deletes a new volume whose publication was refused. After any other error, it may be in use.
+func undoUnshared(ctx context.Context, m *manage.Manager, v *openapi.Volume, cause error) error {
+	if p, ok := errors.AsType[*openapi.ProblemError](cause); ok && p.Problem.Status < http.StatusInternalServerError {
+		if _, err := m.Delete(ctx, v.VolumeID, manage.DeleteOptions{Snapshots: true}); err == nil {
+			return fmt.Errorf("volume %s was not created: %w", v.Name, cause)
+		}
+	}
+	return fault.WithHint(cause, "the volume was created; `graven volume set %s --shared` completes this command",
+		v.Name)
 }

@@ -1,0 +1,125 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/volumes/limits"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/internal/gateway"
+)
+
+// requests returns how many requests the changes would take one by one.
+func (o *SetOptions) requests() (n int) {
+	for _, changes := range []bool{
+		o.Limits != LimitsChange{}, o.Protection != openapi.SetProtectionRequest{}, o.BlockSize != 0, o.Store != "",
+		o.Copies != 0 || o.Locality != nil, o.Groups != nil, o.Owner != nil,
+	} {
+		if changes {
+			n++
+		}
+	}
+	return n
+}
+
+// setAtOnce checks all changes, and makes them in one transaction. It returns those that are left: the store, which
+// only a client can check, and all changes if the server is too old.
+func setAtOnce(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, o SetOptions) (left SetOptions, err error) {
+	if o.BlockSize != 0 {
+		err = checkBlockSize(c, v, o.BlockSize)
+	}
+	if err == nil && o.Store != "" {
+		_, err = movedStore(ctx, v, o.Store)
+	}
+	if err != nil {
+		return o, err
+	}
+
+	left = SetOptions{Store: o.Store, BlockSize: o.BlockSize} // an equal block size can still settle a restored record
+	now := o
+	if o.Store != "" { // the caller needs its rights until the store is set
+		left.Owner, left.Groups, now.Owner, now.Groups = o.Owner, o.Groups, nil, nil
+	}
+	changed, err := patchVolume(ctx, c, v.VolumeID, now)
+	for begun := time.Now(); mayPass(err) && time.Since(begun) < apicall.AgentTime; {
+		if err = wait.Sleep(ctx, apicall.AgentPoll); err == nil {
+			changed, err = patchVolume(ctx, c, v.VolumeID, now)
+		}
+	}
+	if isTooOldToPatch(err) {
+		return o, nil
+	} else if err != nil {
+		return o, apicall.VolumeHint(err)
+	}
+
+	noteCopyPolicy(c, v, openapi.SetCopyPolicyRequest{Copies: o.Copies})
+	if now.Groups != nil {
+		now.Groups.noteAbsent(c, v)
+	}
+	*v = changed
+	return left, nil
+}
+
+// mayPass reports whether another client, or an agent's repair, was in the way of a change.
+func mayPass(err error) bool {
+	return openapi.IsProblem(err, openapi.ProblemPreconditionFailed) || apicall.IsHeldByAgent(err)
+}
+
+func isTooOldToPatch(err error) bool {
+	p, ok := errors.AsType[*openapi.ProblemError](err)
+	isUnknown := func(f openapi.FieldProblem) bool { return f.Rule == "is not a known field" }
+	return ok && (p.Problem.Status == http.StatusMethodNotAllowed || slices.ContainsFunc(p.Problem.Fields, isUnknown))
+}
+
+func patchVolume(ctx context.Context, c *gateway.Cluster, id string, o SetOptions) (none openapi.Volume, _ error) {
+	read, err := apicall.Checked(c.API.GetVolumeWithResponse(ctx, id))
+	if err != nil {
+		return none, err
+	}
+	v, err := apicall.Decoded[openapi.Volume](read.Body)
+	if err != nil {
+		return none, err
+	}
+	r := openapi.UpdateVolumeRequest{
+		BlockSizeBytes: o.BlockSize, Copies: o.Copies, Locality: o.Locality,
+		Policies: o.Protection.Policies, Together: o.Protection.Together,
+	}
+	if o.Limits != (LimitsChange{}) {
+		to, err := limits.Apply(o.Limits, v.Limits)
+		if err != nil {
+			return none, err
+		}
+		r.Limits = map[string]any{
+			"iops": orNull(to.IOPS), "bytes_per_second": orNull(to.BytesPerSecond),
+			"burst_seconds": orNull(to.BurstSeconds), "locked": orNull(to.Locked),
+		}
+	}
+
+	var unchanged openapi.UpdateVolumeParams
+	if o.Groups != nil {
+		r.Groups = new(apicall.ChangedGroups(v.Log.Groups, o.Groups.Add, o.Groups.Remove))
+		unchanged.IfMatch = new(read.HTTPResponse.Header.Get("ETag"))
+	}
+	if o.Owner != nil {
+		r.Owner = o.Owner.Owner
+		if o.Owner.Groups != nil {
+			r.Groups = &o.Owner.Groups
+		}
+	}
+	return apicall.Answer[openapi.Volume](apiclient.ManageOps(c.API).UpdateVolumeWithResponse(ctx, id, &unchanged, r))
+}
+
+// orNull returns what removes a limit in place of zero.
+func orNull[T comparable](limit T) any {
+	var zero T
+	if limit == zero {
+		return nil
+	}
+	return limit
+}
