@@ -2358,6 +2358,7 @@ paths:
         - {name: store, in: query, schema: {type: string, minLength: 1, maxLength: 2048}}
         - name: spec
           in: query
+          x-go-type-skip-optional-pointer: false
           description: All options of the new volume, as JSON. The next parameters have precedence.
           content:
             application/json:

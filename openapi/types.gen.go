@@ -7065,7 +7065,7 @@ type UploadVolumeParams struct {
 	Store     string     `form:"store,omitempty" json:"store,omitempty,omitzero"`
 
 	// Spec All options of the new volume, as JSON. The next parameters have precedence.
-	Spec             VolumeSpec    `form:"spec,omitempty" json:"spec,omitempty,omitzero"`
+	Spec             *VolumeSpec   `form:"spec,omitempty" json:"spec,omitempty"`
 	BlockSizeBytes   BlockSize     `form:"block_size_bytes,omitempty" json:"block_size_bytes,omitempty,omitzero"`
 	Copies           CopyCount     `form:"copies,omitempty" json:"copies,omitempty,omitzero"`
 	MinCopies        int32         `form:"min_copies,omitempty" json:"min_copies,omitempty,omitzero"`

@@ -17,6 +17,10 @@ func TestSwitchIsCancelledOnlyIfNoAgentHasItsTarget(t *testing.T) {
 	for listing, want := range map[int]bool{http.StatusOK: true, http.StatusForbidden: false} {
 		var cancelled atomic.Bool
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/v1/volumes/v1" { // for its ETag
+				cmdtest.AnswerJSON(w, http.StatusOK, openapi.Volume{Name: "v1"})
+				return
+			}
 			switch r.Method {
 			case http.MethodGet:
 				cmdtest.AnswerJSON(w, listing, openapi.TargetList{})
