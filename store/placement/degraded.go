@@ -33,6 +33,12 @@ func (x *Index) PlaceDegraded(r Request, minUp int, seed uint64) (up, down []str
 	return up, down, nil
 }
 
+// FitsWithAllUp reports whether a request could be placed if no daemon were down.
+func (x *Index) FitsWithAllUp(r Request) bool {
+	_, err := x.withAllUp().Place(r, 0)
+	return err == nil
+}
+
 // withAllUp returns a copy of the index in which each daemon is up.
 func (x *Index) withAllUp() *Index {
 	x.mu.RLock()

@@ -49,7 +49,28 @@ func (m *Manager) InitTargetWithCA(ctx context.Context, name, place, ca string) 
 // Like the other methods for backups, it needs the target's file in [Options.Targets], and no cluster. Jobs make
 // backups, and restore them to volumes.
 func (m *Manager) ListBackups(ctx context.Context, target string, of SnapshotName) ([]openapi.Backup, error) {
-	return m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) { return t.List(ctx, of.query(nil)) })
+	return m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
+		if of.Volume == "" {
+			defer t.noteRemains(ctx)
+		}
+		return t.List(ctx, of.query(nil))
+	})
+}
+
+func (t *openTarget) noteRemains(ctx context.Context) {
+	all, _ := t.Remains(ctx) // the list has the same error
+	for _, b := range all {
+		t.notes.Infof("Volume %s has only an unfinished backup. Unless that still runs, `graven backup rm %s --all` "+
+			"frees its space.", b.Volume.Name, b.Public().Series)
+	}
+}
+
+// cleared reports that a deletion has found only unfinished backups.
+func (t *openTarget) cleared(volume string, err error) error {
+	if err == nil {
+		t.notes.Infof("Volume %s had only an unfinished backup, whose space is free now.", volume)
+	}
+	return err
 }
 
 // VerifyBackups reads all data of backups. Damage is part of the result, and no error.
@@ -190,13 +211,18 @@ func (t *openTarget) delete(ctx context.Context, q backup.Query) ([]*backup.Back
 	all := q.Snapshot == "" && q.Owns == nil // unfinished runs may be those of another owner
 	if all {
 		if cleared, err := t.Clear(ctx, q.Volume); cleared || err != nil {
-			return nil, err
+			return nil, t.cleared(q.Volume, err)
 		}
 	}
 	if err := wantVolume(q); err != nil {
 		return nil, err
 	}
 	found, err := t.ToDelete(ctx, q)
+	if all && errors.Is(err, backup.ErrNoBackup) {
+		if cleared, err := t.ClearNamed(ctx, q.Volume); cleared || err != nil {
+			return nil, t.cleared(q.Volume, err)
+		}
+	}
 	if err == nil && q.Snapshot == "" {
 		err = t.wantNoNamesake(ctx, q.Volume, found[0].Public().VolumeID)
 	}

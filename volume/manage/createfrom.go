@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
@@ -33,6 +35,11 @@ func (c *creation) clone(ctx context.Context) error {
 	c.request.From = &openapi.SnapshotOf{Volume: origin.volume.VolumeID, Snapshot: from.SnapshotID}
 	if err := c.record(ctx); err != nil {
 		return err
+	}
+	rules := spec.Spec{Placement: origin.volume.Log.Placement}
+	if unmet := spec.Unmet(rules, spec.OfVolume(&c.made)); len(unmet) > 0 {
+		c.Feedback.Infof("A clone inherits no placement rules. `graven volume set %s %s` gives it those of %s.",
+			c.made.Name, strings.Join(unmet, " "), origin.volume.Name)
 	}
 	return c.makeClone(ctx, origin.volume.Name, from.SizeBytes)
 }

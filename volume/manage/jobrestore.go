@@ -134,13 +134,22 @@ func (j *job) inheritedFrom(ctx context.Context, b *backup.Backup) (spec.Spec, e
 			former.Owner = ""
 		}
 		former.Together = ""
+		if original.Limits.Locked || former.Limits.Locked { // an admin's present decision counts
+			former.Limits = openapi.SetVolumeLimitsRequest(original.Limits)
+		}
 	case !errors.Is(err, ErrNotFound):
 		return former, err
 	}
 	if !j.Job.CreatorIsAdmin {
 		former.Owner = ""
 	}
-	return spec.Without(spec.Inheritable(former, spec.Of(&j.request)), j.request.Without...), nil
+	inherited := spec.Without(spec.Inheritable(former, spec.Of(&j.request)), j.request.Without...)
+	changesLimits := inherited.Limits != former.Limits || j.request.Limits != openapi.SetVolumeLimitsRequest{}
+	if former.Limits.Locked && changesLimits && !j.Job.CreatorIsAdmin {
+		return former, fault.Invalidf("the limits of volume %s are locked, and its restores inherit them: "+
+			"name no limits, or ask an admin", b.Volume.Name)
+	}
+	return inherited, nil
 }
 
 // dropPartial deletes the volume of a restore that ends with an error before the disk is complete.

@@ -93,6 +93,9 @@ func (v *View) checkRoomFor(set *schema.CopySetRecord) (err error) {
 	defer v.RUnlock()
 	if lacking := set.Wanted() - len(set.Copies); lacking > 0 {
 		_, err = v.t.place(set, lacking, PlacementHints{})
+		if err != nil && v.t.diskIndex.FitsWithAllUp(v.t.placementRequest(set, lacking, PlacementHints{})) {
+			return nil // the copy is built when its host is back
+		}
 	}
 	return err
 }

@@ -43,6 +43,9 @@ func (w *writer) complete(ctx context.Context, policy *schedule.Schedule) (*Back
 		}
 		m, err = w.write(ctx)
 	}
+	if errors.Is(err, errFull) {
+		return nil, w.explainFull(ctx, err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -92,11 +92,11 @@ type listing []*run
 // listAll returns the runs with a prefix, by their series.
 func (t *Target) listAll(ctx context.Context, prefix string) (map[string]listing, error) {
 	runs := map[string]*run{}
-	visit := func(object string, size int64) error {
+	visit := func(object string, size int64) {
 		series, name, _ := strings.Cut(strings.TrimPrefix(object, runsFolder), "/")
 		r, suffix := parseRun(series, name)
 		if r == nil || uuid.Validate(series) != nil {
-			return nil
+			return
 		}
 		r = cmp.Or(runs[r.object()], r)
 		if runs[r.object()] = r; suffix == "" {
@@ -104,11 +104,13 @@ func (t *Target) listAll(ctx context.Context, prefix string) (map[string]listing
 		} else {
 			r.markers = append(r.markers, suffix)
 		}
-		return nil
 	}
 	err := t.repeat(ctx, func() error {
 		clear(runs)
-		return t.store.List(ctx, prefix, visit)
+		return t.store.List(ctx, prefix, func(object string, size int64) error {
+			visit(object, size)
+			return nil
+		})
 	})
 	if err != nil {
 		return nil, err
@@ -185,16 +187,21 @@ type classLister interface {
 // eachPiece visits such pieces with their sizes and storage classes; after an outage, some of them twice.
 func (t *Target) eachPiece(ctx context.Context, series, run string, visit func(piece, int64, string)) error {
 	prefix := path.Join(piecesFolder, series, run) + "/"
-	parse := func(name string, size int64, class string) error {
+	parse := func(name string, size int64, class string) {
 		if region, err := strconv.ParseInt(path.Base(name), 10, 32); err == nil {
 			visit(piece{series, path.Base(path.Dir(name)), int32(region)}, size, class)
 		}
-		return nil
 	}
 	return t.repeat(ctx, func() error {
 		if bucket, ok := t.store.(classLister); ok {
-			return bucket.ListClasses(ctx, prefix, parse)
+			return bucket.ListClasses(ctx, prefix, func(name string, size int64, class string) error {
+				parse(name, size, class)
+				return nil
+			})
 		}
-		return t.store.List(ctx, prefix, func(name string, size int64) error { return parse(name, size, "") })
+		return t.store.List(ctx, prefix, func(name string, size int64) error {
+			parse(name, size, "")
+			return nil
+		})
 	})
 }

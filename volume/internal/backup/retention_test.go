@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -131,4 +132,22 @@ func TestRequestsOutlastAnOutage(t *testing.T) {
 		err := target.Restore(t.Context(), w.backups()[0], w.emptyVolume().Import)
 		w.want(errors.Is(err, want), "after %q: got %v, want %v", cause, err, want)
 	}
+}
+
+func TestRemainsOfAFirstBackupCanBeFound(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	gone, other := w.emptyVolume(), w.volume()
+	gone.name = "gone"
+	full := refusing("put", piecesFolder, objects.ErrFull)
+	w.want(gone.write(0).backup(full) != nil, "a full target has taken a backup")
+	hint := fault.Hint(other.write(0).backup(full), func(error) string { return "" })
+	w.want(strings.Contains(hint, gone.id), "the hint is %q", hint)
+
+	w.must(other.backup(nil))
+	for name, want := range map[string]bool{other.name: false, gone.name: true} {
+		cleared, err := w.target(nil).ClearNamed(t.Context(), name)
+		w.want(err == nil && cleared == want, "%s: cleared is %v: %v", name, cleared, err)
+	}
+	w.wantNoGarbage()
 }

@@ -80,7 +80,8 @@ each later backup, until ` + "`graven volume promote`" + ` makes it the primary.
 // removedOptions returns the options whose flags say none.
 func removedOptions(f *pflag.FlagSet, wanted *spec.Spec) (names []string) {
 	for _, o := range spec.Options() {
-		if f.Changed(o.Name) && !o.IsSet(wanted) {
+		isCount := o.Name == "replicas" || o.Name == "copies" // their default, 0, means those of the backup
+		if f.Changed(o.Name) && !o.IsSet(wanted) && !isCount {
 			names = append(names, o.Name)
 		}
 	}

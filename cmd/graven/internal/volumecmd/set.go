@@ -3,6 +3,7 @@ package volumecmd
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -92,6 +93,9 @@ all groups; --add-group and --remove-group keep the others.`,
 		}
 		if logChange != (manage.LogChange{}) && shared() != nil {
 			return fault.Invalidf("--shared can't change together with the volume's log: run two commands")
+		}
+		if owner != nil && (owner.Owner == "none" || slices.Contains(owner.Groups, "none")) {
+			ui.Note(a.Err, "note: none was read as a name; --group= removes all groups")
 		}
 		m, err := a.Volumes(ui.TransportFlags{})
 		if err != nil {

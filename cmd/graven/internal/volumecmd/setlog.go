@@ -45,7 +45,8 @@ func (l *logFlags) change() (to manage.LogChange, _ error) {
 	case given("capacity") && l.capacity < limits.MinLogCapacity:
 		return to, fault.Invalidf("--capacity is %s: must be 64MiB or more", words.Size(int64(l.capacity)))
 	}
-	l.rules.Labels = slices.DeleteFunc(l.rules.Labels, func(label string) bool { return label == "" })
+	isNone := func(label string) bool { return limits.UnlessNone(label) == "" }
+	l.rules.Labels = slices.DeleteFunc(l.rules.Labels, isNone)
 	if err := l.rules.Check(); err != nil {
 		return to, err
 	}
