@@ -24,8 +24,10 @@ func TestText(t *testing.T) {
 			Replicas: []openapi.Replica{{State: openapi.ReplicaPresent}, {State: openapi.ReplicaLearner}},
 		},
 	}
-	if got := string(Of(&v).Encode()); got != stored {
-		t.Errorf("got  %swant %s", got, stored)
+	want := stored[:len(stored)-2] + `,"spec":{"ack_quorum":1,"block_size_bytes":512,"groups":["vms"],` +
+		`"log_capacity_bytes":67108864,"owner":"alice","replicas":1}}` + "\n" // earlier releases ignore it
+	if got := string(Of(&v).Encode()); got != want {
+		t.Errorf("got  %swant %s", got, want)
 	}
 	if _, err := Decode([]byte(stored), "another"); err == nil {
 		t.Error("the description of another volume is accepted")

@@ -57,7 +57,8 @@ func (r *released) awaitTarget() {
 func (r *released) settings() (lines []string) {
 	r.t.Helper()
 	for _, v := range asked[openapi.VolumeList](r, "volume", "ls").Items {
-		line := fmt.Sprint(v.Name, " format ", v.InitialFormat, " keys ", v.Encryption, " limits ", v.Limits)
+		line := fmt.Sprint(v.Name, " format ", v.InitialFormat, " keys ", v.Encryption, " limits ",
+			"{", v.Limits.BurstSeconds, v.Limits.BytesPerSecond, v.Limits.IOPS, "}")
 		if p := v.Protection; p != nil {
 			line += fmt.Sprint(" policies ", p.Policies, " together ", p.Together, " standby ", p.Standby)
 		}
