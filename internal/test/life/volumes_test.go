@@ -103,8 +103,10 @@ func (l *life) maintain() {
 }
 
 func (l *life) configure() {
-	o := manage.SetOptions{Locality: new(false), Limits: manage.LimitsChange{IOPS: new(int64(5000))}}
-	l.ok(l.owner.Set(l.Context(), l.primary.id, o))
+	iops := int64(5000)
+	for _, o := range []manage.SetOptions{{Locality: new(false)}, {Limits: manage.LimitsChange{IOPS: &iops}}} {
+		l.ok(l.owner.Set(l.Context(), l.primary.id, o))
+	}
 	change := openapi.UpdateVolumeRequest{Locality: new(true)}
 	l.answered(apiclient.ManageOps(l.owner.api).UpdateVolumeWithResponse(l.Context(), l.primary.id, nil, change))
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/gravenio/graven"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/test/await"
@@ -40,6 +42,7 @@ func WithTenants(t *testing.T, audit *slog.Logger, clients ...string) *Cluster {
 		t.Fatal(err)
 	}
 	c.options.Server.Identities, c.options.Server.Audit = &identity.Authenticator{Tokens: tokens}, audit
+	c.options.Server.ShutdownTimeout = 200 * time.Millisecond // a connection without a request would take 5 s
 	return c.startRestorable(t)
 }
 
@@ -49,12 +52,22 @@ func (c *Cluster) Connect(name string) (*graven.Cluster, error) {
 }
 
 // EndRestoreGrace waits until the API server has noticed a restore, and ends the minute in which it refuses locks.
+// It also ends the term of the leader that the backup has, whose lease would last for seconds.
 func (c *Cluster) EndRestoreGrace(t *testing.T) {
 	t.Helper()
 	await.Until(t, "the server notices the restore", func() bool {
 		gone, err := c.plane.Etcd.Client.Delete(t.Context(), "/graven/restored")
 		return err == nil && gone.Deleted > 0
 	})
+	etcd := c.plane.Etcd.Client
+	byAge := clientv3.WithSort(clientv3.SortByCreateRevision, clientv3.SortAscend)
+	candidates, err := etcd.Get(t.Context(), "/graven/election/", clientv3.WithPrefix(), byAge)
+	if err == nil && len(candidates.Kvs) > 1 {
+		_, err = etcd.Delete(t.Context(), string(candidates.Kvs[0].Key))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // InterruptJobs has an agent give its jobs back, as at a restart.
