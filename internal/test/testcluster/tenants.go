@@ -42,7 +42,6 @@ func WithTenants(t *testing.T, audit *slog.Logger, clients ...string) *Cluster {
 		t.Fatal(err)
 	}
 	c.options.Server.Identities, c.options.Server.Audit = &identity.Authenticator{Tokens: tokens}, audit
-	c.options.Server.ShutdownTimeout = 200 * time.Millisecond // a connection without a request would take 5 s
 	return c.startRestorable(t)
 }
 
