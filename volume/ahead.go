@@ -197,7 +197,7 @@ func (a *prefetcher) take(r *request, runs []run) ([]run, error) {
 				left = append(left, c)
 				break
 			}
-			c = run{c.p[n*block:], c.place + n, c.ref.Plus(n)}
+			_, c = c.cut(int(n))
 		}
 	}
 	return left, nil
@@ -246,7 +246,7 @@ func (a *prefetcher) supply(l *loan, c run) (blocks uint64, filling *window) {
 		if has, skip := &w.runs[i], c.place-w.runs[i].place; has.ref.Plus(skip) == c.ref {
 			from := has.p[skip*block:]
 			n := min(len(c.p), len(from))
-			if !l.add(w, run{from[:n], c.place, c.ref}) {
+			if !l.add(w, run{p: from[:n], place: c.place, ref: c.ref}) {
 				copy(c.p, from)
 			}
 			w.unread.Add(-int64(n))

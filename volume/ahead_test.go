@@ -216,7 +216,8 @@ func TestRunsAreJoinedWithinAnObject(t *testing.T) {
 	t.Parallel()
 	var runs []run
 	for place, i := range []uint64{2, 0, 3, 1} {
-		runs = append(runs, run{make([]byte, block), uint64(place), format.SegmentRef(1, format.MaxBlocks-2).Plus(i)})
+		ref := format.SegmentRef(1, format.MaxBlocks-2).Plus(i)
+		runs = append(runs, run{p: make([]byte, block), place: uint64(place), ref: ref})
 	}
 	joined := joinRuns(runs, numbered(0, 4*block))
 	if len(joined) != 2 || joined[1].ref != runs[0].ref || string(joined[1].p) != string(runs[0].p)+string(runs[2].p) {

@@ -38,7 +38,7 @@ func TestReadBatch(t *testing.T) {
 		counted = 0
 		store.trips.Store(0)
 		v.ReadBatch(ctx, reads)
-		for _, c := range slices.DeleteFunc(reads, func(c fastread.Read) bool { return !c.Done }) {
+		for _, c := range slices.DeleteFunc(reads, func(c fastread.Read) bool { return c.State != fastread.Done }) {
 			if done = append(done, c.Off); !bytes.Equal(c.P, want[c.Off:][:len(c.P)]) {
 				t.Errorf("wrong bytes at %d", c.Off)
 			}
@@ -48,7 +48,7 @@ func TestReadBatch(t *testing.T) {
 		}
 		return done
 	}
-	if done := read(t.Context()); !slices.Equal(done, offsets[:4]) {
+	if done := read(t.Context()); !slices.Equal(done, offsets[:5]) {
 		t.Errorf("done: %v", done)
 	}
 	d.log.noQuorum.Store(true)

@@ -33,25 +33,28 @@ func newHostCache(store objects.Store, st *state) hostCache {
 // serves reports whether a request uses the cache.
 func (h *hostCache) serves(r *request) bool { return h.source != nil && r.forClient }
 
-// read fills runs from the cache, and calls fromStore for the remainder. fromStore verifies the
-// blocks.
+// read fills runs from the cache, and calls fromStore for the remainder.
 func (h *hostCache) read(r *request, runs []run, fromStore func(*request, []run) error) error {
-	remote, ends, left := h.split(r, runs)
+	remote, lookups, left := h.split(r, runs)
 	if len(remote) == 0 {
 		return fromStore(r, left)
 	}
-	cache, asked := h.source.ReadCache(), lengthOf(remote)
-	cache.Read(remote, !r.noWait)
+	cache, asked := h.source.ReadCache(), lengthOf(lookups)
+	cache.Read(lookups, !r.noWait)
 	if !r.noWait && !r.stream {
-		defer cache.Claim(r, remote)()
+		defer cache.Claim(r, lookups)()
 	}
-	missed := lengthOf(remote)
+	missed := lengthOf(lookups)
 	if r.noWait && missed > 0 {
 		return errWait
 	}
+
 	for i, c := range remote {
-		if len(c.P) > 0 {
-			left = append(left, run{c.P, ends[i] - uint64(len(c.P)/block), c.Ref})
+		hit, miss := c.cut(c.blocks() - len(lookups[i].P)/block)
+		hit.decrypt() // the cache has verified it
+		if len(miss.p) > 0 {
+			miss.keep = !r.stream // a backup must not evict what guests share
+			left = append(left, miss)
 		}
 	}
 	begun := time.Now()
@@ -63,16 +66,16 @@ func (h *hostCache) read(r *request, runs []run, fromStore func(*request, []run)
 	}
 	h.hit.Add(asked - missed)
 	h.missed.Add(missed)
-	for _, c := range remote {
-		if len(c.P) > 0 && !r.stream { // a backup must not evict what guests share
-			cache.Keep(c)
-		}
-	}
 	return nil
 }
 
-// split returns the runs in remote objects, the place after each of them, and the other runs.
-func (h *hostCache) split(r *request, runs []run) (remote []readcache.Run, ends []uint64, others []run) {
+// keep gives the cache a verified run, as an object has it.
+func (h *hostCache) keep(object format.Name, c *run) {
+	h.source.ReadCache().Keep(readcache.Run{Name: object, Ref: c.ref, P: c.p})
+}
+
+// split returns the runs in remote objects, the lookup of each of them, and the other runs.
+func (h *hostCache) split(r *request, runs []run) (remote []run, lookups []readcache.Run, others []run) {
 	var volume format.ID
 	isRemote := false
 	for _, c := range runs {
@@ -81,12 +84,12 @@ func (h *hostCache) split(r *request, runs []run) (remote []readcache.Run, ends 
 			volume, isRemote = o.Volume, h.source.IsRemote(o.Volume)
 		}
 		if err == nil && isRemote {
-			remote, ends = append(remote, readcache.Run{Name: o.Name, Ref: c.ref, P: c.p}), append(ends, c.end())
+			remote, lookups = append(remote, c), append(lookups, readcache.Run{Name: o.Name, Ref: c.ref, P: c.p})
 		} else {
 			others = append(others, c) // the store's read meets the error again
 		}
 	}
-	return remote, ends, others
+	return remote, lookups, others
 }
 
 func lengthOf(runs []readcache.Run) (n uint64) {

@@ -106,9 +106,6 @@ func TestFirstReadIsQueuedAndRepeatedReadIsCached(t *testing.T) {
 	if state, _ := c.queue(100*block, block); state != fastread.Done {
 		t.Errorf("a cached block has the state %d", state)
 	}
-	if state, _ := c.queue(200*block+512, 512); state == fastread.Queued {
-		t.Error("a part of a block is queued")
-	}
 }
 
 // A read that needs a page of the map, or an object's checksums, must not end when only these have arrived.

@@ -177,7 +177,7 @@ func TestReadAcrossAnEncryptingFlatten(t *testing.T) {
 	runs, err := v.locate(r, nil, got, 3)
 	d.must(err)
 	flatten(t, v)
-	if err := v.readPlain(r, runs); !errors.Is(err, errMoved) && !bytes.Equal(got, marked(3*block, block)) {
+	if err := v.readRuns(r, runs); !errors.Is(err, errMoved) && !bytes.Equal(got, marked(3*block, block)) {
 		t.Errorf("the read has returned %v and %.16q, want the block or errMoved", err, got)
 	}
 }

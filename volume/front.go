@@ -18,6 +18,18 @@ type front struct {
 	trusted atomic.Int32 // how many of trustedReads are left
 }
 
+// noteTry records whether the page cache had blocks of the object.
+func (f *front) noteTry(cached bool) {
+	switch trusted := f.trusted.Load(); {
+	case !cached:
+		f.trusted.Store(0)
+	case trusted == 0:
+		f.trusted.Store(trustedReads)
+	default:
+		f.trusted.Store(trusted - 1)
+	}
+}
+
 func decodeFront(b []byte, o layout.Object) *front {
 	return &front{Front: format.DecodeFront(b, o.Kind, o.Blocks), name: o.String()}
 }
@@ -30,7 +42,7 @@ func (rd *reader) frontOf(r *request, o layout.Object, ref format.Ref) (*front, 
 	}
 	b := make([]byte, format.FrontSize(o.Version, o.Kind, o.Blocks))
 	if err := rd.get(r, b, o, ref, 0); err != nil {
-		return nil, notBegun(err)
+		return nil, err
 	}
 	f := decodeFront(b, o)
 	if r.from == nil && !r.isCollecting(o) {

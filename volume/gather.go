@@ -44,7 +44,7 @@ func (rd *reader) gatherRuns(r *request, runs []run) (left []run) {
 		store.Gather(r, parts)
 	}
 	for i := range all {
-		if g := &all[i]; g.isIntact() {
+		if g := &all[i]; g.part.Done && rd.accept(&g.run, g.object.Name, g.front.Sums[g.index:]) == nil {
 			rd.store.health.found(g.object.String(), g.part.Off, int64(len(g.p)))
 		} else {
 			left = append(left, g.run)
@@ -86,14 +86,10 @@ func (rd *reader) gatherFronts(r *request, store gather.Store, all []gathered) {
 // locate finds the run in its object, and reports whether it could.
 func (g *gathered) locate() (found bool) {
 	if g.front != nil {
-		g.index, found = g.front.Find(g.ref, len(g.p)/block)
+		g.index, found = g.front.Find(g.ref, g.blocks())
 	}
 	if found {
 		g.part = gather.Part{Name: g.object.Name, Off: g.object.Offset(g.index), P: g.p}
 	}
 	return found
-}
-
-func (g *gathered) isIntact() bool {
-	return g.part.Done && verifyBlocks(g.p, g.ref, g.front.Sums[g.index:]) == nil
 }

@@ -14,14 +14,12 @@ import (
 
 // keyring encrypts and decrypts blocks. It is nil for a plain volume, whose blocks its methods leave as they are.
 //
-// Blocks enter the volume in three places, and leave it in five:
+// Blocks enter the volume in two places, and leave it in two:
 //
-//	Start, appendWrites    a record of the log                   seal
-//	stageWrite             a piece of a stage                    sealTo
-//	locate                 from the log or a stage               openLogged
-//	readBlocks, ReadBatch  from the store or the read cache      openRuns
-//	enqueue                the same, at the end of a direct read openRuns
-//	loadWindow             read ahead; windows have plaintext    openRuns
+//	Start, appendWrites  a record of the log               seal
+//	stageWrite           a piece of a stage                sealTo
+//	locate               from the log or a stage           openLogged
+//	readRuns             from the store or the read cache  keyOf; windows have plaintext
 type keyring struct {
 	*format.Keys
 	unwrap func(context.Context, format.WrappedKeys) ([]byte, error)
@@ -112,15 +110,14 @@ func (k *keyring) openLogged(p []byte, place uint64) {
 	}
 }
 
-// openRuns decrypts runs that were filled and verified. A run has the blocks of one segment, and so one key.
+// keyOf returns the key of a run, or nil if the run is plain. A run has the blocks of one segment, and so one key.
 // A flatten gives plain blocks a key, so the request's checkpoint decides; state.objectOf keeps that true.
-func (k *keyring) openRuns(r *request, runs []run) {
+func (k *keyring) keyOf(top *format.Checkpoint, ref format.Ref) *xts.Cipher {
 	if k == nil {
-		return
+		return nil
 	}
-	for _, c := range runs {
-		if i := r.top.Keys.Index(c.ref); i >= 0 {
-			k.ciphers[i].Decrypt(c.p, c.place)
-		}
+	if i := top.Keys.Index(ref); i >= 0 {
+		return k.ciphers[i]
 	}
+	return nil
 }

@@ -133,8 +133,8 @@ func TestEachReadIsDecrypted(t *testing.T) {
 		"stored": func(p []byte, off uint64) bool { return stored.Read(ctx, p, off) == nil },
 		"batch": func(p []byte, off uint64) bool {
 			reads := []fastread.Read{{Off: off + block, P: p[block:]}, {Off: off, P: p[:block]}}
-			v.ReadBatch(ctx, reads)
-			return reads[0].Done && reads[1].Done
+			v.TryReads(ctx, reads, fastread.Means{Trip: true})
+			return reads[0].State == fastread.Done && reads[1].State == fastread.Done
 		},
 	} {
 		for _, e.Lazy = range []bool{false, true} {

@@ -55,7 +55,7 @@ func (rd *reader) readPages(r *request, p []byte, ref format.Ref) error {
 		if len(left) == 0 {
 			return nil
 		}
-		return rd.readStored(r, left[0].p, left[0].ref)
+		return rd.readRun(r, left[0])
 	})
 }
 

@@ -7,9 +7,18 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/fastread"
 	"github.com/gravenio/graven/volume/layout"
 )
+
+// # Reads
+//
+// Every read takes the same steps. Read and Lend wait for each, and TryReads gives up instead.
+//
+//  1. admitRead waits for the keys, and for the log's quorum.
+//  2. plan fills what memory has: the log, stages, holes and windows that were read ahead. The remainder are runs.
+//  3. readRuns asks the host's read cache, and then the store: its page cache, a queue of direct reads, one round
+//     trip for many runs, or a Get for each run. Only a Get finds out what is wrong with a run.
+//  4. reader.accept verifies each run from the store, and decrypts it.
 
 // Read fills p with the disk's content at an offset. It sees every write that was committed before
 // the call. It waits while the log has no ack quorum, because another gateway may have taken the
@@ -19,29 +28,10 @@ func (v *Volume) Read(ctx context.Context, p []byte, off uint64) error {
 	return v.done(r, v.read(r, p, off))
 }
 
-var (
-	// errWait means that a read would have to wait.
-	errWait = errors.New("the store has to be waited for")
-	// errBegun is an errWait of a read that waits only for I/O that a local disk has started.
-	errBegun = fmt.Errorf("%w: its disk has been asked", errWait)
-)
-
-// ReadNow is a non-blocking Read: it succeeds if the blocks are in memory or in the store's cache.
-// Otherwise it returns false, and p may have any content.
-func (v *Volume) ReadNow(ctx context.Context, p []byte, off uint64) bool {
-	done, _ := v.Fetch(ctx, p, off)
-	return done
-}
-
-// Fetch is like ReadNow. If the read is not done, begun reports whether a local disk has started to
-// read its blocks.
-func (v *Volume) Fetch(ctx context.Context, p []byte, off uint64) (done, begun bool) {
-	state := v.FetchOrQueue(ctx, p, off, nil, nil)
-	return state == fastread.Done, state == fastread.Begun
-}
+// errWait means that a read would have to wait.
+var errWait = errors.New("the store has to be waited for")
 
 func (v *Volume) read(r *request, p []byte, off uint64) error {
-	r.forClient = true
 	size := v.Size()
 	if r.snapshot != nil {
 		size = r.snapshot.Size()
@@ -49,6 +39,16 @@ func (v *Volume) read(r *request, p []byte, off uint64) error {
 	if err := checkRange(size, off, uint64(len(p))); err != nil {
 		return err
 	}
+	if err := v.admitRead(r); err != nil {
+		return err
+	}
+	v.ahead.noteRead(r, off, uint64(len(p)), size)
+	return v.readBytes(r, p, off)
+}
+
+// admitRead returns when a client may read: the volume has its keys, and no other gateway has taken it over.
+func (v *Volume) admitRead(r *request) error {
+	r.forClient = true
 	if err := v.keys.unlock(r); err != nil {
 		return err
 	}
@@ -57,14 +57,7 @@ func (v *Volume) read(r *request, p []byte, off uint64) error {
 		return v.stopped(err)
 	}
 	r.measure(logged, begun)
-	if !r.noWait {
-		v.ahead.noteRead(r, off, uint64(len(p)), size)
-	}
-	err := v.readBytes(r, p, off)
-	if r.noWait && (err == nil || errors.Is(err, errQueued)) { // a failed attempt is repeated, and counts then
-		v.ahead.noteRead(r, off, uint64(len(p)), size)
-	}
-	return err
+	return nil
 }
 
 // readBytes fills p, which may begin and end within blocks.
@@ -80,9 +73,6 @@ func (v *Volume) readBytes(r *request, p []byte, off uint64) error {
 		} else {
 			err = v.readBlocks(r, p[:n], off/block)
 		}
-		if err != nil && n < len(p) {
-			return notBegun(err)
-		}
 		if err != nil {
 			return err
 		}
@@ -97,8 +87,7 @@ func (v *Volume) readBlocks(r *request, p []byte, place uint64) error {
 		var few [4]run
 		runs, err := v.plan(r, few[:0], p, place)
 		if err == nil {
-			r.queue.expect(runs)
-			err = v.readPlain(r, runs)
+			err = v.readRuns(r, runs)
 		}
 		if !errors.Is(err, errMoved) {
 			return err
@@ -125,7 +114,6 @@ func (v *Volume) loadWindow(r *request, p []byte, place uint64) ([]run, error) {
 	if err := v.readRuns(r, joinRuns(runs, p)); err != nil {
 		return nil, err
 	}
-	v.keys.openRuns(r, runs) // a joined run has blocks of scattered places
 	return runs, nil
 }
 
@@ -148,7 +136,7 @@ func (v *Volume) locate(r *request, runs []run, p []byte, place uint64) (_ []run
 		case c.From == layout.FromMap:
 			runs, err = v.locateMapped(r, runs, b, c.Place, top)
 		case c.From == layout.FromStore:
-			runs = addRun(runs, run{b, c.Place, c.Ref})
+			runs = addRun(runs, run{p: b, place: c.Place, ref: c.Ref})
 		case c.Log.Zero:
 			clear(b)
 		default:
@@ -172,7 +160,7 @@ func (v *Volume) locateMapped(r *request, runs []run, p []byte, place uint64, to
 		if !cached {
 			pages, err := v.reader.pages(r, []format.Ref{ref})
 			if err != nil {
-				return nil, notBegun(err)
+				return nil, err
 			}
 			page = pages[0]
 		}
@@ -181,19 +169,11 @@ func (v *Volume) locateMapped(r *request, runs []run, p []byte, place uint64, to
 			if refs[0] == format.Damaged {
 				return nil, v.unmapped(place)
 			}
-			runs = addRun(runs, run{p[:n*block], place, refs[0]})
+			runs = addRun(runs, run{p: p[:n*block], place: place, ref: refs[0]})
 			refs, p, place = refs[n:], p[n*block:], place+uint64(n)
 		}
 	}
 	return runs, nil
-}
-
-// notBegun turns errBegun into errWait, for a read that needs further I/O afterwards.
-func notBegun(err error) error {
-	if errors.Is(err, errBegun) {
-		return errWait
-	}
-	return err
 }
 
 var errUnmapped = errors.New("the part of the map that named its objects was lost; write the blocks again")

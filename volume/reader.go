@@ -125,25 +125,30 @@ func (rd *reader) memory() uint64 {
 	return n
 }
 
-// readStored fills p with consecutive blocks of an object.
+// readStored fills p with consecutive blocks of an object, as they are stored.
 func (rd *reader) readStored(r *request, p []byte, ref format.Ref) error {
 	if ref == format.Hole {
 		clear(p)
 		return nil
 	}
-	o, err := rd.state.objectOf(r, ref)
+	return rd.readRun(r, run{p: p, ref: ref})
+}
+
+// readRun reads one run. No run is a hole: see addRun.
+func (rd *reader) readRun(r *request, c run) error {
+	o, err := rd.state.objectOf(r, c.ref)
 	if err != nil {
 		return err
 	}
-	return rd.readObject(r, p, o, ref)
+	return rd.readObject(r, c, o)
 }
 
-// readObject is readStored for an object that is already known.
-func (rd *reader) readObject(r *request, p []byte, o layout.Object, ref format.Ref) error {
+// readObject is readRun for an object that is already known.
+func (rd *reader) readObject(r *request, c run, o layout.Object) error {
 	if o.Version != format.Version2 {
-		return rd.readVersion1(r, p, o, ref)
+		return rd.readVersion1(r, c, o)
 	}
-	err := rd.readVersion2(r, p, o, ref)
+	err := rd.readVersion2(r, c, o)
 	if errors.Is(err, format.ErrCorrupt) && r.noWait {
 		if rd.store.copies != nil { // the retry may read another copy
 			rd.store.copies.Suspect(o.String())
@@ -153,26 +158,27 @@ func (rd *reader) readObject(r *request, p []byte, o layout.Object, ref format.R
 	// The cached checksums may be damaged, or an operator may have restored the object.
 	if errors.Is(err, format.ErrCorrupt) && rd.store.copies == nil {
 		rd.forget(o)
-		err = rd.readVersion2(r, p, o, ref)
+		err = rd.readVersion2(r, c, o)
 	}
 	if errors.Is(err, format.ErrCorrupt) {
 		rd.fronts.Remove(o.Name)
 		err = rd.store.tryEachCopy(o.String(), err, func(one objects.Store) error {
 			other := *r
 			other.from = one
-			return rd.readVersion2(&other, p, o, ref)
+			return rd.readVersion2(&other, c, o)
 		})
-		if err != nil && rd.hasMoved(r, o, ref) { // the intact copies may have deleted it meanwhile
+		if err != nil && rd.hasMoved(r, o, c.ref) { // the intact copies may have deleted it meanwhile
 			return errMoved
 		}
 	}
 	// The copies may be damaged in different blocks. A half beyond the object would count as moved, again and again.
-	half, isWithin := len(p)/block/2, ref.Block()+len(p)/block <= format.MaxBlocks
+	half, isWithin := c.blocks()/2, c.ref.Block()+c.blocks() <= format.MaxBlocks
 	if errors.Is(err, format.ErrCorrupt) && rd.store.copies != nil && half > 0 && isWithin {
-		if err := rd.readObject(r, p[:half*block], o, ref); err != nil {
+		first, rest := c.cut(half)
+		if err := rd.readObject(r, first, o); err != nil {
 			return err
 		}
-		return rd.readObject(r, p[half*block:], o, ref.Plus(uint64(half)))
+		return rd.readObject(r, rest, o)
 	}
 	if errors.Is(err, format.ErrCorrupt) {
 		err = rd.damaged(o, err)
@@ -186,28 +192,30 @@ func (rd *reader) hasMoved(r *request, o layout.Object, ref format.Ref) bool {
 	return errors.Is(err, errMoved) || err == nil && now.Name != o.Name
 }
 
-// readVersion2 fills p with consecutive blocks of an object that begins with their checksums.
-func (rd *reader) readVersion2(r *request, p []byte, o layout.Object, ref format.Ref) error {
-	front, err := rd.frontOf(r, o, ref)
+// readVersion2 reads a run from an object that begins with the checksums of its blocks.
+func (rd *reader) readVersion2(r *request, c run, o layout.Object) error {
+	front, err := rd.frontOf(r, o, c.ref)
 	if err != nil {
 		return err
 	}
-	index, ok := front.Find(ref, len(p)/block)
+	index, ok := front.Find(c.ref, c.blocks())
 	if !ok && rd.state.isOld(r) {
 		return errMoved
 	}
 	if !ok {
-		return fmt.Errorf("%w: it has no block %v", format.ErrCorrupt, ref)
+		return fmt.Errorf("%w: it has no block %v", format.ErrCorrupt, c.ref)
 	}
+
 	if r.noWait {
-		err = rd.fetchOrQueue(r, p, o, ref, front, index)
+		r.coming, err = rd.getNow(front.name, o.Offset(index), c.p)
+		front.noteTry(err == nil)
 	} else {
-		err = rd.fetch(r, p, o, ref, index)
+		err = rd.fetch(r, c.p, o, c.ref, index)
 	}
 	if err != nil {
 		return err
 	}
-	if err := verifyBlocks(p, ref, front.Sums[index:]); err != nil {
+	if err := rd.accept(&c, o.Name, front.Sums[index:]); err != nil {
 		return err
 	}
 	if r.from != nil {
@@ -216,29 +224,36 @@ func (rd *reader) readVersion2(r *request, p []byte, o layout.Object, ref format
 	return nil
 }
 
-// verifyBlocks compares consecutive blocks with their checksums.
-func verifyBlocks(p []byte, ref format.Ref, sums []uint32) error {
-	for i := range len(p) / block {
-		if at := ref.Plus(uint64(i)); format.Sum(p[i*block:], at) != sums[i] {
+// accept verifies and decrypts a run that a store has filled from an object. The read cache gets the run in between:
+// it must have neither wrong blocks nor plaintext. After an error, the run is as the store has left it.
+func (rd *reader) accept(c *run, object format.Name, sums []uint32) error {
+	for i := range c.blocks() {
+		if at := c.ref.Plus(uint64(i)); format.Sum(c.p[i*block:], at) != sums[i] {
 			return fmt.Errorf("%w: block %v", format.ErrCorrupt, at)
 		}
 	}
+	if c.keep {
+		rd.host.keep(object, c)
+	}
+	c.decrypt()
 	return nil
 }
 
-// readVersion1 fills p with consecutive blocks of an object that has a checksum after each block.
-func (rd *reader) readVersion1(r *request, p []byte, o layout.Object, ref format.Ref) error {
-	stored := rd.buffer(len(p) / block * format.StoredBlock)
+// readVersion1 reads a run from an object that has a checksum after each block.
+func (rd *reader) readVersion1(r *request, c run, o layout.Object) error {
+	stored := rd.buffer(c.blocks() * format.StoredBlock)
 	defer rd.buffers.Put(stored)
-	if err := rd.fetch(r, *stored, o, ref, ref.Block()); err != nil {
+	if err := rd.fetch(r, *stored, o, c.ref, c.ref.Block()); err != nil {
 		return err
 	}
-	for i := range len(p) / block {
-		b, err := format.OpenBlock((*stored)[i*format.StoredBlock:], ref.Plus(uint64(i)))
-		if err != nil {
-			return rd.damaged(o, err)
-		}
-		copy(p[i*block:], b)
+	sums := make([]uint32, c.blocks())
+	for i := range sums {
+		b := (*stored)[i*format.StoredBlock:][:format.StoredBlock]
+		sums[i] = format.StoredSum(b)
+		copy(c.p[i*block:], b[:block])
+	}
+	if err := rd.accept(&c, o.Name, sums); err != nil {
+		return rd.damaged(o, err)
 	}
 	return nil
 }
@@ -252,7 +267,8 @@ func (rd *reader) fetch(r *request, p []byte, o layout.Object, ref format.Ref, i
 func (rd *reader) get(r *request, p []byte, o layout.Object, ref format.Ref, off int64) error {
 	name := o.String()
 	if r.noWait {
-		return rd.getNow(name, off, p)
+		_, err := rd.getNow(name, off, p)
+		return err
 	}
 	if r.from != nil {
 		return rd.retryRead(r, name, func(ctx context.Context) (bool, error) {
@@ -268,9 +284,12 @@ func (rd *reader) get(r *request, p []byte, o layout.Object, ref format.Ref, off
 	})
 }
 
-// getNow reads a part of an object if that needs no waiting.
-func (rd *reader) getNow(name string, off int64, p []byte) error {
-	return [...]error{objects.NotBegun: errWait, objects.Begun: errBegun, objects.Done: nil}[objects.Fetch(rd.store.backend, name, off, p)]
+// getNow reads a part of an object if that needs no waiting. coming says that the kernel has begun to fetch the part.
+func (rd *reader) getNow(name string, off int64, p []byte) (coming bool, err error) {
+	if got := objects.Fetch(rd.store.backend, name, off, p); got != objects.Done {
+		return got == objects.Begun, errWait
+	}
+	return false, nil
 }
 
 // readUntilLost retries f, which reads a range of an object, while the store is unavailable. A

@@ -43,6 +43,7 @@ type request struct {
 	stream          bool // read ahead of a long sequence
 	forClient       bool // reads data for a client, so the host's read cache may answer
 	uncached        bool // don't cache map pages; see also isCollecting
+	coming          bool // set with errWait if the kernel has begun to fetch the blocks
 	paused          bool // a snapshot fails unless writes are paused for it
 
 	from  objects.Store // the only copy of the store that is read; nil for any

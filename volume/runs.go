@@ -9,16 +9,46 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/xts"
 )
 
 // run is a range of consecutive blocks that one request to the store reads.
 type run struct {
-	p     []byte
-	place uint64
-	ref   format.Ref // of the first block
+	p      []byte
+	place  uint64
+	ref    format.Ref // of the first block
+	places []uint64   // of each block, if joinRuns has made the run of several
+
+	key  *xts.Cipher // nil if the blocks stay as they are stored
+	keep bool        // the host's read cache is to get the blocks
 }
 
-func (c *run) end() uint64 { return c.place + uint64(len(c.p)/block) }
+func (c *run) blocks() int { return len(c.p) / block }
+func (c *run) end() uint64 { return c.place + uint64(c.blocks()) }
+
+// cut returns the first n blocks of a run, and the others.
+func (c *run) cut(n int) (first, rest run) {
+	first, rest = *c, *c
+	first.p, rest.p = c.p[:n*block], c.p[n*block:]
+	rest.place, rest.ref = c.place+uint64(n), c.ref.Plus(uint64(n))
+	if c.places != nil {
+		first.places, rest.places = c.places[:n], c.places[n:]
+	}
+	return first, rest
+}
+
+// decrypt turns verified blocks into plaintext. A block's place on the disk is its tweak.
+func (c *run) decrypt() {
+	switch {
+	case c.key == nil:
+	case c.places == nil:
+		c.key.Decrypt(c.p, c.place)
+	default:
+		for i, place := range c.places {
+			c.key.Decrypt(c.p[i*block:][:block], place)
+		}
+	}
+}
 
 // addRun adds a run, or fills it if it is a hole.
 func addRun(runs []run, c run) []run {
@@ -41,7 +71,7 @@ func joinRuns(runs []run, p []byte) (joined []run) {
 	for _, c := range sorted {
 		c.p, p = p[:len(c.p)], p[len(c.p):]
 		if i := len(joined) - 1; i >= 0 && joined[i].precedes(c.ref) {
-			joined[i].p = joined[i].p[:len(joined[i].p)+len(c.p)]
+			joined[i].join(c)
 		} else {
 			joined = append(joined, *c)
 		}
@@ -49,21 +79,27 @@ func joinRuns(runs []run, p []byte) (joined []run) {
 	return joined
 }
 
+// join extends the run by the next run of its object, whose buffer follows its own.
+func (c *run) join(next *run) {
+	if c.places == nil {
+		c.places = c.appendPlaces(nil)
+	}
+	c.p, c.places = c.p[:len(c.p)+len(next.p)], next.appendPlaces(c.places)
+}
+
+func (c *run) appendPlaces(places []uint64) []uint64 {
+	for place := c.place; place < c.end(); place++ {
+		places = append(places, place)
+	}
+	return places
+}
+
 // precedes reports whether a block follows the run in the run's object.
 func (c *run) precedes(ref format.Ref) bool {
 	return format.Run([]format.Ref{c.ref.Plus(uint64(len(c.p)/block - 1)), ref}) == 2
 }
 
-// readPlain is readRuns, and decrypts the runs.
-func (v *Volume) readPlain(r *request, runs []run) error {
-	err := v.readRuns(r, runs)
-	if err == nil {
-		v.keys.openRuns(r, runs)
-	}
-	return err
-}
-
-// readRuns fills runs from the host's read cache or from the store.
+// readRuns fills runs with plaintext, from the host's read cache or from the store.
 func (v *Volume) readRuns(r *request, runs []run) error {
 	if len(runs) == 0 {
 		return nil
@@ -71,7 +107,8 @@ func (v *Volume) readRuns(r *request, runs []run) error {
 	v.reclaim.noteStoreRead()
 	v.reader.fitCaches(v.Size())
 	for i := range runs {
-		v.reader.meter.note(uint64(len(runs[i].p) / block))
+		runs[i].key = v.keys.keyOf(r.top, runs[i].ref)
+		v.reader.meter.note(uint64(runs[i].blocks()))
 	}
 	if v.reader.host.serves(r) {
 		return v.reader.host.read(r, runs, v.readFromStore)
@@ -81,73 +118,63 @@ func (v *Volume) readRuns(r *request, runs []run) error {
 
 // readFromStore reads runs concurrently, because a randomly written disk has one run for each block.
 func (v *Volume) readFromStore(r *request, runs []run) error {
+	rd := &v.reader
 	switch {
 	case len(runs) == 0:
 		return nil
 	case r.oneTrip:
-		if len(v.reader.gatherRuns(r, runs)) > 0 {
+		if len(rd.gatherRuns(r, runs)) > 0 {
 			return errWait
 		}
 		return nil
 	case r.noWait && v.Batches():
 		return errWait
+	case len(runs) == 1 && rd.enqueue(r, runs[0]):
+		return errQueued
 	case len(runs) == 1:
-		r.queue.last = true
-		err := v.readRun(r, runs[0])
-		r.queue.last = false
-		return err
+		return rd.readRun(r, runs[0])
 	case v.Batches():
-		return v.readConcurrently(r, v.reader.gatherRuns(r, runs))
+		return v.readConcurrently(r, rd.gatherRuns(r, runs))
 	}
-	begun, others, err := v.fetchRuns(r, runs)
+
+	coming, others, err := rd.readCached(r, runs)
 	switch {
 	case err != nil:
 		return err
-	case r.noWait && len(others) > 0:
+	case r.noWait && len(coming)+len(others) > 0:
 		return errWait
-	case r.noWait && len(begun) > 0:
-		return errBegun
 	}
-	if err := v.readConcurrently(r, v.reader.gatherRuns(r, others)); err != nil {
+	if err := v.readConcurrently(r, rd.gatherRuns(r, others)); err != nil {
 		return err
 	}
-	for _, c := range begun {
-		if err := v.readRun(r, c); err != nil {
+	for _, c := range coming { // their disk works on all of them, so one thread can wait for each in turn
+		if err := rd.readRun(r, c); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// readRun reads one run. No run is a hole: see addRun.
-func (v *Volume) readRun(r *request, c run) error {
-	o, err := v.state.objectOf(r, c.ref)
-	if err != nil {
-		return err
-	}
-	return v.reader.readObject(r, c.p, o, c.ref)
-}
-
-// fetchRuns reads the runs that the store has cached. It returns the runs for which a disk has
-// started I/O, and the remaining runs.
-func (v *Volume) fetchRuns(r *request, runs []run) (begun, others []run, err error) {
+// readCached reads the runs that the page cache has. It returns those that the kernel is fetching now, and the others.
+func (rd *reader) readCached(r *request, runs []run) (coming, others []run, err error) {
 	quick := *r
 	quick.noWait = true
 	for _, c := range runs {
 		err := errWait
+		quick.coming = false
 		if !r.window || len(c.p) < minStreamed { // a long run of a window may bypass the page cache
-			err = v.readRun(&quick, c)
+			err = rd.readRun(&quick, c)
 		}
 		switch {
-		case errors.Is(err, errBegun):
-			begun = append(begun, c)
+		case errors.Is(err, errWait) && quick.coming:
+			coming = append(coming, c)
 		case errors.Is(err, errWait):
 			others = append(others, c)
 		case err != nil:
 			return nil, nil, err
 		}
 	}
-	return begun, others, nil
+	return coming, others, nil
 }
 
 func (v *Volume) readConcurrently(r *request, runs []run) error {
@@ -160,7 +187,7 @@ func (v *Volume) readConcurrently(r *request, runs []run) error {
 	for _, c := range runs {
 		own := *r // a request belongs to one goroutine
 		own.Context = ctx
-		g.Go(func() error { return v.readRun(&own, c) })
+		g.Go(func() error { return v.reader.readRun(&own, c) })
 	}
 	return g.Wait()
 }

@@ -25,7 +25,15 @@ var errAskHTTP = errors.New("no read line")
 
 // Gather reads many ranges of the copy's objects, mostly in one round trip. It leaves those undone that Get has to look at.
 func (c *Client) Gather(ctx context.Context, parts []*gather.Part) {
-	_ = c.readByLine(ctx, parts) // Get meets the error again
+	_ = c.gather(ctx, parts) // Get meets the error again
+}
+
+// gather lets a lone range join those of other goroutines.
+func (c *Client) gather(ctx context.Context, parts []*gather.Part) error {
+	if len(parts) == 1 {
+		return c.convoys.get(ctx, parts[0], c.readByLine)
+	}
+	return c.readByLine(ctx, parts)
 }
 
 // getByLine is Get by a read line. The error is errAskHTTP, unless the agent can't be reached.
@@ -35,7 +43,7 @@ func (c *Client) getByLine(ctx context.Context, name string, off int64, p []byte
 		return errAskHTTP
 	}
 	part := gather.Part{Copy: c.id, Name: n, Off: off, P: p}
-	if err := c.convoys.get(ctx, &part, c.readByLine); err != nil || part.Done {
+	if err := c.gather(ctx, []*gather.Part{&part}); err != nil || part.Done {
 		return err
 	}
 	return errAskHTTP

@@ -75,6 +75,17 @@ func (r *reader) gather(ctx context.Context, parts []*gather.Part, routeOf func(
 	wg.Wait()
 }
 
+// gatherOne is a gather of one range, and reports whether it has read the range.
+func (r *reader) gatherOne(ctx context.Context, text string, off int64, p []byte) bool {
+	n, ok := format.ParseName(text)
+	if !ok {
+		return false
+	}
+	part := &gather.Part{Name: n, Off: off, P: p}
+	r.gather(ctx, []*gather.Part{part}, func(n format.Name) route { return r.routeOf(ctx, n) })
+	return part.Done
+}
+
 // gatherBy reads a batch, or reads its ranges from their second copies if it is late.
 func (r *reader) gatherBy(ctx context.Context, b batch, routes map[format.Name]route) {
 	size := 0
@@ -102,15 +113,23 @@ func (r *reader) gatherBy(ctx context.Context, b batch, routes map[format.Name]r
 	}
 }
 
-// routeOf returns the best copies for an object. It returns none if the best copy is on this host, does not answer, or was late.
+// routeOf returns the best copies for an object. It returns none if the best copy is on this host or does not answer,
+// and leaves out a copy that was late.
 func (r *reader) routeOf(ctx context.Context, n format.Name) route {
 	all, _ := r.registry.sources(n)
 	second := r.steer(ctx, n, all)
-	if len(all) == 0 || all[0].folder.Load() != nil || !all[0].answers() {
+	switch {
+	case len(all) == 0 || all[0].folder.Load() != nil || !all[0].answers():
 		return route{}
+	case !all[0].wasLate():
+		return route{all[0], second}
+	case second != nil && !second.wasLate():
+		return route{first: second}
 	}
-	if late := all[0].late.Load(); late != nil && time.Since(*late) < gatherPause {
-		return route{}
-	}
-	return route{all[0], second}
+	return route{}
+}
+
+func (m *member) wasLate() bool {
+	late := m.late.Load()
+	return late != nil && time.Since(*late) < gatherPause
 }

@@ -115,21 +115,3 @@ func (r *reader) steer(ctx context.Context, n format.Name, all []*member) (secon
 	}
 	return all[1]
 }
-
-// getHedged is a quick read of a range from m, or from second if m is late.
-func (r *reader) getHedged(ctx context.Context, m, second *member, name string, off int64, p []byte) (err error) {
-	var spare []byte
-	outrun := r.gets.of(len(p)).race(ctx, func(ctx context.Context) bool {
-		err = r.readFrom(ctx, m, true, func(ctx context.Context, o objects.Store) error { return o.Get(ctx, name, off, p) })
-		return err == nil
-	}, func(ctx context.Context) bool {
-		spare = make([]byte, len(p))
-		return r.readFrom(ctx, second, false, func(ctx context.Context, o objects.Store) error { return o.Get(ctx, name, off, spare) }) == nil
-	})
-	if !outrun {
-		return err
-	}
-	m.outrun.Store(new(time.Now()))
-	copy(p, spare)
-	return nil
-}

@@ -89,7 +89,7 @@ func TestALateCopyIsOutrun(t *testing.T) {
 			r.first.late.Store(nil) // the machine may be busy
 			r.first.noteAnswer(nil)
 			part := &gather.Part{Name: n, Off: 7, P: make([]byte, 100)}
-			s.reader.gets.of(100).credit, s.reader.gathers.of(100).credit = hedgeCost, hedgeCost
+			s.reader.gathers.of(100).credit = hedgeCost
 			if gathered {
 				s.Gather(t.Context(), []*gather.Part{part})
 			} else {

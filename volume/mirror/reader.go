@@ -23,8 +23,8 @@ type reader struct {
 	registry *registry
 	suspects *suspects
 
-	whole         objects.Store // all copies; a single copy passes it every call that is no read
-	gets, gathers paces
+	whole   objects.Store // all copies; a single copy passes it every call that is no read
+	gathers paces
 }
 
 // get implements [Store.Get].
@@ -32,16 +32,16 @@ func (r *reader) get(ctx context.Context, name string, off int64, p []byte) erro
 	if f := r.registry.localCopy(name); f != nil && f.Get(ctx, name, off, p) == nil {
 		return nil
 	}
-	var hedged func(m, second *member) error
-	if len(p) <= quickRead {
-		hedged = func(m, second *member) error { return r.getHedged(ctx, m, second, name, off, p) }
+	quick := len(p) <= quickRead
+	if quick && !objects.IsInBackground(ctx) && r.gatherOne(ctx, name, off, p) {
+		return nil
 	}
-	return r.read(ctx, name, hedged, func(ctx context.Context, o objects.Store) error { return o.Get(ctx, name, off, p) })
+	return r.read(ctx, name, quick, func(ctx context.Context, o objects.Store) error { return o.Get(ctx, name, off, p) })
 }
 
 // tail implements [Store.Tail].
 func (r *reader) tail(ctx context.Context, name string, most int64) (b []byte, err error) {
-	err = r.read(ctx, name, nil, func(ctx context.Context, o objects.Store) (err error) {
+	err = r.read(ctx, name, false, func(ctx context.Context, o objects.Store) (err error) {
 		b, err = o.Tail(ctx, name, most)
 		return err
 	})
@@ -68,8 +68,9 @@ func (r *reader) fetch(text string, off int64, p []byte) objects.Fetched {
 }
 
 // read asks copies for an object until one has it. A permanent error of a copy counts only if no other one can give the object later.
-// hedged, unless nil, makes the read a quick one, and replaces f for the first copy if a second copy is as good.
-func (r *reader) read(ctx context.Context, text string, hedged func(m, second *member) error, f func(context.Context, objects.Store) error) error {
+func (r *reader) read(
+	ctx context.Context, text string, quick bool, f func(context.Context, objects.Store) error,
+) error {
 	n, err := name(text)
 	if err != nil {
 		return err
@@ -85,14 +86,9 @@ func (r *reader) read(ctx context.Context, text string, hedged func(m, second *m
 	}
 	var damaged error
 	var away []error
-	second := r.steer(ctx, n, all)
+	r.steer(ctx, n, all)
 	for i, m := range all {
-		if i == 0 && second != nil && hedged != nil {
-			err = hedged(m, second)
-		} else {
-			err = r.readFrom(ctx, m, hedged != nil && i+1 < len(all), f)
-		}
-		switch {
+		switch err := r.readFrom(ctx, m, quick && i+1 < len(all), f); {
 		case err == nil:
 			r.scheduleRepair(n, lack, damaged != nil)
 			return nil
@@ -158,7 +154,7 @@ func (r *reader) readFrom(ctx context.Context, m *member, quick bool, f func(con
 		defer cancel()
 	}
 	err := m.do(ctx, func(ctx context.Context, c *copies.Client) error { return f(ctx, c) })
-	if quick && ctx.Err() != nil && !errors.Is(context.Cause(ctx), errOutrun) {
+	if quick && ctx.Err() != nil {
 		m.noteAnswer(err)
 	}
 	return err

@@ -15,15 +15,12 @@ type export struct {
 	name     string
 	flags    uint16
 	disk     Disk
-	quick    Quick            // the disk, if it is one
-	fetcher  Fetcher          // the same
-	queuer   fastread.Queuer  // the same
-	batcher  fastread.Batcher // the same
-	lender   fastread.Lender  // the same
-	mapper   Mapper           // the same
-	snapshot Snapshot         // nil for the disk
-	reads    *buffers         // memory for data
-	writes   *buffers         // the same: writes may wait for long
+	quick    Quick           // the disk, if it is one
+	lender   fastread.Lender // the same
+	mapper   Mapper          // the same
+	snapshot Snapshot        // nil for the disk
+	reads    *buffers        // memory for data
+	writes   *buffers        // the same: writes may wait for long
 }
 
 // errNoExport means that the client asks for what this server never has.
@@ -32,9 +29,6 @@ var errNoExport = errors.New("there is no such export")
 func (s *server) diskExport(disk Disk) *export {
 	e := &export{name: s.opts.Name, flags: exportFlags, disk: disk, reads: s.newMemory(), writes: s.newMemory()}
 	e.quick, _ = disk.(Quick)
-	e.fetcher, _ = disk.(Fetcher)
-	e.queuer, _ = disk.(fastread.Queuer)
-	e.batcher, _ = disk.(fastread.Batcher)
 	e.lender, _ = disk.(fastread.Lender)
 	e.mapper, _ = disk.(Mapper)
 	return e

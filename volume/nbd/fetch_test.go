@@ -9,7 +9,7 @@ import (
 	"github.com/gravenio/graven/internal/network/nbdwire"
 )
 
-// fetching is a disk that begins all reads and writes. The read at offset 0 waits.
+// fetching is a disk that has the bytes at odd offsets at hand, and begins all writes. The read at offset 0 waits.
 type fetching struct {
 	memory
 	goOn chan struct{}
@@ -19,8 +19,6 @@ type endedTicket struct{}
 
 func (endedTicket) Ended() bool { return true }
 func (endedTicket) Wait() error { return nil }
-
-func (f *fetching) Fetch(context.Context, []byte, uint64) (done, begun bool) { return false, true }
 
 func (f *fetching) ReadNow(ctx context.Context, p []byte, off uint64) bool {
 	return off%2 == 1 && f.memory.Read(ctx, p, off) == nil
@@ -42,7 +40,7 @@ func (f *fetching) Start(ctx context.Context, p []byte, off uint64) Ticket {
 }
 
 // Of the requests that arrive together, none waits for a read that the disk is slow with.
-func TestBegunReads(t *testing.T) {
+func TestSlowReadDelaysNoOther(t *testing.T) {
 	t.Parallel()
 	disk := newFetching()
 	wantNoneToWait(t, disk, disk.goOn)

@@ -15,21 +15,26 @@ const maxQueued = 128
 // goroutine that completes the reads of all connections sends their replies, as far as the socket takes them at once.
 type queuedReads struct {
 	conn     *conn
-	batch    direct.Batch // used by the worker whose turn it is, which submits it before it waits for anything
-	count    atomic.Int32 // reads whose reply has not been sent
+	batch    direct.Batch     // used by the worker whose turn it is, which submits it before it waits for anything
+	one      [1]fastread.Read // the same; it saves an allocation for each read
+	count    atomic.Int32     // reads whose reply has not been sent
 	running  sync.WaitGroup
 	answered int // replies in the outbox since Flush; used by the completing goroutine
 }
 
 func (q *queuedReads) init(c *conn) { q.conn, q.batch.Flusher = c, q }
 
-// fetch reads as far as the disk can without waiting. A queued read no longer belongs to the caller.
-func (q *queuedReads) fetch(r *request) fastread.State {
-	c := q.conn
-	if c.queuer == nil || q.count.Load() >= maxQueued {
-		return c.fetch(r)
+// try reads as far as the disk can without waiting. A queued read no longer belongs to the caller.
+func (q *queuedReads) try(r *request) fastread.State {
+	var means fastread.Means
+	if q.count.Load() < maxQueued {
+		means = fastread.Means{Queue: &q.batch, Then: func(ok bool) { q.complete(r, ok) }}
 	}
-	state := c.queuer.FetchOrQueue(c.allowed, r.data, r.off, &q.batch, func(ok bool) { q.complete(r, ok) })
+	q.one[0] = fastread.Read{Off: r.off, P: r.data}
+	fastread.Try(q.conn.allowed, q.conn.quick, q.one[:], means)
+	state := q.one[0].State
+	q.one[0].P = nil
+
 	if state == fastread.Queued {
 		q.count.Add(1)
 		q.running.Add(1)
@@ -42,7 +47,7 @@ func (q *queuedReads) complete(r *request, ok bool) {
 	if !ok {
 		go func() {
 			defer q.end(1)
-			q.conn.finishRead(r, false)
+			q.conn.finishRead(r)
 		}()
 		return
 	}

@@ -54,13 +54,15 @@ func (q *queuing) ReadNow(ctx context.Context, p []byte, off uint64) bool {
 	return q.Read(ctx, p, off) == nil
 }
 
-func (q *queuing) FetchOrQueue(ctx context.Context, p []byte, off uint64, b *direct.Batch, then func(bool)) fastread.State {
-	if len(p) != queuedSize {
-		return fastread.StateOf(q.ReadNow(ctx, p, off), false)
+func (q *queuing) TryReads(ctx context.Context, reads []fastread.Read, m fastread.Means) {
+	switch r := &reads[0]; {
+	case len(r.P) == queuedSize && m.Queue != nil:
+		m.Queue.Add(q.file, int64(r.Off), r.P, m.Then)
+		q.queued.Add(1)
+		r.State = fastread.Queued
+	case q.ReadNow(ctx, r.P, r.Off):
+		r.State = fastread.Done
 	}
-	b.Add(q.file, int64(off), p, then)
-	q.queued.Add(1)
-	return fastread.Queued
 }
 
 // blockReads returns requests for so many blocks. Their cookies count from 0.

@@ -21,16 +21,16 @@ func (b *remoteReads) finish(c *conn) {
 		batch[i] = fastread.Read{Off: r.off, P: r.data}
 	}
 	if c.allowed.Err() == nil {
-		c.batcher.ReadBatch(c.allowed, batch)
+		fastread.Try(c.allowed, c.quick, batch, fastread.Means{Trip: true})
 	}
 	var alone sync.WaitGroup
 	defer alone.Wait()
 	for i, r := range all {
-		if batch[i].Done {
+		if batch[i].State == fastread.Done {
 			c.endFor(c.answer(r, OK, true))
 			r.release()
 		} else {
-			alone.Go(func() { c.finishRead(r, false) })
+			alone.Go(func() { c.finishRead(r) })
 		}
 	}
 	c.endFor(c.unlessGone(c.out.flush()))

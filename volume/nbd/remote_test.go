@@ -17,13 +17,12 @@ type batching struct {
 	batched atomic.Int64
 }
 
-func (*batching) Fetch(context.Context, []byte, uint64) (done, begun bool) { return false, false }
-func (*batching) Batches() bool                                            { return true }
-
-func (b *batching) ReadBatch(ctx context.Context, reads []fastread.Read) {
-	for i, r := range reads {
-		reads[i].Done = b.ReadNow(ctx, r.P, r.Off)
+func (b *batching) TryReads(ctx context.Context, reads []fastread.Read, m fastread.Means) {
+	if !m.Trip {
+		reads[0].State = fastread.Remote
+		return
 	}
+	fastread.Try(ctx, b.fetching, reads, m)
 	if len(reads) == maxRemote {
 		b.batched.Add(1)
 	}

@@ -34,7 +34,9 @@ type Quick interface {
 	Start(ctx context.Context, p []byte, off uint64) Ticket
 }
 
-// Fetcher is a Quick disk that can begin reads. One goroutine waits for all that have arrived together.
+// Fetcher is a Quick disk that can begin reads.
+//
+// Deprecated: the server calls only ReadNow.
 type Fetcher interface {
 	// Fetch is ReadNow. If the read is not done, begun says that its data are on their way, so that Read will not take long.
 	Fetch(ctx context.Context, p []byte, off uint64) (done, begun bool)

@@ -11,9 +11,8 @@ import (
 // worker does requests.
 type worker struct {
 	*conn
-	begun   batch
-	fetched reads
-	remote  remoteReads
+	begun  batch
+	remote remoteReads
 }
 
 // take does all quick reads, and begins all writes and reads from a near disk that have arrived. It returns when some have begun, or with a
@@ -67,19 +66,18 @@ func (w *worker) begin(r *request) (taken bool, err error) {
 	c := w.conn
 	switch {
 	case r.command == nbdwire.CmdRead && r.length <= maxCopied:
-		switch c.queued.fetch(r) {
+		switch c.queued.try(r) {
 		case fastread.Done:
 			defer r.release()
 			return true, c.answer(r, OK, c.more())
 		case fastread.Queued:
 			return true, nil
-		case fastread.Begun:
-			w.fetched = append(w.fetched, r)
-			return true, nil
-		}
-		if len(w.remote) > 0 || c.more() && c.batcher != nil && c.batcher.Batches() {
-			w.remote = append(w.remote, r)
-			return true, nil
+		case fastread.Remote:
+			if len(w.remote) > 0 || c.more() {
+				w.remote = append(w.remote, r)
+				return true, nil
+			}
+		case fastread.Undone:
 		}
 	case r.command == nbdwire.CmdWrite:
 		ctx := c.allowed
@@ -95,16 +93,8 @@ func (w *worker) begin(r *request) (taken bool, err error) {
 	return false, nil
 }
 
-// fetch reads as far as the disk can without waiting, and queues nothing.
-func (c *conn) fetch(r *request) fastread.State {
-	if c.fetcher != nil {
-		return fastread.StateOf(c.fetcher.Fetch(c.allowed, r.data, r.off))
-	}
-	return fastread.StateOf(c.quick.ReadNow(c.allowed, r.data, r.off), false)
-}
-
 // pending is how many requests have begun.
-func (w *worker) pending() int { return len(w.begun) + len(w.fetched) + len(w.remote) }
+func (w *worker) pending() int { return len(w.begun) + len(w.remote) }
 
 // more reports whether another request has arrived.
 func (c *conn) more() bool { return c.in.Buffered() >= nbdwire.RequestSize }
@@ -137,21 +127,11 @@ func (w *worker) finish(r *request, code Code) error {
 	case len(w.begun) == w.pending():
 		return w.begun.finish(w.conn)
 	case len(w.begun) == 0:
-		w.finishReads()
+		w.remote.finish(w.conn)
 		return nil
 	}
-	var reading sync.WaitGroup // writes wait for the log, and reads for a disk: neither for the other
+	var reading sync.WaitGroup // writes wait for the log, and reads for another host: neither for the other
 	defer reading.Wait()
-	reading.Go(w.finishReads)
+	reading.Go(func() { w.remote.finish(w.conn) })
 	return w.begun.finish(w.conn)
-}
-
-// finishReads rarely finds both kinds of reads: only while a copy comes to this host or leaves it.
-func (w *worker) finishReads() {
-	if len(w.remote) > 0 {
-		w.remote.finish(w.conn)
-	}
-	if len(w.fetched) > 0 {
-		w.fetched.finish(w.conn)
-	}
 }

@@ -57,50 +57,47 @@ func (g *Gateway) Discard(ctx context.Context, off, n uint64) error {
 	return g.write(ctx, func(v Volume) error { return v.Discard(ctx, off, n) })
 }
 
-// ReadNow implements nbd.Quick.
-func (g *Gateway) ReadNow(ctx context.Context, p []byte, off uint64) bool {
-	r := g.route.Load()
-	return r.first && r.own.ReadNow(ctx, p, off)
+// TryReads is for this module's NBD server. It leaves all undone on the second host of a migration, which confirms
+// each read.
+func (g *Gateway) TryReads(ctx context.Context, reads []fastread.Read, m fastread.Means) {
+	if r := g.route.Load(); r.first {
+		fastread.Try(ctx, r.own, reads, m)
+	}
 }
 
-// Fetch implements nbd.Fetcher.
+// ReadNow implements nbd.Quick.
+func (g *Gateway) ReadNow(ctx context.Context, p []byte, off uint64) bool {
+	return fastread.TryOne(ctx, g, p, off, fastread.Means{}) == fastread.Done
+}
+
+// Fetch is ReadNow. begun is always false.
+//
+// Deprecated: use [Gateway.ReadNow].
 func (g *Gateway) Fetch(ctx context.Context, p []byte, off uint64) (done, begun bool) {
-	r := g.route.Load()
-	if f, ok := r.own.(nbd.Fetcher); ok && r.first {
-		return f.Fetch(ctx, p, off)
-	}
 	return g.ReadNow(ctx, p, off), false
 }
 
-// FetchOrQueue implements fastread.Queuer.
-func (g *Gateway) FetchOrQueue(ctx context.Context, p []byte, off uint64, batch *direct.Batch, then func(ok bool)) fastread.State {
-	r := g.route.Load()
-	if q, ok := r.own.(fastread.Queuer); ok && r.first {
-		return q.FetchOrQueue(ctx, p, off, batch, then)
-	}
-	return fastread.StateOf(g.Fetch(ctx, p, off))
+// FetchOrQueue is TryReads for one read, with a queue.
+//
+// Deprecated: use [Gateway.ReadNow].
+func (g *Gateway) FetchOrQueue(
+	ctx context.Context, p []byte, off uint64, batch *direct.Batch, then func(ok bool),
+) fastread.State {
+	return fastread.TryOne(ctx, g, p, off, fastread.Means{Queue: batch, Then: then})
 }
 
-// Batches implements fastread.Batcher.
+// Batches reports whether this host has the volume, and all its stored blocks are on other hosts.
 func (g *Gateway) Batches() bool {
-	b := g.batcher()
-	return b != nil && b.Batches()
-}
-
-// ReadBatch implements fastread.Batcher.
-func (g *Gateway) ReadBatch(ctx context.Context, reads []fastread.Read) {
-	if b := g.batcher(); b != nil {
-		b.ReadBatch(ctx, reads)
-	}
-}
-
-// batcher returns nil on the second host of a migration, which confirms each read.
-func (g *Gateway) batcher() fastread.Batcher {
 	r := g.route.Load()
-	if b, ok := r.own.(fastread.Batcher); ok && r.first {
-		return b
-	}
-	return nil
+	b, ok := r.own.(interface{ Batches() bool })
+	return ok && r.first && b.Batches()
+}
+
+// ReadBatch is TryReads with a round trip.
+//
+// Deprecated: use [Gateway.Read].
+func (g *Gateway) ReadBatch(ctx context.Context, reads []fastread.Read) {
+	g.TryReads(ctx, reads, fastread.Means{Trip: true})
 }
 
 // Lend implements fastread.Lender.

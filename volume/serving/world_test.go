@@ -263,14 +263,6 @@ func (v *fakeVolume) ReadNow(ctx context.Context, p []byte, off uint64) bool {
 	return v.Read(ctx, p, off) == nil
 }
 
-func (v *fakeVolume) Batches() bool { return true }
-
-func (v *fakeVolume) ReadBatch(ctx context.Context, reads []fastread.Read) {
-	for i, r := range reads {
-		reads[i].Done = v.ReadNow(ctx, r.P, r.Off)
-	}
-}
-
 func (v *fakeVolume) Start(ctx context.Context, p []byte, off uint64) nbd.Ticket {
 	return ticket{v.Write(ctx, p, off)}
 }
@@ -416,8 +408,7 @@ func (h *host) tryRead(ctx context.Context) (byte, error) {
 	if h.ReadNow(ctx, p, 0) {
 		return p[0], nil
 	}
-	batch := []fastread.Read{{P: p}}
-	if h.ReadBatch(ctx, batch); batch[0].Done {
+	if fastread.TryOne(ctx, h, p, 0, fastread.Means{Trip: true}) == fastread.Done {
 		return p[0], nil
 	}
 	err := h.Read(ctx, p, 0)

@@ -78,9 +78,9 @@ func keyMutations() []mutate.Mutation {
 		one("wrong keys stop the open", "keyring.go", "datakeys.Digest(keys) != k.Digest || ", ""),
 		one("a plain disk is not taken for encrypted", "keys.go", "e.isOn() && top.Keys == nil", "false"),
 		one("a clone's key begins with its own segments", "layout/keys.go", "lastSegment+1", "lastSegment+2"),
-		one("a reference selects its key", "keyring.go", "k.ciphers[i].Decrypt", "k.own().Decrypt"),
+		one("a reference selects its key", "keyring.go", "return k.ciphers[i]", "return k.own()"),
 		one("stages have ciphertext", "stagewrite.go", "v.keys.sealTo(r.piece.data, p, off)", "copy(r.piece.data, p)"),
-		one("windows have plaintext", "read.go", "v.keys.openRuns(r, runs)", "_ = runs"),
+		one("a joined run is decrypted by its places", "runs.go", "case c.places == nil:", "case true:"),
 	}
 }
 

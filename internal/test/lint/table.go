@@ -283,8 +283,8 @@ func Table() []Package {
 		}},
 		// Admits the clients of a published volume, and discards their late writes.
 		{Path: "volume/internal/admission", Imports: []string{
-			"identity", "internal/published/gatewayconn", "internal/published/roster", "volume/internal/direct",
-			"volume/internal/fastread", "volume/nbd",
+			"identity", "internal/published/gatewayconn", "internal/published/roster", "volume/internal/fastread",
+			"volume/nbd",
 		}},
 		// Negotiates with NBD clients, and forwards each connection to its volume's gateway.
 		{Path: "internal/published/nbdproxy", Imports: []string{
@@ -335,7 +335,7 @@ func Table() []Package {
 			"volume/internal/direct", "volume/internal/fastread", "volume/internal/gather", "volume/internal/lookup",
 			"volume/internal/needs", "volume/internal/pace", "volume/internal/readcache", "volume/internal/reserve",
 			"volume/internal/staging", "volume/internal/xts", "volume/layout", "volume/objects",
-		}, Tests: []string{"openapi", "volume/internal/adoption", "volume/internal/scope"}},
+		}, Tests: []string{"openapi", "volume/internal/adoption", "volume/internal/scope", "volume/nbd"}},
 		// A volume's store, which another one can take over while the volume is used.
 		{Path: "volume/move", Imports: []string{
 			"volume/format", "volume/internal/direct", "volume/internal/gather", "volume/internal/needs",

@@ -3,7 +3,6 @@ package admission
 import (
 	"context"
 
-	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/fastread"
 	"github.com/gravenio/graven/volume/nbd"
 )
@@ -58,24 +57,12 @@ func (s *session) Allocation(ctx context.Context, off, n uint64, f func(n uint64
 
 // ReadNow implements nbd.Quick.
 func (s *session) ReadNow(ctx context.Context, p []byte, off uint64) bool {
-	return s.alone.Load() && s.Volume.ReadNow(ctx, p, off)
+	return fastread.TryOne(ctx, s, p, off, fastread.Means{}) == fastread.Done
 }
 
-// Fetch implements nbd.Fetcher.
-func (s *session) Fetch(ctx context.Context, p []byte, off uint64) (done, begun bool) {
-	if !s.alone.Load() {
-		return false, false
+// TryReads implements fastread.Trier. The reads of a shared volume need a confirmation, and stay undone.
+func (s *session) TryReads(ctx context.Context, reads []fastread.Read, m fastread.Means) {
+	if s.alone.Load() {
+		fastread.Try(ctx, s.Volume, reads, m)
 	}
-	return s.Volume.Fetch(ctx, p, off)
 }
-
-// FetchOrQueue implements fastread.Queuer.
-func (s *session) FetchOrQueue(ctx context.Context, p []byte, off uint64, batch *direct.Batch, then func(ok bool)) fastread.State {
-	if q, ok := s.Volume.(fastread.Queuer); ok && s.alone.Load() {
-		return q.FetchOrQueue(ctx, p, off, batch, then)
-	}
-	return fastread.StateOf(s.Fetch(ctx, p, off))
-}
-
-// Batches implements fastread.Batcher.
-func (s *session) Batches() bool { return s.alone.Load() && s.Volume.Batches() }

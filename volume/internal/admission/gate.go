@@ -28,10 +28,8 @@ const (
 type Volume interface {
 	nbd.Disk
 	nbd.Quick
-	nbd.Fetcher
 	nbd.Settler
 	nbd.Mapper
-	fastread.Batcher
 	fastread.Lender
 	// Confirm returns nil when the log's replicas have said, after the call, that no other process has opened the log.
 	Confirm(ctx context.Context) error

@@ -187,7 +187,6 @@ func (g *gateway) commit() {
 }
 
 func (*gateway) Size() uint64                        { return 1 << 20 }
-func (*gateway) Batches() bool                       { return false }
 func (g *gateway) Confirm(ctx context.Context) error { return g.inLog(ctx, func() {}) }
 
 func (g *gateway) Settle(ctx context.Context) (err error) {
@@ -218,8 +217,8 @@ func (g *gateway) Start(ctx context.Context, p []byte, off uint64) nbd.Ticket {
 	return ticket(ctx.Done())
 }
 
-func (g *gateway) Fetch(ctx context.Context, p []byte, off uint64) (done, begun bool) {
-	return g.Read(ctx, p, off) == nil, false
+func (g *gateway) ReadNow(ctx context.Context, p []byte, off uint64) bool {
+	return g.Read(ctx, p, off) == nil
 }
 
 func (g *gateway) Read(ctx context.Context, p []byte, off uint64) error {

@@ -1,6 +1,6 @@
-// Package fastread has three shortcuts between the NBD server and a volume: small reads from this host
-// need no goroutine, small reads from another host share a round trip, and large reads send what was read
-// ahead without copying it.
+// Package fastread has two shortcuts between the NBD server and a volume. A [Trier] does small reads without a
+// goroutine for each: from memory, by a queue on this host, or in one round trip to another host. A [Lender] sends
+// what was read ahead without copying it.
 //
 // # What it promises
 //
@@ -12,5 +12,5 @@
 //
 // # Concurrency
 //
-// A [Queuer], a [Batcher] and a [Lender] may be called from any goroutine. A [Loan] belongs to one goroutine.
+// A [Trier] and a [Lender] may be called from any goroutine. A [Loan] belongs to one goroutine.
 package fastread
