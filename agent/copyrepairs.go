@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// newCopyRepairs returns a queue for the IDs of volumes that lack copies, and that no gateway serves.
+// newCopyRepairs returns a queue for the IDs of volumes that no gateway serves, and that lack copies or have garbage.
 func newCopyRepairs() *retryQueue[string, string] {
 	itself := func(volume string) string { return volume }
 	return newRetryQueue(itself, itself)
 }
 
-// repairCopies has Options.Tend complete a volume's copies.
+// repairCopies has Options.Tend complete a volume's copies, and collect their garbage.
 func (a *Agent) repairCopies(ctx context.Context, volume *string) error {
 	begun, log := time.Now(), a.log.With("volume", *volume)
 	log.Info("completing the copies of a volume that no gateway serves")

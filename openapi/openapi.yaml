@@ -7066,6 +7066,11 @@ components:
           format: int64
           description: The part of `stored_bytes` that the disk no longer needs and that is about to be deleted, as far as is known.
           minimum: 0
+        garbage_bytes: &garbage
+          type: integer
+          format: int64
+          description: The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate. Gateways before 0.11.0 don't report it.
+          minimum: 0
         unstored_bytes: &unstored
           type: integer
           format: int64
@@ -7146,6 +7151,7 @@ components:
         used_bytes: *used
         stored_bytes: *stored
         freeing_bytes: *freeing
+        garbage_bytes: *garbage
         unstored_bytes: *unstored
         unstored_seconds:
           type: integer

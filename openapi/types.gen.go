@@ -4987,6 +4987,9 @@ type ReportVolumeRequest struct {
 	// FreeingBytes The part of `stored_bytes` that the disk no longer needs and that is about to be deleted, as far as is known.
 	FreeingBytes int64 `json:"freeing_bytes,omitempty,omitzero"`
 
+	// GarbageBytes The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate. Gateways before 0.11.0 don't report it.
+	GarbageBytes int64 `json:"garbage_bytes,omitempty,omitzero"`
+
 	// LastSegment Names the newest segment in the store; its number is 0 before the first. With the checkpoint, it tells daemons what a complete copy must have.
 	LastSegment string `json:"last_segment,omitempty,omitzero"`
 
@@ -6317,6 +6320,9 @@ type VolumeReport struct {
 
 	// FreeingBytes The part of `stored_bytes` that the disk no longer needs and that is about to be deleted, as far as is known.
 	FreeingBytes int64 `json:"freeing_bytes,omitempty,omitzero"`
+
+	// GarbageBytes The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate. Gateways before 0.11.0 don't report it.
+	GarbageBytes int64 `json:"garbage_bytes,omitempty,omitzero"`
 
 	// LastSegment Names the newest segment in the store; its number is 0 before the first. With the checkpoint, it tells daemons what a complete copy must have.
 	LastSegment string `json:"last_segment,omitempty,omitzero"`

@@ -56,6 +56,7 @@ func checkVolumeReport(r *VolumeReport) error {
 		{"used_bytes", r.UsedBytes},
 		{"stored_bytes", r.StoredBytes},
 		{"freeing_bytes", r.FreeingBytes},
+		{"garbage_bytes", r.GarbageBytes},
 		{"unstored_bytes", r.UnstoredBytes},
 		{"format_version", int64(r.FormatVersion)},
 		{"uncopied_bytes", r.UncopiedBytes},

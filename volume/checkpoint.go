@@ -38,7 +38,7 @@ import (
 // # Triggers
 //
 //	startIfDue          after each head: enough segments, a snapshot change, or a hold
-//	startForGarbage     the volume is idle, and has enough garbage
+//	startForGarbage     the volume is idle, and has enough garbage for the fill of its store
 //	startForRoom        the store is full; as a last resort, trims overtake unstored writes
 //	startEarly          a migration needs a quick open
 //	startToShrinkIndex  a quiet volume has a large index
@@ -90,6 +90,7 @@ type checkpointer struct {
 	limits    limits
 	deleter   *deleter
 	wakeHeads func()
+	tight     func() bool // see Options.Tight
 
 	gc          collector          // used only by the checkpoint in progress
 	uncommitted []storedCheckpoint // what merger.run has stored, and no head names yet; guarded by state.mu
@@ -102,28 +103,48 @@ type checkpointer struct {
 
 func newCheckpointer(life lifetime, o *Options, l limits, io checkpointIO, d *deleter, wakeHeads func()) *checkpointer {
 	return &checkpointer{
-		checkpointIO: io, life: life, log: o.Log, limits: l, deleter: d, wakeHeads: wakeHeads,
+		checkpointIO: io, life: life, log: o.Log, limits: l, deleter: d, wakeHeads: wakeHeads, tight: o.Tight,
 		gc: collector{checkpointIO: io, rate: o.CollectRate},
 	}
 }
 
 // startIfDue starts a checkpoint if one is due and none is in progress.
 func (c *checkpointer) startIfDue() {
+	c.noteFill()
 	c.state.mu.Lock()
 	next := c.state.layout.NextMerge()
 	c.state.mu.Unlock()
 	c.start(next, 0)
 }
 
-// startForGarbage starts a checkpoint of an idle volume if that is likely to free space.
-func (c *checkpointer) startForGarbage() {
-	if !hasHeadRoom(c.log) {
-		return
+// noteFill tells the layout whether the store is tight, and reports that.
+func (c *checkpointer) noteFill() (tight bool) {
+	if c.tight == nil {
+		return false
 	}
+	tight = c.tight()
 	c.state.mu.Lock()
-	next := c.state.layout.RestMerge()
-	c.state.mu.Unlock()
-	c.start(next, idleCollectTime)
+	defer c.state.mu.Unlock()
+	c.state.layout.SetTight(tight)
+	return tight
+}
+
+// startForGarbage starts a checkpoint of an idle volume if that is likely to free space. It returns when to call it
+// again, or 0 if nothing changes before the next head.
+func (c *checkpointer) startForGarbage() (again time.Duration) {
+	if c.noteFill() && !c.deleter.isIdle() { // merged objects would take the room that is about to be freed
+		return tightAfter
+	}
+	if hasHeadRoom(c.log) {
+		c.state.mu.Lock()
+		next := c.state.layout.RestMerge()
+		c.state.mu.Unlock()
+		c.start(next, idleCollectTime)
+	}
+	if c.tight == nil {
+		return 0
+	}
+	return idleAfter // other volumes may fill the store
 }
 
 // start builds a checkpoint in the background, unless next is nil. collectTime sets the budget of

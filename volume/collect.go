@@ -31,8 +31,8 @@ type collector struct {
 }
 
 // collect compacts the objects that have few live blocks according to the new map. While the guest
-// writes, it moves at most as many blocks as were written since the last checkpoint, at a matching
-// rate, so that the guest keeps most of the store's bandwidth.
+// writes, it moves blocks in proportion to those that were written since the last checkpoint, at a matching
+// rate, so that the guest keeps its share of the store's bandwidth. layout/effort.go has the numbers.
 func (gc *collector) collect(ctx context.Context, m *merger) error {
 	pace, budget := gc.budget(m)
 	defer func() { gc.carryOver(m, budget, int(pace.Limit())) }()
@@ -140,9 +140,9 @@ func (gc *collector) pin(ctx context.Context, m *merger, groups []layout.Group) 
 // budget returns a limiter for the bytes that a checkpoint moves, and the most blocks to move.
 func (gc *collector) budget(m *merger) (*rate.Limiter, int) {
 	bytes := gc.rate
-	budget := int(float64(bytes) * m.collectTime.Seconds() / block)
+	budget := m.RestBudget(int(float64(bytes) * m.collectTime.Seconds() / block))
 	if m.collectTime == 0 {
-		budget = m.NewBlocks()
+		budget = m.BusyBudget()
 		bytes = max(bytes, gc.backlog.rate, 2*budget*block/int(max(1, time.Since(gc.lastRun).Seconds())))
 		budget += gc.backlog.blocks
 	}

@@ -9,8 +9,12 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
-// idleAfter is the time without new segments after which a volume counts as idle.
-const idleAfter = 10 * time.Second
+const (
+	// idleAfter is the time without new segments after which a volume counts as idle.
+	idleAfter = 10 * time.Second
+	// tightAfter is the pause between the short collections of an idle volume in a tight store.
+	tightAfter = time.Second
+)
 
 // headWriter commits heads: the log records that say which objects are valid. After each head, it
 // trims the log and starts the next checkpoint if that is due.
@@ -41,29 +45,42 @@ func (hw *headWriter) notify() { hw.wakeup.Notify() }
 // run commits all heads of this writer in order, so that no head names an older checkpoint or
 // segment than its predecessor. When the volume becomes idle, run starts garbage collection.
 func (hw *headWriter) run() {
-	idle := time.NewTimer(idleAfter)
+	idle, written := time.NewTimer(idleAfter), time.Now()
 	defer idle.Stop()
 	for {
 		select {
 		case <-hw.wakeup:
 		case <-idle.C:
-			hw.checkpoints.startForGarbage()
+			if again := hw.checkpoints.startForGarbage(); again > 0 {
+				idle.Reset(again)
+			}
 			continue
 		case <-hw.life.ctx.Done():
 			return
 		}
-		idle.Reset(idleAfter)
-		for {
-			more, err := hw.commitNext()
-			if err != nil {
+
+		before, _ := hw.newestSegment()
+		for more := true; more; {
+			var err error
+			if more, err = hw.commitNext(); err != nil {
 				hw.life.fail(err)
 				return
 			}
-			if !more {
-				break
-			}
 		}
+
+		after, tight := hw.newestSegment()
+		if after != before || !tight {
+			written = time.Now()
+		}
+		idle.Reset(max(tightAfter, idleAfter-time.Since(written)))
 	}
+}
+
+// newestSegment returns the last segment of the newest head, and whether the store is tight.
+func (hw *headWriter) newestSegment() (number uint64, tight bool) {
+	hw.state.mu.Lock()
+	defer hw.state.mu.Unlock()
+	return hw.state.layout.Head().LastSegment, hw.state.layout.IsTight()
 }
 
 // commitNext commits one head for everything that was stored since the last head. It reports

@@ -15,6 +15,10 @@ type Stats struct {
 	Stored uint64
 	// Freeing estimates the part of Stored that is garbage and about to be deleted.
 	Freeing uint64
+	// Garbage estimates the part of Stored that would be deleted if the store were tight. Tight says that it is; see
+	// [Options.Tight].
+	Garbage uint64
+	Tight   bool
 	// Checkpoint is the name of the newest checkpoint, or "" before the first; see
 	// [Volume.Reported].
 	Checkpoint string
@@ -52,6 +56,7 @@ func (v *Volume) Stats() Stats {
 	s.Freeing = v.deleter.pendingBytes()
 	v.state.mu.Lock()
 	s.Used = min(v.state.layout.Used()*block, v.Size())
+	s.Garbage, s.Tight = s.Freeing+v.state.layout.Garbage(), v.state.layout.IsTight()
 	s.Freeing += v.state.layout.Freeing()
 	s.PartlyPlain = hasPlain(v.state.layout.Top())
 	head := v.state.layout.Head()

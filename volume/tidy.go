@@ -28,10 +28,16 @@ func (v *Volume) Tidy(ctx context.Context, record func(context.Context) error) e
 	}
 	for done := false; !done; {
 		v.state.mu.Lock()
-		at := v.state.layout.Head().Checkpoint
+		at, merging := v.state.layout.Head().Checkpoint, v.state.layout.Merging()
 		v.state.mu.Unlock()
 		if err := record(ctx); err != nil {
 			return err
+		}
+		// Merged objects would take the room that is about to be freed. A later checkpoint is not registered yet.
+		if v.checkpoints.noteFill() && !merging {
+			if err := v.deleter.awaitIdle(ctx); err != nil {
+				return err
+			}
 		}
 		var next *layout.Merge
 		err := v.state.await(ctx, func() bool {

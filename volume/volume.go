@@ -102,6 +102,9 @@ type Options struct {
 	// CollectRate is how many bytes a second garbage collection may move while the volume is idle;
 	// 32 MiB if zero.
 	CollectRate int
+	// Tight reports whether the store is so full that garbage is collected as far as possible, at the cost of more
+	// writes. It is called every few seconds from any goroutine, and must not block. nil means never.
+	Tight func() bool
 
 	// SegmentBlocks is the maximum number of blocks in a segment; format.MaxBlocks if zero.
 	SegmentBlocks int

@@ -134,8 +134,13 @@ func (r *Reporter) Run(ctx context.Context) {
 func (r *Reporter) turn(ctx context.Context) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now := r.report()
+	s := r.stats()
+	now := r.reportOf(&s)
 	r.confirm(ctx)
+	// In a tight store, the objects that a checkpoint has dropped must not wait for the next turns.
+	if s.Tight && now.Checkpoint != r.last.Checkpoint && time.Since(r.old) >= NumbersEvery && r.record(ctx, now) == nil {
+		return
+	}
 	if r.isNews(&now) || time.Since(r.sent) >= NumbersEvery && now != r.last {
 		if err := r.send(ctx, now); err != nil && ctx.Err() == nil && !r.failed {
 			r.log.Warn("the control plane did not take a report on the volume; retrying", "err", err)
@@ -157,7 +162,10 @@ func (r *Reporter) Last(ctx context.Context) error { return r.Now(ctx) }
 func (r *Reporter) Record(ctx context.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now := r.report()
+	return r.record(ctx, r.report())
+}
+
+func (r *Reporter) record(ctx context.Context, now openapi.ReportVolumeRequest) error {
 	if r.find == nil || now.Checkpoint == r.told {
 		return nil
 	}
@@ -227,10 +235,14 @@ func NotOpened(ctx context.Context, api API, g Gateway, last *openapi.VolumeRepo
 
 func (r *Reporter) report() openapi.ReportVolumeRequest {
 	s := r.stats()
+	return r.reportOf(&s)
+}
+
+func (r *Reporter) reportOf(s *volume.Stats) openapi.ReportVolumeRequest {
 	out := r.g.request()
 	out.UsedBytes, out.StoredBytes, out.UnstoredBytes = int64(s.Used), int64(s.Stored), int64(s.Unstored)
 	out.FreeingBytes, out.Checkpoint, out.FormatVersion = int64(min(s.Freeing, s.Stored)), s.Checkpoint, int32(s.Version)
-	out.LastSegment = s.Segment
+	out.LastSegment, out.GarbageBytes = s.Segment, int64(min(s.Garbage, s.Stored))
 	if s.Unstored > 0 {
 		out.UnstoredSeconds = seconds(s.UnstoredSince)
 	}

@@ -182,6 +182,23 @@ func TestRecorded(t *testing.T) {
 	})
 }
 
+// In a tight store, each checkpoint is registered at the next turn, so that the objects that it has dropped can go.
+func TestTightStoreRegistersEachCheckpoint(t *testing.T) {
+	t.Parallel()
+	a := &api{}
+	now, told := volume.Stats{Tight: true, Stored: 9, Garbage: 7}, []string{}
+	r := New(a, Gateway{Volume: "v1"}, func() volume.Stats { return now }, slog.New(slog.DiscardHandler))
+	r.Recorded(func(context.Context) (*openapi.Volume, error) {
+		return &openapi.Volume{Report: &openapi.VolumeReport{Checkpoint: a.got[len(a.got)-1].Checkpoint}}, nil
+	}, func(checkpoint string) { told = append(told, checkpoint) })
+	for _, now.Checkpoint = range []string{"1", "2", "2", "3"} {
+		r.turn(t.Context())
+	}
+	if !slices.Equal(told, []string{"1", "2", "3"}) || len(a.got) != 3 || a.got[0].GarbageBytes != 7 {
+		t.Errorf("registered are %q, by the reports %+v", told, a.got)
+	}
+}
+
 // The report on a volume that can't be opened says so, and keeps the numbers of the last gateway, which nothing has changed.
 func TestNotOpened(t *testing.T) {
 	t.Parallel()

@@ -309,6 +309,8 @@ type Health struct {
 	ForGuests uint64
 	// InUse says that the disk has served guests in the last minute; false from agents before 0.10.0.
 	InUse bool
+	// Tight says that the disk is so full that gateways should collect all garbage; false from agents before 0.11.0.
+	Tight bool
 }
 
 // Health asks whether the disk still has the copy, and how both are.

@@ -13,6 +13,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/volumes/headroom"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/internal/scope"
@@ -313,6 +314,7 @@ type room struct {
 
 	ForGuests uint64 `json:"for_guests,omitempty"`
 	InUse     bool   `json:"in_use,omitempty"`
+	Tight     bool   `json:"tight,omitempty"`
 }
 
 func (h *handler) room(x *exchange) error {
@@ -324,6 +326,7 @@ func (h *handler) room(x *exchange) error {
 		return s.Err
 	}
 	r := room{Free: s.Free, Size: s.Size, ForGuests: h.disk.forGuests(s.Used, s.Free), InUse: h.isInUse()}
+	r.Tight = headroom.IsTight(s.Used, s.Free)
 	if x.snapshot == "" {
 		r.Damaged, r.Doubts = h.disk.damagedOf(x.copy, shownDamaged), h.disk.doubtsOf(x.copy)
 	}

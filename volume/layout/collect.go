@@ -8,9 +8,6 @@ import (
 )
 
 const (
-	// sparseBelow is the share of a group's blocks, in tenths, below which it is merged, and fullBelow that in a full store.
-	sparseBelow = 7
-	fullBelow   = 9
 	// manySmall is how many neighbours are merged though all their blocks are alive: a guest that writes little leaves a small segment
 	// every half minute.
 	manySmall = 16
@@ -22,11 +19,26 @@ const (
 type summary struct {
 	used    uint64 // blocks of the disk that hold data
 	dead    uint64 // blocks that neither the disk nor a snapshot needs
-	sparse  uint64 // those of them that a collection would free
-	unsure  uint64 // those of sparse that a clone may pin
 	deleted uint64 // blocks that only deleted snapshots need
 
+	roomy, tight yield // of a collection in such a store
+
 	frees []uint64 // by snapshot: blocks that its deletion frees
+}
+
+// yield is what a collection would free.
+type yield struct {
+	sparse uint64 // dead blocks in the groups that it would merge
+	unsure uint64 // those of sparse that a clone may pin
+}
+
+func yieldOf(all []Group, held int) (y yield) {
+	for _, g := range all {
+		if y.sparse += uint64(g.blocks - g.alive); g.Tree < held && g.alive > 0 {
+			y.unsure += uint64(g.blocks - g.alive)
+		}
+	}
+	return y
 }
 
 // usedBlocks returns how many blocks of the disk hold data.
@@ -55,11 +67,8 @@ func summarize(top *format.Checkpoint, o *Options, version uint32, spared map[fo
 			s.dead += uint64(e.Blocks - min(e.Alive, e.Blocks))
 		}
 	}
-	for _, g := range groups(top, o, version, sparseBelow, spared) {
-		if s.sparse += uint64(g.blocks - g.alive); g.Tree < held && g.alive > 0 {
-			s.unsure += uint64(g.blocks - g.alive)
-		}
-	}
+	s.roomy = yieldOf(groups(top, o, version, roomyBelow, spared), held)
+	s.tight = yieldOf(groups(top, o, version, tightBelow, spared), held)
 	return s
 }
 
@@ -132,12 +141,12 @@ func sparseAt(entries []format.Object, most, below int, spared map[format.Ref]in
 	n, alive, blocks := 0, 0, 0
 	for ; n < len(entries); n++ {
 		a, b := int(entries[n].Alive), int(entries[n].Blocks)
-		if a == 0 || alive+a > most || a*10 >= b*below && 2*b >= most || spared[entries[n].First] > 0 {
+		if a == 0 || alive+a > most || a*100 >= b*below && 2*b >= most || spared[entries[n].First] > 0 {
 			break
 		}
 		alive, blocks = alive+a, blocks+b
 	}
-	if alive*10 < blocks*below || n >= manySmall {
+	if alive*100 < blocks*below || n >= manySmall {
 		return n
 	}
 	return 0

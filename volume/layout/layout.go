@@ -50,6 +50,7 @@ type Layout struct {
 	merged      *merged               // a stored checkpoint that no head names yet
 	dropped     []Dropped             // see Dropped
 	futile      bool                  // the newest checkpoint has freed nothing, and nothing has come since
+	tight       bool                  // see [Layout.SetTight]
 	putOff      bool                  // see [Merge.PutOff]; of the newest checkpoint
 	awaiting    map[string]int        // by the name of a snapshot: how many callers wait for its checkpoint
 
@@ -259,7 +260,7 @@ func (l *Layout) Used() uint64 {
 
 // Freeing is how many bytes of the store the next checkpoints free, as far as is known.
 func (l *Layout) Freeing() uint64 {
-	return (l.sum.sparse - l.sum.unsure + l.sum.deleted) * format.BlockSize
+	return (l.yield().sparse - l.yield().unsure + l.sum.deleted) * format.BlockSize
 }
 
 // Unstored returns from which LSN on only the log has the changes, and since when the oldest of them has waited: 0 if it is in no

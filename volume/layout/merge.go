@@ -18,7 +18,7 @@ type Merge struct {
 
 	o       Options
 	version uint32
-	below   int // see sparseBelow
+	below   int // the percent of live blocks below which a group is merged
 	old     *format.Checkpoint
 	layer   *layer                // what is new
 	rows    map[uint64]segmentRow // its segments
@@ -74,7 +74,7 @@ func (l *Layout) EarlyMerge(segments int) *Merge {
 // RestMerge is NextMerge for when the guest rests: it is time as soon as that may free clearly more than it costs. If the last one has freed
 // nothing, it waits for new segments: each takes room in the log for its head.
 func (l *Layout) RestMerge() *Merge {
-	if l.merging || l.futile || !l.hasDeleted() && !l.mustDelete() && l.gain(l.sum.sparse) < uint64(l.o.SegmentBlocks/2)+4*uint64(l.top.Bytes())/format.BlockSize {
+	if l.merging || l.futile || !l.paysAtRest(l.yield().sparse) {
 		return nil
 	}
 	return l.startMerge()
@@ -101,7 +101,8 @@ func (l *Layout) startMerge() *Merge {
 	flatten := l.unsharing
 	l.unsharing = unsharing{}
 	return &Merge{
-		spared: l.spared, below: sparseBelow, records: slices.Clone(l.records), reading: maps.Clone(l.reading), holds: l.noting,
+		spared: l.spared, below: l.below(), records: slices.Clone(l.records), reading: maps.Clone(l.reading),
+		holds:  l.noting,
 		Before: l.head.Checkpoint, o: l.o, version: l.head.Version, old: l.top, layer: first, rows: rows, unsharing: flatten,
 	}
 }
@@ -129,16 +130,6 @@ func (l *Layout) Due() bool {
 	return len(l.layers) > 2 || l.waiting() >= mergeAt || l.merging && l.head.LastSegment >= l.layers[0].last.Number+uint64(l.checkpointAfter()) || l.mustMerge(l.head.Writers)
 }
 
-// fewSegments is after how many a checkpoint is made of a small disk.
-const fewSegments = 16
-
-// checkpointAfter returns after how many segments a checkpoint is made. Space is freed by checkpoints only, so that is a quarter of what the
-// disk holds, within limits.
-func (l *Layout) checkpointAfter() int {
-	quarter := int(l.sum.used / 4 / uint64(l.o.SegmentBlocks))
-	return min(l.o.CheckpointSegments, max(quarter, fewSegments))
-}
-
 // gain returns how many blocks of the store the next checkpoint can free, at most, if it frees some of what the last one knows.
 func (l *Layout) gain(known uint64) uint64 {
 	blocks, data := uint64(0), uint64(0)
@@ -151,7 +142,10 @@ func (l *Layout) gain(known uint64) uint64 {
 
 // Merged takes a checkpoint that has been stored. The next head names it.
 func (l *Layout) Merged(name format.Number, m *Merge) {
-	l.merged = &merged{name: name, top: m.Top, sum: m.sum, dropped: m.dropped, goesOn: m.IsAwaited() || m.PutOff || m.pinned || m.letsGo() || len(m.unsharing.copied) > 0, putOff: m.PutOff, reverts: m.Reverts()}
+	goesOn := m.IsAwaited() || m.PutOff || m.pinned || m.letsGo() || len(m.unsharing.copied) > 0 || m.below < l.below()
+	l.merged = &merged{
+		name: name, top: m.Top, sum: m.sum, dropped: m.dropped, goesOn: goesOn, putOff: m.PutOff, reverts: m.Reverts(),
+	}
 }
 
 // letsGo reports whether a snapshot or a clone has gone with this checkpoint. What they needed may have to be merged to be freed.

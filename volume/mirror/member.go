@@ -36,6 +36,7 @@ type member struct {
 	free    uint64 // bytes of its disk
 	size    uint64
 	full    bool
+	tight   bool      // see copies.Health
 	checked time.Time // when free was read
 	doubts  string    // see copies.Health
 
@@ -229,7 +230,7 @@ func (m *member) check(ctx context.Context) (damaged []string, err error) {
 			m.doubt()
 		}
 		m.free, m.size, m.forGuests, m.doubts, m.checked = h.Free, h.Size, h.ForGuests, h.Doubts, time.Now()
-		m.full = m.full && h.Free < min(fullBelow, h.Size/2)
+		m.full, m.tight = m.full && h.Free < min(fullBelow, h.Size/2), h.Tight
 	}
 	return h.Damaged, err
 }

@@ -67,6 +67,12 @@ func (m *member) isFull() bool {
 	return m.full || m.isStopped()
 }
 
+func (m *member) isTight() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.tight
+}
+
 func (m *member) setFull() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -142,7 +142,7 @@ func (w *writer) load(class reserve.Class) (l parts.Load) {
 		if complete++; m.answers() {
 			available++
 		}
-		l.Local = l.Local || m.folder.Load() != nil
+		l.Local, l.Tight = l.Local || m.folder.Load() != nil, l.Tight || m.answers() && m.isTight()
 		if free, size := m.room(class); size > 0 {
 			if l.Size == 0 || free < l.Free {
 				l.Fullest, l.Free, l.Size = m.disk, free, size

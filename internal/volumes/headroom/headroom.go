@@ -31,3 +31,9 @@ func Usable(rooms []int64, copies int) int64 {
 	}
 	return usable
 }
+
+// TightPercent is the fill of a store disk above which garbage gives way to data.
+const TightPercent = 70
+
+// IsTight reports whether a store disk with so many used and free bytes is beyond [TightPercent].
+func IsTight[Bytes int64 | uint64](used, free Bytes) bool { return used*100 > (used+free)*TightPercent }

@@ -5060,6 +5060,11 @@ export interface components {
             freeing_bytes?: number;
             /**
              * Format: int64
+             * @description The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate. Gateways before 0.11.0 don't report it.
+             */
+            garbage_bytes?: number;
+            /**
+             * Format: int64
              * @description The part of the log that the store does not have yet.
              */
             unstored_bytes: number;
@@ -5130,6 +5135,11 @@ export interface components {
              * @description The part of `stored_bytes` that the disk no longer needs and that is about to be deleted, as far as is known.
              */
             freeing_bytes?: number;
+            /**
+             * Format: int64
+             * @description The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate. Gateways before 0.11.0 don't report it.
+             */
+            garbage_bytes?: number;
             /**
              * Format: int64
              * @description The part of the log that the store does not have yet.

@@ -17,7 +17,7 @@ type DaemonDisk struct {
 	Copies, Damaged int
 	// Volumes counts the volumes that have a registered copy on the disk.
 	Volumes int
-	// NearlyFull says that the disk is fuller than [Options.FullPercent]. Leaving counts the copies
+	// NearlyFull says that the disk is fuller than [Options.FullPercent], garbage aside. Leaving counts the copies
 	// that are being moved to other disks for that reason.
 	NearlyFull bool
 	Leaving    int

@@ -3,6 +3,7 @@ package copies
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -17,7 +18,8 @@ func (v *View) CopiesToEvict(r *ReportDiskRequest, before []string) (ids []strin
 	v.RLock()
 	defer v.RUnlock()
 	t := v.t
-	if len(before) == 0 && !t.IsNearlyFull(&r.Disk) {
+	crowded := t.isCrowded(r.DaemonID, &r.Disk, r.Copies, time.Now())
+	if len(before) == 0 && !crowded {
 		return nil
 	}
 	lacking := t.fullThreshold(&r.Disk)*5/4 - r.FreeBytes // so that the next write does not make the disk nearly full again
@@ -35,7 +37,7 @@ func (v *View) CopiesToEvict(r *ReportDiskRequest, before []string) (ids []strin
 			others = append(others, c)
 		}
 	}
-	if !t.IsNearlyFull(&r.Disk) || r.Error != "" || t.Planner.Paused {
+	if !crowded || r.Error != "" || t.Planner.Paused {
 		return ids
 	}
 	var roomiest int64 // spares a full cluster a failing placement for each copy

@@ -174,7 +174,7 @@ func (v *View) DiskTasks(name string, o Settings) *DiskTasks {
 	defer v.RUnlock()
 	return &DiskTasks{
 		Remove: slices.Sorted(maps.Keys(v.t.unneeded[DaemonOfDisk(name)])),
-		Tend:   v.t.VolumesToRepair(name, o.RecoverAfter), Test: v.t.disksToProbe(name), ReportEvery: o.ReportEvery,
+		Tend:   v.t.VolumesToTend(name, o.RecoverAfter), Test: v.t.disksToProbe(name), ReportEvery: o.ReportEvery,
 		Audit: v.t.toAudit(name), SeveralDisks: v.t.RequireLevel(view.SpreadLevel) == nil,
 		MaxFillPercent: v.t.maxFillPercent(),
 	}

@@ -32,25 +32,15 @@ func (t *Table) VolumesToRepair(on string, after time.Duration) []string {
 	}
 	ids := t.retiredToRepair(on, row.Rec.DiskID)
 	for id := range t.OnDisk[row.Rec.DiskID] {
+		if _, ok := t.tendedBy(on, id, after); !ok {
+			continue
+		}
 		v := t.Volumes[id]
-		if v == nil || v.Rec == nil || !v.Rec.DeletingSince.IsZero() {
-			continue
-		}
 		l := t.Logs[v.Rec.LogID]
-		if l == nil || !t.Recoverable(l, after) || l.Writer != nil && t.neighbors.QueueOf(id) != nil {
-			// a job's owner repairs the copies while it has the volume
-			continue
-		}
-		set := t.Sets[id].InGeneration(t.Generation)
-		if v.Rec.Stores[0].URL != schema.ClusterStore && set.CompleteCopies() == 0 {
-			// a move to the store disks has not begun; only the log knows whether a move has finished
-			continue
-		}
 		r := t.Reconciliation(v)
 		unreconciled := r.Due && r.MovedFrom == "" && v.Rec.Stores[0].URL == schema.ClusterStore
 		needsOpen := unreconciled || (l.Rec.Epoch > 0 && t.examines(on, v.Rec))
-		if t.repairDisk(&set) == on &&
-			(needsOpen || t.somePartNeedsGateway(id, l.Rec.Epoch == 0 && !r.Due) || t.originNeedsGateway(id)) {
+		if needsOpen || t.somePartNeedsGateway(id, l.Rec.Epoch == 0 && !r.Due) || t.originNeedsGateway(id) {
 			ids = append(ids, id)
 		}
 	}
@@ -58,11 +48,32 @@ func (t *Table) VolumesToRepair(on string, after time.Duration) []string {
 	return ids
 }
 
+// tendedBy reports whether a volume is idle, and a disk's daemon is the one to open it. set is that of its first part.
+func (t *Table) tendedBy(on, id string, after time.Duration) (set schema.CopySetRecord, ok bool) {
+	v := t.Volumes[id]
+	if v == nil || v.Rec == nil || !v.Rec.DeletingSince.IsZero() {
+		return set, false
+	}
+	l := t.Logs[v.Rec.LogID]
+	if l == nil || !t.Recoverable(l, after) || l.Writer != nil && t.neighbors.QueueOf(id) != nil {
+		// a job's owner repairs the copies while it has the volume
+		return set, false
+	}
+	set = t.Sets[id].InGeneration(t.Generation)
+	if v.Rec.Stores[0].URL != schema.ClusterStore && set.CompleteCopies() == 0 {
+		// a move to the store disks has not begun; only the log knows whether a move has finished
+		return set, false
+	}
+	return set, t.repairDisk(&set) == on
+}
+
 // examines reports whether an open by a disk's daemon would tell if an encrypted volume has plain blocks.
 func (t *Table) examines(on string, v *schema.VolumeRecord) bool {
-	if v.Keys == nil || v.PartlyPlain != nil || v.IsMoving() {
-		return false
-	}
+	return v.Keys != nil && v.PartlyPlain == nil && !v.IsMoving() && t.hasRelease11(on)
+}
+
+// hasRelease11 reports whether a disk's daemon has at least 0.11.0.
+func (t *Table) hasRelease11(on string) bool {
 	d := t.Daemons[DaemonOfDisk(on)]
 	return d != nil && d.Rec != nil && !release.IsBefore(d.Rec.Version, "0.11.0")
 }

@@ -138,6 +138,9 @@ type VolumeReport struct {
 	StoredBytes int64 `json:"stored_bytes"`
 	// FreeingBytes is the part of StoredBytes that is about to be deleted.
 	FreeingBytes int64 `json:"freeing_bytes,omitempty"`
+	// GarbageBytes is the part of StoredBytes that is deleted if a disk of the volume is tight. An older server may
+	// drop it: the garbage then stays until the next open.
+	GarbageBytes int64 `json:"garbage_bytes,omitempty"`
 	// UnstoredBytes is the part of the log that the store does not have yet, and UnstoredSince when
 	// the oldest write in it was acknowledged.
 	UnstoredBytes int64     `json:"unstored_bytes,omitempty"`

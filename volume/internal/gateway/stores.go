@@ -102,6 +102,12 @@ func (g *Gateway) own() *spread.Store {
 	return m
 }
 
+// isTight reports whether the volume has a copy on a store disk that is so full that garbage gives way to data.
+func (g *Gateway) isTight() bool {
+	own := g.own()
+	return own != nil && own.IsTight()
+}
+
 // follow moves the volume to the last store in its record. It is called when a client has changed that record.
 func (g *Gateway) follow(ctx context.Context) error {
 	settled := len(g.store.Stores()) == 1 // if so, the record has every arrival of this gateway

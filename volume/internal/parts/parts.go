@@ -30,6 +30,7 @@ type Load struct {
 	Usable  bool // a copy is available
 	Healthy bool // two copies are available, and no copy is unavailable
 	Local   bool // a copy is on this host
+	Tight   bool // the disk of an available copy is; see headroom.IsTight
 	// Free and Size are those of Fullest, the disk with the least room.
 	Fullest    format.ID
 	Free, Size uint64

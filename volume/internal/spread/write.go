@@ -3,6 +3,7 @@ package spread
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/parts"
@@ -96,4 +97,9 @@ func (s *Store) Room() (left, size uint64, err error) {
 		}
 	}
 	return left, size, nil
+}
+
+// IsTight reports whether a copy of any part is on a tight disk.
+func (s *Store) IsTight() bool {
+	return slices.ContainsFunc(s.own.all(), func(p *part) bool { return p.Load().Tight })
 }
