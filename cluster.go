@@ -35,7 +35,8 @@ import (
 // same cluster as the command line: empty fields come from the variables GRAVEN_API, GRAVEN_TLS_CA,
 // GRAVEN_TLS_CERT, GRAVEN_TLS_KEY, GRAVEN_TOKEN, GRAVEN_TOKEN_FILE, GRAVEN_VIA, GRAVEN_TCP_SPIN and GRAVEN_NO_DEFERRAL,
 // or from the file that GRAVEN_CONFIG names. Volumes also take these settings of `graven volume serve`:
-// hostname, replace-after, collect-rate, copy-rate, read-cache, read-cache-size, page-cache, no-staging, migration-listen, socket-user and rdma-spin.
+// hostname, replace-after, collect-rate, copy-rate, read-cache, read-cache-size, page-cache, no-staging,
+// memory-budget, migration-listen, socket-user and rdma-spin.
 type Config struct {
 	// API has the URLs of the API servers, separated by commas. The default is http://127.0.0.1:7070.
 	API string

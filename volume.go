@@ -107,6 +107,7 @@ func (c *Cluster) gateway(socket string) (manage.GatewayOptions, error) {
 	if o.ReadCacheSize == 0 && c.given.text("read-cache-size") != "" { // as a setting, 0 means no cache
 		o.ReadCache = ""
 	}
+	err = cmp.Or(err, parse(*c.given, "memory-budget", &o.MemoryBudget, words.ParseSize))
 	return o, cmp.Or(err, parse(*c.given, "page-cache", &o.PageCache, settings.ParseBool), parse(*c.given, "no-staging", &o.NoStaging, settings.ParseBool))
 }
 

@@ -56,7 +56,7 @@ type prefetcher struct {
 	onNoDirectIO func(error)
 
 	windowBlocks uint64
-	maxWindows   int
+	allowance    *allowance
 	timeout      time.Duration // for filling a window
 
 	sequences  sequences
@@ -73,20 +73,24 @@ type prefetcher struct {
 // returns their runs, which lie in p in any order.
 type windowLoader func(r *request, p []byte, place uint64) ([]run, error)
 
-func newPrefetcher(life lifetime, o *Options, l limits, st *state, load windowLoader, onNoDirectIO func(error)) prefetcher {
+func newPrefetcher(
+	life lifetime, o *Options, a *allowance, st *state, load windowLoader, onNoDirectIO func(error),
+) prefetcher {
 	windowBlocks := max(1, o.SegmentBlocks/segmentWindows)
 	return prefetcher{
 		life: life, state: st, load: load, onNoDirectIO: onNoDirectIO,
-		windowBlocks: uint64(windowBlocks), maxWindows: l.windows, buffers: aio.Pool{Size: windowBlocks * block},
+		windowBlocks: uint64(windowBlocks), allowance: a, buffers: aio.Pool{Size: windowBlocks * block},
 		timeout: min(windowTime, o.AbsentAfter/2), // only a client's read may declare an object lost
 	}
 }
+
+func (a *prefetcher) maxWindows() int { return a.allowance.Load().windows }
 
 // noteRead records a read of a disk with the given size, and starts to fill the windows that the
 // read's sequence will need.
 func (a *prefetcher) noteRead(r *request, off, n, size uint64) {
 	width := a.windowBlocks * block
-	from, to, length := a.sequences.note(r.snapshot, off, n, width, uint64(a.maxWindows))
+	from, to, length := a.sequences.note(r.snapshot, off, n, width, uint64(a.maxWindows()))
 	for ; from < to && from < size; from += width {
 		w := &window{snapshot: r.snapshot, place: from / block, blocks: min(width, size-from) / block, begun: time.Now(), filled: make(chan struct{})}
 		if !a.addWindow(w) {
@@ -101,10 +105,10 @@ func (a *prefetcher) addWindow(w *window) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.dropWindows(func(old *window) bool { return old.unread.Load() <= 0 })
-	if len(a.windows) >= a.maxWindows {
+	if len(a.windows) >= a.maxWindows() {
 		a.dropWindows(func(old *window) bool { return !a.sequences.willRead(old) })
 	}
-	if len(a.windows) >= a.maxWindows || !a.failed.IsZero() && time.Since(a.failed) < aheadPause {
+	if len(a.windows) >= a.maxWindows() || !a.failed.IsZero() && time.Since(a.failed) < aheadPause {
 		return false
 	}
 	a.windows = append(a.windows, w)

@@ -59,6 +59,7 @@
 //	prober        1                 an abandoned read        retries until the store answers
 //	prefetcher    1 per window      sequential reads         fills the window
 //	reclaimer     1                 timer, activity          releases memory
+//	sharer        1                 heads, timer             follows the host's memory budget
 //
 // Two more goroutines end the open and the volume when the log ends. Some calls start goroutines of
 // their own, and wait for them before they return: concurrent requests to the store, the watch for

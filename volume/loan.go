@@ -47,7 +47,7 @@ func (l *loan) add(w *window, c run) bool {
 		return false
 	}
 	if !slices.Contains(l.windows, w) {
-		if int(l.from.loans.Add(1)) > l.from.maxWindows/2 {
+		if int(l.from.loans.Add(1)) > l.from.maxWindows()/2 {
 			l.from.loans.Add(-1)
 			return false
 		}

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gravenio/graven/internal/wait"
 	logformat "github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/reserve"
@@ -27,6 +28,11 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 		return nil, err
 	}
 	v.store.measureBy(v.state.neededObjects)
+	if o.Share != nil {
+		v.sharer.written = v.log.Tail()
+		v.takeShare()
+		v.life.running.Go(v.keepShare)
+	}
 	v.sweeper.start()
 	v.packer.class = reserve.ClassOf(ctx)
 	v.packer.start(v.limits.puts)
@@ -85,6 +91,8 @@ func newVolume(o Options) (*Volume, error) {
 		return nil, fmt.Errorf("volume: its log has a capacity of %d bytes, at least %d are needed", o.Ring, 8*headReserve)
 	}
 	v.slow.Interval = slowEvery
+	v.allowance.Store(limits.whole())
+	v.sharer.wakeup, v.sharer.slowed.Interval = wait.NewSignal(), time.Hour
 	var cancel context.CancelFunc
 	v.canceled, cancel = context.WithCancel(context.Background())
 	cancel()
@@ -93,23 +101,23 @@ func newVolume(o Options) (*Volume, error) {
 	if err := v.reader.init(life, &o, limits, st); err != nil {
 		return nil, err
 	}
-	v.store = &v.reader.store
+	v.store, v.reader.allowance = &v.reader.store, &v.allowance
 	v.upload = uploader{life: life, id: o.ID, term: o.Term, store: v.store, onFull: v.storeIsFull, onStored: v.reclaim.noteBytes}
 
 	v.stages.init(life, &o, limits, staged, &v.upload)
-	st.stages = &v.stages
+	st.stages, v.stages.allowance = &v.stages, &v.allowance
 
 	v.deleter = newDeleter(life, v.store, o.Reports, v.upload.deleted)
 	v.sweeper = newSweeper(life, st, v.store, &v.upload, v.deleter)
 	io := checkpointIO{state: st, reader: &v.reader, upload: &v.upload}
 	v.checkpoints = newCheckpointer(life, &o, limits, io, v.deleter, v.heads.notify)
-	v.packer = newPacker(life, &o, st, &v.upload, &v.throttle, v.heads.notify)
-	v.heads = newHeadWriter(life, &o, &v.order, st, &v.throttle, v.checkpoints, v.reclaim.logTrimmed)
+	v.packer = newPacker(life, &o, st, &v.upload, &v.throttle, &v.allowance, v.heads.notify)
+	v.heads = newHeadWriter(life, &o, &v.order, st, &v.throttle, v.checkpoints, v.logTrimmed)
 	v.snapshots = newSnapshotter(life, o.Log, st, v, v.checkpoints.startIfDue)
 	v.flattener = newFlattener(io, v.checkpoints, limits)
 	v.settler = newSettler(life, v.settleAll)
-	v.ahead = newPrefetcher(life, &o, limits, st, v.loadWindow, v.store.logNoDirectIO)
-	v.reclaim = newReclaimer(life, &o, limits, &v.reader, &v.ahead, v.memory, v.checkpoints.startToShrinkIndex)
+	v.ahead = newPrefetcher(life, &o, &v.allowance, st, v.loadWindow, v.store.logNoDirectIO)
+	v.reclaim = newReclaimer(life, &o, &v.reader, &v.ahead, v.memory, v.checkpoints.startToShrinkIndex)
 	return v, nil
 }
 

@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/gravenio/graven/internal/wait"
@@ -23,6 +24,7 @@ type packer struct {
 	state     *state
 	upload    *uploader
 	throttle  *throttle
+	allowance *allowance
 	wakeHeads func()
 
 	packAfter                 time.Duration // see Options
@@ -32,6 +34,8 @@ type packer struct {
 	wakeup   wait.Signal          // changes were committed
 	flushes  chan chan struct{}   // each is closed when all committed changes are cut
 	segments chan *layout.Segment // from the cutter to the workers
+	storing  atomic.Int32         // segments that the workers have
+	stored   wait.Signal          // a worker has finished one
 }
 
 // readChange fills p with blocks that a record has or names.
@@ -47,11 +51,14 @@ type logReader interface {
 	ReadAt(p []byte, lsn uint64, off int) error
 }
 
-func newPacker(life lifetime, o *Options, st *state, upload *uploader, p *throttle, wakeHeads func()) packer {
+func newPacker(
+	life lifetime, o *Options, st *state, upload *uploader, p *throttle, a *allowance, wakeHeads func(),
+) packer {
 	return packer{
-		life: life, log: o.Log, state: st, upload: upload, throttle: p, wakeHeads: wakeHeads,
+		life: life, log: o.Log, state: st, upload: upload, throttle: p, allowance: a, wakeHeads: wakeHeads,
 		packAfter: o.PackAfter, maxIndexed: o.MaxIndexed, segmentBlocks: o.SegmentBlocks,
 		wakeup: wait.NewSignal(), flushes: make(chan chan struct{}), segments: make(chan *layout.Segment),
+		stored: wait.NewSignal(),
 	}
 }
 
@@ -163,10 +170,7 @@ func (pk *packer) cutAll(all bool) int64 {
 			pk.wakeHeads()
 		} else if s != nil {
 			pk.throttle.packing()
-			select {
-			case pk.segments <- s:
-			case <-pk.life.ctx.Done():
-			}
+			pk.handOver(s)
 		}
 		if !more {
 			return since
@@ -174,10 +178,28 @@ func (pk *packer) cutAll(all bool) int64 {
 	}
 }
 
+// handOver gives a segment to a worker, when the volume's share of memory allows a further buffer.
+func (pk *packer) handOver(s *layout.Segment) {
+	for int(pk.storing.Load()) >= pk.allowance.Load().puts {
+		select {
+		case <-pk.stored:
+		case <-pk.life.ctx.Done():
+			return
+		}
+	}
+	pk.storing.Add(1)
+	select {
+	case pk.segments <- s:
+	case <-pk.life.ctx.Done():
+	}
+}
+
 // storeSegments is a worker. It stores segments until the cutter ends.
 func (pk *packer) storeSegments() {
 	for s := range pk.segments {
 		_ = pk.storeOne(s) // it fails only when the volume ends, or is rolled back
+		pk.storing.Add(-1)
+		pk.stored.Notify()
 	}
 }
 

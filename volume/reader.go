@@ -30,6 +30,7 @@ var errMoved = errors.New("the block is elsewhere by now")
 type reader struct {
 	id          format.ID
 	limits      limits
+	allowance   *allowance // nil for an offline reader, which does not fit its caches
 	absentAfter time.Duration
 	noDirect    bool   // see Options.PageCache
 	state       *state // locates the objects for requests that don't bring a checkpoint
@@ -45,6 +46,7 @@ type reader struct {
 
 	resizing sync.Mutex
 	fitted   atomic.Uint64 // the size of the disk for which fitCaches has sized the caches, or 0
+	allowed  atomic.Uint64 // share.caches at that time
 }
 
 // init prepares a reader in place, because its prober points into it.
@@ -83,14 +85,22 @@ func (rd *reader) fitCaches(size uint64) {
 	// Objects are partly garbage, so a disk has more of them than its size needs.
 	fronts := min((size+size/2)/cacheUnit+1, rd.limits.cacheUnits)
 	pages := min((size+cacheUnit-1)/cacheUnit, rd.limits.cacheUnits)
-	if size == rd.fitted.Load() {
+	allowed := rd.allowance.Load().caches
+	if size == rd.fitted.Load() && allowed == rd.allowed.Load() {
 		return
 	}
+
 	rd.resizing.Lock()
 	defer rd.resizing.Unlock()
 	rd.fitted.Store(size)
-	rd.pageCache.Resize(int(pages) * rd.limits.pages)
-	rd.fronts.Resize(int(fronts) * rd.limits.fronts)
+	rd.allowed.Store(allowed)
+	pages, fronts = pages*uint64(rd.limits.pages), fronts*uint64(rd.limits.fronts)
+	if allowed > 0 { // half for each
+		pages = min(pages, max(allowed/2/block, idlePages))
+		fronts = min(fronts, max(allowed/2/frontMemory, idleFronts))
+	}
+	rd.pageCache.Resize(int(pages))
+	rd.fronts.Resize(int(fronts))
 }
 
 // shrinkCaches evicts most of what the caches hold. They may grow again afterwards.

@@ -30,19 +30,20 @@ type reclaimer struct {
 	shrinkIndex func()
 	onRested    func() // see Options.Rested
 
-	keepBehind       uint64 // see limits.behind
-	logExceedsMemory bool
+	ring uint64 // the log's capacity
 
 	bytes  atomic.Uint64 // of requests and objects, since the last tick
 	read   atomic.Bool   // the store was read since the last tick
 	wakeup wait.Signal
 }
 
-func newReclaimer(life lifetime, o *Options, l limits, rd *reader, ahead *prefetcher, memory func() Memory, shrinkIndex func()) reclaimer {
+func newReclaimer(
+	life lifetime, o *Options, rd *reader, ahead *prefetcher, memory func() Memory, shrinkIndex func(),
+) reclaimer {
 	log, _ := o.Log.(Releaser)
 	return reclaimer{
 		life: life, log: log, reader: rd, ahead: ahead, memory: memory, shrinkIndex: shrinkIndex, onRested: o.Rested,
-		keepBehind: l.behind, logExceedsMemory: l.log < o.Ring, wakeup: wait.NewSignal(),
+		ring: o.Ring, wakeup: wait.NewSignal(),
 	}
 }
 
@@ -114,13 +115,13 @@ func (rc *reclaimer) reclaim(unread int) uint64 {
 // releaseLog releases the memory of trimmed records.
 func (rc *reclaimer) releaseLog() {
 	if rc.log != nil {
-		rc.log.Release(rc.keepBehind)
+		rc.log.Release(rc.reader.allowance.Load().behind)
 	}
 }
 
 // logTrimmed counts bytes that were trimmed from the log. If memory is short, it releases them now.
 func (rc *reclaimer) logTrimmed(n uint64) {
-	if rc.noteBytes(n); rc.logExceedsMemory {
+	if rc.noteBytes(n); rc.reader.allowance.Load().log < rc.ring {
 		rc.releaseLog()
 	}
 }

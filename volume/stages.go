@@ -27,8 +27,9 @@ const (
 // stages has the data of staged writes until a head covers their records, and then deletes their
 // stages. Package volume/internal/staging has the rules.
 type stages struct {
-	life   lifetime
-	upload *uploader
+	life      lifetime
+	upload    *uploader
+	allowance *allowance
 
 	allowed bool          // the volume is opened in format 3
 	store   staging.Store // nil if writes are not staged

@@ -181,7 +181,7 @@ func (st *stages) allot(blocks int) *piece {
 
 // next begins a stage, or returns nil. The caller holds st.mu.
 func (st *stages) next() *stage {
-	if st.open = nil; len(st.all) >= maxStages {
+	if st.open = nil; len(st.all) >= st.allowance.Load().stages {
 		return nil
 	}
 	name := st.upload.name(format.KindStage, st.number+1)

@@ -37,9 +37,10 @@ func (v *Volume) untrimmed() uint64 {
 
 // fill returns how full the log or the in-memory index is, whichever is fuller.
 func (v *Volume) fill() float64 {
-	used := float64(v.untrimmed()) / float64(v.limits.log)
+	usable := v.allowance.Load().log
+	used := float64(v.untrimmed()) / float64(usable)
 	if v.throttle.light.Load() {
-		used = min(1, used*max(1, float64(v.limits.log)/lightRing))
+		used = min(1, used*max(1, float64(usable)/lightRing))
 	}
 	v.state.mu.Lock()
 	defer v.state.mu.Unlock()

@@ -71,6 +71,10 @@ type Options struct {
 	// Memory is how many bytes the gateway may use, the log included; 0 for no limit. See
 	// [PlanMemory].
 	Memory uint64
+	// Share, unless nil, divides a host's memory among its volumes. It gets the bytes that this volume wants, and
+	// returns those that it may use for its log, buffers and caches. With less than it wants, writes are throttled
+	// earlier. It is called every few seconds, by one goroutine at a time.
+	Share func(wants uint64) uint64
 	// Rested is called after a burst of requests, when the volume has left its buffers to Go's
 	// garbage collector.
 	Rested func()
@@ -162,6 +166,8 @@ type Volume struct {
 	life     lifetime
 	state    state
 
+	allowance allowance
+
 	// The paths of reads and writes. Parts that each request uses are held by value.
 	order    appendOrder
 	throttle throttle
@@ -186,6 +192,7 @@ type Volume struct {
 	settler     settler
 	ahead       prefetcher
 	reclaim     reclaimer
+	sharer      sharer
 
 	announced uint64 // set by readLog: the epoch of the last record if that announces a handover, or 0
 }

@@ -291,7 +291,8 @@ const trimShare = 64
 // hasSpace reports whether a write of this size fits beside the reserves for heads and trims. The
 // caller holds state.mu.
 func (v *Volume) hasSpace(size uint64) bool {
-	return v.leaves(size, headReserve+v.limits.log/trimShare)
+	usable := v.allowance.Load().log
+	return v.leaves(size, headReserve+usable/trimShare+(v.limits.log-usable))
 }
 
 // leaves reports whether a record of this size fits, and leaves kept bytes of the log free. The

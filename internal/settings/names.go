@@ -10,7 +10,8 @@ func Names() []string {
 		daemons data default-master-key dir durability encrypt-volumes etcd-ca etcd-cert etcd-endpoints etcd-key
 		follow-members gateway-listen gateways hostname hosts id insecure io-flusher job-store jobs jwt-audience
 		jwt-groups-claim jwt-issuer jwt-keys jwt-roles-claim label listen local-time log-level map-only-snapshots
-		master-keys media metrics-listen migration-listen nbd-advertise nbd-listen no-deferral no-staging origins
+		master-keys media memory-budget metrics-listen migration-listen nbd-advertise nbd-listen no-deferral
+		no-staging origins
 		output page-cache part-size pool pool-size rate-limit rdma-addr rdma-spin read-cache read-cache-size
 		recover-bytes replace-after scrub-every scrub-rate socket socket-user store-advertise store-dir store-full
 		store-listen store-size store-weight targets tcp-spin thin tls tls-ca tls-cert tls-key token-file tokens

@@ -114,6 +114,9 @@ func (l *Layout) Cut(all bool, now int64) (*Segment, bool) {
 	return nil, more
 }
 
+// SetRing says how many bytes of the log may be used from now on.
+func (l *Layout) SetRing(bytes uint64) { l.o.Ring = bytes }
+
 // cut completes the segment that is being filled.
 func (l *Layout) cut() *Segment {
 	s := l.filling

@@ -9,6 +9,7 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/network/ports"
+	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/volume/internal/gateway"
 )
 
@@ -24,8 +25,9 @@ type HostOptions struct {
 	TLS bool
 	// Revocations, unless nil, says which proxies have revoked certificates.
 	Revocations *identity.TLS `json:"-"`
-	// PageCache and NoStaging are those of [GatewayOptions].
+	// PageCache, NoStaging and MemoryBudget are those of [GatewayOptions].
 	PageCache, NoStaging bool
+	MemoryBudget         int64
 }
 
 // Host runs the gateway of a published volume for an agent, until ctx ends, the volume is unpublished, or another agent has it.
@@ -33,6 +35,9 @@ func (m *Manager) Host(ctx context.Context, o HostOptions) (err error) {
 	defer classify(ctx, &err)
 	stores, err := o.Agent.places()
 	if err != nil {
+		return err
+	}
+	if err := limits.CheckMemoryBudget(o.MemoryBudget); err != nil {
 		return err
 	}
 	h, transfers := gateway.Hosting{DaemonID: o.Agent.DaemonID, VolumeID: o.VolumeID, EntryID: o.EntryID, TLS: o.TLS, Revocations: o.Revocations}, ports.Default()
@@ -45,7 +50,7 @@ func (m *Manager) Host(ctx context.Context, o HostOptions) (err error) {
 	c.Owner = &gateway.Owner{Serves: true, Shared: true, Reaches: stores.reach}
 	return hosted.begin().Host(ctx, h, gateway.ServerOptions{
 		Socket: o.Socket, Migration: transfers, PageCache: o.PageCache, NoStaging: o.NoStaging,
-		TakeJobs: hosted.takeServedJobs, JobKinds: servedKinds(),
+		TakeJobs: hosted.takeServedJobs, JobKinds: servedKinds(), MemoryBudget: uint64(o.MemoryBudget),
 	})
 }
 

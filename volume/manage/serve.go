@@ -9,6 +9,7 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/network/ports"
 	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/volume"
@@ -55,6 +56,10 @@ type GatewayOptions struct {
 	PageCache bool
 	// NoStaging has large writes go through the log like small ones, and not straight to the store disks.
 	NoStaging bool
+	// MemoryBudget bounds the logs, buffers and caches of all gateways that this user runs on this host, in bytes; at
+	// least 64 MiB. If it is 0, a process that is [Options.Dedicated] has a 32nd of the host's memory and at least
+	// 512 MiB, and another process takes no part in the budget.
+	MemoryBudget int64
 	// Monitor, unless nil, is called each time that the volume is opened on this host.
 	Monitor func(volume string) Monitor
 }
@@ -120,6 +125,9 @@ func (m *Manager) start(ctx context.Context, name string, o GatewayOptions, fenc
 	if o.ReadCache != "" && !filepath.IsAbs(o.ReadCache) {
 		return nil, fault.Invalidf("the folder of the read cache is %q: must be an absolute path, such as /var/cache/graven", o.ReadCache)
 	}
+	if err := limits.CheckMemoryBudget(o.MemoryBudget); err != nil {
+		return nil, err
+	}
 	var monitor func(string) gateway.Monitor
 	if o.Monitor != nil {
 		monitor = func(name string) gateway.Monitor { return o.Monitor(name) }
@@ -128,6 +136,7 @@ func (m *Manager) start(ctx context.Context, name string, o GatewayOptions, fenc
 		Socket: o.Socket, SocketUser: o.SocketUser, Migration: migration, Takeover: o.Takeover, Attached: o.Attached, Monitor: monitor,
 		ReadCache: o.ReadCache, ReadCacheSize: size, MapOnlySnapshots: o.MapOnlySnapshots, PageCache: o.PageCache, NoStaging: o.NoStaging,
 		Program: fenced != nil, Fenced: fenced, TakeJobs: m.takeServedJobs, JobKinds: servedKinds(),
+		MemoryBudget: uint64(o.MemoryBudget),
 	})
 }
 

@@ -261,7 +261,7 @@ func Table() []Package {
 			"volume/control", "volume/copies", "volume/format", "volume/hostlist", "volume/internal/admission",
 			"volume/internal/feedback", "volume/internal/idle", "volume/internal/pace", "volume/internal/readcache",
 			"volume/internal/spread", "volume/internal/throttle", "volume/mirror", "volume/move", "volume/nbd",
-			"volume/objects", "volume/serving",
+			"volume/internal/hostmemory", "volume/objects", "volume/serving",
 		}},
 		// Claims jobs, renews the claims, and reports progress and outcome.
 		{Path: "volume/internal/owner", Imports: []string{
@@ -334,7 +334,7 @@ func Table() []Package {
 			"internal/files/aio", "internal/volumes/datakeys", "pmemlog/format", "replog", "volume/format",
 			"volume/internal/direct", "volume/internal/fastread", "volume/internal/gather", "volume/internal/lookup",
 			"volume/internal/needs", "volume/internal/pace", "volume/internal/readcache", "volume/internal/reserve",
-			"volume/internal/staging", "volume/internal/xts", "volume/layout", "volume/objects",
+			"volume/internal/idle", "volume/internal/staging", "volume/internal/xts", "volume/layout", "volume/objects",
 		}, Tests: []string{"openapi", "volume/internal/adoption", "volume/internal/scope", "volume/nbd"}},
 		// A volume's store, which another one can take over while the volume is used.
 		{Path: "volume/move", Imports: []string{
@@ -408,6 +408,8 @@ func Table() []Package {
 		{Path: "volume/internal/throttle"},
 		// The cipher of encrypted volumes.
 		{Path: "volume/internal/xts"},
+		// One budget of memory for the gateways of a host.
+		{Path: "volume/internal/hostmemory"},
 		// Shortcuts for the NBD server: queued local reads, batches of remote reads, and loans of what was read
 		// ahead.
 		{Path: "volume/internal/fastread", Imports: []string{"volume/internal/direct"}},

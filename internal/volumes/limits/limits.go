@@ -26,6 +26,14 @@ func CheckVolumeSize(what string, bytes int64) error {
 	return nil
 }
 
+// CheckMemoryBudget returns an error if a host's gateways can't have this budget. 0 stands for the default.
+func CheckMemoryBudget(bytes int64) error {
+	if bytes != 0 && bytes < 64<<20 {
+		return fault.Invalidf("memory-budget is %s: must be 64MiB or more", words.FlagSize(bytes))
+	}
+	return nil
+}
+
 // ParseBlockSize reads the logical block size of an attached disk.
 func ParseBlockSize(text string) (int32, error) {
 	n, err := words.ParseSize(text)

@@ -77,6 +77,7 @@ type Gateway struct {
 	opened  atomic.Pointer[volume.Volume] // Volume, for other goroutines
 	monitor Monitor                       // or nil
 	memory  uint64                        // that the gateway may use, in bytes; 0 for no limit
+	share   func(wants uint64) uint64     // see volume.Options; nil without the host's budget
 	reach   reach
 	latency pace.Guests // of the volume's requests
 	meter   *meter      // in the mode serve
@@ -138,10 +139,11 @@ func (g *Gateway) open(ctx context.Context) (closeRest func() error, err error) 
 	if err := g.openStores(ctx); err != nil {
 		return nil, err
 	}
-	closeCache := g.openCache()
+	closeCache, leaveHost := g.openCache(), g.joinHost()
 	closeAll := func() error {
 		g.closeLog()
 		g.Memory.release(g)
+		leaveHost()
 		closeCache()
 		g.origins.stop()
 		return within(hangTime, g.store.Close)

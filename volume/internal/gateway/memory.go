@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -11,6 +12,7 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/internal/hostmemory"
 )
 
 // uncounted is the memory of a gateway that is neither its log nor Go's: its program, and the buffers of sockets. In bytes.
@@ -90,6 +92,17 @@ func (g *Gateway) planFor(limit uint64) (volume.Plan, error) {
 		})
 	}
 	return plan, nil
+}
+
+// joinHost has a gateway that serves guests share its host's budget, until leave is called. Commands and jobs are
+// short, or have the limit of their agent.
+func (g *Gateway) joinHost() (leave func()) {
+	if g.o.Mode != serve || !g.Dedicated && g.o.server.o.MemoryBudget == 0 {
+		return func() {}
+	}
+	m := hostmemory.Join(hostmemory.Folder, cmp.Or(g.o.server.o.MemoryBudget, hostmemory.DefaultBudget()), g.Logger)
+	g.share = m.Share
+	return m.Leave
 }
 
 // freeMemory returns unused memory to the system. The runtime would take minutes for that.

@@ -67,7 +67,7 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 	}
 	o.Observe, o.Encryption = g.observe, g.Encryption(&g.Record)
 	o.Encryption.Lazy = !g.needsKeys()
-	o.Tight = g.isTight
+	o.Tight, o.Share = g.isTight, g.share
 	o.MissingWrites = (&missingWrites{g: g}).decide
 	vol, err := g.openOrRecover(ctx, o)
 	if errors.Is(err, move.ErrElsewhere) {

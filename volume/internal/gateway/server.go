@@ -33,6 +33,9 @@ type ServerOptions struct {
 	PageCache        bool // the same
 	NoStaging        bool // the same
 
+	// MemoryBudget is for all gateways of the host, in bytes. If it is 0, a dedicated process has the default.
+	MemoryBudget uint64
+
 	// Attached says that a disk of the kernel is about to use the socket, and needs its lock file.
 	Attached bool
 	// Program says that this process writes to the disk itself. It must not do so under a guest. It

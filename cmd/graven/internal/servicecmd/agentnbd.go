@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/network/ports"
 	"github.com/gravenio/graven/internal/published/agentside"
+	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -28,6 +29,7 @@ type nbdFlags struct {
 	listen, advertise, gatewayListen string
 	gateways                         int32
 	noDeferral, noStaging            bool
+	memory                           ui.Size
 }
 
 func (fl *nbdFlags) register(f *pflag.FlagSet) {
@@ -37,6 +39,7 @@ func (fl *nbdFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&fl.gatewayListen, "gateway-listen", ":10810-11833", "`PORTS` at which other agents reach these gateways, as [ADDRESS]:PORT[-PORT]; without an address, the one by which this host reaches the daemons")
 	ui.NoDeferralFlag(f, &fl.noDeferral)
 	ui.NoStagingFlag(f, &fl.noStaging)
+	ui.MemoryBudgetFlag(f, &fl.memory)
 }
 
 // splitAddress reads HOST or HOST:PORT.
@@ -68,6 +71,9 @@ func (fl *AgentFlags) checkNBD(a *ui.App) error {
 	}
 	if err := new(ports.Range).Set(fl.nbd.gatewayListen); err != nil {
 		return fault.Invalidf("--gateway-listen is %q: %s", fl.nbd.gatewayListen, err)
+	}
+	if err := limits.CheckMemoryBudget(int64(fl.nbd.memory)); err != nil {
+		return err
 	}
 	switch {
 	case fl.nbd.gateways < 0 || fl.nbd.gateways > maxGateways:
@@ -105,7 +111,7 @@ func (fl *AgentFlags) publisher(a *ui.App, log *slog.Logger) (func(context.Conte
 		o.Gateway = func(ctx context.Context, as agentside.Assignment) error {
 			return runHosted(ctx, a, hostedOrder{Level: fl.level, Spin: fl.spin, NoDeferral: fl.nbd.noDeferral, Options: manage.HostOptions{
 				Agent: agent, VolumeID: as.VolumeID, EntryID: as.EntryID, Socket: as.Socket, Listen: fl.nbd.gatewayListen, TLS: o.TLS != nil,
-				PageCache: fl.Store.pageCache, NoStaging: fl.nbd.noStaging,
+				PageCache: fl.Store.pageCache, NoStaging: fl.nbd.noStaging, MemoryBudget: int64(fl.nbd.memory),
 			}})
 		}
 		log.Info("serving published volumes over NBD", "addr", o.Announce.Proxy.Address)

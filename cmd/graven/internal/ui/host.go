@@ -12,6 +12,12 @@ func HostnameFlag(f *pflag.FlagSet, name *string) {
 	_ = f.SetAnnotation("hostname", SettingKey, nil)
 }
 
+// MemoryBudgetFlag adds --memory-budget.
+func MemoryBudgetFlag(f *pflag.FlagSet, bytes *Size) {
+	f.Var(bytes, "memory-budget", "memory for the logs, buffers and caches of all gateways on this host; "+
+		"beyond it, writers slow down (default a 32nd of the host's memory, and at least 512MiB)")
+}
+
 // NoStagingFlag adds --no-staging.
 func NoStagingFlag(f *pflag.FlagSet, on *bool) {
 	f.BoolVar(on, "no-staging", false, "send large writes through the log like small ones, and not straight to the store disks; for store disks that are much slower than the pools")

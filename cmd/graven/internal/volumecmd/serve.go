@@ -32,7 +32,7 @@ type serveFlags struct {
 	replaceAfter           time.Duration
 	collectRate, copyRate  ui.Size
 	readCache              string
-	readCacheSize          ui.Size
+	readCacheSize, memory  ui.Size
 	mapOnly, pageCache     bool
 	noStaging              bool
 	noDeferral             bool
@@ -85,6 +85,7 @@ it here, if the other host has no gateway and the volume is not pinned there.`,
 	f.BoolVar(&fl.mapOnly, "map-only-snapshots", false, "make new snapshots keep only their map, which takes less space; this restricts downgrades, so upgrade all hosts first")
 	ui.PageCacheFlag(f, &fl.pageCache)
 	ui.NoStagingFlag(f, &fl.noStaging)
+	ui.MemoryBudgetFlag(f, &fl.memory)
 	ui.NoDeferralFlag(f, &fl.noDeferral)
 	fl.transport.Register(f, verbs.Auto)
 	f.StringVar(&fl.level, "log-level", "info", "lowest `LEVEL` to log: debug, info, warn or error")
@@ -145,6 +146,7 @@ func (fl *serveFlags) serve(ctx context.Context, a *ui.App, name string) error {
 	return m.Serve(ctx, name, manage.GatewayOptions{
 		Socket: fl.socket, SocketUser: fl.socketUser, MigrationListen: fl.migration.String(), Takeover: fl.takeover, Attached: fl.flusher,
 		ReadCache: fl.readCache, ReadCacheSize: int64(fl.readCacheSize), MapOnlySnapshots: fl.mapOnly, PageCache: fl.pageCache, NoStaging: fl.noStaging, Monitor: current.monitor,
+		MemoryBudget: int64(fl.memory),
 	}, func(s manage.Served) error {
 		switch stop, err := a.ServeMetrics(fl.metrics, &current); {
 		case err == nil:
