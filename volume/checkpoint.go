@@ -55,7 +55,7 @@ import (
 //     merger.unshare records the progress of a flatten, which may also have objects to encrypt.
 //  4. The collector copies the live blocks of sparse objects into merged objects, within a budget.
 //     Steps 3 and 4 stop early when the next checkpoint is due, or when a caller waits for this
-//     checkpoint (backlog.go). Step 4 slows down while the guest reads much (giveway.go).
+//     checkpoint (backlog.go). Step 4 gives way to the guests of its disks (giveway.go).
 //  5. The merger stores the map of a map-only snapshot and then the checkpoint, and wakes the head
 //     writer.
 //  6. The head writer commits a head that names the checkpoint. Reads now use the new map.
@@ -104,7 +104,7 @@ type checkpointer struct {
 func newCheckpointer(life lifetime, o *Options, l limits, io checkpointIO, d *deleter, wakeHeads func()) *checkpointer {
 	return &checkpointer{
 		checkpointIO: io, life: life, log: o.Log, limits: l, deleter: d, wakeHeads: wakeHeads, tight: o.Tight,
-		gc: collector{checkpointIO: io, rate: o.CollectRate},
+		gc: collector{checkpointIO: io, rate: o.CollectRate, turn: o.Turn},
 	}
 }
 
@@ -139,7 +139,7 @@ func (c *checkpointer) startForGarbage() (again time.Duration) {
 		c.state.mu.Lock()
 		next := c.state.layout.RestMerge()
 		c.state.mu.Unlock()
-		c.start(next, idleCollectTime)
+		c.build(&merger{Merge: next, collectTime: idleCollectTime, unhurried: true})
 	}
 	if c.tight == nil {
 		return 0
@@ -150,11 +150,17 @@ func (c *checkpointer) startForGarbage() (again time.Duration) {
 // start builds a checkpoint in the background, unless next is nil. collectTime sets the budget of
 // its garbage collection on an idle volume. If it is 0, the budget follows the guest's writes.
 func (c *checkpointer) start(next *layout.Merge, collectTime time.Duration) {
+	c.build(&merger{Merge: next, collectTime: collectTime})
+}
+
+// build is start for a merger that has its options.
+func (c *checkpointer) build(m *merger) {
+	next := m.Merge
 	if next == nil {
 		return
 	}
 	c.life.running.Go(func() {
-		m := &merger{Merge: next, checkpointIO: c.checkpointIO, gc: &c.gc, limits: c.limits, collectTime: collectTime}
+		m.checkpointIO, m.gc, m.limits = c.checkpointIO, &c.gc, c.limits
 		m.encrypt = c.encrypting.Swap(nil)
 		stored, err := m.run(c.life.ctx)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -28,14 +29,15 @@ type collector struct {
 	rate    int       // see Options.CollectRate
 	lastRun time.Time // when the last collection began
 	backlog backlog
+	turn    pace.Ask // see Options.Turn
 }
 
 // collect compacts the objects that have few live blocks according to the new map. While the guest
 // writes, it moves blocks in proportion to those that were written since the last checkpoint, at a matching
 // rate, so that the guest keeps its share of the store's bandwidth. layout/effort.go has the numbers.
 func (gc *collector) collect(ctx context.Context, m *merger) error {
-	pace, budget := gc.budget(m)
-	defer func() { gc.carryOver(m, budget, int(pace.Limit())) }()
+	limiter, budget := gc.budget(m)
+	defer func() { gc.carryOver(m, budget, int(limiter.Limit())) }()
 	for goOn := true; goOn; {
 		groups := m.Sparse(budget)
 		if len(groups) == 0 {
@@ -48,7 +50,7 @@ func (gc *collector) collect(ctx context.Context, m *merger) error {
 			some := m.Open(groups)
 			groups = groups[len(some):]
 			moved, err := 0, error(nil)
-			if moved, goOn, err = gc.collectSome(ctx, m, some, pace); err != nil {
+			if moved, goOn, err = gc.collectSome(ctx, m, some, limiter); err != nil {
 				return err
 			}
 			budget -= moved
@@ -61,7 +63,9 @@ func (gc *collector) collect(ctx context.Context, m *merger) error {
 
 // collectSome compacts some groups. It returns the number of moved blocks, and whether there is
 // time and space for more.
-func (gc *collector) collectSome(ctx context.Context, m *merger, groups []layout.Group, pace *rate.Limiter) (moved int, goOn bool, err error) {
+func (gc *collector) collectSome(
+	ctx context.Context, m *merger, groups []layout.Group, limiter *rate.Limiter,
+) (moved int, goOn bool, err error) {
 	if err := gc.readDirectories(ctx, m, groups); err != nil || gc.yields(m) {
 		return 0, false, err
 	}
@@ -83,7 +87,10 @@ func (gc *collector) collectSome(ctx context.Context, m *merger, groups []layout
 	}
 	for i := range groups {
 		g := &groups[i]
-		if g.Movable() {
+		if g.Movable() && len(g.Living) > 0 {
+			if !gc.awaitTurn(ctx, m) {
+				return moved, false, nil
+			}
 			gc.giveWay(ctx, m, len(g.Living))
 		}
 		if gc.yields(m) {
@@ -97,11 +104,13 @@ func (gc *collector) collectSome(ctx context.Context, m *merger, groups []layout
 		if m.moving.IsZero() {
 			m.moving = time.Now()
 		}
-		if err := pace.WaitN(ctx, len(g.Living)*block); err != nil {
+		if err := limiter.WaitN(ctx, len(g.Living)*block); err != nil {
 			return moved, false, err
 		}
 		one, cancel := context.WithTimeout(ctx, storeTimeout)
+		end := m.worker.Begin()
 		err := gc.move(one, m, g)
+		end()
 		cancel()
 		switch {
 		case ctx.Err() != nil:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -26,6 +27,8 @@ type merger struct {
 	encrypt     *encryptTurn // or nil
 	limits      limits
 	collectTime time.Duration // see checkpointer.start
+	unhurried   bool          // the collection takes turns on the disks, as worker
+	worker      pace.Worker
 	// uncached means that the changed pages would fill much of the cache, which is for reads. With
 	// refreshes, they still fit, and so replace the cached pages of the old map.
 	uncached, refreshes bool

@@ -29,9 +29,11 @@ const (
 type measured struct {
 	*memory
 	peak, written atomic.Int64
+	takes         atomic.Int64 // for each object
 }
 
 func (s *measured) Put(ctx context.Context, name string, b []byte) error {
+	time.Sleep(time.Duration(s.takes.Load()))
 	err := s.memory.Put(ctx, name, b)
 	s.written.Add(int64(len(b)))
 	s.peak.Store(max(s.peak.Load(), int64(s.size())))
@@ -132,5 +134,40 @@ func TestTidyLeavesNoGarbageInATightStore(t *testing.T) {
 		if s := d.v.Stats(); s.Garbage > 0 || d.size() > 1.15 {
 			t.Errorf("the store has %.2f times the data: %+v", d.size(), s)
 		}
+	})
+}
+
+// The collection of a resting volume pauses as its disks say, frees space on the way, and lets no caller wait.
+func TestRestingVolumeTakesTurns(t *testing.T) {
+	t.Parallel()
+	seed := testseed.New(t)
+	synctest.Test(t, func(t *testing.T) {
+		var turns atomic.Int64
+		d := newTightDisk(t, seed, func(o *Options) {
+			o.Turn = func(context.Context, time.Duration) time.Duration {
+				turns.Add(1)
+				return 20 * time.Second
+			}
+		})
+		d.overwrite(tightBlocks / 2)
+		if n := turns.Load(); n > 0 {
+			t.Fatalf("a volume that is being written has taken %d turns", n)
+		}
+
+		d.store.takes.Store(int64(time.Second))
+		before := d.size()
+		time.Sleep(3 * time.Minute)
+		if s := d.v.Stats(); turns.Load() < 5 || turns.Load() > 10 || d.size() >= before || s.Freeing == 0 {
+			t.Errorf("%d turns have led from %.2f to %.2f times the data, and %d bytes are left",
+				turns.Load(), before, d.size(), s.Freeing)
+		}
+
+		for n := turns.Load(); turns.Load() == n; {
+			time.Sleep(time.Second)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second) // virtual time, and less than the pause
+		defer cancel()
+		take(t, d.v, "s")
+		d.must(d.v.StoreSnapshots(ctx))
 	})
 }

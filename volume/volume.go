@@ -106,6 +106,9 @@ type Options struct {
 	// CollectRate is how many bytes a second garbage collection may move while the volume is idle;
 	// 32 MiB if zero.
 	CollectRate int
+	// Turn, unless nil, lets the collection of an idle volume take turns with other work on the store's disks. It gets
+	// how long the collection has worked, and returns how long that pauses.
+	Turn func(ctx context.Context, took time.Duration) (pause time.Duration)
 	// Tight reports whether the store is so full that garbage is collected as far as possible, at the cost of more
 	// writes. It is called every few seconds from any goroutine, and must not block. nil means never.
 	Tight func() bool

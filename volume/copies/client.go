@@ -142,6 +142,9 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 	if objects.IsInStream(ctx) {
 		r.Header.Set(headerStream, "1")
 	}
+	if pace.IsForGuests(ctx) {
+		r.Header.Set(headerGuests, "1")
+	}
 	if class := reserve.ClassOf(ctx); class != "" {
 		r.Header.Set(headerClass, string(class))
 	}

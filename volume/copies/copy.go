@@ -67,8 +67,9 @@ type volumeCopy struct {
 	described      uint32              // see Copy
 	scrub          progress
 	audit          audit
-	changed        bool // the record has to be stored
-	vanished       bool // its folder was gone at the last probe
+	resumes        time.Time // when its background work may go on
+	changed        bool      // the record has to be stored
+	vanished       bool      // its folder was gone at the last probe
 }
 
 // Folder returns the folder of a copy on the disk in dir. A gateway on the same host can read there with [objects.OpenFolder], whose ID is the copy's.

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/internal/files/aio"
+	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -89,6 +90,7 @@ type Disk struct {
 	opened   uint64        // at random: an older image of the disk repeats the count of opens
 	close    func() error
 	speed    speed
+	turns    pace.Clock
 	lines    openLines
 
 	maxFill func() int // see Options

@@ -86,6 +86,7 @@ func newHandler(d *Disk, trust Trust, checkHolder func(string) error, silence ti
 	mux.Handle("GET /v1/copies/{copy}", h.copy(h.list))
 	mux.Handle("GET /v1/copies/{copy}/reads", h.copy(h.line))
 	mux.Handle("GET /v1/copies/{copy}/room", h.copy(h.room))
+	mux.Handle("GET /v1/copies/{copy}/turn", h.copy(h.turn))
 	mux.Handle("GET /v1/copies/{copy}/description", h.copy(h.description))
 	return mux
 }
@@ -227,6 +228,9 @@ func (h *handler) storing(x *exchange, name format.Name, f func() error) error {
 	}
 	if x.r.Header.Get(headerFill) == "" && x.classOf(name) != reserve.Background {
 		h.servesGuest()
+		if name.Kind == format.KindSegment { // other objects may be those of a collection
+			h.disk.turns.NoteGuest()
+		}
 	}
 	if err := f(); err != nil {
 		return err
@@ -320,6 +324,9 @@ type room struct {
 func (h *handler) room(x *exchange) error {
 	if err := x.copy.isThere(h.disk); err != nil {
 		return err
+	}
+	if x.r.Header.Get(headerGuests) != "" {
+		h.disk.turns.NoteGuest()
 	}
 	s := h.disk.Status()
 	if s.Err != nil {

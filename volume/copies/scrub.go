@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -42,6 +43,8 @@ type scrub struct {
 	pass time.Duration // see scrubPass
 	wait func(context.Context, time.Duration) error
 	kept time.Time // when records were stored last
+
+	worker pace.Worker
 }
 
 // next returns the copy whose scrub is due for the longest time, or nil.
@@ -100,7 +103,14 @@ func (s *scrub) is(c *volumeCopy, change func(*progress)) {
 // object checks an object. The error is one of the disk, or of ctx.
 func (s *scrub) object(ctx context.Context, c *volumeCopy, name format.Name) error {
 	s.forget(c, name)
-	err := s.verify(c, name, func(n int) error { return s.pace(ctx, n) })
+	end := func() {}
+	err := s.verify(c, name, func(n int) error {
+		end()
+		err := s.pace(ctx, n)
+		end = s.worker.Begin()
+		return err
+	})
+	end()
 	if isWrong(err) { // or it was replaced meanwhile
 		if err = s.verifyNow(c, name); errors.Is(err, ErrBusy) {
 			return nil // it is being replaced
@@ -118,7 +128,10 @@ func (s *scrub) pace(ctx context.Context, n int) error {
 	s.mu.Lock()
 	rate := max(scrubRate, float64(s.used)/s.pass.Seconds())
 	s.mu.Unlock()
-	return s.wait(ctx, time.Duration(float64(n)/rate*float64(time.Second)))
+	turn := s.worker.Pause(ctx, func(_ context.Context, took time.Duration) time.Duration {
+		return time.Until(s.turns.Turn(took))
+	})
+	return s.wait(ctx, max(turn, time.Duration(float64(n)/rate*float64(time.Second))))
 }
 
 // forget removes an object from the system's cache: what counts is what the medium has, and a scrub should not displace what is in use.

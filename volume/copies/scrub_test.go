@@ -121,3 +121,15 @@ func TestScrubStops(t *testing.T) {
 	stop()
 	<-done
 }
+
+func TestScrubTakesTurns(t *testing.T) {
+	t.Parallel()
+	d := withCopy(t)
+	put(t, serve(t, d, Handler(d)), format.KindSegment, 1, 1) // a guest's
+	for range 100 {
+		d.turns.Turn(time.Second)
+	}
+	if _, waited := scrubbed(t, d, scrubPass); waited < 10*time.Second {
+		t.Errorf("behind other work, the scrub has paused for %v", waited)
+	}
+}

@@ -64,7 +64,7 @@ func (s *siteVolume) Snapshots(ctx context.Context) (all []backup.Snapshot, _ er
 }
 
 func (s *siteVolume) Open(ctx context.Context, of backup.Snapshot, base string) (*image.Reader, error) {
-	open, err := s.m.OpenSnapshot(ctx, SnapshotName{s.id, of.ID.String()})
+	open, err := s.m.givingWay().OpenSnapshot(ctx, SnapshotName{s.id, of.ID.String()})
 	if err != nil {
 		return nil, err
 	}

@@ -99,7 +99,7 @@ func openStored(ctx context.Context, c *gateway.Cluster, volumeID string, snapsh
 	if err != nil {
 		return nil, nil, err
 	}
-	store, err := c.OpenStore(ctx, &v)
+	store, awaitTurn, err := c.OpenPacedStore(ctx, &v)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -108,7 +108,28 @@ func openStored(ctx context.Context, c *gateway.Cluster, volumeID string, snapsh
 	if err != nil {
 		return nil, nil, errors.Join(err, store.Close())
 	}
-	return &image.Reader{Snapshot: s, Close: func() { s.Close(); _ = store.Close() }}, s.Older(), nil // nothing was written
+	closeAll := func() { s.Close(); _ = store.Close() } // nothing was written
+	return &image.Reader{Snapshot: pacedSnapshot{s, awaitTurn}, Close: closeAll}, s.Older(), nil
+}
+
+// pacedSnapshot waits for its turn on the store disks before each read.
+type pacedSnapshot struct {
+	*volume.Snapshot
+	awaitTurn func(context.Context) error
+}
+
+func (s pacedSnapshot) Read(ctx context.Context, p []byte, off uint64) error {
+	if err := s.awaitTurn(ctx); err != nil {
+		return err
+	}
+	return s.Snapshot.Read(ctx, p, off)
+}
+
+// givingWay returns a manager whose snapshots are read in the background.
+func (m *Manager) givingWay() *Manager {
+	background := *m
+	background.cluster.GivesWay = true
+	return &background
 }
 
 // Size returns the size of the snapshot's disk in bytes.

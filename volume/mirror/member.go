@@ -9,6 +9,7 @@ import (
 
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -218,6 +219,9 @@ func (m *member) create(ctx context.Context, counts bool) error {
 
 // check asks how the copy is. It returns the objects that are damaged or missing.
 func (m *member) check(ctx context.Context) (damaged []string, err error) {
+	if m.options.Guests.AreActive() {
+		ctx = pace.ForGuests(ctx)
+	}
 	var h copies.Health
 	err = m.do(ctx, func(ctx context.Context, c *copies.Client) (err error) {
 		h, err = c.Health(ctx)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
@@ -74,6 +75,22 @@ func (s *Store) GatherFrom(ctx context.Context, ranges []*gather.Part, storeOf f
 		}
 		return route{}
 	})
+}
+
+// Turn is [copies.Client.Turn] for all complete copies, and returns the longest pause. A copy that fails has no say,
+// and does not count as silent for that: its agent may be older.
+func (s *Store) Turn(ctx context.Context, took time.Duration) (pause time.Duration) {
+	for _, m := range s.registry.all() {
+		if !m.registered().Complete || !m.answers() {
+			continue
+		}
+		brief, cancel := context.WithTimeout(ctx, soon)
+		if own, err := m.client.Turn(brief, took); err == nil {
+			pause = max(pause, own)
+		}
+		cancel()
+	}
+	return pause
 }
 
 // Load returns how well the copies can take objects.

@@ -39,6 +39,8 @@ type Cluster struct {
 	Memory *MemoryBudget
 	// Dedicated lets a gateway set GOGC and the memory limit of the Go runtime, and return memory to the system.
 	Dedicated bool
+	// GivesWay says that the operation reads snapshots in the background; see [Cluster.OpenPacedStore].
+	GivesWay bool
 	// Owner is nil unless the operation is a job.
 	Owner *Owner
 	// DataKeys may be nil.

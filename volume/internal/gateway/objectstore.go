@@ -44,6 +44,19 @@ func (c *Cluster) OpenStore(ctx context.Context, v *openapi.Volume) (objects.Sto
 	return move.New(move.Options{}, places...), nil
 }
 
+// OpenPacedStore is OpenStore for a reader that calls awaitTurn before each of its requests. With [Cluster.GivesWay],
+// the reader then takes turns on the volume's store disks.
+func (c *Cluster) OpenPacedStore(
+	ctx context.Context, v *openapi.Volume,
+) (_ objects.Store, awaitTurn func(context.Context) error, _ error) {
+	store, err := c.OpenStore(ctx, v)
+	if own, ok := store.(*spread.Store); ok && c.GivesWay {
+		timed := &spread.Timed{Store: own}
+		return timed, timed.AwaitTurn, nil
+	}
+	return store, func(context.Context) error { return nil }, err
+}
+
 func (c *Cluster) openAnyStore(ctx context.Context, v *openapi.Volume, at *openapi.VolumeStore) (objects.Store, error) {
 	if err := c.MayUse(at.URL); err != nil {
 		return nil, err

@@ -67,7 +67,7 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 	}
 	o.Observe, o.Encryption = g.observe, g.Encryption(&g.Record)
 	o.Encryption.Lazy = !g.needsKeys()
-	o.Tight, o.Share = g.isTight, g.share
+	o.Tight, o.Share, o.Turn = g.isTight, g.share, g.turn
 	o.MissingWrites = (&missingWrites{g: g}).decide
 	vol, err := g.openOrRecover(ctx, o)
 	if errors.Is(err, move.ErrElsewhere) {
@@ -115,6 +115,7 @@ func (g *Gateway) observe(r *volume.Request) {
 		g.latency.Observe(r.Took - r.Wait)
 	}
 	if g.meter != nil {
+		g.latency.NoteRequest()
 		g.meter.count(r)
 	}
 	if g.monitor != nil {

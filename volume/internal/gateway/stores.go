@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
@@ -106,6 +107,14 @@ func (g *Gateway) own() *spread.Store {
 func (g *Gateway) isTight() bool {
 	own := g.own()
 	return own != nil && own.IsTight()
+}
+
+// turn is a pace.Ask for the volume's store disks.
+func (g *Gateway) turn(ctx context.Context, took time.Duration) time.Duration {
+	if own := g.own(); own != nil {
+		return own.Turn(ctx, took)
+	}
+	return 0
 }
 
 // follow moves the volume to the last store in its record. It is called when a client has changed that record.

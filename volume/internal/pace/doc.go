@@ -1,5 +1,5 @@
-// Package pace spreads the bytes of one request over time. A guest's requests then wait behind a
-// piece of an object, and not behind all of it.
+// Package pace has background work give way to guests. It spreads the bytes of one request over time, so that a guest
+// waits behind a piece of an object, and not behind all of it. It also lets all such work on a disk take turns.
 //
 // # What it promises
 //
@@ -10,6 +10,8 @@
 // it slowly. Latencies that stay high at the floor become the usual ones, so only the rebuild's own effect holds it
 // back. Without guests, the rate is the ceiling.
 //
+// While a disk has guests, the workers that obey its [Clock] get a quarter of its time together; see turns.go.
+//
 // # What it assumes
 //
 // Nothing. A store may ignore the rate.
@@ -17,7 +19,7 @@
 // # Concurrency
 //
 // A reader belongs to one goroutine. Readers with one context don't share the rate, but they share
-// a governor's. A Governor and [Guests] may be used from any goroutine.
+// a governor's. All other types may be used from any goroutine.
 //
 // # On the wire
 //
