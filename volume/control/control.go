@@ -103,13 +103,18 @@ func (r *Reporter) confirm(ctx context.Context) {
 	}
 }
 
+// hasOtherCheckpoint reports whether a report has a checkpoint to register, and the server is likely to keep that.
+func (r *Reporter) hasOtherCheckpoint(now *openapi.ReportVolumeRequest) bool {
+	return now.Checkpoint != r.last.Checkpoint && time.Since(r.old) >= NumbersEvery
+}
+
 // isNews reports whether a report should not wait for the next turn of the numbers.
 func (r *Reporter) isNews(now *openapi.ReportVolumeRequest) bool {
 	if now.StoreError != r.last.StoreError || now.Damage != r.last.Damage || now.CopyError != r.last.CopyError ||
 		now.WaitsFor != r.last.WaitsFor || now.WritesFail != r.last.WritesFail {
 		return true
 	}
-	other := now.Checkpoint != r.last.Checkpoint && time.Since(r.old) >= NumbersEvery
+	other := r.hasOtherCheckpoint(now)
 	if other && now.StoreError != "" { // the store may be full, and what the last checkpoint needed can go
 		return true
 	}
@@ -138,7 +143,7 @@ func (r *Reporter) turn(ctx context.Context) {
 	now := r.reportOf(&s)
 	r.confirm(ctx)
 	// In a tight store, the objects that a checkpoint has dropped must not wait for the next turns.
-	if s.Tight && now.Checkpoint != r.last.Checkpoint && time.Since(r.old) >= NumbersEvery && r.record(ctx, now) == nil {
+	if s.Tight && r.hasOtherCheckpoint(&now) && r.record(ctx, now) == nil {
 		return
 	}
 	if r.isNews(&now) || time.Since(r.sent) >= NumbersEvery && now != r.last {

@@ -67,7 +67,7 @@
 //	GET    /v1/copies/COPY?prefix=     text with a line for each object, in the order of names: its size and its name
 //	PUT    /v1/copies/COPY?volume=VOLUME    creates the copy, unless it exists
 //	GET    /v1/copies/COPY/reads       with Upgrade: graven-reads/1, turns the connection into a read line
-//	GET    /v1/copies/COPY/room        {"free":…,"size":…,…}: see [Health]; Graven-Guests: 1 says that a guest is active
+//	GET    /v1/copies/COPY/room        {"free":…,"size":…,…}: see [Health]; Graven-Guests: 1 tells of a guest
 //	GET    /v1/copies/COPY/turn?took_ms=    {"pause_ms":…}: see [Client.Turn]
 //	GET    /v1/copies/COPY/description    {"text":"…","at":"…"}: see [Description]
 //

@@ -36,7 +36,9 @@ func (r *reader) get(ctx context.Context, name string, off int64, p []byte) erro
 	if quick && !objects.IsInBackground(ctx) && r.gatherOne(ctx, name, off, p) {
 		return nil
 	}
-	return r.read(ctx, name, quick, func(ctx context.Context, o objects.Store) error { return o.Get(ctx, name, off, p) })
+	return r.read(ctx, name, quick, func(ctx context.Context, o objects.Store) error {
+		return o.Get(ctx, name, off, p)
+	})
 }
 
 // tail implements [Store.Tail].

@@ -343,6 +343,7 @@ func Table() []Package {
 		}},
 		// A volume's parts, as one store that can be larger than a disk.
 		{Path: "volume/internal/spread", Imports: []string{
+			"volume/internal/pace",
 			"internal/volumes/headroom", "internal/volumes/partid", "volume/copies", "volume/format",
 			"volume/internal/direct", "volume/internal/gather", "volume/internal/needs", "volume/internal/parts",
 			"volume/internal/staging", "volume/mirror", "volume/objects",

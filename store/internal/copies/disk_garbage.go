@@ -77,8 +77,9 @@ func (t *Table) VolumesToTend(on string, after time.Duration) []string {
 			ids = append(ids, id)
 		}
 	}
+	garbage := func(id string) int64 { return t.Volumes[id].Report.GarbageBytes }
 	slices.SortFunc(ids, func(a, b string) int {
-		return cmp.Or(cmp.Compare(t.Volumes[b].Report.GarbageBytes, t.Volumes[a].Report.GarbageBytes), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(garbage(b), garbage(a)), cmp.Compare(a, b))
 	})
 	return ids[:min(len(ids), maxCollections)]
 }

@@ -19,6 +19,6 @@
 // # The file
 //
 // It is graven-memory-1-UID in /dev/shm, and has a slot of 16 bytes for each gateway: when the slot expires, in
-// nanoseconds of CLOCK_BOOTTIME, and the wanted bytes. Both are little endian. A gateway owns the first slot whose first
-// byte it can lock. A slot that is read while it is written may be torn, which makes one share wrong for a moment.
+// nanoseconds of CLOCK_BOOTTIME, and the wanted bytes. Both are little endian. A gateway owns the first slot that it
+// can lock. A slot that is read while it is written may be torn, which makes one share wrong for a moment.
 package hostmemory

@@ -52,7 +52,7 @@ func TestWorkersShareAQuarterOfTheDisk(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			all, least, atOnce := work(t, workers, true)
 			if all < 0.24 || all > 0.26 || least < 0.9*all/float64(workers) || atOnce > 1 {
-				t.Errorf("%d workers have %.3f of the time, one only %.3f, and %d work at once", workers, all, least, atOnce)
+				t.Errorf("%d workers have %.3f of the time, one only %.3f; %d at once", workers, all, least, atOnce)
 			}
 		})
 	}
