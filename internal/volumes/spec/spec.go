@@ -107,7 +107,11 @@ func Without(s Spec, names ...string) Spec {
 }
 
 // Inheritable returns the part of a former specification that a request leaves open. Encryption follows the keys.
+// The result repeats the request's rates, because a burst and a lock can't exist without a rate.
 func Inheritable(former, request Spec) Spec {
+	former.Limits.IOPS = cmp.Or(request.Limits.IOPS, former.Limits.IOPS)
+	former.Limits.BytesPerSecond = cmp.Or(request.Limits.BytesPerSecond, former.Limits.BytesPerSecond)
+	request.Limits.IOPS, request.Limits.BytesPerSecond = 0, 0
 	return Without(former, append(Names(request), "encrypt", "master-key")...)
 }
 

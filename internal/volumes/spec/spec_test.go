@@ -59,3 +59,29 @@ func TestDashboardOptions(t *testing.T) {
 	}
 	golden.Text(t, "../../../web/static/options.js", strings.Join(lines, "\n")+"\n];\n")
 }
+
+func TestAnotherRateKeepsTheBurstAndTheLock(t *testing.T) {
+	t.Parallel()
+	type limits = openapi.SetVolumeLimitsRequest
+	former := Spec{Limits: limits{IOPS: 100, BurstSeconds: 5, Locked: true}}
+	for _, tt := range []struct {
+		named, want limits
+		without     string
+	}{
+		{named: limits{IOPS: 200}, want: limits{IOPS: 200, BurstSeconds: 5, Locked: true}},
+		{named: limits{IOPS: 200, BurstSeconds: 1}, want: limits{IOPS: 200, BurstSeconds: 1, Locked: true}},
+		{named: limits{IOPS: 200}, without: "lock-limits", want: limits{IOPS: 200, BurstSeconds: 5}},
+		{
+			named: limits{BytesPerSecond: 1 << 20}, without: "iops",
+			want: limits{BytesPerSecond: 1 << 20, BurstSeconds: 5, Locked: true},
+		},
+		{without: "iops"},
+	} {
+		request := Spec{Limits: tt.named}
+		// The job's owner and the server both work out what is inherited.
+		sent := Without(Inheritable(former, request), tt.without)
+		if got := Or(request, Inheritable(sent, request)).Limits; got != tt.want {
+			t.Errorf("with %+v and without %q: got %+v, want %+v", tt.named, tt.without, got, tt.want)
+		}
+	}
+}
