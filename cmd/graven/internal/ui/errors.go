@@ -109,16 +109,7 @@ func ProblemHint(p *openapi.Problem) string {
 	case openapi.ProblemLogOfVolume:
 		return "`graven volume serve` opens a volume, and `graven volume rm` deletes it with its log"
 	case openapi.ProblemNoPlacement:
-		if p.Placement != nil && p.Placement.Rule == "down" {
-			return "start the hosts that are down, or add others; `graven daemon ls` shows their daemons"
-		}
-		if p.Placement != nil && p.Placement.Rule == "failure-domain" {
-			return "add agents on other machines (the label host names the machine); for a test with several replicas on one machine, use --failure-domain daemon"
-		}
-		if p.Placement != nil && p.Placement.Rule == "space" {
-			return "request less, delete logs or volumes, or add daemons; `graven daemon ls` shows what is free"
-		}
-		return "check the daemons with `graven daemon ls`; request fewer replicas, less capacity or other rules"
+		return placementHint(p)
 	case openapi.ProblemReplacementInProgress:
 		return "check its progress with `graven log show NAME`, or cancel it with `graven log replace NAME --abandon`"
 	case openapi.ProblemDaemonInUse:
@@ -139,7 +130,7 @@ func ProblemHint(p *openapi.Problem) string {
 	case openapi.ProblemForbidden:
 		return "ask an administrator, or use a certificate or token with that role"
 	case openapi.ProblemForeignLog:
-		return "its owner or an administrator can share it, or transfer it: `graven volume set NAME --group GROUP`, or `graven log set`"
+		return rightsHint(p)
 	case openapi.ProblemForeignDaemon:
 		return "use the certificate that the daemon first registered with"
 	case openapi.ProblemRateLimited:
@@ -149,6 +140,38 @@ func ProblemHint(p *openapi.Problem) string {
 	default:
 		return ""
 	}
+}
+
+// placementHint returns what to do about a failed placement. A job's problem has the rule only in its text.
+func placementHint(p *openapi.Problem) string {
+	_, rule, _ := strings.Cut(p.Detail, ": rule ")
+	rule, _, _ = strings.Cut(rule, " ")
+	if p.Placement != nil {
+		rule = p.Placement.Rule
+	}
+	switch {
+	case rule == "down", rule == "failure-domain" && strings.Contains(p.Detail, "hosts that are down"):
+		return "start the hosts that are down, or add others; `graven daemon ls` shows their daemons"
+	case rule == "failure-domain":
+		return "add agents on other machines, racks or zones (the labels host, rack and zone name these); " +
+			"for a test with several replicas on one machine, use --failure-domain daemon"
+	case rule == "space":
+		return "request less, delete logs or volumes, or add daemons; `graven daemon ls` shows what is free"
+	}
+	return "check the daemons with `graven daemon ls`; request fewer replicas, less capacity or other rules"
+}
+
+// rightsHint returns what to do about a lack of rights. Locks and quotas have the same type of problem as another
+// client's volume, but its owner can't help with them.
+func rightsHint(p *openapi.Problem) string {
+	switch {
+	case strings.Contains(p.Detail, ": ask an admin"), strings.Contains(p.Detail, ": leave the "):
+		return "" // the text has the remedy
+	case strings.Contains(p.Detail, "locked limits"):
+		return "ask an admin to make this change"
+	}
+	return "its owner or an administrator can share it, or transfer it: " +
+		"`graven volume set NAME --group GROUP`, or `graven log set`"
 }
 
 // apiProblem is an unchanged problem of the API, with a hint.

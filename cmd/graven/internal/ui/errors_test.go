@@ -56,3 +56,31 @@ func TestWriterWithoutProcessIsNotShown(t *testing.T) {
 		t.Errorf("the details are %q", b.String())
 	}
 }
+
+func TestHintsFitTheRefusal(t *testing.T) {
+	t.Parallel()
+	const (
+		unplaced, foreign = openapi.ProblemNoPlacement, openapi.ProblemForeignLog
+		down              = "; hosts that are down or unreachable: h3"
+	)
+	for _, tt := range []struct {
+		kind         openapi.ProblemType
+		detail, want string // the hint begins with want
+	}{
+		{unplaced, "3 replicas cannot be placed on 3 daemons: rule down (down excluded 1)" + down, "start the hosts"},
+		{unplaced, "2 replicas cannot be placed on 3 daemons: rule failure-domain (…)" + down, "start the hosts"},
+		{unplaced, "3 replicas cannot be placed on 3 daemons: rule failure-domain (…)", "add agents"},
+		{unplaced, "3 replicas cannot be placed on 3 daemons: rule space (space excluded 3)", "request less"},
+		{unplaced, "5 replicas cannot be placed on 3 daemons: rule daemons (…)" + down, "check the daemons"},
+		{foreign, `the volume belongs to "ann"`, "its owner"},
+		{foreign, "only an admin may lock the limits of volume a, or change locked limits", "ask an admin"},
+		{foreign, "the request would use the quota of owner bob, which is not yours: ask an admin to make this", ""},
+		{foreign, `only an admin may create a volume for "ann": leave the owner out`, ""},
+		{foreign, "the limits of volume a are locked, and its clones inherit them: leave the limits out", ""},
+	} {
+		got := ProblemHint(&openapi.Problem{Type: tt.kind, Detail: tt.detail})
+		if !strings.HasPrefix(got, tt.want) || (tt.want == "" && got != "") {
+			t.Errorf("%s: the hint is %q, want %q", tt.detail, got, tt.want)
+		}
+	}
+}
