@@ -136,7 +136,7 @@ func Table() []Package {
 			"internal/files/smallfile", "internal/files/textfile", "internal/labels", "internal/logopen",
 			"internal/settings", "internal/volumes/targetfile", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs",
 			"replog", "volume/manage",
-			"internal/volumes/spec",
+			"internal/volumes/limits", "internal/volumes/spec",
 		}, Tests: []string{"pmemlog/format"}},
 		// Gives a gateway or an agent as many of Go's processors as its load needs.
 		{Path: "cmd/graven/internal/procs", Imports: []string{"internal/files/aio"}},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/labels"
+	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -30,8 +31,13 @@ func (r *PlacementFlags) Register(f *pflag.FlagSet) {
 	f.StringSliceVar(&r.Exclude, "exclude", nil, "do not use these `DAEMONS`, separated by commas")
 }
 
-// Check returns a usage error for an invalid flag.
+// Check returns a usage error for an invalid flag. It reads none as no rule.
 func (r *PlacementFlags) Check() error {
+	for _, rule := range []*string{&r.Domain, &r.Media, &r.Transport} {
+		*rule = limits.UnlessNone(*rule)
+	}
+	r.Labels = slices.DeleteFunc(r.Labels, limits.IsNone)
+
 	if err := OneOf("failure-domain", r.Domain, openapi.DomainHost, openapi.DomainRack, openapi.DomainZone, openapi.DomainDaemon); err != nil {
 		return err
 	}

@@ -49,9 +49,9 @@ added or removed in the background, while the volume is used.
 
 --replicas, --ack, --capacity and the placement rules move the volume to a new
 log, also while it is served; the guest's requests wait for a moment. Rules that
-you don't name stay, and an empty --media, --transport or --label removes that
-rule. The copies follow --failure-domain and --label in the background. These
-flags can't be combined with the others.
+you don't name stay, and none or an empty value removes a rule. The copies
+follow --failure-domain and --label in the background. These flags can't be
+combined with the others.
 
 --owner and --group are the client and the groups that may serve, change and
 delete the volume. Only its owner and admins may change them. --group replaces
@@ -147,6 +147,7 @@ func showSet(a *ui.App, v *openapi.Volume, o *manage.SetOptions) error {
 			t.Row("replicas", len(apicall.Members(&v.Log)))
 			t.Row("ack quorum", v.Log.AckQuorum)
 			t.Row("log capacity", words.Size(v.Log.CapacityBytes))
+			specRows(t, &openapi.VolumeSpec{Placement: v.Log.Placement})
 		}
 		if o.Copies != 0 {
 			t.Row("copies", v.WantedCopies)

@@ -1,7 +1,6 @@
 package volumecmd
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -45,8 +44,7 @@ func (l *logFlags) change() (to manage.LogChange, _ error) {
 	case given("capacity") && l.capacity < limits.MinLogCapacity:
 		return to, fault.Invalidf("--capacity is %s: must be 64MiB or more", words.Size(int64(l.capacity)))
 	}
-	isNone := func(label string) bool { return limits.UnlessNone(label) == "" }
-	l.rules.Labels = slices.DeleteFunc(l.rules.Labels, isNone)
+	l.rules.Labels = slices.DeleteFunc(l.rules.Labels, func(label string) bool { return label == "" })
 	if err := l.rules.Check(); err != nil {
 		return to, err
 	}
@@ -69,8 +67,15 @@ func (l *logFlags) keepOtherRules(
 	if err != nil {
 		return err
 	}
-	has := &v.Log.Placement
-	to.FailureDomain = cmp.Or(to.FailureDomain, has.FailureDomain)
+	*to = l.withOtherRules(*to, v.Log.Placement)
+	return nil
+}
+
+// withOtherRules returns a placement with the rules of has that no flag names.
+func (l *logFlags) withOtherRules(to, has openapi.PlacementRules) openapi.PlacementRules {
+	if !l.set.Changed("failure-domain") {
+		to.FailureDomain = has.FailureDomain
+	}
 	if !l.set.Changed("media") {
 		to.Media = has.Media
 	}
@@ -80,5 +85,5 @@ func (l *logFlags) keepOtherRules(
 	if !l.set.Changed(ui.LabelName) {
 		to.Labels = has.Labels
 	}
-	return nil
+	return to
 }

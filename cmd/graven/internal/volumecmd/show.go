@@ -243,9 +243,14 @@ func optionRows(t *ui.Table, v *openapi.Volume) {
 	if rest.MinCopies == 1 {
 		rest.MinCopies = 0
 	}
+	specRows(t, &rest)
+}
+
+// specRows adds a row for each option that is set.
+func specRows(t *ui.Table, s *spec.Spec) {
 	for _, o := range spec.Options() {
-		if o.IsSet(&rest) {
-			t.Row(strings.ReplaceAll(o.Name, "-", " "), ui.Printable(o.Text(&rest)))
+		if o.IsSet(s) {
+			t.Row(strings.ReplaceAll(o.Name, "-", " "), ui.Printable(o.Text(s)))
 		}
 	}
 }
