@@ -236,3 +236,39 @@ func TestReleaseOvertakesHold(t *testing.T) {
 		}
 	})
 }
+
+// unsure is a store with a copy that is down: it lists and reads what it has, but can't say that an object is absent.
+type unsure struct{ *memory }
+
+func (s unsure) Tail(ctx context.Context, name string, most int64) ([]byte, error) {
+	b, err := s.memory.Tail(ctx, name, most)
+	if err != nil {
+		return nil, errors.New("a copy that may have the object does not answer")
+	}
+	return b, nil
+}
+
+// A clone begins with one copy of its checkpoint. The second must not wait for a host that is down.
+func TestCloneWhileACopyIsDown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d, store := newSpace(t, 64<<20, func(*Options) {})
+		origin := d.open()
+		defer kill(origin)
+		d.write(origin, 1, 0, block)
+		snapshot, id := take(t, origin, "s"), format.ID{2}
+		d.must(origin.HoldSnapshot(t.Context(), snapshot, id, true))
+		c := d.cloneOf(origin, id, snapshot)
+		o := c.options()
+		o.Store = unsure{store}
+		v, err := Open(t.Context(), o)
+		d.must(err)
+		defer kill(v)
+
+		time.Sleep(time.Minute)
+		second := v.upload.name(format.KindCopy, 1).String()
+		if s := v.Stats(); s.StoreError != nil || !store.names()[second] || !v.deleter.isIdle() {
+			t.Errorf("the store has the second copy: %v; its error is %v", store.names()[second], s.StoreError)
+		}
+	})
+}

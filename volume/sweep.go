@@ -80,11 +80,13 @@ func (sw *sweeper) sweep(again bool, isUncounted func(format.Name) bool) {
 	needed, head, top := sw.state.needed()
 	keeps, checkpoint := needed.Keeps, head.Checkpoint
 	known := sw.deleter.pendingNames()
-	copies := map[format.Number]int{} // of checkpoints
+	listed := map[format.Name]bool{}  // the copies of checkpoints
+	copies := map[format.Number]int{} // how many of them seem whole
 	var left []layout.Dropped
 	var sum int64
 	err := sw.store.retry(sw.life.ctx, "list the store", func(ctx context.Context) (bool, error) {
 		sum, left = 0, nil
+		clear(listed)
 		clear(copies)
 		return false, sw.store.backend.List(ctx, sw.id.String()+"/", func(name string, size int64) error {
 			n, ok := format.ParseName(name)
@@ -97,8 +99,10 @@ func (sw *sweeper) sweep(again bool, isUncounted func(format.Name) bool) {
 			if isOwn := again && ok && n.Volume == sw.id && n.Term == sw.term; (isOld(n, ok) || isOwn) && !keeps(n) && !known[n] {
 				left = append(left, layout.Dropped{Name: n, Size: size})
 			}
-			if ok && slices.Contains(lookup.Kinds, n.Kind) && (n.Number != checkpoint || size == top.Bytes()) {
-				copies[n.Number]++
+			if ok && slices.Contains(lookup.Kinds, n.Kind) {
+				if listed[n] = true; n.Number != checkpoint || size == top.Bytes() {
+					copies[n.Number]++
+				}
 			}
 			return nil
 		})
@@ -106,12 +110,12 @@ func (sw *sweeper) sweep(again bool, isUncounted func(format.Name) bool) {
 	if err == nil {
 		sw.upload.storedBytes.Add(sum)
 		if sw.checkpointDamaged || copies[checkpoint] < len(lookup.Kinds) {
-			sw.repairCheckpoint(checkpoint)
+			sw.repairCheckpoint(checkpoint, listed)
 		}
 		for _, s := range top.Snapshots {
 			for _, n := range s.Checkpoints() {
 				if copies[n] < len(lookup.Kinds) {
-					sw.repairCheckpoint(n)
+					sw.repairCheckpoint(n, listed)
 				}
 			}
 		}
@@ -129,14 +133,22 @@ func (sw *sweeper) sweep(again bool, isUncounted func(format.Name) bool) {
 }
 
 // repairCheckpoint restores a damaged or missing copy of a checkpoint from the other copy.
-func (sw *sweeper) repairCheckpoint(checkpoint format.Number) {
+//
+// It does not read a copy that was not listed. Only all hosts together can say that an object is absent, so that read
+// would wait for a host that is down. To store the same bytes again does no harm.
+func (sw *sweeper) repairCheckpoint(checkpoint format.Number, listed map[format.Name]bool) {
 	if checkpoint.Number == 0 {
 		return
 	}
 	var whole []byte
 	var lost []format.Kind
 	for _, kind := range lookup.Kinds {
-		_, object, err := sw.store.readCheckpoint(sw.life.ctx, format.Name{Volume: sw.id, Kind: kind, Number: checkpoint}, 0)
+		name := format.Name{Volume: sw.id, Kind: kind, Number: checkpoint}
+		if !listed[name] {
+			lost = append(lost, kind)
+			continue
+		}
+		_, object, err := sw.store.readCheckpoint(sw.life.ctx, name, 0)
 		switch {
 		case err == nil:
 			whole = object

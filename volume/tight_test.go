@@ -158,7 +158,7 @@ func TestRestingVolumeTakesTurns(t *testing.T) {
 		before := d.size()
 		time.Sleep(3 * time.Minute)
 		if s := d.v.Stats(); turns.Load() < 5 || turns.Load() > 10 || d.size() >= before || s.Freeing == 0 {
-			t.Errorf("%d turns have led from %.2f to %.2f times the data, and %d bytes are left",
+			t.Fatalf("%d turns have led from %.2f to %.2f times the data, and %d bytes are left",
 				turns.Load(), before, d.size(), s.Freeing)
 		}
 
