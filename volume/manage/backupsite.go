@@ -25,13 +25,18 @@ import (
 // site returns a volume with the target. A demotion ends the backups of a site that must stay a primary.
 func (t *openTarget) site(ctx context.Context, volumeID string, primary bool) (*backup.Site, error) {
 	v, err := t.m.Find(ctx, volumeID)
+	if err == nil {
+		err = reconcile(ctx, t.m.begin(), v) // a restored etcd may have a former owner
+	}
 	if err != nil {
 		return nil, err
 	}
+	isOwners := func(d openapi.Difference) bool { return d.Kind == openapi.DifferenceOwner }
 	return &backup.Site{
 		Target: t.Target, Volume: &siteVolume{t.m, volumeID, primary}, Description: *description.Of(v),
 		Record: *cmp.Or(v.Protection, &openapi.Protection{}), Feedback: t.notes, Caller: t.caller,
-		MasterKey: cmp.Or(v.Encryption, &openapi.WrappedKeys{}).MasterKey,
+		MasterKey:  cmp.Or(v.Encryption, &openapi.WrappedKeys{}).MasterKey,
+		IsDisputed: slices.ContainsFunc(v.Differences, isOwners),
 	}, nil
 }
 

@@ -1,8 +1,15 @@
 package life
 
 import (
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
+	"testing"
+	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -104,4 +111,41 @@ func (l *life) switchSites() {
 	l.primary, l.standby = l.standby, l.primary
 	l.tick()
 	l.wantAlarm(openapi.AlarmVolumeSplit, l.primary, false)
+}
+
+func TestForgottenOwnerKeepsBackupsFromTheFormerOne(t *testing.T) {
+	l := alone(t)
+	saved := l.Backup(t)
+	l.setOwner(l.primary, l.users["bob"])
+	l.write(l.primary)
+	l.awaitDescribed("bob")
+	l.Restore(t, saved)
+	l.EndRestoreGrace(t)
+	await.NoError(l, func() error {
+		time.Sleep(pollPause)
+		return errorOf(l.admin.Reconcile(l.Context(), l.primary.id))
+	})
+	l.awaitTargets()
+
+	secret := l.backUp(l.primary, l.main)
+	l.setOwner(l.primary, l.users["bob"])
+	l.want(errorOf(l.try(l.users["ann"], l.restoring(secret))) != nil, "a former owner has restored new data")
+	l.wantRestored(secret)
+}
+
+// awaitDescribed waits until all descriptions on the agents' disks have a text.
+func (l *life) awaitDescribed(text string) {
+	await.Until(l, "descriptions with "+text, func() bool {
+		all := true
+		for _, daemonID := range []string{"d1", "d2", "d3"} {
+			_ = filepath.WalkDir(l.Disk(daemonID), func(path string, _ fs.DirEntry, _ error) error {
+				if filepath.Base(path) == "graven-volume" {
+					stored, _ := os.ReadFile(path)
+					all = all && strings.Contains(string(stored), text)
+				}
+				return nil
+			})
+		}
+		return all
+	})
 }

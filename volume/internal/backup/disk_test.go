@@ -100,6 +100,7 @@ type fakeVolume struct {
 	fullImports      int
 	policy           *schedule.Schedule
 	paused           bool
+	isDisputed       bool
 	groups, partners []string
 }
 

@@ -135,3 +135,25 @@ func TestDeletedFinalBackupIsNoSplit(t *testing.T) {
 	w.must(cmp.Or(w.force(a), a.write(1).backup(nil)))
 	w.want(a.record.Split == "", "a lost site is taken for a split")
 }
+
+func TestDisputedOwnerGetsNoData(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.emptyVolume()
+	a.owner, a.groups = "ann", []string{"team"}
+	w.must(a.write(0).backup(nil))
+	b := a.standby()
+	a.isDisputed = true
+	w.must(a.write(1).backup(nil))
+	ann := caller.Principal{Name: a.owner, Groups: a.groups, Roles: []caller.Role{caller.RoleClient}}
+	ann.Via = caller.ViaToken
+	hers, err := w.target(nil).List(t.Context(), Query{Owns: ann.Owns})
+	w.want(err == nil && len(hers) == 1 && w.wantWhole() == 2, "the restored owner has %d backups: %v", len(hers), err)
+	w.want(b.follow(nil) != nil && !b.disk.equals(a.disk), "the restored owner's standby has followed")
+
+	a.isDisputed, b.isDisputed = false, true
+	w.must(a.write(2).backup(nil))
+	w.want(b.follow(nil) != nil && !b.disk.equals(a.disk), "a standby has followed for an unknown owner")
+	b.isDisputed = false
+	w.must(b.follow(nil))
+}

@@ -7,6 +7,7 @@ import (
 
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -44,7 +45,21 @@ func (s *Site) mayRead(h *header) bool {
 	return ours.Admin || (ours.Owner == h.Volume.Owner && !slices.ContainsFunc(ours.Groups, isRemoved))
 }
 
+// described returns the description for a new backup. A backup keeps its owners for good, so it gets none that may
+// have lost the volume. It then belongs to the admins.
+func (s *Site) described() description.Description {
+	d := s.Description
+	if s.IsDisputed {
+		d.Owner, d.Groups, d.Spec.Owner, d.Spec.Groups = "", nil, "", nil
+	}
+	return d
+}
+
 func (s *Site) wantRights(h *header) error {
+	if s.IsDisputed {
+		return fault.WithHint(fmt.Errorf("standby %s has other owners in its store than in the restored etcd",
+			s.Description.Name), "choose with `graven volume set %s --owner`", s.Description.Name)
+	}
 	for _, group := range cmp.Or(s.Record.Source, &openapi.StandbySource{}).Groups {
 		// A standby inherits its primary's groups, whose members must not keep reading through it.
 		if slices.Contains(s.Description.Groups, group) && !slices.Contains(h.Volume.Groups, group) {

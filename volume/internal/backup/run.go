@@ -132,7 +132,7 @@ func (w *writer) writeFrom(ctx context.Context, from source, parent *manifest) (
 func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 	r := newRun(w.series(), cmp.Or(w.runs.newest(), &run{}).number+1, w.Description.VolumeID, w.of)
 	return &manifest{run: r, contents: contents{[]string{}, []region{}}, header: header{
-		Version: manifestVersion, Object: r.object(), Volume: w.Description, Snapshot: w.of.Name, SnapshotID: w.of.ID,
+		Version: manifestVersion, Object: r.object(), Volume: w.described(), Snapshot: w.of.Name, SnapshotID: w.of.ID,
 		Size: size, Parent: cmp.Or(parent.run, &run{}).identity, Followed: w.Record.Followed, Final: w.final,
 		MasterKey: w.MasterKey, Together: w.Record.Together, Source: w.Record.Source,
 	}}

@@ -98,6 +98,8 @@ type Site struct {
 	Volume      Volume
 	Description description.Description
 	MasterKey   string // "" unless the volume is encrypted
+	// IsDisputed says that the volume's store names other owners than Description, which is from a restored etcd.
+	IsDisputed bool
 	// Record is the volume's when the job begins.
 	Record   openapi.Protection
 	Feedback *feedback.Sink

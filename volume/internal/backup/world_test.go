@@ -216,7 +216,10 @@ func (w *world) volume() *fakeVolume {
 
 func (v *fakeVolume) site(h hook) *Site {
 	d := description.Description{VolumeID: v.id, Name: v.name, Owner: v.owner, Groups: v.groups}
-	return &Site{Target: v.target(h), Volume: v, Description: d, Record: v.record, Feedback: &feedback.Sink{}}
+	return &Site{
+		Target: v.target(h), Volume: v, Description: d, IsDisputed: v.isDisputed, Record: v.record,
+		Feedback: &feedback.Sink{},
+	}
 }
 
 // write changes cells, and takes the next snapshot of policy p.
