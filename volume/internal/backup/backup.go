@@ -74,19 +74,18 @@ func (w *writer) complete(ctx context.Context, policy *schedule.Schedule) (*Back
 // It clears the alarm when that volume is demoted, or its backups are deleted. previous is this volume's backup
 // before the present one, or nil.
 func (s *Site) reportSplit(ctx context.Context, runs listing, previous *run) error {
-	other := runs.manifests().where(s.isForeign).newest()
-	isNews := other != nil && previous != nil && other.name > previous.name && other.identity != s.Record.Followed
-	if s.Record.Standby || (!isNews && s.Record.Split == "") {
+	isNews := func(r *run) bool {
+		return r != nil && previous != nil && r.name > previous.name && r.identity != s.Record.Followed
+	}
+	foreign := runs.manifests().where(s.isForeign)
+	if s.Record.Standby || (!isNews(foreign.newest()) && s.Record.Split == "") {
 		return nil
 	}
-	if other == nil {
-		return s.report(ctx, openapi.ReportProtectionRequest{Split: new("")})
-	}
-	theirs, err := s.header(ctx, other)
+	other, theirs, err := s.newestOfOtherSites(ctx, foreign)
 	switch {
-	case theirs.Final:
+	case other == nil, theirs.Final:
 		return s.report(ctx, openapi.ReportProtectionRequest{Split: new("")})
-	case err != nil || !isNews:
+	case err != nil || !isNews(other):
 		return unlessDamage(err)
 	}
 	// A volume that has followed since its previous backup was a standby, even if its final backup is gone.
@@ -97,6 +96,20 @@ func (s *Site) reportSplit(ctx context.Context, runs listing, previous *run) err
 		theirs.Volume.Name, other.volumeID, theirs.Snapshot, s.Name)
 	s.Feedback.Warnf("%s: %s", text, splitAdvice)
 	return s.report(ctx, openapi.ReportProtectionRequest{Split: &text})
+}
+
+// newestOfOtherSites returns the newest of some runs, or nil. It skips volumes that a change of owners has parted from
+// this volume.
+func (s *Site) newestOfOtherSites(ctx context.Context, runs listing) (*run, header, error) {
+	r := runs.newest()
+	if r == nil {
+		return nil, header{}, nil
+	}
+	h, err := s.header(ctx, r)
+	if hasLeft(&s.Description, h.Volume.Owner, h.Source) || hasLeft(&h.Volume, s.Description.Owner, s.Record.Source) {
+		return s.newestOfOtherSites(ctx, runs.where(func(o *run) bool { return o.volumeID != r.volumeID }))
+	}
+	return r, h, err
 }
 
 // ReportState reports which backups of the series are damaged, and the newest backup unless the volume follows

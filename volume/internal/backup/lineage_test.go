@@ -136,6 +136,25 @@ func TestDeletedFinalBackupIsNoSplit(t *testing.T) {
 	w.want(a.record.Split == "", "a lost site is taken for a split")
 }
 
+func TestFormerOwnerRaisesNoSplit(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.emptyVolume()
+	a.owner = "ann"
+	w.must(a.write(0).backup(nil))
+	former := a.standby()
+	a.owner = "bob"
+	w.must(cmp.Or(a.write(1).backup(nil), w.force(former)))
+	drill := a.standby()
+	for range 2 {
+		w.must(cmp.Or(former.write(2).backup(nil), a.write(3).backup(nil)))
+	}
+	w.want(a.record.Split+former.record.Split == "", "a split is reported: %s%s", a.record.Split, former.record.Split)
+
+	w.must(cmp.Or(w.force(drill), drill.write(2).backup(nil), former.write().backup(nil), a.write().backup(nil)))
+	w.want(a.record.Split != "", "the former owner's backup hides a split")
+}
+
 func TestDisputedOwnerGetsNoData(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

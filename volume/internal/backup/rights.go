@@ -74,3 +74,10 @@ func (s *Site) wantRights(h *header) error {
 		s.Description.Name, s.Description.Owner)
 	return fault.WithHint(err, "give both volumes the same owner, or restore the standby anew")
 }
+
+// hasLeft reports whether a primary has gone to a third party since a standby of this owner has followed it. Such a
+// standby can't follow again, so after a promotion it is a copy, and no second site.
+func hasLeft(primary *description.Description, owner string, followed *openapi.StandbySource) bool {
+	return followed != nil && !followed.Admin && followed.VolumeID == primary.VolumeID &&
+		!slices.Contains([]string{"", followed.Owner, owner}, primary.Owner)
+}
