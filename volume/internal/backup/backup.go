@@ -125,7 +125,7 @@ func (s *Site) ReportState(ctx context.Context) error {
 	}
 	var r openapi.ReportProtectionRequest
 	switch newest := runs.backups().where(s.isOwn).newest(); {
-	case s.Record.Standby && (newest == nil || newest.identity != local.anchor().identity()):
+	case s.Record.Standby && (newest == nil || newest.identity != local.lastOfRoles().identity()):
 	case newest == nil:
 		r.Snapshot, r.RetentionError = new(""), new("")
 	default:

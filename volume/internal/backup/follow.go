@@ -56,6 +56,9 @@ func (s *Site) Follow(ctx context.Context) (*Backup, error) {
 		return nil, err
 	}
 	runs, err := s.list(ctx, s.series())
+	if err == nil {
+		err = s.wantStandby(ctx, runs, local)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/openapi"
 )
 
 // The newest backup of a series is not always a step forward for a standby. Newer backups may have been deleted or
@@ -120,9 +122,7 @@ func (s *Site) timeOf(at Snapshot) time.Time {
 
 // isDemoted reports whether the volume's last change of roles was a demotion, as far as its snapshots tell.
 func (h history) isDemoted() bool {
-	return h.last(func(s Snapshot) bool {
-		return s.isDemotion() || (!s.isImported() && strings.HasPrefix(s.Name, promoted))
-	}).isDemotion()
+	return h.last(func(s Snapshot) bool { return s.isDemotion() || s.isPromotion() }).isDemotion()
 }
 
 // hasHandedOver reports whether another volume has taken over after this volume's demotion. A restored etcd or an
@@ -140,4 +140,25 @@ func (w *writer) wantPrimary() error {
 	name := w.Description.Name
 	return fault.WithHint(fmt.Errorf("volume %s was demoted, and another volume has taken over", name),
 		"run `graven volume demote %s` again; if the other site is lost, `graven volume promote %[1]s --force`", name)
+}
+
+var errPromoted = errors.New("the volume was promoted")
+
+// wantStandby fails if the volume has written the newest backup after a promotion, which was interrupted, or which a
+// restored etcd has forgotten. No site is the primary then. The backup tells what the volume had followed before.
+func (s *Site) wantStandby(ctx context.Context, runs listing, local history) error {
+	newest := runs.backups().newest()
+	if newest == nil || s.isForeign(newest) || !local.lastOfRoles().isPromotion() {
+		return nil
+	}
+	h, err := s.header(ctx, newest)
+	if err != nil || h.Final {
+		return unlessDamage(err)
+	}
+	s.Record.Followed = h.Followed
+	if err := s.report(ctx, openapi.ReportProtectionRequest{Followed: &h.Followed}); err != nil {
+		return err
+	}
+	err = fmt.Errorf("standby %s was promoted, and has written the newest backup itself", s.Description.Name)
+	return fault.WithHint(fault.Mark(err, errPromoted), "repeat `graven volume promote %s`", s.Description.Name)
 }

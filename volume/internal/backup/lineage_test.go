@@ -136,6 +136,27 @@ func TestDeletedFinalBackupIsNoSplit(t *testing.T) {
 	w.want(a.record.Split == "", "a lost site is taken for a split")
 }
 
+func TestForgottenPromotion(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	saved := b.record
+	w.must(cmp.Or(a.write(0).demote(nil), b.promote(nil), b.write(1).backup(nil)))
+	b.record = saved
+	w.want(b.follow(nil) != nil, "nothing says that both volumes are standbys")
+	w.must(cmp.Or(b.promote(nil), b.write(2).backup(nil), a.follow(nil)))
+	w.wantOrderly(a, b)
+}
+
+// A policy backs the reported snapshot up again, which fails unless it is that of the newest backup.
+func TestPromotionReportsItsBackup(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	w.must(cmp.Or(a.demote(nil), b.promote(nil)))
+	w.must(errorOf(b.site(nil).Backup(t.Context(), b.snapshots.named(b.newest).ID.String(), nil)))
+}
+
 func TestFormerOwnerRaisesNoSplit(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,6 +19,13 @@ import (
 const demoted, promoted = "demoted:", "promoted:"
 
 func (s Snapshot) isDemotion() bool { return !s.isImported() && strings.HasPrefix(s.Name, demoted) }
+
+func (s Snapshot) isPromotion() bool { return !s.isImported() && strings.HasPrefix(s.Name, promoted) }
+
+// lastOfRoles returns a standby's anchor, or the snapshot of a promotion that has begun since.
+func (h history) lastOfRoles() Snapshot {
+	return h.last(func(s Snapshot) bool { return s.CanAnchor() || s.isPromotion() })
+}
 
 // milestone returns the newest snapshot that shows the volume's role. A user may take snapshots in any role.
 func (h history) milestone() Snapshot {
@@ -109,7 +117,7 @@ func standbys(sites []*Site) []*Site {
 }
 
 func (s *Site) catchUp(ctx context.Context) error {
-	if _, err := s.Follow(ctx); err != nil {
+	if _, err := s.Follow(ctx); err != nil && !errors.Is(err, errPromoted) {
 		return err
 	}
 	runs, err := s.list(ctx, s.series())
