@@ -535,3 +535,33 @@ func TestMistypedTargetRaisesAnAlarmSoon(t *testing.T) {
 	n.now = time.Now().Add(time.Hour)
 	n.alarms("policy-late", "")
 }
+
+// The volume may become a standby, which must have no snapshot or backup of its own.
+func TestPolicyWaitsForTheEndOfARestoreJob(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "offsite"))
+	r := volumeReq(t, n.s)
+	job := makeJob(t, n.s, CreateJobRequest{
+		Kind: "restore", Volumes: []string{r.Name}, Creates: true, Target: "offsite", Request: []byte(`{}`),
+	})
+	claim, within := ownJob(t, n.s, job)
+	v, err := n.s.CreateVolume(within, r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	opening := OpenLogRequest{Log: v.Log.LogID, Host: "h", PID: 7, LeaseTTL: time.Minute}
+	newerCommand(&opening)
+	opened, err := n.s.OpenLog(within, opening)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.writers[v.VolumeID] = ref(opened)
+	n.report(v.VolumeID, []Snapshot{snapshot(schedule.SnapshotName("a", n.now))})
+	check(t, n.s.CloseLog(t.Context(), ref(opened)), protect(t.Context(), n.s, v, "a"))
+	n.stalled = "restore"
+	n.pass(0)
+	check(t, equal("backups during the restore", n.done["backup"], 0),
+		posted(n.s.ReportJob(t.Context(), job.JobID, JobReport{ClaimID: claim, State: JobDone})))
+	n.pass(0)
+	check(t, equal("backups after the restore", n.done["backup"], 1))
+}

@@ -35,7 +35,13 @@ func (v volume) order(kind string, p *policyRow, snapshot string) order {
 
 // isReady reports whether the volume's records are true, and its disk is worth a snapshot.
 func (t *Table) isReady(v volume) bool {
-	return !t.Reconciliation(v.VolumeRow).Due && (v.Rec.Standby || v.UnfinishedImport() == nil)
+	return !t.Reconciliation(v.VolumeRow).Due && (v.Rec.Standby || (v.UnfinishedImport() == nil && !t.isRestoring(v)))
+}
+
+// isRestoring reports whether a job still restores the volume. That job makes it a standby only after the import.
+func (t *Table) isRestoring(v volume) bool {
+	q := t.jobs.QueueOf(v.id)
+	return q != nil && q.Lock() != nil && q.Lock().Kind == "restore"
 }
 
 // ordersFor returns the jobs that a volume's policies want, whether or not they can begin now. group has the
