@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/identity"
@@ -195,7 +196,22 @@ func (t *openTarget) findExactly(ctx context.Context, q backup.Query) ([]*backup
 	if err := wantVolume(q); err != nil {
 		return nil, err
 	}
-	return t.FindExactly(ctx, q)
+	found, err := t.FindExactly(ctx, q)
+	for _, b := range slices.Backward(found) {
+		if b.Volume.Name == q.Volume {
+			t.warnOfNamesake(ctx, q.Volume, b.Public().VolumeID)
+			break
+		}
+	}
+	return found, err
+}
+
+// warnOfNamesake tells a user who may mean another volume than the one that had the name at its backup.
+func (t *openTarget) warnOfNamesake(ctx context.Context, name, writerID string) {
+	if named, writerExists := t.namesake(ctx, name, writerID); named != nil && writerExists {
+		t.notes.Warnf("The backups with the name %s are of volume %s, which has another name now. "+
+			"For those of today's %[1]s, name %[3]s.", name, writerID, named.VolumeID)
+	}
 }
 
 func (t *openTarget) verify(ctx context.Context, q backup.Query) ([]*backup.Backup, error) {
@@ -236,18 +252,25 @@ func (t *openTarget) delete(ctx context.Context, q backup.Query) ([]*backup.Back
 // wantNoNamesake refuses a name that means another volume in the cluster than in the target, unless the backups'
 // volume is gone. A standby's name is refused in any case: its primary may be in another cluster.
 func (t *openTarget) wantNoNamesake(ctx context.Context, name, writerID string) error {
+	named, writerExists := t.namesake(ctx, name, writerID)
+	if named == nil || (!writerExists && (named.Protection == nil || named.Protection.Followed == "")) {
+		return nil
+	}
+	return fault.Invalidf("the backups with the name %s in target %s are of another volume than today's %[1]s: "+
+		"to delete them, name %[3]s", name, t.Name, writerID)
+}
+
+// namesake returns the volume that has a name in the cluster, unless that volume has written the name's backups, or no
+// cluster answers. writerExists is false if the cluster is known not to have the writer.
+func (t *openTarget) namesake(ctx context.Context, name, writerID string) (_ *openapi.Volume, writerExists bool) {
 	ctx, cancel := context.WithTimeout(ctx, reportTime)
 	defer cancel()
 	named, err := t.m.Find(ctx, name)
 	if err != nil || named.VolumeID == writerID {
-		return nil //nolint:nilerr // a deletion needs no cluster
+		return nil, false
 	}
-	hasFollowed := named.Protection != nil && named.Protection.Followed != ""
-	if _, err := t.m.Find(ctx, writerID); errors.Is(err, ErrNotFound) && !hasFollowed {
-		return nil
-	}
-	return fault.Invalidf("volume %s has no backup in target %s; those with its name are of another volume: "+
-		"to delete them, name %s", name, t.Name, writerID)
+	_, err = t.m.Find(ctx, writerID)
+	return named, !errors.Is(err, ErrNotFound)
 }
 
 // tellOfDamage raises the alarm if a restore has ended with damage.

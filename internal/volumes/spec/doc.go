@@ -6,5 +6,6 @@
 // and adoptions keep it.
 //
 // A new option needs a member in VolumeSpec and a row in options.go. server/volumespec.go passes it to the store and
-// back. TestEveryEntrance in package volumecmd fails until the option survives every way in.
+// back, and package store has it in the request, the record and the view of a volume. TestEveryEntrance in package
+// volumecmd fails until the option survives every way in.
 package spec
