@@ -3,7 +3,7 @@
 version: "2"
 
 run:
-  timeout: 10m
+  timeout: 30m # with cold caches, two CPUs need about 10 minutes
   tests: true
 
 linters:
