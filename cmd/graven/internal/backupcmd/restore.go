@@ -94,7 +94,8 @@ func (c *call) createVolume(ctx context.Context, r openapi.JobRequest) (err erro
 	}
 	from, err := c.job(apiclient.Optional(ctx, "without"), r) // a server of 0.10.0 lets a volume inherit nothing
 	if openapi.IsProblem(err, openapi.ProblemNameTaken) {
-		return fault.WithHint(err, "a restore makes a new volume: choose another name, or rename the existing volume")
+		return fault.WithHint(err, "a restore makes a new volume, and %s exists: choose another name, or rename it; "+
+			"after an interrupted restore, `graven job ls` shows whether that has made it", r.Volume)
 	}
 	if err == nil && r.Standby && len(r.Policies) == 0 {
 		ui.Note(c.Err, "note: a standby follows only with a policy; if it has inherited none: "+
