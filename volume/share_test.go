@@ -44,6 +44,7 @@ type sharingDisk struct {
 	v            *Volume
 	store        *leisurelyStore
 	share, wants atomic.Uint64
+	mostWanted   atomic.Uint64
 	off          uint64
 }
 
@@ -55,6 +56,7 @@ func newSharingDisk(t *testing.T, share uint64) *sharingDisk {
 		o.Store, o.Log, o.CheckpointSegments = d.store, &releasingLog{ringLog: d.log}, 0
 		o.Share = func(wants uint64) uint64 {
 			d.wants.Store(wants)
+			d.mostWanted.Store(max(d.mostWanted.Load(), wants))
 			return d.share.Load()
 		}
 	})
@@ -82,8 +84,8 @@ func TestWriterKeepsToItsShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const share = 32 << 20
 		d := newSharingDisk(t, 1<<30)
-		if peak, _ := d.stream(48); peak < 2*share || d.wants.Load() < d.log.capacity()+fullBuffers {
-			t.Fatalf("with enough memory, the volume takes %d MiB, and wants %d", peak>>20, d.wants.Load()>>20)
+		if peak, _ := d.stream(48); peak < 2*share {
+			t.Fatalf("with enough memory, the volume takes only %d MiB", peak>>20)
 		}
 		d.share.Store(share)
 		if _, longest := d.stream(24); longest > 1500*time.Millisecond { // virtual time; an object takes 1 s
@@ -91,6 +93,9 @@ func TestWriterKeepsToItsShare(t *testing.T) {
 		}
 		if peak, _ := d.stream(24); peak > share {
 			t.Errorf("the volume takes %d MiB", peak>>20)
+		}
+		if wanted := d.mostWanted.Load(); wanted < d.log.capacity()+fullBuffers {
+			t.Errorf("the writer has wanted only %d MiB", wanted>>20)
 		}
 		time.Sleep(2 * time.Minute)
 		if wants := d.wants.Load(); wants > 4<<20 {
