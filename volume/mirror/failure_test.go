@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/volume/copies"
 )
 
@@ -22,9 +23,8 @@ func TestErrorsNameDaemonAndCause(t *testing.T) {
 	c.away = true // the list of copies stays as it is
 	c.mu.Unlock()
 	c.hosts[0].stop()
-	if err := os.RemoveAll(copies.Folder(c.hosts[1].dir, c.hosts[1].disk.Copies()[0].ID)); err != nil {
-		t.Fatal(err)
-	}
+	folder := copies.Folder(c.hosts[1].dir, c.hosts[1].disk.Copies()[0].ID)
+	await.NoError(t, func() error { return os.RemoveAll(folder) }) // the disk may write into it meanwhile
 	other, b := c.object(2, 1)
 	uuids := regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-`)
 	for _, one := range []struct {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
@@ -82,9 +83,7 @@ func TestEmptiedFolder(t *testing.T) {
 	s := c.gateway(o, nil)
 	c.put(s, 1)
 	for id, h := range c.places {
-		if err := os.RemoveAll(copies.Folder(h.dir, id.String())); err != nil {
-			t.Fatal(err)
-		}
+		await.NoError(t, func() error { return os.RemoveAll(copies.Folder(h.dir, id.String())) }) // the disk may write
 	}
 	n, _ := c.object(1, 3)
 	if _, err := s.Tail(t.Context(), n.String(), 1); err == nil || errors.Is(err, objects.ErrNotExist) {

@@ -45,7 +45,7 @@ func (s *Site) mayRead(h *header) bool {
 	return ours.Admin || (ours.Owner == h.Volume.Owner && !slices.ContainsFunc(ours.Groups, isRemoved))
 }
 
-// described returns the description for a new backup. A backup keeps its owners for good, so it gets none that may
+// described returns the description for a new backup. A backup keeps its owners permanently, so it gets none that may
 // have lost the volume. It then belongs to the admins.
 func (s *Site) described() description.Description {
 	d := s.Description

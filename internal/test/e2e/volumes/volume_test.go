@@ -232,9 +232,7 @@ func TestCheckOfAVolumeThatWasNeverServed(t *testing.T) {
 	for _, lost := range c.Volume("never").Copies {
 		folders, _ := filepath.Glob(filepath.Join(lost.Dir, "*", lost.CopyID))
 		for _, folder := range append(folders, filepath.Join(lost.Dir, lost.CopyID)) {
-			if err := os.RemoveAll(folder); err != nil {
-				t.Fatal(err)
-			}
+			await.NoError(t, func() error { return os.RemoveAll(folder) }) // the agent may write into it meanwhile
 		}
 	}
 	if out, _, status := e2e.Run(t, nil, "volume", "check", "never", "--api", c.API); status == 0 {
