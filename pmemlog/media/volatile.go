@@ -14,6 +14,9 @@ type Volatile struct {
 	mu   sync.RWMutex // for the race detector: reads and writes of the same bytes may overlap
 	data []byte       // nil once closed
 	size int64
+
+	mapping sync.Mutex
+	mapped  map[int64]bool // offsets of the views since the last Zero; one for each ring
 }
 
 // NewVolatile maps size bytes of zeroes.
@@ -25,7 +28,7 @@ func NewVolatile(size int64) (*Volatile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("pmemlog: map %d bytes of memory: %w", size, err)
 	}
-	return &Volatile{data: data, size: size}, nil
+	return &Volatile{data: data, size: size, mapped: map[int64]bool{}}, nil
 }
 
 // ReadAt implements [Medium].
@@ -66,6 +69,9 @@ func (v *Volatile) Zero(off, n int64) error {
 	}
 	clear(v.data[off:from])
 	clear(v.data[to : off+n])
+	v.mapping.Lock()
+	clear(v.mapped)
+	v.mapping.Unlock()
 	if err := unix.Madvise(v.data[from:to], unix.MADV_DONTNEED); err != nil {
 		return fmt.Errorf("return %d bytes of memory: %w", to-from, err)
 	}
@@ -77,7 +83,20 @@ func (v *Volatile) Bytes() []byte { return v.data }
 
 // View implements [Device].
 func (v *Volatile) View(off, n int64, look func(b []byte) error) error {
+	v.mapOnce(off, n)
 	return look(v.data[off : off+n : off+n])
+}
+
+// mapOnce maps the unwritten pages of a view, which takes no memory. A scan touches each page of a ring, and a fault
+// for each would be most of its time.
+func (v *Volatile) mapOnce(off, n int64) {
+	v.mapping.Lock()
+	defer v.mapping.Unlock()
+	if !v.mapped[off] {
+		v.mapped[off] = true
+		page := int64(unix.Getpagesize())
+		_ = unix.Madvise(v.data[off/page*page:off+n], unix.MADV_POPULATE_READ) // otherwise the faults do it
+	}
 }
 
 // Sync implements [Medium]. It has nothing to do.
