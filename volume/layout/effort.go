@@ -53,13 +53,17 @@ func (l *Layout) yield() yield {
 }
 
 // checkpointAfter returns after how many segments a checkpoint is made. Only checkpoints free space, so that is a share
-// of what the disk holds, within limits.
+// of what the disk holds, within limits. A small ring has the segments cut short, which must not bring checkpoints
+// forward: they would collect earlier, and so move more for the same writes.
 func (l *Layout) checkpointAfter() int {
 	share, least := uint64(roomyShare), roomySegments
 	if l.tight {
 		share, least = tightShare, tightSegments
 	}
-	return min(l.o.CheckpointSegments, max(least, int(l.sum.used/share/uint64(l.o.SegmentBlocks))))
+	whole := uint64(l.o.SegmentBlocks)
+	blocks := max(uint64(least)*whole, l.sum.used/share)
+	segment := min(whole, max(1, l.longestSpan()/format.BlockSize))
+	return min(l.o.CheckpointSegments, int(blocks/segment))
 }
 
 // paysAtRest reports whether a checkpoint that frees so many of the last checkpoint's blocks is clearly worth its cost.

@@ -534,7 +534,8 @@ func TestCheckpointAfter(t *testing.T) {
 			top.Objects = append(top.Objects, format.Object{First: format.SegmentRef(i+1, 0), Number: i + 1, Blocks: format.MaxBlocks, Alive: format.MaxBlocks})
 		}
 		top.Authors = []format.Author{{}}
-		l := New(Options{SegmentBlocks: format.MaxBlocks, CheckpointSegments: 1024}, &format.Head{Version: 2, Size: 1 << 40}, top, nil, nil)
+		o := Options{Ring: 256 << 20, SegmentBlocks: format.MaxBlocks, CheckpointSegments: 1024}
+		l := New(o, &format.Head{Version: 2, Size: 1 << 40}, top, nil, nil)
 		for n := 1; ; n++ {
 			l.newSegments[uint64(objects+n)] = segmentRow{blocks: format.MaxBlocks}
 			if due := l.due(); due || n == want {

@@ -108,11 +108,14 @@ func (l *Layout) Cut(all bool, now int64) (*Segment, bool) {
 		l.unpacked = nil
 	}
 	more := len(l.unpacked) > 0
-	if full || all && !more && l.filling.pieces.len() > 0 || l.filling.End > l.filling.First+l.o.Ring/4 {
+	if full || all && !more && l.filling.pieces.len() > 0 || l.filling.End > l.filling.First+l.longestSpan() {
 		return l.cut(), more
 	}
 	return nil, more
 }
+
+// longestSpan returns how many bytes of the log a segment may span, so that the log can be trimmed before it is full.
+func (l *Layout) longestSpan() uint64 { return l.o.Ring / 4 }
 
 // SetRing says how many bytes of the log may be used from now on.
 func (l *Layout) SetRing(bytes uint64) { l.o.Ring = bytes }
