@@ -3,6 +3,7 @@ package volume
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/gravenio/graven/volume/format"
 )
@@ -11,7 +12,8 @@ import (
 // buffers that stay unused.
 type objectBuffers struct {
 	large sync.Pool
-	lent  atomic.Int64 // bytes in use
+	lent  atomic.Int64              // bytes in use
+	last  atomic.Pointer[time.Time] // of the last request for a large buffer
 }
 
 // objectBytes returns the buffer size for an object with this number of blocks.
@@ -22,7 +24,7 @@ func objectBytes(blocks int) int {
 // get returns an empty buffer for an object with at most this number of blocks, and a function that
 // releases the buffer.
 func (o *objectBuffers) get(blocks int) (buf []byte, done func()) {
-	isLarge := blocks > format.MaxBlocks/8 // a light writer retains no large buffer
+	isLarge := blocks > format.MaxBlocks/8 && o.isInDemand() || blocks >= format.MaxBlocks
 	var b *[]byte
 	if isLarge {
 		b, _ = o.large.Get().(*[]byte)
@@ -38,4 +40,11 @@ func (o *objectBuffers) get(blocks int) (buf []byte, done func()) {
 			o.large.Put(b)
 		}
 	}
+}
+
+// isInDemand counts a request, and reports whether it closely follows another one. A light writer would not reuse a
+// pooled buffer, so it gets only what its object needs.
+func (o *objectBuffers) isInDemand() bool {
+	last := o.last.Swap(new(time.Now()))
+	return last != nil && time.Since(*last) < quietTime
 }

@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -118,13 +119,14 @@ func (pk *packer) flush(ctx context.Context) error {
 }
 
 // cut packs committed changes into segments, until the volume ends. A segment is complete when the
-// layout says so, after packAfter, or at a flush.
+// layout says so, within packAfter, or at a flush.
 func (pk *packer) cut() {
 	defer close(pk.segments)
 	timer := time.NewTimer(pk.packAfter)
 	defer timer.Stop()
 	committed, again := pk.wakeup, time.NewTimer(cutEvery)
 	defer again.Stop()
+	patience := pk.drawPatience()
 	for {
 		var flushed chan struct{}
 		all := false
@@ -136,7 +138,7 @@ func (pk *packer) cut() {
 			committed = pk.wakeup
 			continue
 		case <-timer.C:
-			all = true
+			all, patience = true, pk.drawPatience()
 		case flushed = <-pk.flushes:
 			all = true
 		case <-pk.life.ctx.Done():
@@ -145,13 +147,17 @@ func (pk *packer) cut() {
 		if since := pk.cutAll(all); since == 0 {
 			timer.Stop()
 		} else {
-			timer.Reset(time.Until(pk.life.opened.Add(time.Duration(since) + pk.packAfter)))
+			timer.Reset(time.Until(pk.life.opened.Add(time.Duration(since) + patience)))
 		}
 		if flushed != nil {
 			close(flushed)
 		}
 	}
 }
+
+// drawPatience returns how long an incomplete segment waits: two thirds of packAfter, up to all of it. Guests that
+// have begun to write together would otherwise store their segments together ever after, and stall the hosts' disks.
+func (pk *packer) drawPatience() time.Duration { return pk.packAfter - rand.N(pk.packAfter/3+1) }
 
 // cutAll packs all committed changes, and hands complete segments to the workers. It returns when
 // the incomplete segment got its first change, or 0 if there is no such segment.
