@@ -3,6 +3,7 @@ package copies
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"sync"
@@ -17,6 +18,8 @@ const (
 	leastFillRate = 100e6
 	// fillBurst is how far rebuilds may be ahead of their rate.
 	fillBurst = 2 * time.Second
+	// maxFillPause limits what one stall of the disk costs the rebuilds.
+	maxFillPause = 2 * time.Second
 	// maxFills is how many of maxPuts rebuilds may take. They can be slow, and guests must not wait for them.
 	maxFills = maxPuts / 2
 	// firstPiece is how many bytes of an object a paced read asks for, to learn its size.
@@ -70,13 +73,45 @@ func (h *handler) isInUse() bool {
 type fillPace struct {
 	mu    sync.Mutex
 	until time.Time // when the admitted objects are paid for
+
+	work pace.Worker // all rebuilds together
 }
 
-// admit returns ErrBusy if a rebuild's object has to wait. header is "" for any other object.
-func (p *fillPace) admit(header string, size int64) error {
-	if header == "" {
-		return nil
+// giveWay returns ErrBusy while the disk belongs to its guests. A gateway sees the latencies of its own guest alone, so
+// the agent protects the others: rebuilds pause for as long as they have kept the disk busy. That is twice the share of
+// other background work, and they don't queue behind that work, because a volume is degraded meanwhile.
+func (p *fillPace) giveWay(ctx context.Context, hasGuests bool) error {
+	pause := p.work.Pause(ctx, func(_ context.Context, took time.Duration) time.Duration {
+		if !hasGuests {
+			return 0
+		}
+		return min(took, maxFillPause)
+	})
+	if pause > 0 {
+		return fmt.Errorf("%w: rebuilds give way to its guests", ErrBusy)
 	}
+	return nil
+}
+
+// timedBody counts the time between its reads as the disk's. A slow network or gateway thus causes no pause.
+type timedBody struct {
+	body io.Reader
+	work *pace.Worker
+	end  func()
+}
+
+func (p *fillPace) timed(body io.Reader) *timedBody { return &timedBody{body, &p.work, p.work.Begin()} }
+
+func (b *timedBody) Read(p []byte) (int, error) {
+	b.end()
+	defer func() { b.end = b.work.Begin() }()
+	return b.body.Read(p)
+}
+
+func (b *timedBody) close() { b.end() }
+
+// admit returns ErrBusy if a rebuild's object would exceed the rate in its header.
+func (p *fillPace) admit(header string, size int64) error {
 	rate, _ := strconv.Atoi(header) // 0 if it is malformed
 	p.mu.Lock()
 	defer p.mu.Unlock()

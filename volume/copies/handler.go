@@ -204,18 +204,25 @@ func (h *handler) put(x *exchange, name format.Name) error {
 	if size < 0 || size > MaxObject {
 		return fmt.Errorf("%w: a PUT needs a Content-Length of at most %d", ErrRequest, MaxObject)
 	}
-	if x.r.Header.Get(headerFill) != "" {
+	var body io.Reader = x
+	if rate := x.r.Header.Get(headerFill); rate != "" {
 		select {
 		case h.filling <- struct{}{}:
 			defer func() { <-h.filling }()
 		default:
 			return fmt.Errorf("%w: it stores %d objects of rebuilds", ErrBusy, maxFills)
 		}
+		if err := h.fills.giveWay(x.r.Context(), h.isInUse()); err != nil {
+			return err
+		}
+		if err := h.fills.admit(rate, size); err != nil {
+			return err
+		}
+		timed := h.fills.timed(x)
+		defer timed.close()
+		body = timed
 	}
-	if err := h.fills.admit(x.r.Header.Get(headerFill), size); err != nil {
-		return err
-	}
-	return h.storing(x, name, func() error { return h.disk.put(x.copy, name, size, x, x.classOf(name)) })
+	return h.storing(x, name, func() error { return h.disk.put(x.copy, name, size, body, x.classOf(name)) })
 }
 
 // storing calls f, which stores an object, if not too many are being stored, and answers.
@@ -326,6 +333,7 @@ func (h *handler) room(x *exchange) error {
 		return err
 	}
 	if x.r.Header.Get(headerGuests) != "" {
+		h.servesGuest()
 		h.disk.turns.NoteGuest()
 	}
 	s := h.disk.Status()

@@ -51,8 +51,8 @@ func TestRebuildsShareADisksRate(t *testing.T) {
 				admitted += 10
 			}
 		}
-		if err := p.admit("", 10e6); admitted < 2000 || admitted > 2410 || err != nil {
-			t.Errorf("%d MB were admitted; a guest's object: %v", admitted, err)
+		if admitted < 2000 || admitted > 2410 {
+			t.Errorf("%d MB were admitted", admitted)
 		}
 	})
 }

@@ -85,10 +85,12 @@ func (s *Store) Turn(ctx context.Context, took time.Duration) (pause time.Durati
 			continue
 		}
 		brief, cancel := context.WithTimeout(ctx, soon)
-		if own, err := m.client.Turn(brief, took); err == nil {
-			pause = max(pause, own)
-		}
+		own, err := m.client.Turn(brief, took)
 		cancel()
+		if err != nil {
+			s.log.Debug("a store disk has named no pause for background work", "err", err)
+		}
+		pause = max(pause, own)
 	}
 	return pause
 }
