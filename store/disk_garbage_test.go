@@ -79,3 +79,37 @@ func TestIdleVolumeIsCollectedOnATightDisk(t *testing.T) {
 		})
 	}
 }
+
+// The room for a lost host's copies includes the garbage that the rebuild itself makes the other disks collect.
+func TestSpareRoomIncludesGarbage(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		release        string
+		volumes        int
+		stored, excess int64 // GiB of each volume, and how much of that is garbage
+		fits           bool
+	}{
+		"data":                                   {"0.11.0", 6, 160, 0, false},
+		"garbage":                                {"0.11.0", 6, 160, 50, true},
+		"no more than a busy volume keeps":       {"0.11.0", 6, 160, 20, false},
+		"copies that a roomy disk would refuse":  {"0.11.0", 3, 320, 100, false},
+		"agents that don't collect for the room": {"0.10.0", 6, 160, 50, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFillingDisks(t, Options{})
+			f.release = c.release
+			for range 3 {
+				f.add(1000 << 30)
+			}
+			for range c.volumes {
+				v, r := f.volume(c.stored << 30)
+				f.reportGarbage(v, r, c.stored, c.excess)
+				f.disks = append(f.disks[1:], f.disks[0]) // the next volume is on another pair
+			}
+			if loss := f.s.View().HostLoss(); (loss.NoRoom == 0) != c.fits {
+				t.Errorf("%+v", loss)
+			}
+		})
+	}
+}

@@ -55,6 +55,21 @@ func (t *Table) garbageIn(c *schema.StoredCopy, at time.Time) int64 {
 	return max(0, c.Bytes-(r.StoredBytes-r.GarbageBytes))
 }
 
+// yieldOf returns how much a copy is sure to shrink on a tight disk after the loss of a host. Under writes, it stays a
+// seventh larger than at rest: 1.3 times its data instead of 1.15.
+func (t *Table) yieldOf(c *schema.StoredCopy) int64 {
+	v := t.Volumes[c.VolumeID]
+	if v == nil || v.Report == nil || v.Report.StoredBytes <= 0 || !t.IsListed(c) {
+		return 0
+	}
+	if set := t.Sets[c.VolumeID]; set == nil || set.MinCopies >= set.Wanted() { // it can't collect after a loss
+		return 0
+	}
+	garbage := int64(float64(c.Bytes) * float64(v.Report.GarbageBytes) / float64(v.Report.StoredBytes))
+	garbage = min(garbage, c.Bytes)
+	return max(0, garbage-(c.Bytes-garbage)/7)
+}
+
 // collects reports whether a disk tells gateways to collect all garbage.
 func (t *Table) collects(name string, d *schema.Disk) bool {
 	return d.Error == "" && headroom.IsTight(d.UsedBytes, d.FreeBytes) && t.hasRelease11(name)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/gravenio/graven/internal/volumes/headroom"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/placement"
@@ -19,7 +20,7 @@ type HostLoss struct {
 	// NoDomain counts the copies for which no other failure domain has a suitable disk.
 	NoDomain int
 	// NoRoom counts the other copies that may find no room, and NoRoomBytes is their size. If it is 0,
-	// the copies fit in whichever order, and on whichever disks, they are placed.
+	// the copies fit in whichever order, and on whichever disks, they are placed, once garbage has given way.
 	NoRoom      int
 	NoRoomBytes int64
 }
@@ -62,6 +63,10 @@ type storageHost struct {
 type lossTarget struct {
 	disk, host string
 	room       int64
+	garbage    int64 // what a collection adds to room
+	// tightAt is the room at which the disk begins to collect. Only for a copy that needs no more is it sure to collect
+	// before it refuses the copy.
+	tightAt int64
 }
 
 // lostCopies are the copies of a lost host that the same disks could take.
@@ -82,13 +87,27 @@ func newLossEstimate(t *Table) *lossEstimate {
 		}
 		h, d := hosts[name], row.Placeable
 		h.disks, h.size, h.used = append(h.disks, id), h.size+row.Rec.SizeBytes, h.used+row.Rec.UsedBytes
-		e.targets = append(e.targets, lossTarget{id, name, d.FreeBytes})
+		e.targets = append(e.targets, t.lossTarget(id))
 		d.ID, d.FreeBytes = id, 1
 		e.rules.Put(d)
 	}
 	slices.SortStableFunc(e.hosts, func(a, b *storageHost) int { return cmp.Or(cmp.Compare(b.size, a.size), cmp.Compare(b.used, a.used)) })
 	slices.SortStableFunc(e.targets, func(a, b lossTarget) int { return cmp.Compare(b.room, a.room) })
 	return e
+}
+
+func (t *Table) lossTarget(id string) lossTarget {
+	row := t.Disks[id]
+	to := lossTarget{disk: id, host: t.HostOf(id), room: row.Placeable.FreeBytes}
+	if to.room <= 1 || !t.hasRelease11(id) { // beyond the fill limit, garbage is no excuse
+		return to
+	}
+	capacity := capacityOf(&row.Rec.Disk)
+	to.tightAt = capacity*(100-headroom.TightPercent)/100 - headroom.ForGuests(capacity, t.maxFillPercent())
+	for i := range row.Rec.Copies {
+		to.garbage += t.yieldOf(&row.Rec.Copies[i])
+	}
+	return to
 }
 
 // of estimates the loss of a host. A copy finds no room only if each of its targets has less left than its
@@ -183,7 +202,12 @@ func (e *lossEstimate) findTargets(h *storageHost, g *lostCopies, load int64) bo
 }
 
 // spare returns how many bytes a disk must get before a copy of this size no longer fits.
-func (to *lossTarget) spare(size int64) int64 { return max(0, to.room-size+1) }
+func (to *lossTarget) spare(size int64) int64 {
+	if size < to.tightAt {
+		return max(0, to.room+to.garbage-size+1)
+	}
+	return max(0, to.room-size+1)
+}
 
 func (e *lossEstimate) spare(targets []int, size int64) (sum int64) {
 	for _, i := range targets {

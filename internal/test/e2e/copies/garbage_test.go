@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/internal/volumes/headroom"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -48,4 +49,55 @@ func TestGarbageOfAnIdleVolumeGivesWay(t *testing.T) {
 	g := h.ServeAs("graven", "idle", filepath.Join(t.TempDir(), "s"))
 	g.Must("read -P 2 252M 1M")
 	g.Must("read -P 1 253M 3M")
+}
+
+// Two disks have room for all data, but not for its garbage. The rebuild fills them until they collect, and goes on.
+func TestGarbageGivesWayToARebuild(t *testing.T) {
+	e2e.Long(t)
+	const volumes, data = 7, 52 << 20
+	site := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, e2e.ShortLease, 0)}}
+	h := e2e.IdleSite{CopiesSite: site}
+	for range 3 {
+		h.StartAgent(true, "--store-size", "512MiB", "--pool-size", "1GiB", "--thin")
+	}
+	h.StartAgent(false, "--pool-size", "1GiB", "--thin")
+	h.Up()
+	h.Until("the disks are known", func() bool { return len(h.Disks()) == 3 })
+	var names []string
+	var stored int64
+	for i := range volumes {
+		name := fmt.Sprint("v", i)
+		h.Graven("volume", "create", name, "--size", "52MiB", "--capacity", "64MiB")
+		v := useVolume(h, name)
+		v.do("write -P 1 0 52M")
+		for off := 0; off < data; off += 4 << 20 {
+			v.do(fmt.Sprintf("write -P 2 %d 1M", off))
+		}
+		v.stop(syscall.SIGTERM)
+		names, stored = append(names, name), stored+bytesOn(h, "*", name)/2
+	}
+	if limit := 512<<20 - headroom.ForGuests(512<<20, headroom.DefaultMaxFill); stored <= limit {
+		t.Fatalf("%d MiB fit without a collection", stored>>20)
+	}
+
+	h.OK(h.Agent("d1").Kill())
+	h.Until("d1 is down", func() bool { return !slices.Contains(h.Disks(), "d1") })
+	h.Graven("daemon", "rm", "d1", "--lost")
+	tended(h, "all copies are rebuilt", func() bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return lacksACopy(h.Show().Volume(name), "d1") })
+	})
+	for _, name := range names {
+		v := useVolume(h, name)
+		v.do("read -P 2 48M 1M")
+		v.do("read -P 1 49M 3M")
+		v.stop(syscall.SIGTERM)
+	}
+}
+
+// lacksACopy reports whether any part of a volume has fewer than two complete copies outside a lost daemon.
+func lacksACopy(v openapi.Volume, lost string) bool {
+	return slices.ContainsFunc(append(v.Parts, openapi.VolumePart{Copies: v.Copies}), func(p openapi.VolumePart) bool {
+		isGone := func(c openapi.VolumeCopy) bool { return !c.Complete || c.DaemonID == lost }
+		return len(slices.DeleteFunc(slices.Clone(p.Copies), isGone)) < 2
+	})
 }
