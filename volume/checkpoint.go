@@ -97,6 +97,7 @@ type checkpointer struct {
 	outdated    []format.Ref       // see merger.outdated; the same
 	copied      uint64             // the highest checkpoint that is done with its second copy; the same
 	lastForRoom atomic.Int64       // startForRoom's last start, in ns since the open
+	dropping    atomic.Int64       // bytes of dropped objects on their way to the deleter
 
 	encrypting atomic.Pointer[encryptTurn] // for the next checkpoint
 }
@@ -264,15 +265,26 @@ func (c *checkpointer) expedite(snapshot string) (end func()) {
 func (c *checkpointer) committed(checkpoint format.Number, dropped []layout.Dropped) {
 	stored, outdated := c.uncommitted, c.outdated
 	c.uncommitted, c.outdated = nil, nil
+	var bytes int64
+	for _, o := range dropped {
+		bytes += o.Size
+	}
+	c.dropping.Add(bytes)
+	c.gc.moved.Store(0)
 	c.deleter.produce(func() {
 		c.reader.evict(outdated, dropped)
 		for _, s := range stored {
 			c.upload.putCopy(format.KindCopy, s.number, s.object)
 		}
 		c.deleter.enqueue(checkpoint, dropped)
+		c.dropping.Add(-bytes)
 		c.noteCopied(checkpoint)
 	})
 }
+
+// superseded returns the bytes of garbage that neither the layout nor the deleter knows: the old places of moved blocks
+// until their checkpoint is committed, and then the objects that it has dropped.
+func (c *checkpointer) superseded() uint64 { return uint64(c.gc.moved.Load() + c.dropping.Load()) }
 
 // noteCopied wakes [Volume.Rewrap], unless the volume's end has cut the second copy short.
 func (c *checkpointer) noteCopied(checkpoint format.Number) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -30,6 +31,8 @@ type collector struct {
 	lastRun time.Time // when the last collection began
 	backlog backlog
 	turn    pace.Ask // see Options.Turn
+
+	moved atomic.Int64 // bytes of the merged objects that no committed checkpoint names yet
 }
 
 // collect compacts the objects that have few live blocks according to the new map. While the guest
@@ -215,6 +218,7 @@ func (gc *collector) move(ctx context.Context, m *merger, g *layout.Group) error
 		}
 		return err
 	}
+	gc.moved.Add(int64(len(object)))
 	m.Replace(g, name.Number.Number)
 	return nil
 }

@@ -171,3 +171,25 @@ func TestRestingVolumeTakesTurns(t *testing.T) {
 		d.must(d.v.StoreSnapshots(ctx))
 	})
 }
+
+// Servers take what is stored and no garbage for data, and raise alarms by it. So at no moment of a collection may the
+// blocks that it has copied count twice.
+func TestCollectionDoesNotCountAsData(t *testing.T) {
+	t.Parallel()
+	seed := testseed.New(t)
+	synctest.Test(t, func(t *testing.T) {
+		d := newTightDisk(t, seed, func(*Options) {})
+		d.tight.Store(true)
+		d.store.takes.Store(int64(100 * time.Millisecond))
+		most := 0.0
+		for range tightBlocks / 8 {
+			d.overwrite(4)
+			s := d.v.Stats()
+			most = max(most, timesData(int64(s.Stored)-int64(s.Garbage)))
+		}
+		t.Logf("at most %.3f times the data", most)
+		if most > 1.14 {
+			t.Error("that is more than a collection leaves")
+		}
+	})
+}
