@@ -101,8 +101,8 @@ func (w *writer) checkOrder(base Snapshot) error {
 		isOlder = isOlder || w.of.takenAt().Before(r.time) && !schedule.IsFuture(r.time, w.now())
 	}
 	if isOlder {
-		return fault.Invalidf("target %s has a backup of volume %s that is newer than snapshot %s: "+
-			"back up a new snapshot, or use `graven volume export`", w.Name, w.Description.Name, w.of.Name)
+		return fault.Invalidf("snapshot %s is older than the newest backup of volume %s in target %s: "+
+			"back up a new snapshot, or use `graven volume export`", w.of.Name, w.Description.Name, w.Name)
 	}
 	return nil
 }
