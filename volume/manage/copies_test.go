@@ -100,8 +100,8 @@ func TestCheckFindsAVanishedCopy(t *testing.T) {
 	d := newDisk(t, small(1<<20))
 	d.fill(1, 0, 1<<20)
 	gone := d.record().Copies[0]
-	// The agent may rewrite the copy's record during the removal, which then finds the folder not empty.
-	await.NoError(t, func() error { return os.RemoveAll(copies.Folder(sharedCluster.Disk(gone.DaemonID), gone.CopyID)) })
+	folder := copies.Folder(sharedCluster.Disk(gone.DaemonID), gone.CopyID)
+	await.NoError(t, func() error { return os.RemoveAll(folder) }) // the agent may write into it meanwhile
 	r := get(d.Check(t.Context(), d.name))(t)
 	wantKind(t, "the check", r.Err(), manage.ErrDamaged)
 	if len(r.Damaged) > 0 || len(r.DamagedCopies) != 1 || r.DamagedCopies[0].CopyID != gone.CopyID {
