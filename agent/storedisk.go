@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+
 	"github.com/gravenio/graven/internal/files/atomicfile"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
@@ -41,6 +43,7 @@ type storeDisk struct {
 	audits     *audits
 
 	descriptions *descriptions
+	former       *lru.Cache[formerCopy, struct{}]
 
 	mu       sync.Mutex // never held during I/O
 	disk     *copies.Disk
@@ -68,9 +71,12 @@ func newStoreDisk(group *storeDisks, dir string) (*storeDisk, error) {
 	if err != nil {
 		return nil, err
 	}
+	if d.former, err = lru.New[formerCopy, struct{}](maxFormer); err != nil {
+		return nil, err
+	}
 	d.options = copies.Options{
 		Peers: peers.find, Daemon: a.id, Size: uint64(a.opts.StoreSize), Spare: d.spare, Log: a.logPart, PageCache: a.opts.PageCache,
-		Known: d.status.Incarnation, MaxFill: func() int { return int(group.maxFill.Load()) },
+		Known: d.status.Incarnation, MaxFill: func() int { return int(group.maxFill.Load()) }, Unneeded: d.isFormer,
 	}
 	if err := d.createFirst(); err != nil {
 		return nil, bad("StoreDir", "%v", err)

@@ -325,3 +325,32 @@ func TestStoreDiskInStateDirectory(t *testing.T) {
 		t.Error("it is not created there, or also elsewhere")
 	}
 }
+
+// A gateway's request to create a copy can arrive after the control plane has dropped and forgotten the copy.
+func TestLateRequestCreatesNoCopy(t *testing.T) {
+	t.Parallel()
+	c, id, volume := newCluster(t), uuid.NewString(), uuid.NewString()
+	desk, o := newDesk(c), c.options("d1")
+	withDisk(t, &o)
+	a := start(t, o)
+	a.confirmed()
+	disk := desk.until(t, "a disk", works)
+	for _, remove := range [][]string{{id}, nil} {
+		told := 0
+		desk.asks(func(s *openapi.StoreTasks) { s.Remove, told = remove, desk.reports })
+		desk.until(t, "followed the answer", func(*openapi.ReportStoreRequest) bool { return desk.reports > told+1 })
+	}
+	client := copies.NewClient(copies.ClientOptions{
+		Disk: disk.DiskID, Copy: id, Address: disk.Address, Grant: storeGrant(t, a, volume, id, ""),
+	})
+	defer client.Close()
+	if err := client.Create(t.Context(), volume); !errors.Is(err, copies.ErrRequest) {
+		t.Errorf("the late request: %v", err)
+	}
+	restored := a.watermarks.highest()
+	restored.Life, restored.Revision = restored.Life+1, 1
+	a.watermarks.take(restored, true)
+	if err := client.Create(t.Context(), volume); err != nil {
+		t.Errorf("after a restore of etcd: %v", err)
+	}
+}

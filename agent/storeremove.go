@@ -6,13 +6,33 @@ import (
 	"github.com/gravenio/graven/volume/copies"
 )
 
-// unneed has copies removed that the control plane no longer needs. It never waits.
-func (d *storeDisk) unneed(ids []string) {
+// maxFormer is how many unneeded copies a disk remembers.
+const maxFormer = 4096
+
+// formerCopy is a copy that a generation of the cluster no longer needs. A restored etcd may need it again.
+type formerCopy struct {
+	id         string
+	generation int64
+}
+
+// generation returns the newest generation of the cluster that the daemon knows.
+func (d *storeDisk) generation() int64 { return int64(d.a.watermarks.highest().Life) }
+
+// isFormer reports whether the control plane has asked for a copy's removal. It forgets such a copy as soon as the
+// reports lack it, and a gateway's request to create it can arrive later than that.
+func (d *storeDisk) isFormer(id string) bool {
+	return d.former.Contains(formerCopy{id, d.generation()})
+}
+
+// unneed has copies removed that the control plane no longer needs. It never waits. generation is from before the
+// answer that names them.
+func (d *storeDisk) unneed(ids []string, generation int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.unneeded = make(map[string]bool, len(ids))
 	for _, id := range ids {
 		d.unneeded[id] = true
+		d.former.Add(formerCopy{id, generation}, struct{}{})
 	}
 	if len(ids) > 0 {
 		d.removes.Notify()

@@ -39,13 +39,14 @@ func (d *storeDisk) report(ctx context.Context) {
 		if !d.a.metrics.lease.Load() {
 			continue // a registration is news
 		}
+		generation := d.generation()
 		tasks, err := d.send(ctx, api)
 		if err == nil {
 			if tasks.ReportEverySeconds > 0 {
 				every = max(time.Duration(tasks.ReportEverySeconds*float64(time.Second)), leastRenewal)
 			}
 			next, said = every, ""
-			d.unneed(tasks.Remove)
+			d.unneed(tasks.Remove, generation)
 			d.group.answered(d, tasks)
 			d.tests.asked(tasks.Test)
 			d.audits.asked(tasks.Audit)

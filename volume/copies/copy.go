@@ -119,6 +119,8 @@ func (d *Disk) Create(id, volume string) error {
 		return fmt.Errorf("%w: create copy %s of volume %s: the disk has one of volume %s under this ID; choose another", ErrRequest, id, volume, had.volume)
 	case had != nil:
 		return syncFolder(d.root, copiesDir)
+	case d.unneeded != nil && d.unneeded(id): // the request was delayed, and nobody would remove the copy
+		return fmt.Errorf("%w: create copy %s: its volume no longer needs it", ErrRequest, id)
 	case n >= MaxCopies:
 		return fmt.Errorf("%w, which is %d; remove some, or use another host", ErrTooMany, MaxCopies)
 	}

@@ -52,6 +52,8 @@ type Options struct {
 	Spare func() uint64
 	// MaxFill returns up to how many percent rebuilds, moves and jobs may fill the disk. It must not wait. Nil or 0: 90.
 	MaxFill func() int
+	// Unneeded reports whether a copy has left its volume for good, so that it must not be created. Nil: none has.
+	Unneeded func(copyID string) bool
 	// Known is the newest incarnation that the daemon knows, from [Status], if any. A newly formatted disk has another ID, and is accepted. One
 	// that was used before Known is not.
 	Known Incarnation
@@ -93,7 +95,8 @@ type Disk struct {
 	turns    pace.Clock
 	lines    openLines
 
-	maxFill func() int // see Options
+	maxFill  func() int        // see Options
+	unneeded func(string) bool // the same
 
 	stages *lru.Cache[string, *stage] // by their paths
 	pieces aio.Pool
@@ -134,7 +137,7 @@ func Open(dir string, o Options) (*Disk, error) {
 	}
 	stages, _ := lru.New[string, *stage](maxStages) // it fails only for a size below 1
 	d := &Disk{
-		stages: stages, pieces: aio.Pool{Size: pieceBuffer},
+		stages: stages, pieces: aio.Pool{Size: pieceBuffer}, unneeded: o.Unneeded,
 		dir: dir, root: root, lock: lock, folder: objects.FolderIn(root), spare: o.Spare, log: o.Log, peers: o.Peers, opened: rand.Uint64(),
 		copies: map[string]*volumeCopy{}, writing: map[string]struct{}{}, maxFill: o.MaxFill, noDirect: o.PageCache,
 	}
