@@ -86,6 +86,7 @@ type Gateway struct {
 
 	restarts   atomic.Bool // a handover ends the volume, or is about to
 	handedOver atomic.Bool // the volume has another log
+	deleted    atomic.Bool // see endIfDeleted
 }
 
 // Use opens a volume, by its name or ID, and calls f, which has to call [Gateway.Close]. Then Use

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"github.com/gravenio/graven/identity"
@@ -42,7 +43,9 @@ func (c *Cluster) hostOnce(ctx context.Context, h Hosting, o ServerOptions) (err
 	defer end(nil)
 	r := &hostReporter{Cluster: c, Hosting: h, end: end, cutOff: newCutOff()}
 	err = c.host(ctx, r, o)
-	if why := context.Cause(ctx); errors.Is(why, errUnpublished) || errors.Is(why, errReassigned) || errors.Is(why, serving.ErrFenced) {
+	why := context.Cause(ctx)
+	if slices.ContainsFunc([]error{errUnpublished, errReassigned, serving.ErrFenced, serving.ErrGone},
+		func(reason error) bool { return errors.Is(why, reason) }) {
 		c.Logger.Info("the gateway exits", "why", why)
 		return nil
 	}

@@ -32,7 +32,7 @@ func (g *Gateway) openLog(ctx context.Context) error {
 	writer, r := g.openRequest()
 	open := logopen.For(g.logAPI(), g.Daemons, writer, r, replog.Options{ReplaceAfter: g.ReplaceAfter, NoDeferral: g.NoDeferral, Log: g.Logger, Short: short})
 	open.Control, open.Options.Dial = recordedOpen{open.Control, g}, g.reach.watching(open.Options.Dial)
-	open.Control = keptLease{open.Control, g.keepsLease}
+	open.Control = endIfDeleted{keptLease{open.Control, g.keepsLease}, g}
 	if recovery != nil {
 		open.AcceptLoss = func(quiet func(), refuse context.CancelCauseFunc) func(context.Context, core.Loss) bool {
 			return recovery.acceptLoss(g, quiet, refuse)

@@ -115,6 +115,8 @@ func (s *servedVolume) Err() error {
 	switch {
 	case err == nil:
 		return nil
+	case s.g.deleted.Load():
+		return fmt.Errorf("volume %s was deleted: %w", name, serving.ErrGone)
 	case errors.Is(err, replog.ErrFenced), errors.Is(err, replog.ErrSuperseded):
 		return fault.WithHint(fault.Mark(fmt.Errorf("another gateway has taken over volume %s: %w", name, err), serving.ErrFenced), "`graven volume show %s` names it", name)
 	case s.g.restarts.Load():
