@@ -13,11 +13,25 @@ import (
 // Package http copies a request's body in pieces of 32 KiB, and TLS writes each 16 KiB by itself. Each such
 // write wakes the agent. The connections here send a body that is in memory with few system calls instead.
 
+// memoryBody is a body that the connections recognize. The transport would hand them an io.NopCloser still wrapped.
+type memoryBody struct{ *bytes.Reader }
+
+// Close implements io.Closer.
+func (memoryBody) Close() error { return nil }
+
+// bodyOf returns a reader as a request's body.
+func bodyOf(r io.Reader) io.ReadCloser {
+	if b, ok := r.(*bytes.Reader); ok {
+		return memoryBody{b}
+	}
+	return io.NopCloser(r)
+}
+
 // inMemory returns the body that a transport wants to send, unless a pace or a stream supplies its bytes.
 func inMemory(r io.Reader) (*bytes.Reader, bool) {
 	if l, ok := r.(*io.LimitedReader); ok {
-		if b, ok := l.R.(*bytes.Reader); ok && int64(b.Len()) <= l.N {
-			return b, true
+		if b, ok := l.R.(memoryBody); ok && int64(b.Len()) <= l.N {
+			return b.Reader, true
 		}
 	}
 	return nil, false

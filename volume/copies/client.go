@@ -133,7 +133,7 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 		return nil, err
 	}
 	if len(body) > 0 {
-		r.Body = io.NopCloser(pace.Reader(ctx, body))
+		r.Body = bodyOf(pace.Reader(ctx, body))
 	}
 	if header != nil {
 		r.Header = header
