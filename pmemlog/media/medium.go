@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 )
 
 // Kind is the type of medium that a pool is stored on. It is recorded in the pool.
@@ -137,12 +138,15 @@ func (plain) Holds() string               { return "" }
 // zeroChunk is the size of one write of zeroes, in bytes.
 const zeroChunk = 1 << 20
 
+// zeroBytes returns a chunk of zeroes, which is read-only.
+var zeroBytes = sync.OnceValue(func() []byte { return make([]byte, zeroChunk) })
+
 // WriteZeroes writes zeroes to [off, off+n) of a medium.
 func WriteZeroes(m interface {
 	WriteAt(p []byte, off int64) error
 }, off, n int64,
 ) error {
-	zeroes := make([]byte, min(n, zeroChunk))
+	zeroes := zeroBytes()
 	for ; n > 0; off, n = off+int64(len(zeroes)), n-int64(len(zeroes)) {
 		zeroes = zeroes[:min(n, int64(len(zeroes)))]
 		if err := m.WriteAt(zeroes, off); err != nil {

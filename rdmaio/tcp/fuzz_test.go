@@ -3,6 +3,7 @@ package tcp
 import (
 	"bytes"
 	"errors"
+	"sync"
 	"testing"
 
 	"github.com/gravenio/graven/rdmaio"
@@ -132,7 +133,7 @@ func FuzzReader(f *testing.F) {
 	f.Add(append(claim, "and then little"...), uint8(newest))
 	f.Fuzz(func(t *testing.T, b []byte, agreed uint8) {
 		rd := newReader(bytes.NewReader(b), client)
-		rd.agreed = agreed
+		rd.agreed, rd.long = agreed, new(sync.Pool)
 		taken := 0
 		for {
 			h, body, err := rd.next()

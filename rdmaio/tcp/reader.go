@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"sync/atomic"
 
 	"github.com/gravenio/graven/internal/network/rawsock"
@@ -16,24 +17,31 @@ const (
 	burstBuffer = 256 << 10 // it grows to this size when reads fill it
 )
 
+// longBuffers has the buffers beyond burstBuffer that no connection needs at the moment. An agent has a connection for
+// each log, and few of them receive a long frame at the same time. The pointer is read-only.
+var longBuffers = new(sync.Pool)
+
 // reader splits the bytes of a connection into frames. One buffer holds what has arrived.
 // Bodies are slices of it, so nothing is copied on the way to a target. The buffer grows by
-// doubling, and only when it is full of bytes that have arrived.
+// doubling, and only when it is full of bytes that have arrived. A long buffer is
+// shared with other connections whenever it is empty.
 type reader struct {
 	src    io.Reader
 	from   side
-	only   kind  // if set, frames of other kinds are refused
-	agreed uint8 // version that frames must have; 0 accepts any
+	only   kind       // if set, frames of other kinds are refused
+	agreed uint8      // version that frames must have; 0 accepts any
+	long   *sync.Pool // longBuffers
 	buf    []byte
-	r, w   int  // buf[r:w] has arrived and was not returned yet
-	full   bool // the last read filled the buffer: more was waiting
-	short  bool // the last read has taken all that had arrived
+	own    []byte // the buffer to return to; nil unless buf is a long one
+	r, w   int    // buf[r:w] has arrived and was not returned yet
+	full   bool   // the last read filled the buffer: more was waiting
+	short  bool   // the last read has taken all that had arrived
 
 	reads atomic.Uint32 // number of reads that returned bytes; wraps
 }
 
 func newReader(src io.Reader, from side) *reader {
-	return &reader{src: src, from: from, buf: make([]byte, firstBuffer)}
+	return &reader{src: src, from: from, long: longBuffers, buf: make([]byte, firstBuffer)}
 }
 
 // next returns the next frame. The body is valid until the following call. io.EOF means that
@@ -98,17 +106,34 @@ func (rd *reader) read(n int) error {
 
 // room makes space after w for the rest of the n bytes that are wanted from r on.
 func (rd *reader) room(n int) {
+	if rd.r == rd.w && rd.own != nil {
+		rd.long.Put(new(rd.buf))
+		rd.buf, rd.own, rd.r, rd.w, rd.full = rd.own, nil, 0, 0, false
+	}
 	if rd.full && len(rd.buf) < max(n, burstBuffer) {
-		rd.full = false
-		bigger := make([]byte, 2*len(rd.buf))
+		bigger := rd.bigger(n)
 		rd.w = copy(bigger, rd.buf[rd.r:rd.w])
-		rd.r, rd.buf = 0, bigger
+		rd.r, rd.buf, rd.full = 0, bigger, false
 		return
 	}
 	if rd.r == rd.w || rd.r+n > len(rd.buf) {
 		rd.w = copy(rd.buf, rd.buf[rd.r:rd.w])
 		rd.r = 0
 	}
+}
+
+// bigger returns the next buffer for a frame of n bytes.
+func (rd *reader) bigger(n int) []byte {
+	if n <= burstBuffer {
+		return make([]byte, 2*len(rd.buf))
+	}
+	if rd.own == nil {
+		rd.own = rd.buf
+	}
+	if spare, ok := rd.long.Get().(*[]byte); ok && len(*spare) > len(rd.buf) {
+		return *spare
+	}
+	return make([]byte, 2*len(rd.buf))
 }
 
 func (rd *reader) cut(err error) error {

@@ -1,4 +1,5 @@
-// Package procs gives a process as many of Go's processors as its load needs.
+// Package procs gives a process as many of Go's processors as its load needs, and returns its
+// memory after a burst.
 //
 // With a spare processor, Go wakes another thread whenever a goroutine becomes ready, although the
 // running goroutine is about to wait. A gateway or an agent does little else, so these wake-ups are

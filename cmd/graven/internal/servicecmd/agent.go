@@ -127,6 +127,7 @@ runs the gateways of some of them.`,
 		defer watchExpiry(cmd.Context(), a.Loaded)()
 		if o.Media != agent.MediaPmem { // a fault in a mapped pool keeps its processor while it waits for a disk
 			a.ScaleProcessors(cmd.Context(), fl.spin)
+			a.ReturnMemory(cmd.Context())
 		}
 		return asFlag(agent.Serve(cmd.Context(), o))
 	}

@@ -70,6 +70,13 @@ func (a *App) ScaleProcessors(ctx context.Context, s SpinFlags) {
 	}
 }
 
+// ReturnMemory has an agent give the memory of its bursts back, until ctx ends. A gateway's volume does that itself.
+func (a *App) ReturnMemory(ctx context.Context) {
+	if a.OwnsProcess {
+		go procs.ReturnMemory(ctx)
+	}
+}
+
 // CheckSpin checks the value of the flag --rdma-spin or --tcp-spin.
 func CheckSpin(name string, spin time.Duration) error {
 	if spin < 0 || spin > maxSpin {
