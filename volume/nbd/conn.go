@@ -290,7 +290,7 @@ func (c *conn) check(r *request) Code {
 		return ErrInvalid
 	case r.command == nbdwire.CmdFlush:
 		return OK
-	case c.snapshot != nil && (r.command == nbdwire.CmdWrite || r.command == nbdwire.CmdTrim ||
+	case c.flags&nbdwire.FlagReadOnly != 0 && (r.command == nbdwire.CmdWrite || r.command == nbdwire.CmdTrim ||
 		r.command == nbdwire.CmdWriteZeroes):
 		return ErrPermission
 	case r.command == nbdwire.CmdRead && (outside || r.length > MaxPayload), r.command == nbdwire.CmdTrim && outside:

@@ -28,6 +28,9 @@ var errNoExport = errors.New("there is no such export")
 
 func (s *server) diskExport(disk Disk) *export {
 	e := &export{name: s.opts.Name, flags: exportFlags, disk: disk, reads: s.newMemory(), writes: s.newMemory()}
+	if s.opts.ReadOnly {
+		e.flags = snapshotFlags
+	}
 	e.quick, _ = disk.(Quick)
 	e.lender, _ = disk.(fastread.Lender)
 	e.mapper, _ = disk.(Mapper)

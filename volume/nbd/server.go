@@ -62,6 +62,8 @@ type Started = Ticket
 type Options struct {
 	// Name is the export's name. Clients may also ask for the empty name.
 	Name string
+	// ReadOnly has the server refuse all changes of the disk.
+	ReadOnly bool
 	// Snapshots, unless nil, are exports, too: each has the disk's name, an @, and its own name.
 	Snapshots Snapshots
 	// Code returns the error number for an error of the disk or a snapshot. With hangUp the connection ends without an answer, so

@@ -128,6 +128,20 @@ func (c *client) answers(option uint32) (all []string, last uint32) {
 	}
 }
 
+func TestReadOnlyDisk(t *testing.T) {
+	t.Parallel()
+	disk := &memory{b: make([]byte, 4096)}
+	c := dial(t, servedBy(t, disk, func(ln net.Listener, o *Options) net.Listener {
+		o.ReadOnly = true
+		return ln
+	}))
+	if _, flags := c.chooses("v1"); flags&nbdwire.FlagReadOnly == 0 {
+		t.Errorf("flags %#x", flags)
+	}
+	c.request(0, nbdwire.CmdWrite, 1, 0, 5, []byte("hello"))
+	c.wantReply(1, ErrPermission)
+}
+
 func TestSnapshotIsReadOnly(t *testing.T) {
 	t.Parallel()
 	disk, all := &memory{b: make([]byte, 4096)}, week()

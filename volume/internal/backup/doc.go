@@ -35,7 +35,7 @@
 //
 // # Concurrency
 //
-// A Target serves one operation at a time. Its Progress may be read meanwhile.
+// A Target serves one operation at a time. Its Progress may be read meanwhile, and a [View] from any goroutine.
 //
 // # On the medium
 //

@@ -83,6 +83,19 @@ func (b *buffer) apply(p rbddiff.Part, data io.Reader) error {
 	return nil
 }
 
+// read fills p from an offset in the region. Where no piece has written, a chunk may have old bytes.
+func (b *buffer) read(p []byte, off uint64) {
+	for len(p) > 0 {
+		part := p[:min(uint64(len(p)), blockSize-off%blockSize)]
+		if b.states[off/blockSize] == written {
+			copy(part, b.chunks[off/chunkSize][off%chunkSize:])
+		} else {
+			clear(part)
+		}
+		p, off = p[len(part):], off+uint64(len(part))
+	}
+}
+
 // writeTo passes on the blocks that were touched. The region lies between two offsets of the disk.
 func (b *buffer) writeTo(w image.PartWriter, from, to int64) (err error) {
 	for off, end := int64(0), int64(0); off < to-from && err == nil; off = end {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -17,6 +18,9 @@ import (
 
 // restoresAtOnce is how many regions a restore has in memory.
 const restoresAtOnce = 2
+
+// releaseTime is how long an operation tries to delete its hold, also after an interruption.
+const releaseTime = 3 * time.Second
 
 // WriteImage writes a backup as a raw image.
 func (t *Target) WriteImage(ctx context.Context, b *Backup, out io.Writer) error {
@@ -33,7 +37,11 @@ func (t *Target) WriteImage(ctx context.Context, b *Backup, out io.Writer) error
 // sweep sees one of them.
 func (t *Target) holding(ctx context.Context, b *Backup, use func(*manifest) error) error {
 	hold := t.hold(ctx, b.run, uuid.NewString())
-	defer func() { _ = t.store.Delete(ctx, hold) }() // it expires
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTime)
+		defer cancel()
+		_ = t.store.Delete(ctx, hold) // it expires
+	}()
 	m, err := t.manifest(ctx, b.run)
 	t.markManifest(ctx, b.run, err)
 	if err == nil {

@@ -52,6 +52,7 @@ func TestVolumeTutorial(t *testing.T) {
 
 func TestBackupTutorial(t *testing.T) {
 	e2e.Long(t)
+	disk.Tool(t, "qemu-img")
 	runTutorial(t, e2e.Path("docs/volumes/backup.md"), "\nthe restored disks are identical\n")
 }
 
