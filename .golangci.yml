@@ -68,6 +68,12 @@ linters:
           deny:
             - pkg: github.com/minio
               desc: volume/objects is the only package that knows S3
+        mail:
+          list-mode: lax
+          files: ["!**/internal/notify/**"]
+          deny:
+            - pkg: github.com/wneessen/go-mail
+              desc: internal/notify is the only package that knows SMTP
         metrics:
           list-mode: lax
           files: ["!**/server/**", "!**/agent/**", "!**/store/**", "!**/cmd/graven/**"]

@@ -139,6 +139,8 @@ tags:
     description: Tasks that the control plane schedules, and their limits.
   - name: keys
     description: The keys that sign grants.
+  - name: notifications
+    description: Destinations that are told of incidents, and silences.
   - name: cluster
     description: Summary of the cluster, its journal and its events.
   - name: operations
@@ -3040,6 +3042,113 @@ paths:
           description: An API server is older than 0.10.0, or the caller owns no job that may change the role.
           x-problem-types: [conflict]
           content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/destinations:
+    get:
+      operationId: listDestinations
+      x-roles: [admin]
+      tags: [notifications]
+      summary: List the destinations of notifications, and the silences
+      description: |
+        A destination is a file on the API servers' hosts, which `graven notify add` writes. The API neither takes nor
+        returns its secrets.
+      responses:
+        '200':
+          description: The destinations, sorted by name.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/DestinationList'}
+              example:
+                items:
+                  - name: ops
+                    kind: mail
+                    host: mail.example.com:587
+                    severity: warning
+                    sender: h1:812
+                    open_incidents: 1
+                    waiting_messages: 0
+                    delivered_at: '2027-01-03T09:31:00Z'
+                silences: [{kind: policy-late, until: '2027-01-04T08:00:00Z'}]
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/destinations/{destination}:
+    parameters: &destinationName
+      - name: destination
+        in: path
+        required: true
+        description: The destination's name.
+        schema: {$ref: '#/components/schemas/PolicyName'}
+    delete:
+      operationId: forgetDestination
+      x-roles: [admin]
+      tags: [notifications]
+      summary: Forget a destination that no API server has
+      description: This ends its alarm, and drops its waiting messages. A destination whose file a server has appears again.
+      responses:
+        '204':
+          description: The cluster has no record of the destination.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/destinations/{destination}/test:
+    parameters: *destinationName
+    post:
+      operationId: testDestination
+      x-roles: [admin]
+      tags: [notifications]
+      summary: Send a test message
+      description: The API server that gets the request sends the message, and waits for up to 8 s. Silences don't apply.
+      responses:
+        '200':
+          description: The result, also if the destination has failed.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/DestinationTest'}
+              example: {server: 'h1:812', delivered: false, error: hooks.example.com answers 403 Forbidden}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/silences/{kind}:
+    parameters:
+      - name: kind
+        in: path
+        required: true
+        description: A kind of alarm, or `all`.
+        schema: {type: string, pattern: '^[a-z-]{1,40}$', example: policy-late}
+    put:
+      operationId: beginSilence
+      x-roles: [admin]
+      tags: [notifications]
+      summary: Withhold notifications for a limited time
+      description: |
+        An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+        all the same, and heartbeats go on. A repeated request sets a new end.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/SilenceRequest'}
+      responses:
+        '200':
+          description: The silence.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Silence'}
+              example: {kind: policy-late, until: '2027-01-04T08:00:00Z'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+    delete:
+      operationId: endSilence
+      x-roles: [admin]
+      tags: [notifications]
+      summary: End a silence
+      responses:
+        '204':
+          description: There is no such silence any more.
+        '400': {$ref: '#/components/responses/BadRequest'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
   /v1/master-keys:
@@ -8005,7 +8114,7 @@ components:
         exceeded: {type: boolean, description: The use is above a bound.}
     PolicyName:
       type: string
-      description: The name of a policy, or of a backup target.
+      description: The name of a policy, a backup target or a destination.
       pattern: '^[a-z0-9][a-z0-9._-]{0,39}$'
       example: nightly
     SetPolicyRequest:
@@ -8772,6 +8881,75 @@ components:
           type: object
           description: The number of its alarms, by kind.
           additionalProperties: {type: integer}
+    DestinationList:
+      type: object
+      required: [items, silences]
+      properties:
+        items: {type: array, items: {$ref: '#/components/schemas/Destination'}}
+        silences: {type: array, items: {$ref: '#/components/schemas/Silence'}}
+    Destination:
+      type: object
+      description: A place that is told of incidents.
+      required: [name, open_incidents, waiting_messages]
+      properties:
+        name:
+          type: string
+          description: '`*` stands for a folder of destinations that this server can''t read.'
+        kind:
+          type: string
+          description: '`mail`, `slack`, `ntfy`, `alertmanager`, `webhook` or `heartbeat`; absent if its file can''t be read.'
+        host:
+          type: string
+          description: The host of its URL.
+        severity:
+          type: string
+          description: The lowest severity that it is told of.
+        sender:
+          type: string
+          description: The API server that sends to it; absent if none does yet.
+        open_incidents:
+          type: integer
+          minimum: 0
+          description: How many incidents have begun for it, and not ended.
+        waiting_messages: {type: integer, minimum: 0}
+        delivered_at:
+          type: string
+          format: date-time
+          x-go-type-skip-optional-pointer: false
+          description: When it has last taken a message other than a test.
+        error:
+          type: string
+          description: Why it gets no messages.
+        failing_since: {type: string, format: date-time, x-go-type-skip-optional-pointer: false}
+    DestinationTest:
+      type: object
+      required: [server, delivered]
+      properties:
+        server:
+          type: string
+          description: The API server that has sent the message.
+        delivered: {type: boolean}
+        error: {type: string}
+    SilenceRequest:
+      type: object
+      required: [seconds]
+      additionalProperties: false
+      properties:
+        seconds:
+          type: integer
+          format: int64
+          description: How long the silence lasts from now; at most 90 days.
+          minimum: 1
+          maximum: 7776000
+      example: {seconds: 7200}
+    Silence:
+      type: object
+      required: [kind, until]
+      properties:
+        kind:
+          type: string
+          description: The kind of the incidents that are not told, or `all`.
+        until: {type: string, format: date-time}
     IncidentNames:
       type: object
       description: What an incident touches.
@@ -8843,8 +9021,8 @@ components:
         promised_bytes: {type: integer, format: int64, description: The sum of all volumes' sizes.}
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, backup-target, retention-stopped, volume-split, master-key, key-token]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmBackupTarget, AlarmRetentionStopped, AlarmVolumeSplit, AlarmMasterKey, AlarmKeyToken]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, backup-target, retention-stopped, volume-split, master-key, key-token, destination]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmBackupTarget, AlarmRetentionStopped, AlarmVolumeSplit, AlarmMasterKey, AlarmKeyToken, AlarmDestination]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.

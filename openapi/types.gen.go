@@ -18,6 +18,7 @@ const (
 	AlarmDaemonFlapping     AlarmKind = "daemon-flapping"
 	AlarmDaemonUnhealthy    AlarmKind = "daemon-unhealthy"
 	AlarmDaemonUnreachable  AlarmKind = "daemon-unreachable"
+	AlarmDestination        AlarmKind = "destination"
 	AlarmEtcdCorrupt        AlarmKind = "etcd-corrupt"
 	AlarmEtcdMemberDown     AlarmKind = "etcd-member-down"
 	AlarmEtcdNearlyFull     AlarmKind = "etcd-nearly-full"
@@ -74,6 +75,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmDaemonUnhealthy:
 		return true
 	case AlarmDaemonUnreachable:
+		return true
+	case AlarmDestination:
 		return true
 	case AlarmEtcdCorrupt:
 		return true
@@ -2287,6 +2290,50 @@ type DataKeys struct {
 	DataKeys []byte `json:"data_keys"`
 }
 
+// Destination A place that is told of incidents.
+type Destination struct {
+	// DeliveredAt When it has last taken a message other than a test.
+	DeliveredAt *time.Time `json:"delivered_at,omitempty"`
+
+	// Error Why it gets no messages.
+	Error        string     `json:"error,omitempty,omitzero"`
+	FailingSince *time.Time `json:"failing_since,omitempty"`
+
+	// Host The host of its URL.
+	Host string `json:"host,omitempty,omitzero"`
+
+	// Kind `mail`, `slack`, `ntfy`, `alertmanager`, `webhook` or `heartbeat`; absent if its file can't be read.
+	Kind string `json:"kind,omitempty,omitzero"`
+
+	// Name `*` stands for a folder of destinations that this server can't read.
+	Name string `json:"name"`
+
+	// OpenIncidents How many incidents have begun for it, and not ended.
+	OpenIncidents int `json:"open_incidents"`
+
+	// Sender The API server that sends to it; absent if none does yet.
+	Sender string `json:"sender,omitempty,omitzero"`
+
+	// Severity The lowest severity that it is told of.
+	Severity        string `json:"severity,omitempty,omitzero"`
+	WaitingMessages int    `json:"waiting_messages"`
+}
+
+// DestinationList defines model for DestinationList.
+type DestinationList struct {
+	Items    []Destination `json:"items"`
+	Silences []Silence     `json:"silences"`
+}
+
+// DestinationTest defines model for DestinationTest.
+type DestinationTest struct {
+	Delivered bool   `json:"delivered"`
+	Error     string `json:"error,omitempty,omitzero"`
+
+	// Server The API server that has sent the message.
+	Server string `json:"server"`
+}
+
 // Difference A fact in which a volume's store contradicts the records of a restored etcd.
 type Difference struct {
 	// Detail The difference and its remedy, for users.
@@ -3636,7 +3683,7 @@ type NewestBackup struct {
 	SnapshotID UUID       `json:"snapshot_id,omitempty,omitzero"`
 	TakenAt    *time.Time `json:"taken_at,omitempty"`
 
-	// Target The name of a policy, or of a backup target.
+	// Target The name of a policy, a backup target or a destination.
 	//
 	// Example: nightly
 	Target PolicyName `json:"target"`
@@ -4126,7 +4173,7 @@ type Policy struct {
 	// KeepWeekly For how many weeks the newest snapshot stays.
 	KeepWeekly int32 `json:"keep_weekly,omitempty,omitzero"`
 
-	// Name The name of a policy, or of a backup target.
+	// Name The name of a policy, a backup target or a destination.
 	//
 	// Example: nightly
 	Name PolicyName `json:"name"`
@@ -4149,7 +4196,7 @@ type PolicyList struct {
 	Items []Policy `json:"items"`
 }
 
-// PolicyName The name of a policy, or of a backup target.
+// PolicyName The name of a policy, a backup target or a destination.
 //
 // Example: nightly
 type PolicyName = string
@@ -4887,7 +4934,7 @@ type ReportProtectionRequest struct {
 	Standby *bool          `json:"standby,omitempty"`
 	TakenAt *time.Time     `json:"taken_at,omitempty"`
 
-	// Target The name of a policy, or of a backup target.
+	// Target The name of a policy, a backup target or a destination.
 	//
 	// Example: nightly
 	Target PolicyName `json:"target,omitempty,omitzero"`
@@ -5256,6 +5303,19 @@ type SetVolumeLimitsRequest struct {
 // Severity `critical`: clients wait or get errors, or the control plane does not work. `warning`: the cluster works, and needs an
 // operator. `info`: nothing has to be done.
 type Severity string
+
+// Silence defines model for Silence.
+type Silence struct {
+	// Kind The kind of the incidents that are not told, or `all`.
+	Kind  string    `json:"kind"`
+	Until time.Time `json:"until"`
+}
+
+// SilenceRequest Example: {"seconds":7200}
+type SilenceRequest struct {
+	// Seconds How long the silence lasts from now; at most 90 days.
+	Seconds int64 `json:"seconds"`
+}
 
 // Snapshot What a volume's disk was at one moment.
 type Snapshot struct {
@@ -5714,7 +5774,7 @@ type Target struct {
 	// Errors What keeps some of these agents from using the target.
 	Errors []TargetError `json:"errors,omitempty,omitzero"`
 
-	// Name The name of a policy, or of a backup target.
+	// Name The name of a policy, a backup target or a destination.
 	//
 	// Example: nightly
 	Name PolicyName `json:"name"`
@@ -5731,7 +5791,7 @@ type TargetError struct {
 	// Readable The agent can read the target, and only its writes fail.
 	Readable bool `json:"readable,omitempty,omitzero"`
 
-	// Target The name of a policy, or of a backup target.
+	// Target The name of a policy, a backup target or a destination.
 	//
 	// Example: nightly
 	Target PolicyName `json:"target"`
@@ -7267,6 +7327,9 @@ type SetPolicyJSONRequestBody = SetPolicyRequest
 
 // SetQuotaJSONRequestBody defines body for SetQuota for application/json ContentType.
 type SetQuotaJSONRequestBody = SetQuotaRequest
+
+// BeginSilenceJSONRequestBody defines body for BeginSilence for application/json ContentType.
+type BeginSilenceJSONRequestBody = SilenceRequest
 
 // ClaimTransferJSONRequestBody defines body for ClaimTransfer for application/json ContentType.
 type ClaimTransferJSONRequestBody = ClaimTransferRequest

@@ -216,6 +216,14 @@ var alarmKinds = []alarmRules{
 		steps: steps{do("graven status --alarms", "says when: renew the token, or replace it in transit-token-file")},
 	},
 	{
+		kind: openapi.AlarmDestination, severity: warning, one: "notifications have been failing",
+		many: "notifications have been failing",
+		steps: steps{
+			do("graven notify ls", "shows the error, and how many messages wait"),
+			do("graven notify test {place}", "sends a message, after you have repaired the destination"),
+		},
+	},
+	{
 		kind: openapi.AlarmQuarantine, severity: warning, many: "{n} daemons have quarantined replicas, which match no log's record",
 		steps: steps{do("graven daemon show {daemon}", "lists them")},
 	},

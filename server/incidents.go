@@ -39,6 +39,16 @@ type (
 // incidentsOf groups alarms by their causes, and returns the most serious first. daemons are sorted by ID.
 // managed says that `graven cluster` manages their hosts.
 func incidentsOf(alarms []alarm, daemons []*store.Daemon, managed bool, now time.Time) []openapi.Incident {
+	all := groupAlarms(alarms, daemons, managed)
+	out := make([]openapi.Incident, len(all))
+	for i, in := range all {
+		out[i] = in.tell(now)
+	}
+	slices.SortStableFunc(out, func(a, b openapi.Incident) int { return cmp.Compare(rank(a.Severity), rank(b.Severity)) })
+	return out
+}
+
+func groupAlarms(alarms []alarm, daemons []*store.Daemon, managed bool) []*incident {
 	g := grouping{byDaemon: map[string]*incident{}, byLog: map[aboutLog]*incident{}, byPlace: map[aboutPlace]*incident{}}
 	for _, o := range outagesOf(daemons, managed) {
 		in := &incident{rules: rulesOf(openapi.AlarmDaemonDown), down: o}
@@ -57,12 +67,7 @@ func incidentsOf(alarms []alarm, daemons []*store.Daemon, managed bool, now time
 			g.add(a, &alarmKinds[place])
 		}
 	}
-	out := make([]openapi.Incident, len(g.incidents))
-	for i, in := range g.incidents {
-		out[i] = in.tell(now)
-	}
-	slices.SortStableFunc(out, func(a, b openapi.Incident) int { return cmp.Compare(rank(a.Severity), rank(b.Severity)) })
-	return out
+	return g.incidents
 }
 
 // add puts an alarm into the incident of its cause, or else into one with others of its kind and place.

@@ -28,6 +28,8 @@ func TestIncidents(t *testing.T) {
 	failed := daemon("d2", "h2", 0)
 	failed.Disk = &store.DaemonDisk{}
 	failed.Disk.Error = "input/output error"
+	serviced := daemon("d2", "h2", time.Minute)
+	serviced.MaintenanceUntil = now.Add(time.Hour)
 	var weekly []*store.Daemon
 	for i := range mostOutages + 2 {
 		weekly = append(weekly, daemon(fmt.Sprint("d", i), "", time.Duration(1+i)*time.Hour))
@@ -47,6 +49,11 @@ func TestIncidents(t *testing.T) {
 			[]*store.Daemon{daemon("d1", "h1", 0), daemon("d2", "h1", time.Minute)},
 			nil,
 			"warning: 1 of 2 daemons is down since 23:19 UTC (d2 on h1)\n",
+		},
+		"a host in maintenance": {
+			[]*store.Daemon{daemon("d1", "h1", 0), serviced},
+			nil,
+			"warning: 1 of 2 hosts is down since 23:19 UTC (h2, in maintenance)\n",
 		},
 		"the oldest outages are one": {
 			weekly, nil,

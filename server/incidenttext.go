@@ -86,6 +86,7 @@ func (in *incident) describeOutage(out *openapi.Incident) (since time.Time) {
 		out.Detail = "gateways on " + some(others) + " were lost at the same time"
 	}
 	out.Cause, out.Where, out.Steps = o.cause, o.where, o.steps(out.Severity, volume)
+	o.noteMaintenance(out)
 	return o.since
 }
 

@@ -79,6 +79,26 @@ func outagesOf(all []*store.Daemon, managed bool) (out []*outage) {
 	return out
 }
 
+// noteMaintenance adds to an incident which of the outage's hosts are in maintenance.
+func (o *outage) noteMaintenance(out *openapi.Incident) {
+	var texts []string
+	for _, d := range maintained(o.daemons) {
+		texts = append(texts, d.Host+" is in maintenance until "+d.Until.UTC().Format("2006-01-02 15:04 MST"))
+	}
+	if len(texts) > 0 {
+		slices.Sort(texts)
+		out.Detail = some(slices.Compact(texts)) + prefixed("; ", out.Detail, "")
+	}
+	if o.isPlanned() {
+		out.Where += ", in maintenance"
+	}
+}
+
+// isPlanned reports whether all of its daemons are in maintenance.
+func (o *outage) isPlanned() bool {
+	return !slices.ContainsFunc(o.daemons, func(d *store.Daemon) bool { return d.MaintenanceUntil.IsZero() })
+}
+
 func wentDown(d *store.Daemon) time.Time { return cmp.Or(d.DownSince, d.LastSeen) }
 
 func together(a, b time.Time) bool { return !a.IsZero() && a.Sub(b).Abs() < sameMoment }
@@ -156,7 +176,7 @@ func (o *outage) steps(severity openapi.Severity, lost string) steps {
 	if lost != "" {
 		out = append(out, do("graven volume takeover "+lost, "on another host, to start its guest there"))
 	}
-	if severity != critical { // else it is refused
+	if severity != critical && !o.isPlanned() { // else it is refused, or the host is to return
 		remove := "graven daemon rm "
 		if o.managed { // it takes a daemon's ID for the host, and also frees the host's seat in etcd
 			remove = "graven cluster remove "

@@ -131,6 +131,12 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/keys/rotate", api.RotateKeys)
 	r.Post("/v1/keys/{key_id}/retire", api.RetireKey)
 
+	r.Get("/v1/destinations", api11.ListDestinations)
+	r.Delete("/v1/destinations/{destination}", api11.ForgetDestination)
+	r.Post("/v1/destinations/{destination}/test", api11.TestDestination)
+	r.Put("/v1/silences/{kind}", api11.BeginSilence)
+	r.Delete("/v1/silences/{kind}", api11.EndSilence)
+
 	r.Get("/v1/status", api.GetStatus)
 	r.Get("/v1/space", volumeAPI.GetSpace)
 	r.Get("/v1/history", api.GetHistory)

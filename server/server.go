@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/network/httplog"
+	"github.com/gravenio/graven/internal/notify"
 	"github.com/gravenio/graven/store"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/net/netutil"
@@ -73,6 +74,8 @@ type Options struct {
 	VolumeStore string
 	// Keys says where the master keys of encrypted volumes are.
 	Keys KeyOptions
+	// Destinations is the folder with the destinations of notifications, as NAME.yaml; "" for none.
+	Destinations string
 	// Registry is where the server registers its metrics; it is served as /metrics. A new
 	// one if nil.
 	Registry *prometheus.Registry
@@ -147,6 +150,7 @@ type Server struct {
 	certificates *certificates
 	managers     managers
 	masterKeys   *masterKeys
+	notifier     *notify.Notifier
 	metrics      *metrics
 	audits       *auditLog
 	handler      http.Handler
@@ -170,6 +174,7 @@ func New(st *store.Store, o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.notifier = s.newNotifier()
 	if s.crossOrigin, err = newCrossOrigin(o.Hosts); err != nil {
 		return nil, err
 	}
@@ -212,6 +217,7 @@ func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	counted.Go(func() { s.certificates.run(counting) })
 	counted.Go(func() { s.managers.run(counting, s.store) })
 	counted.Go(func() { s.masterKeys.run(counting) })
+	counted.Go(func() { s.notifier.Run(counting) })
 	defer counted.Wait()
 	defer stop()
 	select {

@@ -106,7 +106,7 @@ func (s *Server) survey(now time.Time) *survey {
 		unavailable, volumeAlarms(view, all.volumes.Notable), unknownWriterAlarms(view), weak, placementAlarms(&safety), flapping,
 		memberAlarms(s.store.EtcdMembers()), s.managers.alarms(all.members), taskAlarms(view),
 		protectionAlarms(view))
-	all.found = append(all.found, s.masterKeys.alarms()...)
+	all.found = slices.Concat(all.found, s.masterKeys.alarms(), destinationAlarms(s.notifier.Failing()))
 	if all.neededHost = safety.NeededHost; firstLessRedundant(all.found) == nil { // else each restart of a host would raise it
 		all.found = append(all.found, spareRoomAlarm(s.hostLoss.get(view.HostLoss))...)
 	}

@@ -55,7 +55,7 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	ui.AddTitled(root, "Run a cluster", servicecmd.NewDev(a), hostcmd.New(a, machine.This), servicecmd.NewServer(a), servicecmd.NewAgent(a), hostcmd.NewManager(a, machine.This), hostcmd.NewEtcd(),
 		servicecmd.NewCSI(a), clustercmd.NewDaemon(a), clustercmd.NewOperator(a), poolcmd.New(a), poolcmd.NewStore(a),
 		authcmd.NewCA(a), authcmd.NewToken(a), authcmd.NewKey(a),
-		hostcmd.NewMasterKey(a, machine.This))
+		hostcmd.NewMasterKey(a, machine.This), hostcmd.NewNotify(a, machine.This))
 	root.AddCommand(benchcmd.New(a), newVersion(a), newPackageFiles(a), hypervisor.NewLibvirtHook(a), servicecmd.NewHostedGateway(a), volumecmd.NewFence(a))
 	ui.ReadDecimal(root)
 	complete(a, root)

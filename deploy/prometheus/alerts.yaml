@@ -270,6 +270,13 @@ groups:
           summary: An API server's token for the key service expires soon
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#key-token
+      - alert: GravenDestination
+        expr: max by (job, kind, severity) (graven_alarms{kind="destination"}) > 0
+        for: 5m
+        annotations:
+          summary: A destination of notifications gets no messages
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#destination
       - alert: GravenQuarantine
         expr: max by (job, kind, severity) (graven_alarms{kind="quarantine"}) > 0
         for: 1h

@@ -21,6 +21,9 @@ type Backup = openapi.Backup
 type BackupList = openapi.BackupList
 type BlockSize = openapi.BlockSize
 type CopyCount = openapi.CopyCount
+type Destination = openapi.Destination
+type DestinationList = openapi.DestinationList
+type DestinationTest = openapi.DestinationTest
 type DiskNumber = openapi.DiskNumber
 type Epoch = openapi.Epoch
 type FieldProblem = openapi.FieldProblem
@@ -44,6 +47,8 @@ type ProblemType = openapi.ProblemType
 type QuotaKind = openapi.QuotaKind
 type RecordedJobRequest = openapi.RecordedJobRequest
 type RollbackVolumeRequest = openapi.RollbackVolumeRequest
+type Silence = openapi.Silence
+type SilenceRequest = openapi.SilenceRequest
 type Snapshot = openapi.Snapshot
 type SnapshotName = openapi.SnapshotName
 type UUID = openapi.UUID
@@ -65,6 +70,7 @@ type Unfinished = openapi.Unfinished
 type ListVolumeBackupsParams = openapi.ListVolumeBackupsParams
 type RollbackVolumeParams = openapi.RollbackVolumeParams
 
+type BeginSilenceJSONRequestBody = openapi.BeginSilenceJSONRequestBody
 type RollbackVolumeJSONRequestBody = openapi.RollbackVolumeJSONRequestBody
 
 // RequestEditorFn is the function signature for the RequestEditor callback function
@@ -141,6 +147,53 @@ func WithRequestEditorFn(fn RequestEditorFn) ClientOption {
 // The interface specification for the client above.
 type ClientInterface interface {
 
+	// ListDestinations List the destinations of notifications, and the silences
+	//
+	// A destination is a file on the API servers' hosts, which `graven notify add` writes. The API neither takes nor
+	// returns its secrets.
+	//
+	// Corresponds with GET /v1/destinations (the `ListDestinations` operationId).
+	ListDestinations(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ForgetDestination Forget a destination that no API server has
+	//
+	// This ends its alarm, and drops its waiting messages. A destination whose file a server has appears again.
+	//
+	// Corresponds with DELETE /v1/destinations/{destination} (the `ForgetDestination` operationId).
+	ForgetDestination(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// TestDestination Send a test message
+	//
+	// The API server that gets the request sends the message, and waits for up to 8 s. Silences don't apply.
+	//
+	// Corresponds with POST /v1/destinations/{destination}/test (the `TestDestination` operationId).
+	TestDestination(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// EndSilence End a silence
+	//
+	// Corresponds with DELETE /v1/silences/{kind} (the `EndSilence` operationId).
+	EndSilence(ctx context.Context, kind string, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// BeginSilenceWithBody Withhold notifications for a limited time
+	//
+	// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+	// all the same, and heartbeats go on. A repeated request sets a new end.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+	BeginSilenceWithBody(ctx context.Context, kind string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// BeginSilence Withhold notifications for a limited time
+	//
+	// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+	// all the same, and heartbeats go on. A repeated request sets a new end.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+	BeginSilence(ctx context.Context, kind string, body BeginSilenceJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// ListVolumeBackups List the backups of a volume
 	//
 	// Agents read the targets in which the cluster knows backups of the volume, and those of its policies. For a deleted
@@ -166,6 +219,113 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/rollback (the `RollbackVolume` operationId).
 	RollbackVolume(ctx context.Context, volume VolumeRef, params *RollbackVolumeParams, body RollbackVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+}
+
+// ListDestinations List the destinations of notifications, and the silences
+//
+// A destination is a file on the API servers' hosts, which `graven notify add` writes. The API neither takes nor
+// returns its secrets.
+//
+// Corresponds with GET /v1/destinations (the `ListDestinations` operationId).
+func (c *Client) ListDestinations(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListDestinationsRequest(c.Server)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ForgetDestination Forget a destination that no API server has
+//
+// This ends its alarm, and drops its waiting messages. A destination whose file a server has appears again.
+//
+// Corresponds with DELETE /v1/destinations/{destination} (the `ForgetDestination` operationId).
+func (c *Client) ForgetDestination(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewForgetDestinationRequest(c.Server, destination)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// TestDestination Send a test message
+//
+// The API server that gets the request sends the message, and waits for up to 8 s. Silences don't apply.
+//
+// Corresponds with POST /v1/destinations/{destination}/test (the `TestDestination` operationId).
+func (c *Client) TestDestination(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewTestDestinationRequest(c.Server, destination)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// EndSilence End a silence
+//
+// Corresponds with DELETE /v1/silences/{kind} (the `EndSilence` operationId).
+func (c *Client) EndSilence(ctx context.Context, kind string, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewEndSilenceRequest(c.Server, kind)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// BeginSilenceWithBody Withhold notifications for a limited time
+//
+// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+// all the same, and heartbeats go on. A repeated request sets a new end.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+func (c *Client) BeginSilenceWithBody(ctx context.Context, kind string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewBeginSilenceRequestWithBody(c.Server, kind, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// BeginSilence Withhold notifications for a limited time
+//
+// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+// all the same, and heartbeats go on. A repeated request sets a new end.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+func (c *Client) BeginSilence(ctx context.Context, kind string, body BeginSilenceJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewBeginSilenceRequest(c.Server, kind, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
 }
 
 // ListVolumeBackups List the backups of a volume
@@ -222,6 +382,182 @@ func (c *Client) RollbackVolume(ctx context.Context, volume VolumeRef, params *R
 		return nil, err
 	}
 	return c.Client.Do(req)
+}
+
+// NewListDestinationsRequest constructs an http.Request for the ListDestinations method
+func NewListDestinationsRequest(server string) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/destinations")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewForgetDestinationRequest constructs an http.Request for the ForgetDestination method
+func NewForgetDestinationRequest(server string, destination PolicyName) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "destination", destination, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/destinations/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewTestDestinationRequest constructs an http.Request for the TestDestination method
+func NewTestDestinationRequest(server string, destination PolicyName) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "destination", destination, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/destinations/%s/test", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewEndSilenceRequest constructs an http.Request for the EndSilence method
+func NewEndSilenceRequest(server string, kind string) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "kind", kind, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/silences/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewBeginSilenceRequest calls the generic BeginSilence builder with application/json body
+func NewBeginSilenceRequest(server string, kind string, body BeginSilenceJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewBeginSilenceRequestWithBody(server, kind, "application/json", bodyReader)
+}
+
+// NewBeginSilenceRequestWithBody constructs an http.Request for the BeginSilence method, with any body, and a specified content type
+func NewBeginSilenceRequestWithBody(server string, kind string, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "kind", kind, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/silences/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
 }
 
 // NewListVolumeBackupsRequest constructs an http.Request for the ListVolumeBackups method
@@ -409,6 +745,61 @@ func WithBaseURL(baseURL string) ClientOption {
 // ClientWithResponsesInterface is the interface specification for the client with responses above.
 type ClientWithResponsesInterface interface {
 
+	// ListDestinationsWithResponse List the destinations of notifications, and the silences
+	//
+	// A destination is a file on the API servers' hosts, which `graven notify add` writes. The API neither takes nor
+	// returns its secrets.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/destinations (the `ListDestinations` operationId).
+	ListDestinationsWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListDestinationsResponse, error)
+
+	// ForgetDestinationWithResponse Forget a destination that no API server has
+	//
+	// This ends its alarm, and drops its waiting messages. A destination whose file a server has appears again.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/destinations/{destination} (the `ForgetDestination` operationId).
+	ForgetDestinationWithResponse(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*ForgetDestinationResponse, error)
+
+	// TestDestinationWithResponse Send a test message
+	//
+	// The API server that gets the request sends the message, and waits for up to 8 s. Silences don't apply.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/destinations/{destination}/test (the `TestDestination` operationId).
+	TestDestinationWithResponse(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*TestDestinationResponse, error)
+
+	// EndSilenceWithResponse End a silence
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/silences/{kind} (the `EndSilence` operationId).
+	EndSilenceWithResponse(ctx context.Context, kind string, reqEditors ...RequestEditorFn) (*EndSilenceResponse, error)
+
+	// BeginSilenceWithBodyWithResponse Withhold notifications for a limited time
+	//
+	// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+	// all the same, and heartbeats go on. A repeated request sets a new end.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+	BeginSilenceWithBodyWithResponse(ctx context.Context, kind string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*BeginSilenceResponse, error)
+
+	// BeginSilenceWithResponse Withhold notifications for a limited time
+	//
+	// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+	// all the same, and heartbeats go on. A repeated request sets a new end.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+	BeginSilenceWithResponse(ctx context.Context, kind string, body BeginSilenceJSONRequestBody, reqEditors ...RequestEditorFn) (*BeginSilenceResponse, error)
+
 	// ListVolumeBackupsWithResponse List the backups of a volume
 	//
 	// Agents read the targets in which the cluster knows backups of the volume, and those of its policies. For a deleted
@@ -436,6 +827,197 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/rollback (the `RollbackVolume` operationId).
 	RollbackVolumeWithResponse(ctx context.Context, volume VolumeRef, params *RollbackVolumeParams, body RollbackVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*RollbackVolumeResponse, error)
+}
+
+type ListDestinationsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *DestinationList
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListDestinationsResponse) GetJSON200() *DestinationList {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ListDestinationsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListDestinationsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListDestinationsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListDestinationsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ForgetDestinationResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r ForgetDestinationResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ForgetDestinationResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ForgetDestinationResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ForgetDestinationResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type TestDestinationResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *DestinationTest
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r TestDestinationResponse) GetJSON200() *DestinationTest {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r TestDestinationResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r TestDestinationResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r TestDestinationResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r TestDestinationResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type EndSilenceResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r EndSilenceResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r EndSilenceResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r EndSilenceResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r EndSilenceResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type BeginSilenceResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Silence
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r BeginSilenceResponse) GetJSON200() *Silence {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r BeginSilenceResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r BeginSilenceResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r BeginSilenceResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r BeginSilenceResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
 }
 
 type ListVolumeBackupsResponse struct {
@@ -527,6 +1109,97 @@ func (r RollbackVolumeResponse) ContentType() string {
 	return ""
 }
 
+// ListDestinationsWithResponse List the destinations of notifications, and the silences
+//
+// A destination is a file on the API servers' hosts, which `graven notify add` writes. The API neither takes nor
+// returns its secrets.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/destinations (the `ListDestinations` operationId).
+func (c *ClientWithResponses) ListDestinationsWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListDestinationsResponse, error) {
+	rsp, err := c.ListDestinations(ctx, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListDestinationsResponse(rsp)
+}
+
+// ForgetDestinationWithResponse Forget a destination that no API server has
+//
+// This ends its alarm, and drops its waiting messages. A destination whose file a server has appears again.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/destinations/{destination} (the `ForgetDestination` operationId).
+func (c *ClientWithResponses) ForgetDestinationWithResponse(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*ForgetDestinationResponse, error) {
+	rsp, err := c.ForgetDestination(ctx, destination, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseForgetDestinationResponse(rsp)
+}
+
+// TestDestinationWithResponse Send a test message
+//
+// The API server that gets the request sends the message, and waits for up to 8 s. Silences don't apply.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/destinations/{destination}/test (the `TestDestination` operationId).
+func (c *ClientWithResponses) TestDestinationWithResponse(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*TestDestinationResponse, error) {
+	rsp, err := c.TestDestination(ctx, destination, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseTestDestinationResponse(rsp)
+}
+
+// EndSilenceWithResponse End a silence
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/silences/{kind} (the `EndSilence` operationId).
+func (c *ClientWithResponses) EndSilenceWithResponse(ctx context.Context, kind string, reqEditors ...RequestEditorFn) (*EndSilenceResponse, error) {
+	rsp, err := c.EndSilence(ctx, kind, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseEndSilenceResponse(rsp)
+}
+
+// BeginSilenceWithBodyWithResponse Withhold notifications for a limited time
+//
+// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+// all the same, and heartbeats go on. A repeated request sets a new end.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+func (c *ClientWithResponses) BeginSilenceWithBodyWithResponse(ctx context.Context, kind string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*BeginSilenceResponse, error) {
+	rsp, err := c.BeginSilenceWithBody(ctx, kind, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseBeginSilenceResponse(rsp)
+}
+
+// BeginSilenceWithResponse Withhold notifications for a limited time
+//
+// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+// all the same, and heartbeats go on. A repeated request sets a new end.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+func (c *ClientWithResponses) BeginSilenceWithResponse(ctx context.Context, kind string, body BeginSilenceJSONRequestBody, reqEditors ...RequestEditorFn) (*BeginSilenceResponse, error) {
+	rsp, err := c.BeginSilence(ctx, kind, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseBeginSilenceResponse(rsp)
+}
+
 // ListVolumeBackupsWithResponse List the backups of a volume
 //
 // Agents read the targets in which the cluster knows backups of the volume, and those of its policies. For a deleted
@@ -571,6 +1244,116 @@ func (c *ClientWithResponses) RollbackVolumeWithResponse(ctx context.Context, vo
 		return nil, err
 	}
 	return ParseRollbackVolumeResponse(rsp)
+}
+
+// ParseListDestinationsResponse parses an HTTP response from a ListDestinationsWithResponse call
+func ParseListDestinationsResponse(rsp *http.Response) (*ListDestinationsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListDestinationsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest DestinationList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseForgetDestinationResponse parses an HTTP response from a ForgetDestinationWithResponse call
+func ParseForgetDestinationResponse(rsp *http.Response) (*ForgetDestinationResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ForgetDestinationResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	return response, nil
+}
+
+// ParseTestDestinationResponse parses an HTTP response from a TestDestinationWithResponse call
+func ParseTestDestinationResponse(rsp *http.Response) (*TestDestinationResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &TestDestinationResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest DestinationTest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseEndSilenceResponse parses an HTTP response from a EndSilenceWithResponse call
+func ParseEndSilenceResponse(rsp *http.Response) (*EndSilenceResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &EndSilenceResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	return response, nil
+}
+
+// ParseBeginSilenceResponse parses an HTTP response from a BeginSilenceWithResponse call
+func ParseBeginSilenceResponse(rsp *http.Response) (*BeginSilenceResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &BeginSilenceResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Silence
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
 }
 
 // ParseListVolumeBackupsResponse parses an HTTP response from a ListVolumeBackupsWithResponse call

@@ -2,6 +2,6 @@
 // and openapi.Check reads its errors.
 package ops11
 
-//go:generate -command gen go tool -modfile=../../tools/go.mod oapi-codegen -package ops11 -include-operation-ids rollbackVolume,listVolumeBackups
+//go:generate -command gen go tool -modfile=../../tools/go.mod oapi-codegen -package ops11 -include-operation-ids rollbackVolume,listVolumeBackups,listDestinations,testDestination,forgetDestination,beginSilence,endSilence
 //go:generate gen -config client.cfg.yaml ../openapi.yaml
 //go:generate gen -config server.cfg.yaml ../openapi.yaml

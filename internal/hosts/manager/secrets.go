@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/smallfile"
+	"github.com/gravenio/graven/internal/notify"
 	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 )
@@ -30,10 +31,11 @@ const (
 // SecretKind says where a secret's file is, and which hosts get it.
 type SecretKind string
 
-// The kinds of secrets. All hosts get the file of a backup target, and only members get a master key.
+// The kinds of secrets. All hosts get the file of a backup target, and only members get the others.
 const (
-	Target    SecretKind = "target"
-	MasterKey SecretKind = "master key"
+	Target      SecretKind = "target"
+	MasterKey   SecretKind = "master key"
+	Destination SecretKind = "destination"
 )
 
 // Secret names a secret, as KIND/NAME.
@@ -57,6 +59,8 @@ func (s Secret) File() (string, error) {
 		return targetfile.Default.Path(name), targetfile.CheckName(name)
 	case MasterKey:
 		return masterkey.DefaultFolder.Path(name), masterkey.CheckName(name)
+	case Destination:
+		return notify.DefaultFolder.Path(name), notify.CheckName(name)
 	}
 	return "", fmt.Errorf("this release does not know %.80q", s)
 }
@@ -72,6 +76,10 @@ func (s Secret) keyIn(content []byte) (string, error) {
 	if kind == MasterKey {
 		key, err := masterkey.Parse(content)
 		return hashOf(key), err
+	}
+	if kind == Destination { // it encrypts nothing
+		_, err := notify.Parse(name, content)
+		return "", err
 	}
 	f, err := targetfile.Parse(name, content)
 	if err != nil {

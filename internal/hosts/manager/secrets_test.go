@@ -9,6 +9,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/notify"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
@@ -79,6 +80,21 @@ func TestSecretsReachTheirHosts(t *testing.T) {
 	for _, h := range []*testHost{h1, h2, h4} {
 		h.awaitSecret(target, nil)
 	}
+}
+
+func TestDestinationIsReplacedAndRemoved(t *testing.T) {
+	h, ops := newSite(t).cluster(1, DefaultPolicy())[0], Destination.Named("ops")
+	for _, url := range []string{"http://127.0.0.1:1/a", "http://127.0.0.1:1/b"} {
+		content := notify.Destination{Kind: notify.Slack, URL: url}.Encode()
+		h.give(ops, content)
+		h.awaitSecret(ops, content)
+	}
+	if _, err := h.GiveSecret(t.Context(), ops, []byte("kind: slack")); !isRefusal(err) {
+		t.Errorf("a destination without a URL: %v", err)
+	}
+	_, err := h.TakeSecret(t.Context(), ops)
+	must(t, err)
+	h.awaitSecret(ops, nil)
 }
 
 func TestNoKeyIsLostToASecret(t *testing.T) {

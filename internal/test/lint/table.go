@@ -44,6 +44,7 @@ func Table() []Package {
 		}, Tests: []string{"cmd/graven/internal/authcmd"}},
 		// The commands that run as services: `server`, `agent`, `dev` and `csi`.
 		{Path: "cmd/graven/internal/servicecmd", Imports: []string{
+			"internal/notify",
 			"agent", "apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui",
 			"csi", "identity", "internal/fault", "internal/labels", "internal/logopen", "internal/network/ports",
 			"internal/published/agentside", "internal/subprocess", "internal/volumes/limits",
@@ -58,6 +59,7 @@ func Table() []Package {
 		}},
 		// `graven cluster`, `manager` and `etcd`.
 		{Path: "cmd/graven/internal/hostcmd", Imports: []string{
+			"internal/notify",
 			"apiclient", "cmd/graven/internal/clustercmd", "internal/hosts/jointoken",
 			"internal/hosts/machine", "internal/hosts/manager", "internal/hosts/seats",
 			"cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault",
@@ -158,6 +160,7 @@ func Table() []Package {
 		}},
 		// Admits hosts, renews their certificates, moves the seats in etcd, and saves and restores etcd.
 		{Path: "internal/hosts/manager", Imports: []string{
+			"internal/notify",
 			"internal/hosts/jointoken", "internal/hosts/machine",
 			"internal/hosts/seats", "identity", "internal/fault", "internal/files/atomicfile",
 			"internal/files/smallfile", "internal/hostreport", "internal/revocation", "internal/volumes/masterkey",
@@ -298,7 +301,7 @@ func Table() []Package {
 		}},
 		// The files that describe backup targets.
 		{Path: "internal/volumes/targetfile", Imports: []string{
-			"internal/fault", "internal/files/atomicfile", "internal/files/smallfile", "internal/files/textfile",
+			"internal/fault", "internal/files/secretfolder", "internal/files/smallfile", "internal/files/textfile",
 			"internal/volumes/limits",
 		}},
 		// A range of ports for live migrations, downloads and uploads.
@@ -439,6 +442,7 @@ func Table() []Package {
 		}},
 		// The HTTP API, as the contract describes it, and the causes of alarms.
 		{Path: "server", Imports: []string{
+			"internal/fault", "internal/notify",
 			"internal/volumes/successor",
 			"internal/volumes/damagetext",
 			"identity", "internal/apicall", "internal/files/textfile", "internal/hostreport", "internal/labels",
@@ -628,6 +632,13 @@ func Table() []Package {
 		{Path: "internal/network/qmp"},
 		// Settings from environment variables and YAML files.
 		{Path: "internal/settings", Imports: []string{"internal/files/textfile"}},
+		// Tells operators of incidents, by mail and by webhooks.
+		{Path: "internal/notify", Imports: []string{
+			"internal/fault", "internal/files/secretfolder", "internal/files/smallfile", "internal/files/textfile",
+			"openapi",
+		}},
+		// A folder with files of secrets, which root writes and the services read.
+		{Path: "internal/files/secretfolder", Imports: []string{"internal/files/atomicfile"}},
 		// Replaces a file durably, and keeps its owner, group and mode.
 		{Path: "internal/files/atomicfile"},
 		// The server interfaces of the operations of release 0.11.0.

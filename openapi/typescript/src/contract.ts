@@ -1846,6 +1846,98 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/destinations": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the destinations of notifications, and the silences
+         * @description A destination is a file on the API servers' hosts, which `graven notify add` writes. The API neither takes nor
+         *     returns its secrets.
+         */
+        get: operations["listDestinations"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/destinations/{destination}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The destination's name. */
+                destination: components["schemas"]["PolicyName"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /**
+         * Forget a destination that no API server has
+         * @description This ends its alarm, and drops its waiting messages. A destination whose file a server has appears again.
+         */
+        delete: operations["forgetDestination"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/destinations/{destination}/test": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The destination's name. */
+                destination: components["schemas"]["PolicyName"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Send a test message
+         * @description The API server that gets the request sends the message, and waits for up to 8 s. Silences don't apply.
+         */
+        post: operations["testDestination"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/silences/{kind}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description A kind of alarm, or `all`. */
+                kind: string;
+            };
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Withhold notifications for a limited time
+         * @description An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+         *     all the same, and heartbeats go on. A repeated request sets a new end.
+         */
+        put: operations["beginSilence"];
+        post?: never;
+        /** End a silence */
+        delete: operations["endSilence"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/master-keys": {
         parameters: {
             query?: never;
@@ -5978,7 +6070,7 @@ export interface components {
             exceeded: boolean;
         };
         /**
-         * @description The name of a policy, or of a backup target.
+         * @description The name of a policy, a backup target or a destination.
          * @example nightly
          */
         PolicyName: string;
@@ -6631,6 +6723,59 @@ export interface components {
                 [key: string]: number;
             };
         };
+        DestinationList: {
+            items: components["schemas"]["Destination"][];
+            silences: components["schemas"]["Silence"][];
+        };
+        /** @description A place that is told of incidents. */
+        Destination: {
+            /** @description `*` stands for a folder of destinations that this server can't read. */
+            name: string;
+            /** @description `mail`, `slack`, `ntfy`, `alertmanager`, `webhook` or `heartbeat`; absent if its file can't be read. */
+            kind?: string;
+            /** @description The host of its URL. */
+            host?: string;
+            /** @description The lowest severity that it is told of. */
+            severity?: string;
+            /** @description The API server that sends to it; absent if none does yet. */
+            sender?: string;
+            /** @description How many incidents have begun for it, and not ended. */
+            open_incidents: number;
+            waiting_messages: number;
+            /**
+             * Format: date-time
+             * @description When it has last taken a message other than a test.
+             */
+            delivered_at?: string;
+            /** @description Why it gets no messages. */
+            error?: string;
+            /** Format: date-time */
+            failing_since?: string;
+        };
+        DestinationTest: {
+            /** @description The API server that has sent the message. */
+            server: string;
+            delivered: boolean;
+            error?: string;
+        };
+        /**
+         * @example {
+         *       "seconds": 7200
+         *     }
+         */
+        SilenceRequest: {
+            /**
+             * Format: int64
+             * @description How long the silence lasts from now; at most 90 days.
+             */
+            seconds: number;
+        };
+        Silence: {
+            /** @description The kind of the incidents that are not told, or `all`. */
+            kind: string;
+            /** Format: date-time */
+            until: string;
+        };
         /** @description What an incident touches. */
         IncidentNames: {
             /** @description The first 20, the most severely affected first. */
@@ -6703,7 +6848,7 @@ export interface components {
             promised_bytes: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "backup-target" | "retention-stopped" | "volume-split" | "master-key" | "key-token";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "backup-target" | "retention-stopped" | "volume-split" | "master-key" | "key-token" | "destination";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */
@@ -11270,6 +11415,168 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    listDestinations: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The destinations, sorted by name. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    /**
+                     * @example {
+                     *       "items": [
+                     *         {
+                     *           "name": "ops",
+                     *           "kind": "mail",
+                     *           "host": "mail.example.com:587",
+                     *           "severity": "warning",
+                     *           "sender": "h1:812",
+                     *           "open_incidents": 1,
+                     *           "waiting_messages": 0,
+                     *           "delivered_at": "2027-01-03T09:31:00Z"
+                     *         }
+                     *       ],
+                     *       "silences": [
+                     *         {
+                     *           "kind": "policy-late",
+                     *           "until": "2027-01-04T08:00:00Z"
+                     *         }
+                     *       ]
+                     *     }
+                     */
+                    "application/json": components["schemas"]["DestinationList"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    forgetDestination: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The destination's name. */
+                destination: components["schemas"]["PolicyName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The cluster has no record of the destination. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    testDestination: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The destination's name. */
+                destination: components["schemas"]["PolicyName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The result, also if the destination has failed. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    /**
+                     * @example {
+                     *       "server": "h1:812",
+                     *       "delivered": false,
+                     *       "error": "hooks.example.com answers 403 Forbidden"
+                     *     }
+                     */
+                    "application/json": components["schemas"]["DestinationTest"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    beginSilence: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description A kind of alarm, or `all`. */
+                kind: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SilenceRequest"];
+            };
+        };
+        responses: {
+            /** @description The silence. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    /**
+                     * @example {
+                     *       "kind": "policy-late",
+                     *       "until": "2027-01-04T08:00:00Z"
+                     *     }
+                     */
+                    "application/json": components["schemas"]["Silence"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    endSilence: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description A kind of alarm, or `all`. */
+                kind: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description There is no such silence any more. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };

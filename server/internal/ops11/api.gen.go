@@ -20,6 +20,9 @@ type Backup = openapi.Backup
 type BackupList = openapi.BackupList
 type BlockSize = openapi.BlockSize
 type CopyCount = openapi.CopyCount
+type Destination = openapi.Destination
+type DestinationList = openapi.DestinationList
+type DestinationTest = openapi.DestinationTest
 type DiskNumber = openapi.DiskNumber
 type Epoch = openapi.Epoch
 type FieldProblem = openapi.FieldProblem
@@ -43,6 +46,8 @@ type ProblemType = openapi.ProblemType
 type QuotaKind = openapi.QuotaKind
 type RecordedJobRequest = openapi.RecordedJobRequest
 type RollbackVolumeRequest = openapi.RollbackVolumeRequest
+type Silence = openapi.Silence
+type SilenceRequest = openapi.SilenceRequest
 type Snapshot = openapi.Snapshot
 type SnapshotName = openapi.SnapshotName
 type UUID = openapi.UUID
@@ -64,10 +69,26 @@ type Unfinished = openapi.Unfinished
 type ListVolumeBackupsParams = openapi.ListVolumeBackupsParams
 type RollbackVolumeParams = openapi.RollbackVolumeParams
 
+type BeginSilenceJSONRequestBody = openapi.BeginSilenceJSONRequestBody
 type RollbackVolumeJSONRequestBody = openapi.RollbackVolumeJSONRequestBody
 
 // ServerInterface represents all server handlers.
 type ServerInterface interface {
+	// ListDestinations List the destinations of notifications, and the silences
+	// (GET /v1/destinations)
+	ListDestinations(w http.ResponseWriter, r *http.Request)
+	// ForgetDestination Forget a destination that no API server has
+	// (DELETE /v1/destinations/{destination})
+	ForgetDestination(w http.ResponseWriter, r *http.Request, destination PolicyName)
+	// TestDestination Send a test message
+	// (POST /v1/destinations/{destination}/test)
+	TestDestination(w http.ResponseWriter, r *http.Request, destination PolicyName)
+	// EndSilence End a silence
+	// (DELETE /v1/silences/{kind})
+	EndSilence(w http.ResponseWriter, r *http.Request, kind string)
+	// BeginSilence Withhold notifications for a limited time
+	// (PUT /v1/silences/{kind})
+	BeginSilence(w http.ResponseWriter, r *http.Request, kind string)
 	// ListVolumeBackups List the backups of a volume
 	// (GET /v1/volumes/{volume}/backups)
 	ListVolumeBackups(w http.ResponseWriter, r *http.Request, volume VolumeRef, params ListVolumeBackupsParams)
@@ -79,6 +100,36 @@ type ServerInterface interface {
 // Unimplemented server implementation that returns http.StatusNotImplemented for each endpoint.
 
 type Unimplemented struct{}
+
+// ListDestinations List the destinations of notifications, and the silences
+// (GET /v1/destinations)
+func (_ Unimplemented) ListDestinations(w http.ResponseWriter, r *http.Request) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// ForgetDestination Forget a destination that no API server has
+// (DELETE /v1/destinations/{destination})
+func (_ Unimplemented) ForgetDestination(w http.ResponseWriter, r *http.Request, destination PolicyName) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// TestDestination Send a test message
+// (POST /v1/destinations/{destination}/test)
+func (_ Unimplemented) TestDestination(w http.ResponseWriter, r *http.Request, destination PolicyName) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// EndSilence End a silence
+// (DELETE /v1/silences/{kind})
+func (_ Unimplemented) EndSilence(w http.ResponseWriter, r *http.Request, kind string) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// BeginSilence Withhold notifications for a limited time
+// (PUT /v1/silences/{kind})
+func (_ Unimplemented) BeginSilence(w http.ResponseWriter, r *http.Request, kind string) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
 
 // ListVolumeBackups List the backups of a volume
 // (GET /v1/volumes/{volume}/backups)
@@ -100,6 +151,124 @@ type ServerInterfaceWrapper struct {
 }
 
 type MiddlewareFunc func(http.Handler) http.Handler
+
+// ListDestinations operation middleware
+func (siw *ServerInterfaceWrapper) ListDestinations(w http.ResponseWriter, r *http.Request) {
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.ListDestinations(w, r)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// ForgetDestination operation middleware
+func (siw *ServerInterfaceWrapper) ForgetDestination(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "destination" -------------
+	var destination PolicyName
+
+	err = runtime.BindStyledParameterWithOptions("simple", "destination", chi.URLParam(r, "destination"), &destination, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "destination", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.ForgetDestination(w, r, destination)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// TestDestination operation middleware
+func (siw *ServerInterfaceWrapper) TestDestination(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "destination" -------------
+	var destination PolicyName
+
+	err = runtime.BindStyledParameterWithOptions("simple", "destination", chi.URLParam(r, "destination"), &destination, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "destination", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.TestDestination(w, r, destination)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// EndSilence operation middleware
+func (siw *ServerInterfaceWrapper) EndSilence(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "kind" -------------
+	var kind string
+
+	err = runtime.BindStyledParameterWithOptions("simple", "kind", chi.URLParam(r, "kind"), &kind, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "kind", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.EndSilence(w, r, kind)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// BeginSilence operation middleware
+func (siw *ServerInterfaceWrapper) BeginSilence(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "kind" -------------
+	var kind string
+
+	err = runtime.BindStyledParameterWithOptions("simple", "kind", chi.URLParam(r, "kind"), &kind, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "kind", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.BeginSilence(w, r, kind)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
 
 // ListVolumeBackups operation middleware
 func (siw *ServerInterfaceWrapper) ListVolumeBackups(w http.ResponseWriter, r *http.Request) {
@@ -345,6 +514,21 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 	}
 
 	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/destinations", wrapper.ListDestinations)
+	})
+	r.Group(func(r chi.Router) {
+		r.Delete(options.BaseURL+"/v1/destinations/{destination}", wrapper.ForgetDestination)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/destinations/{destination}/test", wrapper.TestDestination)
+	})
+	r.Group(func(r chi.Router) {
+		r.Delete(options.BaseURL+"/v1/silences/{kind}", wrapper.EndSilence)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/silences/{kind}", wrapper.BeginSilence)
+	})
+	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/volumes/{volume}/backups", wrapper.ListVolumeBackups)
 	})
 	r.Group(func(r chi.Router) {
@@ -361,6 +545,104 @@ type UnfinishedJSONResponse struct {
 	Body Job
 
 	Headers UnfinishedResponseHeaders
+}
+
+type ListDestinationsRequestObject struct {
+}
+
+type ListDestinationsResponseObject interface {
+	VisitListDestinationsResponse(w http.ResponseWriter) error
+}
+
+type ListDestinations200JSONResponse DestinationList
+
+func (response ListDestinations200JSONResponse) VisitListDestinationsResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ForgetDestinationRequestObject struct {
+	Destination PolicyName `json:"destination"`
+}
+
+type ForgetDestinationResponseObject interface {
+	VisitForgetDestinationResponse(w http.ResponseWriter) error
+}
+
+type ForgetDestination204Response struct {
+}
+
+func (response ForgetDestination204Response) VisitForgetDestinationResponse(w http.ResponseWriter) error {
+	w.WriteHeader(204)
+	return nil
+}
+
+type TestDestinationRequestObject struct {
+	Destination PolicyName `json:"destination"`
+}
+
+type TestDestinationResponseObject interface {
+	VisitTestDestinationResponse(w http.ResponseWriter) error
+}
+
+type TestDestination200JSONResponse DestinationTest
+
+func (response TestDestination200JSONResponse) VisitTestDestinationResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type EndSilenceRequestObject struct {
+	Kind string `json:"kind"`
+}
+
+type EndSilenceResponseObject interface {
+	VisitEndSilenceResponse(w http.ResponseWriter) error
+}
+
+type EndSilence204Response struct {
+}
+
+func (response EndSilence204Response) VisitEndSilenceResponse(w http.ResponseWriter) error {
+	w.WriteHeader(204)
+	return nil
+}
+
+type BeginSilenceRequestObject struct {
+	Kind string `json:"kind"`
+	Body *BeginSilenceJSONRequestBody
+}
+
+type BeginSilenceResponseObject interface {
+	VisitBeginSilenceResponse(w http.ResponseWriter) error
+}
+
+type BeginSilence200JSONResponse Silence
+
+func (response BeginSilence200JSONResponse) VisitBeginSilenceResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
 }
 
 type ListVolumeBackupsRequestObject struct {
@@ -421,6 +703,21 @@ func (response RollbackVolume204Response) VisitRollbackVolumeResponse(w http.Res
 
 // StrictServerInterface represents all server handlers.
 type StrictServerInterface interface {
+	// ListDestinations List the destinations of notifications, and the silences
+	// (GET /v1/destinations)
+	ListDestinations(ctx context.Context, request ListDestinationsRequestObject) (ListDestinationsResponseObject, error)
+	// ForgetDestination Forget a destination that no API server has
+	// (DELETE /v1/destinations/{destination})
+	ForgetDestination(ctx context.Context, request ForgetDestinationRequestObject) (ForgetDestinationResponseObject, error)
+	// TestDestination Send a test message
+	// (POST /v1/destinations/{destination}/test)
+	TestDestination(ctx context.Context, request TestDestinationRequestObject) (TestDestinationResponseObject, error)
+	// EndSilence End a silence
+	// (DELETE /v1/silences/{kind})
+	EndSilence(ctx context.Context, request EndSilenceRequestObject) (EndSilenceResponseObject, error)
+	// BeginSilence Withhold notifications for a limited time
+	// (PUT /v1/silences/{kind})
+	BeginSilence(ctx context.Context, request BeginSilenceRequestObject) (BeginSilenceResponseObject, error)
 	// ListVolumeBackups List the backups of a volume
 	// (GET /v1/volumes/{volume}/backups)
 	ListVolumeBackups(ctx context.Context, request ListVolumeBackupsRequestObject) (ListVolumeBackupsResponseObject, error)
@@ -466,6 +763,141 @@ type strictHandler struct {
 	ssi         StrictServerInterface
 	middlewares []StrictMiddlewareFunc
 	options     StrictHTTPServerOptions
+}
+
+// ListDestinations operation middleware
+func (sh *strictHandler) ListDestinations(w http.ResponseWriter, r *http.Request) {
+	var request ListDestinationsRequestObject
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.ListDestinations(ctx, request.(ListDestinationsRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "ListDestinations")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(ListDestinationsResponseObject); ok {
+		if err := validResponse.VisitListDestinationsResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// ForgetDestination operation middleware
+func (sh *strictHandler) ForgetDestination(w http.ResponseWriter, r *http.Request, destination PolicyName) {
+	var request ForgetDestinationRequestObject
+
+	request.Destination = destination
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.ForgetDestination(ctx, request.(ForgetDestinationRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "ForgetDestination")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(ForgetDestinationResponseObject); ok {
+		if err := validResponse.VisitForgetDestinationResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// TestDestination operation middleware
+func (sh *strictHandler) TestDestination(w http.ResponseWriter, r *http.Request, destination PolicyName) {
+	var request TestDestinationRequestObject
+
+	request.Destination = destination
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.TestDestination(ctx, request.(TestDestinationRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "TestDestination")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(TestDestinationResponseObject); ok {
+		if err := validResponse.VisitTestDestinationResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// EndSilence operation middleware
+func (sh *strictHandler) EndSilence(w http.ResponseWriter, r *http.Request, kind string) {
+	var request EndSilenceRequestObject
+
+	request.Kind = kind
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.EndSilence(ctx, request.(EndSilenceRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "EndSilence")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(EndSilenceResponseObject); ok {
+		if err := validResponse.VisitEndSilenceResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// BeginSilence operation middleware
+func (sh *strictHandler) BeginSilence(w http.ResponseWriter, r *http.Request, kind string) {
+	var request BeginSilenceRequestObject
+
+	request.Kind = kind
+
+	var body BeginSilenceJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.BeginSilence(ctx, request.(BeginSilenceRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "BeginSilence")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(BeginSilenceResponseObject); ok {
+		if err := validResponse.VisitBeginSilenceResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
 }
 
 // ListVolumeBackups operation middleware

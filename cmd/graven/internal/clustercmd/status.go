@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,7 +18,7 @@ import (
 
 // NewStatus returns the command `graven status`.
 func NewStatus(a *ui.App) *cobra.Command {
-	var each bool
+	var each, plugin bool
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of the cluster",
@@ -27,20 +28,20 @@ the troubleshooting guide.
 
 The exit status is 1 if the server is not ready, if a log is unavailable (too
 few replicas have its acknowledged records), or if a volume is unavailable (none
-of its complete copies can be read). Other alarms do not change the exit status.`,
+of its complete copies can be read). Other alarms do not change the exit status.
+
+With --check, the command is a plugin for Nagios, Icinga or Checkmk. It prints
+one line, and exits with 0 if all is well, 1 for a warning, 2 if an incident is
+critical or no API server answers, and 3 if it can't tell.`,
 		Example: `  graven status
-  graven status --alarms`,
+  graven status --alarms
+  graven status --check`,
 		Args: ui.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := a.Client()
-			if err != nil {
-				return err
+			rsp, s, err := readStatus(cmd.Context(), a)
+			if plugin {
+				return check(a, &s, err)
 			}
-			rsp, err := apicall.Checked(api.GetStatusWithResponse(cmd.Context()))
-			if err != nil {
-				return err
-			}
-			s, err := apicall.Decoded[openapi.Status](rsp.Body)
 			if err != nil {
 				return err
 			}
@@ -51,7 +52,20 @@ of its complete copies can be read). Other alarms do not change the exit status.
 		},
 	}
 	cmd.Flags().BoolVar(&each, "alarms", false, "also list each alarm (default unless the output is a terminal)")
+	cmd.Flags().BoolVar(&plugin, "check", false, "print one line, and exit as a monitoring plugin does")
 	return cmd
+}
+
+func readStatus(ctx context.Context, a *ui.App) (rsp *openapi.GetStatusResponse, s openapi.Status, _ error) {
+	api, err := a.Client()
+	if err != nil {
+		return nil, s, err
+	}
+	if rsp, err = apicall.Checked(api.GetStatusWithResponse(ctx)); err != nil {
+		return nil, s, err
+	}
+	s, err = apicall.Decoded[openapi.Status](rsp.Body)
+	return rsp, s, err
 }
 
 // serves returns an error if the server, a log or a volume is unavailable.

@@ -234,7 +234,7 @@ func (d *dev) run(ctx context.Context) error {
 	go func() {
 		served <- serveAPI(serving, d.store, d.ln, server.Options{
 			Logger: log, Version: d.Build.Version, LoopbackOnly: true, Origins: d.origins, Identities: d.who, TLS: d.serving, VolumeStore: volumes,
-			Keys: d.keys,
+			Keys: d.keys, Destinations: filepath.Join(d.folder.path, "destinations"),
 		})
 	}()
 	d.say(d.Out, "server  pid %-7d %s", os.Getpid(), d.url)

@@ -20,6 +20,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/notify"
 	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
@@ -33,6 +34,7 @@ const followEvery = 2 * time.Second
 type ServerFlags struct {
 	Endpoints                     []string
 	Listen, level, Audit, volumes string
+	destinations                  string
 	ttl                           time.Duration
 	downgrade, follow             bool
 	full                          percent
@@ -59,6 +61,8 @@ func (fl *ServerFlags) Register(f *pflag.FlagSet) {
 	f.StringVar(&fl.keys.Folder, "master-keys", string(masterkey.DefaultFolder),
 		"`FOLDER` with the master keys of encrypted volumes, as NAME.key")
 	keyFlags(f, &fl.keys)
+	f.StringVar(&fl.destinations, "destinations", string(notify.DefaultFolder),
+		"`FOLDER` with the destinations of notifications, as NAME.yaml")
 	downgradeFlag(f, &fl.downgrade)
 	ui.AsSettings(f)
 }
@@ -150,7 +154,7 @@ func (fl *ServerFlags) Options(a *ui.App, log *slog.Logger) (o server.Options, d
 			return o, dial, fault.WithHint(ui.TrimIdentityError(err), "delete the file; the service graven-manager writes it again")
 		}
 	}
-	o.Keys = fl.keys
+	o.Keys, o.Destinations = fl.keys, fl.destinations
 	o.VolumeStore, err = volumeStore(fl.volumes)
 	return o, dial, cmp.Or(err, o.Keys.Check())
 }

@@ -101,7 +101,7 @@ func (a *App) Execute(ctx context.Context, root *cobra.Command, args []string) i
 	noteBitRates(a.Err, args)
 	cmd, err := root.ExecuteContextC(ctx)
 	a.closeClients()
-	if err != nil {
+	if err != nil && !IsType[Exit](err) {
 		tell := Report
 		if a.Output == OutputJSON || wantsJSON(args) {
 			tell = reportJSON

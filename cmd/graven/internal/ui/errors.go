@@ -18,8 +18,16 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
+// Exit is the error of a command that has printed its result, and whose caller expects this exit status.
+type Exit int
+
+func (e Exit) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
+
 // ExitStatus is ExitUsage for a wrong command line, also if the API has refused it.
 func ExitStatus(err error) int {
+	if status, ok := errors.AsType[Exit](err); ok {
+		return int(status)
+	}
 	switch {
 	case err == nil:
 		return ExitOK

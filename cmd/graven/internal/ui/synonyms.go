@@ -18,6 +18,7 @@ var synonyms = map[string][]string{
 	"job":      {"jobs"},
 	"log":      {"logs"},
 	"ls":       {"get", "list", "ps"},
+	"notify":   {"alert", "alerts", "notification", "notifications"},
 	"read":     {"cat"},
 	"resize":   {"extend", "grow", "shrink"},
 	"rm":       {"del", "delete", "destroy", "remove"},

@@ -1,0 +1,236 @@
+package notify
+
+import (
+	"crypto/rand"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+)
+
+// An incident has no identity: the server groups the alarms anew for each status. When a host returns, the rebuilds
+// that were a part of its outage become incidents of their own. So a notice follows alarms. Each alarm belongs to the
+// notice of the incident that has first explained it, and a notice ends with its last alarm.
+
+const (
+	// afterthought is how long a new alarm of a notice must last before it causes an update, unless it is urgent.
+	afterthought = 15 * time.Minute
+	// An alarm that returns within flapWindow after its notice has ended must then be over for flapHold.
+	flapWindow = time.Hour
+	flapHold   = 30 * time.Minute
+
+	// These bound a record in etcd. An alarm beyond the limit only fails to keep its notice open.
+	maxNotices = 64
+	maxAlarms  = 128
+)
+
+// Incident is an incident with the keys of its alarms. A key stays the same while the alarm lasts.
+type Incident struct {
+	openapi.Incident
+	Own      []string // the alarms of its kind
+	Followed []string // what follows from them
+	Planned  bool     // a maintenance explains it
+}
+
+// notice is what a destination has been told about an incident, or may be told.
+type notice struct {
+	Told *message `json:"told"` // the last message; nil if there was none
+	// Alarms has the keys of its alarms, and whether a message has been about each.
+	Alarms map[string]bool `json:"alarms"`
+	Flaps  bool            `json:"flaps,omitempty"`
+
+	// These times are by the sender's clock, so they begin anew with the next sender.
+	absent  map[string]time.Time // since when
+	untold  time.Time            // since when there has been something to tell
+	planned bool                 // it has been part of a maintenance
+}
+
+// tracker decides which messages a destination gets. It does no I/O.
+type tracker struct {
+	notices []*notice
+	recent  map[string]time.Time // when the notices of these alarms have ended
+}
+
+// outlook is what a tracker's decisions depend on.
+type outlook struct {
+	now       time.Time
+	incidents []Incident // the most serious first
+	delay     time.Duration
+	severity  openapi.Severity
+	silences  Silences
+}
+
+// rank orders severities, the lowest first.
+func rank(s openapi.Severity) int {
+	return slices.Index([]openapi.Severity{openapi.SeverityWarning, openapi.SeverityCritical}, s)
+}
+
+// see returns the messages that are due.
+func (t *tracker) see(o *outlook) (due []message) {
+	present, news := map[string]bool{}, map[*notice]*Incident{}
+	for i := range o.incidents {
+		in := &o.incidents[i]
+		for _, key := range slices.Concat(in.Own, in.Followed) {
+			present[key] = true
+		}
+		if rank(in.Severity) < rank(o.severity) {
+			continue
+		}
+		if n := t.noticeFor(in); n != nil && news[n] == nil && n.isNews(in) {
+			news[n] = in
+		}
+	}
+	maps.DeleteFunc(t.recent, func(_ string, at time.Time) bool { return o.now.Sub(at) > flapWindow })
+	for _, n := range t.notices {
+		if n.isDue(news[n], o) {
+			due = append(due, n.tell(news[n], o.now))
+		}
+		if last := t.forgetAbsent(n, present, o); len(n.Alarms) == 0 && n.Told != nil {
+			due = append(due, n.end(last))
+		}
+	}
+	t.notices = slices.DeleteFunc(t.notices, func(n *notice) bool { return len(n.Alarms) == 0 })
+	return due
+}
+
+// noticeFor returns the notice that an incident continues, or else a new one, and gives it the incident's alarms.
+func (t *tracker) noticeFor(in *Incident) *notice {
+	var found *notice
+	for _, n := range t.notices {
+		if slices.ContainsFunc(in.Own, n.has) && (found == nil || found.Told == nil && n.Told != nil) {
+			found = n
+		}
+	}
+	if found == nil && len(t.notices) >= maxNotices {
+		return nil
+	}
+	if found == nil {
+		found = &notice{Alarms: map[string]bool{}}
+		t.notices = append(t.notices, found)
+	}
+	for _, key := range slices.Concat(in.Own, in.Followed) {
+		if len(found.Alarms) < maxAlarms && !found.has(key) && t.release(key) {
+			found.Alarms[key] = false
+			found.Flaps = found.Flaps || !t.recent[key].IsZero()
+		}
+	}
+	return found
+}
+
+// release takes an alarm from its notice, and reports whether it is free. An effect can show before its cause, so only
+// a notice that was told keeps its alarms.
+func (t *tracker) release(key string) bool {
+	for _, n := range t.notices {
+		if n.has(key) && n.Told != nil {
+			return false
+		}
+		delete(n.Alarms, key)
+	}
+	return true
+}
+
+// forgetAbsent drops the alarms that have been over for long enough. It returns when the last of them has ended.
+func (t *tracker) forgetAbsent(n *notice, present map[string]bool, o *outlook) (last time.Time) {
+	hold := o.delay
+	if n.Flaps && n.Told != nil {
+		hold = max(hold, flapHold)
+	}
+	before := n.absent
+	n.absent = map[string]time.Time{}
+	for key := range n.Alarms {
+		since, wasAbsent := before[key]
+		switch {
+		case present[key]:
+		case !wasAbsent:
+			n.absent[key] = o.now
+		case o.now.Sub(since) < hold:
+			n.absent[key] = since
+		default:
+			if n.Alarms[key] {
+				t.remember(key, o.now)
+			}
+			delete(n.Alarms, key)
+			last = slices.MaxFunc([]time.Time{last, since}, time.Time.Compare)
+		}
+	}
+	return last
+}
+
+func (t *tracker) remember(key string, now time.Time) {
+	if t.recent == nil {
+		t.recent = map[string]time.Time{}
+	}
+	t.recent[key] = now
+}
+
+// told returns the notices that have had a message.
+func (t *tracker) told() []*notice {
+	return slices.DeleteFunc(slices.Clone(t.notices), func(n *notice) bool { return n.Told == nil })
+}
+
+func (n *notice) has(key string) bool {
+	_, ok := n.Alarms[key]
+	return ok
+}
+
+func (n *notice) isWorse(in *Incident) bool {
+	return n.Told != nil && rank(in.Severity) > rank(n.Told.Severity)
+}
+
+func (n *notice) isNews(in *Incident) bool {
+	return n.isWorse(in) || slices.ContainsFunc(in.Own, func(key string) bool { return n.has(key) && !n.Alarms[key] })
+}
+
+// isDue reports whether the news has lasted long enough. in is nil if there is none at the moment.
+func (n *notice) isDue(in *Incident, o *outlook) bool {
+	switch {
+	case in == nil && n.Told == nil: // the time runs on, so that an incident that comes and goes is told, too
+		return false
+	case in == nil:
+		n.untold = time.Time{}
+		return false
+	case in.Planned:
+		n.planned, n.untold = true, time.Time{}
+		return false
+	case n.untold.IsZero():
+		n.untold = o.now
+	}
+	isFirst := n.Told == nil && (!n.planned || in.Severity == openapi.SeverityCritical)
+	needed := o.delay
+	if !isFirst && !n.isWorse(in) && in.Kind != openapi.AlarmDaemonDown {
+		needed = max(needed, afterthought)
+	}
+	return o.now.Sub(n.untold) >= needed && !o.silences.cover(in.Kind, o.now)
+}
+
+func (n *notice) tell(in *Incident, now time.Time) message {
+	m := message{
+		Event: begun, ID: strings.ToLower(rand.Text()[:12]), Kind: in.Kind, Severity: in.Severity, Steps: in.Steps,
+		Summary: words.Clip(oneLine(in.Text), maxText), Detail: words.Clip(oneLine(in.Detail), maxText),
+		Began: n.untold.UTC(),
+	}
+	if in.Since != nil && in.Since.Before(now) {
+		m.Began = in.Since.UTC()
+	}
+	if was := n.Told; was != nil {
+		m.Event, m.ID, m.Began, m.FormerKind, m.FormerSeverity = updated, was.ID, was.Began, was.Kind, was.Severity
+	}
+	for _, key := range in.Own {
+		if n.has(key) {
+			n.Alarms[key] = true
+		}
+	}
+	n.Told, n.untold = &m, time.Time{}
+	return m
+}
+
+func (n *notice) end(at time.Time) message {
+	was := n.Told
+	return message{
+		Event: ended, ID: was.ID, Kind: was.Kind, Severity: was.Severity, Summary: was.Summary,
+		Began: was.Began, Ended: at.UTC(),
+	}
+}

@@ -1,0 +1,149 @@
+package notify
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// incident reads "KIND OWN,OWN [FOLLOWED,FOLLOWED]". A kind that ends in ! is critical, and one in ? is planned.
+func incident(text string) Incident {
+	parts := strings.Fields(text)
+	in := Incident{Own: strings.Split(parts[1], ","), Planned: strings.HasSuffix(parts[0], "?")}
+	in.Kind, in.Severity, in.Text = openapi.AlarmKind(strings.TrimRight(parts[0], "!?")), openapi.SeverityWarning, text
+	if strings.HasSuffix(parts[0], "!") {
+		in.Severity = openapi.SeverityCritical
+	} else if in.Kind == openapi.AlarmReplacement {
+		in.Severity = openapi.SeverityInfo
+	}
+	if len(parts) > 2 {
+		in.Followed = strings.Split(parts[2], ",")
+	}
+	return in
+}
+
+// A story has the incidents from each minute on, separated by semicolons.
+type story map[int]string
+
+// play returns the messages of three hours, as "MINUTE EVENT KIND".
+func (s story) play(o outlook) (told []string) {
+	var t tracker
+	start := o.now
+	for minute := range 180 {
+		if text, ok := s[minute]; ok {
+			o.incidents = nil
+			for one := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ';' }) {
+				o.incidents = append(o.incidents, incident(one))
+			}
+		}
+		o.now = start.Add(time.Duration(minute) * time.Minute)
+		for _, m := range t.see(&o) {
+			told = append(told, fmt.Sprint(minute, " ", m.Event, " ", m.Kind))
+		}
+	}
+	return told
+}
+
+func TestStories(t *testing.T) {
+	t.Parallel()
+	start := time.Date(2027, 1, 3, 0, 0, 0, 0, time.UTC)
+	flapping := story{}
+	for minute := 0; minute < 60; minute += 10 {
+		flapping[minute], flapping[minute+5] = "daemon-down d1", ""
+	}
+	for name, c := range map[string]struct {
+		story    story
+		want     string
+		silences Silences
+		severity openapi.Severity
+	}{
+		"a restart": {story: story{0: "daemon-down d1", 1: ""}},
+		"a power cut, whose effect shows first, and whose rebuilds outlast it": {
+			story: story{0: "log-degraded a", 1: "daemon-down d1 a,b", 20: "log-degraded a; volume-copies b", 30: ""},
+			want:  "3 begin daemon-down, 32 end daemon-down",
+		},
+		"an effect that stays is told": {
+			story: story{0: "daemon-down d1 a", 10: "log-degraded a", 60: ""},
+			want:  "2 begin daemon-down, 25 update log-degraded, 62 end log-degraded",
+		},
+		"a second host fails": {
+			story: story{0: "daemon-down d1", 5: "daemon-down d1,d2", 20: "daemon-down d2", 30: ""},
+			want:  "2 begin daemon-down, 7 update daemon-down, 32 end daemon-down",
+		},
+		"it gets worse, and better, and worse": {
+			story: story{0: "volume-store a", 5: "volume-store! a", 20: "volume-store a", 30: "volume-store! a"},
+			want:  "2 begin volume-store, 7 update volume-store",
+		},
+		"another volume gets the same trouble": {
+			story: story{0: "policy-late a", 30: "policy-late a,b"},
+			want:  "2 begin policy-late, 45 update policy-late",
+		},
+		"an outage neither ends nor prolongs an older incident": {
+			story: story{0: "log-degraded a", 10: "daemon-down d1 a,b", 20: "log-degraded a", 60: ""},
+			want:  "2 begin log-degraded, 12 begin daemon-down, 22 end daemon-down, 62 end log-degraded",
+		},
+		"short gaps are no end": {
+			story: story{0: "daemon-down d1", 1: "", 2: "daemon-down d1", 3: "", 4: "daemon-down d1", 5: ""},
+			want:  "2 begin daemon-down, 7 end daemon-down",
+		},
+		"flapping": {
+			story: flapping,
+			want:  "2 begin daemon-down, 7 end daemon-down, 12 begin daemon-down, 85 end daemon-down",
+		},
+		"a maintenance, and its rebuilds": {story: story{0: "daemon-down? d1 a", 30: "log-degraded a", 40: ""}},
+		"a maintenance that runs out": {
+			story: story{0: "daemon-down? d1 a", 30: "daemon-down d1 a"},
+			want:  "32 begin daemon-down",
+		},
+		"a maintenance that stops a guest": {
+			story: story{0: "daemon-down? d1 a", 5: "gateway-lost! a"},
+			want:  "7 begin gateway-lost",
+		},
+		"a silence withholds only what ends within it": {
+			story:    story{0: "policy-late a; daemon-down d1", 20: "policy-late a"},
+			silences: Silences{AllKinds: start.Add(time.Hour)},
+			want:     "60 begin policy-late",
+		},
+		"a silence of one kind": {
+			story:    story{0: "policy-late a; daemon-down d1"},
+			silences: Silences{"policy-late": start.Add(24 * time.Hour)},
+			want:     "2 begin daemon-down",
+		},
+		"only critical incidents": {
+			story:    story{0: "daemon-down d1", 10: "daemon-down! d1,d2", 20: "daemon-down d1", 30: ""},
+			severity: openapi.SeverityCritical,
+			want:     "12 begin daemon-down, 32 end daemon-down",
+		},
+		"what needs no operator": {story: story{0: "replacement a"}},
+	} {
+		o := outlook{now: start, delay: 2 * time.Minute, severity: openapi.SeverityWarning, silences: c.silences}
+		if c.severity != "" {
+			o.severity = c.severity
+		}
+		if got := strings.Join(c.story.play(o), ", "); got != c.want {
+			t.Errorf("%s: the messages are %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestNoticesAreBounded(t *testing.T) {
+	t.Parallel()
+	o := outlook{now: time.Now(), severity: openapi.SeverityWarning}
+	for i := range 2 * maxNotices {
+		in := incident(fmt.Sprint("volume-store v", i))
+		for j := range 2 * maxAlarms {
+			in.Followed = append(in.Followed, fmt.Sprint(i, "/", j))
+		}
+		o.incidents = append(o.incidents, in)
+	}
+	var tr tracker
+	first, second := tr.see(&o), tr.see(&o)
+	isLarge := func(n *notice) bool { return len(n.Alarms) > maxAlarms }
+	if len(first) != maxNotices || len(second) > 0 || slices.ContainsFunc(tr.notices, isLarge) {
+		t.Errorf("%d and %d messages, of %d notices", len(first), len(second), len(tr.notices))
+	}
+}

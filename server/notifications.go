@@ -1,0 +1,138 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"io/fs"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/notify"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/ops11"
+	"github.com/gravenio/graven/store"
+)
+
+func (s *Server) newNotifier() *notify.Notifier {
+	return notify.New(notify.Options{
+		Folder: notify.Folder(s.o.Destinations), Records: notifyRecords{s.store}, Logger: s.o.Logger,
+		Incidents: s.incidentsToTell,
+		Origin: func() notify.Origin {
+			return notify.Origin{ClusterID: s.store.ClusterID(), Server: s.store.ServerName()}
+		},
+	})
+}
+
+// notifyRecords implements notify.Records.
+type notifyRecords struct{ store *store.Store }
+
+// Read implements notify.Records.
+func (r notifyRecords) Read(ctx context.Context, prefix string) (map[string]notify.Entry, error) {
+	all := map[string]notify.Entry{}
+	return all, r.store.ReadNotifications(ctx, prefix, func(key string, value []byte, revision int64) {
+		all[key] = notify.Entry{Value: value, Revision: revision}
+	})
+}
+
+// Swap implements notify.Records.
+func (r notifyRecords) Swap(ctx context.Context, key string, value []byte, revision int64) (int64, error) {
+	return r.store.SwapNotification(ctx, key, value, revision)
+}
+
+func (s *Server) incidentsToTell() (out []notify.Incident) {
+	now := time.Now()
+	all := s.survey(now)
+	for _, in := range groupAlarms(all.found, all.members, all.managed) {
+		told := in.tell(now)
+		out = append(out, notify.Incident{
+			Incident: told, Own: keysOf(in.own), Followed: keysOf(in.followed),
+			Planned: in.down != nil && in.down.isPlanned() && told.Severity != critical,
+		})
+	}
+	slices.SortStableFunc(out, func(a, b notify.Incident) int { return rank(a.Severity) - rank(b.Severity) })
+	return out
+}
+
+// keysOf returns a short key for each alarm, which all servers compute alike, and which stays while the alarm lasts.
+func keysOf(alarms []*alarm) (keys []string) {
+	for _, a := range alarms {
+		place := a.place
+		if a.Kind == openapi.AlarmHostManager { // it lists the other hosts that have such an alarm
+			place = ""
+		}
+		h := fnv.New64a()
+		fmt.Fprintln(h, a.Kind, a.DaemonID, a.VolumeID, a.LogID, place)
+		keys = append(keys, strconv.FormatUint(h.Sum64(), 36))
+	}
+	return keys
+}
+
+func destinationAlarms(failing []openapi.Destination) (out []alarm) {
+	for _, d := range failing {
+		a := newAlarm(openapi.AlarmDestination, "notifications to "+d.Name+" fail: "+d.Error)
+		a.place, a.reason, a.since = d.Name, d.Error, deref(d.FailingSince)
+		out = append(out, a)
+	}
+	return out
+}
+
+func (s api11) ListDestinations(
+	ctx context.Context, _ ops11.ListDestinationsRequestObject,
+) (ops11.ListDestinationsResponseObject, error) {
+	destinations, silences, err := s.notifier.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	list := ops11.ListDestinations200JSONResponse{
+		Items: append([]openapi.Destination{}, destinations...), Silences: []openapi.Silence{},
+	}
+	for _, kind := range slices.Sorted(maps.Keys(silences)) {
+		list.Silences = append(list.Silences, openapi.Silence{Kind: kind, Until: silences[kind]})
+	}
+	return list, nil
+}
+
+func (s api11) TestDestination(
+	ctx context.Context, r ops11.TestDestinationRequestObject,
+) (ops11.TestDestinationResponseObject, error) {
+	result := ops11.TestDestination200JSONResponse{Server: s.store.ServerName()}
+	switch err := s.notifier.Test(ctx, r.Destination); {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, fault.Mark(fmt.Errorf("API server %s has no destination %s", result.Server, r.Destination),
+			store.ErrNotFound)
+	case err != nil:
+		result.Error = err.Error()
+	default:
+		result.Delivered = true
+	}
+	return result, nil
+}
+
+func (s api11) ForgetDestination(
+	ctx context.Context, r ops11.ForgetDestinationRequestObject,
+) (ops11.ForgetDestinationResponseObject, error) {
+	return ops11.ForgetDestination204Response{}, s.notifier.Forget(ctx, r.Destination)
+}
+
+func (s api11) BeginSilence(
+	ctx context.Context, r ops11.BeginSilenceRequestObject,
+) (ops11.BeginSilenceResponseObject, error) {
+	isKnown := func(k alarmRules) bool { return string(k.kind) == r.Kind }
+	if r.Kind != notify.AllKinds && !slices.ContainsFunc(alarmKinds, isKnown) {
+		return nil, fault.Mark(fmt.Errorf("kind is %q: must be all, or a kind of alarm, such as daemon-down", r.Kind),
+			store.ErrInvalid)
+	}
+	until := time.Now().Add(time.Duration(r.Body.Seconds) * time.Second).UTC()
+	return ops11.BeginSilence200JSONResponse{Kind: r.Kind, Until: until}, s.notifier.Silence(ctx, r.Kind, until)
+}
+
+func (s api11) EndSilence(
+	ctx context.Context, r ops11.EndSilenceRequestObject,
+) (ops11.EndSilenceResponseObject, error) {
+	return ops11.EndSilence204Response{}, s.notifier.Silence(ctx, r.Kind, time.Time{})
+}
