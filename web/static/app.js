@@ -9,6 +9,7 @@ import { onKey } from "./keys.js";
 import { get, session } from "./requests.js";
 import { deselect, drawSelection, onSelect } from "./selection.js";
 import { state } from "./status.js";
+import { SIGNED_OUT } from "./stream.js";
 import { address } from "./tables.js";
 import { route, view } from "./views.js";
 
@@ -37,9 +38,10 @@ const show = (node, text) => { if (node.textContent !== text) node.textContent =
 
 // load draws the status even if the rest fails: without etcd, a server answers nothing else.
 async function load() {
-  const wanted = at;
+  const [wanted, { token }] = [at, session];
   const status = get("v1/status");
   const [s, rest] = await Promise.allSettled([status, view(wanted, status)]);
+  if (token && token !== session.token) return; // the user has signed out meanwhile
   if (s.status === "rejected") throw s.reason;
   drawStatus(s.value);
   if (wanted !== at) return;
@@ -69,7 +71,17 @@ async function refresh(urgent = false) {
   loading = false;
 }
 
+// forget leaves nothing of what the user has seen.
+function forget() {
+  byID("data").hidden = true;
+  for (const id of ["state", "view", "reports", "about"]) byID(id).replaceChildren();
+  deselect();
+  byID("ask").close();
+  asOf = null;
+}
+
 function onStreamStatus(status) {
+  if (status.why === SIGNED_OUT) forget();
   const urgent = status.token !== stream.token;
   if (urgent) loadError = null;
   stream = status;
@@ -89,6 +101,7 @@ function drawLink() {
   const lost = !signedOut && (loadError !== null || stream.state === "lost");
   document.body.classList.toggle("stale", signedOut || lost);
   byID("sign-in").hidden = !signedOut;
+  if (signedOut) byID("user").hidden = true;
   byID("lost").hidden = !lost;
   const since = asOf ? `The data shown is from ${asOf.toLocaleTimeString()}.` : "No data has been loaded yet.";
   if (signedOut) {
@@ -111,11 +124,20 @@ function setLink(tone, text) {
 function drawStatus(s) {
   byID("data").hidden = false;
   redraw(byID("state"), [state(s, at.list)]);
+  drawUser(s.caller);
   const worst = s.incidents?.[0]?.severity;
   document.title = `${worst && worst !== "info" ? `${worst.toUpperCase()} · ` : ""}${at.name || at.list ? `${at.name || at.list} · ` : ""}Graven`;
   show(byID("about"), `cluster ${s.cluster_id || "not known yet"}, server version ${s.version || "unknown"}, revision ${s.view.revision}${s.ready ? "" : ", not ready"}`);
   byID("clock").hidden = Math.abs(server.skew) < SKEW_MS;
   show(byID("clock"), `This device's clock is ${duration(Math.round(Math.abs(server.skew) / 60_000) * 60)} ${server.skew > 0 ? "behind" : "ahead of"} the server's. Times here are by the server's clock.`);
+}
+
+// A browser keeps its certificate, so only a token can be signed out.
+/** @param {Caller} caller */
+function drawUser(caller) {
+  byID("user").hidden = !caller?.name;
+  show(byID("user-name"), caller?.name ? `${caller.name} (${caller.roles.join(", ")})` : "");
+  byID("sign-out").hidden = !session.token;
 }
 
 // showEntry scrolls to the entry of the manual that the address names.
@@ -177,6 +199,8 @@ byID("sign-in").addEventListener("submit", (e) => {
   byID("sign-in").reset();
   signIn({ token: typed, typed: true });
 });
+
+byID("sign-out").addEventListener("click", () => signIn({ signOut: true }));
 
 document.addEventListener("visibilitychange", () => refresh(true));
 setInterval(() => {

@@ -61,10 +61,12 @@ async function volumePage(at, status) {
 }
 
 /** @param {Daemon[]} daemons @param {Caller} caller */
-function drainButtons(daemons, caller) {
+function hostButtons(daemons, caller) {
   const offer = (action, text, some) =>
     isAdmin(caller) && some.length > 0 && button(action, text, { daemon: some.map((d) => d.daemon_id).join(" ") });
-  return buttons(offer("drain", "Drain", daemons.filter((d) => d.state !== "draining")),
+  return buttons(offer("maintain", "Begin maintenance", daemons.filter((d) => !d.maintenance_until)),
+    offer("unmaintain", "End maintenance", daemons.filter((d) => d.maintenance_until)),
+    offer("drain", "Drain", daemons.filter((d) => d.state !== "draining")),
     offer("undrain", "Stop draining", daemons.filter((d) => d.state === "draining")));
 }
 
@@ -73,7 +75,7 @@ async function daemonPage(at, status) {
   const [{ item: d, points, events }, s, logs] =
     await Promise.all([load(at), status, get("v1/logs", { daemon: at.name, limit: PAGE })]);
   return [
-    detail(kinds.daemons, d, s, drainButtons([d], s.caller)), await volumeList(at, status, { on: hostOf(d) }),
+    detail(kinds.daemons, d, s, hostButtons([d], s.caller)), await volumeList(at, status, { on: hostOf(d) }),
     lastHour(logCharts(points), "Last hour of the logs with a replica here"), events,
     section(kinds.logs, `${logs.continue ? `The first ${PAGE} logs` : "Logs"} with a replica here`, logs.items,
       { empty: ["It has no replicas."] }),
@@ -89,7 +91,7 @@ async function hostPage(at, status) {
   const daemons = items.filter((d) => hostOf(d) === at.name);
   return [
     section(kinds.daemons, `Host ${at.name}`, daemons,
-      { empty: ["No daemon has this host's name as its label."], actions: drainButtons(daemons, caller) }),
+      { empty: ["No daemon has this host's name as its label."], actions: hostButtons(daemons, caller) }),
     volumes,
   ];
 }

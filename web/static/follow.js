@@ -4,8 +4,8 @@
 import { Stream } from "./stream.js";
 
 // follow calls onStatus with each new Stream.status. It returns a function that sets the
-// page's token: { token, typed }, with typed if the user has just entered the token.
-/** @returns {(message: { token: string, typed?: boolean }) => void} */
+// page's token: { token, typed }, with typed if the user has just entered the token, or { signOut }.
+/** @returns {(message: { token?: string, typed?: boolean, signOut?: boolean }) => void} */
 export function follow(onStatus) {
   if (!self.SharedWorker) return followAlone(onStatus);
   const url = new URL("shared.js", import.meta.url);
@@ -29,5 +29,5 @@ export function follow(onStatus) {
 
 function followAlone(onStatus) {
   const stream = new Stream(onStatus);
-  return ({ token }) => stream.open(token);
+  return ({ token, signOut }) => (signOut ? stream.signOut() : stream.open(token));
 }

@@ -45,12 +45,13 @@ function recent(entries) {
 
 /** @type {Page} */
 export async function overview(_, status) {
-  const [s, jobs, { points }, volumes, journal] = await Promise.all([
+  const [s, jobs, { points }, volumes, journal, sums] = await Promise.all([
     status, unfinishedJobs(), get("v1/history"),
     get("v1/volumes", { sort: "iops", recent: true, limit: BUSIEST }).catch(orElse(400, null)), // before 0.10.0
     get("v1/journal", { limit: EVENTS }),
+    get("v1/space").catch(orElse(404, null)), // before 0.9.0
   ]);
-  return [tiles(s, jobs), el("div", { id: "overview" },
+  return [tiles(s, jobs, sums), el("div", { id: "overview" },
     el("section", { class: "charts", "aria-label": "Last hour" }, ...guestCharts(points)),
     el("div", { class: "side" }, volumes && busiest(volumes.items), recent(journal.items)))];
 }

@@ -28,7 +28,8 @@ const daemons = {
   columns: {
     Daemon: (d) => link("daemons", d.daemon_id),
     Host: (d) => link("hosts", hostOf(d)),
-    State: (d) => [tag(d.state), d.state !== "down" && d.health.state !== "ok" ? note(d.health.state, d.health.reason ?? "") : ""],
+    State: (d) => [tag(d.state), d.state !== "down" && d.health.state !== "ok" ? note(d.health.state, d.health.reason ?? "") : "",
+      d.maintenance_until ? el("div", {}, tag("maintenance"), " until ", clock(d.maintenance_until)) : ""],
     Media: (d) => (d.media === "volatile" ? tag("volatile") : d.media),
     Space: (d) => [
       d.thin_pool_bytes ? `logs: ${size(d.thin_pool_bytes)} thin, ${size(d.reserved_bytes)} promised`

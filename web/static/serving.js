@@ -99,6 +99,35 @@ export const servingForms = {
     };
   },
 
+  async maintain({ daemons }) {
+    const [{ maintenance }, ...all] =
+      await Promise.all([get("v1/status"), ...daemons.map((id) => get(`v1/daemons/${id}`))]);
+    const risk = all.some((d) => d.state !== "down") && maintenance && !maintenance.safe;
+    return {
+      title: `Begin a maintenance of ${daemons.join(", ")}?`, submit: "Begin maintenance", noun: "daemon",
+      destroys: Boolean(risk),
+      text: [
+        `Published volumes move to other hosts. While the host is down, its replicas and copies are not rebuilt, and its
+        outage is not notified. Migrate or stop its guests yourself.`,
+        risk && `The host may not go down now: ${maintenance.reason}.`,
+      ],
+      fields: {
+        hours: choice("hours", "It ends by itself after",
+          [1, 2, 4, 8, 24, 72].map((hours) => [String(hours), count(hours, "hour")])),
+      },
+      steps: ({ hours }) => daemons.map((id) =>
+        ({ names: [id], method: "PUT", path: `v1/daemons/${id}/maintenance`, body: { seconds: Number(hours) * 3600 } })),
+      done: (what) => `Began the maintenance of ${what}.`,
+    };
+  },
+
+  unmaintain: ({ daemons }) => ({
+    title: `End the maintenance of ${daemons.join(", ")}?`, submit: "End maintenance", noun: "daemon",
+    text: ["If the host is still down, its replicas and copies are rebuilt on other hosts."],
+    steps: () => daemons.map((id) => ({ names: [id], method: "DELETE", path: `v1/daemons/${id}/maintenance` })),
+    done: (what) => `Ended the maintenance of ${what}.`,
+  }),
+
   drain: ({ daemons }) => ({
     title: `Drain ${daemons.join(", ")}?`, submit: "Drain", noun: "daemon",
     text: [`A daemon's replicas, copies and published volumes move to other hosts, as far as these have room. It gets no

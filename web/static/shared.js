@@ -9,8 +9,9 @@ const pages = new BroadcastChannel(import.meta.url);
 const stream = new Stream((status) => pages.postMessage(status));
 
 self.onconnect = ({ ports: [page] }) => {
-  page.onmessage = ({ data: { token, typed } }) => {
-    stream.open(typed || !stream.status.token ? token : "");
+  page.onmessage = ({ data: { token, typed, signOut } }) => {
+    if (signOut) stream.signOut();
+    else stream.open(typed || !stream.status.token ? token : "");
     page.postMessage(stream.status);
   };
 };

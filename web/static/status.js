@@ -74,9 +74,12 @@ function jobsTile({ items, continue: more }) {
   return tile("Jobs", "#/jobs", "", `${items.length}${more ? "+" : ""} unfinished`, [...kinds].join(", "));
 }
 
-export function tiles(s, jobs) {
+// tiles takes the sums of /v1/space, if the server has them.
+/** @param {Status} s @param {Schemas["JobList"]} jobs @param {Space} [sums] */
+export function tiles(s, jobs, sums) {
   const { daemons: d, logs: l, bytes: b } = s;
   const h = s.hosts ?? { total: d.up + d.down + d.draining, down: d.down };
+  /** @type {Partial<Status["volumes"]>} */
   const v = s.volumes ?? { served: 0, idle: 0, deleting: 0 };
   const logs = l.open + l.closed + l.degraded + l.recovering + l.unavailable;
   const critical = s.incidents?.some((i) => i.severity === "critical" && i.volumes.count > 0);
@@ -90,8 +93,8 @@ export function tiles(s, jobs) {
       listed({ served: v.troubled && v.served, idle: v.idle, "being deleted": v.deleting, published: v.published }), v.size_bytes ? `${size(v.used_bytes)} of ${size(v.size_bytes)} used` : ""),
     tile("Logs", "#/logs", l.unavailable ? "bad" : l.degraded ? "warn" : "", `${number(l.open + l.closed)} of ${number(logs)} healthy`,
       listed({ unavailable: l.unavailable, degraded: l.degraded, recovering: l.recovering, open: l.open, closed: l.closed })),
-    tile("Space", store ? "#/space" : "#/daemons", "", `${size((store ?? b).free)} free`,
-      store ? `of ${size(store.size)} for volumes` : (thin && `to promise; ${thin}`) || `of ${size(b.capacity)} for logs`,
+    tile("Space", store ? "#/space" : "#/daemons", "", store && sums ? `${size(sums.usable_bytes)} usable` : `${size((store ?? b).free)} free`,
+      store ? (sums ? `by volumes with ${sums.copies} copies` : `of ${size(store.size)} for volumes`) : (thin && `to promise; ${thin}`) || `of ${size(b.capacity)} for logs`,
       store ? thin || `${size(b.free)} of ${size(b.capacity)} for logs` : ""),
     jobsTile(jobs));
 }

@@ -5,6 +5,8 @@ const IDLE_TIMEOUT_MS = 60_000; // the server sends a keep-alive every 15 s
 const MAX_BACKOFF_MS = 10_000;
 const MAX_RETRY_AFTER_MS = 60_000;
 
+export const SIGNED_OUT = "You have signed out";
+
 // holds has a promise and the last error for each request that must wait because of Retry-After.
 const holds = new Map();
 
@@ -64,6 +66,13 @@ export class Stream {
     this.#current = new AbortController();
     this.#update({ state: "connecting", why: "", token: token || this.status.token });
     this.#follow(this.#current);
+  }
+
+  // signOut forgets the token.
+  signOut() {
+    this.#current?.abort();
+    this.#current = null;
+    this.#update({ state: "unknown", why: SIGNED_OUT, token: "" });
   }
 
   #update(change) {

@@ -38,6 +38,7 @@ type Listed struct {
 	CertificateExpires time.Time  `json:"certificate_expires_at,omitzero"`
 	LastBackup         time.Time  `json:"last_backup_at,omitzero"`
 	Problem            string     `json:"problem,omitempty"`
+	MaintenanceUntil   time.Time  `json:"maintenance_until,omitzero"` // only the API servers know it
 }
 
 // Find returns the host with a name, or else the only host that has it as its daemon's ID or calls itself so today.

@@ -1,6 +1,7 @@
 package hostcmd
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -8,8 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/openapi"
 )
 
 func (a app) newLs() *cobra.Command {
@@ -26,8 +29,25 @@ What a host's manager fails to do follows the table.`,
 			if err != nil {
 				return err
 			}
+			a.addMaintenances(cmd.Context(), h, c.Hosts)
 			return a.show(c)
 		}),
+	}
+}
+
+// addMaintenances asks the API briefly, because the list is most needed when the API is down.
+func (a app) addMaintenances(ctx context.Context, h *manager.Host, hosts []manager.Listed) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	api, err := a.api(h)
+	if err != nil {
+		return
+	}
+	s, _ := apicall.Answer[openapi.Status](api.GetStatusWithResponse(ctx))
+	for _, d := range s.InMaintenance {
+		if i := slices.IndexFunc(hosts, func(l manager.Listed) bool { return l.Daemon == d.DaemonID }); i >= 0 {
+			hosts[i].MaintenanceUntil = d.Until
+		}
 	}
 }
 
@@ -48,6 +68,9 @@ func (a app) show(c manager.Cluster) error {
 			}
 			if l.Leaving {
 				l.State += ", leaving"
+			}
+			if !l.MaintenanceUntil.IsZero() {
+				l.State += ", in maintenance"
 			}
 			t.Row(l.Name, l.State, address, l.Seat, ui.Printable(release.Number(l.Version)), stamp(l.LastBackup))
 		}

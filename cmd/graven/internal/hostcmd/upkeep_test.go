@@ -109,6 +109,9 @@ func TestMaintenanceOfAHost(t *testing.T) {
 	}
 	s.h3.wantFailure(t, ui.ExitFailed, "h2 may not go down now: daemon h1 is in maintenance", "maintenance", "h2")
 	s.h3.awaitStatus(t, func(st openapi.Status) bool { return len(st.InMaintenance) == 1 })
+	if out := s.h3.cluster.Must(s, "cluster", "ls"); strings.Count(out, "up, in maintenance") != 1 {
+		t.Errorf("the hosts are listed as\n%s", out)
+	}
 	if m := s.maintain("h2", "--force"); m.MayGoDown || m.Until == nil || len(m.Volumes) > 0 {
 		t.Errorf("h2, by force: %+v", m)
 	}

@@ -171,6 +171,10 @@ func TestDashboardActsOnAnIncident(t *testing.T) {
 		o.look("host", o.open("hosts/d1"), browser.Has("[data-volume="+name+"]"), browser.Has("[data-daemon=d1]"))
 		g.Stop()
 	}
+	o.answer("maintain", "Began the maintenance of daemon d1", press("maintain"), asks("may not go down now"))
+	o.look("maintained", browser.Shows("[data-daemon=d1]", "maintenance until"))
+	o.answer("unmaintain", "Ended the maintenance of daemon d1", press("unmaintain"))
+	o.look("usable", o.open(""), browser.Shows("#tiles", "by volumes with 2 copies"), o.open("hosts/d1"))
 	o.answer("drain", "Began to drain daemon d1", press("drain"))
 	o.AwaitState("d1", openapi.DaemonDraining)
 	o.answer("undrain", "Stopped draining daemon d1", press("undrain"))

@@ -46,6 +46,9 @@ func TestDashboardButtons(t *testing.T) {
 	noMarkup := browser.Holds(`!document.querySelector("main b")`)
 	volumes := func() string { return e2e.Must(t, append([]string{"volume", "ls"}, admin...)...) }
 
+	look("sign-out", open("volumes"), browser.Shows("#link", "not signed in"), signIn("night"),
+		browser.Shows("#user", "night (viewer)"), chromedp.Click("#sign-out"), browser.Shows("#link", "not signed in"),
+		browser.Holds(`sessionStorage.length === 0 && !document.getElementById("view").textContent`))
 	look("buttons-sign-in", open("volumes"), browser.Shows("#link", "not signed in"), signIn("alice"), press("create"), asks("Create a volume"))
 	onBothScreens(ctx, t, "create", fill("name", "db"), fill("size", "1.5"))
 	look("created", send, closed, reports("Created volume db"), browser.Shows("[data-volume=db]", "1.5 GiB"))
