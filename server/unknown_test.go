@@ -48,6 +48,7 @@ func bodies(w openapi.OpenedLog, setVersion int64) map[string]string {
 		"announceProxy":      `{"proxy":{"address":"127.0.0.1:10809"},"gateways":1}`,
 		"drainDisk":          `{"draining":true}`,
 		"beginMaintenance":   `{"seconds": 60}`,
+		"beginSilence":       `{"seconds": 60}`,
 		"moveCopy":           `{"from":"d1"}`,
 		"claimTransfer":      `{}`,
 		"uploadVolume":       `an image`,
@@ -98,7 +99,7 @@ func TestNoOperationIsForUnknownCallers(t *testing.T) {
 		t.Fatalf("no operator is under way: %d %s", a.status, a.body)
 	}
 	fill := strings.NewReplacer("{daemon_id}", "d2", "{log}", "l1", "{volume}", "v1", "{snapshot}", "monday", "{entry_id}", storeID, "{job_id}", storeID,
-		"{kind}", "owner", "{name}", "ann", "{policy}", "nightly", "{target}", "offsite",
+		"{kind}", "owner", "{name}", "ann", "{policy}", "nightly", "{target}", "offsite", "{destination}", "ops",
 		"{number}", "1", "{operator_id}", operators.Items[0].OperatorID, "{key_id}", keys.Items[0].KeyID)
 	before := c.contents()
 	for n, caller := range p.unknown() {

@@ -196,7 +196,7 @@ func (a app) newNotifyRm() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "rm NAME",
 		Short:   "Remove a destination",
-		Long:    "Remove a destination. It gets no further message, not even the ends of incidents.",
+		Long:    "Remove a destination. It gets no more messages, not even the ends of incidents.",
 		Example: `  graven notify rm chat`,
 		Args:    ui.Exactly("NAME"),
 	}

@@ -12,7 +12,7 @@ import (
 
 const (
 	restPeriod = 5 * time.Second
-	// restBytes is both the least that is worth a collection, and the most that a resting process allocates in a period.
+	// restBytes is the least that is worth a collection, and the most that a resting process allocates in a period.
 	restBytes = 8 << 20
 )
 

@@ -1,0 +1,74 @@
+package hostcmd
+
+import (
+	"bytes"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/hosts/hosttest"
+	"github.com/gravenio/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/internal/notify"
+)
+
+func notifyOn(m *machine.Machine) cmdtest.Command {
+	return func(a *ui.App) *cobra.Command {
+		return NewNotify(a, func() (*machine.Machine, error) { return m, nil })
+	}
+}
+
+func TestClusterGetsADestination(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits for a host's services")
+	}
+	t.Parallel()
+	h := newHost(t, hosttest.NewNetwork(), 1)
+	h.cluster.Must(t, append([]string{"cluster", "init"}, h.flags...)...)
+	file := notify.DefaultFolder.Path("chat")
+	notifyOn(h.Machine).Must(t, "notify", "add", "chat", "slack", "http://127.0.0.1:1/hook")
+	if !h.Has(file) {
+		t.Error("the member has no file")
+	}
+	if notifyOn(h.Machine).Must(t, "notify", "rm", "chat"); h.Has(file) {
+		t.Error("the member still has the file")
+	}
+}
+
+func TestDestinationAsTyped(t *testing.T) {
+	t.Parallel()
+	dir := notify.Folder(t.TempDir())
+	add := func(in, line string) (status int, errs string) {
+		var out bytes.Buffer
+		args := append([]string{"notify", "add", "--dir", string(dir)}, strings.Fields(line)...)
+		status = notifyOn(nil).Run(t.Context(), args, ui.Streams{In: strings.NewReader(in), Out: &out, Err: &out})
+		return status, out.String()
+	}
+	const letter = "ops SMTP 127.0.0.1:587 --from a@example.com --to b@example.com,c@example.com --user a"
+	if status, errs := add("\ufeffhunter2\r\n", letter+" --password-file - --severity Critical"); status != 0 {
+		t.Fatal(errs)
+	}
+	d, err := dir.Read("ops")
+	if err != nil || d.Kind != notify.Mail || d.Password != "hunter2" || len(d.To) != 2 || d.Severity != "critical" {
+		t.Fatalf("the file has %#v: %v", d, err)
+	}
+	if info, err := os.Stat(dir.Path("ops")); err != nil || info.Mode()&0o007 != 0 {
+		t.Errorf("others may read the file: %v, %v", info, err)
+	}
+
+	for line, want := range map[string]string{
+		letter:                         "only one of user and password",
+		"chat http://h/hunter2 slack":  "the kind is",
+		"http://h/hunter2 chat slack":  "its name must have",
+		"chat slack - --bearer-file -": "put one into a file",
+		"chat slack -":                 "standard input is empty",
+	} {
+		status, errs := add("", line)
+		if status != ui.ExitUsage || !strings.Contains(errs, want) || strings.Contains(errs, "hunter2") {
+			t.Errorf("%s: exit status %d, want %q in %s", line, status, want, errs)
+		}
+	}
+}
