@@ -16,7 +16,7 @@ type formerCopy struct {
 }
 
 // generation returns the newest generation of the cluster that the daemon knows.
-func (d *storeDisk) generation() int64 { return int64(d.a.watermarks.highest().Life) }
+func (d *storeDisk) generation() int64 { return d.a.watermarks.highest().Life }
 
 // isFormer reports whether the control plane has asked for a copy's removal. It forgets such a copy as soon as the
 // reports lack it, and a gateway's request to create it can arrive later than that.

@@ -8,25 +8,25 @@ import (
 
 func TestWrongFiles(t *testing.T) {
 	t.Parallel()
-	const letter = "kind: mail\nfrom: a@example.com\nto: [b@example.com]\n"
+	const letter = "kind: mail\nfrom: a@example.com\n" + "to: [b@example.com]\n"
 	for content, want := range map[string]string{
 		"":                            "line 1 is not",
 		"kind: slack\nhunter2: x":     "line 2 is not",
 		"kind: https://h/hunter2":     "the kind is",
 		"kind: slack\nurl: h/hunter2": "must begin with https://HOST",
-		"kind: slack\nurl: 'http://u:hunter2%@h'":                  "must begin with https://HOST",
-		"kind: slack\nurl: http://h:70000/hunter2":                 "port must be",
-		"kind: ntfy\nurl: https://h/":                              "must end with the topic",
-		"kind: slack\nurl: http://h\nto: [b@example.com]":          "only for mail",
-		"kind: slack\nurl: http://h\ntoken: \"hunter2\\nX: y\"":    "several lines",
-		"kind: slack\nurl: http://h\ndelay: 1ms":                   "delay is 1ms",
-		"kind: slack\nurl: http://h\nseverity: info":               "warning or critical",
-		"kind: slack\nurl: http://h\nca: hunter2":                  "ca must contain",
-		"kind: mail\nurl: h":                                       "needs from and to",
-		"kind: mail\nurl: h\nfrom: a@example.com\nto: [\"b\\nc\"]": "no mail address",
-		letter + "url: https://h":                                  "must begin with smtp://HOST",
-		letter + "url: h\npassword: hunter2":                       "only one of user and password",
-		letter + "url: u:hunter2@h\nno-tls: true":                  "in the clear",
+		"kind: slack\nurl: 'http://u:hunter2%@h'":                       "must begin with https://HOST",
+		"kind: slack\nurl: http://h:70000/hunter2":                      "port must be",
+		"kind: ntfy\nurl: https://h/":                                   "must end with the topic",
+		"kind: slack\nurl: http://h\nfrom: b@example.com":               "only for mail",
+		"kind: slack\nurl: http://h\ntoken: \"hunter2\\nX: y\"":         "several lines",
+		"kind: slack\nurl: http://h\ndelay: 1ms":                        "delay is 1ms",
+		"kind: slack\nurl: http://h\nseverity: info":                    "warning or critical",
+		"kind: slack\nurl: http://h\nca: hunter2":                       "ca must contain",
+		"kind: mail\nurl: h":                                            "needs from and to",
+		"kind: mail\nurl: h\nfrom: a@example.com\n" + "to: [\"b\\nc\"]": "no mail address",
+		letter + "url: https://h":                                       "must begin with smtp://HOST",
+		letter + "url: h\npassword: hunter2":                            "only one of user and password",
+		letter + "url: u:hunter2@h\nno-tls: true":                       "in the clear",
 	} {
 		_, err := Parse("ops", []byte(content))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
@@ -45,7 +45,7 @@ func TestNames(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	f.Add("kind: mail\nurl: u:p@h:587\nfrom: a@example.com\nto: [b@example.com]\ndelay: 90s")
+	f.Add("kind: mail\nurl: u:p@h:587\nfrom: a@example.com\n" + "to: [b@example.com]\ndelay: 90s")
 	f.Add("kind: alertmanager\nurl: HTTP://[::1]:9093/a?b=c\ntoken: t")
 	f.Fuzz(func(t *testing.T, content string) {
 		d, err := Parse("ops", []byte(content))

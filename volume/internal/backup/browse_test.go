@@ -69,7 +69,7 @@ func TestViewFailsOnlyForTheDamagedRegion(t *testing.T) {
 	w := newWorld(t)
 	v := w.volume()
 	b := w.backups()[0]
-	w.stored.Store(pieceName(b.series, b.run.name, 1), []byte(strings.Repeat("x", 100)))
+	w.stored.Store(pieceName(b.series, b.name, 1), []byte(strings.Repeat("x", 100)))
 	w.must(w.target(nil).Browse(t.Context(), b, func(view *View) error {
 		for range 2 {
 			err := view.Read(t.Context(), make([]byte, 1), regionSize)
