@@ -21,7 +21,7 @@ import (
 // time alone writes.
 func (c *cluster) contents() map[string]int64 {
 	c.t.Helper()
-	resp, err := c.plane.Etcd.Client.Get(c.t.Context(), "/graven/", clientv3.WithPrefix())
+	resp, err := c.plane.Etcd.Client.Get(c.t.Context(), "/graven", clientv3.WithPrefix())
 	if err != nil {
 		c.t.Fatal(err)
 	}
