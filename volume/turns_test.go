@@ -37,6 +37,9 @@ func TestPassLetsReadersRun(t *testing.T) {
 		if turns.pass(); got.Load() <= i {
 			late++
 		}
+		for got.Load() <= i { // or else one pause of the reader's thread would count in many rounds
+			runtime.Gosched()
+		}
 	}
 	if late > rounds/2 { // the reader's thread may lose its CPU now and then
 		t.Errorf("the reader was late in %d of %d rounds", late, rounds)
