@@ -68,6 +68,9 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 	if err == nil {
 		err = c.settle(ctx, v, isNew, rates, protection)
 	}
+	if err == nil {
+		err = c.noteClaim(ctx, v, r)
+	}
 	if err == nil && shared {
 		_, err = c.Volumes.Publish(ctx, v.VolumeID, manage.PublishOptions{Shared: &shared})
 	}

@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	spec "github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/volumes/claim"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
@@ -52,6 +54,22 @@ func (c *Controller) protect(ctx context.Context, v *openapi.Volume, r openapi.S
 		_, err = checked(apiclient.ManageOps(c.API).SetProtectionWithResponse(ctx, v.VolumeID, r))
 	}
 	return err
+}
+
+// noteClaim records the claim that the provisioner has named, if it has --extra-create-metadata.
+func (c *Controller) noteClaim(ctx context.Context, v *openapi.Volume, r *spec.CreateVolumeRequest) error {
+	given, wanted := r.GetParameters(), r.GetVolumeCapabilities()
+	of := claim.Claim{
+		Namespace: given[kubernetesPrefix+"pvc/namespace"], Name: given[kubernetesPrefix+"pvc/name"],
+		Use: cmp.Or(fsOf(wanted[0]), claim.Block),
+	}
+	if of.Use == claim.Block && slices.ContainsFunc(wanted, migrates) {
+		of.Use = claim.BlockMany
+	}
+	if _, err := claim.Parse(of.String()); err != nil || v.Spec.Claim == of.String() {
+		return nil //nolint:nilerr // no claim is named
+	}
+	return c.protect(apiclient.Optional(ctx, "claim"), v, openapi.SetProtectionRequest{Claim: new(of.String())})
 }
 
 // unprotect takes the policies from a volume whose disk is about to be emptied. Backups of the empty disk would

@@ -1,6 +1,7 @@
 package csi
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"testing"
@@ -25,6 +26,7 @@ func TestPolicyOfAClass(t *testing.T) {
 			t.Errorf("the volume exists: %v", err)
 		}
 	}
+	r.Parameters[kubernetesPrefix+"pvc/namespace"], r.Parameters[kubernetesPrefix+"pvc/name"] = "shop", "db-0"
 	r.Parameters["policy"], r.Parameters["together"] = " "+policy, "db"
 	d.gets(codes.InvalidArgument)(d.CreateVolume(ctx, r))
 	isGone()
@@ -32,6 +34,10 @@ func TestPolicyOfAClass(t *testing.T) {
 	get(checked(apiclient.ManageOps(o.API).SetPolicyWithResponse(ctx, policy, daily)))(t)
 	get(d.CreateVolume(ctx, r))(t)
 	await.Until(t, "the policy's snapshot", func() bool { return get(d.m.Find(ctx, r.Name))(t).SnapshotCount > 0 })
+	want := "shop/db-0:" + cmp.Or(fsOf(r.GetVolumeCapabilities()[0]), "block")
+	if got := get(d.m.Find(ctx, r.Name))(t).Spec.Claim; got != want {
+		t.Errorf("the volume's claim is %q, want %q", got, want)
+	}
 
 	alone := map[string]string{"together": "none"}
 	get(d.ControllerModifyVolume(ctx, &spec.ControllerModifyVolumeRequest{

@@ -4980,9 +4980,9 @@ components:
     JobKind:
       type: string
       enum: [create, clone, snapshot, delete_snapshot, rollback, grow, shrink, flatten, move, import, check, upgrade, recover, delete,
-        backup, restore, verify, delete_backup, follow, demote, promote, rewrap, reconfigure]
+        backup, restore, verify, delete_backup, follow, demote, promote, rewrap, reconfigure, restore_in_place]
       x-enum-varnames: [JobCreate, JobClone, JobSnapshot, JobDeleteSnapshot, JobRollback, JobGrow, JobShrink, JobFlatten, JobMove, JobImport, JobCheck, JobUpgrade, JobRecover, JobDelete,
-        JobBackup, JobRestore, JobVerify, JobDeleteBackup, JobFollow, JobDemote, JobPromote, JobRewrap, JobReconfigure]
+        JobBackup, JobRestore, JobVerify, JobDeleteBackup, JobFollow, JobDemote, JobPromote, JobRewrap, JobReconfigure, JobRestoreInPlace]
     JobState:
       type: string
       enum: [waiting, running, done, failed, cancelled]
@@ -5049,6 +5049,16 @@ components:
           maxItems: 8
           items: {$ref: '#/components/schemas/PolicyName'}
         together: {type: string, maxLength: 63, description: As in `SetProtectionRequest`.}
+        default_policy:
+          type: boolean
+          x-go-type-skip-optional-pointer: false
+          description: Whether the volume gets the cluster's default policy if it has no other; true if absent.
+        claim:
+          type: string
+          description: |
+            The Kubernetes claim of the volume, as `NAMESPACE/NAME:USE`. `USE` is the file system, `block`, or `block-many` for a
+            block device with the mode ReadWriteMany. The CSI driver sets it.
+          maxLength: 340
     JobRequest:
       type: object
       description: |
@@ -5071,7 +5081,8 @@ components:
         | `recover` | | `new_log`, `confirms` | yes | |
         | `delete` | | `with_snapshots`, `keep_objects` | yes | |
         | `backup` | `target` | `snapshot` | | yes |
-        | `restore` | `target`, `backup` | `standby`, `without`, `store`, all of `VolumeSpec` | yes | yes |
+        | `restore` | `target`, `backup` | `standby`, `without`, `store`, `skip_damage`, all of `VolumeSpec` | yes | yes |
+        | `restore_in_place` | `target`, `backup` | `skip_damage` | yes | yes |
         | `verify` | `target` | `snapshot` | | yes |
         | `delete_backup` | `target` | `snapshot`, `all` | | yes |
         | `follow` | `target` | | yes | yes |
@@ -5155,6 +5166,9 @@ components:
           minLength: 1
           maxLength: 256
         standby: {type: boolean, description: The new volume is a standby that can follow later backups.}
+        skip_damage:
+          type: boolean
+          description: Restore what is intact of a damaged backup. The job is done even then, and its result has `lost`.
         without:
           type: array
           description: The options that a restored volume does not inherit, by the names of their flags, such as `policy`.
@@ -5322,6 +5336,19 @@ components:
             `verify` is done even if it finds damage.
           maxItems: 50
           items: {$ref: '#/components/schemas/Backup'}
+        lost:
+          type: array
+          description: |
+            After a restore with `skip_damage`, the parts of the disk that may have older data or zeroes. If there are more
+            than 1000, the last one includes all the rest.
+          maxItems: 1000
+          items:
+            type: object
+            x-go-type-name: LostRange
+            required: [offset_bytes, length_bytes]
+            properties:
+              offset_bytes: {type: integer, format: int64}
+              length_bytes: {type: integer, format: int64}
     JobDamage:
       type: object
       required: [object, detail]
@@ -7558,6 +7585,7 @@ components:
           maxItems: 8
           items: {$ref: '#/components/schemas/PolicyName'}
         together: {type: string, maxLength: 63, x-go-type-skip-optional-pointer: false, description: As in `SetProtectionRequest`.}
+        claim: {type: string, maxLength: 340, x-go-type-skip-optional-pointer: false, description: As in `SetProtectionRequest`.}
         owner: {type: string, minLength: 1, maxLength: 128, description: As in `SetLogOwnerRequest`.}
         groups:
           type: array
@@ -7598,6 +7626,7 @@ components:
         name: {$ref: '#/components/schemas/SnapshotName'}
         created_at: {type: string, format: date-time}
         size_bytes: {$ref: '#/components/schemas/VolumeSize'}
+        frozen: {type: boolean, description: A policy has frozen the guest for this snapshot.}
         alone_bytes: &alone
           type: integer
           format: int64
@@ -7629,7 +7658,8 @@ components:
         step:
           description: |
             `pause` makes writes wait, for at most 5 seconds. `take` takes the snapshot and ends the pause; it fails if the pause has
-            ended already. `abort` ends the pause, and deletes the snapshot if it exists.
+            ended already. `abort` ends the pause, and deletes the snapshot if it exists. Policies also send `freeze` before
+            these steps, and `thaw` after them.
           allOf:
             - $ref: '#/components/schemas/SnapshotTaskKind'
         snapshot_id:
@@ -7728,9 +7758,9 @@ components:
         `create` and `delete` a snapshot, `resize` the disk, `move` the volume as its registered `stores` say; `hold` a snapshot for a clone, of which
         `task_id` is the volume ID, and
         `release` it when the clone is deleted. Before the gateway reports that it holds a snapshot, it reports the checkpoint that says so.
-        `pause`, `take` and `abort` are the steps of `SnapshotGroupStep`.
-      enum: [create, delete, resize, move, hold, release, pause, take, abort]
-      x-enum-varnames: [SnapshotTaskCreate, SnapshotTaskDelete, SnapshotTaskResize, SnapshotTaskMove, SnapshotTaskHold, SnapshotTaskRelease, SnapshotTaskPause, SnapshotTaskTake, SnapshotTaskAbort]
+        `freeze`, `pause`, `take`, `abort` and `thaw` are the steps of `SnapshotGroupStep`.
+      enum: [create, delete, resize, move, hold, release, pause, take, abort, freeze, thaw]
+      x-enum-varnames: [SnapshotTaskCreate, SnapshotTaskDelete, SnapshotTaskResize, SnapshotTaskMove, SnapshotTaskHold, SnapshotTaskRelease, SnapshotTaskPause, SnapshotTaskTake, SnapshotTaskAbort, SnapshotTaskFreeze, SnapshotTaskThaw]
     SnapshotTask:
       type: object
       description: What a client wants the gateway to do.
@@ -8177,6 +8207,26 @@ components:
           description: The age at which a backup sends unchanged data again, for a bucket with object lock.
           minimum: 0
           maximum: 3162240000
+        keep_snapshots:
+          type: integer
+          format: int32
+          description: Only this many of the newest snapshots stay, and the other counts are for backups. It needs `backup`.
+          minimum: 0
+          maximum: 1000
+        verify_seconds:
+          type: integer
+          format: int64
+          description: How often all backups of each volume are read. It needs `backup`.
+          minimum: 0
+          maximum: 3162240000
+        freeze: {type: boolean, description: A hook on the gateway's host freezes the guest for each snapshot.}
+        default: {type: boolean, description: 'Each volume without a policy gets this one, unless its `default_policy` is false.'}
+        follow:
+          type: string
+          description: |
+            `all`, `group:NAME` or `owner:NAME`. Each such volume of another cluster gets a standby with this policy, as soon
+            as it writes a backup to the policy's target.
+          maxLength: 140
     Policy:
       type: object
       description: A policy for snapshots and backups. Its snapshots are called `auto:POLICY:TIME`.
@@ -8234,6 +8284,20 @@ components:
         target: {type: string, maxLength: 40, description: The target's name; only in the list of a volume's backups.}
         final: {type: boolean, description: The volume was demoted with this backup.}
         damaged: {type: boolean, description: The backup is known to lack a piece or its manifest.}
+        frozen: {type: boolean, description: 'The guest was frozen for the snapshot. Only lists have this and the next members.'}
+        partners:
+          type: array
+          description: The series of the volumes that its policies took at the same moments.
+          items: {type: string}
+        spec:
+          description: The volume's options. Only the newest backup of a series has this and the next member.
+          x-go-type-skip-optional-pointer: false
+          allOf:
+            - $ref: '#/components/schemas/VolumeSpec'
+        policies:
+          type: array
+          description: The settings of the volume's policies.
+          items: {$ref: '#/components/schemas/Policy'}
     BackupList:
       type: object
       required: [items]
@@ -8267,6 +8331,7 @@ components:
         followed: {type: string, description: The identity of the snapshot that the volume has followed last.}
         discard: {type: boolean, description: The next follow replaces the disk although it was written.}
         split: {type: string, description: Says that both sites were written; absent if they were not.}
+        freeze_error: {type: string, description: Why the last attempt to freeze or thaw the guest has failed.}
         source: {$ref: '#/components/schemas/StandbySource'}
         partners:
           type: object
@@ -8300,6 +8365,11 @@ components:
         taken_at: {type: string, format: date-time, x-go-type-skip-optional-pointer: false}
         damage: {type: string, description: Which backups in the target can't be restored; absent if none is known.}
         retention_error: {type: string, description: Why expired backups or their data stay; absent if they don't.}
+        verified_at:
+          type: string
+          format: date-time
+          description: When a policy has last read all backups of the volume in this target.
+          x-go-type-skip-optional-pointer: false
     SetProtectionRequest:
       type: object
       description: An absent member keeps its value.
@@ -8308,7 +8378,7 @@ components:
       properties:
         policies:
           type: array
-          description: All policies of the volume.
+          description: All policies of the volume. An empty list also keeps the default policy from the volume.
           x-go-type-skip-optional-pointer: false
           maxItems: 8
           items: {$ref: '#/components/schemas/PolicyName'}
@@ -8317,6 +8387,7 @@ components:
           description: A policy takes one party's volumes with this group's name at one moment; empty for no group.
           x-go-type-skip-optional-pointer: false
           maxLength: 63
+        claim: {type: string, maxLength: 340, x-go-type-skip-optional-pointer: false, description: As in `VolumeSpec`; empty for none.}
     ReportProtectionRequest:
       type: object
       description: |
@@ -8338,6 +8409,8 @@ components:
         followed: {type: string, maxLength: 128, x-go-type-skip-optional-pointer: false}
         source: {$ref: '#/components/schemas/StandbySource'}
         retention_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}
+        freeze_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}
+        verified: {type: boolean, description: All backups of the volume in the target were read just now.}
     QuotaList:
       type: object
       required: [items]
@@ -9021,8 +9094,8 @@ components:
         promised_bytes: {type: integer, format: int64, description: The sum of all volumes' sizes.}
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, backup-target, retention-stopped, volume-split, master-key, key-token, destination]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmBackupTarget, AlarmRetentionStopped, AlarmVolumeSplit, AlarmMasterKey, AlarmKeyToken, AlarmDestination]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, backup-target, retention-stopped, volume-split, master-key, key-token, destination, guest-freeze, kit-outdated]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmBackupTarget, AlarmRetentionStopped, AlarmVolumeSplit, AlarmMasterKey, AlarmKeyToken, AlarmDestination, AlarmGuestFreeze, AlarmKitOutdated]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.

@@ -24,8 +24,10 @@ const (
 	AlarmEtcdNearlyFull     AlarmKind = "etcd-nearly-full"
 	AlarmEtcdNoSpace        AlarmKind = "etcd-no-space"
 	AlarmGatewayLost        AlarmKind = "gateway-lost"
+	AlarmGuestFreeze        AlarmKind = "guest-freeze"
 	AlarmHostManager        AlarmKind = "host-manager"
 	AlarmKeyToken           AlarmKind = "key-token"
+	AlarmKitOutdated        AlarmKind = "kit-outdated"
 	AlarmLogDegraded        AlarmKind = "log-degraded"
 	AlarmLogUnavailable     AlarmKind = "log-unavailable"
 	AlarmMasterKey          AlarmKind = "master-key"
@@ -88,9 +90,13 @@ func (e AlarmKind) Valid() bool {
 		return true
 	case AlarmGatewayLost:
 		return true
+	case AlarmGuestFreeze:
+		return true
 	case AlarmHostManager:
 		return true
 	case AlarmKeyToken:
+		return true
+	case AlarmKitOutdated:
 		return true
 	case AlarmLogDegraded:
 		return true
@@ -485,6 +491,7 @@ const (
 	JobReconfigure    JobKind = "reconfigure"
 	JobRecover        JobKind = "recover"
 	JobRestore        JobKind = "restore"
+	JobRestoreInPlace JobKind = "restore_in_place"
 	JobRewrap         JobKind = "rewrap"
 	JobRollback       JobKind = "rollback"
 	JobShrink         JobKind = "shrink"
@@ -529,6 +536,8 @@ func (e JobKind) Valid() bool {
 	case JobRecover:
 		return true
 	case JobRestore:
+		return true
+	case JobRestoreInPlace:
 		return true
 	case JobRewrap:
 		return true
@@ -1314,12 +1323,14 @@ const (
 	SnapshotTaskAbort   SnapshotTaskKind = "abort"
 	SnapshotTaskCreate  SnapshotTaskKind = "create"
 	SnapshotTaskDelete  SnapshotTaskKind = "delete"
+	SnapshotTaskFreeze  SnapshotTaskKind = "freeze"
 	SnapshotTaskHold    SnapshotTaskKind = "hold"
 	SnapshotTaskMove    SnapshotTaskKind = "move"
 	SnapshotTaskPause   SnapshotTaskKind = "pause"
 	SnapshotTaskRelease SnapshotTaskKind = "release"
 	SnapshotTaskResize  SnapshotTaskKind = "resize"
 	SnapshotTaskTake    SnapshotTaskKind = "take"
+	SnapshotTaskThaw    SnapshotTaskKind = "thaw"
 )
 
 // Valid indicates whether the value is a known member of the SnapshotTaskKind enum.
@@ -1330,6 +1341,8 @@ func (e SnapshotTaskKind) Valid() bool {
 	case SnapshotTaskCreate:
 		return true
 	case SnapshotTaskDelete:
+		return true
+	case SnapshotTaskFreeze:
 		return true
 	case SnapshotTaskHold:
 		return true
@@ -1342,6 +1355,8 @@ func (e SnapshotTaskKind) Valid() bool {
 	case SnapshotTaskResize:
 		return true
 	case SnapshotTaskTake:
+		return true
+	case SnapshotTaskThaw:
 		return true
 	default:
 		return false
@@ -1590,6 +1605,15 @@ type Backup struct {
 	// Final The volume was demoted with this backup.
 	Final bool `json:"final,omitempty,omitzero"`
 
+	// Frozen The guest was frozen for the snapshot. Only lists have this and the next members.
+	Frozen bool `json:"frozen,omitempty,omitzero"`
+
+	// Partners The series of the volumes that its policies took at the same moments.
+	Partners []string `json:"partners,omitempty,omitzero"`
+
+	// Policies The settings of the volume's policies.
+	Policies []Policy `json:"policies,omitempty,omitzero"`
+
 	// Series A UUID in lower-case hexadecimal with dashes.
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
@@ -1600,6 +1624,9 @@ type Backup struct {
 
 	// Snapshot Empty if the backup's manifest is damaged.
 	Snapshot string `json:"snapshot"`
+
+	// Spec The volume's options. Only the newest backup of a series has this and the next member.
+	Spec *VolumeSpec `json:"spec,omitempty"`
 
 	// TakenAt When the snapshot was taken.
 	TakenAt time.Time `json:"taken_at"`
@@ -2039,9 +2066,16 @@ type CreateVolumeRequest struct {
 	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
 	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
 
+	// Claim The Kubernetes claim of the volume, as `NAMESPACE/NAME:USE`. `USE` is the file system, `block`, or `block-many` for a
+	// block device with the mode ReadWriteMany. The CSI driver sets it.
+	Claim string `json:"claim,omitempty,omitzero"`
+
 	// Copies How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
 	// origin, and another volume has the `default_copies` of the list of volumes.
 	Copies CopyCount `json:"copies,omitempty,omitzero"`
+
+	// DefaultPolicy Whether the volume gets the cluster's default policy if it has no other; true if absent.
+	DefaultPolicy *bool `json:"default_policy,omitempty"`
 
 	// Encrypt Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
 	// if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
@@ -3088,7 +3122,8 @@ type JobReport struct {
 // | `recover` | | `new_log`, `confirms` | yes | |
 // | `delete` | | `with_snapshots`, `keep_objects` | yes | |
 // | `backup` | `target` | `snapshot` | | yes |
-// | `restore` | `target`, `backup` | `standby`, `without`, `store`, all of `VolumeSpec` | yes | yes |
+// | `restore` | `target`, `backup` | `standby`, `without`, `store`, `skip_damage`, all of `VolumeSpec` | yes | yes |
+// | `restore_in_place` | `target`, `backup` | `skip_damage` | yes | yes |
 // | `verify` | `target` | `snapshot` | | yes |
 // | `delete_backup` | `target` | `snapshot`, `all` | | yes |
 // | `follow` | `target` | | yes | yes |
@@ -3117,6 +3152,10 @@ type JobRequest struct {
 	// BytesPerSecond Limits the rate of copying.
 	BytesPerSecond int64 `json:"bytes_per_second,omitempty,omitzero"`
 
+	// Claim The Kubernetes claim of the volume, as `NAMESPACE/NAME:USE`. `USE` is the file system, `block`, or `block-many` for a
+	// block device with the mode ReadWriteMany. The CSI driver sets it.
+	Claim string `json:"claim,omitempty,omitzero"`
+
 	// Confirms A `recover` without this member changes nothing, and reports `losses`. A second `recover` names the first job here, and
 	// accepts these losses.
 	Confirms UUID `json:"confirms,omitempty,omitzero"`
@@ -3127,6 +3166,9 @@ type JobRequest struct {
 
 	// DeadlineSeconds The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent. Owners round the remaining time down to whole seconds.
 	DeadlineSeconds int32 `json:"deadline_seconds,omitempty,omitzero"`
+
+	// DefaultPolicy Whether the volume gets the cluster's default policy if it has no other; true if absent.
+	DefaultPolicy *bool `json:"default_policy,omitempty"`
 
 	// Discard Keep the disk as a snapshot, and follow the other site.
 	Discard bool `json:"discard,omitempty,omitzero"`
@@ -3190,6 +3232,9 @@ type JobRequest struct {
 	//
 	// Example: 10737418240
 	SizeBytes VolumeSize `json:"size_bytes,omitempty,omitzero"`
+
+	// SkipDamage Restore what is intact of a damaged backup. The job is done even then, and its result has `lost`.
+	SkipDamage bool `json:"skip_damage,omitempty,omitzero"`
 
 	// Snapshot The snapshot's `snapshot_id` or name; for the kind `snapshot`, the new snapshot's name.
 	Snapshot SnapshotName `json:"snapshot,omitempty,omitzero"`
@@ -3255,6 +3300,10 @@ type JobResult struct {
 	// `notices` has the details.
 	Losses []string `json:"losses,omitempty,omitzero"`
 
+	// Lost After a restore with `skip_damage`, the parts of the disk that may have older data or zeroes. If there are more
+	// than 1000, the last one includes all the rest.
+	Lost []LostRange `json:"lost,omitempty,omitzero"`
+
 	// Objects How many objects `check` has read.
 	Objects int64 `json:"objects,omitempty,omitzero"`
 
@@ -3275,6 +3324,12 @@ type JobResult struct {
 
 	// Warnings Risks to the data, and work that the job has left undone.
 	Warnings []string `json:"warnings,omitempty,omitzero"`
+}
+
+// LostRange defines model for JobResult.lost.
+type LostRange struct {
+	LengthBytes int64 `json:"length_bytes"`
+	OffsetBytes int64 `json:"offset_bytes"`
 }
 
 // JobState defines model for JobState.
@@ -3687,6 +3742,9 @@ type NewestBackup struct {
 	//
 	// Example: nightly
 	Target PolicyName `json:"target"`
+
+	// VerifiedAt When a policy has last read all backups of the volume in this target.
+	VerifiedAt *time.Time `json:"verified_at,omitempty"`
 }
 
 // NextSnapshotTask defines model for NextSnapshotTask.
@@ -4155,8 +4213,18 @@ type Policy struct {
 	// Backup The target that gets a backup of each snapshot, and that a standby follows.
 	Backup PolicyName `json:"backup,omitempty,omitzero"`
 
+	// Default Each volume without a policy gets this one, unless its `default_policy` is false.
+	Default bool `json:"default,omitempty,omitzero"`
+
 	// EverySeconds The interval. From one day up it is whole days; weeks begin on Monday.
 	EverySeconds int64 `json:"every_seconds"`
+
+	// Follow `all`, `group:NAME` or `owner:NAME`. Each such volume of another cluster gets a standby with this policy, as soon
+	// as it writes a backup to the policy's target.
+	Follow string `json:"follow,omitempty,omitzero"`
+
+	// Freeze A hook on the gateway's host freezes the guest for each snapshot.
+	Freeze bool `json:"freeze,omitempty,omitzero"`
 
 	// KeepDaily For how many days the newest snapshot stays.
 	KeepDaily int32 `json:"keep_daily,omitempty,omitzero"`
@@ -4169,6 +4237,9 @@ type Policy struct {
 
 	// KeepMonthly For how many months the newest snapshot stays.
 	KeepMonthly int32 `json:"keep_monthly,omitempty,omitzero"`
+
+	// KeepSnapshots Only this many of the newest snapshots stay, and the other counts are for backups. It needs `backup`.
+	KeepSnapshots int32 `json:"keep_snapshots,omitempty,omitzero"`
 
 	// KeepWeekly For how many weeks the newest snapshot stays.
 	KeepWeekly int32 `json:"keep_weekly,omitempty,omitzero"`
@@ -4183,6 +4254,9 @@ type Policy struct {
 
 	// RetentionPaused The policy comes from a backup of etcd, and deletes nothing until it is set again.
 	RetentionPaused bool `json:"retention_paused,omitempty,omitzero"`
+
+	// VerifySeconds How often all backups of each volume are read. It needs `backup`.
+	VerifySeconds int64 `json:"verify_seconds,omitempty,omitzero"`
 
 	// Volumes How many volumes have the policy; absent if none.
 	Volumes int32 `json:"volumes,omitempty,omitzero"`
@@ -4248,7 +4322,10 @@ type Protection struct {
 	Discard bool `json:"discard,omitempty,omitzero"`
 
 	// Followed The identity of the snapshot that the volume has followed last.
-	Followed       string     `json:"followed,omitempty,omitzero"`
+	Followed string `json:"followed,omitempty,omitzero"`
+
+	// FreezeError Why the last attempt to freeze or thaw the guest has failed.
+	FreezeError    string     `json:"freeze_error,omitempty,omitzero"`
 	NextSnapshotAt *time.Time `json:"next_snapshot_at,omitempty"`
 
 	// Partners By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it.
@@ -4919,6 +4996,7 @@ type ReportProtectionRequest struct {
 	Damage         *string `json:"damage,omitempty"`
 	Discard        *bool   `json:"discard,omitempty"`
 	Followed       *string `json:"followed,omitempty"`
+	FreezeError    *string `json:"freeze_error,omitempty"`
 	RetentionError *string `json:"retention_error,omitempty"`
 	Series         *string `json:"series,omitempty"`
 	Snapshot       *string `json:"snapshot,omitempty"`
@@ -4938,6 +5016,9 @@ type ReportProtectionRequest struct {
 	//
 	// Example: nightly
 	Target PolicyName `json:"target,omitempty,omitzero"`
+
+	// Verified All backups of the volume in the target were read just now.
+	Verified bool `json:"verified,omitempty,omitzero"`
 }
 
 // ReportStoreRequest defines model for ReportStoreRequest.
@@ -5235,8 +5316,18 @@ type SetPolicyRequest struct {
 	// Backup The target that gets a backup of each snapshot, and that a standby follows.
 	Backup PolicyName `json:"backup,omitempty,omitzero"`
 
+	// Default Each volume without a policy gets this one, unless its `default_policy` is false.
+	Default bool `json:"default,omitempty,omitzero"`
+
 	// EverySeconds The interval. From one day up it is whole days; weeks begin on Monday.
 	EverySeconds int64 `json:"every_seconds"`
+
+	// Follow `all`, `group:NAME` or `owner:NAME`. Each such volume of another cluster gets a standby with this policy, as soon
+	// as it writes a backup to the policy's target.
+	Follow string `json:"follow,omitempty,omitzero"`
+
+	// Freeze A hook on the gateway's host freezes the guest for each snapshot.
+	Freeze bool `json:"freeze,omitempty,omitzero"`
 
 	// KeepDaily For how many days the newest snapshot stays.
 	KeepDaily int32 `json:"keep_daily,omitempty,omitzero"`
@@ -5250,11 +5341,17 @@ type SetPolicyRequest struct {
 	// KeepMonthly For how many months the newest snapshot stays.
 	KeepMonthly int32 `json:"keep_monthly,omitempty,omitzero"`
 
+	// KeepSnapshots Only this many of the newest snapshots stay, and the other counts are for backups. It needs `backup`.
+	KeepSnapshots int32 `json:"keep_snapshots,omitempty,omitzero"`
+
 	// KeepWeekly For how many weeks the newest snapshot stays.
 	KeepWeekly int32 `json:"keep_weekly,omitempty,omitzero"`
 
 	// RefreshSeconds The age at which a backup sends unchanged data again, for a bucket with object lock.
 	RefreshSeconds int64 `json:"refresh_seconds,omitempty,omitzero"`
+
+	// VerifySeconds How often all backups of each volume are read. It needs `backup`.
+	VerifySeconds int64 `json:"verify_seconds,omitempty,omitzero"`
 
 	// Zone A time zone of the IANA database; UTC if absent.
 	Zone string `json:"zone,omitempty,omitzero"`
@@ -5264,7 +5361,10 @@ type SetPolicyRequest struct {
 //
 // Example: {"policies":["nightly"],"together":"vm1"}
 type SetProtectionRequest struct {
-	// Policies All policies of the volume.
+	// Claim As in `VolumeSpec`; empty for none.
+	Claim *string `json:"claim,omitempty"`
+
+	// Policies All policies of the volume. An empty list also keeps the default policy from the volume.
 	Policies *[]PolicyName `json:"policies,omitempty"`
 
 	// Together A policy takes one party's volumes with this group's name at one moment; empty for no group.
@@ -5323,6 +5423,9 @@ type Snapshot struct {
 	AloneBytes int64     `json:"alone_bytes"`
 	CreatedAt  time.Time `json:"created_at"`
 
+	// Frozen A policy has frozen the guest for this snapshot.
+	Frozen bool `json:"frozen,omitempty,omitzero"`
+
 	// Name Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
 	//
 	// Example: monday
@@ -5349,7 +5452,8 @@ type SnapshotGroupStep struct {
 	SnapshotID UUID `json:"snapshot_id"`
 
 	// Step `pause` makes writes wait, for at most 5 seconds. `take` takes the snapshot and ends the pause; it fails if the pause has
-	// ended already. `abort` ends the pause, and deletes the snapshot if it exists.
+	// ended already. `abort` ends the pause, and deletes the snapshot if it exists. Policies also send `freeze` before
+	// these steps, and `thaw` after them.
 	Step SnapshotTaskKind `json:"step"`
 }
 
@@ -5407,7 +5511,7 @@ type SnapshotTask struct {
 // SnapshotTaskKind `create` and `delete` a snapshot, `resize` the disk, `move` the volume as its registered `stores` say; `hold` a snapshot for a clone, of which
 // `task_id` is the volume ID, and
 // `release` it when the clone is deleted. Before the gateway reports that it holds a snapshot, it reports the checkpoint that says so.
-// `pause`, `take` and `abort` are the steps of `SnapshotGroupStep`.
+// `freeze`, `pause`, `take`, `abort` and `thaw` are the steps of `SnapshotGroupStep`.
 type SnapshotTaskKind string
 
 // SnapshotTaskResult The result of the gateway's previous task.
@@ -5924,6 +6028,9 @@ type UpdateVolumeRequest struct {
 	// Example: 512
 	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
 
+	// Claim As in `SetProtectionRequest`.
+	Claim *string `json:"claim,omitempty"`
+
 	// Copies How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
 	// origin, and another volume has the `default_copies` of the list of volumes.
 	Copies CopyCount `json:"copies,omitempty,omitzero"`
@@ -6432,9 +6539,16 @@ type VolumeSpec struct {
 	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
 	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
 
+	// Claim The Kubernetes claim of the volume, as `NAMESPACE/NAME:USE`. `USE` is the file system, `block`, or `block-many` for a
+	// block device with the mode ReadWriteMany. The CSI driver sets it.
+	Claim string `json:"claim,omitempty,omitzero"`
+
 	// Copies How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
 	// origin, and another volume has the `default_copies` of the list of volumes.
 	Copies CopyCount `json:"copies,omitempty,omitzero"`
+
+	// DefaultPolicy Whether the volume gets the cluster's default policy if it has no other; true if absent.
+	DefaultPolicy *bool `json:"default_policy,omitempty"`
 
 	// Encrypt Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
 	// if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.

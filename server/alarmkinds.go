@@ -179,6 +179,18 @@ var alarmKinds = []alarmRules{
 		steps: steps{do("graven job ls --volume {volume}", "shows why the policy's jobs fail or wait")},
 	},
 	{
+		kind: openapi.AlarmGuestFreeze, severity: warning,
+		one:  "the freeze of the guest of volume {volume} has been failing",
+		many: "the freezes of the guests of {n} volumes have been failing",
+		steps: steps{
+			do("graven volume show {volume}", "says why; meanwhile its snapshots are crash-consistent"),
+			do("journalctl -u graven-freezer", "on the guest's host: shows what the hooks have said"),
+		},
+	},
+	{kind: openapi.AlarmKitOutdated, severity: warning, steps: steps{
+		do("graven cluster kit create FILE", "on a member's host; keep the file outside the cluster"),
+	}},
+	{
 		kind: openapi.AlarmVolumeUndeleted, severity: warning,
 		one: "the deletion of volume {volume} has been unfinished", many: "the deletions of {n} volumes have been unfinished",
 		steps: steps{do("graven volume rm {volume}", "on a host that reaches its store: completes the deletion")},

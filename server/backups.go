@@ -18,25 +18,30 @@ const maxBackupList = 64 << 20
 func (s manageOps) ListBackups(
 	ctx context.Context, r manageops.ListBackupsRequestObject,
 ) (manageops.ListBackupsResponseObject, error) {
+	p := identity.From(ctx)
+	list, err := s.listBackups(ctx, transfer.Request{
+		Target: r.Target, Volume: r.Params.Volume, Client: p.Name, Groups: p.Groups, Admin: p.Is(identity.RoleAdmin),
+	})
+	return manageops.ListBackups200JSONResponse(list), err
+}
+
+// listBackups has an agent list a target.
+func (s *Server) listBackups(ctx context.Context, r transfer.Request) (list openapi.BackupList, _ error) {
 	if len(s.store.View().Targets()[r.Target]) == 0 {
-		return nil, contentErrorf(openapi.ProblemNotFound,
+		return list, contentErrorf(openapi.ProblemNotFound,
 			"no agent that is up has the target %s: give the hosts its file, and mount its folder if it has one",
 			r.Target)
 	}
 	ctx, cancel := s.whileRunning(ctx)
 	defer cancel()
-	p := identity.From(ctx)
-	d, err := s.beginDownload(ctx, transfer.Request{
-		Kind: transfer.Backups, Target: r.Target, Volume: r.Params.Volume,
-		Client: p.Name, Groups: p.Groups, Admin: p.Is(identity.RoleAdmin),
-	})
+	r.Kind = transfer.Backups
+	d, err := s.beginDownload(ctx, r)
 	if err != nil {
-		return nil, err
+		return list, err
 	}
 	defer d.stream.Close()
-	var list manageops.ListBackups200JSONResponse
 	if err := json.NewDecoder(io.LimitReader(d.data, maxBackupList)).Decode(&list); err != nil {
-		return nil, d.failure(err)
+		return list, d.failure(err)
 	}
 	return list, nil
 }
@@ -45,6 +50,9 @@ func (s manageOps) ListBackups(
 func (s *Server) checkBackupJob(b *openapi.JobRequest) error {
 	if b.Kind == openapi.JobDeleteBackup && b.All == (b.Snapshot != "") {
 		return invalid("snapshot", "or all is required for the kind delete_backup, but not both")
+	}
+	if b.SkipDamage && b.Standby {
+		return invalid("skip_damage", "is not for a standby, whose disk must equal a backup")
 	}
 	for _, name := range b.Without {
 		if _, ok := spec.Named(name); !ok {

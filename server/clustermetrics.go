@@ -79,6 +79,7 @@ type volumeCollector struct {
 	appends, bytes, append *prometheus.Desc
 	reported               []reportedMetric
 	load                   *loadMetrics
+	protection             *protectionMetrics
 }
 
 type reportedMetric struct {
@@ -96,15 +97,16 @@ func newVolumeCollector(st *store.Store) *volumeCollector {
 	)
 	served := func(v *volume, is bool) float64 { return oneIf(is && v.State == store.VolumeServed) }
 	return &volumeCollector{
-		store:     st,
-		load:      newLoadMetrics(),
-		state:     desc("state", "1 for the state of each volume: served, idle, deleting, or lost if it should have a gateway and has none.", "state"),
-		size:      desc("size_bytes", "Size of the disk."),
-		published: desc("publication_serving", "For each published volume: 1 while an agent runs its gateway, else 0."),
-		clients:   desc("clients", "Clients of each published volume: connected, disconnected, or refused.", "state"),
-		appends:   desc("reported_appends_per_second", "Appends to the volume's log, in the newest step of its history."),
-		bytes:     desc("reported_bytes_per_second", "Bytes appended to the volume's log in a second."),
-		append:    desc("reported_append_seconds", "Mean time of the appends to the volume's log; absent without appends."),
+		store:      st,
+		load:       newLoadMetrics(),
+		protection: newProtectionMetrics(desc),
+		state:      desc("state", "1 for the state of each volume: served, idle, deleting, or lost if it should have a gateway and has none.", "state"),
+		size:       desc("size_bytes", "Size of the disk."),
+		published:  desc("publication_serving", "For each published volume: 1 while an agent runs its gateway, else 0."),
+		clients:    desc("clients", "Clients of each published volume: connected, disconnected, or refused.", "state"),
+		appends:    desc("reported_appends_per_second", "Appends to the volume's log, in the newest step of its history."),
+		bytes:      desc("reported_bytes_per_second", "Bytes appended to the volume's log in a second."),
+		append:     desc("reported_append_seconds", "Mean time of the appends to the volume's log; absent without appends."),
 		reported: []reportedMetric{
 			{desc("reported_timestamp_seconds", "Time of the last report, in seconds since 1970. A gateway reports only changes."), func(_ *volume, r *report) float64 { return float64(r.At.Unix()) }},
 			{desc("reported_used_bytes", "Data on the disk."), func(_ *volume, r *report) float64 { return float64(r.UsedBytes) }},
@@ -132,6 +134,7 @@ func (c *volumeCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range c.load.all {
 		out <- d
 	}
+	c.protection.describe(out)
 }
 
 // Collect implements prometheus.Collector.
@@ -150,6 +153,7 @@ func (c *volumeCollector) Collect(out chan<- prometheus.Metric) {
 		gauge(c.state, 1, state)
 		gauge(c.size, float64(v.SizeBytes))
 		c.load.collectVolume(v, gauge)
+		c.protection.collect(v, gauge)
 		if v.Publication != nil {
 			gauge(c.published, oneIf(v.Publication.Serving))
 			for state, n := range countClients(v.Clients) {

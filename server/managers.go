@@ -33,6 +33,7 @@ type managers struct {
 	silent   bool
 	problems []hostreport.Problem // those that last
 	invalid  error                // why the report can't be decoded
+	kitLacks string
 }
 
 // run reads the report again and again, until ctx ends.
@@ -59,7 +60,7 @@ func (m *managers) take(value []byte, revision int64, now time.Time) {
 		m.silent = revision != 0 && now.Sub(m.since) >= managersSilence
 		return
 	}
-	m.revision, m.since, m.silent, m.problems, m.invalid = revision, now, false, nil, nil
+	m.revision, m.since, m.silent, m.problems, m.invalid, m.kitLacks = revision, now, false, nil, nil, ""
 	if revision == 0 {
 		return
 	}
@@ -67,6 +68,7 @@ func (m *managers) take(value []byte, revision int64, now time.Time) {
 	if m.invalid = json.Unmarshal(value, &report); m.invalid != nil {
 		return
 	}
+	m.kitLacks = oneLine(strings.Join(report.KitLacks, ", "), maxManagerText)
 	for _, p := range report.Problems {
 		if p.Lasts() && len(m.problems) < maxManagerProblems {
 			p.Host, p.Text = oneLine(p.Host, maxManagerHost), oneLine(p.Text, maxManagerText)
@@ -109,6 +111,9 @@ func (m *managers) alarms(daemons []*store.Daemon) (out []alarm) {
 		for i := range out {
 			out[i].place = some(names)
 		}
+	}
+	if m.kitLacks != "" {
+		out = append(out, newAlarm(openapi.AlarmKitOutdated, "the recovery kit lacks "+m.kitLacks))
 	}
 	return out
 }

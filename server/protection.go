@@ -26,7 +26,7 @@ func (s manageOps) GetProtection(
 func (s manageOps) SetProtection(
 	ctx context.Context, r manageops.SetProtectionRequestObject,
 ) (manageops.SetProtectionResponseObject, error) {
-	change := store.ProtectionChange{Policies: r.Body.Policies, Together: r.Body.Together}
+	change := store.ProtectionChange{Policies: r.Body.Policies, Together: r.Body.Together, Claim: r.Body.Claim}
 	err := s.ifUnchanged(ctx, r.Volume, func(ctx context.Context, id string) error {
 		return s.store.SetProtection(ctx, id, change)
 	})
@@ -43,6 +43,7 @@ func (s manageOps) ReportProtection(
 	b := r.Body
 	report := store.ProtectionReport{
 		Target: b.Target, Damage: b.Damage, Split: b.Split, RetentionError: b.RetentionError,
+		FreezeError: b.FreezeError, Verified: b.Verified,
 		Source:  decoded[*store.StandbySource](encoded(b.Source)),
 		Standby: b.Standby, Discard: b.Discard, Series: b.Series, Followed: b.Followed,
 	}
@@ -69,12 +70,13 @@ func protection(p *store.Protection) *openapi.Protection {
 		Policies: p.Policies, Together: p.Together, NextSnapshotAt: unlessZero(p.NextSnapshot), Standby: p.Standby,
 		Target: p.Site.Target, Series: p.Site.Series, Followed: p.Site.Followed, Discard: p.Site.Discard,
 		Split: p.Site.Split, Source: decoded[*openapi.StandbySource](encoded(p.Site.Source)),
+		FreezeError: p.FreezeError,
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Targets)) {
 		t := p.Targets[name]
 		out.Backups = append(out.Backups, openapi.NewestBackup{
 			Target: name, SnapshotID: t.SnapshotID, Snapshot: t.Snapshot, TakenAt: unlessZero(t.TakenAt),
-			Damage: t.Damage, RetentionError: t.RetentionError,
+			Damage: t.Damage, RetentionError: t.RetentionError, VerifiedAt: unlessZero(t.VerifiedAt),
 		})
 	}
 	return out

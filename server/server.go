@@ -218,6 +218,7 @@ func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	counted.Go(func() { s.managers.run(counting, s.store) })
 	counted.Go(func() { s.masterKeys.run(counting) })
 	counted.Go(func() { s.notifier.Run(counting) })
+	counted.Go(func() { (&standbys{s: s}).run(counting) })
 	defer counted.Wait()
 	defer stop()
 	select {

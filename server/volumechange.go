@@ -134,8 +134,9 @@ func (s *Server) applyUpdate(ctx context.Context, v *store.Volume, b *openapi.Up
 	if err == nil && len(b.Limits) > 0 {
 		err = s.setLimits(ctx, id, mergedLimits(v.Limits, b.Limits))
 	}
-	if err == nil && (b.Policies != nil || b.Together != nil) {
-		err = s.store.SetProtection(ctx, id, store.ProtectionChange{Policies: b.Policies, Together: b.Together})
+	protection := store.ProtectionChange{Policies: b.Policies, Together: b.Together, Claim: b.Claim}
+	if err == nil && protection != (store.ProtectionChange{}) {
+		err = s.store.SetProtection(ctx, id, protection)
 	}
 	if err == nil && differs(block, v.BlockSize) {
 		err = s.store.SetBlockSize(ctx, id, block)

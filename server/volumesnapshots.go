@@ -6,6 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/openapi/manageops"
 	"github.com/gravenio/graven/store"
@@ -150,7 +153,9 @@ func snapshotReport(b *openapi.NextSnapshotTaskRequest) store.SnapshotReport {
 }
 
 func volumeSnapshot(s *store.Snapshot) openapi.Snapshot {
+	id, _ := uuid.Parse(s.SnapshotID) // the store has checked it
 	return openapi.Snapshot{
+		Frozen:     imported.IsFrozen(id),
 		SnapshotID: s.SnapshotID, Name: s.Name, CreatedAt: s.CreatedAt.UTC(), SizeBytes: s.SizeBytes, AloneBytes: s.AloneBytes,
 	}
 }

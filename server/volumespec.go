@@ -31,7 +31,8 @@ func (s *Server) recordWith(
 			Adopt: adoption(b.Adopt), ForImport: b.ForImport, BlockSize: int(b.BlockSizeBytes),
 			Copies: int(b.Copies), MinCopies: int(b.MinCopies), Exclude: b.Placement.Exclude,
 			NoLocality: b.Locality != nil && !*b.Locality, Owners: store.Ownership{Owner: b.Owner, Groups: b.Groups},
-			Limits: storeLimits(b.Limits), Policies: b.Policies, Together: b.Together,
+			Limits: storeLimits(b.Limits), Policies: b.Policies, Together: b.Together, Claim: b.Claim,
+			NoDefaultPolicy: b.DefaultPolicy != nil && !*b.DefaultPolicy,
 			Keys: func(ctx context.Context, id string, origin store.OriginKeys) (*store.VolumeKeys, error) {
 				return s.keysForNewVolume(ctx, b, id, origin)
 			},
@@ -41,7 +42,11 @@ func (s *Server) recordWith(
 
 // showSpec adds the specification to a volume's answer. It begins with the options that no other member shows.
 func showSpec(out *openapi.Volume, v *store.Volume) {
-	out.Spec = spec.Spec{MinCopies: int32(v.MinCopies)}
+	protection := deref(v.Protection)
+	out.Spec = spec.Spec{MinCopies: int32(v.MinCopies), Claim: protection.Claim}
+	if protection.NoDefault {
+		out.Spec.DefaultPolicy = new(false)
+	}
 	out.Spec = spec.OfVolume(out)
 }
 
@@ -107,5 +112,6 @@ func hasNewMembers(b openapi.JobRequest) bool {
 	if b.Kind == openapi.JobRestore {
 		b.Policies = nil
 	}
-	return len(spec.Names(spec.Since11(spec.Of(&b))))+len(b.Without) > 0
+	return len(spec.Names(spec.Since11(spec.Of(&b))))+len(b.Without) > 0 || b.SkipDamage ||
+		b.Kind == openapi.JobRestoreInPlace
 }

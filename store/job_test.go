@@ -59,7 +59,7 @@ func posted(_ *Job, err error) error { return err }
 func allKinds() []string {
 	return strings.Fields("create clone snapshot delete_snapshot rollback grow shrink flatten move import check " +
 		"upgrade recover delete " +
-		"backup restore follow demote promote")
+		"backup restore verify follow demote promote")
 }
 
 // claimNow asks for a job without waiting, and returns its ID, or "".

@@ -42,6 +42,11 @@ func (s *Store) DeletePolicy(ctx context.Context, name string) error {
 	return s.protection.DeletePolicy(ctx, name)
 }
 
+// SetFollowError records why a policy has not made a standby, or with "" that it has made all. Errors: ErrUnavailable.
+func (s *Store) SetFollowError(ctx context.Context, policy, text string) error {
+	return s.protection.SetFollowError(ctx, policy, text)
+}
+
 // SetProtection changes a volume's policies and its group.
 //
 // Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; ErrConflict; ErrUnavailable.

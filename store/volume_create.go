@@ -10,6 +10,7 @@ import (
 	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/jobs"
+	"github.com/gravenio/graven/store/internal/protection"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -42,6 +43,9 @@ type CreateVolumeRequest struct {
 	// Policies and Together are as in [ProtectionChange].
 	Policies []string
 	Together string
+	// NoDefaultPolicy keeps the default policy from the volume. Claim is its claim in Kubernetes.
+	NoDefaultPolicy bool   `json:",omitempty"`
+	Claim           string `json:",omitempty"`
 	// ForImport marks the new volume as having an unfinished import.
 	ForImport bool
 	// Exclude has the daemons on which the initial copies must not be placed.
@@ -193,7 +197,10 @@ func (s *Store) addSettings(ctx context.Context, tx *txn.Txn, v *volumeCreation,
 	if err := cmp.Or(s.giveFirstOwners(ctx, log, v.wanted.Owners), s.addFirstLimits(ctx, tx, v)); err != nil {
 		return err
 	}
-	return s.protection.AddFirst(ctx, tx, v.id, log, v.wanted.Policies, v.wanted.Together)
+	return s.protection.AddFirst(ctx, tx, v.id, log, protection.First{
+		Policies: v.wanted.Policies, Together: v.wanted.Together, Claim: v.wanted.Claim,
+		NoDefault: v.wanted.NoDefaultPolicy,
+	})
 }
 
 // CreatedVolume returns the volume that CreateVolume made under this idempotency key and request

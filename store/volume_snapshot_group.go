@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/google/uuid"
 
@@ -11,7 +12,8 @@ import (
 )
 
 // SnapshotGroupStep asks a volume's gateway for one step of a group of snapshots, and waits for the
-// result until ctx ends. The task's kind is "pause", "take" or "abort". It returns the snapshot after "take".
+// result until ctx ends. The task's kind is "freeze", "pause", "take", "abort" or "thaw". It returns the snapshot
+// after "take".
 //
 // Errors: those of CreateSnapshot.
 func (s *Store) SnapshotGroupStep(ctx context.Context, idOrName string, task SnapshotTask) (*Snapshot, error) {
@@ -21,11 +23,14 @@ func (s *Store) SnapshotGroupStep(ctx context.Context, idOrName string, task Sna
 	if err := refuse.CheckUUID("group.snapshot_id", task.SnapshotID); err != nil {
 		return nil, err
 	}
+	steps := []SnapshotTaskKind{
+		schema.SnapshotFreeze, schema.SnapshotPause, schema.SnapshotTake, schema.SnapshotAbort, schema.SnapshotThaw,
+	}
 	switch {
 	case refuse.IsUUID(task.Name):
 		return nil, refuse.Invalid("name", "must not be a UUID, because snapshot IDs are UUIDs; choose another name")
-	case task.Kind != schema.SnapshotPause && task.Kind != schema.SnapshotTake && task.Kind != schema.SnapshotAbort:
-		return nil, refuse.Invalid("group.step", "must be pause, take or abort, not %.40q", task.Kind)
+	case !slices.Contains(steps, task.Kind):
+		return nil, refuse.Invalid("group.step", "must be pause, take, abort, freeze or thaw, not %.40q", task.Kind)
 	case task.Kind == schema.SnapshotPause && task.Epoch <= 0:
 		return nil, refuse.Invalid("group.epoch", "is required for the step pause")
 	}

@@ -16,6 +16,7 @@ contents:
   - {src: deploy/proxmox/GravenPlugin.pm, dst: /usr/share/perl5/PVE/Storage/Custom/GravenPlugin.pm, file_info: {mode: 0644}}
   - {src: deploy/proxmox/gateway.conf, dst: /usr/lib/systemd/system/graven-volume@.service.d/proxmox.conf, file_info: {mode: 0644}}
   - {src: deploy/proxmox/disk.conf, dst: /usr/lib/systemd/system/graven-disk@.service.d/proxmox.conf, file_info: {mode: 0644}}
+  - {src: deploy/proxmox/freeze, dst: /etc/graven/freeze.d/proxmox, file_info: {mode: 0755}}
   - {src: LICENSE, dst: /usr/share/doc/graven-proxmox/copyright, file_info: {mode: 0644}}
   - {src: docs/integrate/proxmox.md, dst: /usr/share/doc/graven-proxmox/proxmox.md, file_info: {mode: 0644}}
 scripts:

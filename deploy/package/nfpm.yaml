@@ -23,6 +23,9 @@ contents:
   - {src: deploy/systemd/graven-manager.service, dst: /usr/lib/systemd/system/graven-manager.service, file_info: {mode: 0644}}
   - {src: deploy/systemd/graven-volume@.service, dst: /usr/lib/systemd/system/graven-volume@.service, file_info: {mode: 0644}}
   - {src: deploy/systemd/graven-disk@.service, dst: /usr/lib/systemd/system/graven-disk@.service, file_info: {mode: 0644}}
+  - {src: deploy/systemd/graven-freezer.service, dst: /usr/lib/systemd/system/graven-freezer.service, file_info: {mode: 0644}}
+  - {src: deploy/systemd/graven-freezer.socket, dst: /usr/lib/systemd/system/graven-freezer.socket, file_info: {mode: 0644}}
+  - {src: deploy/libvirt/freeze, dst: /etc/graven/freeze.d/libvirt, file_info: {mode: 0755}}
   - {src: deploy/pacemaker/fence_graven, dst: /usr/sbin/fence_graven, file_info: {mode: 0755}}
   - {src: deploy/libvirt/hook, dst: /etc/libvirt/hooks/qemu.d/graven, file_info: {mode: 0755}}
   - {src: deploy/package/needrestart.conf, dst: /etc/needrestart/conf.d/graven.conf, type: config|noreplace, file_info: {mode: 0644}}

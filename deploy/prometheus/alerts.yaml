@@ -214,6 +214,20 @@ groups:
           summary: Snapshots, backups or standbys are late
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#policy-late
+      - alert: GravenGuestFreeze
+        expr: max by (job, kind, severity) (graven_alarms{kind="guest-freeze"}) > 0
+        for: 5m
+        annotations:
+          summary: Guests are not frozen or thawed for snapshots
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#guest-freeze
+      - alert: GravenKitOutdated
+        expr: max by (job, kind, severity) (graven_alarms{kind="kit-outdated"}) > 0
+        for: 5m
+        annotations:
+          summary: The recovery kit is outdated
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#kit-outdated
       - alert: GravenVolumeUndeleted
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-undeleted"}) > 0
         for: 15m

@@ -6,6 +6,8 @@ const Key = "/graven-cluster/report"
 // Report has an entry for each host with a problem.
 type Report struct {
 	Problems []Problem `json:"problems,omitempty"`
+	// KitLacks names what the cluster has got since its newest recovery kit was made.
+	KitLacks []string `json:"kit_lacks,omitempty"`
 }
 
 // Problem is what a host's manager fails to do.

@@ -9,7 +9,8 @@ func Names() []string {
 		advertise advertise-untried allow-downgrade api audit-log check-rdma collect-rate config copy-rate create-rate
 		daemons data default-master-key destinations dir durability encrypt-volumes etcd-ca etcd-cert etcd-endpoints
 		etcd-key
-		follow-members gateway-listen gateways hostname hosts id insecure io-flusher job-store jobs jwt-audience
+		follow-members freeze-socket
+		gateway-listen gateways hostname hosts id insecure io-flusher job-store jobs jwt-audience
 		jwt-groups-claim jwt-issuer jwt-keys jwt-roles-claim label listen local-time log-level map-only-snapshots
 		master-keys media memory-budget metrics-listen migration-listen nbd-advertise nbd-listen no-deferral
 		no-staging origins

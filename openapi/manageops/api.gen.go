@@ -19,151 +19,159 @@ import (
 	"github.com/oapi-codegen/runtime"
 )
 
-type Backup = openapi.Backup
-type BackupList = openapi.BackupList
-type BlockSize = openapi.BlockSize
-type Bytes = openapi.Bytes
-type ClientConnection = openapi.ClientConnection
-type ClientKey = openapi.ClientKey
-type ClientState = openapi.ClientState
-type Clone = openapi.Clone
-type ClonedFrom = openapi.ClonedFrom
-type CopyCount = openapi.CopyCount
-type Daemon = openapi.Daemon
-type DaemonState = openapi.DaemonState
-type DaemonStore = openapi.DaemonStore
-type DataKeys = openapi.DataKeys
-type Difference = openapi.Difference
-type DifferenceKind = openapi.DifferenceKind
-type DiskNumber = openapi.DiskNumber
-type Epoch = openapi.Epoch
-type FailureDomain = openapi.FailureDomain
-type FieldProblem = openapi.FieldProblem
-type FlushMode = openapi.FlushMode
-type FormerStore = openapi.FormerStore
-type GuestRates = openapi.GuestRates
-type HealthState = openapi.HealthState
-type Host = openapi.Host
-type HostName = openapi.HostName
-type ID = openapi.ID
-type Incarnation = openapi.Incarnation
-type Job = openapi.Job
-type JobDamage = openapi.JobDamage
-type JobKind = openapi.JobKind
-type JobNotice = openapi.JobNotice
-type JobProgress = openapi.JobProgress
-type JobResult = openapi.JobResult
-type JobState = openapi.JobState
-type JobVolume = openapi.JobVolume
-type KeyID = openapi.KeyID
-type LSN = openapi.LSN
-type Labels = openapi.Labels
-type Log = openapi.Log
-type LogCapacity = openapi.LogCapacity
-type LogState = openapi.LogState
-type LostGateway = openapi.LostGateway
-type MaintenanceRequest = openapi.MaintenanceRequest
-type MasterKey = openapi.MasterKey
-type MasterKeyList = openapi.MasterKeyList
-type MasterKeyName = openapi.MasterKeyName
-type Media = openapi.Media
-type NewestBackup = openapi.NewestBackup
-type Nonce = openapi.Nonce
-type OperatorID = openapi.OperatorID
-type OriginCopies = openapi.OriginCopies
-type PartID = openapi.PartID
-type PlacementProblem = openapi.PlacementProblem
-type PlacementRules = openapi.PlacementRules
-type Plaintext = openapi.Plaintext
-type Policy = openapi.Policy
-type PolicyList = openapi.PolicyList
-type PolicyName = openapi.PolicyName
-type Port = openapi.Port
-type Problem = openapi.Problem
-type ProblemType = openapi.ProblemType
-type Protection = openapi.Protection
-type Proxy = openapi.Proxy
-type Publication = openapi.Publication
-type PublicationState = openapi.PublicationState
-type Quota = openapi.Quota
-type QuotaKind = openapi.QuotaKind
-type QuotaList = openapi.QuotaList
-type RNICAddr = openapi.RNICAddr
-type RNICPort = openapi.RNICPort
-type RecordVolumeKeysRequest = openapi.RecordVolumeKeysRequest
-type RecordedJobRequest = openapi.RecordedJobRequest
-type Replica = openapi.Replica
-type ReplicaLacks = openapi.ReplicaLacks
-type ReplicaState = openapi.ReplicaState
-type ReplicaSummary = openapi.ReplicaSummary
-type ReportProtectionRequest = openapi.ReportProtectionRequest
-type ReserveGrowthRequest = openapi.ReserveGrowthRequest
-type RetiredVolume = openapi.RetiredVolume
-type RewrapVolumeKeysRequest = openapi.RewrapVolumeKeysRequest
-type SetPolicyRequest = openapi.SetPolicyRequest
-type SetProtectionRequest = openapi.SetProtectionRequest
-type SetQuotaRequest = openapi.SetQuotaRequest
-type SetVolumeLimitsRequest = openapi.SetVolumeLimitsRequest
-type Snapshot = openapi.Snapshot
-type SnapshotName = openapi.SnapshotName
-type StandbySource = openapi.StandbySource
-type Target = openapi.Target
-type TargetError = openapi.TargetError
-type TargetList = openapi.TargetList
-type Tenure = openapi.Tenure
-type Transport = openapi.Transport
-type UUID = openapi.UUID
-type UnfinishedImport = openapi.UnfinishedImport
-type UnlistedCopy = openapi.UnlistedCopy
-type UnwrapVolumeKeysRequest = openapi.UnwrapVolumeKeysRequest
-type UpdateVolumeRequest = openapi.UpdateVolumeRequest
-type Volume = openapi.Volume
-type VolumeClient = openapi.VolumeClient
-type VolumeClients = openapi.VolumeClients
-type VolumeCopy = openapi.VolumeCopy
-type VolumeCopyState = openapi.VolumeCopyState
-type VolumeHost = openapi.VolumeHost
-type VolumeLimits = openapi.VolumeLimits
-type VolumePart = openapi.VolumePart
-type VolumeReport = openapi.VolumeReport
-type VolumeSize = openapi.VolumeSize
-type VolumeState = openapi.VolumeState
-type VolumeStore = openapi.VolumeStore
-type WrappedKeys = openapi.WrappedKeys
-type Writer = openapi.Writer
-type WriterID = openapi.WriterID
-type DaemonRef = openapi.DaemonRef
-type IdempotencyKey = openapi.IdempotencyKey
-type IfMatch = openapi.IfMatch
-type JobRef = openapi.JobRef
-type KeyRef = openapi.KeyRef
-type LogRef = openapi.LogRef
-type Prefer = openapi.Prefer
-type SnapshotRef = openapi.SnapshotRef
-type VolumeRef = openapi.VolumeRef
-type BadRequest = openapi.BadRequest
-type IdempotencyMismatch = openapi.IdempotencyMismatch
-type NotFound = openapi.NotFound
-type Other = openapi.Other
-type PreconditionFailed = openapi.PreconditionFailed
-type TooManyJobs = openapi.TooManyJobs
-type Unavailable = openapi.Unavailable
-type Unfinished = openapi.Unfinished
+type (
+	Backup                  = openapi.Backup
+	BackupList              = openapi.BackupList
+	BlockSize               = openapi.BlockSize
+	Bytes                   = openapi.Bytes
+	ClientConnection        = openapi.ClientConnection
+	ClientKey               = openapi.ClientKey
+	ClientState             = openapi.ClientState
+	Clone                   = openapi.Clone
+	ClonedFrom              = openapi.ClonedFrom
+	CopyCount               = openapi.CopyCount
+	Daemon                  = openapi.Daemon
+	DaemonState             = openapi.DaemonState
+	DaemonStore             = openapi.DaemonStore
+	DataKeys                = openapi.DataKeys
+	Difference              = openapi.Difference
+	DifferenceKind          = openapi.DifferenceKind
+	DiskNumber              = openapi.DiskNumber
+	Epoch                   = openapi.Epoch
+	FailureDomain           = openapi.FailureDomain
+	FieldProblem            = openapi.FieldProblem
+	FlushMode               = openapi.FlushMode
+	FormerStore             = openapi.FormerStore
+	GuestRates              = openapi.GuestRates
+	HealthState             = openapi.HealthState
+	Host                    = openapi.Host
+	HostName                = openapi.HostName
+	ID                      = openapi.ID
+	Incarnation             = openapi.Incarnation
+	Job                     = openapi.Job
+	JobDamage               = openapi.JobDamage
+	JobKind                 = openapi.JobKind
+	JobNotice               = openapi.JobNotice
+	JobProgress             = openapi.JobProgress
+	JobResult               = openapi.JobResult
+	LostRange               = openapi.LostRange
+	JobState                = openapi.JobState
+	JobVolume               = openapi.JobVolume
+	KeyID                   = openapi.KeyID
+	LSN                     = openapi.LSN
+	Labels                  = openapi.Labels
+	Log                     = openapi.Log
+	LogCapacity             = openapi.LogCapacity
+	LogState                = openapi.LogState
+	LostGateway             = openapi.LostGateway
+	MaintenanceRequest      = openapi.MaintenanceRequest
+	MasterKey               = openapi.MasterKey
+	MasterKeyList           = openapi.MasterKeyList
+	MasterKeyName           = openapi.MasterKeyName
+	Media                   = openapi.Media
+	NewestBackup            = openapi.NewestBackup
+	Nonce                   = openapi.Nonce
+	OperatorID              = openapi.OperatorID
+	OriginCopies            = openapi.OriginCopies
+	PartID                  = openapi.PartID
+	PlacementProblem        = openapi.PlacementProblem
+	PlacementRules          = openapi.PlacementRules
+	Plaintext               = openapi.Plaintext
+	Policy                  = openapi.Policy
+	PolicyList              = openapi.PolicyList
+	PolicyName              = openapi.PolicyName
+	Port                    = openapi.Port
+	Problem                 = openapi.Problem
+	ProblemType             = openapi.ProblemType
+	Protection              = openapi.Protection
+	Proxy                   = openapi.Proxy
+	Publication             = openapi.Publication
+	PublicationState        = openapi.PublicationState
+	Quota                   = openapi.Quota
+	QuotaKind               = openapi.QuotaKind
+	QuotaList               = openapi.QuotaList
+	RNICAddr                = openapi.RNICAddr
+	RNICPort                = openapi.RNICPort
+	RecordVolumeKeysRequest = openapi.RecordVolumeKeysRequest
+	RecordedJobRequest      = openapi.RecordedJobRequest
+	Replica                 = openapi.Replica
+	ReplicaLacks            = openapi.ReplicaLacks
+	ReplicaState            = openapi.ReplicaState
+	ReplicaSummary          = openapi.ReplicaSummary
+	ReportProtectionRequest = openapi.ReportProtectionRequest
+	ReserveGrowthRequest    = openapi.ReserveGrowthRequest
+	RetiredVolume           = openapi.RetiredVolume
+	RewrapVolumeKeysRequest = openapi.RewrapVolumeKeysRequest
+	SetPolicyRequest        = openapi.SetPolicyRequest
+	SetProtectionRequest    = openapi.SetProtectionRequest
+	SetQuotaRequest         = openapi.SetQuotaRequest
+	SetVolumeLimitsRequest  = openapi.SetVolumeLimitsRequest
+	Snapshot                = openapi.Snapshot
+	SnapshotName            = openapi.SnapshotName
+	StandbySource           = openapi.StandbySource
+	Target                  = openapi.Target
+	TargetError             = openapi.TargetError
+	TargetList              = openapi.TargetList
+	Tenure                  = openapi.Tenure
+	Transport               = openapi.Transport
+	UUID                    = openapi.UUID
+	UnfinishedImport        = openapi.UnfinishedImport
+	UnlistedCopy            = openapi.UnlistedCopy
+	UnwrapVolumeKeysRequest = openapi.UnwrapVolumeKeysRequest
+	UpdateVolumeRequest     = openapi.UpdateVolumeRequest
+	Volume                  = openapi.Volume
+	VolumeClient            = openapi.VolumeClient
+	VolumeClients           = openapi.VolumeClients
+	VolumeCopy              = openapi.VolumeCopy
+	VolumeCopyState         = openapi.VolumeCopyState
+	VolumeHost              = openapi.VolumeHost
+	VolumeLimits            = openapi.VolumeLimits
+	VolumePart              = openapi.VolumePart
+	VolumeReport            = openapi.VolumeReport
+	VolumeSize              = openapi.VolumeSize
+	VolumeSpec              = openapi.VolumeSpec
+	VolumeState             = openapi.VolumeState
+	VolumeStore             = openapi.VolumeStore
+	WrappedKeys             = openapi.WrappedKeys
+	Writer                  = openapi.Writer
+	WriterID                = openapi.WriterID
+	DaemonRef               = openapi.DaemonRef
+	IdempotencyKey          = openapi.IdempotencyKey
+	IfMatch                 = openapi.IfMatch
+	JobRef                  = openapi.JobRef
+	KeyRef                  = openapi.KeyRef
+	LogRef                  = openapi.LogRef
+	Prefer                  = openapi.Prefer
+	SnapshotRef             = openapi.SnapshotRef
+	VolumeRef               = openapi.VolumeRef
+	BadRequest              = openapi.BadRequest
+	IdempotencyMismatch     = openapi.IdempotencyMismatch
+	NotFound                = openapi.NotFound
+	Other                   = openapi.Other
+	PreconditionFailed      = openapi.PreconditionFailed
+	TooManyJobs             = openapi.TooManyJobs
+	Unavailable             = openapi.Unavailable
+	Unfinished              = openapi.Unfinished
+)
 
-type ListBackupsParams = openapi.ListBackupsParams
-type UpdateVolumeParams = openapi.UpdateVolumeParams
+type (
+	ListBackupsParams  = openapi.ListBackupsParams
+	UpdateVolumeParams = openapi.UpdateVolumeParams
+)
 
-type BeginMaintenanceJSONRequestBody = openapi.BeginMaintenanceJSONRequestBody
-type SetPolicyJSONRequestBody = openapi.SetPolicyJSONRequestBody
-type SetQuotaJSONRequestBody = openapi.SetQuotaJSONRequestBody
-type UpdateVolumeJSONRequestBody = openapi.UpdateVolumeJSONRequestBody
-type ReserveGrowthJSONRequestBody = openapi.ReserveGrowthJSONRequestBody
-type RecordVolumeKeysJSONRequestBody = openapi.RecordVolumeKeysJSONRequestBody
-type RewrapVolumeKeysJSONRequestBody = openapi.RewrapVolumeKeysJSONRequestBody
-type UnwrapVolumeKeysJSONRequestBody = openapi.UnwrapVolumeKeysJSONRequestBody
-type SetVolumeLimitsJSONRequestBody = openapi.SetVolumeLimitsJSONRequestBody
-type SetProtectionJSONRequestBody = openapi.SetProtectionJSONRequestBody
-type ReportProtectionJSONRequestBody = openapi.ReportProtectionJSONRequestBody
+type (
+	BeginMaintenanceJSONRequestBody = openapi.BeginMaintenanceJSONRequestBody
+	SetPolicyJSONRequestBody        = openapi.SetPolicyJSONRequestBody
+	SetQuotaJSONRequestBody         = openapi.SetQuotaJSONRequestBody
+	UpdateVolumeJSONRequestBody     = openapi.UpdateVolumeJSONRequestBody
+	ReserveGrowthJSONRequestBody    = openapi.ReserveGrowthJSONRequestBody
+	RecordVolumeKeysJSONRequestBody = openapi.RecordVolumeKeysJSONRequestBody
+	RewrapVolumeKeysJSONRequestBody = openapi.RewrapVolumeKeysJSONRequestBody
+	UnwrapVolumeKeysJSONRequestBody = openapi.UnwrapVolumeKeysJSONRequestBody
+	SetVolumeLimitsJSONRequestBody  = openapi.SetVolumeLimitsJSONRequestBody
+	SetProtectionJSONRequestBody    = openapi.SetProtectionJSONRequestBody
+	ReportProtectionJSONRequestBody = openapi.ReportProtectionJSONRequestBody
+)
 
 // RequestEditorFn is the function signature for the RequestEditor callback function
 type RequestEditorFn func(ctx context.Context, req *http.Request) error
@@ -238,7 +246,6 @@ func WithRequestEditorFn(fn RequestEditorFn) ClientOption {
 
 // The interface specification for the client above.
 type ClientInterface interface {
-
 	// EndMaintenance End the maintenance of a daemon
 	//
 	// If the daemon has been down for the grace time, rebuilds start at once. Gateways don't move back. Without a maintenance, nothing changes.
@@ -2232,7 +2239,6 @@ func WithBaseURL(baseURL string) ClientOption {
 
 // ClientWithResponsesInterface is the interface specification for the client with responses above.
 type ClientWithResponsesInterface interface {
-
 	// EndMaintenanceWithResponse End the maintenance of a daemon
 	//
 	// If the daemon has been down for the grace time, rebuilds start at once. Gateways don't move back. Without a maintenance, nothing changes.
@@ -6598,7 +6604,6 @@ type MiddlewareFunc func(http.Handler) http.Handler
 
 // EndMaintenance operation middleware
 func (siw *ServerInterfaceWrapper) EndMaintenance(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6624,7 +6629,6 @@ func (siw *ServerInterfaceWrapper) EndMaintenance(w http.ResponseWriter, r *http
 
 // BeginMaintenance operation middleware
 func (siw *ServerInterfaceWrapper) BeginMaintenance(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6650,7 +6654,6 @@ func (siw *ServerInterfaceWrapper) BeginMaintenance(w http.ResponseWriter, r *ht
 
 // ListMasterKeys operation middleware
 func (siw *ServerInterfaceWrapper) ListMasterKeys(w http.ResponseWriter, r *http.Request) {
-
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.ListMasterKeys(w, r)
 	}))
@@ -6664,7 +6667,6 @@ func (siw *ServerInterfaceWrapper) ListMasterKeys(w http.ResponseWriter, r *http
 
 // ListPolicies operation middleware
 func (siw *ServerInterfaceWrapper) ListPolicies(w http.ResponseWriter, r *http.Request) {
-
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.ListPolicies(w, r)
 	}))
@@ -6678,7 +6680,6 @@ func (siw *ServerInterfaceWrapper) ListPolicies(w http.ResponseWriter, r *http.R
 
 // DeletePolicy operation middleware
 func (siw *ServerInterfaceWrapper) DeletePolicy(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6704,7 +6705,6 @@ func (siw *ServerInterfaceWrapper) DeletePolicy(w http.ResponseWriter, r *http.R
 
 // GetPolicy operation middleware
 func (siw *ServerInterfaceWrapper) GetPolicy(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6730,7 +6730,6 @@ func (siw *ServerInterfaceWrapper) GetPolicy(w http.ResponseWriter, r *http.Requ
 
 // SetPolicy operation middleware
 func (siw *ServerInterfaceWrapper) SetPolicy(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6756,7 +6755,6 @@ func (siw *ServerInterfaceWrapper) SetPolicy(w http.ResponseWriter, r *http.Requ
 
 // ListQuotas operation middleware
 func (siw *ServerInterfaceWrapper) ListQuotas(w http.ResponseWriter, r *http.Request) {
-
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.ListQuotas(w, r)
 	}))
@@ -6770,7 +6768,6 @@ func (siw *ServerInterfaceWrapper) ListQuotas(w http.ResponseWriter, r *http.Req
 
 // DeleteQuota operation middleware
 func (siw *ServerInterfaceWrapper) DeleteQuota(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6805,7 +6802,6 @@ func (siw *ServerInterfaceWrapper) DeleteQuota(w http.ResponseWriter, r *http.Re
 
 // GetQuota operation middleware
 func (siw *ServerInterfaceWrapper) GetQuota(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6840,7 +6836,6 @@ func (siw *ServerInterfaceWrapper) GetQuota(w http.ResponseWriter, r *http.Reque
 
 // SetQuota operation middleware
 func (siw *ServerInterfaceWrapper) SetQuota(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6875,7 +6870,6 @@ func (siw *ServerInterfaceWrapper) SetQuota(w http.ResponseWriter, r *http.Reque
 
 // ListTargets operation middleware
 func (siw *ServerInterfaceWrapper) ListTargets(w http.ResponseWriter, r *http.Request) {
-
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.ListTargets(w, r)
 	}))
@@ -6889,7 +6883,6 @@ func (siw *ServerInterfaceWrapper) ListTargets(w http.ResponseWriter, r *http.Re
 
 // ListBackups operation middleware
 func (siw *ServerInterfaceWrapper) ListBackups(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6931,7 +6924,6 @@ func (siw *ServerInterfaceWrapper) ListBackups(w http.ResponseWriter, r *http.Re
 
 // UpdateVolume operation middleware
 func (siw *ServerInterfaceWrapper) UpdateVolume(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7019,7 +7011,6 @@ func (siw *ServerInterfaceWrapper) UpdateVolume(w http.ResponseWriter, r *http.R
 
 // ReserveGrowth operation middleware
 func (siw *ServerInterfaceWrapper) ReserveGrowth(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7045,7 +7036,6 @@ func (siw *ServerInterfaceWrapper) ReserveGrowth(w http.ResponseWriter, r *http.
 
 // RecordVolumeKeys operation middleware
 func (siw *ServerInterfaceWrapper) RecordVolumeKeys(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7071,7 +7061,6 @@ func (siw *ServerInterfaceWrapper) RecordVolumeKeys(w http.ResponseWriter, r *ht
 
 // RewrapVolumeKeys operation middleware
 func (siw *ServerInterfaceWrapper) RewrapVolumeKeys(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7097,7 +7086,6 @@ func (siw *ServerInterfaceWrapper) RewrapVolumeKeys(w http.ResponseWriter, r *ht
 
 // UnwrapVolumeKeys operation middleware
 func (siw *ServerInterfaceWrapper) UnwrapVolumeKeys(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7123,7 +7111,6 @@ func (siw *ServerInterfaceWrapper) UnwrapVolumeKeys(w http.ResponseWriter, r *ht
 
 // GetVolumeLimits operation middleware
 func (siw *ServerInterfaceWrapper) GetVolumeLimits(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7149,7 +7136,6 @@ func (siw *ServerInterfaceWrapper) GetVolumeLimits(w http.ResponseWriter, r *htt
 
 // SetVolumeLimits operation middleware
 func (siw *ServerInterfaceWrapper) SetVolumeLimits(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7175,7 +7161,6 @@ func (siw *ServerInterfaceWrapper) SetVolumeLimits(w http.ResponseWriter, r *htt
 
 // GetProtection operation middleware
 func (siw *ServerInterfaceWrapper) GetProtection(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7201,7 +7186,6 @@ func (siw *ServerInterfaceWrapper) GetProtection(w http.ResponseWriter, r *http.
 
 // SetProtection operation middleware
 func (siw *ServerInterfaceWrapper) SetProtection(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7227,7 +7211,6 @@ func (siw *ServerInterfaceWrapper) SetProtection(w http.ResponseWriter, r *http.
 
 // ReportProtection operation middleware
 func (siw *ServerInterfaceWrapper) ReportProtection(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7253,7 +7236,6 @@ func (siw *ServerInterfaceWrapper) ReportProtection(w http.ResponseWriter, r *ht
 
 // GetSnapshot operation middleware
 func (siw *ServerInterfaceWrapper) GetSnapshot(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7516,7 +7498,6 @@ type EndMaintenanceResponseObject interface {
 type EndMaintenance200JSONResponse Daemon
 
 func (response EndMaintenance200JSONResponse) VisitEndMaintenanceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7532,7 +7513,6 @@ type EndMaintenance400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response EndMaintenance400ApplicationProblemPlusJSONResponse) VisitEndMaintenanceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7548,7 +7528,6 @@ type EndMaintenance404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response EndMaintenance404ApplicationProblemPlusJSONResponse) VisitEndMaintenanceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7562,7 +7541,6 @@ func (response EndMaintenance404ApplicationProblemPlusJSONResponse) VisitEndMain
 type EndMaintenance409ApplicationProblemPlusJSONResponse Problem
 
 func (response EndMaintenance409ApplicationProblemPlusJSONResponse) VisitEndMaintenanceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7578,7 +7556,6 @@ type EndMaintenance503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response EndMaintenance503ApplicationProblemPlusJSONResponse) VisitEndMaintenanceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7596,7 +7573,6 @@ type EndMaintenancedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response EndMaintenancedefaultApplicationProblemPlusJSONResponse) VisitEndMaintenanceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7619,7 +7595,6 @@ type BeginMaintenanceResponseObject interface {
 type BeginMaintenance200JSONResponse Daemon
 
 func (response BeginMaintenance200JSONResponse) VisitBeginMaintenanceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7635,7 +7610,6 @@ type BeginMaintenance400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response BeginMaintenance400ApplicationProblemPlusJSONResponse) VisitBeginMaintenanceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7651,7 +7625,6 @@ type BeginMaintenance404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response BeginMaintenance404ApplicationProblemPlusJSONResponse) VisitBeginMaintenanceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7665,7 +7638,6 @@ func (response BeginMaintenance404ApplicationProblemPlusJSONResponse) VisitBegin
 type BeginMaintenance409ApplicationProblemPlusJSONResponse Problem
 
 func (response BeginMaintenance409ApplicationProblemPlusJSONResponse) VisitBeginMaintenanceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7681,7 +7653,6 @@ type BeginMaintenance503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response BeginMaintenance503ApplicationProblemPlusJSONResponse) VisitBeginMaintenanceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7699,7 +7670,6 @@ type BeginMaintenancedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response BeginMaintenancedefaultApplicationProblemPlusJSONResponse) VisitBeginMaintenanceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7710,8 +7680,7 @@ func (response BeginMaintenancedefaultApplicationProblemPlusJSONResponse) VisitB
 	return err
 }
 
-type ListMasterKeysRequestObject struct {
-}
+type ListMasterKeysRequestObject struct{}
 
 type ListMasterKeysResponseObject interface {
 	VisitListMasterKeysResponse(w http.ResponseWriter) error
@@ -7720,7 +7689,6 @@ type ListMasterKeysResponseObject interface {
 type ListMasterKeys200JSONResponse MasterKeyList
 
 func (response ListMasterKeys200JSONResponse) VisitListMasterKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7737,7 +7705,6 @@ type ListMasterKeysdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListMasterKeysdefaultApplicationProblemPlusJSONResponse) VisitListMasterKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7748,8 +7715,7 @@ func (response ListMasterKeysdefaultApplicationProblemPlusJSONResponse) VisitLis
 	return err
 }
 
-type ListPoliciesRequestObject struct {
-}
+type ListPoliciesRequestObject struct{}
 
 type ListPoliciesResponseObject interface {
 	VisitListPoliciesResponse(w http.ResponseWriter) error
@@ -7758,7 +7724,6 @@ type ListPoliciesResponseObject interface {
 type ListPolicies200JSONResponse PolicyList
 
 func (response ListPolicies200JSONResponse) VisitListPoliciesResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7774,7 +7739,6 @@ type ListPolicies400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListPolicies400ApplicationProblemPlusJSONResponse) VisitListPoliciesResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7791,7 +7755,6 @@ type ListPoliciesdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListPoliciesdefaultApplicationProblemPlusJSONResponse) VisitListPoliciesResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7810,8 +7773,7 @@ type DeletePolicyResponseObject interface {
 	VisitDeletePolicyResponse(w http.ResponseWriter) error
 }
 
-type DeletePolicy204Response struct {
-}
+type DeletePolicy204Response struct{}
 
 func (response DeletePolicy204Response) VisitDeletePolicyResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -7823,7 +7785,6 @@ type DeletePolicy400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeletePolicy400ApplicationProblemPlusJSONResponse) VisitDeletePolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7839,7 +7800,6 @@ type DeletePolicy404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeletePolicy404ApplicationProblemPlusJSONResponse) VisitDeletePolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7853,7 +7813,6 @@ func (response DeletePolicy404ApplicationProblemPlusJSONResponse) VisitDeletePol
 type DeletePolicy409ApplicationProblemPlusJSONResponse Problem
 
 func (response DeletePolicy409ApplicationProblemPlusJSONResponse) VisitDeletePolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7869,7 +7828,6 @@ type DeletePolicy503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeletePolicy503ApplicationProblemPlusJSONResponse) VisitDeletePolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7887,7 +7845,6 @@ type DeletePolicydefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeletePolicydefaultApplicationProblemPlusJSONResponse) VisitDeletePolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7909,7 +7866,6 @@ type GetPolicyResponseObject interface {
 type GetPolicy200JSONResponse Policy
 
 func (response GetPolicy200JSONResponse) VisitGetPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7925,7 +7881,6 @@ type GetPolicy400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetPolicy400ApplicationProblemPlusJSONResponse) VisitGetPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7941,7 +7896,6 @@ type GetPolicy404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetPolicy404ApplicationProblemPlusJSONResponse) VisitGetPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7958,7 +7912,6 @@ type GetPolicydefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetPolicydefaultApplicationProblemPlusJSONResponse) VisitGetPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7981,7 +7934,6 @@ type SetPolicyResponseObject interface {
 type SetPolicy200JSONResponse Policy
 
 func (response SetPolicy200JSONResponse) VisitSetPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7997,7 +7949,6 @@ type SetPolicy400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetPolicy400ApplicationProblemPlusJSONResponse) VisitSetPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8011,7 +7962,6 @@ func (response SetPolicy400ApplicationProblemPlusJSONResponse) VisitSetPolicyRes
 type SetPolicy409ApplicationProblemPlusJSONResponse Problem
 
 func (response SetPolicy409ApplicationProblemPlusJSONResponse) VisitSetPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8027,7 +7977,6 @@ type SetPolicy503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetPolicy503ApplicationProblemPlusJSONResponse) VisitSetPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8045,7 +7994,6 @@ type SetPolicydefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetPolicydefaultApplicationProblemPlusJSONResponse) VisitSetPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8056,8 +8004,7 @@ func (response SetPolicydefaultApplicationProblemPlusJSONResponse) VisitSetPolic
 	return err
 }
 
-type ListQuotasRequestObject struct {
-}
+type ListQuotasRequestObject struct{}
 
 type ListQuotasResponseObject interface {
 	VisitListQuotasResponse(w http.ResponseWriter) error
@@ -8066,7 +8013,6 @@ type ListQuotasResponseObject interface {
 type ListQuotas200JSONResponse QuotaList
 
 func (response ListQuotas200JSONResponse) VisitListQuotasResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8083,7 +8029,6 @@ type ListQuotasdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListQuotasdefaultApplicationProblemPlusJSONResponse) VisitListQuotasResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8103,8 +8048,7 @@ type DeleteQuotaResponseObject interface {
 	VisitDeleteQuotaResponse(w http.ResponseWriter) error
 }
 
-type DeleteQuota204Response struct {
-}
+type DeleteQuota204Response struct{}
 
 func (response DeleteQuota204Response) VisitDeleteQuotaResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -8116,7 +8060,6 @@ type DeleteQuota400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeleteQuota400ApplicationProblemPlusJSONResponse) VisitDeleteQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8132,7 +8075,6 @@ type DeleteQuota404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeleteQuota404ApplicationProblemPlusJSONResponse) VisitDeleteQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8146,7 +8088,6 @@ func (response DeleteQuota404ApplicationProblemPlusJSONResponse) VisitDeleteQuot
 type DeleteQuota409ApplicationProblemPlusJSONResponse Problem
 
 func (response DeleteQuota409ApplicationProblemPlusJSONResponse) VisitDeleteQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8162,7 +8103,6 @@ type DeleteQuota503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeleteQuota503ApplicationProblemPlusJSONResponse) VisitDeleteQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8180,7 +8120,6 @@ type DeleteQuotadefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeleteQuotadefaultApplicationProblemPlusJSONResponse) VisitDeleteQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8203,7 +8142,6 @@ type GetQuotaResponseObject interface {
 type GetQuota200JSONResponse Quota
 
 func (response GetQuota200JSONResponse) VisitGetQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8219,7 +8157,6 @@ type GetQuota400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetQuota400ApplicationProblemPlusJSONResponse) VisitGetQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8235,7 +8172,6 @@ type GetQuota404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetQuota404ApplicationProblemPlusJSONResponse) VisitGetQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8252,7 +8188,6 @@ type GetQuotadefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetQuotadefaultApplicationProblemPlusJSONResponse) VisitGetQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8276,7 +8211,6 @@ type SetQuotaResponseObject interface {
 type SetQuota200JSONResponse Quota
 
 func (response SetQuota200JSONResponse) VisitSetQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8292,7 +8226,6 @@ type SetQuota400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetQuota400ApplicationProblemPlusJSONResponse) VisitSetQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8306,7 +8239,6 @@ func (response SetQuota400ApplicationProblemPlusJSONResponse) VisitSetQuotaRespo
 type SetQuota409ApplicationProblemPlusJSONResponse Problem
 
 func (response SetQuota409ApplicationProblemPlusJSONResponse) VisitSetQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8322,7 +8254,6 @@ type SetQuota503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetQuota503ApplicationProblemPlusJSONResponse) VisitSetQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8340,7 +8271,6 @@ type SetQuotadefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetQuotadefaultApplicationProblemPlusJSONResponse) VisitSetQuotaResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8351,8 +8281,7 @@ func (response SetQuotadefaultApplicationProblemPlusJSONResponse) VisitSetQuotaR
 	return err
 }
 
-type ListTargetsRequestObject struct {
-}
+type ListTargetsRequestObject struct{}
 
 type ListTargetsResponseObject interface {
 	VisitListTargetsResponse(w http.ResponseWriter) error
@@ -8361,7 +8290,6 @@ type ListTargetsResponseObject interface {
 type ListTargets200JSONResponse TargetList
 
 func (response ListTargets200JSONResponse) VisitListTargetsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8377,7 +8305,6 @@ type ListTargets400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListTargets400ApplicationProblemPlusJSONResponse) VisitListTargetsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8394,7 +8321,6 @@ type ListTargetsdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListTargetsdefaultApplicationProblemPlusJSONResponse) VisitListTargetsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8417,7 +8343,6 @@ type ListBackupsResponseObject interface {
 type ListBackups200JSONResponse BackupList
 
 func (response ListBackups200JSONResponse) VisitListBackupsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8433,7 +8358,6 @@ type ListBackups400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListBackups400ApplicationProblemPlusJSONResponse) VisitListBackupsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8449,7 +8373,6 @@ type ListBackups404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListBackups404ApplicationProblemPlusJSONResponse) VisitListBackupsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8463,7 +8386,6 @@ func (response ListBackups404ApplicationProblemPlusJSONResponse) VisitListBackup
 type ListBackups409ApplicationProblemPlusJSONResponse Problem
 
 func (response ListBackups409ApplicationProblemPlusJSONResponse) VisitListBackupsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8479,7 +8401,6 @@ type ListBackups503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListBackups503ApplicationProblemPlusJSONResponse) VisitListBackupsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8497,7 +8418,6 @@ type ListBackupsdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListBackupsdefaultApplicationProblemPlusJSONResponse) VisitListBackupsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8528,7 +8448,6 @@ type UpdateVolume200JSONResponse struct {
 }
 
 func (response UpdateVolume200JSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8543,7 +8462,6 @@ func (response UpdateVolume200JSONResponse) VisitUpdateVolumeResponse(w http.Res
 type UpdateVolume202JSONResponse struct{ UnfinishedJSONResponse }
 
 func (response UpdateVolume202JSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8560,7 +8478,6 @@ type UpdateVolume400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolume400ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8576,7 +8493,6 @@ type UpdateVolume404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolume404ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8590,7 +8506,6 @@ func (response UpdateVolume404ApplicationProblemPlusJSONResponse) VisitUpdateVol
 type UpdateVolume409ApplicationProblemPlusJSONResponse Problem
 
 func (response UpdateVolume409ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8606,7 +8521,6 @@ type UpdateVolume412ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolume412ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8622,7 +8536,6 @@ type UpdateVolume422ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolume422ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8638,7 +8551,6 @@ type UpdateVolume429ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolume429ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8654,7 +8566,6 @@ type UpdateVolume503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolume503ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8672,7 +8583,6 @@ type UpdateVolumedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolumedefaultApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8692,8 +8602,7 @@ type ReserveGrowthResponseObject interface {
 	VisitReserveGrowthResponse(w http.ResponseWriter) error
 }
 
-type ReserveGrowth204Response struct {
-}
+type ReserveGrowth204Response struct{}
 
 func (response ReserveGrowth204Response) VisitReserveGrowthResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -8705,7 +8614,6 @@ type ReserveGrowth400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReserveGrowth400ApplicationProblemPlusJSONResponse) VisitReserveGrowthResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8721,7 +8629,6 @@ type ReserveGrowth404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReserveGrowth404ApplicationProblemPlusJSONResponse) VisitReserveGrowthResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8735,7 +8642,6 @@ func (response ReserveGrowth404ApplicationProblemPlusJSONResponse) VisitReserveG
 type ReserveGrowth409ApplicationProblemPlusJSONResponse Problem
 
 func (response ReserveGrowth409ApplicationProblemPlusJSONResponse) VisitReserveGrowthResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8751,7 +8657,6 @@ type ReserveGrowth503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReserveGrowth503ApplicationProblemPlusJSONResponse) VisitReserveGrowthResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8769,7 +8674,6 @@ type ReserveGrowthdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReserveGrowthdefaultApplicationProblemPlusJSONResponse) VisitReserveGrowthResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8789,8 +8693,7 @@ type RecordVolumeKeysResponseObject interface {
 	VisitRecordVolumeKeysResponse(w http.ResponseWriter) error
 }
 
-type RecordVolumeKeys204Response struct {
-}
+type RecordVolumeKeys204Response struct{}
 
 func (response RecordVolumeKeys204Response) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -8802,7 +8705,6 @@ type RecordVolumeKeys400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RecordVolumeKeys400ApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8818,7 +8720,6 @@ type RecordVolumeKeys404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RecordVolumeKeys404ApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8832,7 +8733,6 @@ func (response RecordVolumeKeys404ApplicationProblemPlusJSONResponse) VisitRecor
 type RecordVolumeKeys409ApplicationProblemPlusJSONResponse Problem
 
 func (response RecordVolumeKeys409ApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8848,7 +8748,6 @@ type RecordVolumeKeys503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RecordVolumeKeys503ApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8866,7 +8765,6 @@ type RecordVolumeKeysdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RecordVolumeKeysdefaultApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8889,7 +8787,6 @@ type RewrapVolumeKeysResponseObject interface {
 type RewrapVolumeKeys200JSONResponse WrappedKeys
 
 func (response RewrapVolumeKeys200JSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8905,7 +8802,6 @@ type RewrapVolumeKeys400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RewrapVolumeKeys400ApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8921,7 +8817,6 @@ type RewrapVolumeKeys404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RewrapVolumeKeys404ApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8935,7 +8830,6 @@ func (response RewrapVolumeKeys404ApplicationProblemPlusJSONResponse) VisitRewra
 type RewrapVolumeKeys409ApplicationProblemPlusJSONResponse Problem
 
 func (response RewrapVolumeKeys409ApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8951,7 +8845,6 @@ type RewrapVolumeKeys503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RewrapVolumeKeys503ApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8969,7 +8862,6 @@ type RewrapVolumeKeysdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RewrapVolumeKeysdefaultApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8992,7 +8884,6 @@ type UnwrapVolumeKeysResponseObject interface {
 type UnwrapVolumeKeys200JSONResponse DataKeys
 
 func (response UnwrapVolumeKeys200JSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9008,7 +8899,6 @@ type UnwrapVolumeKeys400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnwrapVolumeKeys400ApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9024,7 +8914,6 @@ type UnwrapVolumeKeys404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnwrapVolumeKeys404ApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9038,7 +8927,6 @@ func (response UnwrapVolumeKeys404ApplicationProblemPlusJSONResponse) VisitUnwra
 type UnwrapVolumeKeys409ApplicationProblemPlusJSONResponse Problem
 
 func (response UnwrapVolumeKeys409ApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9054,7 +8942,6 @@ type UnwrapVolumeKeys503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnwrapVolumeKeys503ApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9072,7 +8959,6 @@ type UnwrapVolumeKeysdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnwrapVolumeKeysdefaultApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9094,7 +8980,6 @@ type GetVolumeLimitsResponseObject interface {
 type GetVolumeLimits200JSONResponse VolumeLimits
 
 func (response GetVolumeLimits200JSONResponse) VisitGetVolumeLimitsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9110,7 +8995,6 @@ type GetVolumeLimits400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeLimits400ApplicationProblemPlusJSONResponse) VisitGetVolumeLimitsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9126,7 +9010,6 @@ type GetVolumeLimits404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeLimits404ApplicationProblemPlusJSONResponse) VisitGetVolumeLimitsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9143,7 +9026,6 @@ type GetVolumeLimitsdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeLimitsdefaultApplicationProblemPlusJSONResponse) VisitGetVolumeLimitsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9166,7 +9048,6 @@ type SetVolumeLimitsResponseObject interface {
 type SetVolumeLimits200JSONResponse VolumeLimits
 
 func (response SetVolumeLimits200JSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9182,7 +9063,6 @@ type SetVolumeLimits400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetVolumeLimits400ApplicationProblemPlusJSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9198,7 +9078,6 @@ type SetVolumeLimits404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetVolumeLimits404ApplicationProblemPlusJSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9212,7 +9091,6 @@ func (response SetVolumeLimits404ApplicationProblemPlusJSONResponse) VisitSetVol
 type SetVolumeLimits409ApplicationProblemPlusJSONResponse Problem
 
 func (response SetVolumeLimits409ApplicationProblemPlusJSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9228,7 +9106,6 @@ type SetVolumeLimits412ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetVolumeLimits412ApplicationProblemPlusJSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9244,7 +9121,6 @@ type SetVolumeLimits503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetVolumeLimits503ApplicationProblemPlusJSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9262,7 +9138,6 @@ type SetVolumeLimitsdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetVolumeLimitsdefaultApplicationProblemPlusJSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9284,7 +9159,6 @@ type GetProtectionResponseObject interface {
 type GetProtection200JSONResponse Protection
 
 func (response GetProtection200JSONResponse) VisitGetProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9300,7 +9174,6 @@ type GetProtection400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetProtection400ApplicationProblemPlusJSONResponse) VisitGetProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9316,7 +9189,6 @@ type GetProtection404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetProtection404ApplicationProblemPlusJSONResponse) VisitGetProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9333,7 +9205,6 @@ type GetProtectiondefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetProtectiondefaultApplicationProblemPlusJSONResponse) VisitGetProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9356,7 +9227,6 @@ type SetProtectionResponseObject interface {
 type SetProtection200JSONResponse Protection
 
 func (response SetProtection200JSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9372,7 +9242,6 @@ type SetProtection400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetProtection400ApplicationProblemPlusJSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9388,7 +9257,6 @@ type SetProtection404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetProtection404ApplicationProblemPlusJSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9402,7 +9270,6 @@ func (response SetProtection404ApplicationProblemPlusJSONResponse) VisitSetProte
 type SetProtection409ApplicationProblemPlusJSONResponse Problem
 
 func (response SetProtection409ApplicationProblemPlusJSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9418,7 +9285,6 @@ type SetProtection412ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetProtection412ApplicationProblemPlusJSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9434,7 +9300,6 @@ type SetProtection503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetProtection503ApplicationProblemPlusJSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9452,7 +9317,6 @@ type SetProtectiondefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetProtectiondefaultApplicationProblemPlusJSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9472,8 +9336,7 @@ type ReportProtectionResponseObject interface {
 	VisitReportProtectionResponse(w http.ResponseWriter) error
 }
 
-type ReportProtection204Response struct {
-}
+type ReportProtection204Response struct{}
 
 func (response ReportProtection204Response) VisitReportProtectionResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -9485,7 +9348,6 @@ type ReportProtection400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportProtection400ApplicationProblemPlusJSONResponse) VisitReportProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9501,7 +9363,6 @@ type ReportProtection404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportProtection404ApplicationProblemPlusJSONResponse) VisitReportProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9515,7 +9376,6 @@ func (response ReportProtection404ApplicationProblemPlusJSONResponse) VisitRepor
 type ReportProtection409ApplicationProblemPlusJSONResponse Problem
 
 func (response ReportProtection409ApplicationProblemPlusJSONResponse) VisitReportProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9531,7 +9391,6 @@ type ReportProtection503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportProtection503ApplicationProblemPlusJSONResponse) VisitReportProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9549,7 +9408,6 @@ type ReportProtectiondefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportProtectiondefaultApplicationProblemPlusJSONResponse) VisitReportProtectionResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9572,7 +9430,6 @@ type GetSnapshotResponseObject interface {
 type GetSnapshot200JSONResponse Snapshot
 
 func (response GetSnapshot200JSONResponse) VisitGetSnapshotResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9588,7 +9445,6 @@ type GetSnapshot400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetSnapshot400ApplicationProblemPlusJSONResponse) VisitGetSnapshotResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9604,7 +9460,6 @@ type GetSnapshot404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetSnapshot404ApplicationProblemPlusJSONResponse) VisitGetSnapshotResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9621,7 +9476,6 @@ type GetSnapshotdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetSnapshotdefaultApplicationProblemPlusJSONResponse) VisitGetSnapshotResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9708,8 +9562,10 @@ type StrictServerInterface interface {
 	GetSnapshot(ctx context.Context, request GetSnapshotRequestObject) (GetSnapshotResponseObject, error)
 }
 
-type StrictHandlerFunc func(ctx context.Context, w http.ResponseWriter, r *http.Request, request any) (any, error)
-type StrictMiddlewareFunc func(f StrictHandlerFunc, operationID string) StrictHandlerFunc
+type (
+	StrictHandlerFunc    func(ctx context.Context, w http.ResponseWriter, r *http.Request, request any) (any, error)
+	StrictMiddlewareFunc func(f StrictHandlerFunc, operationID string) StrictHandlerFunc
+)
 
 type StrictHTTPServerOptions struct {
 	RequestErrorHandlerFunc  func(w http.ResponseWriter, r *http.Request, err error)

@@ -19,172 +19,180 @@ import (
 	"github.com/oapi-codegen/runtime"
 )
 
-type Backlog = openapi.Backlog
-type Backup = openapi.Backup
-type BlockSize = openapi.BlockSize
-type ClaimJobRequest = openapi.ClaimJobRequest
-type ClaimTransferRequest = openapi.ClaimTransferRequest
-type ClientAction = openapi.ClientAction
-type ClientChange = openapi.ClientChange
-type ClientConnection = openapi.ClientConnection
-type ClientKey = openapi.ClientKey
-type ClientState = openapi.ClientState
-type Clone = openapi.Clone
-type CloneHold = openapi.CloneHold
-type ClonedFrom = openapi.ClonedFrom
-type CopyCount = openapi.CopyCount
-type DaemonState = openapi.DaemonState
-type Difference = openapi.Difference
-type DifferenceKind = openapi.DifferenceKind
-type DiskNumber = openapi.DiskNumber
-type DiskRef = openapi.DiskRef
-type DrainDiskRequest = openapi.DrainDiskRequest
-type Epoch = openapi.Epoch
-type ExpiringClient = openapi.ExpiringClient
-type Extent = openapi.Extent
-type ExtentList = openapi.ExtentList
-type FailureDomain = openapi.FailureDomain
-type FieldProblem = openapi.FieldProblem
-type FormerStore = openapi.FormerStore
-type GuestRates = openapi.GuestRates
-type HostLoss = openapi.HostLoss
-type HostName = openapi.HostName
-type HostedGateway = openapi.HostedGateway
-type ID = openapi.ID
-type Job = openapi.Job
-type JobClaim = openapi.JobClaim
-type JobDamage = openapi.JobDamage
-type JobKind = openapi.JobKind
-type JobList = openapi.JobList
-type JobNotice = openapi.JobNotice
-type JobProgress = openapi.JobProgress
-type JobReport = openapi.JobReport
-type JobRequest = openapi.JobRequest
-type JobResult = openapi.JobResult
-type JobState = openapi.JobState
-type JobUpload = openapi.JobUpload
-type JobVolume = openapi.JobVolume
-type KeyID = openapi.KeyID
-type LSN = openapi.LSN
-type Labels = openapi.Labels
-type Log = openapi.Log
-type LogCapacity = openapi.LogCapacity
-type LogState = openapi.LogState
-type LostGateway = openapi.LostGateway
-type MasterKeyName = openapi.MasterKeyName
-type Media = openapi.Media
-type MoveCopyRequest = openapi.MoveCopyRequest
-type NewestBackup = openapi.NewestBackup
-type Nonce = openapi.Nonce
-type OperatorID = openapi.OperatorID
-type OperatorPurpose = openapi.OperatorPurpose
-type OperatorState = openapi.OperatorState
-type OperatorStatus = openapi.OperatorStatus
-type OperatorStatusReason = openapi.OperatorStatusReason
-type OriginCopies = openapi.OriginCopies
-type PartID = openapi.PartID
-type PlacementProblem = openapi.PlacementProblem
-type PlacementRules = openapi.PlacementRules
-type Plaintext = openapi.Plaintext
-type Policy = openapi.Policy
-type PolicyName = openapi.PolicyName
-type Problem = openapi.Problem
-type ProblemType = openapi.ProblemType
-type Protection = openapi.Protection
-type Proxy = openapi.Proxy
-type ProxyAnnouncement = openapi.ProxyAnnouncement
-type ProxyPeer = openapi.ProxyPeer
-type ProxyRoute = openapi.ProxyRoute
-type ProxyRoutes = openapi.ProxyRoutes
-type Publication = openapi.Publication
-type PublicationOrders = openapi.PublicationOrders
-type PublicationReport = openapi.PublicationReport
-type PublicationState = openapi.PublicationState
-type PublishRequest = openapi.PublishRequest
-type QuotaKind = openapi.QuotaKind
-type ReconcileVolumeRequest = openapi.ReconcileVolumeRequest
-type RecordedJobRequest = openapi.RecordedJobRequest
-type Replica = openapi.Replica
-type ReplicaLacks = openapi.ReplicaLacks
-type ReplicaState = openapi.ReplicaState
-type ReplicaSummary = openapi.ReplicaSummary
-type ReportedClient = openapi.ReportedClient
-type ReportedClients = openapi.ReportedClients
-type ReportedConnection = openapi.ReportedConnection
-type ReportedGateway = openapi.ReportedGateway
-type ReportedProxy = openapi.ReportedProxy
-type RetiredVolume = openapi.RetiredVolume
-type SetCopyPolicyRequest = openapi.SetCopyPolicyRequest
-type SetVolumeLimitsRequest = openapi.SetVolumeLimitsRequest
-type Snapshot = openapi.Snapshot
-type SnapshotName = openapi.SnapshotName
-type SnapshotOf = openapi.SnapshotOf
-type Space = openapi.Space
-type StandbySource = openapi.StandbySource
-type TargetError = openapi.TargetError
-type Tenure = openapi.Tenure
-type TransferAcceptance = openapi.TransferAcceptance
-type TransferClaim = openapi.TransferClaim
-type Transport = openapi.Transport
-type UUID = openapi.UUID
-type UnfinishedImport = openapi.UnfinishedImport
-type Volume = openapi.Volume
-type VolumeClient = openapi.VolumeClient
-type VolumeClients = openapi.VolumeClients
-type VolumeCopy = openapi.VolumeCopy
-type VolumeCopyState = openapi.VolumeCopyState
-type VolumeFlattenedAnswer = openapi.VolumeFlattenedAnswer
-type VolumeFlattenedRequest = openapi.VolumeFlattenedRequest
-type VolumeHost = openapi.VolumeHost
-type VolumeLimits = openapi.VolumeLimits
-type VolumePart = openapi.VolumePart
-type VolumeReport = openapi.VolumeReport
-type VolumeSize = openapi.VolumeSize
-type VolumeState = openapi.VolumeState
-type VolumeStore = openapi.VolumeStore
-type WrappedKeys = openapi.WrappedKeys
-type Writer = openapi.Writer
-type WriterID = openapi.WriterID
-type Continue = openapi.Continue
-type DaemonRef = openapi.DaemonRef
-type IdempotencyKey = openapi.IdempotencyKey
-type IfMatch = openapi.IfMatch
-type JobRef = openapi.JobRef
-type KeyRef = openapi.KeyRef
-type Limit = openapi.Limit
-type LogRef = openapi.LogRef
-type Prefer = openapi.Prefer
-type SinceSnapshot = openapi.SinceSnapshot
-type SnapshotRef = openapi.SnapshotRef
-type VolumeRef = openapi.VolumeRef
-type BadRequest = openapi.BadRequest
-type IdempotencyMismatch = openapi.IdempotencyMismatch
-type NotFound = openapi.NotFound
-type Other = openapi.Other
-type PreconditionFailed = openapi.PreconditionFailed
-type Unavailable = openapi.Unavailable
-type Unreadable = openapi.Unreadable
+type (
+	Backlog                = openapi.Backlog
+	Backup                 = openapi.Backup
+	BlockSize              = openapi.BlockSize
+	ClaimJobRequest        = openapi.ClaimJobRequest
+	ClaimTransferRequest   = openapi.ClaimTransferRequest
+	ClientAction           = openapi.ClientAction
+	ClientChange           = openapi.ClientChange
+	ClientConnection       = openapi.ClientConnection
+	ClientKey              = openapi.ClientKey
+	ClientState            = openapi.ClientState
+	Clone                  = openapi.Clone
+	CloneHold              = openapi.CloneHold
+	ClonedFrom             = openapi.ClonedFrom
+	CopyCount              = openapi.CopyCount
+	DaemonState            = openapi.DaemonState
+	Difference             = openapi.Difference
+	DifferenceKind         = openapi.DifferenceKind
+	DiskNumber             = openapi.DiskNumber
+	DiskRef                = openapi.DiskRef
+	DrainDiskRequest       = openapi.DrainDiskRequest
+	Epoch                  = openapi.Epoch
+	ExpiringClient         = openapi.ExpiringClient
+	Extent                 = openapi.Extent
+	ExtentList             = openapi.ExtentList
+	FailureDomain          = openapi.FailureDomain
+	FieldProblem           = openapi.FieldProblem
+	FormerStore            = openapi.FormerStore
+	GuestRates             = openapi.GuestRates
+	HostLoss               = openapi.HostLoss
+	HostName               = openapi.HostName
+	HostedGateway          = openapi.HostedGateway
+	ID                     = openapi.ID
+	Job                    = openapi.Job
+	JobClaim               = openapi.JobClaim
+	JobDamage              = openapi.JobDamage
+	JobKind                = openapi.JobKind
+	JobList                = openapi.JobList
+	JobNotice              = openapi.JobNotice
+	JobProgress            = openapi.JobProgress
+	JobReport              = openapi.JobReport
+	JobRequest             = openapi.JobRequest
+	JobResult              = openapi.JobResult
+	LostRange              = openapi.LostRange
+	JobState               = openapi.JobState
+	JobUpload              = openapi.JobUpload
+	JobVolume              = openapi.JobVolume
+	KeyID                  = openapi.KeyID
+	LSN                    = openapi.LSN
+	Labels                 = openapi.Labels
+	Log                    = openapi.Log
+	LogCapacity            = openapi.LogCapacity
+	LogState               = openapi.LogState
+	LostGateway            = openapi.LostGateway
+	MasterKeyName          = openapi.MasterKeyName
+	Media                  = openapi.Media
+	MoveCopyRequest        = openapi.MoveCopyRequest
+	NewestBackup           = openapi.NewestBackup
+	Nonce                  = openapi.Nonce
+	OperatorID             = openapi.OperatorID
+	OperatorPurpose        = openapi.OperatorPurpose
+	OperatorState          = openapi.OperatorState
+	OperatorStatus         = openapi.OperatorStatus
+	OperatorStatusReason   = openapi.OperatorStatusReason
+	OriginCopies           = openapi.OriginCopies
+	PartID                 = openapi.PartID
+	PlacementProblem       = openapi.PlacementProblem
+	PlacementRules         = openapi.PlacementRules
+	Plaintext              = openapi.Plaintext
+	Policy                 = openapi.Policy
+	PolicyName             = openapi.PolicyName
+	Problem                = openapi.Problem
+	ProblemType            = openapi.ProblemType
+	Protection             = openapi.Protection
+	Proxy                  = openapi.Proxy
+	ProxyAnnouncement      = openapi.ProxyAnnouncement
+	ProxyPeer              = openapi.ProxyPeer
+	ProxyRoute             = openapi.ProxyRoute
+	ProxyRoutes            = openapi.ProxyRoutes
+	Publication            = openapi.Publication
+	PublicationOrders      = openapi.PublicationOrders
+	PublicationReport      = openapi.PublicationReport
+	PublicationState       = openapi.PublicationState
+	PublishRequest         = openapi.PublishRequest
+	QuotaKind              = openapi.QuotaKind
+	ReconcileVolumeRequest = openapi.ReconcileVolumeRequest
+	RecordedJobRequest     = openapi.RecordedJobRequest
+	Replica                = openapi.Replica
+	ReplicaLacks           = openapi.ReplicaLacks
+	ReplicaState           = openapi.ReplicaState
+	ReplicaSummary         = openapi.ReplicaSummary
+	ReportedClient         = openapi.ReportedClient
+	ReportedClients        = openapi.ReportedClients
+	ReportedConnection     = openapi.ReportedConnection
+	ReportedGateway        = openapi.ReportedGateway
+	ReportedProxy          = openapi.ReportedProxy
+	RetiredVolume          = openapi.RetiredVolume
+	SetCopyPolicyRequest   = openapi.SetCopyPolicyRequest
+	SetVolumeLimitsRequest = openapi.SetVolumeLimitsRequest
+	Snapshot               = openapi.Snapshot
+	SnapshotName           = openapi.SnapshotName
+	SnapshotOf             = openapi.SnapshotOf
+	Space                  = openapi.Space
+	StandbySource          = openapi.StandbySource
+	TargetError            = openapi.TargetError
+	Tenure                 = openapi.Tenure
+	TransferAcceptance     = openapi.TransferAcceptance
+	TransferClaim          = openapi.TransferClaim
+	Transport              = openapi.Transport
+	UUID                   = openapi.UUID
+	UnfinishedImport       = openapi.UnfinishedImport
+	Volume                 = openapi.Volume
+	VolumeClient           = openapi.VolumeClient
+	VolumeClients          = openapi.VolumeClients
+	VolumeCopy             = openapi.VolumeCopy
+	VolumeCopyState        = openapi.VolumeCopyState
+	VolumeFlattenedAnswer  = openapi.VolumeFlattenedAnswer
+	VolumeFlattenedRequest = openapi.VolumeFlattenedRequest
+	VolumeHost             = openapi.VolumeHost
+	VolumeLimits           = openapi.VolumeLimits
+	VolumePart             = openapi.VolumePart
+	VolumeReport           = openapi.VolumeReport
+	VolumeSize             = openapi.VolumeSize
+	VolumeSpec             = openapi.VolumeSpec
+	VolumeState            = openapi.VolumeState
+	VolumeStore            = openapi.VolumeStore
+	WrappedKeys            = openapi.WrappedKeys
+	Writer                 = openapi.Writer
+	WriterID               = openapi.WriterID
+	Continue               = openapi.Continue
+	DaemonRef              = openapi.DaemonRef
+	IdempotencyKey         = openapi.IdempotencyKey
+	IfMatch                = openapi.IfMatch
+	JobRef                 = openapi.JobRef
+	KeyRef                 = openapi.KeyRef
+	Limit                  = openapi.Limit
+	LogRef                 = openapi.LogRef
+	Prefer                 = openapi.Prefer
+	SinceSnapshot          = openapi.SinceSnapshot
+	SnapshotRef            = openapi.SnapshotRef
+	VolumeRef              = openapi.VolumeRef
+	BadRequest             = openapi.BadRequest
+	IdempotencyMismatch    = openapi.IdempotencyMismatch
+	NotFound               = openapi.NotFound
+	Other                  = openapi.Other
+	PreconditionFailed     = openapi.PreconditionFailed
+	Unavailable            = openapi.Unavailable
+	Unreadable             = openapi.Unreadable
+)
 
-type ListJobsParams = openapi.ListJobsParams
-type CreateJobParams = openapi.CreateJobParams
-type CancelJobParams = openapi.CancelJobParams
-type GetJobParams = openapi.GetJobParams
-type UnpublishVolumeParams = openapi.UnpublishVolumeParams
-type ListSnapshotChangesParams = openapi.ListSnapshotChangesParams
+type (
+	ListJobsParams            = openapi.ListJobsParams
+	CreateJobParams           = openapi.CreateJobParams
+	CancelJobParams           = openapi.CancelJobParams
+	GetJobParams              = openapi.GetJobParams
+	UnpublishVolumeParams     = openapi.UnpublishVolumeParams
+	ListSnapshotChangesParams = openapi.ListSnapshotChangesParams
+)
 
-type DrainDiskJSONRequestBody = openapi.DrainDiskJSONRequestBody
-type AnnounceProxyJSONRequestBody = openapi.AnnounceProxyJSONRequestBody
-type ClaimJobJSONRequestBody = openapi.ClaimJobJSONRequestBody
-type CreateJobJSONRequestBody = openapi.CreateJobJSONRequestBody
-type ReportJobJSONRequestBody = openapi.ReportJobJSONRequestBody
-type ClaimTransferJSONRequestBody = openapi.ClaimTransferJSONRequestBody
-type ChangeVolumeClientJSONRequestBody = openapi.ChangeVolumeClientJSONRequestBody
-type MoveCopyJSONRequestBody = openapi.MoveCopyJSONRequestBody
-type SetCopyPolicyJSONRequestBody = openapi.SetCopyPolicyJSONRequestBody
-type VolumeFlattenedJSONRequestBody = openapi.VolumeFlattenedJSONRequestBody
-type PublishVolumeJSONRequestBody = openapi.PublishVolumeJSONRequestBody
-type ReportPublicationJSONRequestBody = openapi.ReportPublicationJSONRequestBody
-type ReconcileVolumeJSONRequestBody = openapi.ReconcileVolumeJSONRequestBody
+type (
+	DrainDiskJSONRequestBody          = openapi.DrainDiskJSONRequestBody
+	AnnounceProxyJSONRequestBody      = openapi.AnnounceProxyJSONRequestBody
+	ClaimJobJSONRequestBody           = openapi.ClaimJobJSONRequestBody
+	CreateJobJSONRequestBody          = openapi.CreateJobJSONRequestBody
+	ReportJobJSONRequestBody          = openapi.ReportJobJSONRequestBody
+	ClaimTransferJSONRequestBody      = openapi.ClaimTransferJSONRequestBody
+	ChangeVolumeClientJSONRequestBody = openapi.ChangeVolumeClientJSONRequestBody
+	MoveCopyJSONRequestBody           = openapi.MoveCopyJSONRequestBody
+	SetCopyPolicyJSONRequestBody      = openapi.SetCopyPolicyJSONRequestBody
+	VolumeFlattenedJSONRequestBody    = openapi.VolumeFlattenedJSONRequestBody
+	PublishVolumeJSONRequestBody      = openapi.PublishVolumeJSONRequestBody
+	ReportPublicationJSONRequestBody  = openapi.ReportPublicationJSONRequestBody
+	ReconcileVolumeJSONRequestBody    = openapi.ReconcileVolumeJSONRequestBody
+)
 
 // RequestEditorFn is the function signature for the RequestEditor callback function
 type RequestEditorFn func(ctx context.Context, req *http.Request) error
@@ -259,7 +267,6 @@ func WithRequestEditorFn(fn RequestEditorFn) ClientOption {
 
 // The interface specification for the client above.
 type ClientInterface interface {
-
 	// ForgetDisk Remove a former store disk from the cluster's list
 	//
 	// No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
@@ -1488,7 +1495,6 @@ func NewListJobsRequest(server string, params *ListJobsParams) (*http.Request, e
 		}
 
 		if params.Limit != nil {
-
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "limit", *params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int32"}); err != nil {
 				return nil, err
 			} else {
@@ -1496,11 +1502,9 @@ func NewListJobsRequest(server string, params *ListJobsParams) (*http.Request, e
 					rawQueryFragments = append(rawQueryFragments, qp)
 				}
 			}
-
 		}
 
 		if params.Continue != nil {
-
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "continue", *params.Continue, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
 				return nil, err
 			} else {
@@ -1508,7 +1512,6 @@ func NewListJobsRequest(server string, params *ListJobsParams) (*http.Request, e
 					rawQueryFragments = append(rawQueryFragments, qp)
 				}
 			}
-
 		}
 
 		if encoded := queryValues.Encode(); encoded != "" {
@@ -1691,7 +1694,6 @@ func NewGetJobRequest(server string, jobID JobRef, params *GetJobParams) (*http.
 	}
 
 	if params != nil {
-
 		if params.Prefer != nil {
 			var headerParam0 string
 
@@ -1702,7 +1704,6 @@ func NewGetJobRequest(server string, jobID JobRef, params *GetJobParams) (*http.
 
 			req.Header.Set("Prefer", headerParam0)
 		}
-
 	}
 
 	return req, nil
@@ -2285,7 +2286,6 @@ func NewListSnapshotChangesRequest(server string, volume VolumeRef, snapshot Sna
 		var rawQueryFragments []string
 
 		if params.Since != nil {
-
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "since", *params.Since, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
 				return nil, err
 			} else {
@@ -2293,11 +2293,9 @@ func NewListSnapshotChangesRequest(server string, volume VolumeRef, snapshot Sna
 					rawQueryFragments = append(rawQueryFragments, qp)
 				}
 			}
-
 		}
 
 		if params.Limit != nil {
-
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "limit", *params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int32"}); err != nil {
 				return nil, err
 			} else {
@@ -2305,11 +2303,9 @@ func NewListSnapshotChangesRequest(server string, volume VolumeRef, snapshot Sna
 					rawQueryFragments = append(rawQueryFragments, qp)
 				}
 			}
-
 		}
 
 		if params.Continue != nil {
-
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "continue", *params.Continue, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
 				return nil, err
 			} else {
@@ -2317,7 +2313,6 @@ func NewListSnapshotChangesRequest(server string, volume VolumeRef, snapshot Sna
 					rawQueryFragments = append(rawQueryFragments, qp)
 				}
 			}
-
 		}
 
 		if encoded := queryValues.Encode(); encoded != "" {
@@ -2377,7 +2372,6 @@ func WithBaseURL(baseURL string) ClientOption {
 
 // ClientWithResponsesInterface is the interface specification for the client with responses above.
 type ClientWithResponsesInterface interface {
-
 	// ForgetDiskWithResponse Remove a former store disk from the cluster's list
 	//
 	// No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
@@ -6621,7 +6615,6 @@ type MiddlewareFunc func(http.Handler) http.Handler
 
 // ForgetDisk operation middleware
 func (siw *ServerInterfaceWrapper) ForgetDisk(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6656,7 +6649,6 @@ func (siw *ServerInterfaceWrapper) ForgetDisk(w http.ResponseWriter, r *http.Req
 
 // DrainDisk operation middleware
 func (siw *ServerInterfaceWrapper) DrainDisk(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6691,7 +6683,6 @@ func (siw *ServerInterfaceWrapper) DrainDisk(w http.ResponseWriter, r *http.Requ
 
 // AnnounceProxy operation middleware
 func (siw *ServerInterfaceWrapper) AnnounceProxy(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6717,7 +6708,6 @@ func (siw *ServerInterfaceWrapper) AnnounceProxy(w http.ResponseWriter, r *http.
 
 // ClaimJob operation middleware
 func (siw *ServerInterfaceWrapper) ClaimJob(w http.ResponseWriter, r *http.Request) {
-
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.ClaimJob(w, r)
 	}))
@@ -6731,7 +6721,6 @@ func (siw *ServerInterfaceWrapper) ClaimJob(w http.ResponseWriter, r *http.Reque
 
 // ListJobs operation middleware
 func (siw *ServerInterfaceWrapper) ListJobs(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6803,7 +6792,6 @@ func (siw *ServerInterfaceWrapper) ListJobs(w http.ResponseWriter, r *http.Reque
 
 // CreateJob operation middleware
 func (siw *ServerInterfaceWrapper) CreateJob(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6882,7 +6870,6 @@ func (siw *ServerInterfaceWrapper) CreateJob(w http.ResponseWriter, r *http.Requ
 
 // CancelJob operation middleware
 func (siw *ServerInterfaceWrapper) CancelJob(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6924,7 +6911,6 @@ func (siw *ServerInterfaceWrapper) CancelJob(w http.ResponseWriter, r *http.Requ
 
 // GetJob operation middleware
 func (siw *ServerInterfaceWrapper) GetJob(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -6974,7 +6960,6 @@ func (siw *ServerInterfaceWrapper) GetJob(w http.ResponseWriter, r *http.Request
 
 // ReportJob operation middleware
 func (siw *ServerInterfaceWrapper) ReportJob(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7000,7 +6985,6 @@ func (siw *ServerInterfaceWrapper) ReportJob(w http.ResponseWriter, r *http.Requ
 
 // GetSpace operation middleware
 func (siw *ServerInterfaceWrapper) GetSpace(w http.ResponseWriter, r *http.Request) {
-
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.GetSpace(w, r)
 	}))
@@ -7014,7 +6998,6 @@ func (siw *ServerInterfaceWrapper) GetSpace(w http.ResponseWriter, r *http.Reque
 
 // ClaimTransfer operation middleware
 func (siw *ServerInterfaceWrapper) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
-
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.ClaimTransfer(w, r)
 	}))
@@ -7028,7 +7011,6 @@ func (siw *ServerInterfaceWrapper) ClaimTransfer(w http.ResponseWriter, r *http.
 
 // GetVolumeClients operation middleware
 func (siw *ServerInterfaceWrapper) GetVolumeClients(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7054,7 +7036,6 @@ func (siw *ServerInterfaceWrapper) GetVolumeClients(w http.ResponseWriter, r *ht
 
 // ChangeVolumeClient operation middleware
 func (siw *ServerInterfaceWrapper) ChangeVolumeClient(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7080,7 +7061,6 @@ func (siw *ServerInterfaceWrapper) ChangeVolumeClient(w http.ResponseWriter, r *
 
 // MoveCopy operation middleware
 func (siw *ServerInterfaceWrapper) MoveCopy(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7106,7 +7086,6 @@ func (siw *ServerInterfaceWrapper) MoveCopy(w http.ResponseWriter, r *http.Reque
 
 // SetCopyPolicy operation middleware
 func (siw *ServerInterfaceWrapper) SetCopyPolicy(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7132,7 +7111,6 @@ func (siw *ServerInterfaceWrapper) SetCopyPolicy(w http.ResponseWriter, r *http.
 
 // VolumeFlattened operation middleware
 func (siw *ServerInterfaceWrapper) VolumeFlattened(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7158,7 +7136,6 @@ func (siw *ServerInterfaceWrapper) VolumeFlattened(w http.ResponseWriter, r *htt
 
 // UnpublishVolume operation middleware
 func (siw *ServerInterfaceWrapper) UnpublishVolume(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7200,7 +7177,6 @@ func (siw *ServerInterfaceWrapper) UnpublishVolume(w http.ResponseWriter, r *htt
 
 // PublishVolume operation middleware
 func (siw *ServerInterfaceWrapper) PublishVolume(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7226,7 +7202,6 @@ func (siw *ServerInterfaceWrapper) PublishVolume(w http.ResponseWriter, r *http.
 
 // ReportPublication operation middleware
 func (siw *ServerInterfaceWrapper) ReportPublication(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7252,7 +7227,6 @@ func (siw *ServerInterfaceWrapper) ReportPublication(w http.ResponseWriter, r *h
 
 // ReconcileVolume operation middleware
 func (siw *ServerInterfaceWrapper) ReconcileVolume(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7278,7 +7252,6 @@ func (siw *ServerInterfaceWrapper) ReconcileVolume(w http.ResponseWriter, r *htt
 
 // ListSnapshotChanges operation middleware
 func (siw *ServerInterfaceWrapper) ListSnapshotChanges(w http.ResponseWriter, r *http.Request) {
-
 	var err error
 	_ = err
 
@@ -7563,8 +7536,7 @@ type ForgetDiskResponseObject interface {
 	VisitForgetDiskResponse(w http.ResponseWriter) error
 }
 
-type ForgetDisk204Response struct {
-}
+type ForgetDisk204Response struct{}
 
 func (response ForgetDisk204Response) VisitForgetDiskResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -7576,7 +7548,6 @@ type ForgetDisk400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ForgetDisk400ApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7592,7 +7563,6 @@ type ForgetDisk404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ForgetDisk404ApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7606,7 +7576,6 @@ func (response ForgetDisk404ApplicationProblemPlusJSONResponse) VisitForgetDiskR
 type ForgetDisk409ApplicationProblemPlusJSONResponse Problem
 
 func (response ForgetDisk409ApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7622,7 +7591,6 @@ type ForgetDisk503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ForgetDisk503ApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7640,7 +7608,6 @@ type ForgetDiskdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ForgetDiskdefaultApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7661,8 +7628,7 @@ type DrainDiskResponseObject interface {
 	VisitDrainDiskResponse(w http.ResponseWriter) error
 }
 
-type DrainDisk204Response struct {
-}
+type DrainDisk204Response struct{}
 
 func (response DrainDisk204Response) VisitDrainDiskResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -7674,7 +7640,6 @@ type DrainDisk400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DrainDisk400ApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7690,7 +7655,6 @@ type DrainDisk404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DrainDisk404ApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7704,7 +7668,6 @@ func (response DrainDisk404ApplicationProblemPlusJSONResponse) VisitDrainDiskRes
 type DrainDisk409ApplicationProblemPlusJSONResponse Problem
 
 func (response DrainDisk409ApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7720,7 +7683,6 @@ type DrainDisk503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DrainDisk503ApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7738,7 +7700,6 @@ type DrainDiskdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DrainDiskdefaultApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7761,7 +7722,6 @@ type AnnounceProxyResponseObject interface {
 type AnnounceProxy200JSONResponse ProxyRoutes
 
 func (response AnnounceProxy200JSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7777,7 +7737,6 @@ type AnnounceProxy400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response AnnounceProxy400ApplicationProblemPlusJSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7793,7 +7752,6 @@ type AnnounceProxy404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response AnnounceProxy404ApplicationProblemPlusJSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7809,7 +7767,6 @@ type AnnounceProxy503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response AnnounceProxy503ApplicationProblemPlusJSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7827,7 +7784,6 @@ type AnnounceProxydefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response AnnounceProxydefaultApplicationProblemPlusJSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7849,7 +7805,6 @@ type ClaimJobResponseObject interface {
 type ClaimJob200JSONResponse JobClaim
 
 func (response ClaimJob200JSONResponse) VisitClaimJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7865,7 +7820,6 @@ type ClaimJob400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimJob400ApplicationProblemPlusJSONResponse) VisitClaimJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7881,7 +7835,6 @@ type ClaimJob404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimJob404ApplicationProblemPlusJSONResponse) VisitClaimJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7897,7 +7850,6 @@ type ClaimJob503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimJob503ApplicationProblemPlusJSONResponse) VisitClaimJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7915,7 +7867,6 @@ type ClaimJobdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimJobdefaultApplicationProblemPlusJSONResponse) VisitClaimJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7944,7 +7895,6 @@ type ListJobs200JSONResponse struct {
 }
 
 func (response ListJobs200JSONResponse) VisitListJobsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7961,7 +7911,6 @@ type ListJobs400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListJobs400ApplicationProblemPlusJSONResponse) VisitListJobsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7978,7 +7927,6 @@ type ListJobsdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListJobsdefaultApplicationProblemPlusJSONResponse) VisitListJobsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8001,7 +7949,6 @@ type CreateJobResponseObject interface {
 type CreateJob200JSONResponse Job
 
 func (response CreateJob200JSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8022,7 +7969,6 @@ type CreateJob202JSONResponse struct {
 }
 
 func (response CreateJob202JSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8039,7 +7985,6 @@ type CreateJob400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CreateJob400ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8055,7 +8000,6 @@ type CreateJob404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CreateJob404ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8069,7 +8013,6 @@ func (response CreateJob404ApplicationProblemPlusJSONResponse) VisitCreateJobRes
 type CreateJob409ApplicationProblemPlusJSONResponse Problem
 
 func (response CreateJob409ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8085,7 +8028,6 @@ type CreateJob412ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CreateJob412ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8101,7 +8043,6 @@ type CreateJob422ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CreateJob422ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8115,7 +8056,6 @@ func (response CreateJob422ApplicationProblemPlusJSONResponse) VisitCreateJobRes
 type CreateJob429ApplicationProblemPlusJSONResponse Problem
 
 func (response CreateJob429ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8131,7 +8071,6 @@ type CreateJob503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CreateJob503ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8149,7 +8088,6 @@ type CreateJobdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CreateJobdefaultApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8172,7 +8110,6 @@ type CancelJobResponseObject interface {
 type CancelJob200JSONResponse Job
 
 func (response CancelJob200JSONResponse) VisitCancelJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8188,7 +8125,6 @@ type CancelJob400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CancelJob400ApplicationProblemPlusJSONResponse) VisitCancelJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8204,7 +8140,6 @@ type CancelJob404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CancelJob404ApplicationProblemPlusJSONResponse) VisitCancelJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8218,7 +8153,6 @@ func (response CancelJob404ApplicationProblemPlusJSONResponse) VisitCancelJobRes
 type CancelJob409ApplicationProblemPlusJSONResponse Problem
 
 func (response CancelJob409ApplicationProblemPlusJSONResponse) VisitCancelJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8234,7 +8168,6 @@ type CancelJob503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CancelJob503ApplicationProblemPlusJSONResponse) VisitCancelJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8252,7 +8185,6 @@ type CancelJobdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CancelJobdefaultApplicationProblemPlusJSONResponse) VisitCancelJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8275,7 +8207,6 @@ type GetJobResponseObject interface {
 type GetJob200JSONResponse Job
 
 func (response GetJob200JSONResponse) VisitGetJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8291,7 +8222,6 @@ type GetJob400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetJob400ApplicationProblemPlusJSONResponse) VisitGetJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8307,7 +8237,6 @@ type GetJob404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetJob404ApplicationProblemPlusJSONResponse) VisitGetJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8323,7 +8252,6 @@ type GetJob503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetJob503ApplicationProblemPlusJSONResponse) VisitGetJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8341,7 +8269,6 @@ type GetJobdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetJobdefaultApplicationProblemPlusJSONResponse) VisitGetJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8364,7 +8291,6 @@ type ReportJobResponseObject interface {
 type ReportJob200JSONResponse Job
 
 func (response ReportJob200JSONResponse) VisitReportJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8380,7 +8306,6 @@ type ReportJob400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportJob400ApplicationProblemPlusJSONResponse) VisitReportJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8396,7 +8321,6 @@ type ReportJob404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportJob404ApplicationProblemPlusJSONResponse) VisitReportJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8410,7 +8334,6 @@ func (response ReportJob404ApplicationProblemPlusJSONResponse) VisitReportJobRes
 type ReportJob409ApplicationProblemPlusJSONResponse Problem
 
 func (response ReportJob409ApplicationProblemPlusJSONResponse) VisitReportJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8426,7 +8349,6 @@ type ReportJob503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportJob503ApplicationProblemPlusJSONResponse) VisitReportJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8444,7 +8366,6 @@ type ReportJobdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportJobdefaultApplicationProblemPlusJSONResponse) VisitReportJobResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8455,8 +8376,7 @@ func (response ReportJobdefaultApplicationProblemPlusJSONResponse) VisitReportJo
 	return err
 }
 
-type GetSpaceRequestObject struct {
-}
+type GetSpaceRequestObject struct{}
 
 type GetSpaceResponseObject interface {
 	VisitGetSpaceResponse(w http.ResponseWriter) error
@@ -8465,7 +8385,6 @@ type GetSpaceResponseObject interface {
 type GetSpace200JSONResponse Space
 
 func (response GetSpace200JSONResponse) VisitGetSpaceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8482,7 +8401,6 @@ type GetSpacedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetSpacedefaultApplicationProblemPlusJSONResponse) VisitGetSpaceResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8504,7 +8422,6 @@ type ClaimTransferResponseObject interface {
 type ClaimTransfer200JSONResponse TransferClaim
 
 func (response ClaimTransfer200JSONResponse) VisitClaimTransferResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8520,7 +8437,6 @@ type ClaimTransfer400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimTransfer400ApplicationProblemPlusJSONResponse) VisitClaimTransferResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8536,7 +8452,6 @@ type ClaimTransfer503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimTransfer503ApplicationProblemPlusJSONResponse) VisitClaimTransferResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8554,7 +8469,6 @@ type ClaimTransferdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimTransferdefaultApplicationProblemPlusJSONResponse) VisitClaimTransferResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8576,7 +8490,6 @@ type GetVolumeClientsResponseObject interface {
 type GetVolumeClients200JSONResponse VolumeClients
 
 func (response GetVolumeClients200JSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8592,7 +8505,6 @@ type GetVolumeClients400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeClients400ApplicationProblemPlusJSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8608,7 +8520,6 @@ type GetVolumeClients404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeClients404ApplicationProblemPlusJSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8624,7 +8535,6 @@ type GetVolumeClients503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeClients503ApplicationProblemPlusJSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8642,7 +8552,6 @@ type GetVolumeClientsdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeClientsdefaultApplicationProblemPlusJSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8665,7 +8574,6 @@ type ChangeVolumeClientResponseObject interface {
 type ChangeVolumeClient200JSONResponse VolumeClients
 
 func (response ChangeVolumeClient200JSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8681,7 +8589,6 @@ type ChangeVolumeClient400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ChangeVolumeClient400ApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8697,7 +8604,6 @@ type ChangeVolumeClient404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ChangeVolumeClient404ApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8711,7 +8617,6 @@ func (response ChangeVolumeClient404ApplicationProblemPlusJSONResponse) VisitCha
 type ChangeVolumeClient409ApplicationProblemPlusJSONResponse Problem
 
 func (response ChangeVolumeClient409ApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8727,7 +8632,6 @@ type ChangeVolumeClient503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ChangeVolumeClient503ApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8745,7 +8649,6 @@ type ChangeVolumeClientdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ChangeVolumeClientdefaultApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8768,7 +8671,6 @@ type MoveCopyResponseObject interface {
 type MoveCopy202JSONResponse OperatorStatus
 
 func (response MoveCopy202JSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8784,7 +8686,6 @@ type MoveCopy400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response MoveCopy400ApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8800,7 +8701,6 @@ type MoveCopy404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response MoveCopy404ApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8814,7 +8714,6 @@ func (response MoveCopy404ApplicationProblemPlusJSONResponse) VisitMoveCopyRespo
 type MoveCopy409ApplicationProblemPlusJSONResponse Problem
 
 func (response MoveCopy409ApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8830,7 +8729,6 @@ type MoveCopy503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response MoveCopy503ApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8848,7 +8746,6 @@ type MoveCopydefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response MoveCopydefaultApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8868,8 +8765,7 @@ type SetCopyPolicyResponseObject interface {
 	VisitSetCopyPolicyResponse(w http.ResponseWriter) error
 }
 
-type SetCopyPolicy204Response struct {
-}
+type SetCopyPolicy204Response struct{}
 
 func (response SetCopyPolicy204Response) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -8881,7 +8777,6 @@ type SetCopyPolicy400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetCopyPolicy400ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8897,7 +8792,6 @@ type SetCopyPolicy404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetCopyPolicy404ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8911,7 +8805,6 @@ func (response SetCopyPolicy404ApplicationProblemPlusJSONResponse) VisitSetCopyP
 type SetCopyPolicy409ApplicationProblemPlusJSONResponse Problem
 
 func (response SetCopyPolicy409ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8927,7 +8820,6 @@ type SetCopyPolicy412ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetCopyPolicy412ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8943,7 +8835,6 @@ type SetCopyPolicy503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetCopyPolicy503ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8961,7 +8852,6 @@ type SetCopyPolicydefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetCopyPolicydefaultApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8984,7 +8874,6 @@ type VolumeFlattenedResponseObject interface {
 type VolumeFlattened200JSONResponse VolumeFlattenedAnswer
 
 func (response VolumeFlattened200JSONResponse) VisitVolumeFlattenedResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9000,7 +8889,6 @@ type VolumeFlattened400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response VolumeFlattened400ApplicationProblemPlusJSONResponse) VisitVolumeFlattenedResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9014,7 +8902,6 @@ func (response VolumeFlattened400ApplicationProblemPlusJSONResponse) VisitVolume
 type VolumeFlattened404ApplicationProblemPlusJSONResponse Problem
 
 func (response VolumeFlattened404ApplicationProblemPlusJSONResponse) VisitVolumeFlattenedResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9028,7 +8915,6 @@ func (response VolumeFlattened404ApplicationProblemPlusJSONResponse) VisitVolume
 type VolumeFlattened409ApplicationProblemPlusJSONResponse Problem
 
 func (response VolumeFlattened409ApplicationProblemPlusJSONResponse) VisitVolumeFlattenedResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9044,7 +8930,6 @@ type VolumeFlattened503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response VolumeFlattened503ApplicationProblemPlusJSONResponse) VisitVolumeFlattenedResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9062,7 +8947,6 @@ type VolumeFlatteneddefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response VolumeFlatteneddefaultApplicationProblemPlusJSONResponse) VisitVolumeFlattenedResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9082,8 +8966,7 @@ type UnpublishVolumeResponseObject interface {
 	VisitUnpublishVolumeResponse(w http.ResponseWriter) error
 }
 
-type UnpublishVolume204Response struct {
-}
+type UnpublishVolume204Response struct{}
 
 func (response UnpublishVolume204Response) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -9095,7 +8978,6 @@ type UnpublishVolume400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnpublishVolume400ApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9111,7 +8993,6 @@ type UnpublishVolume404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnpublishVolume404ApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9125,7 +9006,6 @@ func (response UnpublishVolume404ApplicationProblemPlusJSONResponse) VisitUnpubl
 type UnpublishVolume409ApplicationProblemPlusJSONResponse Problem
 
 func (response UnpublishVolume409ApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9141,7 +9021,6 @@ type UnpublishVolume503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnpublishVolume503ApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9159,7 +9038,6 @@ type UnpublishVolumedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnpublishVolumedefaultApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9182,7 +9060,6 @@ type PublishVolumeResponseObject interface {
 type PublishVolume200JSONResponse Publication
 
 func (response PublishVolume200JSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9198,7 +9075,6 @@ type PublishVolume400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response PublishVolume400ApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9214,7 +9090,6 @@ type PublishVolume404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response PublishVolume404ApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9228,7 +9103,6 @@ func (response PublishVolume404ApplicationProblemPlusJSONResponse) VisitPublishV
 type PublishVolume409ApplicationProblemPlusJSONResponse Problem
 
 func (response PublishVolume409ApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9244,7 +9118,6 @@ type PublishVolume503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response PublishVolume503ApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9262,7 +9135,6 @@ type PublishVolumedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response PublishVolumedefaultApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9285,7 +9157,6 @@ type ReportPublicationResponseObject interface {
 type ReportPublication200JSONResponse PublicationOrders
 
 func (response ReportPublication200JSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9301,7 +9172,6 @@ type ReportPublication400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportPublication400ApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9317,7 +9187,6 @@ type ReportPublication404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportPublication404ApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9331,7 +9200,6 @@ func (response ReportPublication404ApplicationProblemPlusJSONResponse) VisitRepo
 type ReportPublication409ApplicationProblemPlusJSONResponse Problem
 
 func (response ReportPublication409ApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9347,7 +9215,6 @@ type ReportPublication503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportPublication503ApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9365,7 +9232,6 @@ type ReportPublicationdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportPublicationdefaultApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9388,7 +9254,6 @@ type ReconcileVolumeResponseObject interface {
 type ReconcileVolume200JSONResponse Volume
 
 func (response ReconcileVolume200JSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9404,7 +9269,6 @@ type ReconcileVolume400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReconcileVolume400ApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9420,7 +9284,6 @@ type ReconcileVolume404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReconcileVolume404ApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9434,7 +9297,6 @@ func (response ReconcileVolume404ApplicationProblemPlusJSONResponse) VisitReconc
 type ReconcileVolume409ApplicationProblemPlusJSONResponse Problem
 
 func (response ReconcileVolume409ApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9450,7 +9312,6 @@ type ReconcileVolume503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReconcileVolume503ApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9468,7 +9329,6 @@ type ReconcileVolumedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReconcileVolumedefaultApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9492,7 +9352,6 @@ type ListSnapshotChangesResponseObject interface {
 type ListSnapshotChanges200JSONResponse ExtentList
 
 func (response ListSnapshotChanges200JSONResponse) VisitListSnapshotChangesResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9508,7 +9367,6 @@ type ListSnapshotChanges400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListSnapshotChanges400ApplicationProblemPlusJSONResponse) VisitListSnapshotChangesResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9524,7 +9382,6 @@ type ListSnapshotChanges404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListSnapshotChanges404ApplicationProblemPlusJSONResponse) VisitListSnapshotChangesResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9540,7 +9397,6 @@ type ListSnapshotChanges409ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListSnapshotChanges409ApplicationProblemPlusJSONResponse) VisitListSnapshotChangesResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9556,7 +9412,6 @@ type ListSnapshotChanges503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListSnapshotChanges503ApplicationProblemPlusJSONResponse) VisitListSnapshotChangesResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9574,7 +9429,6 @@ type ListSnapshotChangesdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListSnapshotChangesdefaultApplicationProblemPlusJSONResponse) VisitListSnapshotChangesResponse(w http.ResponseWriter) error {
-
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9652,8 +9506,10 @@ type StrictServerInterface interface {
 	ListSnapshotChanges(ctx context.Context, request ListSnapshotChangesRequestObject) (ListSnapshotChangesResponseObject, error)
 }
 
-type StrictHandlerFunc func(ctx context.Context, w http.ResponseWriter, r *http.Request, request any) (any, error)
-type StrictMiddlewareFunc func(f StrictHandlerFunc, operationID string) StrictHandlerFunc
+type (
+	StrictHandlerFunc    func(ctx context.Context, w http.ResponseWriter, r *http.Request, request any) (any, error)
+	StrictMiddlewareFunc func(f StrictHandlerFunc, operationID string) StrictHandlerFunc
+)
 
 type StrictHTTPServerOptions struct {
 	RequestErrorHandlerFunc  func(w http.ResponseWriter, r *http.Request, err error)

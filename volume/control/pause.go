@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
@@ -35,7 +36,20 @@ func (s *Snapshots) groupStep(ctx context.Context, id format.ID, t *openapi.Snap
 	case uint64(t.Epoch) != s.g.Epoch: // the former gateway may have paused already, and writes have followed
 		return fmt.Errorf("the pause is for the gateway of epoch %d, and this one has epoch %d; try again", t.Epoch, s.g.Epoch)
 	default:
-		err = disk.PauseWrites(id)
+		err = s.pause(ctx, disk, id)
+	}
+	return err
+}
+
+// pause makes sure that an ID which says frozen is true. The snapshot is the disk as the pause finds it, so the freeze
+// must have lasted until after the pause began.
+func (s *Snapshots) pause(ctx context.Context, disk pausingDisk, id format.ID) error {
+	if err := disk.PauseWrites(id); err != nil || !imported.IsFrozen(id) {
+		return err
+	}
+	err := s.guest.Check(ctx)
+	if err != nil {
+		disk.ResumeWrites(id)
 	}
 	return err
 }

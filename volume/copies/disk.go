@@ -52,7 +52,7 @@ type Options struct {
 	Spare func() uint64
 	// MaxFill returns up to how many percent rebuilds, moves and jobs may fill the disk. It must not wait. Nil or 0: 90.
 	MaxFill func() int
-	// Unneeded reports whether a copy has left its volume for good, so that it must not be created. Nil: none has.
+	// Unneeded reports whether a copy has left its volume permanently, and must not be created. Nil: none has.
 	Unneeded func(copyID string) bool
 	// Known is the newest incarnation that the daemon knows, from [Status], if any. A newly formatted disk has another ID, and is accepted. One
 	// that was used before Known is not.

@@ -50,12 +50,27 @@ func (m *Manager) InitTargetWithCA(ctx context.Context, name, place, ca string) 
 // Like the other methods for backups, it needs the target's file in [Options.Targets], and no cluster. Jobs make
 // backups, and restore them to volumes.
 func (m *Manager) ListBackups(ctx context.Context, target string, of SnapshotName) ([]openapi.Backup, error) {
-	return m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
+	return m.list(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
 		if of.Volume == "" {
 			defer t.noteRemains(ctx)
 		}
 		return t.List(ctx, of.query(nil))
 	})
+}
+
+// list is inTarget for a result with all details.
+func (m *Manager) list(
+	ctx context.Context, target string, do func(*openTarget) ([]*backup.Backup, error),
+) ([]openapi.Backup, error) {
+	var found []*backup.Backup
+	_, err := m.inTarget(ctx, target, func(t *openTarget) (_ []*backup.Backup, err error) {
+		found, err = do(t)
+		return nil, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return backup.Listed(found), nil
 }
 
 func (t *openTarget) noteRemains(ctx context.Context) {
@@ -93,6 +108,21 @@ func (m *Manager) DeleteBackups(ctx context.Context, target string, of SnapshotN
 func (m *Manager) ExportBackup(
 	ctx context.Context, target string, of SnapshotName, out io.Writer,
 ) (*openapi.Backup, error) {
+	written, _, err := m.exportBackup(ctx, target, of, out, false)
+	return written, err
+}
+
+// SalvageBackup is [Manager.ExportBackup], but continues past damage. It returns the parts of the image that may have
+// older data or zeroes.
+func (m *Manager) SalvageBackup(
+	ctx context.Context, target string, of SnapshotName, out io.Writer,
+) (*openapi.Backup, []openapi.LostRange, error) {
+	return m.exportBackup(ctx, target, of, out, true)
+}
+
+func (m *Manager) exportBackup(
+	ctx context.Context, target string, of SnapshotName, out io.Writer, skipsDamage bool,
+) (_ *openapi.Backup, lost []openapi.LostRange, _ error) {
 	written, err := m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
 		t.Outlast = commandOutageTime
 		found, err := t.findExactly(ctx, of.query(nil))
@@ -100,19 +130,35 @@ func (m *Manager) ExportBackup(
 			return nil, err
 		}
 		b := backup.Newest(found, of.Volume)
-		err = t.WriteImage(ctx, b, out)
+		if skipsDamage {
+			err = t.salvage(ctx, b)
+		}
+		if lost = t.lost; err == nil {
+			err = t.WriteImage(ctx, b, out)
+		}
 		t.tellOfDamage(ctx, b, err)
 		return []*backup.Backup{b}, err
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return &written[0], nil
+	return &written[0], lost, nil
+}
+
+// salvage prepares a restore that continues past damage.
+func (t *openTarget) salvage(ctx context.Context, b *backup.Backup) (err error) {
+	if t.lost, err = t.Salvage(ctx, b, t.notes); len(t.lost) > 0 {
+		t.tellCluster(ctx, []*backup.Backup{b})
+	}
+	return err
 }
 
 // sendBackups answers an API server that lists a target for a client.
 func (m *Manager) sendBackups(ctx context.Context, r transfer.Request, out io.Writer) error {
-	all, err := m.inTarget(ctx, r.Target, func(t *openTarget) ([]*backup.Backup, error) {
+	all, err := m.list(ctx, r.Target, func(t *openTarget) ([]*backup.Backup, error) {
+		if r.Admin && !r.NewestAfter.IsZero() {
+			return t.ListNewest(ctx, r.NewestAfter)
+		}
 		return t.List(ctx, backup.Query{Volume: r.Volume, Owns: rightsOf(r.Client, r.Groups, r.Admin)})
 	})
 	if err != nil {
@@ -139,7 +185,8 @@ type openTarget struct {
 	*backup.Target
 	m      *Manager // shows no progress, because only the target knows how much is left
 	notes  *feedback.Sink
-	caller identity.Principal // see backup.Site
+	caller identity.Principal  // see backup.Site
+	lost   []openapi.LostRange // by salvage
 }
 
 // inTarget runs an operation on a target, and shows its progress.

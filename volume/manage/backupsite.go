@@ -40,6 +40,26 @@ func (t *openTarget) site(ctx context.Context, volumeID string, primary bool) (*
 	}, nil
 }
 
+// addPolicies gives a site what its backups record of its policies.
+func (t *openTarget) addPolicies(ctx context.Context, s *backup.Site) error {
+	api := apiclient.ManageOps(t.m.cluster.API)
+	if s.Record.Together != "" {
+		has, err := apicall.Answer[openapi.Protection](api.GetProtectionWithResponse(ctx, s.Description.VolumeID))
+		if s.Record.Partners = has.Partners; err != nil {
+			return err
+		}
+	}
+	for _, name := range s.Record.Policies {
+		p, err := apicall.Answer[openapi.Policy](api.GetPolicyWithResponse(ctx, name))
+		if p.Volumes, p.RetentionPaused = 0, false; err == nil {
+			s.Policies = append(s.Policies, p)
+		} else if !openapi.IsProblem(err, openapi.ProblemNotFound) {
+			return err
+		}
+	}
+	return nil
+}
+
 // siteVolume implements backup.Volume.
 type siteVolume struct {
 	m       *Manager

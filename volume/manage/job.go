@@ -130,6 +130,7 @@ func (m *Manager) doJob(ctx context.Context, c *owner.Claim, as *gateway.Owner, 
 		result, err = nil, j.verdictOn(err, as)
 	}
 	j.dropPartial(claimed, err)
+	j.undoInPlace(claimed, err)
 	return result, err
 }
 

@@ -20,7 +20,7 @@ func withTarget(work targetWork) func(*job, context.Context) (*openapi.JobResult
 	return func(j *job, ctx context.Context) (*openapi.JobResult, error) {
 		r, opened := &openapi.JobResult{}, false
 		do := func(t *openTarget) ([]*backup.Backup, error) {
-			defer func() { r.Warnings = t.notes.Warnings() }()
+			defer func() { r.Warnings, r.Lost = t.notes.Warnings(), t.lost }()
 			opened = true
 			if j.Job.Policy == nil {
 				t.caller = j.creator()
@@ -78,41 +78,55 @@ func (j *job) backup(ctx context.Context, t *openTarget) ([]*backup.Backup, erro
 	if p := j.Job.Policy; err == nil && p != nil {
 		policy, err = scheduleOf(p)
 	}
+	if err == nil {
+		err = t.addPolicies(ctx, s)
+	}
 	if err != nil {
 		return nil, err
 	}
 	id := j.volume.SnapshotID
 	if id == "" {
-		if id, err = j.snapshotForBackup(ctx, t.m); err != nil {
+		own, err := j.ownSnapshot(ctx, t.m, "backup:")
+		if err != nil {
 			return nil, err
 		}
+		id = own.SnapshotID
 	}
 	made, err := s.Backup(ctx, id, policy)
 	return []*backup.Backup{made}, err
 }
 
-// snapshotForBackup takes a snapshot whose name follows from the job, so that a later owner continues its backup.
-func (j *job) snapshotForBackup(ctx context.Context, m *Manager) (id string, _ error) {
-	name := "backup:" + j.Job.CreatedAt.UTC().Format("20060102T150405Z") + ":" + j.Job.JobID[len(j.Job.JobID)-4:]
-	made, err := m.CreateSnapshot(ctx, SnapshotName{j.volume.VolumeID, name})
-	if err == nil {
-		return made.Snapshot.SnapshotID, nil
-	} else if !errors.Is(err, ErrExists) {
-		return "", err
-	}
+// ownSnapshotName follows from the job, so that a later owner finds the snapshot.
+func (j *job) ownSnapshotName(prefix string) string {
+	return prefix + j.Job.CreatedAt.UTC().Format("20060102T150405Z") + ":" + j.Job.JobID[len(j.Job.JobID)-4:]
+}
+
+// ownSnapshot takes a snapshot for the job, unless an earlier owner has done so.
+func (j *job) ownSnapshot(ctx context.Context, m *Manager, prefix string) (*openapi.Snapshot, error) {
 	c, err := findTarget(ctx, m.begin(), j.volume.VolumeID)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	found, err := c.findSnapshot(ctx, name)
-	if err != nil {
-		return "", err
+	name := j.ownSnapshotName(prefix)
+	if found, err := c.findSnapshot(ctx, name); !errors.Is(err, ErrNotFound) {
+		return found, err
 	}
-	return found.SnapshotID, nil
+	made, err := m.CreateSnapshot(ctx, SnapshotName{j.volume.VolumeID, name})
+	if errors.Is(err, ErrExists) {
+		return c.findSnapshot(ctx, name)
+	} else if err != nil {
+		return nil, err
+	}
+	return &made.Snapshot, nil
 }
 
 func (j *job) verify(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
-	return t.verify(ctx, j.query(j.request.Volume, j.request.Snapshot))
+	read, err := t.verify(ctx, j.query(j.request.Volume, j.request.Snapshot))
+	if err == nil && j.Job.Policy != nil {
+		done := openapi.ReportProtectionRequest{Target: t.Name, Verified: true}
+		err = (&siteVolume{m: t.m, id: j.volume.VolumeID}).Report(ctx, done)
+	}
+	return read, err
 }
 
 func (j *job) deleteBackup(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
@@ -134,6 +148,9 @@ func (j *job) follow(ctx context.Context, t *openTarget) ([]*backup.Backup, erro
 
 func (j *job) demote(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
 	s, err := t.site(ctx, j.volume.VolumeID, false)
+	if err == nil {
+		err = t.addPolicies(ctx, s)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
@@ -80,13 +81,19 @@ func (j *job) snapshotInTime(ctx context.Context, group []*groupMember) error {
 		ctx, cancel = context.WithDeadline(ctx, j.deadline)
 		defer cancel()
 	}
+	if j.freezes() {
+		return j.snapshotFrozen(ctx, group)
+	}
 	return snapshotTogether(ctx, group)
 }
 
 // deleteEarlier deletes the snapshot that an earlier attempt of the job has taken. Only an idle
 // volume itself knows of a snapshot whose owner has died.
 func (c *groupMember) deleteEarlier(ctx context.Context) error {
-	isEarlier := func(id uuid.UUID) bool { return [jobPart]byte(id[:]) == [jobPart]byte(c.id[:]) }
+	isEarlier := func(id uuid.UUID) bool {
+		theirs, ours := imported.Frozen(id), imported.Frozen(c.id)
+		return [jobPart]byte(theirs[:]) == [jobPart]byte(ours[:])
+	}
 	if c.volume.State != openapi.VolumeServed {
 		return c.openGateway(ctx, "", func(g *gateway.Gateway) (err error) {
 			for _, s := range g.Volume.Snapshots() {

@@ -33,6 +33,7 @@ func jobFuncs() map[openapi.JobKind]jobFunc {
 		openapi.JobDelete:         (*job).delete,
 		openapi.JobBackup:         withTarget((*job).backup),
 		openapi.JobRestore:        withTarget((*job).restore),
+		openapi.JobRestoreInPlace: withTarget((*job).restoreInPlace),
 		openapi.JobVerify:         withTarget((*job).verify),
 		openapi.JobDeleteBackup:   withTarget((*job).deleteBackup),
 		openapi.JobFollow:         withTarget((*job).follow),

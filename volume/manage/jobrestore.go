@@ -71,6 +71,18 @@ func (j *job) restoreDisk(ctx context.Context, t *openTarget) (*backup.Backup, e
 			return found[i], nil
 		}
 	}
+	if j.request.SkipDamage {
+		if err := t.salvage(ctx, b); err != nil {
+			return nil, err
+		}
+		for _, s := range left { // a salvage has positions and a snapshot of its own
+			if at := backup.Position(imported.Identity(s.ID)); imported.IsMark(s.ID) && b.Has(at) {
+				from = at
+			} else if !imported.IsMark(s.ID) && b.IsOf(s.ID) {
+				return b, nil
+			}
+		}
+	}
 	if j.request.Standby {
 		if err := t.MayFollow(ctx, q, b); err != nil {
 			return nil, err
@@ -126,14 +138,14 @@ func (j *job) inheritedFrom(ctx context.Context, b *backup.Backup) (spec.Spec, e
 	switch original, err := j.Find(ctx, b.Volume.VolumeID); {
 	case err == nil:
 		// Whoever has lost the original gets no rights on its copy. In the original's group, a copy for a drill would
-		// delay the guest's snapshots.
+		// delay the guest's snapshots. A claim has one volume.
 		former.Groups = slices.DeleteFunc(slices.Clone(former.Groups), func(g string) bool {
 			return !slices.Contains(original.Log.Groups, g)
 		})
 		if former.Owner != original.Log.Owner {
 			former.Owner = ""
 		}
-		former.Together = ""
+		former.Together, former.Claim = "", ""
 		if original.Limits.Locked || former.Limits.Locked { // an admin's present decision counts
 			former.Limits = openapi.SetVolumeLimitsRequest(original.Limits)
 		}

@@ -14,7 +14,7 @@ import (
 
 // snapshot takes the snapshot with the job's ID, unless an earlier owner has done so.
 func (j *job) snapshot(ctx context.Context) (*openapi.JobResult, error) {
-	if len(j.Job.Volumes) > 1 {
+	if len(j.Job.Volumes) > 1 || j.freezes() {
 		return j.snapshotGroup(ctx)
 	}
 	c, err := findTarget(ctx, j.begin(), j.volume.VolumeID)

@@ -56,6 +56,8 @@ type GatewayOptions struct {
 	PageCache bool
 	// NoStaging has large writes go through the log like small ones, and not straight to the store disks.
 	NoStaging bool
+	// FreezeSocket is the socket of `graven freezer`, through which policies freeze the guest; "" for none.
+	FreezeSocket string
 	// MemoryBudget bounds the logs, buffers and caches of all gateways that this user runs on this host, in bytes; at
 	// least 64 MiB. If it is 0, a process that is [Options.Dedicated] has a 32nd of the host's memory and at least
 	// 512 MiB, and another process takes no part in the budget.
@@ -136,7 +138,7 @@ func (m *Manager) start(ctx context.Context, name string, o GatewayOptions, fenc
 		Socket: o.Socket, SocketUser: o.SocketUser, Migration: migration, Takeover: o.Takeover, Attached: o.Attached, Monitor: monitor,
 		ReadCache: o.ReadCache, ReadCacheSize: size, MapOnlySnapshots: o.MapOnlySnapshots, PageCache: o.PageCache, NoStaging: o.NoStaging,
 		Program: fenced != nil, Fenced: fenced, TakeJobs: m.takeServedJobs, JobKinds: servedKinds(),
-		MemoryBudget: uint64(o.MemoryBudget),
+		MemoryBudget: uint64(o.MemoryBudget), FreezeSocket: o.FreezeSocket,
 	})
 }
 

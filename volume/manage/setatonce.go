@@ -88,7 +88,7 @@ func patchVolume(ctx context.Context, c *gateway.Cluster, id string, o SetOption
 	}
 	r := openapi.UpdateVolumeRequest{
 		BlockSizeBytes: o.BlockSize, Copies: o.Copies, Locality: o.Locality,
-		Policies: o.Protection.Policies, Together: o.Protection.Together,
+		Policies: o.Protection.Policies, Together: o.Protection.Together, Claim: o.Protection.Claim,
 	}
 	if o.Limits != (LimitsChange{}) {
 		to, err := limits.Apply(o.Limits, v.Limits)

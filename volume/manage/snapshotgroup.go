@@ -33,6 +33,8 @@ type groupMember struct {
 	opened *volume.Volume // nil if a gateway serves the volume
 	begun  bool           // the snapshot may exist
 	made   openapi.Snapshot
+	// freezeError is of the guest's freeze or thaw.
+	freezeError error
 }
 
 // CreateSnapshotGroup takes a snapshot of each of up to 16 volumes. The snapshots are

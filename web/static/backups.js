@@ -4,7 +4,7 @@
 import { button, buttons, mayCreate } from "./buttons.js";
 import { el } from "./dom.js";
 import { choice, volumeName } from "./fields.js";
-import { UNKNOWN, ago, clock, count, dim, named, own, size, tag } from "./format.js";
+import { ago, clock, count, dim, named, own, size, tag } from "./format.js";
 import { job } from "./forms.js";
 import { get } from "./requests.js";
 import { specification } from "./spec.js";
@@ -14,8 +14,15 @@ const backupsOf = (/** @type {Volume} */ v) => v.protection?.backups ?? [];
 /** @param {Volume} v */
 export function newestBackup(v) {
   const newest = backupsOf(v).map((b) => b.taken_at).filter(Boolean).sort().at(-1);
-  return newest ? ago(newest) : UNKNOWN;
+  return newest ? ago(newest) : dim("none");
 }
+
+// protectionText has a volume's policies, and says whether it is encrypted.
+/** @param {Volume} v */
+export const protectionText = (v) => [
+  v.protection?.policies ? own(v.protection.policies.join(", ")) : dim("no policy"),
+  v.encryption ? dim("encrypted") : "",
+];
 
 /** @type {Record<string, (v: Volume) => unknown>} */
 export const protectionFacts = {
@@ -23,10 +30,12 @@ export const protectionFacts = {
     p.policies ? own(p.policies.join(", ")) : dim("none"),
     p.together ? dim("in the group ", own(p.together)) : "",
     p.next_snapshot_at ? dim("next snapshot: ", clock(p.next_snapshot_at)) : "",
+    p.freeze_error ? dim(own(p.freeze_error)) : "",
     p.standby ? el("div", {}, tag("standby"), " of target ", own(p.target)) : "",
   ],
   "Newest backup": (v) => (backupsOf(v).length ? backupsOf(v).map((b) =>
-    el("div", {}, b.taken_at ? ago(b.taken_at) : "none", " in ", own(b.target), b.damage ? dim(own(b.damage)) : ""))
+    el("div", {}, b.taken_at ? ago(b.taken_at) : "none", " in ", own(b.target),
+      b.verified_at ? dim("verified ", ago(b.verified_at)) : "", b.damage ? dim(own(b.damage)) : ""))
     : dim("none")),
 };
 

@@ -43,4 +43,8 @@ export const OPTIONS = [
     help: "policies for snapshots and backups, with commas" },
   { name: "together", member: "together", form: "word", example: "vm1",
     help: "group of volumes that a policy takes at one moment" },
+  { name: "default-policy", member: "default_policy", form: "choice", example: "off",
+    help: "whether the volume gets the default policy if it has no other: on/off" },
+  { name: "claim", member: "claim", form: "word", example: "shop/db:ext4",
+    help: "the volume's claim in kubernetes, as namespace/name:use" },
 ];

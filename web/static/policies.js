@@ -2,11 +2,12 @@
 
 import { button, buttons, isAdmin } from "./buttons.js";
 import { bound, choice, input, proposing, ticks } from "./fields.js";
-import { dim, named, number, own } from "./format.js";
+import { count, dim, named, number, own } from "./format.js";
 import { get } from "./requests.js";
 
 const SECONDS = { s: 1, m: 60, h: 3600, d: 86400 };
 const COUNTS = ["last", "hourly", "daily", "weekly", "monthly"];
+const SWITCHES = { default: "Give it to volumes without a policy", freeze: "Freeze the guests" };
 
 /** @param {number} seconds */
 function intervalText(seconds) {
@@ -14,12 +15,21 @@ function intervalText(seconds) {
   return `${seconds / length}${unit}`;
 }
 
+const INTERVAL = { pattern: "\\s*\\d{1,8}\\s*[smhd]\\s*", title: "an interval such as 15m, 1h or 7d" };
+const secondsIn = (/** @type {string} */ text) => parseInt(text, 10) * SECONDS[text.at(-1)];
+
 /** @param {number} seconds @returns {Field} */
 function interval(seconds) {
-  const typed = input("every", "Every", {
-    value: intervalText(seconds), pattern: "\\s*\\d{1,8}\\s*[smhd]\\s*", title: "an interval such as 15m, 1h or 7d",
+  const typed = input("every", "Every", { value: intervalText(seconds), ...INTERVAL });
+  return { ...typed, value: () => secondsIn(typed.value()) };
+}
+
+/** @param {number} [seconds] @returns {Field} */
+function verification(seconds) {
+  const typed = input("verify", "With a target, verify all backups every", {
+    required: false, placeholder: "never", value: seconds ? intervalText(seconds) : "", ...INTERVAL,
   });
-  return { ...typed, value: () => parseInt(typed.value(), 10) * SECONDS[typed.value().at(-1)] };
+  return { ...typed, value: () => (typed.value() ? secondsIn(typed.value()) : undefined) };
 }
 
 /** @param {Caller} caller */
@@ -28,9 +38,12 @@ export const policiesFor = (caller) => ({
   empty: ["No policy takes snapshots or backups yet."],
   /** @type {Record<string, (p: Policy) => unknown>} */
   columns: {
-    Name: (p) => own(p.name),
+    Name: (p) => [own(p.name), p.default ? dim("default") : "", p.freeze ? dim("freezes guests") : ""],
     Every: (p) => [intervalText(p.every_seconds), dim(own(`from ${p.at ?? "00:00"} ${p.zone ?? "UTC"}`))],
-    Keeps: (p) => COUNTS.filter((c) => p[`keep_${c}`]).map((c) => `${p[`keep_${c}`]} ${c}`).join(", "),
+    Keeps: (p) => [
+      COUNTS.filter((c) => p[`keep_${c}`]).map((c) => `${p[`keep_${c}`]} ${c}`).join(", "),
+      p.keep_snapshots ? dim(`but only ${count(p.keep_snapshots, "snapshot")}`) : "",
+    ],
     Backup: (p) => (p.backup ? own(p.backup) : dim("only snapshots")),
     Volumes: (p) => number(p.volumes ?? 0),
     ...(isAdmin(caller) && {
@@ -63,15 +76,22 @@ export const policyForms = {
       ...Object.fromEntries(COUNTS.map((c) =>
         [`keep_${c}`, bound(c, `Keep ${c}`, p[`keep_${c}`], { least: 0, placeholder: "none" })])),
       backup: choice("backup", "Back up to", [["", "No target"], ...targets.items.map((t) => [t.name, t.name])]),
+      keep_snapshots: bound("snapshots", "With a target, keep only this many snapshots", p.keep_snapshots,
+        { least: 0, placeholder: "as many as backups" }),
+      verify_seconds: verification(p.verify_seconds),
+      also: ticks("also", "Also", Object.values(SWITCHES), Object.keys(SWITCHES).filter((s) => p[s]).map((s) => SWITCHES[s])),
     };
     [fields.zone.field.value, fields.backup.field.value] = [p.zone ?? "UTC", p.backup ?? ""];
     return {
       title: item ? `Policy ${item}` : "Create a policy", submit: "Save policy", noun: "policy", fields,
       text: [item ? "A lower count deletes snapshots and backups at once."
         : "Each count keeps the newest snapshot and backup of that many periods."],
-      steps: ({ name = item, backup, ...body }) => [{
+      steps: ({ name = item, backup, keep_snapshots, verify_seconds, also, ...body }) => [{
         names: [name], method: "PUT", path: `v1/policies/${name}`,
-        body: { ...body, ...(backup && { backup, refresh_seconds: p.refresh_seconds }) },
+        body: {
+          ...body, ...Object.fromEntries(Object.keys(SWITCHES).filter((s) => also.includes(SWITCHES[s])).map((s) => [s, true])),
+          ...(backup && { backup, keep_snapshots, verify_seconds, refresh_seconds: p.refresh_seconds, follow: p.follow }),
+        },
       }],
       done: (what) => `Saved ${what}.`,
     };

@@ -2,7 +2,7 @@
 
 import { button, buttons } from "./buttons.js";
 import { el } from "./dom.js";
-import { clock, link, own, size } from "./format.js";
+import { clock, dim, link, own, size } from "./format.js";
 
 // snapshotsOf returns the columns for a volume, with buttons if the volume may be changed.
 /** @param {Volume} volume @param {boolean} changes */
@@ -15,7 +15,7 @@ export function snapshotsOf(volume, changes) {
     /** @type {Record<string, (snapshot: Snapshot) => unknown>} */
     columns: {
       Snapshot: (s) => own(s.name),
-      Taken: (s) => clock(s.created_at, true),
+      Taken: (s) => [clock(s.created_at, true), s.frozen ? dim("guest frozen") : ""],
       Size: (s) => size(s.size_bytes),
       "Own space": (s) => size(s.alone_bytes),
       Clones: (s) => el("ul", { class: "inline" }, ...clones(s).map((c) => el("li", {}, link("volumes", c.name)))),

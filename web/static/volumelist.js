@@ -1,6 +1,6 @@
 // The list of volumes. The server sorts it, and the page loads one part.
 
-import { newestBackup } from "./backups.js";
+import { newestBackup, protectionText } from "./backups.js";
 import { mayChange, mayCreate } from "./buttons.js";
 import { el } from "./dom.js";
 import { UNKNOWN, duration, link, number, own, rate, size, tag } from "./format.js";
@@ -64,6 +64,7 @@ export const volumeRows = {
     IOPS: (v) => number(orRest(v, iops(v))),
     Throughput: (v) => rate(orRest(v, v.guest && v.guest.read_bytes_per_second + v.guest.written_bytes_per_second)),
     Latency: (v) => duration(latency(v)),
+    Protection: protectionText,
     Backup: newestBackup,
   },
 };
@@ -74,7 +75,7 @@ const orderOf = (/** @type {Route} */ { query }) =>
 /** @param {Route} at @param {string} title */
 function head(at, title) {
   const cell = { scope: "col", "data-title": title };
-  if (!orders[title]) return el("th", cell, title === "Backup" ? title : selectAllBox());
+  if (!orders[title]) return el("th", cell, title === "Select" ? selectAllBox() : title);
   const { sort, reverse } = orderOf(at);
   const chosen = sort === orders[title];
   const ascends = (Object.keys(orders).indexOf(title) < 3) === !reverse;

@@ -57,6 +57,8 @@ type Request struct {
 	Client string   `json:"client,omitempty"`
 	Groups []string `json:"groups,omitempty"`
 	Admin  bool     `json:"admin,omitempty"`
+	// NewestAfter, unless zero, gets an admin only the newest backup of each series that has one of a later snapshot.
+	NewestAfter time.Time `json:"newest_after,omitzero"`
 }
 
 // Failure is the error with which the peer has ended a stream.

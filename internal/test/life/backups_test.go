@@ -48,6 +48,39 @@ func (l *life) wantRestored(b stored) {
 	}
 }
 
+// restoreInPlace returns to a backup whose snapshot the volume may have lost. The next backup must be true.
+func (l *life) restoreInPlace() {
+	v, b := l.primary, l.intact(l.main)
+	l.write(v)
+	l.backUp(v, l.main)
+	if l.random.IntN(3) > 0 {
+		l.run(openapi.JobRequest{Kind: openapi.JobDeleteSnapshot, Volume: v.id, Snapshot: b.Snapshot})
+	}
+	l.write(v)
+	l.becomes(v, b.disk)
+	r := l.restoring(b)
+	l.run(openapi.JobRequest{Kind: openapi.JobRestoreInPlace, Volume: v.id, Target: r.Target, Backup: r.Backup})
+	l.noteMoments()
+	l.intact(l.main)
+}
+
+// salvage restores past a lost piece. The result must not pass for the backup's disk.
+func (l *life) salvage() {
+	v := l.create()
+	l.write(v)
+	b := l.backUp(v, l.folder)
+	l.harm(func() { l.ok(nil, os.Remove(filepath.Join(l.folder.dir, b.pieces[0]))) })
+	r := l.restoring(b)
+	r.SkipDamage = true
+	job := get(l.try(l.admin, r))(l)
+	l.want(len(job.Result.Lost) == 1, "the restore has lost %v", job.Result.Lost)
+	l.wantAlarm(openapi.AlarmBackupDamaged, v, true)
+	saved := l.known(r.Volume, disk{})
+	l.ok(nil, l.open(saved).Close())
+	l.delete(saved)
+	l.delete(v)
+}
+
 // verify wants that the product and the checker agree about each backup.
 func (l *life) verify() {
 	l.newest(l.primary, l.main)

@@ -36,7 +36,7 @@ func actions() []func(*life) {
 		(*life).upload, (*life).maintain, (*life).configure, (*life).pin, (*life).restore, (*life).deleteSnapshot,
 		(*life).changePolicy, (*life).deleteVolume, (*life).publish, (*life).serve, (*life).verify, (*life).tick,
 		(*life).reconfigure,
-		(*life).rollBackByRoute,
+		(*life).rollBackByRoute, (*life).restoreInPlace, (*life).salvage,
 	}
 }
 

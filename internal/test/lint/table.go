@@ -59,12 +59,11 @@ func Table() []Package {
 		}},
 		// `graven cluster`, `manager` and `etcd`.
 		{Path: "cmd/graven/internal/hostcmd", Imports: []string{
-			"internal/notify",
-			"apiclient", "cmd/graven/internal/clustercmd", "internal/hosts/jointoken",
-			"internal/hosts/machine", "internal/hosts/manager", "internal/hosts/seats",
-			"cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault",
-			"internal/files/smallfile", "internal/files/textfile", "internal/labels", "internal/release",
-			"internal/settings", "internal/volumes/masterkey", "internal/volumes/targetfile", "openapi",
+			"apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui",
+			"identity", "internal/apicall", "internal/fault", "internal/files/smallfile", "internal/files/textfile",
+			"internal/hosts/jointoken", "internal/hosts/machine", "internal/hosts/manager", "internal/hosts/seats",
+			"internal/labels", "internal/notify", "internal/release", "internal/settings", "internal/volumes/limits",
+			"internal/volumes/masterkey", "internal/volumes/targetfile", "openapi",
 		}, Tests: []string{
 			"cmd/graven/internal/authcmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd",
 			"cmd/graven/internal/volumecmd", "cmd/graven/internal/backupcmd", ".", "csi", "volume/manage",
@@ -73,18 +72,20 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/volumecmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/backupcmd",
 			"cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "identity",
-			"internal/apicall", "internal/fault", "internal/network/ports", "internal/settings", "internal/socket",
-			"internal/volumes/jobclient", "internal/volumes/limits", "internal/volumes/schedule",
-			"internal/volumes/volumeorder", "openapi", "openapi/manageops", "rdmaio/verbs", "replog", "volume",
-			"volume/control", "volume/format", "volume/kernel", "volume/manage", "volume/mirror", "volume/objects",
-			"internal/volumes/spec",
-		}, Tests: []string{"csi", "internal/volumes/masterkey", "store", "store/history"}},
+			"internal/apicall", "internal/fault", "internal/freeze", "internal/network/ports", "internal/settings",
+			"internal/socket", "internal/volumes/claim", "internal/volumes/jobclient", "internal/volumes/limits",
+			"internal/volumes/schedule", "internal/volumes/spec", "internal/volumes/volumeorder", "openapi",
+			"openapi/manageops", "rdmaio/verbs", "replog", "volume", "volume/control", "volume/format", "volume/kernel",
+			"volume/manage", "volume/mirror", "volume/objects",
+		}, Tests: []string{
+			"csi", "internal/volumes/masterkey", "internal/volumes/targetfile", "store", "store/history",
+		}},
 		// `graven target` and `backup`, and `graven volume demote` and `promote`.
 		{Path: "cmd/graven/internal/backupcmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "internal/apicall", "internal/fault",
-			"internal/files/smallfile", "internal/files/textfile", "internal/volumes/jobclient", "openapi",
+			"internal/files/smallfile", "internal/files/textfile", "internal/volumes/imported",
+			"internal/volumes/jobclient", "internal/volumes/schedule", "internal/volumes/spec", "openapi",
 			"volume/manage",
-			"internal/volumes/spec",
 		}},
 		// `graven job`, and how other commands create and follow jobs.
 		{Path: "cmd/graven/internal/jobcmd", Imports: []string{
@@ -116,8 +117,8 @@ func Table() []Package {
 		}},
 		// The hook for libvirt, and the commands that tell a guest a new size.
 		{Path: "cmd/graven/internal/hypervisor", Imports: []string{
-			"cmd/graven/internal/ui", "internal/fault", "internal/files/atomicfile", "internal/network/qmp",
-			"internal/settings", "internal/socket", "openapi",
+			"cmd/graven/internal/ui", "internal/fault", "internal/files/atomicfile", "internal/freeze",
+			"internal/network/qmp", "internal/settings", "internal/socket", "openapi",
 		}},
 		// Starts and stops the gateway and the keeper of a volume that is attached to this host.
 		{Path: "cmd/graven/internal/attach", Imports: []string{
@@ -160,11 +161,10 @@ func Table() []Package {
 		}},
 		// Admits hosts, renews their certificates, moves the seats in etcd, and saves and restores etcd.
 		{Path: "internal/hosts/manager", Imports: []string{
-			"internal/notify",
-			"internal/hosts/jointoken", "internal/hosts/machine",
-			"internal/hosts/seats", "identity", "internal/fault", "internal/files/atomicfile",
-			"internal/files/smallfile", "internal/hostreport", "internal/revocation", "internal/volumes/masterkey",
-			"internal/volumes/targetfile", "volume/objects",
+			"identity", "internal/fault", "internal/files/atomicfile", "internal/files/smallfile",
+			"internal/hostreport", "internal/hosts/jointoken", "internal/hosts/machine", "internal/hosts/seats",
+			"internal/notify", "internal/revocation", "internal/volumes/masterkey", "internal/volumes/targetfile",
+			"volume/manage", "volume/objects",
 		}},
 		// A host's settings files, disks, addresses and services.
 		{Path: "internal/hosts/machine", Imports: []string{
@@ -216,24 +216,22 @@ func Table() []Package {
 		// The driver for Kubernetes: controller, node, and the taint for lost nodes.
 		{Path: "csi", Imports: []string{
 			"apiclient", "internal/apicall", "internal/fault", "internal/labels", "internal/network/transfer",
-			"internal/release", "internal/settings", "internal/volumes/jobclient", "internal/volumes/limits",
-			"internal/volumes/masterkey", "internal/volumes/schedule", "openapi", "volume/manage", "volume/objects",
-			"internal/volumes/spec",
+			"internal/release", "internal/settings", "internal/volumes/claim", "internal/volumes/jobclient",
+			"internal/volumes/limits", "internal/volumes/masterkey", "internal/volumes/schedule",
+			"internal/volumes/spec", "openapi", "volume/manage", "volume/objects",
 		}, Tests: []string{".", "volume/nbd"}},
 		// Every operation on volumes, for the commands, the CSI driver, the agents and other programs.
 		{Path: "volume/manage", Imports: []string{
-			"internal/volumes/damagetext",
-			"apiclient", "identity", "internal/apicall", "internal/fault", "internal/logopen", "internal/network/ports",
-			"internal/network/transfer", "internal/release", "internal/socket", "internal/volumes/description",
-			"internal/volumes/headroom", "internal/volumes/imported", "internal/volumes/jobclient",
+			"apiclient", "identity", "internal/apicall", "internal/fault", "internal/freeze", "internal/logopen",
+			"internal/network/ports", "internal/network/transfer", "internal/release", "internal/socket",
+			"internal/volumes/damagetext", "internal/volumes/description", "internal/volumes/headroom",
+			"internal/volumes/imported", "internal/volumes/jobclient", "internal/volumes/jobkind",
 			"internal/volumes/limits", "internal/volumes/masterkey", "internal/volumes/schedule",
-			"internal/volumes/targetfile", "openapi", "rdmaio", "replog", "replog/control", "volume", "volume/copies",
-			"volume/format", "volume/internal/adoption", "volume/internal/backup", "volume/internal/feedback",
-			"volume/internal/gateway", "volume/internal/image", "volume/internal/owner", "volume/internal/readcache",
-			"volume/internal/reserve", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/rbddiff",
-			"volume/serving",
-			"internal/volumes/jobkind",
-			"internal/volumes/spec",
+			"internal/volumes/spec", "internal/volumes/targetfile", "openapi", "rdmaio", "replog", "replog/control",
+			"volume", "volume/copies", "volume/format", "volume/internal/adoption", "volume/internal/backup",
+			"volume/internal/feedback", "volume/internal/gateway", "volume/internal/image", "volume/internal/owner",
+			"volume/internal/readcache", "volume/internal/reserve", "volume/mirror", "volume/move", "volume/nbd",
+			"volume/objects", "volume/rbddiff", "volume/serving",
 		}, Tests: []string{".", "pmemlog/format"}},
 		// Which volumes a store has that the cluster does not know, and in which order they are adopted.
 		{Path: "volume/internal/adoption", Imports: []string{
@@ -311,8 +309,8 @@ func Table() []Package {
 		// What a volume's gateway reports to the control plane, what it asks about the volume's hosts, and the
 		// snapshots that it takes for clients.
 		{Path: "volume/control", Imports: []string{
-			"internal/volumes/damagetext",
-			"apiclient", "internal/release", "openapi", "volume", "volume/format", "volume/hostlist",
+			"apiclient", "internal/freeze", "internal/release", "internal/volumes/damagetext",
+			"internal/volumes/imported", "openapi", "volume", "volume/format", "volume/hostlist",
 			"volume/internal/idle", "volume/internal/throttle", "volume/mirror", "volume/serving",
 		}},
 		// Where a gateway's requests go while the volume comes to its host and leaves it.
@@ -442,17 +440,14 @@ func Table() []Package {
 		}},
 		// The HTTP API, as the contract describes it, and the causes of alarms.
 		{Path: "server", Imports: []string{
-			"internal/fault", "internal/notify",
-			"internal/volumes/successor",
-			"internal/volumes/damagetext",
-			"identity", "internal/apicall", "internal/files/textfile", "internal/hostreport", "internal/labels",
-			"internal/network/httplog", "internal/network/transfer", "internal/published/roster", "internal/revocation",
-			"internal/volumes/datakeys", "internal/volumes/description", "internal/volumes/masterkey",
-			"internal/volumes/volumeorder", "openapi", "openapi/manageops", "openapi/volumeops", "store",
-			"store/history", "store/placement", "volume/hostlist", "web",
-			"internal/volumes/jobkind",
-			"internal/volumes/schedule", "server/internal/ops11",
-			"internal/volumes/spec",
+			"identity", "internal/apicall", "internal/fault", "internal/files/textfile", "internal/hostreport",
+			"internal/labels", "internal/network/httplog", "internal/network/transfer", "internal/notify",
+			"internal/published/roster", "internal/revocation", "internal/volumes/damagetext",
+			"internal/volumes/datakeys", "internal/volumes/description", "internal/volumes/imported",
+			"internal/volumes/jobkind", "internal/volumes/masterkey", "internal/volumes/schedule",
+			"internal/volumes/spec", "internal/volumes/successor", "internal/volumes/volumeorder", "openapi",
+			"openapi/manageops", "openapi/volumeops", "server/internal/ops11", "store", "store/history",
+			"store/placement", "volume/hostlist", "web",
 		}, Tests: []string{"grant"}},
 		// The control state in etcd, and the comparisons that guard each change.
 		{Path: "store", Imports: []string{
@@ -467,9 +462,9 @@ func Table() []Package {
 		}},
 		// Policies for snapshots and backups, the jobs that they create, and standbys.
 		{Path: "store/internal/protection", Imports: []string{
-			"identity", "internal/volumes/schedule", "store/internal/etcd", "store/internal/jobs",
-			"store/internal/records",
-			"store/internal/refuse", "store/internal/schema", "store/internal/txn", "store/internal/view",
+			"identity", "internal/volumes/claim", "internal/volumes/jobkind", "internal/volumes/schedule",
+			"store/internal/etcd", "store/internal/jobs", "store/internal/records", "store/internal/refuse",
+			"store/internal/schema", "store/internal/txn", "store/internal/view",
 		}},
 		// Assigns published volumes to agents, and keeps their routes and their clients.
 		{Path: "store/internal/publications", Imports: []string{
@@ -550,8 +545,8 @@ func Table() []Package {
 		}},
 		// All that a user chooses for a volume, and its text form.
 		{Path: "internal/volumes/spec", Imports: []string{
-			"internal/labels", "internal/settings", "internal/volumes/limits", "internal/volumes/masterkey",
-			"internal/volumes/schedule", "openapi",
+			"internal/labels", "internal/settings", "internal/volumes/claim", "internal/volumes/limits",
+			"internal/volumes/masterkey", "internal/volumes/schedule", "openapi",
 		}},
 		// The bounds and defaults of a new volume, and its limits as users type them.
 		{Path: "internal/volumes/limits", Imports: []string{"internal/fault", "openapi"}, Tests: []string{
@@ -639,6 +634,8 @@ func Table() []Package {
 		}},
 		// A folder with files of secrets, which root writes and the services read.
 		{Path: "internal/files/secretfolder", Imports: []string{"internal/files/atomicfile"}},
+		// Freezes and thaws guests for snapshots, by hooks.
+		{Path: "internal/freeze", Imports: []string{"internal/files/atomicfile"}},
 		// Replaces a file durably, and keeps its owner, group and mode.
 		{Path: "internal/files/atomicfile"},
 		// The server interfaces of the operations of release 0.11.0.
@@ -747,6 +744,8 @@ func Table() []Package {
 		{Path: "volume/internal/diskimage"},
 		// How a volume's report says that damage prevents the open.
 		{Path: "internal/volumes/damagetext"},
+		// How a volume remembers its claim in Kubernetes.
+		{Path: "internal/volumes/claim"},
 		// The kinds of jobs, and their rules.
 		{Path: "internal/volumes/jobkind", Pure: true},
 		// The IDs and the size of a volume's parts.

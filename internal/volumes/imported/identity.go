@@ -33,10 +33,14 @@ func Unchecked() ID { return newID(0x80, identity(uuid.New())) }
 
 // CopyOf returns the ID for a snapshot that was exported from this one.
 func CopyOf(original ID) ID {
+	id := newID(checked, identity(original))
 	if isUnchecked(original) {
-		return newID(original[kindAt], identity(original))
+		id[kindAt] = original[kindAt]
 	}
-	return newID(checked, identity(original))
+	if IsFrozen(original) {
+		id[6] = frozenCopy
+	}
+	return id
 }
 
 // Is reports whether a snapshot has the data of an export.

@@ -18,7 +18,7 @@ var table = []Kind{
 	{
 		Name: "snapshot", Needs: "snapshot", Takes: "deadline_seconds",
 		Does:  "takes a [snapshot](../volumes/snapshots.md)",
-		Calls: "createSnapshot deleteSnapshot",
+		Calls: "createSnapshot deleteSnapshot reportProtection",
 		Group: true, Served: true, ByTask: true, Opens: true,
 	},
 	{
@@ -103,10 +103,16 @@ var table = []Kind{
 		Background: true, Slow: true, Stoppable: true, OnPrimary: true, Beside: true, HasTarget: true, Apart: true,
 	},
 	{
-		Name: "restore", Needs: "target backup", Takes: "standby without store",
+		Name: "restore", Needs: "target backup", Takes: "standby without store skip_damage",
 		Does:    "creates a volume from a backup",
 		Calls:   "deleteVolume unwrapVolumeKeys reserveGrowth setProtection reportProtection",
 		Creates: true, TakesSpec: true, Exclusive: true, Slow: true, Stoppable: true, HasTarget: true,
+	},
+	{
+		Name: "restore_in_place", Needs: "target backup", Takes: "skip_damage",
+		Does:      "takes a snapshot, and then makes the disk equal a backup",
+		Calls:     "unwrapVolumeKeys reserveGrowth createSnapshot reportProtection",
+		Exclusive: true, Slow: true, Stoppable: true, OnPrimary: true, HasTarget: true,
 	},
 	{
 		Name: "verify", Needs: "target", Takes: "snapshot",

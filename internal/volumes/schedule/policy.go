@@ -45,6 +45,23 @@ type Policy struct {
 	// Backup names the target, or is empty. RefreshSeconds is the age at which a backup sends a region again.
 	Backup         string `json:"backup,omitempty"`
 	RefreshSeconds int64  `json:"refresh_seconds,omitempty"`
+
+	// The members below are new in 0.11.0; see NeedsRelease11.
+
+	// KeepSnapshots, unless zero, limits the snapshots that the counts keep.
+	KeepSnapshots int32 `json:"keep_snapshots,omitempty"`
+	// VerifySeconds, unless zero, is how often a volume's backups are read.
+	VerifySeconds int64 `json:"verify_seconds,omitempty"`
+	Freeze        bool  `json:"freeze,omitempty"`
+	// Default gives the policy to the volumes that have none.
+	Default bool `json:"default,omitempty"`
+	// Follow chooses the volumes of other clusters that get a standby with this policy.
+	Follow Choice `json:"follow,omitempty"`
+}
+
+// NeedsRelease11 reports whether a server of 0.10.0 would ignore a part of the policy.
+func (p *Policy) NeedsRelease11() bool {
+	return p.KeepSnapshots != 0 || p.VerifySeconds != 0 || p.Freeze || p.Default || p.Follow != ""
 }
 
 // RuleError says which member of a policy breaks which rule.
@@ -69,7 +86,7 @@ func New(p Policy) (*Schedule, error) {
 	at, atErr := time.Parse("15:04", cmp.Or(p.At, "00:00"))
 	zone, zoneErr := time.LoadLocation(p.Zone)
 	counts := []int32{p.KeepLast, p.KeepHourly, p.KeepDaily, p.KeepWeekly, p.KeepMonthly}
-	switch sum := p.Keeps(); {
+	switch sum := p.sumOfCounts(); {
 	case !IsName(p.Name):
 		return broken("name", "%s, not %.80q", NameRule, p.Name)
 	case p.EverySeconds < int64(MinEvery.Seconds()) || p.EverySeconds > int64(MaxEvery.Seconds()):
@@ -88,6 +105,12 @@ func New(p Policy) (*Schedule, error) {
 		return broken("backup", "is the name of a target, and %s, not %.80q", NameRule, p.Backup)
 	case p.RefreshSeconds != 0 && (p.Backup == "" || p.RefreshSeconds < p.EverySeconds):
 		return broken("refresh_seconds", "needs a backup target, and must be at least the policy's interval")
+	case p.VerifySeconds != 0 && (p.Backup == "" || p.VerifySeconds < p.EverySeconds):
+		return broken("verify_seconds", "needs a backup target, and must be at least the policy's interval")
+	case p.KeepSnapshots != 0 && (p.Backup == "" || p.KeepSnapshots < 0):
+		return broken("keep_snapshots", "needs a backup target, and must not be negative")
+	case p.Follow != "" && (p.Backup == "" || !p.Follow.isValid()):
+		return broken("follow", "needs a backup target, and must be all, group:NAME or owner:NAME, not %.80q", p.Follow)
 	}
 	s.at, s.zone = time.Duration(at.Hour())*time.Hour+time.Duration(at.Minute())*time.Minute, zone
 	return s, nil
@@ -95,6 +118,10 @@ func New(p Policy) (*Schedule, error) {
 
 // Keeps returns how many snapshots of a volume the policy keeps at most.
 func (p *Policy) Keeps() int {
+	return min(p.sumOfCounts(), cmp.Or(int(p.KeepSnapshots), MaxKept))
+}
+
+func (p *Policy) sumOfCounts() int {
 	return int(p.KeepLast) + int(p.KeepHourly) + int(p.KeepDaily) + int(p.KeepWeekly) + int(p.KeepMonthly)
 }
 

@@ -35,3 +35,22 @@ func (s *Schedule) Kept(times []time.Time, now time.Time) []bool {
 	})
 	return kept
 }
+
+// KeptSnapshots is Kept for snapshots, of which a policy may keep fewer than of backups.
+func (s *Schedule) KeptSnapshots(times []time.Time, now time.Time) []bool {
+	kept := s.Kept(times, now)
+	if s.KeepSnapshots == 0 {
+		return kept
+	}
+	var past []int
+	for i, t := range slices.Backward(times) {
+		if kept[i] && !IsFuture(t, now) {
+			past = append(past, i)
+		}
+	}
+	slices.SortStableFunc(past, func(a, b int) int { return times[b].Compare(times[a]) })
+	for _, i := range past[min(len(past), int(s.KeepSnapshots)):] {
+		kept[i] = false
+	}
+	return kept
+}

@@ -103,6 +103,14 @@ var options = []Option{
 		Name: "together", Member: "together", Example: "vm1", parse: oneName,
 		Usage: "`GROUP` of volumes that a policy takes at one moment",
 	},
+	{
+		Name: "default-policy", Member: "default_policy", Example: "off", parse: onOff,
+		Usage: "whether the volume gets the default policy if it has no other: `on/off`",
+	},
+	{
+		Name: "claim", Member: "claim", Example: "shop/db:ext4", parse: claimText,
+		Usage: "the volume's `CLAIM` in Kubernetes, as NAMESPACE/NAME:USE",
+	},
 }
 
 // Options returns all options.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/volumes/claim"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -117,6 +118,14 @@ func labelList(text string) (any, error) {
 		return nil, errors.New("must be KEY=VALUE without spaces, or several with commas between them")
 	}
 	return all, nil
+}
+
+func claimText(text string) (any, error) {
+	if limits.UnlessNone(text) == "" {
+		return "", nil
+	}
+	c, err := claim.Parse(text)
+	return c.String(), err
 }
 
 func blockSize(text string) (any, error) { return limits.ParseBlockSize(text) }

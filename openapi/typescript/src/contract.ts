@@ -3032,7 +3032,7 @@ export interface components {
             length_bytes?: number;
         };
         /** @enum {string} */
-        JobKind: "create" | "clone" | "snapshot" | "delete_snapshot" | "rollback" | "grow" | "shrink" | "flatten" | "move" | "import" | "check" | "upgrade" | "recover" | "delete" | "backup" | "restore" | "verify" | "delete_backup" | "follow" | "demote" | "promote" | "rewrap" | "reconfigure";
+        JobKind: "create" | "clone" | "snapshot" | "delete_snapshot" | "rollback" | "grow" | "shrink" | "flatten" | "move" | "import" | "check" | "upgrade" | "recover" | "delete" | "backup" | "restore" | "verify" | "delete_backup" | "follow" | "demote" | "promote" | "rewrap" | "reconfigure" | "restore_in_place";
         /** @enum {string} */
         JobState: "waiting" | "running" | "done" | "failed" | "cancelled";
         /** @description All that a user chooses for a volume, besides its name, size and store. An absent member has its default. */
@@ -3080,6 +3080,13 @@ export interface components {
             policies?: components["schemas"]["PolicyName"][];
             /** @description As in `SetProtectionRequest`. */
             together?: string;
+            /** @description Whether the volume gets the cluster's default policy if it has no other; true if absent. */
+            default_policy?: boolean;
+            /**
+             * @description The Kubernetes claim of the volume, as `NAMESPACE/NAME:USE`. `USE` is the file system, `block`, or `block-many` for a
+             *     block device with the mode ReadWriteMany. The CSI driver sets it.
+             */
+            claim?: string;
         };
         /**
          * @description | kind | needs, besides `volume` | takes | exclusive | stoppable |
@@ -3101,7 +3108,8 @@ export interface components {
          *     | `recover` | | `new_log`, `confirms` | yes | |
          *     | `delete` | | `with_snapshots`, `keep_objects` | yes | |
          *     | `backup` | `target` | `snapshot` | | yes |
-         *     | `restore` | `target`, `backup` | `standby`, `without`, `store`, all of `VolumeSpec` | yes | yes |
+         *     | `restore` | `target`, `backup` | `standby`, `without`, `store`, `skip_damage`, all of `VolumeSpec` | yes | yes |
+         *     | `restore_in_place` | `target`, `backup` | `skip_damage` | yes | yes |
          *     | `verify` | `target` | `snapshot` | | yes |
          *     | `delete_backup` | `target` | `snapshot`, `all` | | yes |
          *     | `follow` | `target` | | yes | yes |
@@ -3176,6 +3184,13 @@ export interface components {
             policies?: components["schemas"]["PolicyName"][];
             /** @description As in `SetProtectionRequest`. */
             together?: string;
+            /** @description Whether the volume gets the cluster's default policy if it has no other; true if absent. */
+            default_policy?: boolean;
+            /**
+             * @description The Kubernetes claim of the volume, as `NAMESPACE/NAME:USE`. `USE` is the file system, `block`, or `block-many` for a
+             *     block device with the mode ReadWriteMany. The CSI driver sets it.
+             */
+            claim?: string;
             /**
              * Format: int32
              * @description The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent. Owners round the remaining time down to whole seconds.
@@ -3210,6 +3225,8 @@ export interface components {
             backup?: string;
             /** @description The new volume is a standby that can follow later backups. */
             standby?: boolean;
+            /** @description Restore what is intact of a damaged backup. The job is done even then, and its result has `lost`. */
+            skip_damage?: boolean;
             /** @description The options that a restored volume does not inherit, by the names of their flags, such as `policy`. */
             without?: string[];
             /** @description Delete all backups of the volume. */
@@ -3289,6 +3306,13 @@ export interface components {
             policies?: components["schemas"]["PolicyName"][];
             /** @description As in `SetProtectionRequest`. */
             together?: string;
+            /** @description Whether the volume gets the cluster's default policy if it has no other; true if absent. */
+            default_policy?: boolean;
+            /**
+             * @description The Kubernetes claim of the volume, as `NAMESPACE/NAME:USE`. `USE` is the file system, `block`, or `block-many` for a
+             *     block device with the mode ReadWriteMany. The CSI driver sets it.
+             */
+            claim?: string;
             /**
              * Format: int32
              * @description The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent. Owners round the remaining time down to whole seconds.
@@ -3323,6 +3347,8 @@ export interface components {
             backup?: string;
             /** @description The new volume is a standby that can follow later backups. */
             standby?: boolean;
+            /** @description Restore what is intact of a damaged backup. The job is done even then, and its result has `lost`. */
+            skip_damage?: boolean;
             /** @description The options that a restored volume does not inherit, by the names of their flags, such as `policy`. */
             without?: string[];
             /** @description Delete all backups of the volume. */
@@ -3486,6 +3512,16 @@ export interface components {
              *     `verify` is done even if it finds damage.
              */
             backups?: components["schemas"]["Backup"][];
+            /**
+             * @description After a restore with `skip_damage`, the parts of the disk that may have older data or zeroes. If there are more
+             *     than 1000, the last one includes all the rest.
+             */
+            lost?: {
+                /** Format: int64 */
+                offset_bytes: number;
+                /** Format: int64 */
+                length_bytes: number;
+            }[];
         };
         JobDamage: {
             /** @description Its name; the volume's ID and a slash if a whole copy is missing. */
@@ -4329,6 +4365,13 @@ export interface components {
             policies?: components["schemas"]["PolicyName"][];
             /** @description As in `SetProtectionRequest`. */
             together?: string;
+            /** @description Whether the volume gets the cluster's default policy if it has no other; true if absent. */
+            default_policy?: boolean;
+            /**
+             * @description The Kubernetes claim of the volume, as `NAMESPACE/NAME:USE`. `USE` is the file system, `block`, or `block-many` for a
+             *     block device with the mode ReadWriteMany. The CSI driver sets it.
+             */
+            claim?: string;
             /**
              * @description With `stores`: the specification that the volume had in a backup, or before its adoption. It fills in the absent
              *     members, except for encryption. The server leaves out what the cluster or the caller's rights don't allow.
@@ -4496,6 +4539,13 @@ export interface components {
                 policies?: components["schemas"]["PolicyName"][];
                 /** @description As in `SetProtectionRequest`. */
                 together?: string;
+                /** @description Whether the volume gets the cluster's default policy if it has no other; true if absent. */
+                default_policy?: boolean;
+                /**
+                 * @description The Kubernetes claim of the volume, as `NAMESPACE/NAME:USE`. `USE` is the file system, `block`, or `block-many` for a
+                 *     block device with the mode ReadWriteMany. The CSI driver sets it.
+                 */
+                claim?: string;
             };
             volume_id: components["schemas"]["UUID"];
             name: components["schemas"]["ID"];
@@ -5564,6 +5614,8 @@ export interface components {
             policies?: components["schemas"]["PolicyName"][];
             /** @description As in `SetProtectionRequest`. */
             together?: string;
+            /** @description As in `SetProtectionRequest`. */
+            claim?: string;
             /** @description As in `SetLogOwnerRequest`. */
             owner?: string;
             /** @description As in `SetLogOwnerRequest`. */
@@ -5595,6 +5647,8 @@ export interface components {
             /** Format: date-time */
             created_at: string;
             size_bytes: components["schemas"]["VolumeSize"];
+            /** @description A policy has frozen the guest for this snapshot. */
+            frozen?: boolean;
             /**
              * Format: int64
              * @description The space that only this snapshot holds, and that its deletion would free. Objects that a clone may need don't count.
@@ -5615,7 +5669,8 @@ export interface components {
         SnapshotGroupStep: {
             /**
              * @description `pause` makes writes wait, for at most 5 seconds. `take` takes the snapshot and ends the pause; it fails if the pause has
-             *     ended already. `abort` ends the pause, and deletes the snapshot if it exists.
+             *     ended already. `abort` ends the pause, and deletes the snapshot if it exists. Policies also send `freeze` before
+             *     these steps, and `thaw` after them.
              */
             step: components["schemas"]["SnapshotTaskKind"];
             /** @description The snapshot's ID. Choose a new random ID for each volume and each attempt. */
@@ -5687,10 +5742,10 @@ export interface components {
          * @description `create` and `delete` a snapshot, `resize` the disk, `move` the volume as its registered `stores` say; `hold` a snapshot for a clone, of which
          *     `task_id` is the volume ID, and
          *     `release` it when the clone is deleted. Before the gateway reports that it holds a snapshot, it reports the checkpoint that says so.
-         *     `pause`, `take` and `abort` are the steps of `SnapshotGroupStep`.
+         *     `freeze`, `pause`, `take`, `abort` and `thaw` are the steps of `SnapshotGroupStep`.
          * @enum {string}
          */
-        SnapshotTaskKind: "create" | "delete" | "resize" | "move" | "hold" | "release" | "pause" | "take" | "abort";
+        SnapshotTaskKind: "create" | "delete" | "resize" | "move" | "hold" | "release" | "pause" | "take" | "abort" | "freeze" | "thaw";
         /** @description What a client wants the gateway to do. */
         SnapshotTask: {
             task_id: components["schemas"]["UUID"];
@@ -6127,6 +6182,25 @@ export interface components {
              * @description The age at which a backup sends unchanged data again, for a bucket with object lock.
              */
             refresh_seconds?: number;
+            /**
+             * Format: int32
+             * @description Only this many of the newest snapshots stay, and the other counts are for backups. It needs `backup`.
+             */
+            keep_snapshots?: number;
+            /**
+             * Format: int64
+             * @description How often all backups of each volume are read. It needs `backup`.
+             */
+            verify_seconds?: number;
+            /** @description A hook on the gateway's host freezes the guest for each snapshot. */
+            freeze?: boolean;
+            /** @description Each volume without a policy gets this one, unless its `default_policy` is false. */
+            default?: boolean;
+            /**
+             * @description `all`, `group:NAME` or `owner:NAME`. Each such volume of another cluster gets a standby with this policy, as soon
+             *     as it writes a backup to the policy's target.
+             */
+            follow?: string;
         };
         /** @description A policy for snapshots and backups. Its snapshots are called `auto:POLICY:TIME`. */
         Policy: {
@@ -6171,6 +6245,25 @@ export interface components {
              * @description The age at which a backup sends unchanged data again, for a bucket with object lock.
              */
             refresh_seconds?: number;
+            /**
+             * Format: int32
+             * @description Only this many of the newest snapshots stay, and the other counts are for backups. It needs `backup`.
+             */
+            keep_snapshots?: number;
+            /**
+             * Format: int64
+             * @description How often all backups of each volume are read. It needs `backup`.
+             */
+            verify_seconds?: number;
+            /** @description A hook on the gateway's host freezes the guest for each snapshot. */
+            freeze?: boolean;
+            /** @description Each volume without a policy gets this one, unless its `default_policy` is false. */
+            default?: boolean;
+            /**
+             * @description `all`, `group:NAME` or `owner:NAME`. Each such volume of another cluster gets a standby with this policy, as soon
+             *     as it writes a backup to the policy's target.
+             */
+            follow?: string;
             name: components["schemas"]["PolicyName"];
             /**
              * Format: int32
@@ -6233,6 +6326,14 @@ export interface components {
             final?: boolean;
             /** @description The backup is known to lack a piece or its manifest. */
             damaged?: boolean;
+            /** @description The guest was frozen for the snapshot. Only lists have this and the next members. */
+            frozen?: boolean;
+            /** @description The series of the volumes that its policies took at the same moments. */
+            partners?: string[];
+            /** @description The volume's options. Only the newest backup of a series has this and the next member. */
+            spec?: components["schemas"]["VolumeSpec"];
+            /** @description The settings of the volume's policies. */
+            policies?: components["schemas"]["Policy"][];
         };
         BackupList: {
             items: components["schemas"]["Backup"][];
@@ -6260,6 +6361,8 @@ export interface components {
             discard?: boolean;
             /** @description Says that both sites were written; absent if they were not. */
             split?: string;
+            /** @description Why the last attempt to freeze or thaw the guest has failed. */
+            freeze_error?: string;
             source?: components["schemas"]["StandbySource"];
             /** @description By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it. */
             partners?: {
@@ -6288,6 +6391,11 @@ export interface components {
             damage?: string;
             /** @description Why expired backups or their data stay; absent if they don't. */
             retention_error?: string;
+            /**
+             * Format: date-time
+             * @description When a policy has last read all backups of the volume in this target.
+             */
+            verified_at?: string;
         };
         /**
          * @description An absent member keeps its value.
@@ -6299,10 +6407,12 @@ export interface components {
          *     }
          */
         SetProtectionRequest: {
-            /** @description All policies of the volume. */
+            /** @description All policies of the volume. An empty list also keeps the default policy from the volume. */
             policies?: components["schemas"]["PolicyName"][];
             /** @description A policy takes one party's volumes with this group's name at one moment; empty for no group. */
             together?: string;
+            /** @description As in `VolumeSpec`; empty for none. */
+            claim?: string;
         };
         /**
          * @description The members are as in `Protection` and `NewestBackup`. An absent member keeps its value. An empty `snapshot`
@@ -6327,6 +6437,9 @@ export interface components {
             followed?: string;
             source?: components["schemas"]["StandbySource"];
             retention_error?: string;
+            freeze_error?: string;
+            /** @description All backups of the volume in the target were read just now. */
+            verified?: boolean;
         };
         QuotaList: {
             items: components["schemas"]["Quota"][];
@@ -6848,7 +6961,7 @@ export interface components {
             promised_bytes: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "backup-target" | "retention-stopped" | "volume-split" | "master-key" | "key-token" | "destination";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "backup-target" | "retention-stopped" | "volume-split" | "master-key" | "key-token" | "destination" | "guest-freeze" | "kit-outdated";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */

@@ -25,7 +25,7 @@ export type Send = (method: string, path: string, options: {
 }) => Promise<Response>;
 
 // `make generate` writes this list, from internal/volumes/jobkind.
-const NEEDS_ETAG = ["delete", "demote", "follow", "import", "promote", "recover", "rollback", "shrink", "upgrade"];
+const NEEDS_ETAG = ["delete", "demote", "follow", "import", "promote", "recover", "restore_in_place", "rollback", "shrink", "upgrade"];
 const ETAG_ATTEMPTS = 5;
 const POLL = 250; // the shortest time between two requests
 const PATIENCE = 120_000; // while no server answers

@@ -19,13 +19,15 @@ import (
 const (
 	// maxPolicyBackups and maxPolicyOthers limit the policies' unfinished jobs. A stalled target stops no snapshot.
 	maxPolicyBackups, maxPolicyOthers = MaxJobs / 8, 256
+	// maxPolicyVerifies is low, because each reads for hours in a slot that a backup could use.
+	maxPolicyVerifies = 2
 )
 
 // policyJobs indexes the jobs that policies have created.
 type policyJobs struct {
-	backups, others int                    // unfinished
-	newest          map[policyWork]*JobRow // finished
-	superseded      map[string]bool        // the IDs of the other finished jobs
+	backups, verifies, others int                    // unfinished
+	newest                    map[policyWork]*JobRow // finished
+	superseded                map[string]bool        // the IDs of the other finished jobs
 }
 
 // policyWork is what the jobs that supersede each other have in common.
@@ -37,9 +39,12 @@ func workOf(rec *schema.JobRecord) policyWork {
 }
 
 func (p *policyJobs) count(rec *schema.JobRecord, n int) {
-	if rec.Apart {
+	switch rec.Kind {
+	case KindBackup:
 		p.backups += n
-	} else {
+	case KindVerify:
+		p.verifies += n
+	default:
 		p.others += n
 	}
 }
@@ -63,8 +68,11 @@ func (p *policyJobs) forget(row *JobRow) {
 
 // HasRoomFor reports whether the policies may create another job of a kind.
 func (t *Table) HasRoomFor(kind string) bool {
-	if kind == KindBackup {
+	switch kind {
+	case KindBackup:
 		return t.ofPolicies.backups < maxPolicyBackups
+	case KindVerify:
+		return t.ofPolicies.verifies < maxPolicyVerifies
 	}
 	return t.ofPolicies.others < maxPolicyOthers
 }
@@ -111,7 +119,8 @@ func (t *Table) BacksUp(volumeID, target string) string {
 
 // WhyUndone says what keeps a policy's job of a kind from success; "" if that is not known.
 func (t *Table) WhyUndone(kind string, v schema.JobVolume, target string) string {
-	rec := &schema.JobRecord{Kind: kind, Volumes: []schema.JobVolume{v}, Target: target, Apart: kind == KindBackup}
+	rec := &schema.JobRecord{Kind: kind, Volumes: []schema.JobVolume{v}, Target: target}
+	rec.Apart = jobkind.Of(kind).Apart
 	q, last := t.Queues[rec.QueueIDs()[0]], t.ofPolicies.newest[workOf(rec)]
 	switch why := t.whyNoTaker(rec); {
 	case why != "":

@@ -22,6 +22,7 @@ import (
 const (
 	KindBackup = "backup"
 	KindFollow = "follow"
+	KindVerify = "verify"
 )
 
 // targetScheme begins the place by which an agent announces that it has the file of a backup target.

@@ -30,6 +30,11 @@ func (v *View) TargetProblems() (all []string) {
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
 		all = append(all, "target "+name+" "+texts[name])
 	}
+	for _, name := range slices.Sorted(maps.Keys(v.t.policies)) {
+		if p := v.t.policies[name]; p.followError != "" {
+			all = append(all, "policy "+name+" can't follow target "+p.Backup+": "+p.followError)
+		}
+	}
 	return all
 }
 

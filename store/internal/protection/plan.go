@@ -76,7 +76,11 @@ func (t *Table) ordersFor(v volume, group []volume, now time.Time) (all []order)
 	if v.Rec.Standby {
 		return all
 	}
-	return append(all, t.backups(v, group, now)...)
+	all = append(all, t.backups(v, group, now)...)
+	if slices.ContainsFunc(all, func(o order) bool { return o.kind == "snapshot" || o.kind == jobs.KindBackup }) {
+		return all // a verification would delay that backup by hours
+	}
+	return append(all, t.verifications(v, now)...)
 }
 
 // backups returns one order for each target that lacks a policy's newest snapshot, or a frontier of the group.
@@ -117,7 +121,7 @@ func (t *Table) expired(v volume, group []volume, p *policyRow, now time.Time) (
 	for i, s := range own {
 		times[i] = s.at
 	}
-	for i, kept := range p.Kept(times, now) {
+	for i, kept := range p.KeptSnapshots(times, now) {
 		id := own[i].SnapshotID
 		if !kept && !slices.Contains(shared, id) && !t.isBase(v, id) && !t.jobs.ReadsSnapshot(id) {
 			ids = append(ids, id)

@@ -40,6 +40,9 @@ func (s *Service) SetPolicy(ctx context.Context, p schedule.Policy) error {
 	if err := s.view.RequireLevel(view.ProtectionLevel); err != nil {
 		return err
 	}
+	if err := s.view.checkDefault(p); err != nil {
+		return err
+	}
 	return s.DB.Run(ctx, "policy "+p.Name, func(ctx context.Context, tx *txn.Txn) error {
 		row := txn.At[schema.PolicyRecord](schema.PrefixPolicies + p.Name)
 		at, err := s.DB.Load(ctx, row)
@@ -54,13 +57,33 @@ func (s *Service) SetPolicy(ctx context.Context, p schedule.Policy) error {
 			return refuse.As(refuse.ErrConflict, "the cluster has %d policies, which is the limit: remove one",
 				maxPolicies)
 		}
+		if p.NeedsRelease11() {
+			if err := s.view.UseRelease(ctx, s.DB, tx, view.Release11(), "this setting of a policy"); err != nil {
+				return err
+			}
+		}
 		next := schema.PolicyRecord{Header: schema.NewHeader(), Policy: p, ChangedAt: row.Rec.ChangedAt}
 		next.Generation = cluster.Generation
-		if p.EverySeconds != row.Rec.EverySeconds || p.Backup != row.Rec.Backup {
+		if p.EverySeconds != row.Rec.EverySeconds || p.Backup != row.Rec.Backup ||
+			p.VerifySeconds != row.Rec.VerifySeconds {
 			next.ChangedAt = time.Now().UTC()
 		}
 		tx.Put(row.Key, next)
 		tx.Journal(schema.JournalEntry{Kind: schema.JournalPolicyChanged, Detail: schema.Encode(p)})
+		return tx.Commit(ctx)
+	})
+}
+
+// SetFollowError records why a policy has not made a standby, or with "" that it has made all.
+func (s *Service) SetFollowError(ctx context.Context, name, text string) error {
+	return s.DB.Run(ctx, "policy "+name, func(ctx context.Context, tx *txn.Txn) error {
+		row, err := txn.Get[schema.PolicyRecord](ctx, s.DB, schema.PrefixPolicies+name)
+		if err != nil || row.Rec.Follow == "" || row.Rec.FollowError == text {
+			return err
+		}
+		row.Rec.FollowError = text
+		tx.If(row.Unchanged())
+		tx.Put(row.Key, row.Rec)
 		return tx.Commit(ctx)
 	})
 }

@@ -18,6 +18,7 @@ const (
 	damaged = "backup-damaged"
 	split   = "volume-split"
 	stopped = "retention-stopped"
+	freeze  = "guest-freeze"
 )
 
 // setUpTime is how long a new policy may name a target that no agent has.
@@ -25,7 +26,7 @@ const setUpTime = 5 * time.Minute
 
 // Problem is the cause of an alarm about a volume's protection.
 type Problem struct {
-	// Kind is policy-late, backup-damaged, retention-stopped or volume-split.
+	// Kind is policy-late, backup-damaged, retention-stopped, guest-freeze or volume-split.
 	Kind                    string
 	VolumeID, Volume, LogID string
 	Detail                  string
@@ -61,6 +62,7 @@ func (v *View) Problems(now time.Time) (all []Problem) {
 		add(split, one.Site.Split)
 		add(damaged, damages...)
 		add(late, delays...)
+		add(freeze, v.t.freezeError(one))
 		add(stopped, v.t.whyNothingExpires(one)...)
 	}
 	slices.SortStableFunc(all, func(a, b Problem) int { return strings.Compare(a.Volume, b.Volume) })
@@ -120,6 +122,9 @@ func (t *Table) delay(v volume, name string, now time.Time) string {
 	switch snapshot := v.newestOf(name, now).at; {
 	case !v.Rec.Standby && isLate(snapshot, patience):
 		return text("has taken no snapshot", snapshot, "snapshot", "")
+	case !isLate(backup, forBackup) && v.isUnverified(p, now):
+		verified := v.Targets[p.Backup].VerifiedAt
+		return text("has not verified the backups in "+p.Backup, verified, jobs.KindVerify, p.Backup)
 	case p.Backup == "" || (!isLate(backup, forBackup) && !t.hasFailed(v, p)):
 		return ""
 	case v.Rec.Standby:

@@ -20,7 +20,7 @@ func (c *Scheduler) rechecks(t *Table, v volume, others []order) (all []order) {
 	}
 	for _, p := range t.policiesOf(v) {
 		newest := records.FindSnapshot(v.Snapshots, v.Targets[p.Backup].SnapshotID)
-		hasTarget := func(o order) bool { return o.target == p.Backup }
+		hasTarget := func(o order) bool { return o.kind == jobs.KindBackup && o.target == p.Backup }
 		if newest == nil || slices.ContainsFunc(others, hasTarget) || slices.ContainsFunc(all, hasTarget) {
 			continue
 		}

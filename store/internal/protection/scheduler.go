@@ -9,6 +9,7 @@ import (
 	"time"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/jobs"
@@ -69,8 +70,8 @@ func (c *Scheduler) Run(ctx context.Context) {
 
 // Round creates the jobs that are due. It returns the first error.
 func (c *Scheduler) Round(ctx context.Context, now time.Time) (first error) {
-	if len(c.plan(now)) == 0 {
-		return nil
+	if first = c.s.giveDefaults(ctx, now); len(c.plan(now)) == 0 {
+		return first
 	}
 	if err := c.catchUp(ctx); err != nil {
 		return err
@@ -108,16 +109,18 @@ func (c *Scheduler) plan(now time.Time) (due []order) {
 	wanted, before, taken := c.wanted(t, now), c.tried, map[string]bool{}
 	slices.SortStableFunc(wanted, func(a, b order) int { return a.rank() - b.rank() })
 	c.tried = map[string]attempt{}
+	verifies := false // one begins in a round, because the view does not count it before the next
 	for _, o := range wanted {
 		last, queues := before[o.key], o.volumes
-		if c.tried[o.key] = last; o.kind == jobs.KindBackup {
+		if c.tried[o.key] = last; jobkind.Of(o.kind).Apart {
 			queues = []string{schema.TargetQueue(o.target, o.volumes[0])}
 		}
 		isBusy := func(id string) bool { return taken[id] || t.jobs.IsBusy(id, o.kind) }
 		if len(due) == perRound || now.Before(last.next) || !t.jobs.HasRoomFor(o.kind) ||
-			slices.ContainsFunc(queues, isBusy) {
+			slices.ContainsFunc(queues, isBusy) || (verifies && o.kind == jobs.KindVerify) {
 			continue
 		}
+		verifies = verifies || o.kind == jobs.KindVerify
 		for _, id := range queues {
 			taken[id] = true
 		}
@@ -128,7 +131,7 @@ func (c *Scheduler) plan(now time.Time) (due []order) {
 
 // rank is lowest for the most urgent order. Deletions precede follows, which a standby always wants.
 func (o *order) rank() int {
-	kinds := []string{"snapshot", jobs.KindBackup, "delete_snapshot", jobs.KindFollow}
+	kinds := []string{"snapshot", jobs.KindBackup, "delete_snapshot", jobs.KindFollow, jobs.KindVerify}
 	if o.isRecheck {
 		return len(kinds)
 	}
@@ -180,7 +183,7 @@ func (o *order) request() jobs.CreateJobRequest {
 		body.Volume, body.Volumes = "", o.volumes
 	}
 	deadline := time.Minute
-	if o.kind == jobs.KindBackup { // many may wait for few agents
+	if jobkind.Of(o.kind).Apart { // many may wait for few agents
 		deadline = max(deadline, o.policy.Every)
 	}
 	return jobs.CreateJobRequest{

@@ -38,6 +38,8 @@ type policyRow struct {
 	changedAt  time.Time
 	created    int64 // a revision
 	generation uint64
+	// followError is that of the record.
+	followError string
 }
 
 // isPaused reports whether a policy comes from a backup of etcd. An admin may have raised its counts since, or taken
@@ -61,7 +63,7 @@ func (t *Table) Set(table, id string, e etcd.Entry) error {
 	return view.Load(e, func(rec *schema.PolicyRecord) {
 		t.Remove(table, id)
 		if s, err := schedule.New(rec.Policy); err == nil { // otherwise its volumes raise an alarm
-			t.policies[id] = &policyRow{s, rec.ChangedAt, e.CreateRevision, rec.Generation}
+			t.policies[id] = &policyRow{s, rec.ChangedAt, e.CreateRevision, rec.Generation, rec.FollowError}
 		}
 	})
 }
@@ -186,6 +188,9 @@ type Protection struct {
 	Targets map[string]schema.TargetState
 	// NextSnapshot is zero if no policy takes snapshots of the volume.
 	NextSnapshot time.Time
+	// NoDefault, Claim and FreezeError are as in the record.
+	NoDefault          bool
+	Claim, FreezeError string
 }
 
 // Of returns nil for a volume that has never had a policy or a backup.
@@ -196,7 +201,7 @@ func (t *Table) Of(volumeID string, now time.Time) *Protection {
 	}
 	out := &Protection{
 		Policies: slices.Sorted(maps.Keys(v.Policies)), Together: v.Together, Standby: v.Rec.Standby, Site: v.Site,
-		Targets: maps.Clone(v.Targets),
+		Targets: maps.Clone(v.Targets), NoDefault: v.NoDefault, Claim: v.Claim, FreezeError: t.freezeError(v),
 	}
 	if !v.Rec.Standby {
 		out.NextSnapshot = t.nextSnapshot(v, now)
@@ -211,4 +216,12 @@ func (t *Table) nextSnapshot(v volume, now time.Time) (first time.Time) {
 		}
 	}
 	return first
+}
+
+// freezeError ignores an error that no policy will clear.
+func (t *Table) freezeError(v volume) string {
+	if v.Rec.Standby || !slices.ContainsFunc(t.policiesOf(v), func(p *policyRow) bool { return p.Freeze }) {
+		return ""
+	}
+	return v.FreezeError
 }

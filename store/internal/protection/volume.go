@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/volumes/claim"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/records"
@@ -26,10 +27,19 @@ const (
 	maxVolumeTargets  = 16
 )
 
-// Change sets a volume's policies and its group. A nil member keeps its value.
+// Change sets a volume's policies, its group and its claim. A nil member keeps its value.
 type Change struct {
+	// Policies, if it is empty, also keeps the default policy from the volume.
 	Policies *[]string
 	Together *string
+	Claim    *string
+}
+
+// First is the protection with which a volume is created.
+type First struct {
+	Policies        []string
+	Together, Claim string
+	NoDefault       bool
 }
 
 // Report is what a client has found in a backup target, or done there. A nil member keeps its value.
@@ -38,7 +48,9 @@ type Report struct {
 	// Newest has neither Damage nor RetentionError.
 	Newest                 *schema.TargetState
 	Damage, RetentionError *string
-	Split                  *string
+	Split, FreezeError     *string
+	// Verified says that all backups in the target were read.
+	Verified bool
 	// Only the owner of a job that has locked the volume may set the other members.
 	Standby, Discard *bool
 	Series, Followed *string
@@ -88,6 +100,9 @@ func (s *Service) SetProtection(ctx context.Context, idOrName string, c Change) 
 		ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, rec *schema.ProtectionRecord,
 	) (string, error) {
 		before := schema.Encode(rec)
+		if c.Policies != nil && len(*c.Policies) == 0 {
+			rec.NoDefault = true
+		}
 		err := s.apply(ctx, tx, volume{ProtectionRecord: rec, id: v.ID, log: &l.Rec}, c)
 		if schema.Encode(rec) != before {
 			v.RaiseETag(tx)
@@ -96,19 +111,21 @@ func (s *Service) SetProtection(ctx context.Context, idOrName string, c Change) 
 		if rec.Together != "" {
 			detail += "; together: " + rec.Together
 		}
+		if rec.Claim != "" {
+			detail += "; claim: " + rec.Claim
+		}
 		return detail, err
 	})
 }
 
-// AddFirst adds the policies and the group of a new volume to the transaction that creates it.
-func (s *Service) AddFirst(
-	ctx context.Context, tx *txn.Txn, volumeID string, log *schema.LogRecord, policies []string, together string,
-) error {
-	if len(policies) == 0 && together == "" {
+// AddFirst adds the protection of a new volume to the transaction that creates it.
+func (s *Service) AddFirst(ctx context.Context, tx *txn.Txn, volumeID string, log *schema.LogRecord, f First) error {
+	if len(f.Policies) == 0 && f.Together == "" && f.Claim == "" && !f.NoDefault {
 		return nil
 	}
-	v := volume{ProtectionRecord: &schema.ProtectionRecord{Header: schema.NewHeader()}, id: volumeID, log: log}
-	if err := s.apply(ctx, tx, v, Change{&policies, &together}); err != nil {
+	rec := &schema.ProtectionRecord{Header: schema.NewHeader(), NoDefault: f.NoDefault}
+	v := volume{ProtectionRecord: rec, id: volumeID, log: log}
+	if err := s.apply(ctx, tx, v, Change{&f.Policies, &f.Together, &f.Claim}); err != nil {
 		return err
 	}
 	tx.Put(schema.PrefixProtection+volumeID, v.ProtectionRecord)
@@ -121,6 +138,13 @@ func (s *Service) apply(ctx context.Context, tx *txn.Txn, v volume, c Change) (e
 		if v.Policies, err = s.attach(ctx, tx, *c.Policies, v.Policies); err != nil {
 			return err
 		}
+	}
+	if set(&v.Claim, c.Claim); c.Claim != nil && v.Claim != "" {
+		parsed, err := claim.Parse(v.Claim)
+		if err != nil {
+			return refuse.Invalid("claim", "%s, not %q", err, refuse.Clip(v.Claim))
+		}
+		v.Claim = parsed.String()
 	}
 	if c.Together != nil && *c.Together != v.Together {
 		v.Together, v.Parties = *c.Together, nil
@@ -173,7 +197,7 @@ func (s *Service) attach(
 
 // ReportProtection records a report.
 func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Report) error {
-	needsTarget := r.Newest != nil || r.Damage != nil || r.RetentionError != nil
+	needsTarget := r.Newest != nil || r.Damage != nil || r.RetentionError != nil || r.Verified
 	if !schedule.IsName(r.Target) && (r.Target != "" || needsTarget) {
 		return refuse.Invalid("target", "%s, not %q", schedule.NameRule, refuse.Clip(r.Target))
 	}
@@ -181,6 +205,7 @@ func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Repor
 		ctx context.Context, tx *txn.Txn, v *records.Volume, _ *records.Log, rec *schema.ProtectionRecord,
 	) (string, error) {
 		r.noteTarget(rec)
+		set(&rec.FreezeError, r.FreezeError)
 		if set(&rec.Site.Split, r.Split); r.Standby == nil && r.Discard == nil && r.Series == nil && r.Followed == nil {
 			return "", nil
 		}
@@ -221,6 +246,11 @@ func (r *Report) noteTarget(rec *schema.ProtectionRecord) {
 	}
 	set(&next.Damage, r.Damage)
 	set(&next.RetentionError, r.RetentionError)
+	if r.Verified {
+		next.VerifiedAt = time.Now().UTC()
+	} else if next.TakenAt.IsZero() {
+		next.VerifiedAt = time.Time{}
+	}
 	if delete(rec.Targets, r.Target); next == (schema.TargetState{}) {
 		return
 	}

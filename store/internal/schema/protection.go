@@ -28,6 +28,8 @@ type PolicyRecord struct {
 	ChangedAt time.Time `json:"changed_at"`
 	// Generation is the cluster generation in which an admin has last set the policy.
 	Generation uint64 `json:"generation,omitempty"`
+	// FollowError says why a volume of another cluster has not got its standby; "" if none is known.
+	FollowError string `json:"follow_error,omitempty"`
 }
 
 // ProtectionRecord has a volume's policies, and what the owners of its jobs have reported.
@@ -42,6 +44,12 @@ type ProtectionRecord struct {
 	// Targets is by name.
 	Targets map[string]TargetState `json:"targets,omitempty"`
 	Site    Site                   `json:"site,omitzero"`
+	// NoDefault keeps the default policy from the volume. A server of 0.10.0 may drop it and Claim: it can't run
+	// beside a default policy, and only a restore needs the claim.
+	NoDefault bool   `json:"no_default,omitempty"`
+	Claim     string `json:"claim,omitempty"`
+	// FreezeError says why the last freeze or thaw of the guest has failed; "" if it has not.
+	FreezeError string `json:"freeze_error,omitempty"`
 }
 
 // TargetState is what the cluster knows of a volume's backups in one target. The target itself decides.
@@ -54,6 +62,8 @@ type TargetState struct {
 	Damage string `json:"damage,omitempty"`
 	// RetentionError says why expired backups stay; "" if they don't.
 	RetentionError string `json:"retention_error,omitempty"`
+	// VerifiedAt is when a policy has last read all backups.
+	VerifiedAt time.Time `json:"verified_at,omitzero"`
 }
 
 // Site is a volume's part in a series of backups that it shares with volumes of other clusters.

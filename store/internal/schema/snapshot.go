@@ -65,6 +65,9 @@ const (
 	SnapshotPause SnapshotTaskKind = "pause"
 	SnapshotTake  SnapshotTaskKind = "take"
 	SnapshotAbort SnapshotTaskKind = "abort"
+	// SnapshotFreeze precedes these steps for a policy that freezes the guest, and SnapshotThaw follows them.
+	SnapshotFreeze SnapshotTaskKind = "freeze"
+	SnapshotThaw   SnapshotTaskKind = "thaw"
 )
 
 // SnapshotTask is a client's request that only the volume's gateway can carry out.
@@ -87,6 +90,8 @@ func (t *SnapshotTask) String() string {
 		return "move the volume"
 	case SnapshotPause:
 		return "pause writes for snapshot " + t.Name
+	case SnapshotFreeze, SnapshotThaw:
+		return string(t.Kind) + " the guest"
 	}
 	return fmt.Sprintf("%s snapshot %s", t.Kind, t.Name)
 }

@@ -8,11 +8,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/description"
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/objects"
@@ -23,6 +25,8 @@ type Backup struct {
 	*run
 	header
 	damaged bool
+	// lost has the damaged pieces that a restore leaves out; see Target.Salvage.
+	lost pieceSet
 }
 
 // Public returns the backup as the API has it.
@@ -31,6 +35,37 @@ func (b *Backup) Public() openapi.Backup {
 		BackupID: b.id, Series: b.series, VolumeID: b.volumeID, Volume: b.Volume.Name, Snapshot: b.Snapshot,
 		TakenAt: b.time, SizeBytes: b.Size, DataBytes: b.Data, AddedBytes: b.Added, Final: b.Final, Damaged: b.damaged,
 	}
+}
+
+// Listed returns backups, which are sorted by their series, with all that a restore of many volumes must know. A job's
+// result has less, because etcd stores it, and older servers must accept it.
+func Listed(backups []*Backup) []openapi.Backup {
+	all, described := make([]openapi.Backup, len(backups)), ""
+	for i, b := range slices.Backward(backups) {
+		all[i] = b.Public()
+		all[i].Frozen, all[i].Partners = imported.IsFrozen(b.SnapshotID), b.Partners
+		if b.series != described && b.Snapshot != "" {
+			s := b.Volume.Specification()
+			s.Together = cmp.Or(s.Together, b.Together)
+			all[i].Spec, all[i].Policies, described = &s, b.Policies, b.series
+		}
+	}
+	return all
+}
+
+// ListNewest returns the newest backup of each series, if its snapshot was taken after a time.
+func (t *Target) ListNewest(ctx context.Context, after time.Time) ([]*Backup, error) {
+	all, err := t.listAll(ctx, runsFolder)
+	if err != nil {
+		return nil, err
+	}
+	var newest listing
+	for _, series := range slices.Sorted(maps.Keys(all)) {
+		if r := all[series].backups().newest(); r != nil && r.time.After(after) {
+			newest = append(newest, r)
+		}
+	}
+	return t.describe(ctx, newest)
 }
 
 // Query selects backups.

@@ -51,6 +51,9 @@ type header struct {
 	Together string `json:"together,omitempty"`
 	// Source is what the volume has followed last, if it has been a standby.
 	Source *openapi.StandbySource `json:"source,omitempty"`
+	// Policies are the volume's, which a new cluster lacks. Partners are the series that they take at the same moments.
+	Policies []openapi.Policy `json:"policies,omitempty"`
+	Partners []string         `json:"partners,omitempty"`
 }
 
 // contents is the second line of a manifest.

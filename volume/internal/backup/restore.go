@@ -45,11 +45,13 @@ func (t *Target) holding(ctx context.Context, b *Backup, use func(*manifest) err
 	m, err := t.manifest(ctx, b.run)
 	t.markManifest(ctx, b.run, err)
 	if err == nil {
+		m = b.withoutLost(m)
 		t.begin(m.Data)
 		err = use(m)
 	}
 	if errors.Is(err, ErrDamaged) {
-		return fault.WithHint(err, "`graven backup verify --target %s %s` shows the intact backups", t.Name, b.series)
+		return fault.WithHint(err, "`graven backup verify --target %s %s` shows the intact backups; "+
+			"a restore with --skip-damage saves the rest of this one", t.Name, b.series)
 	}
 	return err
 }

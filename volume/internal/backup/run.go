@@ -135,7 +135,16 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 		Version: manifestVersion, Object: r.object(), Volume: w.described(), Snapshot: w.of.Name, SnapshotID: w.of.ID,
 		Size: size, Parent: cmp.Or(parent.run, &run{}).identity, Followed: w.Record.Followed, Final: w.final,
 		MasterKey: w.MasterKey, Together: w.Record.Together, Source: w.Record.Source,
+		Policies: w.Policies, Partners: w.partners(),
 	}}
+}
+
+func (s *Site) partners() (all []string) {
+	for _, some := range s.Record.Partners {
+		all = append(all, some...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // staleness returns a function that reports whether a region's list has a damaged piece, or is due for a refresh.

@@ -17,7 +17,7 @@ const minStep, maxSteps = 256 << 20, 256
 type Position uint64
 
 func (b *Backup) position(region int32) Position {
-	return Position(crc32.ChecksumIEEE([]byte(b.identity)))<<32 | Position(region)
+	return Position(crc32.ChecksumIEEE([]byte(b.identity+b.lostText())))<<32 | Position(region)
 }
 
 func (p Position) region() int32 { return int32(uint32(p)) }
@@ -27,7 +27,8 @@ func (b *Backup) Has(p Position) bool { return p == b.position(p.region()) }
 
 // IsOf reports whether a snapshot was imported from this backup.
 func (b *Backup) IsOf(snapshotID uuid.UUID) bool {
-	return Snapshot{ID: snapshotID}.identity() == b.identity
+	identity := Snapshot{ID: snapshotID}.identity()
+	return identity == b.identity || (len(b.lost) > 0 && identity == b.restoredAs().identity())
 }
 
 // Step is a part of a restore.

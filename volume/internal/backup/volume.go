@@ -102,6 +102,7 @@ type Site struct {
 	IsDisputed bool
 	// Record is the volume's when the job begins.
 	Record   openapi.Protection
+	Policies []openapi.Policy // those that Record names
 	Feedback *feedback.Sink
 	// Caller is the user who has asked for the operation; zero for a policy.
 	Caller caller.Principal

@@ -33,6 +33,9 @@ type ServerOptions struct {
 	PageCache        bool // the same
 	NoStaging        bool // the same
 
+	// FreezeSocket is that of the host's freezer, or "".
+	FreezeSocket string
+
 	// MemoryBudget is for all gateways of the host, in bytes. If it is 0, a dedicated process has the default.
 	MemoryBudget uint64
 

@@ -29,7 +29,7 @@ deleted on its own. A policy makes them on a schedule.
 
 On a host with the target's file, ls, verify, rm, serve and restore --out need
 no cluster. Elsewhere, an agent that has the file does the work.`,
-		newCreate(a), newLs(a), newVerify(a), newRm(a), newRestore(a), newServe(a))
+		newCreate(a), newLs(a), newVerify(a), newRm(a), newRestore(a), newFollow(a), newServe(a))
 }
 
 func atMostOne(cmd *cobra.Command, args []string) error {

@@ -126,6 +126,17 @@ func announced(ctx context.Context, a *ui.App) (map[string][]string, error) {
 
 // job runs a job, and returns its backups. With --no-wait, it prints the job instead.
 func (c *call) job(ctx context.Context, r openapi.JobRequest) ([]openapi.Backup, error) {
+	done, err := c.result(ctx, r)
+	return done.Backups, err
+}
+
+// result is job for the whole result.
+func (c *call) result(ctx context.Context, r openapi.JobRequest) (openapi.JobResult, error) {
+	done, err := c.await(ctx, r)
+	return *cmp.Or(done, &openapi.JobResult{}), err
+}
+
+func (c *call) await(ctx context.Context, r openapi.JobRequest) (*openapi.JobResult, error) {
 	m, err := c.manager()
 	if err != nil {
 		return nil, err
@@ -148,10 +159,10 @@ func (c *call) job(ctx context.Context, r openapi.JobRequest) ([]openapi.Backup,
 	id := job.JobID
 	if job, err = jobcmd.Await(ctx, c.App, m, id); openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return nil, fault.WithHint(err, "`graven job show %s` shows the job", id) // the usual hint is for logs
-	} else if err != nil || job.Result == nil {
+	} else if err != nil {
 		return nil, err
 	}
-	return job.Result.Backups, nil
+	return job.Result, nil
 }
 
 // cancelWithoutTarget checks the target that the server has chosen. A job whose target no host has would keep its
@@ -216,7 +227,10 @@ func (c *call) show(all []openapi.Backup, state string, err error) error {
 				name = strings.TrimSpace(name + " (" + b.Series + ")")
 			}
 			if b.Damaged && state != deleted {
-				state = "damaged"
+				state = damaged
+			}
+			if b.Frozen {
+				state += ", frozen"
 			}
 			t.Row(name, cmp.Or(b.Snapshot, b.BackupID), t.Stamp(b.TakenAt), words.Size(b.SizeBytes),
 				words.Size(b.DataBytes), words.Size(b.AddedBytes), state, fmt.Sprintf("%.8s", b.VolumeID))

@@ -1,9 +1,13 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"io"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -12,45 +16,91 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/jobclient"
+	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/internal/volumes/spec"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
 
 const restored = "restored"
 
+// restoreFlags are the flags of `graven backup restore`.
+type restoreFlags struct {
+	*pflag.FlagSet
+	request         openapi.JobRequest
+	out, at         string
+	newerThan       time.Duration
+	inPlace, dryRun bool
+	choice          func() (schedule.Choice, error)
+	readSpec        func() error
+}
+
 func newRestore(a *ui.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "restore VOLUME[@SNAPSHOT]",
-		Short: "Restore a backup to a new volume or to an image",
-		Long: `Restore a backup, or the volume's newest backup. --to works in any cluster, also
-in a new one. --out needs only the target's file.
+		Use:   "restore [VOLUME[@SNAPSHOT]]",
+		Short: "Restore one backup, or the backups of many volumes",
+		Long: `Restore a backup, or the volume's newest backup: to a new volume with --to, to
+the existing volume with --in-place, or to an image with --out. --to works in
+any cluster, also in a new one. --out needs only the target's file.
 
-The new volume has the options of the backup's volume, as far as this cluster
+--all, --of-group and --of-owner restore many volumes under their names, and
+each group at one moment. They also create the volumes' policies. Repeat the
+command to continue it.
+
+A new volume has the options of the backup's volume, as far as this cluster
 allows. A flag replaces an option, and its value none removes the option.
 
 With --standby, no gateway may serve the new volume. Its policy then imports
 each later backup, until ` + "`graven volume promote`" + ` makes it the primary.`,
 		Example: `  graven backup restore v1 --target offsite --to v2
-  graven backup restore v1@monday --out v1.raw
+  graven backup restore v1@monday --in-place
+  graven backup restore v1@monday --out v1.raw --skip-damage
+  graven backup restore --all --dry-run
+  graven backup restore --of-group vm1 --at '2027-01-04 08:00'
   graven backup restore v1 --to v1 --standby --policy mirror`,
-		Args: ui.Exactly("VOLUME[@SNAPSHOT]"),
+		Args: atMostOne,
 	}
-	c, f := newCall(a, cmd, theOnlyTarget), cmd.Flags()
-	r := openapi.JobRequest{Kind: openapi.JobRestore}
-	out := f.String("out", "", "write a raw image to this new `FILE`; - for the standard output")
-	f.StringVar(&r.Volume, "to", "", "`NAME` of the new volume")
+	c, f := newCall(a, cmd, theOnlyTarget), &restoreFlags{FlagSet: cmd.Flags()}
+	f.register()
+	c.noWaitFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		choice, err := f.choice()
+		if err := cmp.Or(err, wantNamesOrChoice(args, choice, "VOLUME[@SNAPSHOT]"), f.readSpec()); err != nil {
+			return err
+		}
+		if choice != "" {
+			return c.restoreMany(cmd.Context(), f, choice)
+		}
+		return c.restoreOne(cmd.Context(), f, args[0])
+	}
+	return cmd
+}
+
+func (f *restoreFlags) register() {
+	r := &f.request
+	r.Kind = openapi.JobRestore
+	f.StringVar(&f.out, "out", "", "write a raw image to this new `FILE`; - for the standard output")
+	f.StringVar(&r.Volume, "to", "", "`NAME` of the new volume; with --in-place, of the existing one")
+	f.BoolVar(&f.inPlace, "in-place", false, "replace the disk of the existing volume, and keep it as a snapshot")
+	f.BoolVar(&r.SkipDamage, "skip-damage", false, "continue past damage, list what is lost, and then fail")
 	f.BoolVar(&r.Standby, "standby", false, "make the new volume a standby of the backup's volume")
+	f.choice = choiceFlags(f.FlagSet)
+	f.StringVar(&f.at, "at", "",
+		"with many volumes: take no backup after this `TIME`, such as '2027-01-04 08:00' or 6h")
+	ui.DurationVar(f.FlagSet, &f.newerThan, "newer-than", 0,
+		"with many volumes: leave out those whose newest backup is older, such as deleted ones")
+	f.BoolVar(&f.dryRun, "dry-run", false, "with many volumes: only list the backups that would be restored")
+	f.readSpec = newVolumeFlags(f.FlagSet, r)
+}
+
+// newVolumeFlags adds the options of a new volume. The function that it returns reads them into the request.
+func newVolumeFlags(f *pflag.FlagSet, r *openapi.JobRequest) func() error {
 	f.StringVar(&r.Store, "store", "", "folder or S3 `URL` for the new volume's data (default the cluster's)")
 	f.Int32Var(&r.Replicas, "replicas", 0, "`NUMBER` of replicas of the new volume's log (default the backup's)")
 	f.Int32Var(&r.Copies, "copies", 0, "`NUMBER` of the new volume's copies, 2 or 3 (default the backup's)")
-	encrypt := ui.EncryptFlags(f)
-	readSpec := ui.SpecFlags(f)
-	c.noWaitFlag(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if (r.Volume == "") == (*out == "") {
-			return fault.Invalidf("name either a new volume with --to, or a file with --out")
-		}
+	encrypt, readSpec := ui.EncryptFlags(f), ui.SpecFlags(f)
+	return func() error {
 		wanted, err := readSpec()
 		if err != nil {
 			return err
@@ -58,23 +108,72 @@ each later backup, until ` + "`graven volume promote`" + ` makes it the primary.
 		var o manage.CreateOptions
 		encrypt(&o)
 		wanted.Replicas, wanted.Copies, wanted.Encrypt, wanted.MasterKey = r.Replicas, r.Copies, o.Encrypt, o.MasterKey
-		spec.Into(&r, wanted)
+		spec.Into(r, wanted)
 		r.Without = removedOptions(f, &wanted)
-		for _, name := range slices.Concat(spec.Names(wanted), r.Without, []string{"standby", "store", "no-wait"}) {
-			if *out != "" && f.Changed(name) {
-				return fault.Invalidf("--%s is for a new volume: leave it out, or use --to", name)
-			}
-		}
-		local, n, err := c.begin(cmd.Context(), args)
-		if err != nil {
-			return err
-		}
-		if r.Backup = args[0]; *out != "" {
-			return c.writeImage(cmd.Context(), local, n, *out)
-		}
-		return c.createVolume(cmd.Context(), r)
+		r.Store, err = jobclient.StoreURL(r.Store)
+		return err
 	}
-	return cmd
+}
+
+// refuse returns an error for the first of some flags that is set.
+func (f *restoreFlags) refuse(why string, names ...string) error {
+	for _, name := range names {
+		if f.Changed(name) {
+			return fault.Invalidf("--%s is %s", name, why)
+		}
+	}
+	return nil
+}
+
+func (f *restoreFlags) ofNewVolume() []string {
+	return slices.Concat(spec.Names(spec.Of(&f.request)), f.request.Without, []string{"standby", "store"})
+}
+
+func (c *call) restoreOne(ctx context.Context, f *restoreFlags, backup string) error {
+	r, err := f.request, f.refuse("for many volumes: name one backup as VOLUME@SNAPSHOT", "at", "newer-than", "dry-run")
+	switch {
+	case err != nil:
+	case f.out != "" && (r.Volume != "" || f.inPlace), f.out == "" && r.Volume == "" && !f.inPlace:
+		err = fault.Invalidf("name either a new volume with --to, or a file with --out; or use --in-place")
+	case f.out != "":
+		err = f.refuse("for a new volume: leave it out, or use --to", append(f.ofNewVolume(), "no-wait")...)
+	case f.inPlace:
+		err = f.refuse("for a new volume: with --in-place, the volume keeps its options", f.ofNewVolume()...)
+	}
+	if err != nil {
+		return err
+	}
+	local, n, err := c.begin(ctx, []string{backup})
+	if err != nil {
+		return err
+	}
+	if r.Backup = backup; f.out != "" {
+		return c.writeImage(ctx, local, n, f.out, r.SkipDamage)
+	}
+	if f.inPlace {
+		r.Kind, r.Volume = openapi.JobRestoreInPlace, cmp.Or(r.Volume, n.Volume)
+	}
+	return c.restoreVolume(ctx, r)
+}
+
+func (c *call) restoreMany(ctx context.Context, f *restoreFlags, choice schedule.Choice) (err error) {
+	r := &restoreOfMany{call: c, want: selection{choice: choice}, request: f.request}
+	r.inPlace, r.dryRun = f.inPlace, f.dryRun
+	if err := f.refuse("for one volume, and not for "+choiceNames, "to", "out", "no-wait", "claim"); err != nil {
+		return err
+	}
+	if f.inPlace && f.request.Standby {
+		return fault.Invalidf("--in-place and --standby exclude each other")
+	}
+	if f.Changed("at") {
+		if r.want.at, err = words.ParseTime(f.at, time.Now(), c.Zone()); err != nil {
+			return fault.Invalidf("--at is %q: %s", f.at, err)
+		}
+	}
+	if f.newerThan > 0 {
+		r.want.after = cmp.Or(r.want.at, time.Now()).Add(-f.newerThan)
+	}
+	return r.run(ctx)
 }
 
 // removedOptions returns the options whose flags say none.
@@ -88,23 +187,41 @@ func removedOptions(f *pflag.FlagSet, wanted *spec.Spec) (names []string) {
 	return names
 }
 
-func (c *call) createVolume(ctx context.Context, r openapi.JobRequest) (err error) {
-	if r.Store, err = jobclient.StoreURL(r.Store); err != nil {
-		return err
-	}
-	from, err := c.job(apiclient.Optional(ctx, "without"), r) // a server of 0.10.0 lets a volume inherit nothing
-	if openapi.IsProblem(err, openapi.ProblemNameTaken) {
-		return fault.WithHint(err, "a restore makes a new volume, and %s exists: choose another name, or rename it; "+
+// withOptional suits a server of 0.10.0, which lets a volume inherit nothing, and has no default policy.
+func withOptional(ctx context.Context) context.Context {
+	return apiclient.Optional(ctx, "without", "default_policy")
+}
+
+func (c *call) restoreVolume(ctx context.Context, r openapi.JobRequest) error {
+	done, err := c.result(withOptional(ctx), r)
+	switch {
+	case openapi.IsProblem(err, openapi.ProblemNameTaken):
+		return fault.WithHint(err, "volume %s exists: choose another name, or replace its disk with --in-place; "+
 			"after an interrupted restore, `graven job ls` shows whether that has made it", r.Volume)
-	}
-	if err == nil && r.Standby && len(r.Policies) == 0 {
+	case openapi.IsProblem(err, openapi.ProblemLogInUse):
+		return fault.WithHint(err, "stop the guest, and then its gateway: `systemctl stop graven-volume@%s`", r.Volume)
+	case err != nil:
+		return err
+	case r.Standby && len(r.Policies) == 0:
 		ui.Note(c.Err, "note: a standby follows only with a policy; if it has inherited none: "+
 			"graven volume set %s --policy NAME", r.Volume)
 	}
-	return c.show(from, restored, err)
+	return cmp.Or(c.show(done.Backups, restored, nil), c.reportLost(r.Volume, done.Lost))
 }
 
-func (c *call) writeImage(ctx context.Context, local *manage.Manager, n manage.SnapshotName, path string) error {
+func (c *call) writeImage(
+	ctx context.Context, local *manage.Manager, n manage.SnapshotName, path string, skipsDamage bool,
+) error {
+	var from *openapi.Backup
+	var lost []openapi.LostRange
+	write := func(to io.Writer) (err error) {
+		if skipsDamage {
+			from, lost, err = local.SalvageBackup(ctx, c.target, n, to)
+		} else {
+			from, err = local.ExportBackup(ctx, c.target, n, to)
+		}
+		return err
+	}
 	switch {
 	case local == nil:
 		return fault.Invalidf("--out needs the file %s on this host: copy it there, or restore with --to",
@@ -112,16 +229,32 @@ func (c *call) writeImage(ctx context.Context, local *manage.Manager, n manage.S
 	case path == "-" && ui.IsTerminal(c.Out):
 		return fault.Invalidf("the standard output is a terminal: name a file with --out, or pipe it to a program")
 	case path == "-":
-		_, err := local.ExportBackup(ctx, c.target, n, c.Out)
+		if err := write(c.Out); err != nil {
+			return err
+		}
+		return c.reportLost("the image", lost)
+	}
+	if err := ui.WriteWhole(path, func(f *os.File) error { return write(f) }); err != nil {
 		return err
 	}
-	var from *openapi.Backup
-	err := ui.WriteWhole(path, func(f *os.File) (err error) {
-		from, err = local.ExportBackup(ctx, c.target, n, f)
-		return err
-	})
-	if err != nil {
-		return err
+	return cmp.Or(c.show([]openapi.Backup{*from}, restored, nil), c.reportLost(path, lost))
+}
+
+// reportLost lists the ranges that a restore has lost, and fails if there are any.
+func (c *call) reportLost(disk string, lost []openapi.LostRange) error {
+	if len(lost) == 0 {
+		return nil
 	}
-	return c.show([]openapi.Backup{*from}, restored, nil)
+	err := fmt.Errorf("the backup is damaged: %s has older data or zeroes in up to %s", disk,
+		words.Size(noteLost(c.App, disk, lost)))
+	return fault.WithHint(err, "the rest was restored; check its file system before you use it")
+}
+
+// noteLost prints a line for each range, and returns the sum of their sizes.
+func noteLost(a *ui.App, disk string, lost []openapi.LostRange) (sum int64) {
+	for _, r := range lost {
+		ui.Note(a.Err, "lost: %s: %d bytes at offset %d", ui.Printable(disk), r.LengthBytes, r.OffsetBytes)
+		sum += r.LengthBytes
+	}
+	return sum
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/jobclient"
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -97,11 +97,7 @@ func Await(ctx context.Context, a *ui.App, owner Owner, id string) (*openapi.Job
 
 // cancelCommand returns the command that ends a job in its present state.
 func cancelCommand(j *openapi.Job) string {
-	stoppable := []openapi.JobKind{
-		openapi.JobCheck, openapi.JobFlatten, openapi.JobBackup, openapi.JobRestore, openapi.JobVerify,
-		openapi.JobDeleteBackup, openapi.JobFollow,
-	}
-	if j.Attempts == 0 || slices.Contains(stoppable, j.Kind) {
+	if j.Attempts == 0 || jobkind.Of(j.Kind).Stoppable {
 		return "graven job cancel " + j.JobID
 	}
 	return "graven job cancel " + j.JobID + " --abandon"

@@ -38,6 +38,9 @@ func SpecFlags(f *pflag.FlagSet) func() (spec.Spec, error) {
 				return s, fault.Invalidf("--%s is %q: %v", o.Name, text, err)
 			}
 		}
+		if f.Changed("policy") && len(s.Policies) == 0 && s.DefaultPolicy == nil {
+			s.DefaultPolicy = new(false)
+		}
 		return s, nil
 	}
 }

@@ -160,7 +160,7 @@ func TestEveryOptionSurvivesABackup(t *testing.T) {
 
 	const restore = "backup restore v --target offsite --to "
 	e.run(restore + "drill --policy none --iops 5")
-	e.has("drill", "together", "policy", "iops")
+	e.has("drill", "together", "claim", "policy", "iops")
 	e.run("volume rm v --yes --snapshots")
 	for _, to := range []string{"standby --standby", "again"} {
 		e.run(restore + to)

@@ -25,10 +25,12 @@ func newLs(a *ui.App) *cobra.Command {
 		Use:   "ls",
 		Short: "List the volumes",
 		Example: `  graven volume ls
-  graven volume ls --sort used`,
+  graven volume ls --sort used
+  graven volume ls --no-backup`,
 		Args: ui.Exactly(),
 	}
 	by.register(cmd.Flags(), openapi.OrderName)
+	noBackup := cmd.Flags().Bool("no-backup", false, "list only the volumes that have no backup")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := by.check(); err != nil {
 			return err
@@ -40,6 +42,9 @@ func newLs(a *ui.App) *cobra.Command {
 		list, err := listVolumes(cmd.Context(), api, by, openapi.ListVolumesParams{})
 		if err != nil {
 			return err
+		}
+		if *noBackup {
+			list.keep(func(v *openapi.Volume) bool { return newestBackup(v).IsZero() })
 		}
 		noteOutdated(a, list.volumes...)
 		return a.ShowValue(list, func(t *ui.Table) { volumeRows(t, list.volumes, list.at, by.column) })
@@ -95,6 +100,35 @@ func (l *volumeList) decode(body []byte, by order) error {
 	return nil
 }
 
+func (l *volumeList) keep(wanted func(*openapi.Volume) bool) {
+	n := 0
+	for i := range l.volumes {
+		if wanted(&l.volumes[i]) {
+			l.volumes[n], l.Items[n], n = l.volumes[i], l.Items[i], n+1
+		}
+	}
+	l.volumes, l.Items = l.volumes[:n], l.Items[:n]
+}
+
+// newestBackup returns zero for a volume without a backup.
+func newestBackup(v *openapi.Volume) (newest time.Time) {
+	for _, b := range cmp.Or(v.Protection, &openapi.Protection{}).Backups {
+		if b.TakenAt != nil && b.TakenAt.After(newest) {
+			newest = *b.TakenAt
+		}
+	}
+	return newest
+}
+
+// protectionCells returns a volume's policies, the age of its newest backup, and its master key.
+func protectionCells(v *openapi.Volume, now time.Time) (policies, backup, key string) {
+	if backup = "none"; !newestBackup(v).IsZero() {
+		backup = ageText(now.Sub(newestBackup(v)))
+	}
+	policies = strings.Join(cmp.Or(v.Protection, &openapi.Protection{}).Policies, ",")
+	return policies, backup, cmp.Or(v.Encryption, &openapi.WrappedKeys{}).MasterKey
+}
+
 // volumeRows adds the column by which the volumes are sorted, unless the table has it anyway.
 func volumeRows(t *ui.Table, volumes []openapi.Volume, now time.Time, by openapi.VolumeOrder) {
 	usual := []openapi.VolumeOrder{openapi.OrderName, openapi.OrderHost, openapi.OrderSize, openapi.OrderUsed}
@@ -104,7 +138,8 @@ func volumeRows(t *ui.Table, volumes []openapi.Volume, now time.Time, by openapi
 		}
 		t.Row(cells...)
 	}
-	row(strings.ToUpper(string(by)), "VOLUME", "STATE", "SIZE", "USED", "NOT STORED", "LOG", "GATEWAY", "STORE", "FIGURES")
+	row(strings.ToUpper(string(by)), "VOLUME", "STATE", "SIZE", "USED", "NOT STORED", "LOG", "GATEWAY",
+		"STORE", "FIGURES", "POLICY", "BACKUP", "MASTER KEY")
 	for i := range volumes {
 		v := &volumes[i]
 		used, unstored, gateway := "", "", ""
@@ -125,8 +160,9 @@ func volumeRows(t *ui.Table, volumes []openapi.Volume, now time.Time, by openapi
 		if v.Protection != nil && v.Protection.Standby && v.State == openapi.VolumeIdle {
 			state = "standby"
 		}
+		policies, backup, key := protectionCells(v, now)
 		row(cell(v, by), v.Name, state, words.Size(v.SizeBytes), used, unstored, v.Log.State, gateway,
-			placesText(v), figuresText(v, now))
+			placesText(v), figuresText(v, now), policies, backup, key)
 	}
 }
 
@@ -147,9 +183,15 @@ func figuresText(v *openapi.Volume, now time.Time) string {
 	if v.Report == nil {
 		return ""
 	}
-	switch age := max(0, now.Sub(v.Report.At)); {
-	case v.State == openapi.VolumeServed && age > control.NumbersEvery:
+	age := now.Sub(v.Report.At)
+	if v.State == openapi.VolumeServed && age > control.NumbersEvery {
 		return fmt.Sprintf("up to %.0f s old", control.NumbersEvery.Seconds())
+	}
+	return ageText(age)
+}
+
+func ageText(age time.Duration) string {
+	switch age = max(0, age); {
 	case age < 2*time.Minute:
 		return fmt.Sprintf("%.0f s old", age.Seconds())
 	case age < 2*time.Hour:

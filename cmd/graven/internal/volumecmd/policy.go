@@ -38,13 +38,15 @@ as it is.
 
 Each count keeps the newest snapshot of that many periods. Only periods that
 have a snapshot count, so nothing expires during an outage. The counts also
-apply to the policy's backups. A lower count deletes snapshots at once.
+apply to the policy's backups, of which --keep-snapshots lets more stay than of
+snapshots. A lower count deletes snapshots at once.
 
 A missed run is made up once. Each volume has its turn up to ten minutes after
 the time, so that not all start at once.`,
 		Example: `  graven policy set nightly --every 1d --at 02:00 --zone Europe/Berlin \
       --keep-daily 7 --keep-weekly 4
-  graven policy set nightly --backup offsite
+  graven policy set nightly --backup offsite --keep-snapshots 2 --verify 30d
+  graven policy set nightly --default --freeze
   graven policy set hourly --every 1h --keep-last 24`,
 		Args: ui.Exactly("POLICY"),
 	}
@@ -67,11 +69,7 @@ the time, so that not all start at once.`,
 		if err := readPolicyFlags(cmd.Flags(), &p); err != nil {
 			return err
 		}
-		set, err := apicall.Answer[openapi.Policy](api.SetPolicyWithResponse(ctx, name, openapi.SetPolicyRequest{
-			EverySeconds: p.EverySeconds, At: p.At, Zone: p.Zone, Backup: p.Backup, RefreshSeconds: p.RefreshSeconds,
-			KeepLast: p.KeepLast, KeepHourly: p.KeepHourly, KeepDaily: p.KeepDaily, KeepWeekly: p.KeepWeekly,
-			KeepMonthly: p.KeepMonthly,
-		}))
+		set, err := apicall.Answer[openapi.Policy](api.SetPolicyWithResponse(ctx, name, apicall.SettingsOf(p)))
 		if err != nil {
 			return olderForPolicies(err)
 		}
@@ -117,13 +115,16 @@ func newPolicyLs(a *ui.App) *cobra.Command {
 }
 
 func policyRows(t *ui.Table, policies ...openapi.Policy) {
-	t.Row("POLICY", "EVERY", "AT", "KEEPS", "BACKUP", "VOLUMES")
+	t.Row("POLICY", "EVERY", "AT", "KEEPS", "BACKUP", "VOLUMES", "ALSO")
 	for _, p := range policies {
 		var keeps []string
 		for i, n := range []int32{p.KeepLast, p.KeepHourly, p.KeepDaily, p.KeepWeekly, p.KeepMonthly} {
 			if n > 0 {
 				keeps = append(keeps, fmt.Sprint(n, " ", keepPeriods()[i]))
 			}
+		}
+		if p.KeepSnapshots > 0 {
+			keeps = append(keeps, "but only "+words.Count(uint64(p.KeepSnapshots), "snapshot"))
 		}
 		if p.RetentionPaused {
 			keeps = append(keeps, "and all others until it is set again")
@@ -132,9 +133,26 @@ func policyRows(t *ui.Table, policies ...openapi.Policy) {
 		if p.RefreshSeconds > 0 {
 			backup += ", refreshed after " + intervalText(p.RefreshSeconds)
 		}
+		if p.VerifySeconds > 0 {
+			backup += ", verified every " + intervalText(p.VerifySeconds)
+		}
 		at := cmp.Or(p.At, "00:00") + " " + cmp.Or(p.Zone, "UTC")
-		t.Row(p.Name, intervalText(p.EverySeconds), at, strings.Join(keeps, ", "), backup, p.Volumes)
+		t.Row(p.Name, intervalText(p.EverySeconds), at, strings.Join(keeps, ", "), backup, p.Volumes, traitsOf(p))
 	}
+}
+
+func traitsOf(p openapi.Policy) string {
+	var all []string
+	if p.Default {
+		all = append(all, "default")
+	}
+	if p.Freeze {
+		all = append(all, "freezes")
+	}
+	if p.Follow != "" {
+		all = append(all, "follows "+ui.Printable(p.Follow))
+	}
+	return strings.Join(all, ", ")
 }
 
 // intervalText returns an interval in the largest unit that divides it.
@@ -191,6 +209,9 @@ func protectionRows(t *ui.Table, p *openapi.Protection) {
 		if b.TakenAt != nil {
 			t.Row("newest backup", fmt.Sprintf("%s in %s, of %s", b.Snapshot, b.Target, words.Time(*b.TakenAt)))
 		}
+		if b.VerifiedAt != nil {
+			t.Row("backups verified", words.Time(*b.VerifiedAt)+" in "+b.Target)
+		}
 		if b.Damage != "" {
 			t.Row("damaged backups", b.Target+": "+b.Damage)
 		}
@@ -200,6 +221,9 @@ func protectionRows(t *ui.Table, p *openapi.Protection) {
 	}
 	if p.Split != "" {
 		t.Row("split", p.Split)
+	}
+	if p.FreezeError != "" {
+		t.Row("freeze fails", ui.Printable(p.FreezeError))
 	}
 }
 

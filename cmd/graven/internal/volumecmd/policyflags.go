@@ -28,6 +28,10 @@ func addPolicyFlags(f *pflag.FlagSet) {
 	}
 	f.String("backup", "", "`TARGET` that gets a backup of each snapshot, or none")
 	f.String("refresh", "", "`AGE` at which a backup sends unchanged data again, for object lock; or none")
+	f.Int32("keep-snapshots", 0, "keep only the newest `N` snapshots, and more backups; 0 for as many as backups")
+	f.String("verify", "", "`INTERVAL` at which all backups are read, such as 30d; or none")
+	f.Bool("freeze", false, "freeze each guest's file systems for the snapshot; --freeze=false ends that")
+	f.Bool("default", false, "give the policy to each volume that has none; --default=false ends that")
 }
 
 // readPolicyFlags applies the flags that are set, and checks the result.
@@ -38,7 +42,15 @@ func readPolicyFlags(f *pflag.FlagSet, p *schedule.Policy) error {
 		}
 	}
 	if p.Backup == "" {
-		p.RefreshSeconds = 0
+		p.RefreshSeconds, p.VerifySeconds, p.KeepSnapshots, p.Follow = 0, 0, 0, ""
+	}
+	for name, to := range map[string]*bool{"freeze": &p.Freeze, "default": &p.Default} {
+		if f.Changed(name) {
+			*to, _ = f.GetBool(name) // the flag has that type
+		}
+	}
+	if f.Changed("keep-snapshots") {
+		p.KeepSnapshots, _ = f.GetInt32("keep-snapshots")
 	}
 	for i, to := range []*int32{&p.KeepLast, &p.KeepHourly, &p.KeepDaily, &p.KeepWeekly, &p.KeepMonthly} {
 		if name := "keep-" + keepPeriods()[i]; f.Changed(name) {
@@ -46,7 +58,7 @@ func readPolicyFlags(f *pflag.FlagSet, p *schedule.Policy) error {
 		}
 	}
 	if err := cmp.Or(readSeconds(f, "every", &p.EverySeconds),
-		readSeconds(f, "refresh", &p.RefreshSeconds)); err != nil {
+		readSeconds(f, "refresh", &p.RefreshSeconds), readSeconds(f, "verify", &p.VerifySeconds)); err != nil {
 		return err
 	}
 	if p.EverySeconds == 0 {
@@ -66,6 +78,9 @@ func readSeconds(f *pflag.FlagSet, name string, to *int64) error {
 	}
 	text := cmp.Or(limits.UnlessNone(f.Lookup(name).Value.String()), "0s")
 	named := map[string]string{"hourly": "1h", "daily": "1d", "nightly": "1d", "weekly": "1w"}
+	if name == "verify" { // a month has no fixed length, which does not matter here
+		named["monthly"] = "30d"
+	}
 	d, err := words.ParseDuration(cmp.Or(named[strings.ToLower(text)], text))
 	if err != nil || d%time.Second != 0 {
 		return fault.Invalidf("--%s is %q: must be whole seconds with a unit, such as 15m, 1h or 7d", name, text)
@@ -74,11 +89,15 @@ func readSeconds(f *pflag.FlagSet, name string, to *int64) error {
 	return nil
 }
 
-// protectionFlags adds --policy and --together, and returns the function that reads them.
+// protectionFlags adds --policy, --together and --claim, and returns the function that reads them.
 func protectionFlags(f *pflag.FlagSet) func() openapi.SetProtectionRequest {
 	policies := f.StringSlice("policy", nil, "all `POLICIES` of the volume, with commas; or none")
 	together := f.String("together", "", "`GROUP` of volumes that a policy takes at one moment; or none")
+	claim := f.String("claim", "", "the volume's `CLAIM` in Kubernetes, as NAMESPACE/NAME:USE; or none")
 	return func() (r openapi.SetProtectionRequest) {
+		if f.Changed("claim") {
+			r.Claim = new(limits.UnlessNone(*claim))
+		}
 		if f.Changed("policy") {
 			r.Policies = new(schedule.Names(limits.UnlessNone(strings.Join(*policies, ","))))
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/freeze"
 	"github.com/gravenio/graven/internal/network/ports"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/socket"
@@ -24,6 +25,7 @@ import (
 
 // serveFlags are the flags of `volume serve`.
 type serveFlags struct {
+	freezeSocket           string
 	socket, metrics, level string
 	metricsFrom            string // the variable or the line that sets metrics; "" for the flag
 	hostname, socketUser   string
@@ -85,6 +87,8 @@ it here, if the other host has no gateway and the volume is not pinned there.`,
 	f.BoolVar(&fl.mapOnly, "map-only-snapshots", false, "make new snapshots keep only their map, which takes less space; this restricts downgrades, so upgrade all hosts first")
 	ui.PageCacheFlag(f, &fl.pageCache)
 	ui.NoStagingFlag(f, &fl.noStaging)
+	f.StringVar(&fl.freezeSocket, "freeze-socket", freeze.DefaultSocket,
+		"`PATH` of the socket of graven freezer, through which policies freeze the guest")
 	ui.MemoryBudgetFlag(f, &fl.memory)
 	ui.NoDeferralFlag(f, &fl.noDeferral)
 	fl.transport.Register(f, verbs.Auto)
@@ -146,7 +150,7 @@ func (fl *serveFlags) serve(ctx context.Context, a *ui.App, name string) error {
 	return m.Serve(ctx, name, manage.GatewayOptions{
 		Socket: fl.socket, SocketUser: fl.socketUser, MigrationListen: fl.migration.String(), Takeover: fl.takeover, Attached: fl.flusher,
 		ReadCache: fl.readCache, ReadCacheSize: int64(fl.readCacheSize), MapOnlySnapshots: fl.mapOnly, PageCache: fl.pageCache, NoStaging: fl.noStaging, Monitor: current.monitor,
-		MemoryBudget: int64(fl.memory),
+		MemoryBudget: int64(fl.memory), FreezeSocket: fl.freezeSocket,
 	}, func(s manage.Served) error {
 		switch stop, err := a.ServeMetrics(fl.metrics, &current); {
 		case err == nil:

@@ -92,9 +92,10 @@ func listAllSnapshots(ctx context.Context, a *ui.App, api *openapi.ClientWithRes
 }
 
 func snapshotRows(t *ui.Table, all []listedSnapshot) {
-	t.Row("SNAPSHOT", "CREATED", "SIZE", "FREES")
+	t.Row("SNAPSHOT", "CREATED", "SIZE", "FREES", "FROZEN")
 	for _, s := range all {
 		name := manage.SnapshotName{Volume: s.Volume, Snapshot: s.Name}
-		t.Row(name, t.Stamp(s.CreatedAt), words.Size(s.SizeBytes), words.Size(s.AloneBytes))
+		frozen := map[bool]string{true: "yes", false: "no"}[s.Frozen]
+		t.Row(name, t.Stamp(s.CreatedAt), words.Size(s.SizeBytes), words.Size(s.AloneBytes), frozen)
 	}
 }

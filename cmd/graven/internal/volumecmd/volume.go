@@ -19,7 +19,7 @@ func New(a *ui.App) *cobra.Command {
 	ui.AddTitled(cmd, "Use a volume on this host", newServe(a), newAttach(a), newDetach(a))
 	ui.AddTitled(cmd, "Use a volume over the network", newPublish(a), newUnpublish(a), newClients(a), newEvict(a), newAdmit(a))
 	ui.AddTitled(cmd, "Snapshots, clones and backups", newSnapshot(a), newClone(a), newFlatten(a), newExport(a), newImport(a),
-		ui.SameAs(newSnapshotRollback(a), "volume snapshot rollback"))
+		newClaims(a), ui.SameAs(newSnapshotRollback(a), "volume snapshot rollback"))
 	ui.AddTitled(cmd, "Change a volume's host or store", newTakeover(a), newJoin(a), newRelease(a), newMove(a), newCopy(a))
 	ui.AddTitled(cmd, "Switch between two sites", backupcmd.NewDemote(a), backupcmd.NewPromote(a))
 	ui.AddTitled(cmd, "Check and repair", newCheck(a), newUpgrade(a), newRecover(a), newReconcile(a), newAdopt(a))

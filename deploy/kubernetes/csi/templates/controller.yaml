@@ -34,7 +34,8 @@ spec:
         - name: provisioner
           {{- include "graven.sidecar" (list . "provisioner") | nindent 10 }}
           {{- include "graven.unprivileged" . | nindent 10 }}
-          args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=2m, --default-fstype=ext4, --worker-threads=8
+          args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=2m, --default-fstype=ext4, --worker-threads=8,
+            --extra-create-metadata
             {{- if .Values.capacity.enabled }}, --enable-capacity, --capacity-ownerref-level=2{{ end }}]
           env:
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}

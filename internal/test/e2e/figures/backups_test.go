@@ -14,6 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/internal/test/miniotest"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
@@ -116,6 +117,31 @@ func BenchmarkBackup(b *testing.B) {
 			r.add("p99 during an agent's backup / usual, bandwidth "+file.Bandwidth, during/usual)
 			c.graven("backup rm v@s")
 		}
+	}
+}
+
+// Each region of a disk of 1 TiB has data, and the first eight regions are full. A reader takes one block, and then
+// those regions.
+func BenchmarkServedBackup(b *testing.B) {
+	r, c := begin(b), newCluster(b)
+	c.withBucket()
+	c.graven("volume create v --size 1TiB")
+	g := c.serve("v")
+	g.fio("--rw=write:32764k --bs=4k --iodepth=16 --number_ios=32768")
+	g.fio(fill, "--size=256m --refill_buffers")
+	g.stop()
+	c.graven("backup create v")
+	for range rounds {
+		socket := filepath.Join(b.TempDir(), "s")
+		uri, begun := "nbd+unix:///?socket="+socket, time.Now()
+		p := c.start("backup serve v --socket %s", socket)
+		await.Until(b, p.Stderr, func() bool { return strings.Contains(p.Stdout(), "ready") })
+		reader := gateway{Process: p, b: b, uri: uri}
+		reader.fio("--rw=read --bs=4k --size=4k --readonly")
+		r.add("from the start to the first block, s", time.Since(begun).Seconds())
+		reader.fio("--rw=read --bs=1m --size=256m --readonly")
+		r.add("peak memory, MiB", counter(b, "status", "VmHWM", p.PID())/1024)
+		reader.stop()
 	}
 }
 

@@ -53,3 +53,40 @@ func TestBackupsBesideReleased(t *testing.T) {
 	}
 	h.RefusesKey(h.Servers()[1], old, h.Show().Volume("v1").VolumeID)
 }
+
+// A server or an agent of 0.10.0 prevents the new settings of policies. Its gateway freezes nothing, and its command
+// restores the backups that have them.
+func TestNewPoliciesBeside0100(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it builds an earlier release")
+	}
+	e2e.Install(t)
+	old := e2e.ReleasedProgram(t, "0.10.0")
+	t.Setenv("GRAVEN_TARGETS", t.TempDir())
+	e2e.Must(t, "target", "init", "offsite", t.TempDir())
+	h := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, e2e.LongLease, 0)}}
+	for range 3 {
+		h.StartAgent(true)
+	}
+	h.Up()
+	h.Until("the disks are known", func() bool { return len(h.Disks()) == 3 })
+	h.Graven("volume", "create", "v1", "--size=4MiB", "--capacity=64MiB", "--store=cluster://", "--claim=a/b")
+	g := h.ServeAs(old, "v1", filepath.Join(t.TempDir(), "v1"))
+	g.Must("write -P 1 0 4M")
+
+	set := strings.Fields("policy set p --every=5s --keep-last=3 --backup=offsite --default --freeze --verify=5s")
+	restartAs(h.Site, h.Agent("d3"), old)
+	e2e.IdleSite{CopiesSite: h}.Fails("first upgrade agent d3", set...)
+	restartAs(h.Site, h.Agent("d3"), "graven")
+	h.Graven(set...)
+	h.Until("a verified backup", func() bool {
+		p := h.Show().Volume("v1").Protection
+		return len(p.Backups) > 0 && p.Backups[0].VerifiedAt != nil
+	})
+	if b := e2e.Shown[openapi.BackupList](h.Site, "backup", "ls").Items[0]; b.Frozen {
+		t.Errorf("the backup %s is marked as frozen", b.Snapshot)
+	}
+	p := e2e.StartProgram(t, nil, old, "backup", "restore", "v1", "--out=-", "--api", h.API)
+	p.Exit(t)
+	e2e.Compare(t, []byte(p.Stdout()), bytes.Repeat([]byte{1}, 4<<20))
+}

@@ -1,0 +1,76 @@
+package backupcmd
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/openapi"
+)
+
+func newFollow(a *ui.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "follow POLICY",
+		Short: "Give each volume of another site a standby, now and later",
+		Long: `Create a standby with this policy for each chosen volume that has a recent
+backup in the policy's target. From then on, the cluster itself gives each new
+volume of the other site a standby. Only admins may run the command; repeat it
+to continue it. --stop ends that, and leaves the present standbys alone.`,
+		Example: `  graven backup follow mirror --all
+  graven backup follow mirror --of-owner shop
+  graven backup follow mirror --stop`,
+		Args: ui.Exactly("POLICY"),
+	}
+	a.TargetsFlag(cmd.Flags())
+	readChoice := choiceFlags(cmd.Flags())
+	stop := cmd.Flags().Bool("stop", false, "create no more standbys")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		choice, err := readChoice()
+		if err == nil && *stop == (choice != "") {
+			err = fault.Invalidf("choose volumes with %s, or else use --stop", choiceNames)
+		}
+		if err != nil {
+			return err
+		}
+		return (&call{App: a}).follow(cmd.Context(), args[0], choice)
+	}
+	return cmd
+}
+
+func (c *call) follow(ctx context.Context, policy string, choice schedule.Choice) error {
+	client, err := c.Client()
+	if err != nil {
+		return err
+	}
+	api := apiclient.ManageOps(client)
+	p, err := apicall.Answer[schedule.Policy](api.GetPolicyWithResponse(ctx, policy))
+	if openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return fault.WithHint(err, "create it as at the other site, with `graven policy set`")
+	} else if err != nil {
+		return err
+	}
+	p.Follow = choice
+	counts, err := schedule.New(p)
+	if err != nil {
+		return fault.Invalidf("policy %s has no target: run `graven policy set %[1]s --backup TARGET`", policy)
+	}
+	set, err := apicall.Answer[openapi.Policy](api.SetPolicyWithResponse(ctx, policy, apicall.SettingsOf(p)))
+	if err != nil {
+		return err
+	} else if choice == "" {
+		return c.ShowValue(set, func(t *ui.Table) { t.Row("stopped", policy) })
+	}
+
+	c.target = p.Backup
+	r := &restoreOfMany{
+		call: c, want: selection{choice: choice, after: time.Now().Add(-2 * counts.Patience())},
+		request: openapi.JobRequest{Kind: openapi.JobRestore, Standby: true, Policies: []string{policy}},
+	}
+	return r.run(ctx)
+}

@@ -1,0 +1,196 @@
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/jobclient"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+const (
+	// restoresAtOnce is above what three agents run, and so keeps them busy.
+	restoresAtOnce = 16
+	// The restores themselves can make a pool slow for a while, and such a pool gets no new log. So a volume without a
+	// place is tried again, until no job has copied data for placeTime.
+	placeTime, placePause = 90 * time.Second, 5 * time.Second
+)
+
+// overall is the one progress bar of many jobs.
+type overall struct {
+	app  *ui.App
+	show func(manage.Progress)
+
+	mu         sync.Mutex
+	done       map[*item]int64
+	waits      map[*item]string
+	said       map[string]bool
+	total      int64
+	ended, all int
+	advanced   time.Time // when a job has last copied data
+}
+
+// awaitsPlace reports whether a volume without a place should be tried again.
+func (o *overall) awaitsPlace(it *item, refusal string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.waits[it] = "waiting for a place: " + refusal
+	o.draw()
+	return time.Since(o.advanced) < placeTime
+}
+
+// note shows a job's progress and its warnings.
+func (o *overall) note(it *item, job *openapi.Job) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, n := range job.Notices {
+		if n.Level != "note" && !o.said[n.Text] && (n.Level == "warning" || it.inPlace) {
+			o.said[n.Text] = true
+			o.show(manage.Progress{Step: manage.StepBackup, Ended: true})
+			ui.Note(o.app.Err, "%s: %s", strings.Replace(n.Level, "info", "note", 1), ui.Printable(n.Text))
+		}
+	}
+	delete(o.waits, it)
+	if p := job.Progress; p != nil && p.Total > 0 {
+		if done := int64(float64(it.Backup.DataBytes) * float64(p.Done) / float64(p.Total)); done > o.done[it] {
+			o.done[it], o.advanced = done, time.Now()
+		}
+	}
+	if p := job.Progress; p != nil && strings.HasPrefix(p.Text, "waiting") {
+		o.waits[it] = p.Text
+	}
+	o.draw()
+}
+
+func (o *overall) end(it *item) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.done[it], o.ended = it.Backup.DataBytes, o.ended+1
+	delete(o.waits, it)
+	o.draw()
+}
+
+func (o *overall) draw() {
+	var done int64
+	for _, n := range o.done {
+		done += n
+	}
+	text := fmt.Sprintf("%d of %d volumes, %s of %s", o.ended, o.all, words.Size(done), words.Size(o.total))
+	if len(o.waits) > 0 {
+		cause := slices.Min(slices.Collect(maps.Values(o.waits)))
+		if !o.said[cause] && !ui.IsTerminal(o.app.Err) {
+			o.said[cause] = true
+			ui.Note(o.app.Err, "note: %s", ui.Printable(cause))
+		}
+		text += "; " + ui.Printable(cause)
+	}
+	o.show(manage.Progress{Step: manage.StepBackup, Text: text, Done: done, Left: max(0, o.total-done)})
+}
+
+// runJobs restores the planned volumes. It fails only if it is interrupted.
+func (r *restoreOfMany) runJobs(ctx context.Context) error {
+	m, err := r.manager()
+	if err != nil {
+		return err
+	}
+	o := &overall{
+		app: r.App, show: r.ProgressLines(), advanced: time.Now(),
+		done: map[*item]int64{}, waits: map[*item]string{}, said: map[string]bool{},
+	}
+	var todo []*item
+	for _, it := range r.items {
+		if it.State == planned {
+			todo, o.all, o.total = append(todo, it), o.all+1, o.total+it.Backup.DataBytes
+		}
+	}
+	var running errgroup.Group
+	running.SetLimit(restoresAtOnce)
+	for _, it := range todo {
+		running.Go(func() error {
+			if err := r.restore(ctx, m.WithFeedback(nil, nil), it, o); err != nil {
+				it.fail(err)
+			}
+			o.end(it)
+			return nil
+		})
+	}
+	_ = running.Wait() // the items have the errors
+	if o.show(manage.Progress{Step: manage.StepBackup, Ended: true}); ctx.Err() != nil {
+		return fault.WithHint(context.Cause(ctx), "the jobs that have begun go on; repeat the command to continue")
+	}
+	return nil
+}
+
+func (r *restoreOfMany) restore(ctx context.Context, m *manage.Manager, it *item, o *overall) error {
+	job, err := r.runJob(ctx, m, it, o)
+	for openapi.IsProblem(err, openapi.ProblemNoPlacement) && o.awaitsPlace(it, withoutJob(err, job).Error()) {
+		if err = wait.Sleep(ctx, placePause); err == nil {
+			it.jobID = ""
+			job, err = r.runJob(ctx, m, it, o)
+		}
+	}
+	if err != nil {
+		return withoutJob(err, job)
+	}
+	if it.State = restored; job.Result != nil && len(job.Result.Lost) > 0 {
+		it.State, it.Lost, it.Error = damaged, job.Result.Lost, "the backup is damaged, and the rest was restored"
+	}
+	return nil
+}
+
+func (r *restoreOfMany) runJob(ctx context.Context, m *manage.Manager, it *item, o *overall) (*openapi.Job, error) {
+	if it.jobID == "" {
+		if err := r.startRestore(ctx, it); err != nil {
+			return nil, err
+		}
+	}
+	f := jobclient.Follower{API: r.api, Run: m.RunJob, Show: func(job *openapi.Job) { o.note(it, job) }}
+	job, err := f.Follow(ctx, it.jobID, nil)
+	if job != nil {
+		o.note(it, job)
+	}
+	return job, err
+}
+
+// withoutJob returns the cause alone, which many volumes may have in common.
+func withoutJob(err error, job *openapi.Job) error {
+	if job != nil && job.Problem != nil {
+		return errors.New(job.Problem.Detail)
+	}
+	return err
+}
+
+// startRestore takes the job of a policy that has begun the same standby.
+func (r *restoreOfMany) startRestore(ctx context.Context, it *item) error {
+	request := r.request
+	if it.inPlace {
+		request = openapi.JobRequest{Kind: openapi.JobRestoreInPlace, SkipDamage: request.SkipDamage}
+	}
+	request.Target, request.Volume, request.Backup = r.target, it.Volume, it.Backup.Series+"@"+it.Backup.BackupID
+	job, err := r.start(withOptional(ctx), request)
+	if p, ok := errors.AsType[*openapi.ProblemError](err); ok && p.Problem.Type == openapi.ProblemJobConflict {
+		other, _ := apiclient.NewJobs(r.api).Get(ctx, p.Problem.JobID) // or else the conflict is the error
+		if other != nil && other.Kind == request.Kind && strings.HasPrefix(other.Request.Backup, it.Backup.Series) {
+			job = other
+		}
+	}
+	if job == nil {
+		return err
+	}
+	it.jobID = job.JobID
+	return nil
+}

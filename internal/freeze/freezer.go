@@ -1,0 +1,109 @@
+package freeze
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/net/netutil"
+
+	"github.com/gravenio/graven/internal/words"
+)
+
+const (
+	// MaxFrozen is the longest time from a freeze to the beginning of its thaw.
+	MaxFrozen = 10 * time.Second
+	// A connection lasts at most sessionTime.
+	sessionTime = 2 * time.Minute
+	maxSessions = 1024
+)
+
+// Freezer freezes and thaws the guests of a host for their gateways.
+type Freezer struct {
+	// Hooks is the folder of the hooks, and State that of the notes about frozen guests.
+	Hooks, State string
+	Logger       *slog.Logger
+
+	hookTime, maxFrozen time.Duration // replace the constants in tests
+
+	running sync.WaitGroup
+	mu      sync.Mutex
+	freezes map[subject]*freeze
+}
+
+// Serve first thaws the guests that an earlier freezer has left, and then answers gateways until ctx ends. Before it
+// returns, it tries once to thaw each frozen guest.
+func (f *Freezer) Serve(ctx context.Context, ln net.Listener) error {
+	f.freezes = map[subject]*freeze{}
+	ctx, cancel := context.WithCancel(ctx)
+	defer f.running.Wait()
+	defer cancel()
+	context.AfterFunc(ctx, func() { _ = ln.Close() }) // Accept reports it
+	if err := f.thawLeftovers(ctx); err != nil {
+		return err
+	}
+	for limited := netutil.LimitListener(ln, maxSessions); ; {
+		conn, err := limited.Accept()
+		if err != nil && ctx.Err() != nil {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		f.running.Go(func() { f.serve(ctx, conn) })
+	}
+}
+
+// serve answers one gateway.
+func (f *Freezer) serve(ctx context.Context, conn net.Conn) {
+	session, cancel := context.WithTimeout(ctx, sessionTime)
+	defer cancel()
+	context.AfterFunc(session, func() { _ = conn.Close() }) // it ends the reads
+	lines := bufio.NewScanner(conn)
+	lines.Buffer(nil, maxLine)
+	lines.Scan()
+	volume, ok := strings.CutPrefix(lines.Text(), sayFreeze)
+	if !ok {
+		return
+	}
+	s, err := f.find(session, volume)
+	var z *freeze
+	if err == nil {
+		z, err = f.join(ctx, s)
+	}
+	if err != nil {
+		f.Logger.Warn("can't freeze a guest", "volume", volume, "err", err)
+		reply(conn, err)
+		return
+	}
+
+	leave := sync.OnceValue(func() bool { return f.leave(z) })
+	defer leave()
+	<-z.frozen
+	reply(conn, z.freezeError)
+	for lines.Scan() && lines.Text() == sayCheck {
+		reply(conn, f.check(z))
+	}
+	if lines.Text() == sayThaw {
+		if leave() {
+			<-z.tried
+			err = z.thawError
+		}
+		reply(conn, err)
+	}
+}
+
+func reply(conn net.Conn, err error) {
+	text := answerOK
+	if err != nil {
+		text = answerError + words.Clip(strings.Join(strings.Fields(err.Error()), " "), maxLine/2)
+	}
+	_, _ = fmt.Fprintln(conn, text) // the next read fails, too
+}
+
+func (f *Freezer) frozenTime() time.Duration { return cmp.Or(f.maxFrozen, MaxFrozen) }

@@ -1,0 +1,188 @@
+package freeze
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/internal/wait"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// host has a freezer whose hook is testdata/hook.
+type host struct {
+	*testing.T
+	dir string
+}
+
+func newHost(t *testing.T) *host {
+	t.Parallel()
+	disk.Tool(t, "sh")
+	dir, err := os.MkdirTemp("", "freeze") // short enough for a socket
+	h := &host{t, dir}
+	h.must(err)
+	t.Cleanup(func() { h.must(os.RemoveAll(dir)) })
+	h.link("testdata/hook", "hooks/test")
+	return h
+}
+
+func (h *host) must(err error) {
+	if h.Helper(); err != nil {
+		h.Fatal(err)
+	}
+}
+
+func (h *host) fails(err error, text string) {
+	if h.Helper(); err == nil || !strings.Contains(err.Error(), text) {
+		h.Fatalf("got %v, want an error with %q", err, text)
+	}
+}
+
+func (h *host) path(name string) string { return filepath.Join(h.dir, name) }
+
+func (h *host) link(file, name string) {
+	file, err := filepath.Abs(file)
+	h.must(err)
+	h.must(os.MkdirAll(filepath.Dir(h.path(name)), 0o700))
+	h.must(os.Symlink(file, h.path(name)))
+}
+
+func (h *host) put(name, text string) { h.must(os.WriteFile(h.path(name), []byte(text), 0o600)) }
+
+// start starts a freezer, whose limits are long unless f has others.
+func (h *host) start(f *Freezer) (stop func()) {
+	f.Hooks, f.State, f.Logger = h.path("hooks"), h.path("state"), slog.New(slog.DiscardHandler)
+	if f.maxFrozen == 0 {
+		f.maxFrozen = time.Hour
+	}
+	ln, err := net.Listen("unix", h.path("socket"))
+	h.must(err)
+	stop = wait.Background(h.Context(), func(ctx context.Context) {
+		if err := f.Serve(ctx, ln); err != nil {
+			h.Error(err)
+		}
+	})
+	h.Cleanup(stop)
+	return stop
+}
+
+func (h *host) guest(volume string) *Guest {
+	g := &Guest{Socket: h.path("socket"), Volume: volume}
+	h.Cleanup(g.Close)
+	return g
+}
+
+func (h *host) calls() string {
+	text, _ := os.ReadFile(h.path("calls"))
+	return strings.ReplaceAll(strings.TrimSpace(string(text)), "\n", ", ")
+}
+
+func (h *host) called(want string) {
+	if h.Helper(); h.calls() != want {
+		h.Fatalf("the hook was called for %q, want %q", h.calls(), want)
+	}
+}
+
+// awaitThawed waits until the freezer has no note.
+func (h *host) awaitThawed() {
+	await.Until(h, h.calls, func() bool {
+		notes, _ := os.ReadDir(h.path("state"))
+		return len(notes) == 0
+	})
+}
+
+func TestVolumesOfAGuestShareOneFreeze(t *testing.T) {
+	h, ctx := newHost(t), t.Context()
+	h.start(&Freezer{})
+	system, data := h.guest("vm1-system"), h.guest("vm1-data")
+	for _, g := range []*Guest{system, data, data} {
+		h.must(g.Freeze(ctx, "s"))
+	}
+	h.must(system.Thaw(ctx))
+	h.must(data.Check(ctx))
+	h.called("freeze vm1")
+	h.must(data.Thaw(ctx))
+	h.called("freeze vm1, thaw vm1")
+	h.fails(data.Check(ctx), "no longer frozen")
+
+	h.fails(h.guest("other").Freeze(ctx, "s"), "no hook in")
+	h.fails(h.guest("--help").Freeze(ctx, "s"), "not the name of a volume")
+}
+
+func TestGuestIsThawedWhenItsGatewayDies(t *testing.T) {
+	h := newHost(t)
+	h.start(&Freezer{})
+	g := h.guest("vm1")
+	h.must(g.Freeze(t.Context(), "s"))
+	g.Close()
+	h.awaitThawed()
+	h.called("freeze vm1, thaw vm1")
+}
+
+func TestGuestIsThawedWhenItsGatewayHangs(t *testing.T) {
+	h := newHost(t)
+	h.start(&Freezer{maxFrozen: time.Millisecond})
+	g := h.guest("vm1")
+	h.must(g.Freeze(t.Context(), "s"))
+	h.awaitThawed()
+	h.called("freeze vm1, thaw vm1")
+	h.fails(g.Check(t.Context()), "was thawed before the snapshot")
+}
+
+func TestHangingHookIsKilledAndItsGuestThawed(t *testing.T) {
+	h := newHost(t)
+	h.put("freeze-hangs", "")
+	h.start(&Freezer{hookTime: 2 * time.Second})
+	g := h.guest("vm1")
+	impatient, cancel := context.WithCancel(t.Context())
+	defer wait.Background(t.Context(), func(ctx context.Context) {
+		for h.calls() == "" && wait.Sleep(ctx, time.Millisecond) == nil {
+			continue
+		}
+		cancel()
+	})()
+	h.fails(g.Freeze(impatient, "s"), "has not answered yet")
+	h.fails(g.Freeze(t.Context(), "s"), "has not ended within")
+	h.awaitThawed()
+	h.called("freeze vm1, thaw vm1")
+}
+
+func TestFailedFreezeIsThawedUnlessTheHookHasChangedNothing(t *testing.T) {
+	h := newHost(t)
+	h.start(&Freezer{})
+	for guest, status := range map[string]string{"vm1": "75", "vm2": "1"} {
+		h.put("freeze-fails", status)
+		h.fails(h.guest(guest).Freeze(t.Context(), "s"), "no agent")
+		h.awaitThawed()
+	}
+	if calls := h.calls(); strings.Contains(calls, "thaw vm1") || !strings.Contains(calls, "thaw vm2") {
+		t.Errorf("the hook was called for %s", calls)
+	}
+}
+
+func TestThawIsRepeatedAlsoByTheNextFreezer(t *testing.T) {
+	h, ctx := newHost(t), t.Context()
+	h.put("thaw-fails", "1")
+	stop, g := h.start(&Freezer{}), h.guest("vm1")
+	h.must(g.Freeze(ctx, "s"))
+	h.fails(g.Thaw(ctx), "no agent")
+	await.Until(t, h.calls, func() bool { return strings.Count(h.calls(), "thaw") > 1 })
+	h.fails(g.Freeze(ctx, "next"), "has not succeeded yet")
+	stop()
+
+	h.must(os.Remove(h.path("thaw-fails")))
+	h.put("calls", "")
+	h.start(&Freezer{})
+	h.awaitThawed()
+	h.called("thaw vm1")
+}

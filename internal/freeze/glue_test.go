@@ -1,0 +1,68 @@
+package freeze
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// glue runs a hook of the packages against a substitute for its hypervisor's tool.
+func (h *host) glue(file, args, output string, status int) {
+	h.Helper()
+	cmd := exec.Command("../../deploy/"+file+"/freeze", strings.Fields(args)...)
+	cmd.Env = append(os.Environ(), "PATH="+h.dir+":"+os.Getenv("PATH"))
+	h.put("calls", "")
+	got, _ := cmd.Output()
+	if strings.TrimSpace(string(got)) != output || cmd.ProcessState.ExitCode() != status {
+		h.Errorf("%s: got %q and status %d, want %q and %d", args, got, cmd.ProcessState.ExitCode(), output, status)
+	}
+}
+
+func TestGlueForLibvirt(t *testing.T) {
+	h := newHost(t)
+	h.link("testdata/tool", "virsh")
+	h.put("list --uuid", "u1\nu2\n")
+	h.put("dumpxml u1", "<host transport='unix' socket='/run/graven-v10/v10.sock'/>")
+	h.put("dumpxml u2", "<host transport='unix' socket='/run/graven-v1/v1.sock'/>")
+	h.glue("libvirt", "guest v1", "u2", 0)
+	h.glue("libvirt", "guest v", "", 0)
+
+	h.glue("libvirt", "freeze u2", "", untouched) // its agent does not answer
+	h.called("domtime u2")
+	h.put("domtime u2", "Time: 1")
+	h.glue("libvirt", "freeze u2", "", 1)
+	h.put("domfsfreeze u2", "Froze 1 filesystem(s)")
+	h.glue("libvirt", "freeze u2", "", 0)
+
+	h.glue("libvirt", "thaw u2", "", 1)
+	h.put("domfsthaw u2", "Thawed 1 filesystem(s)")
+	h.glue("libvirt", "thaw u2", "", 0)
+	h.glue("libvirt", "thaw u3", "", 0) // it has stopped
+}
+
+func TestGlueForProxmox(t *testing.T) {
+	h := newHost(t)
+	h.link("testdata/tool", "qm")
+	h.put("status 100", "status: running\n")
+	h.put("status 101", "status: stopped\n")
+	for volume, vm := range map[string]string{"vm-100-disk-0": "100", "a.vm-100-x.1": "100", "vm-101-a": "", "v1": ""} {
+		h.glue("proxmox", "guest "+volume, vm, 0)
+	}
+
+	h.put("config 100", "lock: backup\n")
+	h.put("guest cmd 100 fsfreeze-status", "thawed\n")
+	h.glue("proxmox", "freeze 100", "", untouched)
+	h.put("config 100", "agent: 1\n")
+	h.put("guest cmd 100 fsfreeze-freeze", `{"error": {"desc": "failed"}}`)
+	h.glue("proxmox", "freeze 100", "", 1)
+	h.put("guest cmd 100 fsfreeze-freeze", "2\n")
+	h.glue("proxmox", "freeze 100", "", 0)
+	h.put("guest cmd 100 fsfreeze-status", "frozen\n")
+	h.glue("proxmox", "freeze 100", "", untouched)
+
+	h.glue("proxmox", "thaw 100", "", 1)
+	h.put("guest cmd 100 fsfreeze-thaw", "2\n")
+	h.glue("proxmox", "thaw 100", "", 0)
+	h.glue("proxmox", "thaw 101", "", 0)
+}

@@ -1,0 +1,97 @@
+package freeze
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/gravenio/graven/internal/words"
+)
+
+const (
+	// DefaultHooks is the folder of the hooks.
+	DefaultHooks = "/etc/graven/freeze.d"
+	// HookTime limits each run of a hook.
+	HookTime = 20 * time.Second
+	// untouched is the exit status by which a hook says that its freeze has changed nothing.
+	untouched = 75
+	maxOutput = 400
+)
+
+var (
+	// hookName leaves out what editors and package managers leave in the folder.
+	hookName = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.(sh|py|pl))?$`)
+	// argument matches the names of volumes and of guests. They are never options.
+	argument = regexp.MustCompile(`^[^-\x00-\x1f][^\x00-\x1f]{0,254}$`)
+)
+
+// subject is a guest, with the hook that knows it.
+type subject struct {
+	Hook string `json:"hook"`
+	Name string `json:"guest"`
+}
+
+// find asks each hook for the guest of a volume.
+func (f *Freezer) find(ctx context.Context, volume string) (subject, error) {
+	if !argument.MatchString(volume) {
+		return subject{}, fmt.Errorf("%.80q is not the name of a volume", volume)
+	}
+	entries, first := os.ReadDir(f.Hooks)
+	for _, e := range entries {
+		hook := filepath.Join(f.Hooks, e.Name())
+		if info, err := os.Stat(hook); err != nil || !hookName.MatchString(e.Name()) || info.Mode()&0o111 == 0 {
+			continue
+		}
+		name, err := f.run(ctx, hook, "guest", volume)
+		if err == nil && argument.MatchString(name) {
+			return subject{hook, name}, nil
+		} else if err == nil && name != "" {
+			err = fmt.Errorf("hook %s has printed %.80q: must be one guest's name", hook, name)
+		}
+		first = cmp.Or(first, err)
+	}
+	return subject{}, cmp.Or(first, fmt.Errorf("no hook in %s knows a running guest with this volume", f.Hooks))
+}
+
+// run runs a hook, and returns what it has printed. It kills a hook that hangs, with its children.
+func (f *Freezer) run(ctx context.Context, hook, verb, arg string) (string, error) {
+	limit := cmp.Or(f.hookTime, HookTime)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it has not ended within %v", limit))
+	defer cancel()
+	var out, said head
+	cmd := exec.CommandContext(ctx, hook, verb, arg)
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &said, time.Second
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	err := cmd.Run()
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) { // a child may keep the output open
+		return strings.TrimSpace(out.b.String()), nil
+	}
+	text := strings.Join(strings.Fields(words.Clip(said.b.String(), maxOutput)), " ")
+	if err = cmp.Or(context.Cause(ctx), err); text != "" {
+		err = fmt.Errorf("%s (%w)", text, err)
+	}
+	return "", fmt.Errorf("hook %s %s %s: %w", filepath.Base(hook), verb, arg, err)
+}
+
+func isUntouched(err error) bool {
+	e, ok := errors.AsType[*exec.ExitError](err)
+	return ok && e.ExitCode() == untouched
+}
+
+// head keeps the beginning of what is written to it.
+type head struct{ b bytes.Buffer }
+
+func (h *head) Write(p []byte) (int, error) {
+	h.b.Write(p[:min(len(p), maxOutput-h.b.Len())])
+	return len(p), nil
+}

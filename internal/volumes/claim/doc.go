@@ -1,0 +1,3 @@
+// Package claim has the text by which a volume remembers its claim in Kubernetes. The text is one of the volume's
+// options, so backups keep it, and the claim can be made again after the loss of both clusters.
+package claim

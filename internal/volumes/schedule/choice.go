@@ -1,0 +1,32 @@
+package schedule
+
+import (
+	"slices"
+	"strings"
+)
+
+// Choice selects volumes by their group or their owner. The zero value selects none.
+type Choice string
+
+// AllVolumes selects each volume.
+const AllVolumes Choice = "all"
+
+const groupPrefix, ownerPrefix = "group:", "owner:"
+
+// OfGroup selects the volumes that policies take together under a name.
+func OfGroup(name string) Choice { return Choice(groupPrefix + name) }
+
+// OfOwner selects the volumes of a client, or of a group of clients.
+func OfOwner(name string) Choice { return Choice(ownerPrefix + name) }
+
+func (c Choice) isValid() bool {
+	kind, name, _ := strings.Cut(string(c), ":")
+	return c == AllVolumes || (name != "" && (kind+":" == groupPrefix || kind+":" == ownerPrefix))
+}
+
+// Includes reports whether a volume is selected.
+func (c Choice) Includes(together, owner string, groups []string) bool {
+	isOwner := func(name string) bool { return c == OfOwner(name) }
+	return c.isValid() &&
+		(c == AllVolumes || c == OfGroup(together) || isOwner(owner) || slices.ContainsFunc(groups, isOwner))
+}
