@@ -31,6 +31,9 @@
 // recorded again if its certificate is valid and it had joined before the restore. A restore on a new
 // host takes its peers from the backup. Each hello carries the sender's generation, so they find that host.
 //
+// A recovery kit has the authorities, the access and the secrets' files. It begins a restore on a new host, or a new
+// cluster. etcd has only short hashes of what the newest kit contains, by which the managers report an outdated kit.
+//
 // # Hosts that return
 //
 // A host that is down can be replaced under its name, with a new key and any address. Its daemon is

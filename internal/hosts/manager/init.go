@@ -17,7 +17,10 @@ import (
 
 // Init creates a cluster with this host as its only member. It may be repeated. p has the fields
 // that differ from DefaultPolicy.
-func (h *Host) Init(ctx context.Context, s Setup, p Policy) error {
+func (h *Host) Init(ctx context.Context, s Setup, p Policy) error { return h.init(ctx, s, p, nil) }
+
+// init takes the authority and the access from a kit, unless that is nil.
+func (h *Host) init(ctx context.Context, s Setup, p Policy, k *Kit) error {
 	if err := DefaultPolicy().with(p).Check(); err != nil {
 		return err
 	}
@@ -39,7 +42,7 @@ func (h *Host) Init(ctx context.Context, s Setup, p Policy) error {
 		if err != nil || st.Phase != founding {
 			return err
 		}
-		return h.found(ctx, st)
+		return h.found(ctx, st, k)
 	})
 	if err != nil {
 		return err
@@ -101,11 +104,14 @@ func (h *Host) beginInit(ctx context.Context, s Setup, p Policy) (*state, error)
 }
 
 // found creates the authorities, the first member and the first records.
-func (h *Host) found(ctx context.Context, st *state) error {
+func (h *Host) found(ctx context.Context, st *state, k *Kit) error {
 	if !h.hasAuthority() {
 		both, err := newAuthorities()
 		if err != nil {
 			return err
+		}
+		if k != nil {
+			both.Graven = k.c.Authorities.Graven
 		}
 		if err := h.installAuthorities(both); err != nil {
 			return err
@@ -119,7 +125,11 @@ func (h *Host) found(ctx context.Context, st *state) error {
 		return err
 	}
 	err = h.startAlone(ctx, st, rand.Text(), func(*records) (change, error) {
-		return change{policy: st.Policy, put: []record{{Self: st.Self, Status: present, Key: key, Joins: 1}}}, nil
+		c := change{policy: st.Policy, put: []record{{Self: st.Self, Status: present, Key: key, Joins: 1}}}
+		if k != nil {
+			c.access = k.firstAccess()
+		}
+		return c, nil
 	})
 	if err != nil {
 		return err

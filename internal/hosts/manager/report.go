@@ -67,6 +67,9 @@ func (s *service) report(ctx context.Context, etcd *registry, last hostreport.Re
 		before[p.Host] = p.Reports
 	}
 	var next hostreport.Report
+	if next.KitLacks, err = s.kitLacks(ctx, etcd); err != nil {
+		return 0, err
+	}
 	for _, h := range c.Hosts {
 		p := hostreport.Problem{Host: h.Name, Daemon: h.Daemon, Down: h.State == StateDown, Reports: before[h.Name] + 1}
 		if !p.Down {

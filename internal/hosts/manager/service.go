@@ -64,7 +64,7 @@ func (h *Host) Run(ctx context.Context, ready func()) error {
 		served <- server.Serve(tls.NewListener(netutil.LimitListener(ln, maxConnections), h.serverConfig()))
 	}()
 	stop := wait.Background(ctx, s.keepSeats, s.keepBackups, s.keepSmall, s.watchCorruption, s.keepReporting,
-		s.keepSecrets, s.keepTargetFolders)
+		s.keepSecrets, s.keepTargetFolders, s.keepOffsite)
 	s.followPlans(ctx, st.Self.Address, sync.OnceFunc(ready))
 	stop()
 	_ = server.Close() // Serve reports what has failed
@@ -140,6 +140,7 @@ func (s *service) routes() http.Handler {
 	handle(mux, pathInvite, asAdmin(s, s.invite))
 	handle(mux, pathHosts, asAdmin(s, s.list))
 	handle(mux, pathPolicy, asAdmin(s, s.setPolicy))
+	handle(mux, pathBackupTarget, asAdmin(s, s.setBackupTarget))
 	handle(mux, pathDismiss, asAdmin(s, s.dismiss))
 	handle(mux, pathYield, asAdmin(s, s.yield))
 	handle(mux, pathKeep, asAdmin(s, s.keep))

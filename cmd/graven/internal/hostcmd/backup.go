@@ -26,6 +26,11 @@ that sign grants, but no data of volumes.`,
 			if err != nil {
 				return err
 			}
+			if target, _ := h.BackupTarget(cmd.Context(), nil); target != "" { // an older manager has none
+				if err := h.CopyBackup(cmd.Context(), b, target); err != nil {
+					ui.Note(a.Err, "warning: target %s has not got this backup: %s", target, err)
+				}
+			}
 			return a.ShowValue(b, func(t *ui.Table) { t.Row(b.File) })
 		}),
 	}
@@ -43,18 +48,21 @@ one host that was a member. Without FILE it takes the newest state it finds:
 the data of this host's member, or a backup on any host that is up. The other
 hosts become members again by themselves, and guests keep running.
 
-If all members are lost, run the command on a new host, with a backup and your
-copy of the authority's folder. It takes the flags of ` + "`graven cluster join`" + `.
+If all members are lost, run the command on a new host with --kit, which takes
+the newest backup in the kit's targets; or with a backup and your copy of the
+authority's folder. It takes the flags of ` + "`graven cluster join`" + `.
 
 The cluster forgets all changes after that state. Switch off the hosts that this
 host can't reach. Repeat the command if it was interrupted.`,
 		Example: `  graven cluster restore
   graven cluster restore --from-backup --yes
+  graven cluster restore --kit site.kit --keep-data
   graven cluster restore etcd.db --authority ./authority --keep-data`,
 		Args: ui.Exactly("[FILE]"),
 	}
 	cmd.Flags().BoolVar(&r.FromBackup, "from-backup", false, "take the newest backup, even if this host's member has newer data or etcd works")
 	cmd.Flags().StringVar(&r.Authority, "authority", "", "`FOLDER` with a copy of "+machine.AuthorityDir+", for a host that was not a member")
+	openKit := a.kitFlags(cmd.Flags(), "take the authority, the keys and a backup by this recovery kit's `FILE`")
 	host.register(cmd.Flags())
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "don't ask for a confirmation")
 	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, args []string) error {
@@ -65,9 +73,20 @@ host can't reach. Repeat the command if it was interrupted.`,
 		if r.Setup, err = host.setup(cmd.Context(), a.App); err != nil {
 			return err
 		}
-		r.Warn = func(err error) { ui.Note(a.Err, "warning: %s", err) }
+		if r.Authority != "" && cmd.Flags().Changed("kit") {
+			return fault.Invalidf("--authority and --kit exclude each other")
+		}
+		k, err := openKit(cmd.Context())
+		if err != nil {
+			return err
+		}
+		restore := func() error { return h.Restore(cmd.Context(), r) }
+		if k != nil {
+			restore = func() error { return h.RestoreFromKit(cmd.Context(), r, k) }
+		}
+		r.Warn = a.warn
 		r.Confirm = func(s manager.Source) error { return a.confirmRestore(cmd.Context(), s, yes) }
-		if err := a.setUp(cmd.Context(), h, func() error { return h.Restore(cmd.Context(), r) }); err != nil {
+		if err := a.setUp(cmd.Context(), h, restore); err != nil {
 			return err
 		}
 		ui.Note(a.Err, "note: `graven cluster add HOST --replace` lets a reinstalled host join, and `graven cluster remove HOST --lost` gives one up")

@@ -30,7 +30,8 @@ hosts that have systemd and Graven's package. The hosts then run etcd, API
 servers and agents with TLS, renew their certificates, and save etcd daily.
 See docs/operate/deployment.md.`,
 		c.newInit(), c.newAdd(), c.newJoin(), c.newLs(), c.newSet(), c.newDisk(), c.newMaintenance(), c.newTarget(),
-		c.newRemove(), c.newLeave(), c.newBackup(), c.newRestore(), ui.SameAs(clustercmd.NewStatus(a), "status"))
+		c.newRemove(), c.newLeave(), c.newBackup(), c.newRestore(), c.newKit(),
+		ui.SameAs(clustercmd.NewStatus(a), "status"))
 }
 
 // onHost returns the function of a command that works on this host.

@@ -34,13 +34,18 @@ func (a app) newInit() *cobra.Command {
 		Long: `Create a cluster on this host: certificate authorities, etcd, an API server
 and an agent. Afterwards root's commands on this host use the cluster.
 
+After the loss of a whole cluster, --kit gives the new cluster the former one's
+authority, keys and targets. See docs/operate/recovery.md.
+
 Repeat the command if it was interrupted.`,
 		Example: `  graven cluster init
+  graven cluster init --kit site.kit
   graven cluster init --address 10.0.0.1 --store-dir /srv/disk1`,
 		Args: ui.Exactly(),
 	}
 	host.register(cmd.Flags())
 	cluster.register(cmd.Flags())
+	openKit := a.kitFlags(cmd.Flags(), "take the authority, the keys and the targets from this recovery kit's `FILE`")
 	cmd.Flags().IntVar(&etcdPort, "etcd-port", 0, "`PORT` of etcd on all hosts; its peers use the next one (default 2379, or 7078 if that is taken)")
 	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, _ []string) error {
 		s, err := host.setup(cmd.Context(), a.App)
@@ -53,7 +58,15 @@ Repeat the command if it was interrupted.`,
 		}
 		s.EtcdPort = etcdPort
 		usual := h.Machine.Ports
-		if err := a.setUp(cmd.Context(), h, func() error { return h.Init(cmd.Context(), s, p) }); err != nil {
+		k, err := openKit(cmd.Context())
+		if err != nil {
+			return err
+		}
+		create := func() error { return h.Init(cmd.Context(), s, p) }
+		if k != nil {
+			create = func() error { return h.InitFromKit(cmd.Context(), s, p, k, a.warn) }
+		}
+		if err := a.setUp(cmd.Context(), h, create); err != nil {
 			return err
 		}
 		if ports := h.Machine.Ports; ports != usual {

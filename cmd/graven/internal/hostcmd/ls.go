@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -86,6 +87,7 @@ func (a app) show(c manager.Cluster) error {
 type clusterSettings struct {
 	manager.Policy
 	CertificateNames []string `json:"certificate_names"`
+	BackupTarget     string   `json:"backup_target,omitempty"`
 }
 
 func (a app) newSet() *cobra.Command {
@@ -97,11 +99,12 @@ func (a app) newSet() *cobra.Command {
 		Long: `Change the settings whose flags are given, and show all of them. The hosts
 follow within seconds.`,
 		Example: `  graven cluster set --members 5
-  graven cluster set --backup-every 1h
+  graven cluster set --backup-every 1h --backup-target offsite
   graven cluster set --certificate-names 10.0.0.9,graven.example`,
 		Args: ui.Exactly(),
 	}
 	fl.register(cmd.Flags())
+	target := cmd.Flags().String("backup-target", "", "`TARGET` that gets a copy of etcd's backups, or none")
 	cmd.Flags().StringSliceVar(&names, "certificate-names", nil, "all further `NAMES` and addresses in the certificates of API servers and proxies, such as a floating address; '' for none")
 	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, _ []string) error {
 		p, err := fl.policy(cmd.Flags())
@@ -120,11 +123,19 @@ follow within seconds.`,
 		if names, err = h.CertificateNames(cmd.Context()); err != nil {
 			return err
 		}
-		return a.ShowValue(clusterSettings{p, append([]string{}, names...)}, func(t *ui.Table) {
+		var set *string
+		if cmd.Flags().Changed("backup-target") {
+			set = new(limits.UnlessNone(*target))
+		}
+		if *target, err = h.BackupTarget(cmd.Context(), set); err != nil && set != nil { // an older manager has none
+			return err
+		}
+		return a.ShowValue(clusterSettings{p, append([]string{}, names...), *target}, func(t *ui.Table) {
 			t.Row("members", p.Members)
 			t.Row("certificate validity", p.Validity())
 			t.Row("certificate names", strings.Join(names, ","))
 			t.Row("backup every", p.BackupEvery())
+			t.Row("backup target", *target)
 		})
 	})
 	return cmd

@@ -227,7 +227,10 @@ func (a app) forgetDestination(ctx context.Context, place destinationPlace, name
 			return err
 		}
 	}
-	list, _ := a.listDestinations(ctx)
+	list, err := a.listDestinations(ctx)
+	if err != nil {
+		return fmt.Errorf("there is no destination %s in %s, and the API can't be asked: %w", name, place.folder, err)
+	}
 	if !slices.ContainsFunc(list.Items, func(d openapi.Destination) bool { return d.Name == name && d.Sender == "" }) {
 		return fault.WithHint(fmt.Errorf("there is no destination %s in %s", name, place.folder),
 			"`graven notify ls` lists the destinations, and the API servers that have them")

@@ -1,0 +1,179 @@
+package hostcmd
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"golang.org/x/term"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
+	"github.com/gravenio/graven/internal/files/textfile"
+	"github.com/gravenio/graven/internal/hosts/manager"
+	"github.com/gravenio/graven/internal/wait"
+)
+
+// minPassphrase is in characters. The kit opens every backup, and makes its holder an admin.
+const minPassphrase = 12
+
+func (a app) newKit() *cobra.Command {
+	return ui.Group("kit", "Keep all keys of the cluster in one file",
+		`A recovery kit has what no backup has: the authority, the master keys, and the
+files of targets and destinations. It is one file under a passphrase. Keep it
+outside the cluster. See docs/operate/recovery.md.`,
+		a.newKitCreate(), a.newKitOpen())
+}
+
+func (a app) newKitCreate() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "create FILE",
+		Short: "Write a recovery kit",
+		Long: `Write a recovery kit to a new file. Run the command on a member's host. From
+then on, the alarm kit-outdated says when you need a new kit.`,
+		Example: "  graven cluster kit create /media/safe/2027-01-04.kit",
+		Args:    ui.Exactly("FILE"),
+	}
+	source := passphraseFlag(cmd.Flags())
+	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, args []string) error {
+		ctx, file := cmd.Context(), args[0]
+		if err := ui.WantNoFile(file); err != nil {
+			return err
+		}
+		k, err := h.MakeKit(ctx)
+		if err != nil {
+			return err
+		}
+		passphrase, err := a.newPassphrase(ctx, *source)
+		if err == nil {
+			err = ui.WriteWhole(file, func(f *os.File) error { return k.Seal(f, passphrase) })
+		}
+		if err == nil {
+			err = h.RecordKit(ctx, k)
+		}
+		if err != nil {
+			return err
+		}
+		ui.Note(a.Err, "note: keep %s and its passphrase outside the cluster, and delete older kits", file)
+		return a.showKit(k, file)
+	})
+	return cmd
+}
+
+func (a app) newKitOpen() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "open FILE [FOLDER]",
+		Short: "List what a recovery kit has, or write its files to a folder",
+		Long: `Check a kit's passphrase, and list its contents. With FOLDER, also write its
+files there, unencrypted. The command needs no cluster.`,
+		Example: "  graven cluster kit open site.kit\n  graven cluster kit open site.kit ./keys",
+		Args:    ui.Exactly("FILE", "[FOLDER]"),
+	}
+	source := passphraseFlag(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		k, err := a.openKit(cmd.Context(), args[0], *source)
+		if err == nil && len(args) > 1 {
+			err = k.Extract(args[1])
+		}
+		if errors.Is(err, fs.ErrExist) {
+			return fault.WithHint(err, "name a folder that does not exist yet")
+		} else if err != nil {
+			return err
+		}
+		return a.showKit(k, args[0])
+	}
+	return cmd
+}
+
+func (a app) showKit(k *manager.Kit, file string) error {
+	names := []string{"authority"}
+	for _, s := range k.Secrets() {
+		names = append(names, s.String())
+	}
+	return a.ShowValue(map[string]any{"file": file, "made_at": k.Made(), "items": names}, func(t *ui.Table) {
+		t.Row("kit", file)
+		t.Row("made", t.Stamp(k.Made()))
+		t.Row("has", strings.Join(names, ", "))
+	})
+}
+
+func passphraseFlag(f *pflag.FlagSet) *string {
+	return f.String("passphrase-file", "", "read the kit's passphrase from this `FILE`, or - for the standard input")
+}
+
+// kitFlags adds --kit. The function that it returns opens the kit, or returns nil without the flag.
+func (a app) kitFlags(f *pflag.FlagSet, usage string) func(context.Context) (*manager.Kit, error) {
+	file, source := f.String("kit", "", usage), passphraseFlag(f)
+	return func(ctx context.Context) (*manager.Kit, error) {
+		switch {
+		case *file != "":
+			return a.openKit(ctx, *file, *source)
+		case f.Changed("kit"), *source != "": // an empty variable must not give a cluster without the keys
+			return nil, fault.Invalidf("--kit is empty or missing: name the kit's file")
+		}
+		return nil, nil
+	}
+}
+
+func (a app) openKit(ctx context.Context, file, source string) (*manager.Kit, error) {
+	return manager.OpenKit(file, func() (string, error) { return a.passphrase(ctx, source, "Passphrase of the kit: ") })
+}
+
+func (a app) newPassphrase(ctx context.Context, source string) (string, error) {
+	typed, err := a.passphrase(ctx, source, "Choose a passphrase: ")
+	if n := len([]rune(typed)); err == nil && n < minPassphrase {
+		err = fault.Invalidf("the passphrase has %d characters: must have at least %d", n, minPassphrase)
+	}
+	if err != nil || source != "" {
+		return typed, err
+	}
+	again, err := a.passphrase(ctx, source, "Type it again: ")
+	if err == nil && again != typed {
+		err = fault.Invalidf("the two passphrases differ: repeat the command")
+	}
+	return typed, err
+}
+
+// passphrase drops the spaces and line ends around the text, so that a file and a keyboard give the same.
+func (a app) passphrase(ctx context.Context, source, prompt string) (string, error) {
+	var text []byte
+	var err error
+	switch in, _ := a.In.(*os.File); {
+	case source == "-":
+		limited := io.LimitReader(a.In, smallfile.MaxSecret)
+		text, err = wait.Unless(ctx, func() ([]byte, error) { return io.ReadAll(limited) })
+	case source != "":
+		text, err = smallfile.Read(source, smallfile.MaxSecret)
+	case in != nil && ui.IsTerminal(in):
+		text, err = a.askHidden(ctx, in, prompt)
+	default:
+		err = fault.Invalidf("the kit needs a passphrase: run the command at a terminal, or with --passphrase-file")
+	}
+	typed := strings.TrimSpace(string(textfile.Decode(text)))
+	if err == nil && typed == "" {
+		err = fault.Invalidf("the passphrase is empty")
+	}
+	return typed, err
+}
+
+func (a app) askHidden(ctx context.Context, terminal *os.File, prompt string) ([]byte, error) {
+	fd := int(terminal.Fd())
+	before, err := term.GetState(fd)
+	if err != nil {
+		return nil, err
+	}
+	defer ui.Note(a.Err, "")
+	defer func() { _ = term.Restore(fd, before) }() // an interruption would leave the echo off
+	if _, err := io.WriteString(a.Err, prompt); err != nil {
+		return nil, err
+	}
+	return wait.Unless(ctx, func() ([]byte, error) { return term.ReadPassword(fd) })
+}
+
+func (a app) warn(err error) { ui.Note(a.Err, "warning: %s", err) }

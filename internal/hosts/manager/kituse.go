@@ -1,0 +1,135 @@
+package manager
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/hosts/machine"
+)
+
+// kitDir has a kit's authority and a backup of etcd during a restore.
+const kitDir = machine.ManagerDir + "/kit"
+
+// InitFromKit creates a new cluster with a kit's secrets and settings. Clients keep their certificates and tokens,
+// because the cluster has the kit's authority. The former hosts are revoked, and etcd gets a new authority, so a host
+// that has survived can't take part. It may be repeated.
+func (h *Host) InitFromKit(ctx context.Context, s Setup, p Policy, k *Kit, warn func(error)) error {
+	if !h.Machine.Has(machine.StateFile) {
+		p = k.c.Policy.with(p)
+	}
+	if h.Machine.Has(machine.StateFile) && h.hasAuthority() && !h.isOwnAuthority(k.c.Authorities) {
+		return fault.WithHint(errors.New("this host has a cluster with another authority than the kit's"),
+			"run `graven cluster leave --force`, move %s away, and repeat the command", machine.AuthorityDir)
+	}
+	if err := h.init(ctx, s, p, k); err != nil {
+		return err
+	}
+	if err := h.handOut(ctx, k, warn); err != nil {
+		return err
+	}
+	if k.c.BackupTarget != "" && k.c.Files[Target.Named(k.c.BackupTarget)] != nil {
+		if _, err := h.BackupTarget(ctx, &k.c.BackupTarget); err != nil {
+			return err
+		}
+	}
+	return h.RecordKit(ctx, k)
+}
+
+// firstAccess returns the access with which a new cluster begins. It lists no secret before a member has the file.
+func (k *Kit) firstAccess() *access {
+	a := k.c.Access
+	a.Secrets = maps.Clone(a.Secrets)
+	maps.DeleteFunc(a.Secrets, func(_ Secret, e edition) bool { return e.SHA256 != "" })
+	for _, one := range k.c.Hosts {
+		a = a.merge(revoking(one.revocations()...))
+	}
+	return &a
+}
+
+// RestoreFromKit is Restore with a kit's authority. A host without a cluster and without a file takes the newest
+// backup of etcd in the kit's targets. Afterwards the hosts get the kit's secrets.
+func (h *Host) RestoreFromKit(ctx context.Context, r Restore, k *Kit) error {
+	m := h.Machine
+	if err := errors.Join(m.MakeDir(machine.ManagerDir, machine.OnlyRoot), m.Remove(kitDir)); err != nil {
+		return err
+	}
+	defer func() { _ = m.Remove(kitDir) }() // the next restore replaces it anyway
+	err := k.Extract(m.Path(kitDir))
+	if err == nil && r.File == "" && !m.Has(machine.StateFile) {
+		r.File, err = k.fetchBackup(ctx, m.Path(kitDir), r.Warn)
+	}
+	if err != nil {
+		return err
+	}
+	r.Authority = filepath.Join(m.Path(kitDir), filepath.Base(machine.AuthorityDir))
+	if err := h.Restore(ctx, r); err != nil {
+		return err
+	}
+	revoked := access{Revoked: k.c.Access.Revoked}
+	if _, err := askAccess[*access](ctx, h, pathAccess, accessRequest{Own: &revoked}); err != nil {
+		return err
+	}
+	return h.handOut(ctx, k, r.Warn)
+}
+
+// fetchBackup copies the newest backup of etcd that can be read to a folder, and returns its file.
+func (k *Kit) fetchBackup(ctx context.Context, dir string, warn func(error)) (string, error) {
+	from := map[string]offsite{} // by the backup's name
+	for secret, content := range k.c.Files {
+		if kind, name := secret.split(); kind == Target {
+			o := offsiteIn(name, content, k.c.Authorities)
+			names, err := o.List(ctx)
+			if err != nil {
+				warn(fmt.Errorf("can't look for backups of etcd: %w", err))
+			}
+			for _, name := range names {
+				from[name] = o
+			}
+		}
+	}
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(from))) {
+		f, err := os.OpenFile(filepath.Join(dir, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err != nil {
+			return "", err
+		}
+		if err = errors.Join(from[name].Read(ctx, name, f), f.Close()); err == nil {
+			return f.Name(), nil
+		}
+		warn(fmt.Errorf("can't use the backup %s: %w", name, err))
+	}
+	return "", fault.WithHint(errors.New("no target of the kit has a usable backup of this cluster's etcd"),
+		"name a backup's file; without any, begin with `graven cluster init --kit`")
+}
+
+// handOut gives the cluster a kit's secrets, except those that the cluster has changed or removed since the kit.
+func (h *Host) handOut(ctx context.Context, k *Kit, warn func(error)) error {
+	now, err := askAccess[access](ctx, h, pathAccess, accessRequest{})
+	if err != nil {
+		return err
+	}
+	for _, secret := range k.Secrets() {
+		content, theirs := k.c.Files[secret], now.Secrets[secret]
+		if theirs.SHA256 != hashOf(content) && theirs.Changes > k.c.Access.Secrets[secret].Changes {
+			continue
+		}
+		if _, err := h.GiveSecret(ctx, secret, content); isRefusal(err) {
+			warn(err)
+		} else if err != nil {
+			return err
+		}
+		delete(now.Secrets, secret)
+	}
+	for _, secret := range slices.Sorted(maps.Keys(now.Secrets)) {
+		if file, err := secret.File(); err == nil && h.hashOfFile(file) != now.Secrets[secret].SHA256 {
+			warn(fmt.Errorf("the kit is outdated, and lacks the newest file of %s: unless another host has it, "+
+				"add it again from your own copy", secret))
+		}
+	}
+	return nil
+}
