@@ -6448,7 +6448,7 @@ components:
           type: object
           x-go-type: VolumeSpec
           description: The volume's present `VolumeSpec`. Servers before 0.11.0 leave it out.
-          properties:
+          properties: &answeredSpec
             <<: *volumeSpec
             placement: {type: object, additionalProperties: true, description: As in `PlacementRules`.}
             limits: {$ref: '#/components/schemas/VolumeLimits'}
@@ -8285,15 +8285,17 @@ components:
         final: {type: boolean, description: The volume was demoted with this backup.}
         damaged: {type: boolean, description: The backup is known to lack a piece or its manifest.}
         frozen: {type: boolean, description: 'The guest was frozen for the snapshot. Only lists have this and the next members.'}
+        cluster_id: {type: string, description: The cluster that has written it; only beside `partners`.}
         partners:
           type: array
           description: The series of the volumes that its policies took at the same moments.
           items: {type: string}
         spec:
-          description: The volume's options. Only the newest backup of a series has this and the next member.
+          type: object
+          x-go-type: VolumeSpec
+          description: The volume's `VolumeSpec`. Only the newest backup of a series has this and the next member.
           x-go-type-skip-optional-pointer: false
-          allOf:
-            - $ref: '#/components/schemas/VolumeSpec'
+          properties: *answeredSpec
         policies:
           type: array
           description: The settings of the volume's policies.
@@ -8331,7 +8333,9 @@ components:
         followed: {type: string, description: The identity of the snapshot that the volume has followed last.}
         discard: {type: boolean, description: The next follow replaces the disk although it was written.}
         split: {type: string, description: Says that both sites were written; absent if they were not.}
-        freeze_error: {type: string, description: Why the last attempt to freeze or thaw the guest has failed.}
+        freeze_error: {type: string, description: Why the last attempt to freeze the guest has failed.}
+        thaw_error: {type: string, description: Why the guest is still frozen.}
+        cluster_id: {type: string, description: 'It tells the sites of a group apart. Only `GET …/protection` has it.'}
         source: {$ref: '#/components/schemas/StandbySource'}
         partners:
           type: object
@@ -8410,6 +8414,7 @@ components:
         source: {$ref: '#/components/schemas/StandbySource'}
         retention_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}
         freeze_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}
+        thaw_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}
         verified: {type: boolean, description: All backups of the volume in the target were read just now.}
     QuotaList:
       type: object
@@ -9094,8 +9099,8 @@ components:
         promised_bytes: {type: integer, format: int64, description: The sum of all volumes' sizes.}
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, backup-target, retention-stopped, volume-split, master-key, key-token, destination, guest-freeze, kit-outdated]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmBackupTarget, AlarmRetentionStopped, AlarmVolumeSplit, AlarmMasterKey, AlarmKeyToken, AlarmDestination, AlarmGuestFreeze, AlarmKitOutdated]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, backup-target, retention-stopped, volume-split, master-key, key-token, destination, guest-freeze, guest-frozen, kit-outdated]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmBackupTarget, AlarmRetentionStopped, AlarmVolumeSplit, AlarmMasterKey, AlarmKeyToken, AlarmDestination, AlarmGuestFreeze, AlarmGuestFrozen, AlarmKitOutdated]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.

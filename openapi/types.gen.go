@@ -25,6 +25,7 @@ const (
 	AlarmEtcdNoSpace        AlarmKind = "etcd-no-space"
 	AlarmGatewayLost        AlarmKind = "gateway-lost"
 	AlarmGuestFreeze        AlarmKind = "guest-freeze"
+	AlarmGuestFrozen        AlarmKind = "guest-frozen"
 	AlarmHostManager        AlarmKind = "host-manager"
 	AlarmKeyToken           AlarmKind = "key-token"
 	AlarmKitOutdated        AlarmKind = "kit-outdated"
@@ -91,6 +92,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmGatewayLost:
 		return true
 	case AlarmGuestFreeze:
+		return true
+	case AlarmGuestFrozen:
 		return true
 	case AlarmHostManager:
 		return true
@@ -1596,6 +1599,9 @@ type Backup struct {
 	// BackupID Jobs take it in place of the snapshot's name.
 	BackupID string `json:"backup_id"`
 
+	// ClusterID The cluster that has written it; only beside `partners`.
+	ClusterID string `json:"cluster_id,omitempty,omitzero"`
+
 	// Damaged The backup is known to lack a piece or its manifest.
 	Damaged bool `json:"damaged,omitempty,omitzero"`
 
@@ -1625,7 +1631,7 @@ type Backup struct {
 	// Snapshot Empty if the backup's manifest is damaged.
 	Snapshot string `json:"snapshot"`
 
-	// Spec The volume's options. Only the newest backup of a series has this and the next member.
+	// Spec The volume's `VolumeSpec`. Only the newest backup of a series has this and the next member.
 	Spec *VolumeSpec `json:"spec,omitempty"`
 
 	// TakenAt When the snapshot was taken.
@@ -4318,13 +4324,16 @@ type Protection struct {
 	// Backups The newest backup in each target. For a standby, it is the backup that the disk equals.
 	Backups []NewestBackup `json:"backups,omitempty,omitzero"`
 
+	// ClusterID It tells the sites of a group apart. Only `GET …/protection` has it.
+	ClusterID string `json:"cluster_id,omitempty,omitzero"`
+
 	// Discard The next follow replaces the disk although it was written.
 	Discard bool `json:"discard,omitempty,omitzero"`
 
 	// Followed The identity of the snapshot that the volume has followed last.
 	Followed string `json:"followed,omitempty,omitzero"`
 
-	// FreezeError Why the last attempt to freeze or thaw the guest has failed.
+	// FreezeError Why the last attempt to freeze the guest has failed.
 	FreezeError    string     `json:"freeze_error,omitempty,omitzero"`
 	NextSnapshotAt *time.Time `json:"next_snapshot_at,omitempty"`
 
@@ -4346,6 +4355,9 @@ type Protection struct {
 
 	// Target The target that the volume shares with its other site.
 	Target string `json:"target,omitempty,omitzero"`
+
+	// ThawError Why the guest is still frozen.
+	ThawError string `json:"thaw_error,omitempty,omitzero"`
 
 	// Together As in `SetProtectionRequest`.
 	Together string `json:"together,omitempty,omitzero"`
@@ -5015,7 +5027,8 @@ type ReportProtectionRequest struct {
 	// Target The name of a policy, a backup target or a destination.
 	//
 	// Example: nightly
-	Target PolicyName `json:"target,omitempty,omitzero"`
+	Target    PolicyName `json:"target,omitempty,omitzero"`
+	ThawError *string    `json:"thaw_error,omitempty"`
 
 	// Verified All backups of the volume in the target were read just now.
 	Verified bool `json:"verified,omitempty,omitzero"`

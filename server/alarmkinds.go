@@ -179,7 +179,14 @@ var alarmKinds = []alarmRules{
 		steps: steps{do("graven job ls --volume {volume}", "shows why the policy's jobs fail or wait")},
 	},
 	{
-		kind: openapi.AlarmGuestFreeze, severity: warning,
+		kind: openapi.AlarmGuestFrozen, severity: critical,
+		one: "the guest of volume {volume} has been frozen", many: "the guests of {n} volumes have been frozen",
+		steps: steps{
+			do("graven volume show {volume}", "says why the thaw fails; the guest's writes wait until it succeeds"),
+		},
+	},
+	{
+		kind: openapi.AlarmGuestFreeze, severity: warning, follows: alarmKindList{openapi.AlarmGuestFrozen},
 		one:  "the freeze of the guest of volume {volume} has been failing",
 		many: "the freezes of the guests of {n} volumes have been failing",
 		steps: steps{

@@ -107,7 +107,8 @@ func (s *Server) completeNewVolume(b *openapi.JobRequest) error {
 		return err
 	}
 	if b.Store = cmp.Or(b.Store, s.defaultStore()); b.Store == "" {
-		return invalid("store", "is required, because no agent has a store disk and the server has no --volume-store: name a folder or a bucket")
+		return invalid("store", "is required, because fewer than two hosts have a store disk, and the server has "+
+			"no --volume-store: name a folder or a bucket")
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ func (s manageOps) GetProtection(
 		return nil, &notFoundError{"volume", r.Volume}
 	}
 	out := deref(protection(v.Protection))
-	out.Partners = s.store.View().Partners(v.VolumeID)
+	out.Partners, out.ClusterID = s.store.View().Partners(v.VolumeID), s.store.ClusterID()
 	return manageops.GetProtection200JSONResponse(out), nil
 }
 
@@ -43,7 +43,7 @@ func (s manageOps) ReportProtection(
 	b := r.Body
 	report := store.ProtectionReport{
 		Target: b.Target, Damage: b.Damage, Split: b.Split, RetentionError: b.RetentionError,
-		FreezeError: b.FreezeError, Verified: b.Verified,
+		FreezeError: b.FreezeError, ThawError: b.ThawError, Verified: b.Verified,
 		Source:  decoded[*store.StandbySource](encoded(b.Source)),
 		Standby: b.Standby, Discard: b.Discard, Series: b.Series, Followed: b.Followed,
 	}
@@ -70,7 +70,7 @@ func protection(p *store.Protection) *openapi.Protection {
 		Policies: p.Policies, Together: p.Together, NextSnapshotAt: unlessZero(p.NextSnapshot), Standby: p.Standby,
 		Target: p.Site.Target, Series: p.Site.Series, Followed: p.Site.Followed, Discard: p.Site.Discard,
 		Split: p.Site.Split, Source: decoded[*openapi.StandbySource](encoded(p.Site.Source)),
-		FreezeError: p.FreezeError,
+		FreezeError: p.FreezeError, ThawError: p.ThawError,
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Targets)) {
 		t := p.Targets[name]

@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -154,8 +155,9 @@ func (f *standbys) restore(ctx context.Context, p store.PolicySettings, b openap
 	if _, taken := f.s.store.View().Volume(name); taken {
 		name = words.Clip(name, 54) + "-" + b.Series[:8]
 	}
+	daemons, _ := f.s.store.View().Daemons()
 	return f.s.createJob(ctx, openapi.JobRequest{
 		Kind: openapi.JobRestore, Volume: name, Target: p.Backup, Backup: b.Series + "@" + b.BackupID,
-		Standby: true, Policies: []string{p.Name},
+		Standby: true, Policies: []string{p.Name}, Replicas: spec.ReplicasOfStandby(len(daemons)),
 	}, "", nil)
 }

@@ -214,11 +214,17 @@ groups:
           summary: Snapshots, backups or standbys are late
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#policy-late
+      - alert: GravenGuestFrozen
+        expr: max by (job, kind, severity) (graven_alarms{kind="guest-frozen"}) > 0
+        annotations:
+          summary: A guest stays frozen after a snapshot
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#guest-frozen
       - alert: GravenGuestFreeze
         expr: max by (job, kind, severity) (graven_alarms{kind="guest-freeze"}) > 0
         for: 5m
         annotations:
-          summary: Guests are not frozen or thawed for snapshots
+          summary: Guests are not frozen for snapshots
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#guest-freeze
       - alert: GravenKitOutdated

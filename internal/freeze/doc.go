@@ -19,5 +19,5 @@
 // # On the wire
 //
 // A gateway sends the lines "freeze VOLUME", "check" and "thaw". The answer to each is the line "ok", or "error " and
-// a text. docs/volumes/freeze.md describes the hooks.
+// a text. A thaw that has failed gets a second answer when it has succeeded.
 package freeze

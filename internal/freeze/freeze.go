@@ -22,8 +22,8 @@ type freeze struct {
 	// frozen is closed when freezeError is set, and tried when thawError is that of the first attempt.
 	frozen, tried          chan struct{}
 	freezeError, thawError error
-	// left is closed when the last user has left.
-	left chan struct{}
+	// left is closed when the last user has left, and thawed when the guest is no longer frozen.
+	left, thawed chan struct{}
 
 	// The freezer's lock guards these.
 	users  int
@@ -31,7 +31,8 @@ type freeze struct {
 }
 
 func newFreeze(s subject) *freeze {
-	return &freeze{subject: s, frozen: make(chan struct{}), tried: make(chan struct{}), left: make(chan struct{})}
+	event := func() chan struct{} { return make(chan struct{}) }
+	return &freeze{subject: s, frozen: event(), tried: event(), left: event(), thawed: event()}
 }
 
 // join begins a guest's freeze, or shares the one that has begun.
@@ -129,6 +130,7 @@ func (f *Freezer) forget(z *freeze) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	delete(f.freezes, z.subject)
+	close(z.thawed)
 }
 
 func (f *Freezer) noteOf(s subject) string {

@@ -19,7 +19,7 @@ import (
 const (
 	// MaxFrozen is the longest time from a freeze to the beginning of its thaw.
 	MaxFrozen = 10 * time.Second
-	// A connection lasts at most sessionTime.
+	// A connection lasts at most sessionTime, unless it waits for a thaw.
 	sessionTime = 2 * time.Minute
 	maxSessions = 1024
 )
@@ -61,8 +61,10 @@ func (f *Freezer) Serve(ctx context.Context, ln net.Listener) error {
 
 // serve answers one gateway.
 func (f *Freezer) serve(ctx context.Context, conn net.Conn) {
-	session, cancel := context.WithTimeout(ctx, sessionTime)
+	session, cancel := context.WithCancel(ctx)
 	defer cancel()
+	timeout := time.AfterFunc(sessionTime, cancel)
+	defer timeout.Stop()
 	context.AfterFunc(session, func() { _ = conn.Close() }) // it ends the reads
 	lines := bufio.NewScanner(conn)
 	lines.Buffer(nil, maxLine)
@@ -78,7 +80,9 @@ func (f *Freezer) serve(ctx context.Context, conn net.Conn) {
 	}
 	if err != nil {
 		f.Logger.Warn("can't freeze a guest", "volume", volume, "err", err)
-		reply(conn, err)
+		if reply(conn, err); lines.Scan() && lines.Text() == sayThaw {
+			reply(conn, nil)
+		}
 		return
 	}
 
@@ -89,13 +93,20 @@ func (f *Freezer) serve(ctx context.Context, conn net.Conn) {
 	for lines.Scan() && lines.Text() == sayCheck {
 		reply(conn, f.check(z))
 	}
-	if lines.Text() == sayThaw {
-		if leave() {
-			<-z.tried
-			err = z.thawError
-		}
-		reply(conn, err)
+	if lines.Text() != sayThaw {
+		return
 	}
+	if timeout.Stop(); leave() {
+		if <-z.tried; z.thawError != nil {
+			reply(conn, z.thawError)
+		}
+		select {
+		case <-z.thawed:
+		case <-ctx.Done():
+			return
+		}
+	}
+	reply(conn, nil)
 }
 
 func reply(conn net.Conn, err error) {

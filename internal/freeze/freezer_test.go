@@ -82,6 +82,12 @@ func (h *host) guest(volume string) *Guest {
 	return g
 }
 
+func (h *host) thaw(g *Guest) {
+	h.Helper()
+	_, err := g.Thaw(h.Context())
+	h.must(err)
+}
+
 func (h *host) calls() string {
 	text, _ := os.ReadFile(h.path("calls"))
 	return strings.ReplaceAll(strings.TrimSpace(string(text)), "\n", ", ")
@@ -108,10 +114,10 @@ func TestVolumesOfAGuestShareOneFreeze(t *testing.T) {
 	for _, g := range []*Guest{system, data, data} {
 		h.must(g.Freeze(ctx, "s"))
 	}
-	h.must(system.Thaw(ctx))
+	h.thaw(system)
 	h.must(data.Check(ctx))
 	h.called("freeze vm1")
-	h.must(data.Thaw(ctx))
+	h.thaw(data)
 	h.called("freeze vm1, thaw vm1")
 	h.fails(data.Check(ctx), "no longer frozen")
 
@@ -175,10 +181,13 @@ func TestThawIsRepeatedAlsoByTheNextFreezer(t *testing.T) {
 	h.put("thaw-fails", "1")
 	stop, g := h.start(&Freezer{}), h.guest("vm1")
 	h.must(g.Freeze(ctx, "s"))
-	h.fails(g.Thaw(ctx), "no agent")
+	awaitThaw, err := g.Thaw(ctx)
+	h.fails(err, "no agent")
 	await.Until(t, h.calls, func() bool { return strings.Count(h.calls(), "thaw") > 1 })
 	h.fails(g.Freeze(ctx, "next"), "has not succeeded yet")
+	h.thaw(g)
 	stop()
+	h.fails(awaitThaw(ctx), "has stopped")
 
 	h.must(os.Remove(h.path("thaw-fails")))
 	h.put("calls", "")

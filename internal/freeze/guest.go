@@ -20,7 +20,11 @@ const (
 	maxLine                      = 1024
 )
 
-var errNotFrozen = errors.New("the guest is no longer frozen")
+var (
+	errNotFrozen = errors.New("the guest is no longer frozen")
+	errPending   = errors.New("the hook has not answered yet")
+	errStopped   = errors.New("the freezer has stopped")
+)
 
 // Guest is the guest of a volume, as its gateway sees it.
 type Guest struct {
@@ -49,9 +53,7 @@ func (g *Guest) Freeze(ctx context.Context, purpose string) error {
 		return g.Check(ctx)
 	}
 	err := g.answer(ctx)
-	if g.asked = err != nil; err != nil && ctx.Err() == nil {
-		g.Close()
-	}
+	g.asked = errors.Is(err, errPending)
 	return err
 }
 
@@ -73,19 +75,33 @@ func (g *Guest) Check(ctx context.Context) error {
 		return errNotFrozen
 	}
 	err := g.ask(ctx, sayCheck)
-	if err != nil {
+	if errors.Is(err, errPending) { // the next request would get this answer
 		g.Close()
 	}
 	return err
 }
 
-// Thaw ends the freeze, if there is one. After an error, the freezer goes on trying.
-func (g *Guest) Thaw(ctx context.Context) error {
-	defer g.Close()
-	if g.conn == nil || g.asked {
-		return nil
+// Thaw ends the freeze, if there is one. After an error, the guest may still be frozen, and the freezer goes on
+// trying. The caller must then call await, from any goroutine, which returns nil when the guest is thawed.
+func (g *Guest) Thaw(ctx context.Context) (await func(context.Context) error, _ error) {
+	ending := *g
+	if g.conn = nil; ending.conn == nil || ending.asked {
+		ending.Close()
+		return nil, nil
 	}
-	return g.ask(ctx, sayThaw)
+	err := ending.ask(ctx, sayThaw)
+	if err == nil || errors.Is(err, errStopped) { // the next freezer thaws the guest
+		ending.Close()
+		return nil, nil
+	}
+	return func(ctx context.Context) error {
+		defer ending.Close()
+		for {
+			if err := ending.answer(ctx); err == nil || errors.Is(err, errStopped) || errors.Is(err, errPending) {
+				return err
+			}
+		}
+	}, err
 }
 
 // Close ends the freeze, and does not wait.
@@ -98,7 +114,7 @@ func (g *Guest) Close() {
 
 func (g *Guest) ask(ctx context.Context, line string) error {
 	if _, err := fmt.Fprintln(g.conn, line); err != nil {
-		return fmt.Errorf("the freezer has stopped: %w", err)
+		return fmt.Errorf("%w: %w", errStopped, err)
 	}
 	return g.answer(ctx)
 }
@@ -116,9 +132,9 @@ func (g *Guest) answer(ctx context.Context) error {
 	}
 	switch text := strings.TrimSpace(string(line)); {
 	case err != nil && ctx.Err() != nil:
-		return fmt.Errorf("the hook has not answered yet: %w", context.Cause(ctx))
+		return errPending
 	case err != nil:
-		return fmt.Errorf("the freezer has stopped: %w", err)
+		return fmt.Errorf("%w: %w", errStopped, err)
 	case text != answerOK:
 		return errors.New(strings.TrimPrefix(text, answerError))
 	}

@@ -10,6 +10,9 @@ import (
 // end, and a time without an offset is in a zone. It also reads what Time prints, and the time in a snapshot's name.
 func ParseTime(text string, now time.Time, zone *time.Location) (time.Time, error) {
 	text = strings.Join(strings.Fields(text), " ")
+	if strings.EqualFold(text, "now") {
+		return now, nil
+	}
 	if age, err := ParseDuration(strings.TrimSuffix(text, " ago")); err == nil && age >= 0 {
 		return now.Add(-age), nil
 	}

@@ -19,159 +19,152 @@ import (
 	"github.com/oapi-codegen/runtime"
 )
 
-type (
-	Backup                  = openapi.Backup
-	BackupList              = openapi.BackupList
-	BlockSize               = openapi.BlockSize
-	Bytes                   = openapi.Bytes
-	ClientConnection        = openapi.ClientConnection
-	ClientKey               = openapi.ClientKey
-	ClientState             = openapi.ClientState
-	Clone                   = openapi.Clone
-	ClonedFrom              = openapi.ClonedFrom
-	CopyCount               = openapi.CopyCount
-	Daemon                  = openapi.Daemon
-	DaemonState             = openapi.DaemonState
-	DaemonStore             = openapi.DaemonStore
-	DataKeys                = openapi.DataKeys
-	Difference              = openapi.Difference
-	DifferenceKind          = openapi.DifferenceKind
-	DiskNumber              = openapi.DiskNumber
-	Epoch                   = openapi.Epoch
-	FailureDomain           = openapi.FailureDomain
-	FieldProblem            = openapi.FieldProblem
-	FlushMode               = openapi.FlushMode
-	FormerStore             = openapi.FormerStore
-	GuestRates              = openapi.GuestRates
-	HealthState             = openapi.HealthState
-	Host                    = openapi.Host
-	HostName                = openapi.HostName
-	ID                      = openapi.ID
-	Incarnation             = openapi.Incarnation
-	Job                     = openapi.Job
-	JobDamage               = openapi.JobDamage
-	JobKind                 = openapi.JobKind
-	JobNotice               = openapi.JobNotice
-	JobProgress             = openapi.JobProgress
-	JobResult               = openapi.JobResult
-	LostRange               = openapi.LostRange
-	JobState                = openapi.JobState
-	JobVolume               = openapi.JobVolume
-	KeyID                   = openapi.KeyID
-	LSN                     = openapi.LSN
-	Labels                  = openapi.Labels
-	Log                     = openapi.Log
-	LogCapacity             = openapi.LogCapacity
-	LogState                = openapi.LogState
-	LostGateway             = openapi.LostGateway
-	MaintenanceRequest      = openapi.MaintenanceRequest
-	MasterKey               = openapi.MasterKey
-	MasterKeyList           = openapi.MasterKeyList
-	MasterKeyName           = openapi.MasterKeyName
-	Media                   = openapi.Media
-	NewestBackup            = openapi.NewestBackup
-	Nonce                   = openapi.Nonce
-	OperatorID              = openapi.OperatorID
-	OriginCopies            = openapi.OriginCopies
-	PartID                  = openapi.PartID
-	PlacementProblem        = openapi.PlacementProblem
-	PlacementRules          = openapi.PlacementRules
-	Plaintext               = openapi.Plaintext
-	Policy                  = openapi.Policy
-	PolicyList              = openapi.PolicyList
-	PolicyName              = openapi.PolicyName
-	Port                    = openapi.Port
-	Problem                 = openapi.Problem
-	ProblemType             = openapi.ProblemType
-	Protection              = openapi.Protection
-	Proxy                   = openapi.Proxy
-	Publication             = openapi.Publication
-	PublicationState        = openapi.PublicationState
-	Quota                   = openapi.Quota
-	QuotaKind               = openapi.QuotaKind
-	QuotaList               = openapi.QuotaList
-	RNICAddr                = openapi.RNICAddr
-	RNICPort                = openapi.RNICPort
-	RecordVolumeKeysRequest = openapi.RecordVolumeKeysRequest
-	RecordedJobRequest      = openapi.RecordedJobRequest
-	Replica                 = openapi.Replica
-	ReplicaLacks            = openapi.ReplicaLacks
-	ReplicaState            = openapi.ReplicaState
-	ReplicaSummary          = openapi.ReplicaSummary
-	ReportProtectionRequest = openapi.ReportProtectionRequest
-	ReserveGrowthRequest    = openapi.ReserveGrowthRequest
-	RetiredVolume           = openapi.RetiredVolume
-	RewrapVolumeKeysRequest = openapi.RewrapVolumeKeysRequest
-	SetPolicyRequest        = openapi.SetPolicyRequest
-	SetProtectionRequest    = openapi.SetProtectionRequest
-	SetQuotaRequest         = openapi.SetQuotaRequest
-	SetVolumeLimitsRequest  = openapi.SetVolumeLimitsRequest
-	Snapshot                = openapi.Snapshot
-	SnapshotName            = openapi.SnapshotName
-	StandbySource           = openapi.StandbySource
-	Target                  = openapi.Target
-	TargetError             = openapi.TargetError
-	TargetList              = openapi.TargetList
-	Tenure                  = openapi.Tenure
-	Transport               = openapi.Transport
-	UUID                    = openapi.UUID
-	UnfinishedImport        = openapi.UnfinishedImport
-	UnlistedCopy            = openapi.UnlistedCopy
-	UnwrapVolumeKeysRequest = openapi.UnwrapVolumeKeysRequest
-	UpdateVolumeRequest     = openapi.UpdateVolumeRequest
-	Volume                  = openapi.Volume
-	VolumeClient            = openapi.VolumeClient
-	VolumeClients           = openapi.VolumeClients
-	VolumeCopy              = openapi.VolumeCopy
-	VolumeCopyState         = openapi.VolumeCopyState
-	VolumeHost              = openapi.VolumeHost
-	VolumeLimits            = openapi.VolumeLimits
-	VolumePart              = openapi.VolumePart
-	VolumeReport            = openapi.VolumeReport
-	VolumeSize              = openapi.VolumeSize
-	VolumeSpec              = openapi.VolumeSpec
-	VolumeState             = openapi.VolumeState
-	VolumeStore             = openapi.VolumeStore
-	WrappedKeys             = openapi.WrappedKeys
-	Writer                  = openapi.Writer
-	WriterID                = openapi.WriterID
-	DaemonRef               = openapi.DaemonRef
-	IdempotencyKey          = openapi.IdempotencyKey
-	IfMatch                 = openapi.IfMatch
-	JobRef                  = openapi.JobRef
-	KeyRef                  = openapi.KeyRef
-	LogRef                  = openapi.LogRef
-	Prefer                  = openapi.Prefer
-	SnapshotRef             = openapi.SnapshotRef
-	VolumeRef               = openapi.VolumeRef
-	BadRequest              = openapi.BadRequest
-	IdempotencyMismatch     = openapi.IdempotencyMismatch
-	NotFound                = openapi.NotFound
-	Other                   = openapi.Other
-	PreconditionFailed      = openapi.PreconditionFailed
-	TooManyJobs             = openapi.TooManyJobs
-	Unavailable             = openapi.Unavailable
-	Unfinished              = openapi.Unfinished
-)
+type Backup = openapi.Backup
+type BackupList = openapi.BackupList
+type BlockSize = openapi.BlockSize
+type Bytes = openapi.Bytes
+type ClientConnection = openapi.ClientConnection
+type ClientKey = openapi.ClientKey
+type ClientState = openapi.ClientState
+type Clone = openapi.Clone
+type ClonedFrom = openapi.ClonedFrom
+type CopyCount = openapi.CopyCount
+type Daemon = openapi.Daemon
+type DaemonState = openapi.DaemonState
+type DaemonStore = openapi.DaemonStore
+type DataKeys = openapi.DataKeys
+type Difference = openapi.Difference
+type DifferenceKind = openapi.DifferenceKind
+type DiskNumber = openapi.DiskNumber
+type Epoch = openapi.Epoch
+type FailureDomain = openapi.FailureDomain
+type FieldProblem = openapi.FieldProblem
+type FlushMode = openapi.FlushMode
+type FormerStore = openapi.FormerStore
+type GuestRates = openapi.GuestRates
+type HealthState = openapi.HealthState
+type Host = openapi.Host
+type HostName = openapi.HostName
+type ID = openapi.ID
+type Incarnation = openapi.Incarnation
+type Job = openapi.Job
+type JobDamage = openapi.JobDamage
+type JobKind = openapi.JobKind
+type JobNotice = openapi.JobNotice
+type JobProgress = openapi.JobProgress
+type JobResult = openapi.JobResult
+type LostRange = openapi.LostRange
+type JobState = openapi.JobState
+type JobVolume = openapi.JobVolume
+type KeyID = openapi.KeyID
+type LSN = openapi.LSN
+type Labels = openapi.Labels
+type Log = openapi.Log
+type LogCapacity = openapi.LogCapacity
+type LogState = openapi.LogState
+type LostGateway = openapi.LostGateway
+type MaintenanceRequest = openapi.MaintenanceRequest
+type MasterKey = openapi.MasterKey
+type MasterKeyList = openapi.MasterKeyList
+type MasterKeyName = openapi.MasterKeyName
+type Media = openapi.Media
+type NewestBackup = openapi.NewestBackup
+type Nonce = openapi.Nonce
+type OperatorID = openapi.OperatorID
+type OriginCopies = openapi.OriginCopies
+type PartID = openapi.PartID
+type PlacementProblem = openapi.PlacementProblem
+type PlacementRules = openapi.PlacementRules
+type Plaintext = openapi.Plaintext
+type Policy = openapi.Policy
+type PolicyList = openapi.PolicyList
+type PolicyName = openapi.PolicyName
+type Port = openapi.Port
+type Problem = openapi.Problem
+type ProblemType = openapi.ProblemType
+type Protection = openapi.Protection
+type Proxy = openapi.Proxy
+type Publication = openapi.Publication
+type PublicationState = openapi.PublicationState
+type Quota = openapi.Quota
+type QuotaKind = openapi.QuotaKind
+type QuotaList = openapi.QuotaList
+type RNICAddr = openapi.RNICAddr
+type RNICPort = openapi.RNICPort
+type RecordVolumeKeysRequest = openapi.RecordVolumeKeysRequest
+type RecordedJobRequest = openapi.RecordedJobRequest
+type Replica = openapi.Replica
+type ReplicaLacks = openapi.ReplicaLacks
+type ReplicaState = openapi.ReplicaState
+type ReplicaSummary = openapi.ReplicaSummary
+type ReportProtectionRequest = openapi.ReportProtectionRequest
+type ReserveGrowthRequest = openapi.ReserveGrowthRequest
+type RetiredVolume = openapi.RetiredVolume
+type RewrapVolumeKeysRequest = openapi.RewrapVolumeKeysRequest
+type SetPolicyRequest = openapi.SetPolicyRequest
+type SetProtectionRequest = openapi.SetProtectionRequest
+type SetQuotaRequest = openapi.SetQuotaRequest
+type SetVolumeLimitsRequest = openapi.SetVolumeLimitsRequest
+type Snapshot = openapi.Snapshot
+type SnapshotName = openapi.SnapshotName
+type StandbySource = openapi.StandbySource
+type Target = openapi.Target
+type TargetError = openapi.TargetError
+type TargetList = openapi.TargetList
+type Tenure = openapi.Tenure
+type Transport = openapi.Transport
+type UUID = openapi.UUID
+type UnfinishedImport = openapi.UnfinishedImport
+type UnlistedCopy = openapi.UnlistedCopy
+type UnwrapVolumeKeysRequest = openapi.UnwrapVolumeKeysRequest
+type UpdateVolumeRequest = openapi.UpdateVolumeRequest
+type Volume = openapi.Volume
+type VolumeClient = openapi.VolumeClient
+type VolumeClients = openapi.VolumeClients
+type VolumeCopy = openapi.VolumeCopy
+type VolumeCopyState = openapi.VolumeCopyState
+type VolumeHost = openapi.VolumeHost
+type VolumeLimits = openapi.VolumeLimits
+type VolumePart = openapi.VolumePart
+type VolumeReport = openapi.VolumeReport
+type VolumeSize = openapi.VolumeSize
+type VolumeState = openapi.VolumeState
+type VolumeStore = openapi.VolumeStore
+type WrappedKeys = openapi.WrappedKeys
+type Writer = openapi.Writer
+type WriterID = openapi.WriterID
+type DaemonRef = openapi.DaemonRef
+type IdempotencyKey = openapi.IdempotencyKey
+type IfMatch = openapi.IfMatch
+type JobRef = openapi.JobRef
+type KeyRef = openapi.KeyRef
+type LogRef = openapi.LogRef
+type Prefer = openapi.Prefer
+type SnapshotRef = openapi.SnapshotRef
+type VolumeRef = openapi.VolumeRef
+type BadRequest = openapi.BadRequest
+type IdempotencyMismatch = openapi.IdempotencyMismatch
+type NotFound = openapi.NotFound
+type Other = openapi.Other
+type PreconditionFailed = openapi.PreconditionFailed
+type TooManyJobs = openapi.TooManyJobs
+type Unavailable = openapi.Unavailable
+type Unfinished = openapi.Unfinished
 
-type (
-	ListBackupsParams  = openapi.ListBackupsParams
-	UpdateVolumeParams = openapi.UpdateVolumeParams
-)
+type ListBackupsParams = openapi.ListBackupsParams
+type UpdateVolumeParams = openapi.UpdateVolumeParams
 
-type (
-	BeginMaintenanceJSONRequestBody = openapi.BeginMaintenanceJSONRequestBody
-	SetPolicyJSONRequestBody        = openapi.SetPolicyJSONRequestBody
-	SetQuotaJSONRequestBody         = openapi.SetQuotaJSONRequestBody
-	UpdateVolumeJSONRequestBody     = openapi.UpdateVolumeJSONRequestBody
-	ReserveGrowthJSONRequestBody    = openapi.ReserveGrowthJSONRequestBody
-	RecordVolumeKeysJSONRequestBody = openapi.RecordVolumeKeysJSONRequestBody
-	RewrapVolumeKeysJSONRequestBody = openapi.RewrapVolumeKeysJSONRequestBody
-	UnwrapVolumeKeysJSONRequestBody = openapi.UnwrapVolumeKeysJSONRequestBody
-	SetVolumeLimitsJSONRequestBody  = openapi.SetVolumeLimitsJSONRequestBody
-	SetProtectionJSONRequestBody    = openapi.SetProtectionJSONRequestBody
-	ReportProtectionJSONRequestBody = openapi.ReportProtectionJSONRequestBody
-)
+type BeginMaintenanceJSONRequestBody = openapi.BeginMaintenanceJSONRequestBody
+type SetPolicyJSONRequestBody = openapi.SetPolicyJSONRequestBody
+type SetQuotaJSONRequestBody = openapi.SetQuotaJSONRequestBody
+type UpdateVolumeJSONRequestBody = openapi.UpdateVolumeJSONRequestBody
+type ReserveGrowthJSONRequestBody = openapi.ReserveGrowthJSONRequestBody
+type RecordVolumeKeysJSONRequestBody = openapi.RecordVolumeKeysJSONRequestBody
+type RewrapVolumeKeysJSONRequestBody = openapi.RewrapVolumeKeysJSONRequestBody
+type UnwrapVolumeKeysJSONRequestBody = openapi.UnwrapVolumeKeysJSONRequestBody
+type SetVolumeLimitsJSONRequestBody = openapi.SetVolumeLimitsJSONRequestBody
+type SetProtectionJSONRequestBody = openapi.SetProtectionJSONRequestBody
+type ReportProtectionJSONRequestBody = openapi.ReportProtectionJSONRequestBody
 
 // RequestEditorFn is the function signature for the RequestEditor callback function
 type RequestEditorFn func(ctx context.Context, req *http.Request) error
@@ -246,6 +239,7 @@ func WithRequestEditorFn(fn RequestEditorFn) ClientOption {
 
 // The interface specification for the client above.
 type ClientInterface interface {
+
 	// EndMaintenance End the maintenance of a daemon
 	//
 	// If the daemon has been down for the grace time, rebuilds start at once. Gateways don't move back. Without a maintenance, nothing changes.
@@ -2239,6 +2233,7 @@ func WithBaseURL(baseURL string) ClientOption {
 
 // ClientWithResponsesInterface is the interface specification for the client with responses above.
 type ClientWithResponsesInterface interface {
+
 	// EndMaintenanceWithResponse End the maintenance of a daemon
 	//
 	// If the daemon has been down for the grace time, rebuilds start at once. Gateways don't move back. Without a maintenance, nothing changes.
@@ -6604,6 +6599,7 @@ type MiddlewareFunc func(http.Handler) http.Handler
 
 // EndMaintenance operation middleware
 func (siw *ServerInterfaceWrapper) EndMaintenance(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6629,6 +6625,7 @@ func (siw *ServerInterfaceWrapper) EndMaintenance(w http.ResponseWriter, r *http
 
 // BeginMaintenance operation middleware
 func (siw *ServerInterfaceWrapper) BeginMaintenance(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6654,6 +6651,7 @@ func (siw *ServerInterfaceWrapper) BeginMaintenance(w http.ResponseWriter, r *ht
 
 // ListMasterKeys operation middleware
 func (siw *ServerInterfaceWrapper) ListMasterKeys(w http.ResponseWriter, r *http.Request) {
+
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.ListMasterKeys(w, r)
 	}))
@@ -6667,6 +6665,7 @@ func (siw *ServerInterfaceWrapper) ListMasterKeys(w http.ResponseWriter, r *http
 
 // ListPolicies operation middleware
 func (siw *ServerInterfaceWrapper) ListPolicies(w http.ResponseWriter, r *http.Request) {
+
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.ListPolicies(w, r)
 	}))
@@ -6680,6 +6679,7 @@ func (siw *ServerInterfaceWrapper) ListPolicies(w http.ResponseWriter, r *http.R
 
 // DeletePolicy operation middleware
 func (siw *ServerInterfaceWrapper) DeletePolicy(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6705,6 +6705,7 @@ func (siw *ServerInterfaceWrapper) DeletePolicy(w http.ResponseWriter, r *http.R
 
 // GetPolicy operation middleware
 func (siw *ServerInterfaceWrapper) GetPolicy(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6730,6 +6731,7 @@ func (siw *ServerInterfaceWrapper) GetPolicy(w http.ResponseWriter, r *http.Requ
 
 // SetPolicy operation middleware
 func (siw *ServerInterfaceWrapper) SetPolicy(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6755,6 +6757,7 @@ func (siw *ServerInterfaceWrapper) SetPolicy(w http.ResponseWriter, r *http.Requ
 
 // ListQuotas operation middleware
 func (siw *ServerInterfaceWrapper) ListQuotas(w http.ResponseWriter, r *http.Request) {
+
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.ListQuotas(w, r)
 	}))
@@ -6768,6 +6771,7 @@ func (siw *ServerInterfaceWrapper) ListQuotas(w http.ResponseWriter, r *http.Req
 
 // DeleteQuota operation middleware
 func (siw *ServerInterfaceWrapper) DeleteQuota(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6802,6 +6806,7 @@ func (siw *ServerInterfaceWrapper) DeleteQuota(w http.ResponseWriter, r *http.Re
 
 // GetQuota operation middleware
 func (siw *ServerInterfaceWrapper) GetQuota(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6836,6 +6841,7 @@ func (siw *ServerInterfaceWrapper) GetQuota(w http.ResponseWriter, r *http.Reque
 
 // SetQuota operation middleware
 func (siw *ServerInterfaceWrapper) SetQuota(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6870,6 +6876,7 @@ func (siw *ServerInterfaceWrapper) SetQuota(w http.ResponseWriter, r *http.Reque
 
 // ListTargets operation middleware
 func (siw *ServerInterfaceWrapper) ListTargets(w http.ResponseWriter, r *http.Request) {
+
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.ListTargets(w, r)
 	}))
@@ -6883,6 +6890,7 @@ func (siw *ServerInterfaceWrapper) ListTargets(w http.ResponseWriter, r *http.Re
 
 // ListBackups operation middleware
 func (siw *ServerInterfaceWrapper) ListBackups(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6924,6 +6932,7 @@ func (siw *ServerInterfaceWrapper) ListBackups(w http.ResponseWriter, r *http.Re
 
 // UpdateVolume operation middleware
 func (siw *ServerInterfaceWrapper) UpdateVolume(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7011,6 +7020,7 @@ func (siw *ServerInterfaceWrapper) UpdateVolume(w http.ResponseWriter, r *http.R
 
 // ReserveGrowth operation middleware
 func (siw *ServerInterfaceWrapper) ReserveGrowth(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7036,6 +7046,7 @@ func (siw *ServerInterfaceWrapper) ReserveGrowth(w http.ResponseWriter, r *http.
 
 // RecordVolumeKeys operation middleware
 func (siw *ServerInterfaceWrapper) RecordVolumeKeys(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7061,6 +7072,7 @@ func (siw *ServerInterfaceWrapper) RecordVolumeKeys(w http.ResponseWriter, r *ht
 
 // RewrapVolumeKeys operation middleware
 func (siw *ServerInterfaceWrapper) RewrapVolumeKeys(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7086,6 +7098,7 @@ func (siw *ServerInterfaceWrapper) RewrapVolumeKeys(w http.ResponseWriter, r *ht
 
 // UnwrapVolumeKeys operation middleware
 func (siw *ServerInterfaceWrapper) UnwrapVolumeKeys(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7111,6 +7124,7 @@ func (siw *ServerInterfaceWrapper) UnwrapVolumeKeys(w http.ResponseWriter, r *ht
 
 // GetVolumeLimits operation middleware
 func (siw *ServerInterfaceWrapper) GetVolumeLimits(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7136,6 +7150,7 @@ func (siw *ServerInterfaceWrapper) GetVolumeLimits(w http.ResponseWriter, r *htt
 
 // SetVolumeLimits operation middleware
 func (siw *ServerInterfaceWrapper) SetVolumeLimits(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7161,6 +7176,7 @@ func (siw *ServerInterfaceWrapper) SetVolumeLimits(w http.ResponseWriter, r *htt
 
 // GetProtection operation middleware
 func (siw *ServerInterfaceWrapper) GetProtection(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7186,6 +7202,7 @@ func (siw *ServerInterfaceWrapper) GetProtection(w http.ResponseWriter, r *http.
 
 // SetProtection operation middleware
 func (siw *ServerInterfaceWrapper) SetProtection(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7211,6 +7228,7 @@ func (siw *ServerInterfaceWrapper) SetProtection(w http.ResponseWriter, r *http.
 
 // ReportProtection operation middleware
 func (siw *ServerInterfaceWrapper) ReportProtection(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7236,6 +7254,7 @@ func (siw *ServerInterfaceWrapper) ReportProtection(w http.ResponseWriter, r *ht
 
 // GetSnapshot operation middleware
 func (siw *ServerInterfaceWrapper) GetSnapshot(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7498,6 +7517,7 @@ type EndMaintenanceResponseObject interface {
 type EndMaintenance200JSONResponse Daemon
 
 func (response EndMaintenance200JSONResponse) VisitEndMaintenanceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7513,6 +7533,7 @@ type EndMaintenance400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response EndMaintenance400ApplicationProblemPlusJSONResponse) VisitEndMaintenanceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7528,6 +7549,7 @@ type EndMaintenance404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response EndMaintenance404ApplicationProblemPlusJSONResponse) VisitEndMaintenanceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7541,6 +7563,7 @@ func (response EndMaintenance404ApplicationProblemPlusJSONResponse) VisitEndMain
 type EndMaintenance409ApplicationProblemPlusJSONResponse Problem
 
 func (response EndMaintenance409ApplicationProblemPlusJSONResponse) VisitEndMaintenanceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7556,6 +7579,7 @@ type EndMaintenance503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response EndMaintenance503ApplicationProblemPlusJSONResponse) VisitEndMaintenanceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7573,6 +7597,7 @@ type EndMaintenancedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response EndMaintenancedefaultApplicationProblemPlusJSONResponse) VisitEndMaintenanceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7595,6 +7620,7 @@ type BeginMaintenanceResponseObject interface {
 type BeginMaintenance200JSONResponse Daemon
 
 func (response BeginMaintenance200JSONResponse) VisitBeginMaintenanceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7610,6 +7636,7 @@ type BeginMaintenance400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response BeginMaintenance400ApplicationProblemPlusJSONResponse) VisitBeginMaintenanceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7625,6 +7652,7 @@ type BeginMaintenance404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response BeginMaintenance404ApplicationProblemPlusJSONResponse) VisitBeginMaintenanceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7638,6 +7666,7 @@ func (response BeginMaintenance404ApplicationProblemPlusJSONResponse) VisitBegin
 type BeginMaintenance409ApplicationProblemPlusJSONResponse Problem
 
 func (response BeginMaintenance409ApplicationProblemPlusJSONResponse) VisitBeginMaintenanceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7653,6 +7682,7 @@ type BeginMaintenance503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response BeginMaintenance503ApplicationProblemPlusJSONResponse) VisitBeginMaintenanceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7670,6 +7700,7 @@ type BeginMaintenancedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response BeginMaintenancedefaultApplicationProblemPlusJSONResponse) VisitBeginMaintenanceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7680,7 +7711,8 @@ func (response BeginMaintenancedefaultApplicationProblemPlusJSONResponse) VisitB
 	return err
 }
 
-type ListMasterKeysRequestObject struct{}
+type ListMasterKeysRequestObject struct {
+}
 
 type ListMasterKeysResponseObject interface {
 	VisitListMasterKeysResponse(w http.ResponseWriter) error
@@ -7689,6 +7721,7 @@ type ListMasterKeysResponseObject interface {
 type ListMasterKeys200JSONResponse MasterKeyList
 
 func (response ListMasterKeys200JSONResponse) VisitListMasterKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7705,6 +7738,7 @@ type ListMasterKeysdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListMasterKeysdefaultApplicationProblemPlusJSONResponse) VisitListMasterKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7715,7 +7749,8 @@ func (response ListMasterKeysdefaultApplicationProblemPlusJSONResponse) VisitLis
 	return err
 }
 
-type ListPoliciesRequestObject struct{}
+type ListPoliciesRequestObject struct {
+}
 
 type ListPoliciesResponseObject interface {
 	VisitListPoliciesResponse(w http.ResponseWriter) error
@@ -7724,6 +7759,7 @@ type ListPoliciesResponseObject interface {
 type ListPolicies200JSONResponse PolicyList
 
 func (response ListPolicies200JSONResponse) VisitListPoliciesResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7739,6 +7775,7 @@ type ListPolicies400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListPolicies400ApplicationProblemPlusJSONResponse) VisitListPoliciesResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7755,6 +7792,7 @@ type ListPoliciesdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListPoliciesdefaultApplicationProblemPlusJSONResponse) VisitListPoliciesResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7773,7 +7811,8 @@ type DeletePolicyResponseObject interface {
 	VisitDeletePolicyResponse(w http.ResponseWriter) error
 }
 
-type DeletePolicy204Response struct{}
+type DeletePolicy204Response struct {
+}
 
 func (response DeletePolicy204Response) VisitDeletePolicyResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -7785,6 +7824,7 @@ type DeletePolicy400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeletePolicy400ApplicationProblemPlusJSONResponse) VisitDeletePolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7800,6 +7840,7 @@ type DeletePolicy404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeletePolicy404ApplicationProblemPlusJSONResponse) VisitDeletePolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7813,6 +7854,7 @@ func (response DeletePolicy404ApplicationProblemPlusJSONResponse) VisitDeletePol
 type DeletePolicy409ApplicationProblemPlusJSONResponse Problem
 
 func (response DeletePolicy409ApplicationProblemPlusJSONResponse) VisitDeletePolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7828,6 +7870,7 @@ type DeletePolicy503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeletePolicy503ApplicationProblemPlusJSONResponse) VisitDeletePolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7845,6 +7888,7 @@ type DeletePolicydefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeletePolicydefaultApplicationProblemPlusJSONResponse) VisitDeletePolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7866,6 +7910,7 @@ type GetPolicyResponseObject interface {
 type GetPolicy200JSONResponse Policy
 
 func (response GetPolicy200JSONResponse) VisitGetPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7881,6 +7926,7 @@ type GetPolicy400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetPolicy400ApplicationProblemPlusJSONResponse) VisitGetPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7896,6 +7942,7 @@ type GetPolicy404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetPolicy404ApplicationProblemPlusJSONResponse) VisitGetPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7912,6 +7959,7 @@ type GetPolicydefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetPolicydefaultApplicationProblemPlusJSONResponse) VisitGetPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7934,6 +7982,7 @@ type SetPolicyResponseObject interface {
 type SetPolicy200JSONResponse Policy
 
 func (response SetPolicy200JSONResponse) VisitSetPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7949,6 +7998,7 @@ type SetPolicy400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetPolicy400ApplicationProblemPlusJSONResponse) VisitSetPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7962,6 +8012,7 @@ func (response SetPolicy400ApplicationProblemPlusJSONResponse) VisitSetPolicyRes
 type SetPolicy409ApplicationProblemPlusJSONResponse Problem
 
 func (response SetPolicy409ApplicationProblemPlusJSONResponse) VisitSetPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7977,6 +8028,7 @@ type SetPolicy503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetPolicy503ApplicationProblemPlusJSONResponse) VisitSetPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7994,6 +8046,7 @@ type SetPolicydefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetPolicydefaultApplicationProblemPlusJSONResponse) VisitSetPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8004,7 +8057,8 @@ func (response SetPolicydefaultApplicationProblemPlusJSONResponse) VisitSetPolic
 	return err
 }
 
-type ListQuotasRequestObject struct{}
+type ListQuotasRequestObject struct {
+}
 
 type ListQuotasResponseObject interface {
 	VisitListQuotasResponse(w http.ResponseWriter) error
@@ -8013,6 +8067,7 @@ type ListQuotasResponseObject interface {
 type ListQuotas200JSONResponse QuotaList
 
 func (response ListQuotas200JSONResponse) VisitListQuotasResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8029,6 +8084,7 @@ type ListQuotasdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListQuotasdefaultApplicationProblemPlusJSONResponse) VisitListQuotasResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8048,7 +8104,8 @@ type DeleteQuotaResponseObject interface {
 	VisitDeleteQuotaResponse(w http.ResponseWriter) error
 }
 
-type DeleteQuota204Response struct{}
+type DeleteQuota204Response struct {
+}
 
 func (response DeleteQuota204Response) VisitDeleteQuotaResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -8060,6 +8117,7 @@ type DeleteQuota400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeleteQuota400ApplicationProblemPlusJSONResponse) VisitDeleteQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8075,6 +8133,7 @@ type DeleteQuota404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeleteQuota404ApplicationProblemPlusJSONResponse) VisitDeleteQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8088,6 +8147,7 @@ func (response DeleteQuota404ApplicationProblemPlusJSONResponse) VisitDeleteQuot
 type DeleteQuota409ApplicationProblemPlusJSONResponse Problem
 
 func (response DeleteQuota409ApplicationProblemPlusJSONResponse) VisitDeleteQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8103,6 +8163,7 @@ type DeleteQuota503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeleteQuota503ApplicationProblemPlusJSONResponse) VisitDeleteQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8120,6 +8181,7 @@ type DeleteQuotadefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DeleteQuotadefaultApplicationProblemPlusJSONResponse) VisitDeleteQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8142,6 +8204,7 @@ type GetQuotaResponseObject interface {
 type GetQuota200JSONResponse Quota
 
 func (response GetQuota200JSONResponse) VisitGetQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8157,6 +8220,7 @@ type GetQuota400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetQuota400ApplicationProblemPlusJSONResponse) VisitGetQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8172,6 +8236,7 @@ type GetQuota404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetQuota404ApplicationProblemPlusJSONResponse) VisitGetQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8188,6 +8253,7 @@ type GetQuotadefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetQuotadefaultApplicationProblemPlusJSONResponse) VisitGetQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8211,6 +8277,7 @@ type SetQuotaResponseObject interface {
 type SetQuota200JSONResponse Quota
 
 func (response SetQuota200JSONResponse) VisitSetQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8226,6 +8293,7 @@ type SetQuota400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetQuota400ApplicationProblemPlusJSONResponse) VisitSetQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8239,6 +8307,7 @@ func (response SetQuota400ApplicationProblemPlusJSONResponse) VisitSetQuotaRespo
 type SetQuota409ApplicationProblemPlusJSONResponse Problem
 
 func (response SetQuota409ApplicationProblemPlusJSONResponse) VisitSetQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8254,6 +8323,7 @@ type SetQuota503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetQuota503ApplicationProblemPlusJSONResponse) VisitSetQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8271,6 +8341,7 @@ type SetQuotadefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetQuotadefaultApplicationProblemPlusJSONResponse) VisitSetQuotaResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8281,7 +8352,8 @@ func (response SetQuotadefaultApplicationProblemPlusJSONResponse) VisitSetQuotaR
 	return err
 }
 
-type ListTargetsRequestObject struct{}
+type ListTargetsRequestObject struct {
+}
 
 type ListTargetsResponseObject interface {
 	VisitListTargetsResponse(w http.ResponseWriter) error
@@ -8290,6 +8362,7 @@ type ListTargetsResponseObject interface {
 type ListTargets200JSONResponse TargetList
 
 func (response ListTargets200JSONResponse) VisitListTargetsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8305,6 +8378,7 @@ type ListTargets400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListTargets400ApplicationProblemPlusJSONResponse) VisitListTargetsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8321,6 +8395,7 @@ type ListTargetsdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListTargetsdefaultApplicationProblemPlusJSONResponse) VisitListTargetsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8343,6 +8418,7 @@ type ListBackupsResponseObject interface {
 type ListBackups200JSONResponse BackupList
 
 func (response ListBackups200JSONResponse) VisitListBackupsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8358,6 +8434,7 @@ type ListBackups400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListBackups400ApplicationProblemPlusJSONResponse) VisitListBackupsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8373,6 +8450,7 @@ type ListBackups404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListBackups404ApplicationProblemPlusJSONResponse) VisitListBackupsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8386,6 +8464,7 @@ func (response ListBackups404ApplicationProblemPlusJSONResponse) VisitListBackup
 type ListBackups409ApplicationProblemPlusJSONResponse Problem
 
 func (response ListBackups409ApplicationProblemPlusJSONResponse) VisitListBackupsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8401,6 +8480,7 @@ type ListBackups503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListBackups503ApplicationProblemPlusJSONResponse) VisitListBackupsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8418,6 +8498,7 @@ type ListBackupsdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListBackupsdefaultApplicationProblemPlusJSONResponse) VisitListBackupsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8448,6 +8529,7 @@ type UpdateVolume200JSONResponse struct {
 }
 
 func (response UpdateVolume200JSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8462,6 +8544,7 @@ func (response UpdateVolume200JSONResponse) VisitUpdateVolumeResponse(w http.Res
 type UpdateVolume202JSONResponse struct{ UnfinishedJSONResponse }
 
 func (response UpdateVolume202JSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8478,6 +8561,7 @@ type UpdateVolume400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolume400ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8493,6 +8577,7 @@ type UpdateVolume404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolume404ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8506,6 +8591,7 @@ func (response UpdateVolume404ApplicationProblemPlusJSONResponse) VisitUpdateVol
 type UpdateVolume409ApplicationProblemPlusJSONResponse Problem
 
 func (response UpdateVolume409ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8521,6 +8607,7 @@ type UpdateVolume412ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolume412ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8536,6 +8623,7 @@ type UpdateVolume422ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolume422ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8551,6 +8639,7 @@ type UpdateVolume429ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolume429ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8566,6 +8655,7 @@ type UpdateVolume503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolume503ApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8583,6 +8673,7 @@ type UpdateVolumedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UpdateVolumedefaultApplicationProblemPlusJSONResponse) VisitUpdateVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8602,7 +8693,8 @@ type ReserveGrowthResponseObject interface {
 	VisitReserveGrowthResponse(w http.ResponseWriter) error
 }
 
-type ReserveGrowth204Response struct{}
+type ReserveGrowth204Response struct {
+}
 
 func (response ReserveGrowth204Response) VisitReserveGrowthResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -8614,6 +8706,7 @@ type ReserveGrowth400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReserveGrowth400ApplicationProblemPlusJSONResponse) VisitReserveGrowthResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8629,6 +8722,7 @@ type ReserveGrowth404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReserveGrowth404ApplicationProblemPlusJSONResponse) VisitReserveGrowthResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8642,6 +8736,7 @@ func (response ReserveGrowth404ApplicationProblemPlusJSONResponse) VisitReserveG
 type ReserveGrowth409ApplicationProblemPlusJSONResponse Problem
 
 func (response ReserveGrowth409ApplicationProblemPlusJSONResponse) VisitReserveGrowthResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8657,6 +8752,7 @@ type ReserveGrowth503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReserveGrowth503ApplicationProblemPlusJSONResponse) VisitReserveGrowthResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8674,6 +8770,7 @@ type ReserveGrowthdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReserveGrowthdefaultApplicationProblemPlusJSONResponse) VisitReserveGrowthResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8693,7 +8790,8 @@ type RecordVolumeKeysResponseObject interface {
 	VisitRecordVolumeKeysResponse(w http.ResponseWriter) error
 }
 
-type RecordVolumeKeys204Response struct{}
+type RecordVolumeKeys204Response struct {
+}
 
 func (response RecordVolumeKeys204Response) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -8705,6 +8803,7 @@ type RecordVolumeKeys400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RecordVolumeKeys400ApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8720,6 +8819,7 @@ type RecordVolumeKeys404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RecordVolumeKeys404ApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8733,6 +8833,7 @@ func (response RecordVolumeKeys404ApplicationProblemPlusJSONResponse) VisitRecor
 type RecordVolumeKeys409ApplicationProblemPlusJSONResponse Problem
 
 func (response RecordVolumeKeys409ApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8748,6 +8849,7 @@ type RecordVolumeKeys503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RecordVolumeKeys503ApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8765,6 +8867,7 @@ type RecordVolumeKeysdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RecordVolumeKeysdefaultApplicationProblemPlusJSONResponse) VisitRecordVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8787,6 +8890,7 @@ type RewrapVolumeKeysResponseObject interface {
 type RewrapVolumeKeys200JSONResponse WrappedKeys
 
 func (response RewrapVolumeKeys200JSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8802,6 +8906,7 @@ type RewrapVolumeKeys400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RewrapVolumeKeys400ApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8817,6 +8922,7 @@ type RewrapVolumeKeys404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RewrapVolumeKeys404ApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8830,6 +8936,7 @@ func (response RewrapVolumeKeys404ApplicationProblemPlusJSONResponse) VisitRewra
 type RewrapVolumeKeys409ApplicationProblemPlusJSONResponse Problem
 
 func (response RewrapVolumeKeys409ApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8845,6 +8952,7 @@ type RewrapVolumeKeys503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RewrapVolumeKeys503ApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8862,6 +8970,7 @@ type RewrapVolumeKeysdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response RewrapVolumeKeysdefaultApplicationProblemPlusJSONResponse) VisitRewrapVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8884,6 +8993,7 @@ type UnwrapVolumeKeysResponseObject interface {
 type UnwrapVolumeKeys200JSONResponse DataKeys
 
 func (response UnwrapVolumeKeys200JSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8899,6 +9009,7 @@ type UnwrapVolumeKeys400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnwrapVolumeKeys400ApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8914,6 +9025,7 @@ type UnwrapVolumeKeys404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnwrapVolumeKeys404ApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8927,6 +9039,7 @@ func (response UnwrapVolumeKeys404ApplicationProblemPlusJSONResponse) VisitUnwra
 type UnwrapVolumeKeys409ApplicationProblemPlusJSONResponse Problem
 
 func (response UnwrapVolumeKeys409ApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8942,6 +9055,7 @@ type UnwrapVolumeKeys503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnwrapVolumeKeys503ApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8959,6 +9073,7 @@ type UnwrapVolumeKeysdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnwrapVolumeKeysdefaultApplicationProblemPlusJSONResponse) VisitUnwrapVolumeKeysResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8980,6 +9095,7 @@ type GetVolumeLimitsResponseObject interface {
 type GetVolumeLimits200JSONResponse VolumeLimits
 
 func (response GetVolumeLimits200JSONResponse) VisitGetVolumeLimitsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8995,6 +9111,7 @@ type GetVolumeLimits400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeLimits400ApplicationProblemPlusJSONResponse) VisitGetVolumeLimitsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9010,6 +9127,7 @@ type GetVolumeLimits404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeLimits404ApplicationProblemPlusJSONResponse) VisitGetVolumeLimitsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9026,6 +9144,7 @@ type GetVolumeLimitsdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeLimitsdefaultApplicationProblemPlusJSONResponse) VisitGetVolumeLimitsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9048,6 +9167,7 @@ type SetVolumeLimitsResponseObject interface {
 type SetVolumeLimits200JSONResponse VolumeLimits
 
 func (response SetVolumeLimits200JSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9063,6 +9183,7 @@ type SetVolumeLimits400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetVolumeLimits400ApplicationProblemPlusJSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9078,6 +9199,7 @@ type SetVolumeLimits404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetVolumeLimits404ApplicationProblemPlusJSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9091,6 +9213,7 @@ func (response SetVolumeLimits404ApplicationProblemPlusJSONResponse) VisitSetVol
 type SetVolumeLimits409ApplicationProblemPlusJSONResponse Problem
 
 func (response SetVolumeLimits409ApplicationProblemPlusJSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9106,6 +9229,7 @@ type SetVolumeLimits412ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetVolumeLimits412ApplicationProblemPlusJSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9121,6 +9245,7 @@ type SetVolumeLimits503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetVolumeLimits503ApplicationProblemPlusJSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9138,6 +9263,7 @@ type SetVolumeLimitsdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetVolumeLimitsdefaultApplicationProblemPlusJSONResponse) VisitSetVolumeLimitsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9159,6 +9285,7 @@ type GetProtectionResponseObject interface {
 type GetProtection200JSONResponse Protection
 
 func (response GetProtection200JSONResponse) VisitGetProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9174,6 +9301,7 @@ type GetProtection400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetProtection400ApplicationProblemPlusJSONResponse) VisitGetProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9189,6 +9317,7 @@ type GetProtection404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetProtection404ApplicationProblemPlusJSONResponse) VisitGetProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9205,6 +9334,7 @@ type GetProtectiondefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetProtectiondefaultApplicationProblemPlusJSONResponse) VisitGetProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9227,6 +9357,7 @@ type SetProtectionResponseObject interface {
 type SetProtection200JSONResponse Protection
 
 func (response SetProtection200JSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9242,6 +9373,7 @@ type SetProtection400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetProtection400ApplicationProblemPlusJSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9257,6 +9389,7 @@ type SetProtection404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetProtection404ApplicationProblemPlusJSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9270,6 +9403,7 @@ func (response SetProtection404ApplicationProblemPlusJSONResponse) VisitSetProte
 type SetProtection409ApplicationProblemPlusJSONResponse Problem
 
 func (response SetProtection409ApplicationProblemPlusJSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9285,6 +9419,7 @@ type SetProtection412ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetProtection412ApplicationProblemPlusJSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9300,6 +9435,7 @@ type SetProtection503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetProtection503ApplicationProblemPlusJSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9317,6 +9453,7 @@ type SetProtectiondefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetProtectiondefaultApplicationProblemPlusJSONResponse) VisitSetProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9336,7 +9473,8 @@ type ReportProtectionResponseObject interface {
 	VisitReportProtectionResponse(w http.ResponseWriter) error
 }
 
-type ReportProtection204Response struct{}
+type ReportProtection204Response struct {
+}
 
 func (response ReportProtection204Response) VisitReportProtectionResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -9348,6 +9486,7 @@ type ReportProtection400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportProtection400ApplicationProblemPlusJSONResponse) VisitReportProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9363,6 +9502,7 @@ type ReportProtection404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportProtection404ApplicationProblemPlusJSONResponse) VisitReportProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9376,6 +9516,7 @@ func (response ReportProtection404ApplicationProblemPlusJSONResponse) VisitRepor
 type ReportProtection409ApplicationProblemPlusJSONResponse Problem
 
 func (response ReportProtection409ApplicationProblemPlusJSONResponse) VisitReportProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9391,6 +9532,7 @@ type ReportProtection503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportProtection503ApplicationProblemPlusJSONResponse) VisitReportProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9408,6 +9550,7 @@ type ReportProtectiondefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportProtectiondefaultApplicationProblemPlusJSONResponse) VisitReportProtectionResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9430,6 +9573,7 @@ type GetSnapshotResponseObject interface {
 type GetSnapshot200JSONResponse Snapshot
 
 func (response GetSnapshot200JSONResponse) VisitGetSnapshotResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9445,6 +9589,7 @@ type GetSnapshot400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetSnapshot400ApplicationProblemPlusJSONResponse) VisitGetSnapshotResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9460,6 +9605,7 @@ type GetSnapshot404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetSnapshot404ApplicationProblemPlusJSONResponse) VisitGetSnapshotResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9476,6 +9622,7 @@ type GetSnapshotdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetSnapshotdefaultApplicationProblemPlusJSONResponse) VisitGetSnapshotResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9562,10 +9709,8 @@ type StrictServerInterface interface {
 	GetSnapshot(ctx context.Context, request GetSnapshotRequestObject) (GetSnapshotResponseObject, error)
 }
 
-type (
-	StrictHandlerFunc    func(ctx context.Context, w http.ResponseWriter, r *http.Request, request any) (any, error)
-	StrictMiddlewareFunc func(f StrictHandlerFunc, operationID string) StrictHandlerFunc
-)
+type StrictHandlerFunc func(ctx context.Context, w http.ResponseWriter, r *http.Request, request any) (any, error)
+type StrictMiddlewareFunc func(f StrictHandlerFunc, operationID string) StrictHandlerFunc
 
 type StrictHTTPServerOptions struct {
 	RequestErrorHandlerFunc  func(w http.ResponseWriter, r *http.Request, err error)

@@ -19,180 +19,173 @@ import (
 	"github.com/oapi-codegen/runtime"
 )
 
-type (
-	Backlog                = openapi.Backlog
-	Backup                 = openapi.Backup
-	BlockSize              = openapi.BlockSize
-	ClaimJobRequest        = openapi.ClaimJobRequest
-	ClaimTransferRequest   = openapi.ClaimTransferRequest
-	ClientAction           = openapi.ClientAction
-	ClientChange           = openapi.ClientChange
-	ClientConnection       = openapi.ClientConnection
-	ClientKey              = openapi.ClientKey
-	ClientState            = openapi.ClientState
-	Clone                  = openapi.Clone
-	CloneHold              = openapi.CloneHold
-	ClonedFrom             = openapi.ClonedFrom
-	CopyCount              = openapi.CopyCount
-	DaemonState            = openapi.DaemonState
-	Difference             = openapi.Difference
-	DifferenceKind         = openapi.DifferenceKind
-	DiskNumber             = openapi.DiskNumber
-	DiskRef                = openapi.DiskRef
-	DrainDiskRequest       = openapi.DrainDiskRequest
-	Epoch                  = openapi.Epoch
-	ExpiringClient         = openapi.ExpiringClient
-	Extent                 = openapi.Extent
-	ExtentList             = openapi.ExtentList
-	FailureDomain          = openapi.FailureDomain
-	FieldProblem           = openapi.FieldProblem
-	FormerStore            = openapi.FormerStore
-	GuestRates             = openapi.GuestRates
-	HostLoss               = openapi.HostLoss
-	HostName               = openapi.HostName
-	HostedGateway          = openapi.HostedGateway
-	ID                     = openapi.ID
-	Job                    = openapi.Job
-	JobClaim               = openapi.JobClaim
-	JobDamage              = openapi.JobDamage
-	JobKind                = openapi.JobKind
-	JobList                = openapi.JobList
-	JobNotice              = openapi.JobNotice
-	JobProgress            = openapi.JobProgress
-	JobReport              = openapi.JobReport
-	JobRequest             = openapi.JobRequest
-	JobResult              = openapi.JobResult
-	LostRange              = openapi.LostRange
-	JobState               = openapi.JobState
-	JobUpload              = openapi.JobUpload
-	JobVolume              = openapi.JobVolume
-	KeyID                  = openapi.KeyID
-	LSN                    = openapi.LSN
-	Labels                 = openapi.Labels
-	Log                    = openapi.Log
-	LogCapacity            = openapi.LogCapacity
-	LogState               = openapi.LogState
-	LostGateway            = openapi.LostGateway
-	MasterKeyName          = openapi.MasterKeyName
-	Media                  = openapi.Media
-	MoveCopyRequest        = openapi.MoveCopyRequest
-	NewestBackup           = openapi.NewestBackup
-	Nonce                  = openapi.Nonce
-	OperatorID             = openapi.OperatorID
-	OperatorPurpose        = openapi.OperatorPurpose
-	OperatorState          = openapi.OperatorState
-	OperatorStatus         = openapi.OperatorStatus
-	OperatorStatusReason   = openapi.OperatorStatusReason
-	OriginCopies           = openapi.OriginCopies
-	PartID                 = openapi.PartID
-	PlacementProblem       = openapi.PlacementProblem
-	PlacementRules         = openapi.PlacementRules
-	Plaintext              = openapi.Plaintext
-	Policy                 = openapi.Policy
-	PolicyName             = openapi.PolicyName
-	Problem                = openapi.Problem
-	ProblemType            = openapi.ProblemType
-	Protection             = openapi.Protection
-	Proxy                  = openapi.Proxy
-	ProxyAnnouncement      = openapi.ProxyAnnouncement
-	ProxyPeer              = openapi.ProxyPeer
-	ProxyRoute             = openapi.ProxyRoute
-	ProxyRoutes            = openapi.ProxyRoutes
-	Publication            = openapi.Publication
-	PublicationOrders      = openapi.PublicationOrders
-	PublicationReport      = openapi.PublicationReport
-	PublicationState       = openapi.PublicationState
-	PublishRequest         = openapi.PublishRequest
-	QuotaKind              = openapi.QuotaKind
-	ReconcileVolumeRequest = openapi.ReconcileVolumeRequest
-	RecordedJobRequest     = openapi.RecordedJobRequest
-	Replica                = openapi.Replica
-	ReplicaLacks           = openapi.ReplicaLacks
-	ReplicaState           = openapi.ReplicaState
-	ReplicaSummary         = openapi.ReplicaSummary
-	ReportedClient         = openapi.ReportedClient
-	ReportedClients        = openapi.ReportedClients
-	ReportedConnection     = openapi.ReportedConnection
-	ReportedGateway        = openapi.ReportedGateway
-	ReportedProxy          = openapi.ReportedProxy
-	RetiredVolume          = openapi.RetiredVolume
-	SetCopyPolicyRequest   = openapi.SetCopyPolicyRequest
-	SetVolumeLimitsRequest = openapi.SetVolumeLimitsRequest
-	Snapshot               = openapi.Snapshot
-	SnapshotName           = openapi.SnapshotName
-	SnapshotOf             = openapi.SnapshotOf
-	Space                  = openapi.Space
-	StandbySource          = openapi.StandbySource
-	TargetError            = openapi.TargetError
-	Tenure                 = openapi.Tenure
-	TransferAcceptance     = openapi.TransferAcceptance
-	TransferClaim          = openapi.TransferClaim
-	Transport              = openapi.Transport
-	UUID                   = openapi.UUID
-	UnfinishedImport       = openapi.UnfinishedImport
-	Volume                 = openapi.Volume
-	VolumeClient           = openapi.VolumeClient
-	VolumeClients          = openapi.VolumeClients
-	VolumeCopy             = openapi.VolumeCopy
-	VolumeCopyState        = openapi.VolumeCopyState
-	VolumeFlattenedAnswer  = openapi.VolumeFlattenedAnswer
-	VolumeFlattenedRequest = openapi.VolumeFlattenedRequest
-	VolumeHost             = openapi.VolumeHost
-	VolumeLimits           = openapi.VolumeLimits
-	VolumePart             = openapi.VolumePart
-	VolumeReport           = openapi.VolumeReport
-	VolumeSize             = openapi.VolumeSize
-	VolumeSpec             = openapi.VolumeSpec
-	VolumeState            = openapi.VolumeState
-	VolumeStore            = openapi.VolumeStore
-	WrappedKeys            = openapi.WrappedKeys
-	Writer                 = openapi.Writer
-	WriterID               = openapi.WriterID
-	Continue               = openapi.Continue
-	DaemonRef              = openapi.DaemonRef
-	IdempotencyKey         = openapi.IdempotencyKey
-	IfMatch                = openapi.IfMatch
-	JobRef                 = openapi.JobRef
-	KeyRef                 = openapi.KeyRef
-	Limit                  = openapi.Limit
-	LogRef                 = openapi.LogRef
-	Prefer                 = openapi.Prefer
-	SinceSnapshot          = openapi.SinceSnapshot
-	SnapshotRef            = openapi.SnapshotRef
-	VolumeRef              = openapi.VolumeRef
-	BadRequest             = openapi.BadRequest
-	IdempotencyMismatch    = openapi.IdempotencyMismatch
-	NotFound               = openapi.NotFound
-	Other                  = openapi.Other
-	PreconditionFailed     = openapi.PreconditionFailed
-	Unavailable            = openapi.Unavailable
-	Unreadable             = openapi.Unreadable
-)
+type Backlog = openapi.Backlog
+type Backup = openapi.Backup
+type BlockSize = openapi.BlockSize
+type ClaimJobRequest = openapi.ClaimJobRequest
+type ClaimTransferRequest = openapi.ClaimTransferRequest
+type ClientAction = openapi.ClientAction
+type ClientChange = openapi.ClientChange
+type ClientConnection = openapi.ClientConnection
+type ClientKey = openapi.ClientKey
+type ClientState = openapi.ClientState
+type Clone = openapi.Clone
+type CloneHold = openapi.CloneHold
+type ClonedFrom = openapi.ClonedFrom
+type CopyCount = openapi.CopyCount
+type DaemonState = openapi.DaemonState
+type Difference = openapi.Difference
+type DifferenceKind = openapi.DifferenceKind
+type DiskNumber = openapi.DiskNumber
+type DiskRef = openapi.DiskRef
+type DrainDiskRequest = openapi.DrainDiskRequest
+type Epoch = openapi.Epoch
+type ExpiringClient = openapi.ExpiringClient
+type Extent = openapi.Extent
+type ExtentList = openapi.ExtentList
+type FailureDomain = openapi.FailureDomain
+type FieldProblem = openapi.FieldProblem
+type FormerStore = openapi.FormerStore
+type GuestRates = openapi.GuestRates
+type HostLoss = openapi.HostLoss
+type HostName = openapi.HostName
+type HostedGateway = openapi.HostedGateway
+type ID = openapi.ID
+type Job = openapi.Job
+type JobClaim = openapi.JobClaim
+type JobDamage = openapi.JobDamage
+type JobKind = openapi.JobKind
+type JobList = openapi.JobList
+type JobNotice = openapi.JobNotice
+type JobProgress = openapi.JobProgress
+type JobReport = openapi.JobReport
+type JobRequest = openapi.JobRequest
+type JobResult = openapi.JobResult
+type LostRange = openapi.LostRange
+type JobState = openapi.JobState
+type JobUpload = openapi.JobUpload
+type JobVolume = openapi.JobVolume
+type KeyID = openapi.KeyID
+type LSN = openapi.LSN
+type Labels = openapi.Labels
+type Log = openapi.Log
+type LogCapacity = openapi.LogCapacity
+type LogState = openapi.LogState
+type LostGateway = openapi.LostGateway
+type MasterKeyName = openapi.MasterKeyName
+type Media = openapi.Media
+type MoveCopyRequest = openapi.MoveCopyRequest
+type NewestBackup = openapi.NewestBackup
+type Nonce = openapi.Nonce
+type OperatorID = openapi.OperatorID
+type OperatorPurpose = openapi.OperatorPurpose
+type OperatorState = openapi.OperatorState
+type OperatorStatus = openapi.OperatorStatus
+type OperatorStatusReason = openapi.OperatorStatusReason
+type OriginCopies = openapi.OriginCopies
+type PartID = openapi.PartID
+type PlacementProblem = openapi.PlacementProblem
+type PlacementRules = openapi.PlacementRules
+type Plaintext = openapi.Plaintext
+type Policy = openapi.Policy
+type PolicyName = openapi.PolicyName
+type Problem = openapi.Problem
+type ProblemType = openapi.ProblemType
+type Protection = openapi.Protection
+type Proxy = openapi.Proxy
+type ProxyAnnouncement = openapi.ProxyAnnouncement
+type ProxyPeer = openapi.ProxyPeer
+type ProxyRoute = openapi.ProxyRoute
+type ProxyRoutes = openapi.ProxyRoutes
+type Publication = openapi.Publication
+type PublicationOrders = openapi.PublicationOrders
+type PublicationReport = openapi.PublicationReport
+type PublicationState = openapi.PublicationState
+type PublishRequest = openapi.PublishRequest
+type QuotaKind = openapi.QuotaKind
+type ReconcileVolumeRequest = openapi.ReconcileVolumeRequest
+type RecordedJobRequest = openapi.RecordedJobRequest
+type Replica = openapi.Replica
+type ReplicaLacks = openapi.ReplicaLacks
+type ReplicaState = openapi.ReplicaState
+type ReplicaSummary = openapi.ReplicaSummary
+type ReportedClient = openapi.ReportedClient
+type ReportedClients = openapi.ReportedClients
+type ReportedConnection = openapi.ReportedConnection
+type ReportedGateway = openapi.ReportedGateway
+type ReportedProxy = openapi.ReportedProxy
+type RetiredVolume = openapi.RetiredVolume
+type SetCopyPolicyRequest = openapi.SetCopyPolicyRequest
+type SetVolumeLimitsRequest = openapi.SetVolumeLimitsRequest
+type Snapshot = openapi.Snapshot
+type SnapshotName = openapi.SnapshotName
+type SnapshotOf = openapi.SnapshotOf
+type Space = openapi.Space
+type StandbySource = openapi.StandbySource
+type TargetError = openapi.TargetError
+type Tenure = openapi.Tenure
+type TransferAcceptance = openapi.TransferAcceptance
+type TransferClaim = openapi.TransferClaim
+type Transport = openapi.Transport
+type UUID = openapi.UUID
+type UnfinishedImport = openapi.UnfinishedImport
+type Volume = openapi.Volume
+type VolumeClient = openapi.VolumeClient
+type VolumeClients = openapi.VolumeClients
+type VolumeCopy = openapi.VolumeCopy
+type VolumeCopyState = openapi.VolumeCopyState
+type VolumeFlattenedAnswer = openapi.VolumeFlattenedAnswer
+type VolumeFlattenedRequest = openapi.VolumeFlattenedRequest
+type VolumeHost = openapi.VolumeHost
+type VolumeLimits = openapi.VolumeLimits
+type VolumePart = openapi.VolumePart
+type VolumeReport = openapi.VolumeReport
+type VolumeSize = openapi.VolumeSize
+type VolumeState = openapi.VolumeState
+type VolumeStore = openapi.VolumeStore
+type WrappedKeys = openapi.WrappedKeys
+type Writer = openapi.Writer
+type WriterID = openapi.WriterID
+type Continue = openapi.Continue
+type DaemonRef = openapi.DaemonRef
+type IdempotencyKey = openapi.IdempotencyKey
+type IfMatch = openapi.IfMatch
+type JobRef = openapi.JobRef
+type KeyRef = openapi.KeyRef
+type Limit = openapi.Limit
+type LogRef = openapi.LogRef
+type Prefer = openapi.Prefer
+type SinceSnapshot = openapi.SinceSnapshot
+type SnapshotRef = openapi.SnapshotRef
+type VolumeRef = openapi.VolumeRef
+type BadRequest = openapi.BadRequest
+type IdempotencyMismatch = openapi.IdempotencyMismatch
+type NotFound = openapi.NotFound
+type Other = openapi.Other
+type PreconditionFailed = openapi.PreconditionFailed
+type Unavailable = openapi.Unavailable
+type Unreadable = openapi.Unreadable
 
-type (
-	ListJobsParams            = openapi.ListJobsParams
-	CreateJobParams           = openapi.CreateJobParams
-	CancelJobParams           = openapi.CancelJobParams
-	GetJobParams              = openapi.GetJobParams
-	UnpublishVolumeParams     = openapi.UnpublishVolumeParams
-	ListSnapshotChangesParams = openapi.ListSnapshotChangesParams
-)
+type ListJobsParams = openapi.ListJobsParams
+type CreateJobParams = openapi.CreateJobParams
+type CancelJobParams = openapi.CancelJobParams
+type GetJobParams = openapi.GetJobParams
+type UnpublishVolumeParams = openapi.UnpublishVolumeParams
+type ListSnapshotChangesParams = openapi.ListSnapshotChangesParams
 
-type (
-	DrainDiskJSONRequestBody          = openapi.DrainDiskJSONRequestBody
-	AnnounceProxyJSONRequestBody      = openapi.AnnounceProxyJSONRequestBody
-	ClaimJobJSONRequestBody           = openapi.ClaimJobJSONRequestBody
-	CreateJobJSONRequestBody          = openapi.CreateJobJSONRequestBody
-	ReportJobJSONRequestBody          = openapi.ReportJobJSONRequestBody
-	ClaimTransferJSONRequestBody      = openapi.ClaimTransferJSONRequestBody
-	ChangeVolumeClientJSONRequestBody = openapi.ChangeVolumeClientJSONRequestBody
-	MoveCopyJSONRequestBody           = openapi.MoveCopyJSONRequestBody
-	SetCopyPolicyJSONRequestBody      = openapi.SetCopyPolicyJSONRequestBody
-	VolumeFlattenedJSONRequestBody    = openapi.VolumeFlattenedJSONRequestBody
-	PublishVolumeJSONRequestBody      = openapi.PublishVolumeJSONRequestBody
-	ReportPublicationJSONRequestBody  = openapi.ReportPublicationJSONRequestBody
-	ReconcileVolumeJSONRequestBody    = openapi.ReconcileVolumeJSONRequestBody
-)
+type DrainDiskJSONRequestBody = openapi.DrainDiskJSONRequestBody
+type AnnounceProxyJSONRequestBody = openapi.AnnounceProxyJSONRequestBody
+type ClaimJobJSONRequestBody = openapi.ClaimJobJSONRequestBody
+type CreateJobJSONRequestBody = openapi.CreateJobJSONRequestBody
+type ReportJobJSONRequestBody = openapi.ReportJobJSONRequestBody
+type ClaimTransferJSONRequestBody = openapi.ClaimTransferJSONRequestBody
+type ChangeVolumeClientJSONRequestBody = openapi.ChangeVolumeClientJSONRequestBody
+type MoveCopyJSONRequestBody = openapi.MoveCopyJSONRequestBody
+type SetCopyPolicyJSONRequestBody = openapi.SetCopyPolicyJSONRequestBody
+type VolumeFlattenedJSONRequestBody = openapi.VolumeFlattenedJSONRequestBody
+type PublishVolumeJSONRequestBody = openapi.PublishVolumeJSONRequestBody
+type ReportPublicationJSONRequestBody = openapi.ReportPublicationJSONRequestBody
+type ReconcileVolumeJSONRequestBody = openapi.ReconcileVolumeJSONRequestBody
 
 // RequestEditorFn is the function signature for the RequestEditor callback function
 type RequestEditorFn func(ctx context.Context, req *http.Request) error
@@ -267,6 +260,7 @@ func WithRequestEditorFn(fn RequestEditorFn) ClientOption {
 
 // The interface specification for the client above.
 type ClientInterface interface {
+
 	// ForgetDisk Remove a former store disk from the cluster's list
 	//
 	// No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
@@ -1495,6 +1489,7 @@ func NewListJobsRequest(server string, params *ListJobsParams) (*http.Request, e
 		}
 
 		if params.Limit != nil {
+
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "limit", *params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int32"}); err != nil {
 				return nil, err
 			} else {
@@ -1502,9 +1497,11 @@ func NewListJobsRequest(server string, params *ListJobsParams) (*http.Request, e
 					rawQueryFragments = append(rawQueryFragments, qp)
 				}
 			}
+
 		}
 
 		if params.Continue != nil {
+
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "continue", *params.Continue, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
 				return nil, err
 			} else {
@@ -1512,6 +1509,7 @@ func NewListJobsRequest(server string, params *ListJobsParams) (*http.Request, e
 					rawQueryFragments = append(rawQueryFragments, qp)
 				}
 			}
+
 		}
 
 		if encoded := queryValues.Encode(); encoded != "" {
@@ -1694,6 +1692,7 @@ func NewGetJobRequest(server string, jobID JobRef, params *GetJobParams) (*http.
 	}
 
 	if params != nil {
+
 		if params.Prefer != nil {
 			var headerParam0 string
 
@@ -1704,6 +1703,7 @@ func NewGetJobRequest(server string, jobID JobRef, params *GetJobParams) (*http.
 
 			req.Header.Set("Prefer", headerParam0)
 		}
+
 	}
 
 	return req, nil
@@ -2286,6 +2286,7 @@ func NewListSnapshotChangesRequest(server string, volume VolumeRef, snapshot Sna
 		var rawQueryFragments []string
 
 		if params.Since != nil {
+
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "since", *params.Since, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
 				return nil, err
 			} else {
@@ -2293,9 +2294,11 @@ func NewListSnapshotChangesRequest(server string, volume VolumeRef, snapshot Sna
 					rawQueryFragments = append(rawQueryFragments, qp)
 				}
 			}
+
 		}
 
 		if params.Limit != nil {
+
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "limit", *params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int32"}); err != nil {
 				return nil, err
 			} else {
@@ -2303,9 +2306,11 @@ func NewListSnapshotChangesRequest(server string, volume VolumeRef, snapshot Sna
 					rawQueryFragments = append(rawQueryFragments, qp)
 				}
 			}
+
 		}
 
 		if params.Continue != nil {
+
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "continue", *params.Continue, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
 				return nil, err
 			} else {
@@ -2313,6 +2318,7 @@ func NewListSnapshotChangesRequest(server string, volume VolumeRef, snapshot Sna
 					rawQueryFragments = append(rawQueryFragments, qp)
 				}
 			}
+
 		}
 
 		if encoded := queryValues.Encode(); encoded != "" {
@@ -2372,6 +2378,7 @@ func WithBaseURL(baseURL string) ClientOption {
 
 // ClientWithResponsesInterface is the interface specification for the client with responses above.
 type ClientWithResponsesInterface interface {
+
 	// ForgetDiskWithResponse Remove a former store disk from the cluster's list
 	//
 	// No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
@@ -6615,6 +6622,7 @@ type MiddlewareFunc func(http.Handler) http.Handler
 
 // ForgetDisk operation middleware
 func (siw *ServerInterfaceWrapper) ForgetDisk(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6649,6 +6657,7 @@ func (siw *ServerInterfaceWrapper) ForgetDisk(w http.ResponseWriter, r *http.Req
 
 // DrainDisk operation middleware
 func (siw *ServerInterfaceWrapper) DrainDisk(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6683,6 +6692,7 @@ func (siw *ServerInterfaceWrapper) DrainDisk(w http.ResponseWriter, r *http.Requ
 
 // AnnounceProxy operation middleware
 func (siw *ServerInterfaceWrapper) AnnounceProxy(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6708,6 +6718,7 @@ func (siw *ServerInterfaceWrapper) AnnounceProxy(w http.ResponseWriter, r *http.
 
 // ClaimJob operation middleware
 func (siw *ServerInterfaceWrapper) ClaimJob(w http.ResponseWriter, r *http.Request) {
+
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.ClaimJob(w, r)
 	}))
@@ -6721,6 +6732,7 @@ func (siw *ServerInterfaceWrapper) ClaimJob(w http.ResponseWriter, r *http.Reque
 
 // ListJobs operation middleware
 func (siw *ServerInterfaceWrapper) ListJobs(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6792,6 +6804,7 @@ func (siw *ServerInterfaceWrapper) ListJobs(w http.ResponseWriter, r *http.Reque
 
 // CreateJob operation middleware
 func (siw *ServerInterfaceWrapper) CreateJob(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6870,6 +6883,7 @@ func (siw *ServerInterfaceWrapper) CreateJob(w http.ResponseWriter, r *http.Requ
 
 // CancelJob operation middleware
 func (siw *ServerInterfaceWrapper) CancelJob(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6911,6 +6925,7 @@ func (siw *ServerInterfaceWrapper) CancelJob(w http.ResponseWriter, r *http.Requ
 
 // GetJob operation middleware
 func (siw *ServerInterfaceWrapper) GetJob(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6960,6 +6975,7 @@ func (siw *ServerInterfaceWrapper) GetJob(w http.ResponseWriter, r *http.Request
 
 // ReportJob operation middleware
 func (siw *ServerInterfaceWrapper) ReportJob(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -6985,6 +7001,7 @@ func (siw *ServerInterfaceWrapper) ReportJob(w http.ResponseWriter, r *http.Requ
 
 // GetSpace operation middleware
 func (siw *ServerInterfaceWrapper) GetSpace(w http.ResponseWriter, r *http.Request) {
+
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.GetSpace(w, r)
 	}))
@@ -6998,6 +7015,7 @@ func (siw *ServerInterfaceWrapper) GetSpace(w http.ResponseWriter, r *http.Reque
 
 // ClaimTransfer operation middleware
 func (siw *ServerInterfaceWrapper) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
+
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.ClaimTransfer(w, r)
 	}))
@@ -7011,6 +7029,7 @@ func (siw *ServerInterfaceWrapper) ClaimTransfer(w http.ResponseWriter, r *http.
 
 // GetVolumeClients operation middleware
 func (siw *ServerInterfaceWrapper) GetVolumeClients(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7036,6 +7055,7 @@ func (siw *ServerInterfaceWrapper) GetVolumeClients(w http.ResponseWriter, r *ht
 
 // ChangeVolumeClient operation middleware
 func (siw *ServerInterfaceWrapper) ChangeVolumeClient(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7061,6 +7081,7 @@ func (siw *ServerInterfaceWrapper) ChangeVolumeClient(w http.ResponseWriter, r *
 
 // MoveCopy operation middleware
 func (siw *ServerInterfaceWrapper) MoveCopy(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7086,6 +7107,7 @@ func (siw *ServerInterfaceWrapper) MoveCopy(w http.ResponseWriter, r *http.Reque
 
 // SetCopyPolicy operation middleware
 func (siw *ServerInterfaceWrapper) SetCopyPolicy(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7111,6 +7133,7 @@ func (siw *ServerInterfaceWrapper) SetCopyPolicy(w http.ResponseWriter, r *http.
 
 // VolumeFlattened operation middleware
 func (siw *ServerInterfaceWrapper) VolumeFlattened(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7136,6 +7159,7 @@ func (siw *ServerInterfaceWrapper) VolumeFlattened(w http.ResponseWriter, r *htt
 
 // UnpublishVolume operation middleware
 func (siw *ServerInterfaceWrapper) UnpublishVolume(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7177,6 +7201,7 @@ func (siw *ServerInterfaceWrapper) UnpublishVolume(w http.ResponseWriter, r *htt
 
 // PublishVolume operation middleware
 func (siw *ServerInterfaceWrapper) PublishVolume(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7202,6 +7227,7 @@ func (siw *ServerInterfaceWrapper) PublishVolume(w http.ResponseWriter, r *http.
 
 // ReportPublication operation middleware
 func (siw *ServerInterfaceWrapper) ReportPublication(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7227,6 +7253,7 @@ func (siw *ServerInterfaceWrapper) ReportPublication(w http.ResponseWriter, r *h
 
 // ReconcileVolume operation middleware
 func (siw *ServerInterfaceWrapper) ReconcileVolume(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7252,6 +7279,7 @@ func (siw *ServerInterfaceWrapper) ReconcileVolume(w http.ResponseWriter, r *htt
 
 // ListSnapshotChanges operation middleware
 func (siw *ServerInterfaceWrapper) ListSnapshotChanges(w http.ResponseWriter, r *http.Request) {
+
 	var err error
 	_ = err
 
@@ -7536,7 +7564,8 @@ type ForgetDiskResponseObject interface {
 	VisitForgetDiskResponse(w http.ResponseWriter) error
 }
 
-type ForgetDisk204Response struct{}
+type ForgetDisk204Response struct {
+}
 
 func (response ForgetDisk204Response) VisitForgetDiskResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -7548,6 +7577,7 @@ type ForgetDisk400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ForgetDisk400ApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7563,6 +7593,7 @@ type ForgetDisk404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ForgetDisk404ApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7576,6 +7607,7 @@ func (response ForgetDisk404ApplicationProblemPlusJSONResponse) VisitForgetDiskR
 type ForgetDisk409ApplicationProblemPlusJSONResponse Problem
 
 func (response ForgetDisk409ApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7591,6 +7623,7 @@ type ForgetDisk503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ForgetDisk503ApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7608,6 +7641,7 @@ type ForgetDiskdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ForgetDiskdefaultApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7628,7 +7662,8 @@ type DrainDiskResponseObject interface {
 	VisitDrainDiskResponse(w http.ResponseWriter) error
 }
 
-type DrainDisk204Response struct{}
+type DrainDisk204Response struct {
+}
 
 func (response DrainDisk204Response) VisitDrainDiskResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -7640,6 +7675,7 @@ type DrainDisk400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DrainDisk400ApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7655,6 +7691,7 @@ type DrainDisk404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DrainDisk404ApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7668,6 +7705,7 @@ func (response DrainDisk404ApplicationProblemPlusJSONResponse) VisitDrainDiskRes
 type DrainDisk409ApplicationProblemPlusJSONResponse Problem
 
 func (response DrainDisk409ApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7683,6 +7721,7 @@ type DrainDisk503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DrainDisk503ApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7700,6 +7739,7 @@ type DrainDiskdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DrainDiskdefaultApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7722,6 +7762,7 @@ type AnnounceProxyResponseObject interface {
 type AnnounceProxy200JSONResponse ProxyRoutes
 
 func (response AnnounceProxy200JSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7737,6 +7778,7 @@ type AnnounceProxy400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response AnnounceProxy400ApplicationProblemPlusJSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7752,6 +7794,7 @@ type AnnounceProxy404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response AnnounceProxy404ApplicationProblemPlusJSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7767,6 +7810,7 @@ type AnnounceProxy503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response AnnounceProxy503ApplicationProblemPlusJSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7784,6 +7828,7 @@ type AnnounceProxydefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response AnnounceProxydefaultApplicationProblemPlusJSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7805,6 +7850,7 @@ type ClaimJobResponseObject interface {
 type ClaimJob200JSONResponse JobClaim
 
 func (response ClaimJob200JSONResponse) VisitClaimJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7820,6 +7866,7 @@ type ClaimJob400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimJob400ApplicationProblemPlusJSONResponse) VisitClaimJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7835,6 +7882,7 @@ type ClaimJob404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimJob404ApplicationProblemPlusJSONResponse) VisitClaimJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7850,6 +7898,7 @@ type ClaimJob503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimJob503ApplicationProblemPlusJSONResponse) VisitClaimJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7867,6 +7916,7 @@ type ClaimJobdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimJobdefaultApplicationProblemPlusJSONResponse) VisitClaimJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7895,6 +7945,7 @@ type ListJobs200JSONResponse struct {
 }
 
 func (response ListJobs200JSONResponse) VisitListJobsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7911,6 +7962,7 @@ type ListJobs400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListJobs400ApplicationProblemPlusJSONResponse) VisitListJobsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7927,6 +7979,7 @@ type ListJobsdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListJobsdefaultApplicationProblemPlusJSONResponse) VisitListJobsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7949,6 +8002,7 @@ type CreateJobResponseObject interface {
 type CreateJob200JSONResponse Job
 
 func (response CreateJob200JSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -7969,6 +8023,7 @@ type CreateJob202JSONResponse struct {
 }
 
 func (response CreateJob202JSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -7985,6 +8040,7 @@ type CreateJob400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CreateJob400ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8000,6 +8056,7 @@ type CreateJob404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CreateJob404ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8013,6 +8070,7 @@ func (response CreateJob404ApplicationProblemPlusJSONResponse) VisitCreateJobRes
 type CreateJob409ApplicationProblemPlusJSONResponse Problem
 
 func (response CreateJob409ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8028,6 +8086,7 @@ type CreateJob412ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CreateJob412ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8043,6 +8102,7 @@ type CreateJob422ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CreateJob422ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8056,6 +8116,7 @@ func (response CreateJob422ApplicationProblemPlusJSONResponse) VisitCreateJobRes
 type CreateJob429ApplicationProblemPlusJSONResponse Problem
 
 func (response CreateJob429ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8071,6 +8132,7 @@ type CreateJob503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CreateJob503ApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8088,6 +8150,7 @@ type CreateJobdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CreateJobdefaultApplicationProblemPlusJSONResponse) VisitCreateJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8110,6 +8173,7 @@ type CancelJobResponseObject interface {
 type CancelJob200JSONResponse Job
 
 func (response CancelJob200JSONResponse) VisitCancelJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8125,6 +8189,7 @@ type CancelJob400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CancelJob400ApplicationProblemPlusJSONResponse) VisitCancelJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8140,6 +8205,7 @@ type CancelJob404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CancelJob404ApplicationProblemPlusJSONResponse) VisitCancelJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8153,6 +8219,7 @@ func (response CancelJob404ApplicationProblemPlusJSONResponse) VisitCancelJobRes
 type CancelJob409ApplicationProblemPlusJSONResponse Problem
 
 func (response CancelJob409ApplicationProblemPlusJSONResponse) VisitCancelJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8168,6 +8235,7 @@ type CancelJob503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CancelJob503ApplicationProblemPlusJSONResponse) VisitCancelJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8185,6 +8253,7 @@ type CancelJobdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response CancelJobdefaultApplicationProblemPlusJSONResponse) VisitCancelJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8207,6 +8276,7 @@ type GetJobResponseObject interface {
 type GetJob200JSONResponse Job
 
 func (response GetJob200JSONResponse) VisitGetJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8222,6 +8292,7 @@ type GetJob400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetJob400ApplicationProblemPlusJSONResponse) VisitGetJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8237,6 +8308,7 @@ type GetJob404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetJob404ApplicationProblemPlusJSONResponse) VisitGetJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8252,6 +8324,7 @@ type GetJob503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetJob503ApplicationProblemPlusJSONResponse) VisitGetJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8269,6 +8342,7 @@ type GetJobdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetJobdefaultApplicationProblemPlusJSONResponse) VisitGetJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8291,6 +8365,7 @@ type ReportJobResponseObject interface {
 type ReportJob200JSONResponse Job
 
 func (response ReportJob200JSONResponse) VisitReportJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8306,6 +8381,7 @@ type ReportJob400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportJob400ApplicationProblemPlusJSONResponse) VisitReportJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8321,6 +8397,7 @@ type ReportJob404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportJob404ApplicationProblemPlusJSONResponse) VisitReportJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8334,6 +8411,7 @@ func (response ReportJob404ApplicationProblemPlusJSONResponse) VisitReportJobRes
 type ReportJob409ApplicationProblemPlusJSONResponse Problem
 
 func (response ReportJob409ApplicationProblemPlusJSONResponse) VisitReportJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8349,6 +8427,7 @@ type ReportJob503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportJob503ApplicationProblemPlusJSONResponse) VisitReportJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8366,6 +8445,7 @@ type ReportJobdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportJobdefaultApplicationProblemPlusJSONResponse) VisitReportJobResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8376,7 +8456,8 @@ func (response ReportJobdefaultApplicationProblemPlusJSONResponse) VisitReportJo
 	return err
 }
 
-type GetSpaceRequestObject struct{}
+type GetSpaceRequestObject struct {
+}
 
 type GetSpaceResponseObject interface {
 	VisitGetSpaceResponse(w http.ResponseWriter) error
@@ -8385,6 +8466,7 @@ type GetSpaceResponseObject interface {
 type GetSpace200JSONResponse Space
 
 func (response GetSpace200JSONResponse) VisitGetSpaceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8401,6 +8483,7 @@ type GetSpacedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetSpacedefaultApplicationProblemPlusJSONResponse) VisitGetSpaceResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8422,6 +8505,7 @@ type ClaimTransferResponseObject interface {
 type ClaimTransfer200JSONResponse TransferClaim
 
 func (response ClaimTransfer200JSONResponse) VisitClaimTransferResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8437,6 +8521,7 @@ type ClaimTransfer400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimTransfer400ApplicationProblemPlusJSONResponse) VisitClaimTransferResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8452,6 +8537,7 @@ type ClaimTransfer503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimTransfer503ApplicationProblemPlusJSONResponse) VisitClaimTransferResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8469,6 +8555,7 @@ type ClaimTransferdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimTransferdefaultApplicationProblemPlusJSONResponse) VisitClaimTransferResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8490,6 +8577,7 @@ type GetVolumeClientsResponseObject interface {
 type GetVolumeClients200JSONResponse VolumeClients
 
 func (response GetVolumeClients200JSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8505,6 +8593,7 @@ type GetVolumeClients400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeClients400ApplicationProblemPlusJSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8520,6 +8609,7 @@ type GetVolumeClients404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeClients404ApplicationProblemPlusJSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8535,6 +8625,7 @@ type GetVolumeClients503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeClients503ApplicationProblemPlusJSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8552,6 +8643,7 @@ type GetVolumeClientsdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response GetVolumeClientsdefaultApplicationProblemPlusJSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8574,6 +8666,7 @@ type ChangeVolumeClientResponseObject interface {
 type ChangeVolumeClient200JSONResponse VolumeClients
 
 func (response ChangeVolumeClient200JSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8589,6 +8682,7 @@ type ChangeVolumeClient400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ChangeVolumeClient400ApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8604,6 +8698,7 @@ type ChangeVolumeClient404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ChangeVolumeClient404ApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8617,6 +8712,7 @@ func (response ChangeVolumeClient404ApplicationProblemPlusJSONResponse) VisitCha
 type ChangeVolumeClient409ApplicationProblemPlusJSONResponse Problem
 
 func (response ChangeVolumeClient409ApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8632,6 +8728,7 @@ type ChangeVolumeClient503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ChangeVolumeClient503ApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8649,6 +8746,7 @@ type ChangeVolumeClientdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ChangeVolumeClientdefaultApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8671,6 +8769,7 @@ type MoveCopyResponseObject interface {
 type MoveCopy202JSONResponse OperatorStatus
 
 func (response MoveCopy202JSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8686,6 +8785,7 @@ type MoveCopy400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response MoveCopy400ApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8701,6 +8801,7 @@ type MoveCopy404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response MoveCopy404ApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8714,6 +8815,7 @@ func (response MoveCopy404ApplicationProblemPlusJSONResponse) VisitMoveCopyRespo
 type MoveCopy409ApplicationProblemPlusJSONResponse Problem
 
 func (response MoveCopy409ApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8729,6 +8831,7 @@ type MoveCopy503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response MoveCopy503ApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8746,6 +8849,7 @@ type MoveCopydefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response MoveCopydefaultApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8765,7 +8869,8 @@ type SetCopyPolicyResponseObject interface {
 	VisitSetCopyPolicyResponse(w http.ResponseWriter) error
 }
 
-type SetCopyPolicy204Response struct{}
+type SetCopyPolicy204Response struct {
+}
 
 func (response SetCopyPolicy204Response) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -8777,6 +8882,7 @@ type SetCopyPolicy400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetCopyPolicy400ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8792,6 +8898,7 @@ type SetCopyPolicy404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetCopyPolicy404ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8805,6 +8912,7 @@ func (response SetCopyPolicy404ApplicationProblemPlusJSONResponse) VisitSetCopyP
 type SetCopyPolicy409ApplicationProblemPlusJSONResponse Problem
 
 func (response SetCopyPolicy409ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8820,6 +8928,7 @@ type SetCopyPolicy412ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetCopyPolicy412ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8835,6 +8944,7 @@ type SetCopyPolicy503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetCopyPolicy503ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8852,6 +8962,7 @@ type SetCopyPolicydefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response SetCopyPolicydefaultApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8874,6 +8985,7 @@ type VolumeFlattenedResponseObject interface {
 type VolumeFlattened200JSONResponse VolumeFlattenedAnswer
 
 func (response VolumeFlattened200JSONResponse) VisitVolumeFlattenedResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8889,6 +9001,7 @@ type VolumeFlattened400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response VolumeFlattened400ApplicationProblemPlusJSONResponse) VisitVolumeFlattenedResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8902,6 +9015,7 @@ func (response VolumeFlattened400ApplicationProblemPlusJSONResponse) VisitVolume
 type VolumeFlattened404ApplicationProblemPlusJSONResponse Problem
 
 func (response VolumeFlattened404ApplicationProblemPlusJSONResponse) VisitVolumeFlattenedResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8915,6 +9029,7 @@ func (response VolumeFlattened404ApplicationProblemPlusJSONResponse) VisitVolume
 type VolumeFlattened409ApplicationProblemPlusJSONResponse Problem
 
 func (response VolumeFlattened409ApplicationProblemPlusJSONResponse) VisitVolumeFlattenedResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8930,6 +9045,7 @@ type VolumeFlattened503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response VolumeFlattened503ApplicationProblemPlusJSONResponse) VisitVolumeFlattenedResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8947,6 +9063,7 @@ type VolumeFlatteneddefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response VolumeFlatteneddefaultApplicationProblemPlusJSONResponse) VisitVolumeFlattenedResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -8966,7 +9083,8 @@ type UnpublishVolumeResponseObject interface {
 	VisitUnpublishVolumeResponse(w http.ResponseWriter) error
 }
 
-type UnpublishVolume204Response struct{}
+type UnpublishVolume204Response struct {
+}
 
 func (response UnpublishVolume204Response) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
 	w.WriteHeader(204)
@@ -8978,6 +9096,7 @@ type UnpublishVolume400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnpublishVolume400ApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -8993,6 +9112,7 @@ type UnpublishVolume404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnpublishVolume404ApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9006,6 +9126,7 @@ func (response UnpublishVolume404ApplicationProblemPlusJSONResponse) VisitUnpubl
 type UnpublishVolume409ApplicationProblemPlusJSONResponse Problem
 
 func (response UnpublishVolume409ApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9021,6 +9142,7 @@ type UnpublishVolume503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnpublishVolume503ApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9038,6 +9160,7 @@ type UnpublishVolumedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response UnpublishVolumedefaultApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9060,6 +9183,7 @@ type PublishVolumeResponseObject interface {
 type PublishVolume200JSONResponse Publication
 
 func (response PublishVolume200JSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9075,6 +9199,7 @@ type PublishVolume400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response PublishVolume400ApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9090,6 +9215,7 @@ type PublishVolume404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response PublishVolume404ApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9103,6 +9229,7 @@ func (response PublishVolume404ApplicationProblemPlusJSONResponse) VisitPublishV
 type PublishVolume409ApplicationProblemPlusJSONResponse Problem
 
 func (response PublishVolume409ApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9118,6 +9245,7 @@ type PublishVolume503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response PublishVolume503ApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9135,6 +9263,7 @@ type PublishVolumedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response PublishVolumedefaultApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9157,6 +9286,7 @@ type ReportPublicationResponseObject interface {
 type ReportPublication200JSONResponse PublicationOrders
 
 func (response ReportPublication200JSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9172,6 +9302,7 @@ type ReportPublication400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportPublication400ApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9187,6 +9318,7 @@ type ReportPublication404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportPublication404ApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9200,6 +9332,7 @@ func (response ReportPublication404ApplicationProblemPlusJSONResponse) VisitRepo
 type ReportPublication409ApplicationProblemPlusJSONResponse Problem
 
 func (response ReportPublication409ApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9215,6 +9348,7 @@ type ReportPublication503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportPublication503ApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9232,6 +9366,7 @@ type ReportPublicationdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReportPublicationdefaultApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9254,6 +9389,7 @@ type ReconcileVolumeResponseObject interface {
 type ReconcileVolume200JSONResponse Volume
 
 func (response ReconcileVolume200JSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9269,6 +9405,7 @@ type ReconcileVolume400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReconcileVolume400ApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9284,6 +9421,7 @@ type ReconcileVolume404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReconcileVolume404ApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9297,6 +9435,7 @@ func (response ReconcileVolume404ApplicationProblemPlusJSONResponse) VisitReconc
 type ReconcileVolume409ApplicationProblemPlusJSONResponse Problem
 
 func (response ReconcileVolume409ApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9312,6 +9451,7 @@ type ReconcileVolume503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReconcileVolume503ApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9329,6 +9469,7 @@ type ReconcileVolumedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ReconcileVolumedefaultApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9352,6 +9493,7 @@ type ListSnapshotChangesResponseObject interface {
 type ListSnapshotChanges200JSONResponse ExtentList
 
 func (response ListSnapshotChanges200JSONResponse) VisitListSnapshotChangesResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9367,6 +9509,7 @@ type ListSnapshotChanges400ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListSnapshotChanges400ApplicationProblemPlusJSONResponse) VisitListSnapshotChangesResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9382,6 +9525,7 @@ type ListSnapshotChanges404ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListSnapshotChanges404ApplicationProblemPlusJSONResponse) VisitListSnapshotChangesResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9397,6 +9541,7 @@ type ListSnapshotChanges409ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListSnapshotChanges409ApplicationProblemPlusJSONResponse) VisitListSnapshotChangesResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response); err != nil {
 		return err
@@ -9412,6 +9557,7 @@ type ListSnapshotChanges503ApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListSnapshotChanges503ApplicationProblemPlusJSONResponse) VisitListSnapshotChangesResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9429,6 +9575,7 @@ type ListSnapshotChangesdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ListSnapshotChangesdefaultApplicationProblemPlusJSONResponse) VisitListSnapshotChangesResponse(w http.ResponseWriter) error {
+
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
 		return err
@@ -9506,10 +9653,8 @@ type StrictServerInterface interface {
 	ListSnapshotChanges(ctx context.Context, request ListSnapshotChangesRequestObject) (ListSnapshotChangesResponseObject, error)
 }
 
-type (
-	StrictHandlerFunc    func(ctx context.Context, w http.ResponseWriter, r *http.Request, request any) (any, error)
-	StrictMiddlewareFunc func(f StrictHandlerFunc, operationID string) StrictHandlerFunc
-)
+type StrictHandlerFunc func(ctx context.Context, w http.ResponseWriter, r *http.Request, request any) (any, error)
+type StrictMiddlewareFunc func(f StrictHandlerFunc, operationID string) StrictHandlerFunc
 
 type StrictHTTPServerOptions struct {
 	RequestErrorHandlerFunc  func(w http.ResponseWriter, r *http.Request, err error)

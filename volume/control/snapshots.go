@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/internal/freeze"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
@@ -55,7 +54,7 @@ type Snapshots struct {
 	report func(context.Context) error
 	move   func(context.Context) error // nil without Moving
 	grown  func()                      // nil without Reconnecting
-	guest  freeze.Guest                // without Freezing, it can't be frozen
+	guest  guest
 	log    *slog.Logger
 
 	list   []volume.SnapshotInfo // as last sent
@@ -85,15 +84,10 @@ func (s *Snapshots) Moving(move func(context.Context) error) { s.move = move }
 // Reconnecting has disconnect called after the disk has grown, if its clients are to learn of that.
 func (s *Snapshots) Reconnecting(disconnect func()) { s.grown = disconnect }
 
-// Freezing has the freezer at a unix socket freeze the guest of the volume with this name, when a policy asks for it.
-func (s *Snapshots) Freezing(socket, volume string) {
-	s.guest = freeze.Guest{Socket: socket, Volume: volume}
-}
-
 // Run carries out tasks until ctx ends. Snapshots come and go by nothing else while a gateway serves the volume, so each new list is
 // reported at once.
 func (s *Snapshots) Run(ctx context.Context) {
-	defer s.guest.Close()
+	defer s.guest.end()
 	for ctx.Err() == nil {
 		s.reconcileIfAsked(ctx)
 		begun := time.Now()
@@ -240,7 +234,7 @@ func (s *Snapshots) carryOut(ctx context.Context, t *openapi.SnapshotTask) *open
 	case t.Kind == openapi.SnapshotTaskFreeze:
 		err = s.guest.Freeze(ctx, t.SnapshotID)
 	case t.Kind == openapi.SnapshotTaskThaw:
-		err = s.guest.Thaw(ctx)
+		err = s.guest.thaw(ctx)
 	case t.Kind == openapi.SnapshotTaskDelete:
 		_, err = s.Delete(ctx, id)
 	case t.Kind == openapi.SnapshotTaskHold:

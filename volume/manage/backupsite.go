@@ -45,7 +45,7 @@ func (t *openTarget) addPolicies(ctx context.Context, s *backup.Site) error {
 	api := apiclient.ManageOps(t.m.cluster.API)
 	if s.Record.Together != "" {
 		has, err := apicall.Answer[openapi.Protection](api.GetProtectionWithResponse(ctx, s.Description.VolumeID))
-		if s.Record.Partners = has.Partners; err != nil {
+		if s.Record.Partners, s.Record.ClusterID = has.Partners, has.ClusterID; err != nil {
 			return err
 		}
 	}
@@ -214,5 +214,5 @@ func (s *siteVolume) Import(ctx context.Context, export io.Reader) error {
 }
 
 func backupImage(export io.Reader) Image {
-	return Image{Reader: export, Name: "the backup", Format: image.FormatDiff}
+	return Image{Reader: export, Name: image.Backup, Format: image.FormatDiff}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gravenio/graven/internal/freeze"
@@ -73,23 +74,36 @@ func (*job) thaw(ctx context.Context, served []*groupMember) {
 	defer cancel()
 	_ = inParallel(served, func(c *groupMember) error { // each member keeps its error
 		_, err := c.step(ctx, openapi.SnapshotTaskThaw)
-		c.freezeError = cmp.Or(c.freezeError, err)
+		c.isThawed = c.freezeError == nil && err == nil // the gateway reports a failure
 		return nil
 	})
 }
 
-// reportFreeze raises or clears the alarm.
+// reportFreeze raises or clears the alarm. A freeze with a thaw also clears an alarm that a former gateway has left.
 func (j *job) reportFreeze(ctx context.Context, c *groupMember) {
 	var text string
 	if c.freezeError != nil {
-		text = words.Clip(c.freezeError.Error(), maxFreezeError)
+		text = words.Clip(causeOf(c.freezeError), maxFreezeError)
 		c.Feedback.Warnf("volume %s: %s", c.volume.Name, text)
 	}
-	if text == cmp.Or(c.volume.Protection, &openapi.Protection{}).FreezeError {
+	report := openapi.ReportProtectionRequest{FreezeError: &text}
+	was := cmp.Or(c.volume.Protection, &openapi.Protection{})
+	if c.isThawed && was.ThawError != "" {
+		report.ThawError = new("")
+	} else if text == was.FreezeError {
 		return
 	}
-	report := openapi.ReportProtectionRequest{FreezeError: &text}
 	if err := (&siteVolume{m: j.Manager, id: c.volume.VolumeID}).Report(ctx, report); err != nil {
 		c.Feedback.Warnf("the alarm about the freeze of volume %s is out of date: %v", c.volume.Name, err)
 	}
+}
+
+// causeOf returns a gateway's words without those that the API has put around them.
+func causeOf(err error) string {
+	if p, ok := errors.AsType[*openapi.ProblemError](err); ok {
+		if _, cause, ok := strings.Cut(p.Problem.Detail, ": its gateway "); ok {
+			return "its gateway " + strings.TrimSuffix(cause, ": conflict")
+		}
+	}
+	return err.Error()
 }

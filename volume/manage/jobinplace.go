@@ -70,5 +70,5 @@ func (j *job) undoInPlace(ctx context.Context, failed error) {
 		c.Feedback.Warnf("the former disk of volume %s was not put back: %v; %s", name.Volume, err, advice)
 		return
 	}
-	c.Feedback.Infof("The disk of volume %s is as before.", name.Volume)
+	c.Feedback.Infof("The disk of volume %s is as before; you can delete snapshot %s.", name.Volume, name)
 }

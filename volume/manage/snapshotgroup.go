@@ -33,8 +33,9 @@ type groupMember struct {
 	opened *volume.Volume // nil if a gateway serves the volume
 	begun  bool           // the snapshot may exist
 	made   openapi.Snapshot
-	// freezeError is of the guest's freeze or thaw.
+	// freezeError says why the guest was not frozen. isThawed says that it was frozen, and is no longer.
 	freezeError error
+	isThawed    bool
 }
 
 // CreateSnapshotGroup takes a snapshot of each of up to 16 volumes. The snapshots are

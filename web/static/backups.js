@@ -30,7 +30,7 @@ export const protectionFacts = {
     p.policies ? own(p.policies.join(", ")) : dim("none"),
     p.together ? dim("in the group ", own(p.together)) : "",
     p.next_snapshot_at ? dim("next snapshot: ", clock(p.next_snapshot_at)) : "",
-    p.freeze_error ? dim(own(p.freeze_error)) : "",
+    p.thaw_error || p.freeze_error ? dim(own(p.thaw_error ?? p.freeze_error)) : "",
     p.standby ? el("div", {}, tag("standby"), " of target ", own(p.target)) : "",
   ],
   "Newest backup": (v) => (backupsOf(v).length ? backupsOf(v).map((b) =>

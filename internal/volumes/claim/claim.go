@@ -19,7 +19,8 @@ type Claim struct {
 	Use string
 }
 
-var pattern = regexp.MustCompile(`^([a-z0-9][a-z0-9-]{0,62})/([a-z0-9][a-z0-9.-]{0,252})(?::([a-z0-9-]{1,16}))?$`)
+var pattern = regexp.MustCompile(
+	`^([a-z0-9][a-z0-9-]{0,62})/([a-z0-9][a-z0-9.-]{0,252})(?::(ext4|xfs|block|block-many))?$`)
 
 // Parse reads NAMESPACE/NAME:USE. The default use is ext4.
 func Parse(text string) (Claim, error) {

@@ -135,3 +135,12 @@ func Unmet(wanted, got Spec) (flags []string) {
 	}
 	return flags
 }
+
+// ReplicasOfStandby returns the replicas that a policy gives its standbys in a cluster with so many daemons, or 0 for
+// those of the primary. A second site is often smaller than the first.
+func ReplicasOfStandby(daemons int) int32 {
+	if daemons < 3 {
+		return int32(daemons)
+	}
+	return 0
+}

@@ -6328,10 +6328,66 @@ export interface components {
             damaged?: boolean;
             /** @description The guest was frozen for the snapshot. Only lists have this and the next members. */
             frozen?: boolean;
+            /** @description The cluster that has written it; only beside `partners`. */
+            cluster_id?: string;
             /** @description The series of the volumes that its policies took at the same moments. */
             partners?: string[];
-            /** @description The volume's options. Only the newest backup of a series has this and the next member. */
-            spec?: components["schemas"]["VolumeSpec"];
+            /** @description The volume's `VolumeSpec`. Only the newest backup of a series has this and the next member. */
+            spec?: {
+                /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
+                block_size_bytes?: components["schemas"]["BlockSize"];
+                /**
+                 * Format: int32
+                 * @description Number of replicas of the volume's log, each on another daemon; 3 if absent.
+                 */
+                replicas?: number;
+                /**
+                 * Format: int32
+                 * @description How many replicas must persist a write before it is acknowledged: at least a majority (the default), at most all.
+                 */
+                ack_quorum?: number;
+                /**
+                 * Format: int64
+                 * @description Size of the log's ring, which holds the newest writes until the store has them. The gateway keeps a copy in memory.
+                 *     If absent, it is 268435456 (256 MiB).
+                 */
+                log_capacity_bytes?: number;
+                /** @description As in `PlacementRules`. */
+                placement?: {
+                    [key: string]: unknown;
+                };
+                copies?: components["schemas"]["CopyCount"];
+                /**
+                 * Format: int32
+                 * @description With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
+                 *     With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
+                 */
+                min_copies?: number;
+                /**
+                 * @description Whether the volume is encrypted. If absent: yes with `master_key`, for a clone of an encrypted volume, and
+                 *     if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
+                 */
+                encrypt?: boolean;
+                master_key?: components["schemas"]["MasterKeyName"];
+                /** @description As in `SetCopyPolicyRequest`; true if absent. */
+                locality?: boolean;
+                /** @description The creator if absent. Only an admin may name another client. */
+                owner?: string;
+                /** @description The groups that have the owner's rights. A new volume also gets the groups of its creator. */
+                groups?: string[];
+                limits?: components["schemas"]["VolumeLimits"];
+                /** @description The policies for snapshots and backups. */
+                policies?: components["schemas"]["PolicyName"][];
+                /** @description As in `SetProtectionRequest`. */
+                together?: string;
+                /** @description Whether the volume gets the cluster's default policy if it has no other; true if absent. */
+                default_policy?: boolean;
+                /**
+                 * @description The Kubernetes claim of the volume, as `NAMESPACE/NAME:USE`. `USE` is the file system, `block`, or `block-many` for a
+                 *     block device with the mode ReadWriteMany. The CSI driver sets it.
+                 */
+                claim?: string;
+            };
             /** @description The settings of the volume's policies. */
             policies?: components["schemas"]["Policy"][];
         };
@@ -6361,8 +6417,12 @@ export interface components {
             discard?: boolean;
             /** @description Says that both sites were written; absent if they were not. */
             split?: string;
-            /** @description Why the last attempt to freeze or thaw the guest has failed. */
+            /** @description Why the last attempt to freeze the guest has failed. */
             freeze_error?: string;
+            /** @description Why the guest is still frozen. */
+            thaw_error?: string;
+            /** @description It tells the sites of a group apart. Only `GET …/protection` has it. */
+            cluster_id?: string;
             source?: components["schemas"]["StandbySource"];
             /** @description By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it. */
             partners?: {
@@ -6438,6 +6498,7 @@ export interface components {
             source?: components["schemas"]["StandbySource"];
             retention_error?: string;
             freeze_error?: string;
+            thaw_error?: string;
             /** @description All backups of the volume in the target were read just now. */
             verified?: boolean;
         };
@@ -6961,7 +7022,7 @@ export interface components {
             promised_bytes: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "backup-target" | "retention-stopped" | "volume-split" | "master-key" | "key-token" | "destination" | "guest-freeze" | "kit-outdated";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "backup-target" | "retention-stopped" | "volume-split" | "master-key" | "key-token" | "destination" | "guest-freeze" | "guest-frozen" | "kit-outdated";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */

@@ -19,6 +19,7 @@ const (
 	split   = "volume-split"
 	stopped = "retention-stopped"
 	freeze  = "guest-freeze"
+	frozen  = "guest-frozen"
 )
 
 // setUpTime is how long a new policy may name a target that no agent has.
@@ -26,7 +27,7 @@ const setUpTime = 5 * time.Minute
 
 // Problem is the cause of an alarm about a volume's protection.
 type Problem struct {
-	// Kind is policy-late, backup-damaged, retention-stopped, guest-freeze or volume-split.
+	// Kind is policy-late, backup-damaged, retention-stopped, guest-freeze, guest-frozen or volume-split.
 	Kind                    string
 	VolumeID, Volume, LogID string
 	Detail                  string
@@ -62,7 +63,9 @@ func (v *View) Problems(now time.Time) (all []Problem) {
 		add(split, one.Site.Split)
 		add(damaged, damages...)
 		add(late, delays...)
-		add(freeze, v.t.freezeError(one))
+		ofFreeze, ofThaw := v.t.freezeErrors(one)
+		add(frozen, ofThaw)
+		add(freeze, ofFreeze)
 		add(stopped, v.t.whyNothingExpires(one)...)
 	}
 	slices.SortStableFunc(all, func(a, b Problem) int { return strings.Compare(a.Volume, b.Volume) })

@@ -188,9 +188,9 @@ type Protection struct {
 	Targets map[string]schema.TargetState
 	// NextSnapshot is zero if no policy takes snapshots of the volume.
 	NextSnapshot time.Time
-	// NoDefault, Claim and FreezeError are as in the record.
-	NoDefault          bool
-	Claim, FreezeError string
+	// These are as in the record.
+	NoDefault                     bool
+	Claim, FreezeError, ThawError string
 }
 
 // Of returns nil for a volume that has never had a policy or a backup.
@@ -201,8 +201,9 @@ func (t *Table) Of(volumeID string, now time.Time) *Protection {
 	}
 	out := &Protection{
 		Policies: slices.Sorted(maps.Keys(v.Policies)), Together: v.Together, Standby: v.Rec.Standby, Site: v.Site,
-		Targets: maps.Clone(v.Targets), NoDefault: v.NoDefault, Claim: v.Claim, FreezeError: t.freezeError(v),
+		Targets: maps.Clone(v.Targets), NoDefault: v.NoDefault, Claim: v.Claim,
 	}
+	out.FreezeError, out.ThawError = t.freezeErrors(v)
 	if !v.Rec.Standby {
 		out.NextSnapshot = t.nextSnapshot(v, now)
 	}
@@ -218,10 +219,13 @@ func (t *Table) nextSnapshot(v volume, now time.Time) (first time.Time) {
 	return first
 }
 
-// freezeError ignores an error that no policy will clear.
-func (t *Table) freezeError(v volume) string {
+// freezeErrors ignores the errors that no policy will clear. A volume without a gateway has no frozen guest.
+func (t *Table) freezeErrors(v volume) (ofFreeze, ofThaw string) {
 	if v.Rec.Standby || !slices.ContainsFunc(t.policiesOf(v), func(p *policyRow) bool { return p.Freeze }) {
-		return ""
+		return "", ""
 	}
-	return v.FreezeError
+	if t.VolumeLog(v.id).Writer == nil {
+		return v.FreezeError, ""
+	}
+	return v.FreezeError, v.ThawError
 }

@@ -48,7 +48,8 @@ type Report struct {
 	// Newest has neither Damage nor RetentionError.
 	Newest                 *schema.TargetState
 	Damage, RetentionError *string
-	Split, FreezeError     *string
+	Split                  *string
+	FreezeError, ThawError *string
 	// Verified says that all backups in the target were read.
 	Verified bool
 	// Only the owner of a job that has locked the volume may set the other members.
@@ -206,6 +207,7 @@ func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Repor
 	) (string, error) {
 		r.noteTarget(rec)
 		set(&rec.FreezeError, r.FreezeError)
+		set(&rec.ThawError, r.ThawError)
 		if set(&rec.Site.Split, r.Split); r.Standby == nil && r.Discard == nil && r.Series == nil && r.Followed == nil {
 			return "", nil
 		}

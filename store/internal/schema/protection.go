@@ -48,8 +48,9 @@ type ProtectionRecord struct {
 	// beside a default policy, and only a restore needs the claim.
 	NoDefault bool   `json:"no_default,omitempty"`
 	Claim     string `json:"claim,omitempty"`
-	// FreezeError says why the last freeze or thaw of the guest has failed; "" if it has not.
+	// FreezeError says why the last freeze of the guest has failed, and ThawError why the guest is still frozen.
 	FreezeError string `json:"freeze_error,omitempty"`
+	ThawError   string `json:"thaw_error,omitempty"`
 }
 
 // TargetState is what the cluster knows of a volume's backups in one target. The target itself decides.

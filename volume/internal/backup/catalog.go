@@ -43,7 +43,7 @@ func Listed(backups []*Backup) []openapi.Backup {
 	all, described := make([]openapi.Backup, len(backups)), ""
 	for i, b := range slices.Backward(backups) {
 		all[i] = b.Public()
-		all[i].Frozen, all[i].Partners = imported.IsFrozen(b.SnapshotID), b.Partners
+		all[i].Frozen, all[i].Partners, all[i].ClusterID = imported.IsFrozen(b.SnapshotID), b.Partners, b.Cluster
 		if b.series != described && b.Snapshot != "" {
 			s := b.Volume.Specification()
 			s.Together = cmp.Or(s.Together, b.Together)

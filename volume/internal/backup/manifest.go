@@ -54,6 +54,8 @@ type header struct {
 	// Policies are the volume's, which a new cluster lacks. Partners are the series that they take at the same moments.
 	Policies []openapi.Policy `json:"policies,omitempty"`
 	Partners []string         `json:"partners,omitempty"`
+	// Cluster has written the backup of a group's volume. After a split, two sites have snapshots of the same names.
+	Cluster string `json:"cluster_id,omitempty"`
 }
 
 // contents is the second line of a manifest.

@@ -93,10 +93,12 @@ func (s *Site) finalSnapshot(ctx context.Context, last Snapshot) (Snapshot, erro
 // first, which keeps the other site from doing the same.
 func Promote(ctx context.Context, sites []*Site) (made []*Backup, _ error) {
 	sites = standbys(sites)
-	for _, s := range sites {
-		if err := s.catchUp(ctx); err != nil {
-			return nil, err
-		}
+	var refusal error
+	for _, s := range sites { // all of them, so that a forced promotion afterwards has the newest moment
+		refusal = cmp.Or(refusal, s.catchUp(ctx))
+	}
+	if refusal != nil {
+		return nil, refusal
 	}
 	for _, s := range sites {
 		of, err := s.take(ctx, promoted)

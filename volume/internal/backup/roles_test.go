@@ -158,3 +158,13 @@ func TestForceFindsACommonMoment(t *testing.T) {
 	w.must(cmp.Or(walCopy.demote(nil), dataCopy.demote(nil), w.force(dataCopy, walCopy)))
 	w.want(walCopy.disk.equals(then), "a volume's own writes were rolled back")
 }
+
+func TestRefusedPromotionImportsTheWholeGroup(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.volume(), w.volume()
+	first, second := a.standby(), b.standby()
+	w.must(cmp.Or(a.write(0).backup(nil), b.write(0).backup(nil)))
+	_, err := Promote(t.Context(), []*Site{first.site(nil), second.site(nil)})
+	w.want(err != nil && first.disk.equals(a.disk) && second.disk.equals(b.disk), "after %v, a standby lags", err)
+}

@@ -135,7 +135,7 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 		Version: manifestVersion, Object: r.object(), Volume: w.described(), Snapshot: w.of.Name, SnapshotID: w.of.ID,
 		Size: size, Parent: cmp.Or(parent.run, &run{}).identity, Followed: w.Record.Followed, Final: w.final,
 		MasterKey: w.MasterKey, Together: w.Record.Together, Source: w.Record.Source,
-		Policies: w.Policies, Partners: w.partners(),
+		Policies: w.Policies, Partners: w.partners(), Cluster: w.Record.ClusterID,
 	}}
 }
 

@@ -83,7 +83,7 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 	g.Snapshots = control.NewSnapshots(g.API, g.who, vol, g.Reporter.Now, g.Logger)
 	g.Snapshots.Moving(g.follow)
 	if g.o.Mode == serve {
-		g.Snapshots.Freezing(g.o.server.o.FreezeSocket, g.Record.Name)
+		g.Snapshots.Freezing(g.o.server.o.FreezeSocket, g.Record.Name, g.reportThaw)
 	}
 	g.Snapshots.Reconciling(func(ctx context.Context) error {
 		_, err := g.reconcile(ctx)

@@ -83,7 +83,9 @@ func Open(ctx context.Context, from Source, sink *feedback.Sink) (*Image, error)
 	if stop(); err != nil {
 		return nil, fault.Mark(errors.Join(err, im.Close()), ErrNoDisk)
 	}
-	sink.Detailf("Reading %s as %s.", im.Name, im.found())
+	if from.Name != Backup {
+		sink.Detailf("Reading %s as %s.", im.Name, im.found())
+	}
 	return im, nil
 }
 
@@ -235,3 +237,6 @@ func (im *Image) Header() rbddiff.Header {
 
 // DiskSize returns the size that a disk must have for the image: a multiple of 4 KiB, or 0 if it is not known before the end.
 func (im *Image) DiskSize() uint64 { return roundUp(im.Size) }
+
+// Backup is the name of a backup as a source. Users don't choose its format, so they are not told of it.
+const Backup = "the backup"

@@ -79,16 +79,22 @@ compression. The state shows only the damage that has been found so far.`,
 	}
 	c := newCall(a, cmd, theOnlyTarget)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		var all []openapi.Backup
 		local, n, err := c.begin(cmd.Context(), args)
-		if local != nil {
-			all, err = local.ListBackups(cmd.Context(), c.target, n)
-		} else if err == nil {
-			all, err = c.listByAgent(cmd.Context(), n)
+		if err != nil {
+			return err
 		}
+		all, err := c.list(cmd.Context(), local, n)
 		return c.show(all, complete, err)
 	}
 	return cmd
+}
+
+// list asks an agent if local is nil.
+func (c *call) list(ctx context.Context, local *manage.Manager, n manage.SnapshotName) ([]openapi.Backup, error) {
+	if local == nil {
+		return c.listByAgent(ctx, n)
+	}
+	return local.ListBackups(ctx, c.target, n)
 }
 
 func (c *call) listByAgent(ctx context.Context, n manage.SnapshotName) ([]openapi.Backup, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -60,17 +61,28 @@ func (c *call) follow(ctx context.Context, policy string, choice schedule.Choice
 	if err != nil {
 		return fault.Invalidf("policy %s has no target: run `graven policy set %[1]s --backup TARGET`", policy)
 	}
-	set, err := apicall.Answer[openapi.Policy](api.SetPolicyWithResponse(ctx, policy, apicall.SettingsOf(p)))
-	if err != nil {
+	save := func(ctx context.Context) error {
+		_, err := apicall.Checked(api.SetPolicyWithResponse(ctx, policy, apicall.SettingsOf(p)))
 		return err
-	} else if choice == "" {
-		return c.ShowValue(set, func(t *ui.Table) { t.Row("stopped", policy) })
+	}
+	if choice == "" {
+		if err := save(ctx); err != nil {
+			return err
+		}
+		return c.ShowValue(p, func(t *ui.Table) { t.Row("stopped", policy) })
 	}
 
+	status, err := apicall.Answer[openapi.Status](client.GetStatusWithResponse(ctx))
+	if err != nil {
+		return err
+	}
 	c.target = p.Backup
 	r := &restoreOfMany{
-		call: c, want: selection{choice: choice, after: time.Now().Add(-2 * counts.Patience())},
-		request: openapi.JobRequest{Kind: openapi.JobRestore, Standby: true, Policies: []string{policy}},
+		call: c, want: selection{choice: choice, after: time.Now().Add(-2 * counts.Patience())}, accepted: save,
+		request: openapi.JobRequest{
+			Kind: openapi.JobRestore, Standby: true, Policies: []string{policy},
+			Replicas: spec.ReplicasOfStandby(status.Daemons.Up + status.Daemons.Down),
+		},
 	}
 	return r.run(ctx)
 }

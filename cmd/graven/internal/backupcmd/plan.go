@@ -41,12 +41,30 @@ func (s *series) name() string {
 
 // named returns the newest backup of a snapshot.
 func (s *series) named(snapshot string) (openapi.Backup, bool) {
+	return s.last(func(b openapi.Backup) bool { return b.Snapshot == snapshot })
+}
+
+// sharing returns the backup of the same moment as another volume's backup. After a split, two sites have snapshots of
+// the same names.
+func (s *series) sharing(other openapi.Backup) (openapi.Backup, bool) {
+	return s.last(func(b openapi.Backup) bool { return b.Snapshot == other.Snapshot && b.ClusterID == other.ClusterID })
+}
+
+func (s *series) last(wanted func(openapi.Backup) bool) (openapi.Backup, bool) {
 	for _, b := range slices.Backward(s.backups) {
-		if b.Snapshot == snapshot {
+		if wanted(b) {
 			return b, true
 		}
 	}
 	return openapi.Backup{}, false
+}
+
+// isSplit reports whether another site went on after the newest backup's writer had begun, and has not given way.
+func (s *series) isSplit() bool {
+	isOwn := func(b openapi.Backup) bool { return b.VolumeID == s.newest().VolumeID }
+	first := s.backups[slices.IndexFunc(s.backups, isOwn)]
+	other, ok := s.last(func(b openapi.Backup) bool { return !isOwn(b) })
+	return ok && !other.Final && !other.TakenAt.Before(first.TakenAt)
 }
 
 // catalog has the series by their IDs.
@@ -98,7 +116,10 @@ func (c catalog) choose(want selection) (chosen []*series, warnings []string) {
 			x, y := a.newest(), b.newest()
 			return cmp.Or(y.TakenAt.Compare(x.TakenAt), compareBools(b.volume != nil, a.volume != nil))
 		})
-		chosen = append(chosen, all[0])
+		if chosen = append(chosen, all[0]); all[0].isSplit() {
+			warnings = append(warnings, fmt.Sprintf("two sites have written volume %s, and it gets the newest backup "+
+				"of either: compare WRITER with `graven backup ls %[1]s`", name))
+		}
 		for _, other := range all[1:] {
 			if b := other.newest(); b.TakenAt.After(all[0].backups[0].TakenAt) {
 				warnings = append(warnings, fmt.Sprintf("another volume %s has backups until %s, and is left out: "+
@@ -123,6 +144,11 @@ func (c catalog) moment(s *series, begun map[string]bool) (_ openapi.Backup, isC
 			common = append(common, b)
 		}
 	}
+	if len(s.newest().Partners) > 0 { // the members' backups of two sites can be listed in different orders
+		slices.SortStableFunc(common, func(a, b openapi.Backup) int {
+			return cmp.Or(b.TakenAt.Compare(a.TakenAt), cmp.Compare(a.ClusterID, b.ClusterID))
+		})
+	}
 	if i := slices.IndexFunc(common, func(b openapi.Backup) bool { return begun[b.Snapshot] }); i >= 0 {
 		return common[i], true
 	}
@@ -133,11 +159,11 @@ func (c catalog) moment(s *series, begun map[string]bool) (_ openapi.Backup, isC
 // A partner without any backup has nothing to restore.
 func (c catalog) isCommon(s *series, b openapi.Backup) bool {
 	has := func(id string) bool {
-		_, ok := cmp.Or(c[id], s).named(b.Snapshot)
+		_, ok := cmp.Or(c[id], s).sharing(b)
 		return ok
 	}
 	for _, id := range b.Partners {
-		theirs, ok := cmp.Or(c[id], s).named(b.Snapshot)
+		theirs, ok := cmp.Or(c[id], s).sharing(b)
 		if !ok || slices.ContainsFunc(theirs.Partners, func(id string) bool { return !has(id) }) {
 			return false
 		}

@@ -67,6 +67,24 @@ func TestPlanTakesEachGroupAtOneMoment(t *testing.T) {
 	}
 }
 
+func TestPlanTakesAGroupFromOneSite(t *testing.T) {
+	t.Parallel()
+	var backups []openapi.Backup
+	for _, one := range []string{"a b here", "a b there", "b a there", "b a here"} {
+		f := strings.Fields(one)
+		some := nightsOf(f[0], f[0], openapi.VolumeSpec{Together: "vm"}, f[1], 1)
+		some[0].VolumeID, some[0].ClusterID = f[0]+f[2], f[2]
+		backups = append(backups, some...)
+	}
+	all, _ := newCatalog(backups, nil, time.Time{})
+	chosen, warnings := all.choose(selection{choice: schedule.AllVolumes})
+	a, _ := all.moment(chosen[0], nil)
+	b, _ := all.moment(chosen[1], nil)
+	if a.ClusterID != b.ClusterID || len(warnings) != 2 {
+		t.Errorf("got the backups of %s and %s, and the warnings %q", a.ClusterID, b.ClusterID, warnings)
+	}
+}
+
 func TestPromotionKeepsTenantsApart(t *testing.T) {
 	t.Parallel()
 	standby := func(name, together, owner string, groups ...string) (v openapi.Volume) {

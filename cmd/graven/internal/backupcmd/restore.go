@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -151,9 +152,38 @@ func (c *call) restoreOne(ctx context.Context, f *restoreFlags, backup string) e
 		return c.writeImage(ctx, local, n, f.out, r.SkipDamage)
 	}
 	if f.inPlace {
-		r.Kind, r.Volume = openapi.JobRestoreInPlace, cmp.Or(r.Volume, n.Volume)
+		r.Kind = openapi.JobRestoreInPlace
+	}
+	if f.inPlace && r.Volume == "" {
+		r.Volume = n.Volume
+		if err := c.wantOwnBackup(ctx, local, &r, n); err != nil {
+			return err
+		}
 	}
 	return c.restoreVolume(ctx, r)
+}
+
+// wantOwnBackup has a request name the series of its volume. The volume's name may have been that of another volume.
+func (c *call) wantOwnBackup(
+	ctx context.Context, local *manage.Manager, r *openapi.JobRequest, n manage.SnapshotName,
+) error {
+	m, err := c.manager()
+	if err != nil {
+		return err
+	}
+	v, err := m.Find(ctx, r.Volume)
+	if err != nil {
+		return err
+	}
+	n.Volume = cmp.Or(cmp.Or(v.Protection, &openapi.Protection{}).Series, v.VolumeID)
+	if own, err := c.list(ctx, local, n); err != nil {
+		return err
+	} else if len(own) == 0 {
+		return fault.WithHint(fmt.Errorf("today's volume %s has no such backup in target %s", v.Name, c.target),
+			"`graven backup ls %s` lists the backups of that name; for one of a former volume, add --to %[1]s", v.Name)
+	}
+	r.Backup = strings.TrimSuffix(n.Volume+"@"+n.Snapshot, "@")
+	return nil
 }
 
 func (c *call) restoreMany(ctx context.Context, f *restoreFlags, choice schedule.Choice) (err error) {
@@ -164,6 +194,10 @@ func (c *call) restoreMany(ctx context.Context, f *restoreFlags, choice schedule
 	}
 	if f.inPlace && f.request.Standby {
 		return fault.Invalidf("--in-place and --standby exclude each other")
+	}
+	if f.inPlace && !f.Changed("at") { // a repetition must not take the backups that were made since
+		return fault.Invalidf("--at is missing: name the time to which the volumes return, such as " +
+			"'2027-01-04 08:00' or now")
 	}
 	if f.Changed("at") {
 		if r.want.at, err = words.ParseTime(f.at, time.Now(), c.Zone()); err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -47,7 +48,9 @@ type restoreOfMany struct {
 	// request has what all jobs have in common.
 	request         openapi.JobRequest
 	inPlace, dryRun bool
-	items           []*item
+	// accepted, unless nil, is called after all checks.
+	accepted func(context.Context) error
+	items    []*item
 }
 
 func (r *restoreOfMany) run(ctx context.Context) (err error) {
@@ -56,6 +59,9 @@ func (r *restoreOfMany) run(ctx context.Context) (err error) {
 	}
 	if err == nil {
 		err = r.checkRoom(ctx)
+	}
+	if err == nil && r.accepted != nil {
+		err = r.accepted(ctx)
 	}
 	if err == nil && !r.dryRun {
 		err = r.addPolicies(ctx)
@@ -73,10 +79,8 @@ func (r *restoreOfMany) listBackups(ctx context.Context) ([]openapi.Backup, erro
 	local, _, err := r.begin(ctx, nil)
 	if err != nil {
 		return nil, err
-	} else if local == nil {
-		return r.listByAgent(ctx, manage.SnapshotName{})
 	}
-	return local.ListBackups(ctx, r.target, manage.SnapshotName{})
+	return r.list(ctx, local, manage.SnapshotName{})
 }
 
 // plan reads the jobs before the volumes, so that it misses no restore that ends meanwhile.
@@ -119,6 +123,7 @@ func (r *restoreOfMany) plan(ctx context.Context) error {
 	for _, it := range r.items {
 		r.chooseBackup(it, all, begun[it.series.spec.Together])
 	}
+	r.spareGroups()
 	for _, id := range unreadable {
 		r.items = append(r.items, &item{Volume: id, State: failed, Error: "all its manifests are damaged"})
 	}
@@ -172,43 +177,66 @@ func (it *item) join(job *openapi.Job) {
 
 // meet decides about a volume that has the item's name.
 func (r *restoreOfMany) meet(ctx context.Context, it *item, v *openapi.Volume) error {
-	if it.inPlace = r.inPlace; it.inPlace {
-		return nil
-	}
 	if v.UnfinishedImport != nil && it.series.volume == nil {
 		it.fail(errors.New("a volume with an unfinished import has its name: remove that with `graven volume rm`"))
 		return nil
 	}
-	list, err := apicall.Answer[openapi.SnapshotList](r.api.ListSnapshotsWithResponse(ctx, v.VolumeID))
-	if err != nil {
-		return err
+	from, isDamaged, err := r.originOf(ctx, v, it.series)
+	switch {
+	case err != nil:
+	case from.BackupID == "" && it.series.volume == nil:
+		it.fail(errors.New("another volume has its name: rename that volume"))
+	case r.inPlace && v.State == openapi.VolumeServed:
+		it.fail(errors.New("it is in use: stop its guest and its gateway"))
+	case r.inPlace:
+		it.inPlace = true
+	case isDamaged:
+		it.Backup, it.State, it.Error = from, damaged, "an earlier restore has skipped damage"
+	default:
+		it.Backup, it.State = from, exists
 	}
+	return err
+}
+
+// originOf returns the backup of a series from which a volume was restored, or zero.
+func (r *restoreOfMany) originOf(
+	ctx context.Context, v *openapi.Volume, of *series,
+) (from openapi.Backup, isDamaged bool, _ error) {
+	list, err := apicall.Answer[openapi.SnapshotList](r.api.ListSnapshotsWithResponse(ctx, v.VolumeID))
 	for _, s := range list.Items {
 		id, _ := uuid.Parse(s.SnapshotID) // the server has checked it
 		name, isDamaged := strings.CutPrefix(s.Name, "damaged:")
-		if b, ok := it.series.named(name); ok && imported.Is(id) {
-			if it.Backup, it.State = b, exists; isDamaged {
-				it.State, it.Error = damaged, "an earlier restore has skipped damage"
-			}
-			return nil
+		if b, ok := of.named(name); ok && imported.Is(id) {
+			return b, isDamaged, nil
 		}
 	}
-	if it.series.volume != nil {
-		it.State = exists
-	} else {
-		it.fail(errors.New("another volume has its name: rename that volume, or add --in-place"))
+	return from, false, err
+}
+
+// spareGroups leaves all disks of a guest alone if one of them can't be replaced.
+func (r *restoreOfMany) spareGroups() {
+	blocked := map[string]string{}
+	for _, it := range r.items {
+		if it.State == failed && it.series.spec.Together != "" {
+			blocked[it.series.spec.Together] = it.Volume
+		}
 	}
-	return nil
+	for _, it := range r.items {
+		if other := blocked[it.series.spec.Together]; other != "" && it.inPlace {
+			it.fail(fmt.Errorf("it was left alone, because %s of its group can't be restored", other))
+		}
+	}
 }
 
 func (r *restoreOfMany) showItems() error {
 	return r.ShowValue(map[string]any{"items": append([]*item{}, r.items...)}, func(t *ui.Table) {
-		t.Row("VOLUME", "SNAPSHOT", "TAKEN", "DATA", "STATE")
+		t.Row("VOLUME", "SNAPSHOT", "TAKEN", "DATA", "STATE", "WRITER")
 		for _, it := range r.items {
 			if b := it.Backup; b.BackupID == "" {
-				t.Row(it.Volume, "", "", "", it.State)
+				t.Row(it.Volume, "", "", "", it.State, "")
 			} else {
-				t.Row(ui.Printable(it.Volume), b.Snapshot, t.Stamp(b.TakenAt), words.Size(b.DataBytes), it.State)
+				t.Row(ui.Printable(it.Volume), b.Snapshot, t.Stamp(b.TakenAt), words.Size(b.DataBytes), it.State,
+					fmt.Sprintf("%.8s", b.VolumeID))
 			}
 		}
 	})
@@ -234,5 +262,14 @@ func (r *restoreOfMany) outcome() error {
 		return nil
 	}
 	err := fmt.Errorf("%d of %s can't be restored whole", count, words.Count(uint64(len(r.items)), "volume"))
-	return fault.WithHint(err, "remove the causes, and repeat the command; it leaves the restored volumes alone")
+	return fault.WithHint(err, "remove the causes; then %s", r.howToRepeat())
+}
+
+// howToRepeat pins the time of a restore in place, because policies back up a group that is only partly restored.
+func (r *restoreOfMany) howToRepeat() string {
+	if r.inPlace {
+		return "repeat the command with --at " + r.want.at.UTC().Format(time.RFC3339) +
+			", which restores all chosen volumes again"
+	}
+	return "repeat the command, which leaves the restored volumes alone"
 }

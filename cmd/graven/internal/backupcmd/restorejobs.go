@@ -130,7 +130,7 @@ func (r *restoreOfMany) runJobs(ctx context.Context) error {
 	}
 	_ = running.Wait() // the items have the errors
 	if o.show(manage.Progress{Step: manage.StepBackup, Ended: true}); ctx.Err() != nil {
-		return fault.WithHint(context.Cause(ctx), "the jobs that have begun go on; repeat the command to continue")
+		return fault.WithHint(context.Cause(ctx), "the jobs that have begun go on; %s", r.howToRepeat())
 	}
 	return nil
 }

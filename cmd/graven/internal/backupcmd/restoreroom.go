@@ -3,6 +3,7 @@ package backupcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -43,15 +44,23 @@ func (r *restoreOfMany) checkRoom(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	first := &openapi.ListVolumesParams{Limit: new(int32(1))}
+	list, err := apicall.Answer[openapi.VolumeList](r.api.ListVolumesWithResponse(ctx, first))
+	if err != nil {
+		return err
+	}
 	const fewer = "or restore fewer volumes, with --of-group, --of-owner or --newer-than; nothing was changed"
-	switch onDisks := space.SizeBytes > 0 && cmp.Or(r.request.Store, apicall.ClusterStore) == apicall.ClusterStore; {
+	switch store := cmp.Or(r.request.Store, list.DefaultStore); {
 	case int(replicas) > status.Daemons.Up:
 		return fault.WithHint(fmt.Errorf("the volumes need %d hosts, and the cluster has %d that are up", replicas,
 			status.Daemons.Up), "add hosts, or lower --replicas; nothing was changed")
 	case logs > status.Bytes.Free:
 		return fault.WithHint(fmt.Errorf("the volumes' logs need %s, and the pools have room for %s", words.Size(logs),
 			words.Size(status.Bytes.Free)), "add hosts, lower --capacity, "+fewer)
-	case onDisks && data > space.UsableBytes:
+	case store == "" && replicas > 0:
+		return fault.WithHint(errors.New("the cluster has no store for the volumes: store disks need two hosts"),
+			"add a host with a store disk, or name a folder or a bucket with --store; nothing was changed")
+	case store == apicall.ClusterStore && data > space.UsableBytes:
 		return fault.WithHint(fmt.Errorf("the volumes have %s of data, and the store disks have room for %s",
 			words.Size(data), words.Size(space.UsableBytes)), "add disks, name another --store, "+fewer)
 	}

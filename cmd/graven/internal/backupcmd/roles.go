@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -99,6 +100,10 @@ func (c *call) changeChosen(ctx context.Context, r openapi.JobRequest, choice sc
 	if chosen == 0 {
 		return errors.New("the cluster has no such volume with a backup or a second site")
 	}
+	if len(batches) == 0 {
+		ui.Note(c.Err, "note: all chosen volumes have that role already")
+	}
+	noteSuffixes(c.App, volumes, slices.Concat(batches...))
 	var changed, left []string
 	var made []openapi.Backup
 	for _, names := range batches {
@@ -112,11 +117,25 @@ func (c *call) changeChosen(ctx context.Context, r openapi.JobRequest, choice sc
 		}
 		changed, made = append(changed, names...), append(made, some...)
 	}
-	if err := c.showRole(changed, role, made); err != nil || len(left) == 0 {
-		return err
+	if len(left) == 0 {
+		return c.showRole(changed, role, made)
+	} else if len(changed) > 0 {
+		_ = c.showRole(changed, role, made) // the failure matters more
 	}
 	return fault.WithHint(fmt.Errorf("the role of %s was not changed", words.List(left)),
 		"remove the causes, and repeat the command")
+}
+
+// noteSuffixes names the standbys that could not get the names of their primaries.
+func noteSuffixes(a *ui.App, volumes []openapi.Volume, chosen []string) {
+	for i := range volumes {
+		v := &volumes[i]
+		suffix := fmt.Sprintf("-%.8s", cmp.Or(v.Protection, &openapi.Protection{}).Series)
+		if name, ok := strings.CutSuffix(v.Name, suffix); ok && slices.Contains(chosen, v.Name) {
+			ui.Note(a.Err, "warning: the other site's volume %s is called %s here, because its name was taken", name,
+				v.Name)
+		}
+	}
 }
 
 // batchesOf returns the volumes of each job, and how many volumes with backups are chosen. A promotion takes the

@@ -18,7 +18,7 @@ import (
 func NewFreezer(a *ui.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "freezer",
-		Short: "Freeze and thaw this host's guests for the snapshots of policies",
+		Short: "Freeze and thaw this host's guests for snapshots",
 		Long: `Run the hooks that freeze and thaw this host's guests, when their gateways ask
 for it. The freezer runs as root; systemd starts it on demand, as the service
 graven-freezer. It first thaws the guests that an earlier freezer has left.
@@ -28,7 +28,7 @@ See docs/volumes/freeze.md.`,
 	}
 	var f freeze.Freezer
 	cmd.Flags().StringVar(&f.Hooks, "hooks", freeze.DefaultHooks, "`FOLDER` with the hooks")
-	cmd.Flags().StringVar(&f.State, "state", "/run/graven_freezer", "`FOLDER` for the notes about frozen guests")
+	cmd.Flags().StringVar(&f.State, "notes", "/run/graven_freezer", "`FOLDER` for the notes about frozen guests")
 	path := cmd.Flags().String("freeze-socket", freeze.DefaultSocket, "`PATH` to listen at, unless systemd does")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if f.Logger, err = ui.NewLogger(a.LogTo(), "info"); err != nil {

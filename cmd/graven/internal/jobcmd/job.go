@@ -126,7 +126,7 @@ func newCancel(a *ui.App) *cobra.Command {
 		Use:   "cancel JOB",
 		Short: "Cancel a job",
 		Long: `Cancel a job that has not begun, or stop a job of one of these kinds:
-` + strings.Join(jobkind.Where(func(k jobkind.Kind) bool { return k.Stoppable }), ", ") + `.
+` + strings.Join(jobkind.Where(func(k jobkind.Kind) bool { return k.Stoppable }), ", ") + `
 
 Any other job that has begun can only be abandoned: its work may then be done
 wholly, partly or not at all.`,

@@ -222,6 +222,9 @@ func protectionRows(t *ui.Table, p *openapi.Protection) {
 	if p.Split != "" {
 		t.Row("split", p.Split)
 	}
+	if p.ThawError != "" {
+		t.Row("thaw fails", ui.Printable(p.ThawError))
+	}
 	if p.FreezeError != "" {
 		t.Row("freeze fails", ui.Printable(p.FreezeError))
 	}

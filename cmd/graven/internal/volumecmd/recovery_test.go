@@ -202,6 +202,15 @@ func TestOneCommandRestoresASite(t *testing.T) {
 	}
 	s.awaitBackup("system", "data", "db")
 
+	s.write("data", "x")
+	served := s.open("system", manage.GatewayOptions{})
+	s.fails("backup restore --of-group vm --in-place", "--at is missing")
+	s.restores("backup restore --of-group vm --in-place --at now", "[{data failed} {system failed}]")
+	s.holds("data", "xd")
+	s.ok(nil, served.Close())
+	s.restores("backup restore --of-group vm --in-place --at now", "[{data restored} {system restored}]")
+	s.holds("data", "cd")
+
 	var claims struct {
 		Items []struct {
 			Kind     string
@@ -267,6 +276,14 @@ func TestRestoreInPlaceAndPastDamage(t *testing.T) {
 	s.run("backup create v")
 	s.run("backup restore v --to again")
 	s.holds("again", "abD")
+
+	s.run("volume rm v --yes --snapshots")
+	s.create("v", "new", "")
+	s.fails("backup restore v --in-place", "has no such backup")
+	s.restores("backup restore --all --in-place --at now", "[{v failed}]")
+	s.holds("v", "new")
+	s.run("backup restore v --in-place --to v")
+	s.holds("v", "abD")
 }
 
 func TestSecondSiteFollowsAllVolumes(t *testing.T) {
@@ -350,4 +367,11 @@ func TestPolicyFreezesTheGuest(t *testing.T) {
 		calls, _ := os.ReadFile(dir + "/calls")
 		return bytes.Count(calls, []byte("freeze vm1\n")) == bytes.Count(calls, []byte("thaw vm1\n"))
 	})
+
+	s.ok(nil, os.WriteFile(dir+"/fails", []byte("1"), 0o600))
+	s.ok(nil, os.Rename(dir+"/fails", dir+"/thaw-fails"))
+	await.Until(t, "the alarm", func() bool { return strings.Contains(s.alarms(openapi.AlarmGuestFrozen), "no agent") })
+	s.run("policy set often --every 7d") // so only the gateway can clear the alarm
+	s.ok(nil, os.Remove(dir+"/thaw-fails"))
+	await.Until(t, "the alarm's end", func() bool { return s.alarms(openapi.AlarmGuestFrozen) == "" })
 }

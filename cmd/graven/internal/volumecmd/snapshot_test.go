@@ -80,7 +80,7 @@ func TestSnapshotCommands(t *testing.T) {
 	for _, c := range []struct{ line, want string }{
 		{"volume snapshot create v1@monday", "snapshot v1@monday"},
 		{"volume snapshot create v1@monday -o json", `"snapshot_id": "00000000-0000-4000-8000-000000000002"`},
-		{"volume snapshot ls v1", "SNAPSHOT CREATED SIZE FREES\nv1@monday 2026-11-03 10:00:00Z 1 GiB 4 KiB"},
+		{"volume snapshot ls v1", "SNAPSHOT CREATED SIZE FREES FROZEN\nv1@monday 2026-11-03 10:00:00Z 1 GiB 4 KiB no"},
 		{"volume snapshot ls v1 -o json", `"alone_bytes": 4096`},
 		{"volume snapshot rm v1@monday", "removed v1@monday"},
 		{"volume snapshot rm v1@00000000-0000-4000-8000-000000000002 -o json", `"v1@monday"`},
