@@ -176,7 +176,11 @@ func (e *NoPlacementError) Error() string {
 	if len(e.DownHosts) > 0 {
 		s += "; hosts that are down or unreachable: " + strings.Join(e.DownHosts, ", ")
 	}
-	if e.Rule == RuleFailureDomain {
+	switch {
+	case e.Rule != RuleFailureDomain:
+	case e.Domains == 0:
+		s += "; no other daemon is left: add one, or correct the labels"
+	default:
 		s += fmt.Sprintf("; the others are in only %d failure domains: add a daemon in another one, or correct the labels; to test with several replicas on one machine, use the failure domain %s", e.Domains, SingleDaemon)
 	}
 	return s

@@ -15,7 +15,7 @@ func HostnameFlag(f *pflag.FlagSet, name *string) {
 // MemoryBudgetFlag adds --memory-budget.
 func MemoryBudgetFlag(f *pflag.FlagSet, bytes *Size) {
 	f.Var(bytes, "memory-budget", "memory for the logs, buffers and caches of all gateways on this host; "+
-		"beyond it, writers slow down (default a 32nd of the host's memory, and at least 512MiB)")
+		"beyond it, writers slow down; 64MiB or more (default a 32nd of the host's memory, and at least 512MiB)")
 }
 
 // NoStagingFlag adds --no-staging.
