@@ -8289,6 +8289,7 @@ components:
         partners:
           type: array
           description: The series of the volumes that its policies took at the same moments.
+          x-go-type-skip-optional-pointer: false
           items: {type: string}
         spec:
           type: object
@@ -8299,6 +8300,7 @@ components:
         policies:
           type: array
           description: The settings of the volume's policies.
+          x-go-type-skip-optional-pointer: false
           items: {$ref: '#/components/schemas/Policy'}
     BackupList:
       type: object

@@ -1615,10 +1615,10 @@ type Backup struct {
 	Frozen bool `json:"frozen,omitempty,omitzero"`
 
 	// Partners The series of the volumes that its policies took at the same moments.
-	Partners []string `json:"partners,omitempty,omitzero"`
+	Partners *[]string `json:"partners,omitempty"`
 
 	// Policies The settings of the volume's policies.
-	Policies []Policy `json:"policies,omitempty,omitzero"`
+	Policies *[]Policy `json:"policies,omitempty"`
 
 	// Series A UUID in lower-case hexadecimal with dashes.
 	//

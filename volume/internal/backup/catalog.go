@@ -43,14 +43,22 @@ func Listed(backups []*Backup) []openapi.Backup {
 	all, described := make([]openapi.Backup, len(backups)), ""
 	for i, b := range slices.Backward(backups) {
 		all[i] = b.Public()
-		all[i].Frozen, all[i].Partners, all[i].ClusterID = imported.IsFrozen(b.SnapshotID), b.Partners, b.Cluster
+		all[i].Frozen, all[i].Partners, all[i].ClusterID = imported.IsFrozen(b.SnapshotID), ifAny(b.Partners), b.Cluster
 		if b.series != described && b.Snapshot != "" {
 			s := b.Volume.Specification()
 			s.Together = cmp.Or(s.Together, b.Together)
-			all[i].Spec, all[i].Policies, described = &s, b.Policies, b.series
+			all[i].Spec, all[i].Policies, described = &s, ifAny(b.Policies), b.series
 		}
 	}
 	return all
+}
+
+// ifAny returns nil for an empty list. The lists of openapi.Backup are pointers, because programs may compare it.
+func ifAny[T any](list []T) *[]T {
+	if len(list) == 0 {
+		return nil
+	}
+	return &list
 }
 
 // ListNewest returns the newest backup of each series, if its snapshot was taken after a time.

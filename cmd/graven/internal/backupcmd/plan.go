@@ -82,7 +82,7 @@ func newCatalog(all []openapi.Backup, volumes []openapi.Volume, at time.Time) (_
 		s := cmp.Or(c[b.Series], &series{})
 		c[b.Series], s.volume = s, cmp.Or(s.volume, local[b.Series], local[b.VolumeID])
 		if b.Spec != nil {
-			s.spec, s.policies = *b.Spec, b.Policies
+			s.spec, s.policies = *b.Spec, listOf(b.Policies)
 		}
 		if b.Volume != "" && (at.IsZero() || !b.TakenAt.After(at)) {
 			s.backups = append(s.backups, b)
@@ -144,7 +144,7 @@ func (c catalog) moment(s *series, begun map[string]bool) (_ openapi.Backup, isC
 			common = append(common, b)
 		}
 	}
-	if len(s.newest().Partners) > 0 { // the members' backups of two sites can be listed in different orders
+	if len(listOf(s.newest().Partners)) > 0 { // the members' backups of two sites can be listed in different orders
 		slices.SortStableFunc(common, func(a, b openapi.Backup) int {
 			return cmp.Or(b.TakenAt.Compare(a.TakenAt), cmp.Compare(a.ClusterID, b.ClusterID))
 		})
@@ -162,9 +162,9 @@ func (c catalog) isCommon(s *series, b openapi.Backup) bool {
 		_, ok := cmp.Or(c[id], s).sharing(b)
 		return ok
 	}
-	for _, id := range b.Partners {
+	for _, id := range listOf(b.Partners) {
 		theirs, ok := cmp.Or(c[id], s).sharing(b)
-		if !ok || slices.ContainsFunc(theirs.Partners, func(id string) bool { return !has(id) }) {
+		if !ok || slices.ContainsFunc(listOf(theirs.Partners), func(id string) bool { return !has(id) }) {
 			return false
 		}
 	}
@@ -184,4 +184,12 @@ func policiesOf(all []*series) (policies []openapi.Policy) {
 		policies = append(policies, byName[name])
 	}
 	return policies
+}
+
+// listOf returns an optional list of a backup.
+func listOf[T any](list *[]T) []T {
+	if list == nil {
+		return nil
+	}
+	return *list
 }

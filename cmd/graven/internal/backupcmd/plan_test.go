@@ -17,7 +17,7 @@ func nightsOf(series, name string, spec openapi.VolumeSpec, partners string, nig
 	for _, n := range nights {
 		all = append(all, openapi.Backup{
 			Series: series, VolumeID: series, Volume: name, Snapshot: fmt.Sprint(n), TakenAt: night(n),
-			Partners: strings.Fields(partners),
+			Partners: new(strings.Fields(partners)),
 		})
 	}
 	all[len(all)-1].Spec = &spec
