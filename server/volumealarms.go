@@ -81,7 +81,9 @@ func reportAlarms(v *store.Volume, storeFailing time.Time) (out []alarm) {
 	}
 	switch {
 	case r.WritesFail:
-		add(volumeAlarm(openapi.AlarmVolumeWritesFail, v, "writes fail%s, because its store is full, and its log can hold no more: %s", since(r.WaitingSince), r.StoreError), r.WaitingSince, place, r.StoreError)
+		const text = "writes fail%s, because its store is full, and its log can hold no more: %s"
+		a := volumeAlarm(openapi.AlarmVolumeWritesFail, v, text, since(r.WaitingSince), r.StoreError)
+		add(a, r.WaitingSince, place, r.StoreError)
 	case r.WaitsFor != "":
 		add(volumeAlarm(openapi.AlarmVolumeWritesWait, v, "writes wait%s for %s", since(r.WaitingSince), r.WaitsFor), r.WaitingSince, "", "the gateway waits for "+r.WaitsFor)
 	}
