@@ -36,6 +36,15 @@ func InstallEtcd(t T) {
 	}
 }
 
+// InstallIn builds graven into a folder, and returns its path. It is for a package that does not call Main.
+func InstallIn(t T, folder string) string {
+	t.Helper()
+	if err := buildIn(folder, "./cmd/graven"); err != nil {
+		t.Fatalf("%v", err)
+	}
+	return filepath.Join(folder, "graven")
+}
+
 func buildGraven() error {
 	info, _ := debug.ReadBuildInfo()
 	if info != nil && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
@@ -50,16 +59,21 @@ func buildEtcd() error {
 		os.Symlink("etcd", filepath.Join(programFolder, "etcdutl")))
 }
 
-// build copies a program from Go's cache. Unlike go build, go run keeps the linked program there,
-// so that all packages of tests share one link.
 func build(program string, flags ...string) error {
 	if programFolder == "" {
 		return errors.New("the package's TestMain must call e2e.Main")
 	}
+	return buildIn(programFolder, program, flags...)
+}
+
+// buildIn copies a program from Go's cache. Unlike go build, go run keeps the linked program there,
+// so that all packages of tests share one link.
+func buildIn(folder, program string, flags ...string) error {
 	if err := openSources(program); err != nil {
 		return err
 	}
-	_, err := goCommand(slices.Concat([]string{"run", "-exec", "cp"}, flags, []string{program, filepath.Join(programFolder, filepath.Base(program))})...)
+	to := filepath.Join(folder, filepath.Base(program))
+	_, err := goCommand(slices.Concat([]string{"run", "-exec", "cp"}, flags, []string{program, to})...)
 	return err
 }
 

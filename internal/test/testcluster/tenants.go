@@ -50,6 +50,9 @@ func (c *Cluster) Connect(name string) (*graven.Cluster, error) {
 	return graven.Connect(graven.Config{API: c.URL, Via: "tcp", Token: c.tokens[name], NoEnvironment: true})
 }
 
+// Token returns the token of a client or an agent, for a program.
+func (c *Cluster) Token(name string) string { return c.tokens[name] }
+
 // EndRestoreGrace waits until the API server has noticed a restore, and ends the minute in which it refuses locks.
 // It also ends the term of the leader that the backup has, whose lease would last for seconds.
 func (c *Cluster) EndRestoreGrace(t *testing.T) {
