@@ -108,17 +108,18 @@ func (l *life) loseFile() {
 func (l *life) rotPiece() {
 	l.write(l.primary)
 	b := l.backUp(l.primary, l.main)
-	l.harm(func() {
-		file := filepath.Join(l.main.dir, slices.Max(b.pieces))
-		content := get(os.ReadFile(file))(l)
-		content[len(content)-1] ^= 1
-		l.ok(nil, os.WriteFile(file, content, 0o600))
-	})
+	l.harm(func() { l.rot(filepath.Join(l.main.dir, slices.Max(b.pieces))) })
 	l.isRotten = true
 	l.setPolicy(1)
 	l.tick()
 	l.wantRestored(l.main.read(b.Object))
 	l.setPolicy(l.keeps)
+}
+
+func (l *life) rot(file string) {
+	content := get(os.ReadFile(file))(l)
+	content[len(content)-1] ^= 1
+	l.ok(nil, os.WriteFile(file, content, 0o600))
 }
 
 func (l *life) useTarget(t *target) {

@@ -10,6 +10,8 @@
 //
 // The actions that cause faults want that status tells of them, and that work outlasts them.
 //
+// Without -short, some actions run the program against a second cluster, and a default policy ends the lives.
+//
 // Each kind of job, each changing route on volumes and each CSI call must occur in the first lives, or have a reason
 // in exemptions. To add one, list an action in actions.
 //

@@ -102,23 +102,31 @@ func (l *life) act(action func(*life)) {
 	l.check()
 }
 
-func (l *life) awaitTargets() {
+func (l *life) awaitTargets() { l.awaitTarget(l.s3) }
+
+func (l *life) awaitTarget(wanted *target) {
 	await.Until(l, "the agents have the targets", func() bool {
 		time.Sleep(pollPause)
 		list := get(apicall.Checked(apiclient.ManageOps(l.admin.api).ListTargetsWithResponse(l.Context())))(l).JSON200
 		return slices.ContainsFunc(list.Items, func(t openapi.Target) bool {
-			return t.Name == l.s3.name && len(t.Daemons) == 3
+			return t.Name == wanted.name && len(t.Daemons) == 3
 		})
 	})
 }
 
-// setPolicy sets a policy whose next run is half a day away. The test takes its snapshots; see tick.
-func (l *life) setPolicy(keeps int32) {
-	l.answered(apiclient.ManageOps(l.admin.api).SetPolicyWithResponse(l.Context(), l.policy, openapi.SetPolicyRequest{
+// daily returns a policy whose next run is half a day away. The test takes its snapshots; see tick.
+func (l *life) daily(keeps int32) openapi.SetPolicyRequest {
+	return openapi.SetPolicyRequest{
 		EverySeconds: 86400, At: time.Now().UTC().Add(12 * time.Hour).Format("15:04"), KeepLast: keeps,
 		Backup: l.main.name,
-	}))
+	}
 }
+
+func (l *life) putPolicy(name string, settings openapi.SetPolicyRequest) {
+	l.answered(apiclient.ManageOps(l.admin.api).SetPolicyWithResponse(l.Context(), name, settings))
+}
+
+func (l *life) setPolicy(keeps int32) { l.putPolicy(l.policy, l.daily(keeps)) }
 
 func (l *life) protect(v *volume) {
 	change := openapi.SetProtectionRequest{Policies: &[]string{l.policy}, Together: &l.policy}

@@ -15,6 +15,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
 )
@@ -36,7 +37,8 @@ func actions() []func(*life) {
 		(*life).upload, (*life).maintain, (*life).configure, (*life).pin, (*life).restore, (*life).deleteSnapshot,
 		(*life).changePolicy, (*life).deleteVolume, (*life).publish, (*life).serve, (*life).verify, (*life).tick,
 		(*life).reconfigure,
-		(*life).rollBackByRoute, (*life).restoreInPlace, (*life).salvage,
+		(*life).rollBackByRoute, (*life).restoreInPlace, (*life).salvage, (*life).serveBackup,
+		(*life).keepSnapshots, (*life).freezeGuest, (*life).verifyByPolicy, (*life).restoreSite, (*life).followSite,
 	}
 }
 
@@ -52,20 +54,24 @@ func exemptions() map[string]string {
 
 func TestLives(t *testing.T) {
 	first, n := testseed.New(t), 4*livesPerWorld
+	var program string
 	if testing.Short() {
 		n = livesPerWorld
+	} else {
+		program = e2e.InstallIn(t, t.TempDir())
 	}
 	n = cmp.Or(*lives, n)
 	for done := 0; done < n; done += livesPerWorld {
 		t.Run(fmt.Sprint("world-", done/livesPerWorld), func(t *testing.T) {
 			t.Parallel()
-			playWorld(t, first+uint64(done), min(livesPerWorld, n-done))
+			playWorld(t, program, first+uint64(done), min(livesPerWorld, n-done))
 		})
 	}
 }
 
-func playWorld(t *testing.T, first uint64, n int) {
+func playWorld(t *testing.T, program string, first uint64, n int) {
 	w := newWorld(t)
+	w.program = program
 	var all []*life
 	for seed := first; seed < first+uint64(n); seed++ {
 		all = append(all, w.newLife(t, seed))
@@ -84,6 +90,10 @@ func playWorld(t *testing.T, first uint64, n int) {
 	w.Restore(t, saved)
 	w.EndRestoreGrace(t)
 	each("restored", (*life).restored)
+	if !testing.Short() && !t.Failed() { // a volume gets a default policy after 10 s
+		w.newLife(t, first+livesPerWorld).play(t, "default", func(l *life) { l.becomeDefault(all) })
+		each("end", func(l *life) { l.check() })
+	}
 	if first == 1 && n == livesPerWorld && !t.Failed() {
 		w.wantAllUsed(t)
 	}

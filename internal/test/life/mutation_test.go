@@ -20,6 +20,9 @@ func TestMutation(t *testing.T) {
 		{"a standby needs rights", backup + "rights", "if s.mayRead(h) {", "if true {"},
 		{"archived pieces are found", backup + "inspect", `class == "GLACIER"`, "false"},
 		{"a failed deletion is reported", backup + "retention", "&text", "new(text[:0])"},
+		{"a served region is whole", backup + "browse", "number = 0, -1", "number = 0, number"},
+		{"backups outlast snapshots", "volume/manage/jobbackup", "p.KeepLast,", "p.KeepLast - p.KeepSnapshots,"},
+		{"a failed freeze is reported", "volume/manage/jobfreeze", "c.freezeError != nil", "false"},
 	} {
 		patch := mutate.Patch{File: m[1] + ".go", Old: m[2], New: m[3]}
 		all = append(all, mutate.Mutation{Rule: m[0], Patches: []mutate.Patch{patch}})

@@ -35,6 +35,7 @@ type target struct {
 // stored is a backup in a target.
 type stored struct {
 	Object, Snapshot string
+	Size             uint64 `json:"size_bytes"`
 	Volume           struct {
 		ID    string `json:"volume_id"`
 		Owner string

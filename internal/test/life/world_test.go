@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/gravenio/graven"
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/csi"
 	"github.com/gravenio/graven/internal/test/testcluster"
@@ -34,6 +35,8 @@ type world struct {
 	admin *user
 	csi   *grpc.ClientConn // of a controller with ann's rights
 	used  sync.Map         // the kinds of jobs, the operations and the CSI calls that have succeeded
+
+	program string // the path of graven; "" under -short
 }
 
 // user is a client of the cluster.
@@ -42,6 +45,7 @@ type user struct {
 	name    string
 	api     *openapi.ClientWithResponses
 	volumes *apiclient.Volumes
+	cluster *graven.Cluster
 }
 
 func TestMain(m *testing.M) {
@@ -74,7 +78,7 @@ func newWorld(t *testing.T) *world {
 		c := get(w.Connect(name))(t)
 		t.Cleanup(c.Close)
 		m := get(manage.New(manage.Options{API: c.API(), Daemons: c.Daemons, Hostname: "h1", Targets: w.Targets()}))(t)
-		w.users[name] = &user{m, name, c.API(), apiclient.NewVolumes(c.API(), nil)}
+		w.users[name] = &user{m, name, c.API(), apiclient.NewVolumes(c.API(), nil), c}
 	}
 	w.admin = w.users["admin"]
 	for _, name := range []string{"first", "second"} {

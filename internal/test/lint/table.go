@@ -145,9 +145,10 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/procs", Imports: []string{"internal/files/aio"}},
 		// The random test of a volume's whole life, with its backups and standbys.
 		{Path: "internal/test/life", Harness: true, Imports: []string{
-			"apiclient", "csi", "internal/apicall", "internal/test/await", "internal/test/mutate",
-			"internal/test/testcluster", "internal/test/testseed", "internal/volumes/masterkey",
-			"internal/volumes/schedule", "internal/volumes/targetfile", "openapi", "volume/manage",
+			".", "apiclient", "csi", "internal/apicall", "internal/freeze", "internal/test/await", "internal/test/disk",
+			"internal/test/e2e", "internal/test/mutate", "internal/test/testcluster", "internal/test/testseed",
+			"internal/volumes/masterkey", "internal/volumes/schedule", "internal/volumes/targetfile", "openapi",
+			"volume/manage", "volume/nbd",
 		}},
 		// A control plane and agents in a test's process.
 		{Path: "internal/test/testcluster", Harness: true, Imports: []string{
