@@ -48,12 +48,18 @@ func (a app) placeOfKey(name, dir string) (keyPlace, error) {
 	if err := masterkey.CheckName(name); err != nil || dir != "" {
 		return keyPlace{folder: masterkey.Folder(dir)}, err
 	}
+	host, err := a.hostWithoutDir("master-keys")
+	return keyPlace{folder: masterkey.DefaultFolder, host: host}, err
+}
+
+// hostWithoutDir returns this host for a command without --dir. secrets names an API server's flag and its folder.
+func (a app) hostWithoutDir(secrets string) (*manager.Host, error) {
 	m, err := a.machine()
 	if err != nil || !m.Has(machine.StateFile) {
-		return keyPlace{}, fault.WithHint(fault.Invalidf("--dir is missing"), "name the API server's --master-keys, "+
-			"or DATA/master-keys of `graven dev`; on a host of `graven cluster`, use sudo instead")
+		return nil, fault.WithHint(fault.Invalidf("--dir is missing"), "name the API server's --%s, "+
+			"or DATA/%[1]s of `graven dev`; on a host of `graven cluster`, use sudo instead", secrets)
 	}
-	return keyPlace{folder: masterkey.DefaultFolder, host: a.hostOn(m)}, nil
+	return a.hostOn(m), nil
 }
 
 func (p keyPlace) add(ctx context.Context, name string, content []byte) (late []string, _ error) {

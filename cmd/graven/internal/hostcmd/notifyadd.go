@@ -16,7 +16,6 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/files/textfile"
-	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/notify"
 	"github.com/gravenio/graven/openapi"
@@ -37,12 +36,8 @@ func (a app) placeOfDestination(name, dir string) (destinationPlace, error) {
 	if err := notify.CheckName(name); err != nil || dir != "" {
 		return destinationPlace{folder: notify.Folder(dir)}, err
 	}
-	m, err := a.machine()
-	if err != nil || !m.Has(machine.StateFile) {
-		return destinationPlace{}, fault.WithHint(fault.Invalidf("--dir is missing"), "name the API server's "+
-			"--destinations, or DATA/destinations of `graven dev`; on a host of `graven cluster`, use sudo instead")
-	}
-	return destinationPlace{folder: notify.DefaultFolder, host: a.hostOn(m)}, nil
+	host, err := a.hostWithoutDir("destinations")
+	return destinationPlace{folder: notify.DefaultFolder, host: host}, err
 }
 
 func (p destinationPlace) names(ctx context.Context) ([]string, error) {
