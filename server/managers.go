@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync"
 	"time"
-	"unicode"
 
 	"github.com/gravenio/graven/internal/hostreport"
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -134,7 +134,7 @@ func managerAlarm(p hostreport.Problem, daemons []*store.Daemon) (_ alarm, raise
 
 // oneLine returns a text without control characters, and with at most this many characters and an ellipsis.
 func oneLine(text string, most int) string {
-	runes := []rune(strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " "))
+	runes := []rune(words.OneLine(text))
 	if len(runes) > most {
 		return string(runes[:most]) + "…"
 	}

@@ -193,7 +193,7 @@ func (d *Destination) conceal(err error) error {
 			text = strings.ReplaceAll(text, secret, "…")
 		}
 	}
-	return errors.New(words.Clip(oneLine(text), 300))
+	return errors.New(words.Clip(words.OneLine(text), 300))
 }
 
 // Parse reads the file of the destination with a name.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -70,7 +69,8 @@ func (m *message) subject(from Origin) string {
 		state = "test"
 	case begun:
 	}
-	return words.Abridge(oneLine(fmt.Sprintf("[Graven %.8s] %s: %s", from.ClusterID, state, m.Summary)), maxSubject)
+	text := fmt.Sprintf("[Graven %.8s] %s: %s", from.ClusterID, state, m.Summary)
+	return words.Abridge(words.OneLine(text), maxSubject)
 }
 
 // body returns plain text.
@@ -97,12 +97,7 @@ func (m *message) body(from Origin) string {
 func (m *message) remedy() string {
 	var b strings.Builder
 	for _, s := range m.Steps {
-		fmt.Fprintf(&b, "  %s  # %s\n", oneLine(s.Command), oneLine(s.Purpose))
+		fmt.Fprintf(&b, "  %s  # %s\n", words.OneLine(s.Command), words.OneLine(s.Purpose))
 	}
 	return words.Clip(b.String(), maxText)
-}
-
-// oneLine replaces each run of spaces and unprintable characters by one space.
-func oneLine(text string) string {
-	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
 }

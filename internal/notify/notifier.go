@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -147,7 +148,7 @@ func (n *Notifier) inFolder() map[string]openapi.Destination {
 		case errors.Is(err, fs.ErrNotExist):
 			continue
 		case err != nil:
-			shown.Error = "this API server can't use its file: " + oneLine(err.Error())
+			shown.Error = "this API server can't use its file: " + words.OneLine(err.Error())
 		case i >= MaxDestinations:
 			shown.Error = fmt.Sprintf("an API server uses only %d destinations: remove some", MaxDestinations)
 		default:

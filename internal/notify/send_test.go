@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -80,7 +81,8 @@ func TestNtfyGetsHeaders(t *testing.T) {
 	t.Parallel()
 	r, body := request(t, Destination{Kind: Ntfy, URL: "/ops", Token: "tk_1"}, nil)
 	title, _ := new(mime.WordDecoder).DecodeHeader(r.Header.Get("Title"))
-	if title != "[Graven c1] critical: host "+oneLine(hostile)+" is down" || r.Header.Get("Priority") != "urgent" ||
+	if title != "[Graven c1] critical: host "+words.OneLine(hostile)+" is down" ||
+		r.Header.Get("Priority") != "urgent" ||
 		r.Header.Get("Authorization") != "Bearer tk_1" || r.Header.Get("Bcc") != "" || r.URL.Path != "/ops" ||
 		!strings.Contains(string(body), guide+"daemon-down") {
 		t.Errorf("the request has %v and %s", r.Header, body)
@@ -212,7 +214,8 @@ func TestMail(t *testing.T) {
 		}
 		subject, _ := new(mime.WordDecoder).DecodeHeader(letter.Header.Get("Subject"))
 		_, noDate := letter.Header.Date()
-		if s.login != "\x00u\x00hunter2" || subject != "[Graven c1] critical: host "+oneLine(hostile)+" is down" ||
+		if s.login != "\x00u\x00hunter2" ||
+			subject != "[Graven c1] critical: host "+words.OneLine(hostile)+" is down" ||
 			letter.Header.Get("Bcc") != "" || letter.Header.Get("Message-Id") == "" || noDate != nil ||
 			!strings.Contains(s.letter, "systemctl start graven-agent") {
 			t.Errorf("%s: the login is %q, and the letter:\n%s", scheme, s.login, s.letter)

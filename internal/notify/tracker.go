@@ -209,7 +209,7 @@ func (n *notice) isDue(in *Incident, o *outlook) bool {
 func (n *notice) tell(in *Incident, now time.Time) message {
 	m := message{
 		Event: begun, ID: strings.ToLower(rand.Text()[:12]), Kind: in.Kind, Severity: in.Severity, Steps: in.Steps,
-		Summary: words.Clip(oneLine(in.Text), maxText), Detail: words.Clip(oneLine(in.Detail), maxText),
+		Summary: words.Clip(words.OneLine(in.Text), maxText), Detail: words.Clip(words.OneLine(in.Detail), maxText),
 		Began: n.untold.UTC(),
 	}
 	if in.Since != nil && in.Since.Before(now) {

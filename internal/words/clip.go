@@ -1,6 +1,9 @@
 package words
 
-import "strings"
+import (
+	"strings"
+	"unicode"
+)
 
 // Clip returns at most the first n bytes of a text, as valid UTF-8.
 func Clip(text string, n int) string { return strings.ToValidUTF8(text[:min(len(text), n)], "") }
@@ -18,4 +21,9 @@ func Abridge(text string, n int) string {
 		return Clip(text, n)
 	}
 	return Clip(text, n-len(Ellipsis)) + Ellipsis
+}
+
+// OneLine replaces each run of spaces and unprintable characters by one space, and removes those at both ends.
+func OneLine(text string) string {
+	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
 }
