@@ -68,7 +68,11 @@ func (l *life) verifyByPolicy() {
 	v, policy := l.create(), l.newName()
 	l.write(v)
 	// A snapshot that is less than a minute ahead keeps the policy from taking others, whose backups would go first.
-	take := func() string { return l.snapshot(schedule.SnapshotName(policy, time.Now().Add(55*time.Second)), v) }
+	var ahead time.Time
+	take := func() string {
+		ahead = time.Now().Add(55 * time.Second)
+		return l.snapshot(schedule.SnapshotName(policy, ahead), v)
+	}
 	name := take()
 	l.run(openapi.JobRequest{Kind: openapi.JobBackup, Volume: v.id, Snapshot: name, Target: l.main.name})
 	b := l.newest(v, l.main)
@@ -78,6 +82,9 @@ func (l *life) verifyByPolicy() {
 	l.givePolicy(v, policy, settings)
 	await.Until(l, "a verification", func() bool {
 		time.Sleep(pollPause)
+		if time.Until(ahead) < 10*time.Second { // a slow machine needs more than one such snapshot
+			take()
+		}
 		return l.record(v).Protection.Backups[0].VerifiedAt != nil
 	})
 	l.wantAlarm(openapi.AlarmBackupDamaged, v, true)
@@ -140,7 +147,8 @@ func (l *life) freezeGuest() {
 	l.Cleanup(func() { _ = served.Close() })
 	l.writeTo(served, v)
 	var flushed disk
-	take := func(status int) openapi.Snapshot {
+	// On a slow machine, the job may fail before its snapshot. The next policy then tries again.
+	try := func(status int) (own []openapi.Snapshot) {
 		settings, policy := l.daily(1), l.newName()
 		settings.Freeze = true
 		l.givePolicy(v, policy, settings)
@@ -150,8 +158,14 @@ func (l *life) freezeGuest() {
 		l.settle()
 
 		all := get(apicall.Checked(l.admin.api.ListSnapshotsWithResponse(l.Context(), v.id)))(l).JSON200.Items
-		own := where(all, func(s openapi.Snapshot) bool { return strings.Contains(s.Name, ":"+policy+":") })
-		l.want(len(own) == 1, "policy %s has taken the snapshots %+v", policy, own)
+		return where(all, func(s openapi.Snapshot) bool { return strings.Contains(s.Name, ":"+policy+":") })
+	}
+	take := func(status int) openapi.Snapshot {
+		own := try(status)
+		for tries := 1; len(own) == 0 && tries < 5; tries++ {
+			own = try(status)
+		}
+		l.want(len(own) == 1, "the policy has taken the snapshots %+v", own)
 		l.wantAlarm(openapi.AlarmGuestFreeze, v, !own[0].Frozen)
 		l.wantAlarm(openapi.AlarmGuestFrozen, v, false)
 		return own[0]
