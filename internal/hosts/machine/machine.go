@@ -55,12 +55,12 @@ type Machine struct {
 }
 
 // This returns the machine on which the program runs. It fails unless root runs the program on a
-// host with systemd and the package.
+// host with systemd and the package, or in a pod of the Helm chart.
 func This() (*Machine, error) {
 	if os.Geteuid() != 0 {
 		return nil, fault.WithHint(errors.New("only root can use `graven cluster`"), "repeat the command with sudo")
 	}
-	if _, err := os.Stat("/run/systemd/system"); err != nil {
+	if !systemctl.Works() {
 		return nil, fault.WithHint(errors.New("`graven cluster` needs systemd, which does not run here"), "`graven dev` runs a cluster on one machine; for other hosts, see docs/operate/manual.md")
 	}
 	m := &Machine{

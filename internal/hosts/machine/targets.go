@@ -72,6 +72,9 @@ func (systemd) Reload(ctx context.Context) error {
 
 // Allow implements Services. It needs systemd 248, unless the service may write to the folder already.
 func (systemd) Allow(ctx context.Context, u Unit, dir string) error {
+	if systemctl.IsSupervised() { // a pod's services may write to all its folders
+		return nil
+	}
 	out, err := exec.CommandContext(ctx, "systemctl", "show", string(u), "--property=MainPID", "--value").Output()
 	if err != nil {
 		return fmt.Errorf("systemctl show: %w", err)

@@ -1,4 +1,4 @@
-// Package systemctl controls the units of systemd.
+// Package systemctl controls the units of systemd, or in a pod those of package supervisor.
 //
 // # What it promises
 //
@@ -6,7 +6,7 @@
 //
 // # What it assumes
 //
-// systemctl is on the PATH.
+// systemctl is on the PATH, unless [SupervisorDir] exists.
 //
 // # Concurrency
 //
@@ -14,5 +14,5 @@
 //
 // # On the wire
 //
-// Nothing.
+// A connection to a supervisor carries a [Request] in JSON, and then the text of the error in JSON, or "".
 package systemctl

@@ -173,7 +173,8 @@ func (t *Attachment) start(ctx context.Context) (r kernel.Record, err error) {
 	}
 	if t.byUnits(r) {
 		if err := ui.Systemctl(ctx, "start", t.name); err != nil {
-			return r, fault.WithHint(fmt.Errorf("start the gateway of volume %s: %w", t.name, err), "`journalctl -u graven-volume@%s` says why", t.name)
+			err = fmt.Errorf("start the gateway of volume %s: %w", t.name, err)
+			return r, fault.WithHint(err, "%s says why", LogOf(t.name))
 		}
 		err = systemctl.Run(ctx, "start", "graven-disk@"+t.name+".service", "--no-block")
 	} else {
@@ -199,7 +200,7 @@ func (t *Attachment) plan(ctx context.Context, r *kernel.Record) (err error) {
 	_, missing := os.Stat(r.Socket)
 	switch {
 	case missing == nil:
-	case t.socket == "" && hasSystemd():
+	case t.socket == "" && systemctl.Works():
 		r.Socket = socket.OfUnit(t.name)
 		r.OwnsGateway = r.OwnsGateway || ui.Systemctl(ctx, "is-active", t.name) != nil
 	default:
@@ -208,13 +209,16 @@ func (t *Attachment) plan(ctx context.Context, r *kernel.Record) (err error) {
 	return nil
 }
 
-func hasSystemd() bool {
-	_, err := os.Stat("/run/systemd/system")
-	return err == nil
+// LogOf says where the log of a volume's gateway is.
+func LogOf(volume string) string {
+	if systemctl.IsSupervised() {
+		return "the log of the pod graven-gateways"
+	}
+	return "`journalctl -u graven-volume@" + volume + "`"
 }
 
 func (t *Attachment) byUnits(r kernel.Record) bool {
-	return r.Socket == socket.OfUnit(t.name) && hasSystemd()
+	return r.Socket == socket.OfUnit(t.name) && systemctl.Works()
 }
 
 // Grow tells the kernel the new size of a volume. It returns the device, or "" if the volume is not

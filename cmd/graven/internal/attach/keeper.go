@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/hosts/systemctl"
 	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/volume/kernel"
 )
@@ -66,10 +67,7 @@ func (t *Attachment) Keep(ctx context.Context, log *slog.Logger, ready func(kern
 			ui.NotifyReady()
 		},
 		BlocksAdmission: pacemakerWaits,
-		ShutsDown: func() bool {
-			out, _ := exec.Command("systemctl", "is-system-running").Output() // it fails in every state but "running"
-			return strings.TrimSpace(string(out)) == "stopping"
-		},
+		ShutsDown:       systemctl.IsStopping,
 	})
 }
 

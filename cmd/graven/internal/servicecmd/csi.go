@@ -21,13 +21,15 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/csi"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/hosts/systemctl"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/volume/kernel"
 )
 
-// NewCSI returns the command `graven csi`.
-func NewCSI(a *ui.App) *cobra.Command {
-	return ui.Group("csi", "Run the driver for Kubernetes", "", newCSIController(a), newCSINode(a))
+// NewCSI returns the command `graven csi`, with further commands for the pods of the Helm chart.
+func NewCSI(a *ui.App, more ...*cobra.Command) *cobra.Command {
+	driver := []*cobra.Command{newCSIController(a), newCSINode(a), newCSIGateways(a)}
+	return ui.Group("csi", "Run the driver for Kubernetes", "", append(driver, more...)...)
 }
 
 // CSIFlags are the flags that the controller and the node plugin share.
@@ -68,7 +70,8 @@ func newCSINode(a *ui.App) *cobra.Command {
 		Short: "Attach and mount volumes for the pods of this node",
 		Long: `Attach and mount volumes for the pods of this node. Gateways and disks are
 services of the host, so the host needs Graven's package and its
-/etc/graven/volume.env. This process can be restarted at any time.`,
+/etc/graven/volume.env. With --gateways-in-pod, ` + "`graven csi gateways`" + ` runs them
+instead. This process can be restarted at any time.`,
 		Example: `  graven csi node --endpoint /csi/csi.sock --in-container`,
 		Args:    ui.Exactly(),
 	}
@@ -77,11 +80,20 @@ services of the host, so the host needs Graven's package and its
 	ui.HostnameFlag(f, &host)
 	f.StringSliceVar(&disks.drivers, "driver", []string{kernel.NBD, kernel.Ublk}, "the kernel's `DRIVERS` to try, in this order; before Linux 6.16, only nbd can grow a disk that is in use")
 	f.BoolVar(&disks.enter, "in-container", false, "attach disks with the host's graven, in the namespaces of process 1")
+	inPod := f.Bool("gateways-in-pod", false, "attach disks through graven csi gateways, which has the same /run")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		host, badHost := limits.Hostname(host)
 		log, err := ui.NewLogger(a.LogTo(), "info")
 		if err := cmp.Or(attach.CheckDrivers(disks.drivers), badHost, err); err != nil {
 			return err
+		}
+		if *inPod && disks.enter {
+			return fault.Invalidf("--gateways-in-pod and --in-container exclude each other")
+		}
+		if *inPod { // that pod may not have started yet
+			if err := os.MkdirAll(systemctl.SupervisorDir, 0o711); err != nil {
+				return err
+			}
 		}
 		return ServeCSI(cmd.Context(), a, fl, csi.Options{Logger: log, Node: &csi.Node{Host: host, Cluster: fl.Cluster, Disks: disks, Mounts: csi.Linux{}}})
 	}
@@ -123,7 +135,8 @@ func (h HostDisks) run(ctx context.Context, answer any, args ...string) error {
 		return json.Unmarshal(out, answer)
 	}
 	if ctx.Err() != nil {
-		return fmt.Errorf("graven volume %s was not done in time; `journalctl -u graven-volume@%s` on the node says why: %w", args[0], args[1], context.Cause(ctx))
+		return fmt.Errorf("graven volume %s was not done in time; %s on the node says why: %w",
+			args[0], attach.LogOf(args[1]), context.Cause(ctx))
 	}
 	if p, ok := ui.LastProblem(said.Bytes()); ok {
 		return errors.New(strings.TrimSuffix(p.Detail+": "+p.Hint, ": "))
