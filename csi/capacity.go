@@ -41,7 +41,9 @@ func (c *Controller) GetCapacity(ctx context.Context, r *spec.GetCapacityRequest
 // asks with a capability that has no access mode.
 func (c *Controller) mayHave(r *spec.GetCapacityRequest) bool {
 	for _, want := range r.GetVolumeCapabilities() {
-		if want.GetAccessMode().GetMode() != spec.VolumeCapability_AccessMode_UNKNOWN && checkCapabilities(want) != nil {
+		name := nameFor(&spec.CreateVolumeRequest{VolumeCapabilities: []*spec.VolumeCapability{want}})
+		hasMode := want.GetAccessMode().GetMode() != spec.VolumeCapability_AccessMode_UNKNOWN
+		if hasMode && (checkCapabilities(name, want) != nil || c.checkHasShares(name) != nil) {
 			return false
 		}
 	}

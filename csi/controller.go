@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gravenio/graven/internal/volumes/claim"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
@@ -31,6 +32,9 @@ type Controller struct {
 	// jobs. Logger gets the warnings; slog.Default() if nil.
 	Volumes *manage.Manager
 	Logger  *slog.Logger
+
+	// Shares lets many nodes write to a file system. If it is nil, the controller refuses that.
+	Shares Shares
 
 	// Run runs a command of `graven volume`, if Volumes is nil. There are no group snapshots then.
 	//
@@ -165,7 +169,7 @@ func (c *Controller) ValidateVolumeCapabilities(ctx context.Context, r *spec.Val
 	if err := need("volume_id", r.GetVolumeId()); err != nil {
 		return nil, err
 	}
-	refused := checkCapabilities(r.GetVolumeCapabilities()...)
+	refused := checkCapabilities(r.GetVolumeId(), r.GetVolumeCapabilities()...)
 	if len(r.GetVolumeCapabilities()) == 0 {
 		return nil, refused
 	}
@@ -209,14 +213,16 @@ func (c *Controller) ControllerExpandVolume(ctx context.Context, r *spec.Control
 	if err != nil {
 		return nil, err
 	}
-	v, err := c.volume(ctx, r.GetVolumeId())
+	v, err := c.volume(ctx, claim.VolumeOf(r.GetVolumeId()))
 	if err != nil {
 		return nil, err
 	}
 	if size > v.SizeBytes {
 		err = c.change().resize(ctx, v.VolumeID, size)
 	}
-	return &spec.ControllerExpandVolumeResponse{CapacityBytes: max(size, v.SizeBytes), NodeExpansionRequired: true}, err
+	return &spec.ControllerExpandVolumeResponse{
+		CapacityBytes: max(size, v.SizeBytes), NodeExpansionRequired: !claim.IsShare(r.GetVolumeId()),
+	}, err
 }
 
 // DeleteVolume implements the CSI.

@@ -39,7 +39,9 @@ type source struct {
 func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeRequest) (*spec.CreateVolumeResponse, error) {
 	class, err := classOf(r)
 	shared, wrongSharing := c.wantsSharing(r)
-	if err := cmp.Or(need("name", r.GetName()), checkCapabilities(r.GetVolumeCapabilities()...), err, wrongSharing, c.checkTopology(r.GetAccessibilityRequirements())); err != nil {
+	name := nameFor(r)
+	if err := cmp.Or(need("name", r.GetName()), checkCapabilities(name, r.GetVolumeCapabilities()...), err,
+		wrongSharing, c.checkHasShares(name), c.checkTopology(r.GetAccessibilityRequirements())); err != nil {
 		return nil, err
 	}
 	rates, err := firstLimits(r)
@@ -47,7 +49,6 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 	if err := cmp.Or(err, wrongPolicy); err != nil {
 		return nil, err
 	}
-	name := volumeName(r.GetName())
 	v, err := c.find(ctx, name)
 	if err == nil && v != nil && (v.State == openapi.VolumeDeleting || v.ClonedFrom != nil && !v.ClonedFrom.Held) { // an earlier call was cut off
 		v, err = nil, c.change().delete(ctx, v.VolumeID, false)

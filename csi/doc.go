@@ -10,6 +10,9 @@
 // during a live migration; the first write on the second fences the first. With the parameter shared, an agent runs its gateway instead, and
 // all its nodes write. Publishing then admits a node, and unpublishing evicts a node that has not disconnected.
 //
+// A file system for several nodes is a share: a pod exports it by NFS, and has the volume under a second ID.
+// Publishing a share starts that pod, and unpublishing it from the last node stops the pod.
+//
 // Snapshots outlast their volume: that gets another name, and is deleted with the last one.
 //
 // Gateways and agents do the work on volumes, as jobs. The controller does it if a job has no other owner, or if the cluster has no jobs.
@@ -21,7 +24,7 @@
 //
 // # What it assumes
 //
-// Gateways and disks are services of the nodes, and gateways know their host by the name in the node's ID.
+// Gateways and disks are services of the nodes or of a pod, and gateways know their host by the name in the node's ID.
 //
 // # Concurrency
 //

@@ -46,6 +46,9 @@ func (Linux) All() (all []Mount, err error) {
 
 // Mount implements [Mounts].
 func (l Linux) Mount(device, dir, fs string, flags []string) error {
+	if fs == nfs {
+		return mountNFS(device, dir)
+	}
 	if err := prepare(device, dir, fs); err != nil {
 		return err
 	}

@@ -1,12 +1,9 @@
 package csi
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -14,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/kube"
+	"github.com/gravenio/graven/internal/volumes/claim"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
@@ -68,19 +67,19 @@ func (l *LostNodes) Run(ctx context.Context) {
 
 // Look marks the nodes that are lost, and unmarks those that are back.
 func (l *LostNodes) Look(ctx context.Context, now time.Time) error {
-	var nodes struct{ Items []kubeNode }
 	before := l.silentSince
 	l.silentSince = map[string]time.Time{}
-	err := l.ask(ctx, http.MethodGet, "?resourceVersion=0", nil, &nodes) // from the server's cache; a change compares the version
-	for _, n := range nodes.Items {
+	// The list is from the server's cache. A change compares the version.
+	nodes, err := kube.List[kubeNode](ctx, l.client(), kube.Path("v1", "nodes?resourceVersion=0"))
+	for _, n := range nodes {
 		if name := n.Metadata.Name; n.isReady("Unknown") {
 			if l.silentSince[name] = before[name]; before[name].IsZero() {
 				l.silentSince[name] = now
 			}
 		}
 	}
-	most := 2*len(l.silentSince) > len(nodes.Items) // then the fault is more likely Kubernetes' own
-	for _, n := range nodes.Items {
+	most := 2*len(l.silentSince) > len(nodes) // then the fault is more likely Kubernetes' own
+	for _, n := range nodes {
 		since, silent := l.silentSince[n.Metadata.Name]
 		switch i := slices.IndexFunc(n.Spec.Taints, func(t map[string]any) bool { return t["key"] == outOfService }); {
 		case i >= 0 && n.Spec.Taints[i]["value"] == taintValue && n.isReady("True"):
@@ -104,7 +103,7 @@ func (l *LostNodes) mark(ctx context.Context, n *kubeNode) error {
 		if !ours {
 			return nil
 		}
-		if v, err := l.Controller.find(ctx, name); err != nil || v != nil && isUsedBy(v, ids[Name]) {
+		if v, err := l.Controller.find(ctx, claim.VolumeOf(name)); err != nil || v != nil && isUsedBy(v, ids[Name]) {
 			return err
 		}
 	}
@@ -112,39 +111,17 @@ func (l *LostNodes) mark(ctx context.Context, n *kubeNode) error {
 }
 
 func (l *LostNodes) setTaints(ctx context.Context, n *kubeNode, taints []map[string]any, news string) error {
-	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"resourceVersion": n.Metadata.ResourceVersion}, "spec": map[string]any{"taints": taints}})
-	if err == nil {
-		err = l.ask(ctx, http.MethodPatch, "/"+url.PathEscape(n.Metadata.Name), patch, &struct{}{})
-	}
+	err := l.client().Merge(ctx, kube.Path("v1", "nodes", url.PathEscape(n.Metadata.Name)), kube.Fields{
+		"metadata": kube.Fields{"resourceVersion": n.Metadata.ResourceVersion}, "spec": kube.Fields{"taints": taints},
+	})
 	if err == nil {
 		l.Logger.Warn(news, "node", n.Metadata.Name)
 	}
 	return err
 }
 
-func (l *LostNodes) ask(ctx context.Context, method, path string, body []byte, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	token, err := l.Token()
-	if err != nil {
-		return err
-	}
-	req, err := http.NewRequestWithContext(ctx, method, l.Kubernetes+"/api/v1/nodes"+path, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Authorization", "Bearer "+token)
-	req.Header.Set("Content-Type", "application/merge-patch+json")
-	rsp, err := l.HTTP.Do(req)
-	if err != nil {
-		return err
-	}
-	defer rsp.Body.Close()
-	if rsp.StatusCode != http.StatusOK {
-		text, _ := io.ReadAll(io.LimitReader(rsp.Body, 500))
-		return fmt.Errorf("%s %s: %s: %s", method, req.URL.Path, rsp.Status, text)
-	}
-	return json.NewDecoder(rsp.Body).Decode(answer)
+func (l *LostNodes) client() *kube.Client {
+	return &kube.Client{URL: l.Kubernetes, HTTP: l.HTTP, Token: l.Token}
 }
 
 // isUsedBy reports whether a node runs the volume's gateway, or is connected to that gateway.

@@ -12,6 +12,8 @@ import (
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/gravenio/graven/internal/volumes/claim"
 )
 
 // Node gives the pods of one host their disks and file systems.
@@ -69,7 +71,8 @@ func fsOf(c *spec.VolumeCapability) string {
 	return cmp.Or(c.GetMount().GetFsType(), "ext4")
 }
 
-func (n *Node) attach(ctx context.Context, volume string) (string, int64, error) {
+func (n *Node) attach(ctx context.Context, handle string) (string, int64, error) {
+	volume := claim.VolumeOf(handle)
 	if !validName.MatchString(volume) {
 		return "", 0, status.Errorf(codes.NotFound, "there is no volume %.130q", volume)
 	}
@@ -96,12 +99,16 @@ func (n *Node) NodeGetCapabilities(context.Context, *spec.NodeGetCapabilitiesReq
 // NodeStageVolume implements the CSI.
 func (n *Node) NodeStageVolume(ctx context.Context, r *spec.NodeStageVolumeRequest) (*spec.NodeStageVolumeResponse, error) {
 	dir, want := r.GetStagingTargetPath(), r.GetVolumeCapability()
-	if err := cmp.Or(need("volume_id", r.GetVolumeId(), "staging_target_path", dir), checkCapabilities(want)); err != nil {
+	missing := need("volume_id", r.GetVolumeId(), "staging_target_path", dir)
+	if err := cmp.Or(missing, checkCapabilities(r.GetVolumeId(), want)); err != nil {
 		return nil, err
 	}
 	m, err := n.at(dir)
 	if err != nil {
 		return nil, err
+	}
+	if claim.IsShare(r.GetVolumeId()) {
+		return &spec.NodeStageVolumeResponse{}, n.stageShare(r, m)
 	}
 	if m != nil && m.FS != fsOf(want) {
 		return nil, status.Errorf(codes.AlreadyExists, "%s has %s with a file system %s", dir, m.Device, m.FS)
@@ -133,8 +140,9 @@ func (n *Node) NodeUnstageVolume(ctx context.Context, r *spec.NodeUnstageVolumeR
 	if err == nil {
 		err = remove(filepath.Join(r.GetStagingTargetPath(), formatMark))
 	}
-	if err == nil && validName.MatchString(r.GetVolumeId()) {
-		err = n.Disks.Detach(ctx, r.GetVolumeId())
+	volume := claim.VolumeOf(r.GetVolumeId())
+	if err == nil && validName.MatchString(volume) && !claim.IsShare(r.GetVolumeId()) {
+		err = n.Disks.Detach(ctx, volume)
 	}
 	return &spec.NodeUnstageVolumeResponse{}, err
 }
@@ -149,7 +157,8 @@ func remove(path string) error {
 // NodePublishVolume implements the CSI.
 func (n *Node) NodePublishVolume(ctx context.Context, r *spec.NodePublishVolumeRequest) (*spec.NodePublishVolumeResponse, error) {
 	target, want := r.GetTargetPath(), r.GetVolumeCapability()
-	if err := cmp.Or(need("volume_id", r.GetVolumeId(), "target_path", target), checkCapabilities(want), need("staging_target_path", r.GetStagingTargetPath())); err != nil {
+	if err := cmp.Or(need("volume_id", r.GetVolumeId(), "target_path", target),
+		checkCapabilities(r.GetVolumeId(), want), need("staging_target_path", r.GetStagingTargetPath())); err != nil {
 		return nil, err
 	}
 	from, err := n.staged(ctx, r)
@@ -195,6 +204,7 @@ func (n *Node) staged(ctx context.Context, r *spec.NodePublishVolumeRequest) (*M
 	// Kubelet does not stage again what it takes for staged, although the disk may be lost since.
 	_, err := n.NodeStageVolume(ctx, &spec.NodeStageVolumeRequest{
 		VolumeId: r.GetVolumeId(), StagingTargetPath: r.GetStagingTargetPath(), VolumeCapability: r.GetVolumeCapability(),
+		PublishContext: r.GetPublishContext(),
 	})
 	if err != nil {
 		return nil, err
@@ -239,6 +249,9 @@ func (n *Node) NodeExpandVolume(ctx context.Context, r *spec.NodeExpandVolumeReq
 	m, err := n.published(r.GetVolumeId(), r.GetVolumePath())
 	if err != nil {
 		return nil, err
+	}
+	if claim.IsShare(r.GetVolumeId()) { // the node of its server does that
+		return &spec.NodeExpandVolumeResponse{}, nil
 	}
 	if staged, _ := n.at(r.GetStagingTargetPath()); staged != nil { // the pod's path may be read-only
 		m = staged

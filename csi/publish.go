@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/volumes/claim"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -40,19 +41,23 @@ func (c *Controller) hostsOf(ctx context.Context, v *openapi.Volume) (*openapi.V
 
 // ControllerPublishVolume implements the CSI.
 func (c *Controller) ControllerPublishVolume(ctx context.Context, r *spec.ControllerPublishVolumeRequest) (*spec.ControllerPublishVolumeResponse, error) {
-	if err := cmp.Or(need("volume_id", r.GetVolumeId(), "node_id", r.GetNodeId()), checkCapabilities(r.GetVolumeCapability())); err != nil {
+	missing := need("volume_id", r.GetVolumeId(), "node_id", r.GetNodeId())
+	if err := cmp.Or(missing, checkCapabilities(r.GetVolumeId(), r.GetVolumeCapability())); err != nil {
 		return nil, err
 	}
 	host, ok := strings.CutPrefix(r.GetNodeId(), nodePrefix)
 	if !ok || host == "" {
 		return nil, status.Errorf(codes.NotFound, "there is no node %.300q", r.GetNodeId())
 	}
-	v, err := c.volume(ctx, r.GetVolumeId())
+	v, err := c.volume(ctx, claim.VolumeOf(r.GetVolumeId()))
 	if err != nil {
 		return nil, err
 	}
-	if v.Name != r.GetVolumeId() {
+	if v.Name != claim.VolumeOf(r.GetVolumeId()) {
 		return nil, status.Errorf(codes.NotFound, "the volumeHandle is %s: must be the volume's name, %s", r.GetVolumeId(), v.Name)
+	}
+	if claim.IsShare(r.GetVolumeId()) {
+		return c.publishShare(ctx, v.Name)
 	}
 	if c.isShared(v) {
 		return &spec.ControllerPublishVolumeResponse{}, c.admit(ctx, v, host, r.GetVolumeCapability())
@@ -78,7 +83,10 @@ func (c *Controller) ControllerUnpublishVolume(ctx context.Context, r *spec.Cont
 	if err := need("volume_id", r.GetVolumeId()); err != nil {
 		return nil, err
 	}
-	v, err := c.find(ctx, r.GetVolumeId())
+	if claim.IsShare(r.GetVolumeId()) {
+		return &spec.ControllerUnpublishVolumeResponse{}, c.releaseShare(ctx, r.GetVolumeId())
+	}
+	v, err := c.find(ctx, claim.VolumeOf(r.GetVolumeId()))
 	if err != nil || v == nil {
 		return &spec.ControllerUnpublishVolumeResponse{}, err
 	}

@@ -17,13 +17,14 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/kube"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
 
 const (
 	// Name is the driver's name in Kubernetes.
-	Name = "csi.graven.io"
+	Name = kube.Driver
 
 	clusterKey = Name + "/cluster" // of the topology
 	nodePrefix = "host/"
@@ -101,9 +102,9 @@ func changedBy(req any) []string {
 	case *spec.NodeGetVolumeStatsRequest, *spec.ValidateVolumeCapabilitiesRequest:
 	case *spec.CreateVolumeRequest:
 		if from := r.GetVolumeContentSource().GetVolume(); from != nil {
-			return []string{"volume " + volumeName(r.GetName()), "volume " + from.GetVolumeId()}
+			return []string{"volume " + nameFor(r), "volume " + from.GetVolumeId()}
 		}
-		return []string{"volume " + volumeName(r.GetName())}
+		return []string{"volume " + nameFor(r)}
 	case *spec.CreateSnapshotRequest:
 		return []string{"volume " + r.GetSourceVolumeId(), "snapshot " + r.GetName()}
 	case *spec.DeleteSnapshotRequest:
@@ -159,7 +160,7 @@ func need(fields ...string) error {
 }
 
 // checkCapabilities refuses ways to use a volume that the driver does not have.
-func checkCapabilities(all ...*spec.VolumeCapability) error {
+func checkCapabilities(handle string, all ...*spec.VolumeCapability) error {
 	if len(all) == 0 {
 		return status.Error(codes.InvalidArgument, "volume_capabilities is missing")
 	}
@@ -168,11 +169,15 @@ func checkCapabilities(all ...*spec.VolumeCapability) error {
 		switch {
 		case c.GetAccessType() == nil || mode == spec.VolumeCapability_AccessMode_UNKNOWN:
 			return status.Error(codes.InvalidArgument, "a volume capability with its type and mode is missing")
-		case mode == spec.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY, mode == spec.VolumeCapability_AccessMode_MULTI_NODE_SINGLE_WRITER,
-			migrates(c) && c.GetBlock() == nil:
-			return status.Errorf(codes.InvalidArgument, "the access mode is %v: use ReadWriteOnce, or ReadWriteMany with volumeMode Block for live migration", mode)
+		case mode == spec.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY,
+			mode == spec.VolumeCapability_AccessMode_MULTI_NODE_SINGLE_WRITER:
+			return status.Errorf(codes.InvalidArgument,
+				"the access mode is %v: use ReadWriteOnce or ReadWriteMany", mode)
 		case fs != "" && fs != "ext4" && fs != "xfs":
 			return status.Errorf(codes.InvalidArgument, "the file system is %.40q: must be ext4 or xfs", fs)
+		}
+		if err := checkShare(handle, c); err != nil {
+			return err
 		}
 	}
 	return nil

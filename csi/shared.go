@@ -25,7 +25,8 @@ func (c *Controller) wantsSharing(r *spec.CreateVolumeRequest) (bool, error) {
 	if err != nil {
 		return false, status.Errorf(codes.InvalidArgument, "the StorageClass has the parameter shared with the value %.80q: %s", text, err)
 	}
-	return word == "true" && slices.ContainsFunc(r.GetVolumeCapabilities(), migrates), nil
+	wanted := r.GetVolumeCapabilities()
+	return word == "true" && slices.ContainsFunc(wanted, migrates) && !slices.ContainsFunc(wanted, wantsShare), nil
 }
 
 func (c *Controller) isShared(v *openapi.Volume) bool {

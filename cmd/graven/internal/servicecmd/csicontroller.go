@@ -2,15 +2,9 @@ package servicecmd
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
-	"net/http"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,6 +12,8 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/csi"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/kube"
+	"github.com/gravenio/graven/internal/kube/shares"
 	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
@@ -44,6 +40,7 @@ node that has volumes of other drivers.`,
 	}
 	fl.Register(cmd.Flags())
 	ui.DurationVar(cmd.Flags(), &lostAfter, "lost-after", 0, "mark a node as out of service that is unreachable for this time; 0 for never")
+	withShares := cmd.Flags().Bool("shares", false, "start an NFS server for each file system with ReadWriteMany")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		log, err := ui.NewLogger(a.LogTo(), "info")
@@ -54,12 +51,20 @@ node that has volumes of other drivers.`,
 		if err != nil {
 			return err
 		}
+		k, outside := kube.InPod()
+		if outside != nil && (lostAfter > 0 || *withShares) {
+			err := fmt.Errorf("--lost-after and --shares: %w", outside)
+			return fault.WithHint(err, "they need a pod with a service account")
+		}
 		if lostAfter > 0 {
 			l := &csi.LostNodes{Controller: c, After: lostAfter, Logger: log}
-			if err := inPod(l); err != nil {
-				return fault.WithHint(fmt.Errorf("--lost-after: %w", err), "it needs a pod with a service account")
-			}
+			l.Kubernetes, l.HTTP, l.Token = k.URL, k.HTTP, k.Token
 			defer wait.Background(cmd.Context(), l.Run)()
+		}
+		if *withShares {
+			servers := &shares.Servers{Kube: k, Logger: log}
+			c.Shares = servers
+			defer wait.Background(cmd.Context(), servers.Run)()
 		}
 		return ServeCSI(cmd.Context(), a, fl, csi.Options{Logger: log, Controller: c})
 	}
@@ -98,22 +103,4 @@ func newController(a *ui.App, log *slog.Logger, cluster string) (*csi.Controller
 			return err
 		},
 	}, nil
-}
-
-// inPod finds the API of Kubernetes as it is given to each pod.
-func inPod(l *csi.LostNodes) error {
-	const account = "/var/run/secrets/kubernetes.io/serviceaccount/"
-	authority, err := os.ReadFile(account + "ca.crt")
-	if err != nil {
-		return err
-	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(authority)
-	l.Kubernetes = "https://" + net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"))
-	l.HTTP = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}}
-	l.Token = func() (string, error) { // it is renewed
-		token, err := os.ReadFile(account + "token")
-		return strings.TrimSpace(string(token)), err
-	}
-	return nil
 }

@@ -9,13 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/kube"
 	"github.com/gravenio/graven/internal/volumes/claim"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 )
-
-// csiDriver is the name of the driver for Kubernetes.
-const csiDriver = "csi.graven.io"
 
 // object is an object of Kubernetes, or a part of one.
 type object = map[string]any
@@ -86,13 +84,13 @@ func kubernetesObject(kind string, metadata, spec object) object {
 
 // objectsOf returns a volume's PersistentVolume and its claim, which are bound to each other.
 func objectsOf(v *openapi.Volume, c claim.Claim, class string) []object {
-	mode, access, source := "Filesystem", "ReadWriteOnce", object{"driver": csiDriver, "volumeHandle": v.Name}
+	mode, access, source := "Filesystem", "ReadWriteOnce", object{"driver": kube.Driver, "volumeHandle": v.Name}
 	if c.IsBlock() {
 		mode = "Block"
 	} else {
 		source["fsType"] = c.Use
 	}
-	if c.Use == claim.BlockMany {
+	if c.Use == claim.BlockMany || claim.IsShare(v.Name) {
 		access = "ReadWriteMany"
 	}
 	size := object{"storage": strconv.FormatInt(v.SizeBytes, 10)}
@@ -100,7 +98,7 @@ func objectsOf(v *openapi.Volume, c claim.Claim, class string) []object {
 	name := strings.ReplaceAll(v.Name, "_", "-")
 	return []object{
 		kubernetesObject("PersistentVolume",
-			object{"name": name, "annotations": object{"pv.kubernetes.io/provisioned-by": csiDriver}},
+			object{"name": name, "annotations": object{"pv.kubernetes.io/provisioned-by": kube.Driver}},
 			object{
 				"storageClassName": class, "volumeMode": mode, "accessModes": []string{access}, "capacity": size,
 				"persistentVolumeReclaimPolicy": "Retain", "claimRef": ofClaim, "csi": source,

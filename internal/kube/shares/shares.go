@@ -1,0 +1,258 @@
+package shares
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gravenio/graven/internal/kube"
+	"github.com/gravenio/graven/internal/volumes/claim"
+	"github.com/gravenio/graven/internal/wait"
+)
+
+const (
+	// AddressKey has the address of the server in a node's publish context.
+	AddressKey = kube.Driver + "/nfs-server"
+	// Port is the servers' port.
+	Port = 2049
+
+	template  = "graven-share"
+	lookEvery = 30 * time.Second
+)
+
+// Servers starts and stops the servers.
+type Servers struct {
+	Kube   *kube.Client
+	Logger *slog.Logger
+
+	mu sync.Mutex // is held from a look at the attachments to the change that follows from it
+}
+
+// attachment is a VolumeAttachment.
+type attachment struct {
+	Metadata kube.Meta
+	Spec     struct {
+		Source struct{ PersistentVolumeName string }
+	}
+	Status struct{ AttachmentMetadata map[string]string }
+}
+
+// Start starts the server of a share unless it runs, and returns its address. It does not wait for the server.
+func (s *Servers) Start(ctx context.Context, volume string) (string, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	pv, users, err := s.look(ctx, volume)
+	if err != nil {
+		return "", err
+	}
+	if pv == nil {
+		return "", fmt.Errorf("no PersistentVolume has the volumeHandle %s", volume)
+	}
+	return s.serve(ctx, pv, addressOf(users))
+}
+
+// Release stops the server of a share, unless a node still uses it.
+func (s *Servers) Release(ctx context.Context, volume string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, users, err := s.look(ctx, volume); err != nil || len(users) > 0 {
+		return err
+	}
+	return s.Kube.Delete(ctx, s.Kube.Own("apps/v1", "statefulsets", nameOf(volume)))
+}
+
+// Run keeps the objects of the shares that are in use, and lets their file systems grow, until ctx ends.
+func (s *Servers) Run(ctx context.Context) {
+	for {
+		if err := s.keep(ctx); err != nil && ctx.Err() == nil {
+			s.Logger.Warn("the NFS servers can't be checked", "err", err)
+		}
+		if wait.Sleep(ctx, lookEvery) != nil {
+			return
+		}
+	}
+}
+
+func (s *Servers) keep(ctx context.Context) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	byVolume, err := s.users(ctx)
+	for name, users := range byVolume {
+		address := addressOf(users)
+		if address == "" {
+			continue
+		}
+		pv, failed := kube.Get[kube.PersistentVolume](ctx, s.Kube, kube.Path("v1", "persistentvolumes", name))
+		if failed == nil {
+			_, failed = s.serve(ctx, pv, address)
+		}
+		err = errors.Join(err, failed)
+	}
+	return err
+}
+
+// users returns the attachments by their PersistentVolume. It leaves out those that are being deleted, since their
+// nodes have unmounted the share, or are lost.
+func (s *Servers) users(ctx context.Context) (map[string][]attachment, error) {
+	all, err := kube.List[attachment](ctx, s.Kube, kube.Path("storage.k8s.io/v1", "volumeattachments"))
+	byVolume := map[string][]attachment{}
+	for _, a := range all {
+		if name := a.Spec.Source.PersistentVolumeName; a.Metadata.Deleted == "" {
+			byVolume[name] = append(byVolume[name], a)
+		}
+	}
+	return byVolume, err
+}
+
+// look returns a share's PersistentVolume or nil, and its users.
+func (s *Servers) look(ctx context.Context, volume string) (*kube.PersistentVolume, []attachment, error) {
+	all, err := kube.List[kube.PersistentVolume](ctx, s.Kube, kube.Path("v1", "persistentvolumes"))
+	if err != nil {
+		return nil, nil, err
+	}
+	i := slices.IndexFunc(all, func(pv kube.PersistentVolume) bool {
+		return pv.Spec.CSI.Driver == kube.Driver && pv.Spec.CSI.VolumeHandle == volume
+	})
+	if i < 0 {
+		return nil, nil, nil
+	}
+	byVolume, err := s.users(ctx)
+	return &all[i], byVolume[all[i].Metadata.Name], err
+}
+
+// addressOf returns the address that nodes have mounted, or "".
+func addressOf(users []attachment) (address string) {
+	for _, a := range users {
+		address = cmp.Or(address, a.Status.AttachmentMetadata[AddressKey])
+	}
+	return address
+}
+
+func nameOf(volume string) string {
+	return fmt.Sprintf("%s-%.8x", template, sha256.Sum256([]byte(volume)))
+}
+
+// serve makes all objects of a share. A new Service gets the address, unless that is "".
+func (s *Servers) serve(ctx context.Context, pv *kube.PersistentVolume, address string) (string, error) {
+	volume, of := pv.Spec.CSI.VolumeHandle, pv.Spec.ClaimRef
+	name := nameOf(volume)
+	one := share{s.Kube, pv, kube.Meta{
+		Name: name, Owners: pv.Metadata.AsOwner("v1", "PersistentVolume"),
+		Labels:      map[string]string{"app": template, "graven.io/share": name},
+		Annotations: map[string]string{"graven.io/volume": volume, "graven.io/claim": of.Namespace + "/" + of.Name},
+	}}
+	address, err := one.makeService(ctx, address)
+	for _, step := range []func(context.Context) error{one.makeDisk, one.makeClaim, one.makeServer} {
+		if err == nil {
+			err = step(ctx)
+		}
+	}
+	if err != nil {
+		return "", fmt.Errorf("start the NFS server of volume %s: %w", volume, err)
+	}
+	return address, nil
+}
+
+// share is the objects of one share.
+type share struct {
+	*kube.Client
+	export *kube.PersistentVolume // of the user's claim
+	meta   kube.Meta
+}
+
+func (s share) makeService(ctx context.Context, address string) (string, error) {
+	type service struct{ Spec struct{ ClusterIP string } }
+	path := s.Own("v1", "services", s.meta.Name)
+	found, err := kube.Get[service](ctx, s.Client, path)
+	if kube.Refused(err) == http.StatusNotFound {
+		err = s.Create(ctx, s.Own("v1", "services"), kube.New("v1", "Service", s.meta, kube.Fields{"spec": kube.Fields{
+			"clusterIP": address, "selector": s.meta.Labels, "ports": []kube.Fields{{"name": "nfs", "port": Port}},
+		}}))
+		if err == nil {
+			found, err = kube.Get[service](ctx, s.Client, path)
+		}
+	}
+	if err != nil {
+		return "", err
+	}
+	return found.Spec.ClusterIP, nil
+}
+
+// makeDisk makes the server's PersistentVolume. It has the export's class, which allows the expansion of both.
+func (s share) makeDisk(ctx context.Context) error {
+	all, from := kube.Path("v1", "persistentvolumes"), s.export.Spec
+	found, err := kube.Find[kube.PersistentVolume](ctx, s.Client, all+"/"+s.meta.Name)
+	ofClaim := kube.Fields{"namespace": s.Namespace, "name": s.meta.Name, "uid": nil, "resourceVersion": nil}
+	switch {
+	case err != nil:
+		return err
+	case found == nil:
+		handle := claim.DiskOf(from.CSI.VolumeHandle)
+		return s.Create(ctx, all, kube.New("v1", "PersistentVolume", s.meta, kube.Fields{"spec": kube.Fields{
+			"csi":      kube.Fields{"driver": kube.Driver, "volumeHandle": handle, "fsType": "ext4"},
+			"capacity": kube.Fields{"storage": from.Capacity.Storage}, "accessModes": []string{"ReadWriteOncePod"},
+			"claimRef": ofClaim, "persistentVolumeReclaimPolicy": "Retain", "storageClassName": from.StorageClassName,
+			"mountOptions": from.MountOptions, "nodeAffinity": from.NodeAffinity,
+		}}))
+	case found.Status.Phase == "Released": // its claim was deleted, maybe with the namespace
+		return s.Merge(ctx, all+"/"+s.meta.Name, kube.Fields{"spec": kube.Fields{"claimRef": ofClaim}})
+	}
+	return nil
+}
+
+// makeClaim makes the server's claim. A bound one gets the export's size, so that the node enlarges the file system.
+func (s share) makeClaim(ctx context.Context) error {
+	type pvc struct {
+		Spec struct {
+			Resources struct{ Requests struct{ Storage string } }
+		}
+		Status struct{ Phase string }
+	}
+	all, size := s.Own("v1", "persistentvolumeclaims"), s.export.Spec.Capacity.Storage
+	found, err := kube.Find[pvc](ctx, s.Client, all+"/"+s.meta.Name)
+	requests := func(size string) kube.Fields { return kube.Fields{"requests": kube.Fields{"storage": size}} }
+	switch {
+	case err != nil:
+		return err
+	case found == nil: // any larger request might exceed the PersistentVolume, which has not grown yet
+		disk, err := kube.Get[kube.PersistentVolume](ctx, s.Client, kube.Path("v1", "persistentvolumes", s.meta.Name))
+		if err != nil {
+			return err
+		}
+		return s.Create(ctx, all, kube.New("v1", "PersistentVolumeClaim", s.meta, kube.Fields{"spec": kube.Fields{
+			"volumeName": s.meta.Name, "storageClassName": disk.Spec.StorageClassName,
+			"accessModes": []string{"ReadWriteOncePod"}, "resources": requests(disk.Spec.Capacity.Storage),
+		}}))
+	case found.Status.Phase == "Bound" && found.Spec.Resources.Requests.Storage != size:
+		return s.Merge(ctx, all+"/"+s.meta.Name, kube.Fields{"spec": kube.Fields{"resources": requests(size)}})
+	}
+	return nil
+}
+
+// makeServer makes the StatefulSet. A new template counts from the pod's next start, since clients wait meanwhile.
+func (s share) makeServer(ctx context.Context) error {
+	from, err := kube.Get[kube.PodTemplate](ctx, s.Client, s.Own("v1", "podtemplates", template))
+	if err != nil {
+		return err
+	}
+	pod := from.Template.Spec
+	others, _ := pod["volumes"].([]any)
+	export := kube.Fields{"name": "export", "persistentVolumeClaim": kube.Fields{"claimName": s.meta.Name}}
+	pod["volumes"] = append(slices.DeleteFunc(others, func(volume any) bool {
+		fields, _ := volume.(kube.Fields)
+		return fields["name"] == export["name"]
+	}), export)
+	ofPod := kube.Meta{Labels: s.meta.Labels, Annotations: s.meta.Annotations}
+	return s.Apply(ctx, s.Own("apps/v1", "statefulsets", s.meta.Name), kube.New("apps/v1", "StatefulSet", s.meta,
+		kube.Fields{"spec": kube.Fields{
+			"replicas": 1, "serviceName": s.meta.Name, "selector": kube.Fields{"matchLabels": s.meta.Labels},
+			"updateStrategy": kube.Fields{"type": "OnDelete"}, "template": kube.Fields{"metadata": ofPod, "spec": pod},
+		}}))
+}
