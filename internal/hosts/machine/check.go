@@ -40,6 +40,12 @@ func (m *Machine) CheckUnused(a Agent) error {
 	return checkLabels(a.Labels)
 }
 
+// HasData reports whether the machine, or one of these folders, has anything of a former host.
+func (m *Machine) HasData(storeDirs []string) bool {
+	return m.Has(CAFile) || m.Has(AuthorityDir) || m.HasEtcdData() || dataIn(m.Path(AgentDir), nil) != "" ||
+		dataIn(m.Path(BackupDir), nil) != "" || slices.ContainsFunc(storeDirs, IsStoreDisk)
+}
+
 // dataIn returns the name of an entry of a folder, or "". It ignores the entries that lead to certain paths.
 func dataIn(dir string, except []string) string {
 	entries, _ := os.ReadDir(dir) // a missing folder is empty

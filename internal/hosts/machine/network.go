@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -24,6 +25,22 @@ var localBridges = []string{"docker", "virbr", "lxcbr", "lxdbr", "incusbr", "cni
 
 // Addresses returns the addresses at which other hosts may reach this machine: those of IPv4, if it has any.
 func Addresses() ([]Address, error) {
+	all, err := allAddresses()
+	return reachable(all), err
+}
+
+// AddressIn returns the machine's first address in a network.
+func AddressIn(network netip.Prefix) (netip.Addr, error) {
+	all, err := allAddresses()
+	for _, a := range all {
+		if network.Contains(a.Addr) {
+			return a.Addr, nil
+		}
+	}
+	return netip.Addr{}, cmp.Or(err, fmt.Errorf("this host has no address in %s", network))
+}
+
+func allAddresses() ([]Address, error) {
 	interfaces, err := net.Interfaces()
 	if err != nil {
 		return nil, err
@@ -40,7 +57,7 @@ func Addresses() ([]Address, error) {
 			}
 		}
 	}
-	return reachable(all), nil
+	return all, nil
 }
 
 func reachable(all []Address) []Address {

@@ -88,11 +88,13 @@ func (h *Host) loadPair(pair string) (*tls.Certificate, error) {
 // isDue reports whether a certificate is missing, has used half of its validity, or does not fit the policy, the access or the clock.
 func (h *Host) isDue(c certificate, validity time.Duration) bool {
 	pair, err := h.loadPair(c.pair)
-	if err != nil || !h.fitsAccess(c, pair.Leaf) {
-		return true
-	}
+	return err != nil || !h.fitsAccess(c, pair.Leaf) || h.isOld(c, pair.Leaf, validity)
+}
+
+// isOld is the part of isDue that concerns time.
+func (h *Host) isOld(c certificate, leaf *x509.Certificate, validity time.Duration) bool {
 	const backdated = 26 * time.Hour // an authority backdates by a little less
-	now, leaf := h.now(), pair.Leaf
+	now := h.now()
 	return leaf.NotAfter.Sub(now) < validity/2 && !h.endsWithAuthority(c, leaf) || leaf.NotAfter.Sub(leaf.NotBefore) > validity+backdated || now.Before(leaf.NotBefore)
 }
 

@@ -44,9 +44,9 @@ func Table() []Package {
 		}, Tests: []string{"cmd/graven/internal/authcmd"}},
 		// The commands that run as services: `server`, `agent`, `dev` and `csi`.
 		{Path: "cmd/graven/internal/servicecmd", Imports: []string{
-			"internal/notify",
 			"agent", "apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui",
-			"csi", "identity", "internal/fault", "internal/labels", "internal/logopen", "internal/network/ports",
+			"csi", "identity", "internal/fault", "internal/hosts/systemctl", "internal/kube", "internal/kube/shares",
+			"internal/labels", "internal/logopen", "internal/network/ports", "internal/notify",
 			"internal/published/agentside", "internal/subprocess", "internal/volumes/limits",
 			"internal/volumes/masterkey", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "server", "store",
 			"volume/format", "volume/kernel", "volume/manage", "volume/objects",
@@ -62,8 +62,9 @@ func Table() []Package {
 			"apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui",
 			"identity", "internal/apicall", "internal/fault", "internal/files/smallfile", "internal/files/textfile",
 			"internal/hosts/jointoken", "internal/hosts/machine", "internal/hosts/manager", "internal/hosts/seats",
-			"internal/labels", "internal/notify", "internal/release", "internal/settings", "internal/volumes/limits",
-			"internal/volumes/masterkey", "internal/volumes/targetfile", "openapi",
+			"internal/hosts/systemctl", "internal/kube", "internal/kube/hostpod", "internal/labels", "internal/notify",
+			"internal/release", "internal/settings", "internal/volumes/limits", "internal/volumes/masterkey",
+			"internal/volumes/targetfile", "openapi",
 		}, Tests: []string{
 			"cmd/graven/internal/authcmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd",
 			"cmd/graven/internal/volumecmd", "cmd/graven/internal/backupcmd", ".", "csi", "volume/manage",
@@ -72,11 +73,11 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/volumecmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/backupcmd",
 			"cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "identity",
-			"internal/apicall", "internal/fault", "internal/freeze", "internal/network/ports", "internal/settings",
-			"internal/socket", "internal/volumes/claim", "internal/volumes/jobclient", "internal/volumes/limits",
-			"internal/volumes/schedule", "internal/volumes/spec", "internal/volumes/volumeorder", "openapi",
-			"openapi/manageops", "rdmaio/verbs", "replog", "volume", "volume/control", "volume/format", "volume/kernel",
-			"volume/manage", "volume/mirror", "volume/objects",
+			"internal/apicall", "internal/fault", "internal/freeze", "internal/kube", "internal/network/ports",
+			"internal/settings", "internal/socket", "internal/volumes/claim", "internal/volumes/jobclient",
+			"internal/volumes/limits", "internal/volumes/schedule", "internal/volumes/spec",
+			"internal/volumes/volumeorder", "openapi", "openapi/manageops", "rdmaio/verbs", "replog", "volume",
+			"volume/control", "volume/format", "volume/kernel", "volume/manage", "volume/mirror", "volume/objects",
 		}, Tests: []string{
 			"csi", "internal/volumes/masterkey", "internal/volumes/targetfile", "store", "store/history",
 		}},
@@ -134,12 +135,11 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/cmdtest", Harness: true, Imports: []string{"cmd/graven/internal/ui", "openapi"}},
 		// What all commands share: streams, global flags, settings, the API client, tables, errors and hints.
 		{Path: "cmd/graven/internal/ui", Imports: []string{
-			"internal/hosts/systemctl",
 			".", "agent", "apiclient", "cmd/graven/internal/procs", "identity", "internal/apicall", "internal/fault",
-			"internal/files/smallfile", "internal/files/textfile", "internal/labels", "internal/logopen",
-			"internal/settings", "internal/volumes/targetfile", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs",
-			"replog", "volume/manage",
-			"internal/volumes/limits", "internal/volumes/spec",
+			"internal/files/smallfile", "internal/files/textfile", "internal/hosts/supervisor",
+			"internal/hosts/systemctl", "internal/labels", "internal/logopen", "internal/settings",
+			"internal/volumes/limits", "internal/volumes/spec", "internal/volumes/targetfile", "openapi", "pmemlog",
+			"rdmaio/tcp", "rdmaio/verbs", "replog", "volume/manage",
 		}, Tests: []string{"pmemlog/format"}},
 		// Gives a gateway or an agent as many of Go's processors as its load needs.
 		{Path: "cmd/graven/internal/procs", Imports: []string{"internal/files/aio"}},
@@ -160,6 +160,11 @@ func Table() []Package {
 		{Path: "internal/hosts/hosttest", Harness: true, Imports: []string{
 			"internal/hosts/machine", "internal/subprocess",
 		}},
+		// Makes a pod of the Helm chart a host of the cluster.
+		{Path: "internal/kube/hostpod", Imports: []string{
+			"identity", "internal/apicall", "internal/fault", "internal/hosts/machine", "internal/hosts/manager",
+			"internal/hosts/seats", "internal/kube", "internal/labels", "openapi",
+		}},
 		// Admits hosts, renews their certificates, moves the seats in etcd, and saves and restores etcd.
 		{Path: "internal/hosts/manager", Imports: []string{
 			"identity", "internal/fault", "internal/files/atomicfile", "internal/files/smallfile",
@@ -176,7 +181,11 @@ func Table() []Package {
 		{Path: "internal/hosts/seats", Pure: true},
 		// The token with which a host joins.
 		{Path: "internal/hosts/jointoken", Imports: []string{"internal/fault"}},
-		// Runs systemctl.
+		// Runs Graven's units in a pod, in place of systemd.
+		{Path: "internal/hosts/supervisor", Imports: []string{
+			"internal/files/atomicfile", "internal/hosts/systemctl", "internal/settings", "internal/subprocess",
+		}},
+		// Runs systemctl, or asks a pod's supervisor.
 		{Path: "internal/hosts/systemctl"},
 		// The Go package for programs that use volumes and logs.
 		{Path: ".", Imports: []string{
@@ -216,11 +225,18 @@ func Table() []Package {
 		}, Tests: []string{"server", "store", "store/placement"}},
 		// The driver for Kubernetes: controller, node, and the taint for lost nodes.
 		{Path: "csi", Imports: []string{
-			"apiclient", "internal/apicall", "internal/fault", "internal/labels", "internal/network/transfer",
-			"internal/release", "internal/settings", "internal/volumes/claim", "internal/volumes/jobclient",
-			"internal/volumes/limits", "internal/volumes/masterkey", "internal/volumes/schedule",
-			"internal/volumes/spec", "openapi", "volume/manage", "volume/objects",
+			"apiclient", "internal/apicall", "internal/fault", "internal/kube", "internal/kube/shares",
+			"internal/labels", "internal/network/transfer", "internal/release", "internal/settings",
+			"internal/volumes/claim", "internal/volumes/jobclient", "internal/volumes/limits",
+			"internal/volumes/masterkey", "internal/volumes/schedule", "internal/volumes/spec", "openapi",
+			"volume/manage", "volume/objects",
 		}, Tests: []string{".", "volume/nbd"}},
+		// Runs the NFS servers of claims with ReadWriteMany.
+		{Path: "internal/kube/shares", Imports: []string{"internal/kube", "internal/volumes/claim"}},
+		// The API of Kubernetes in a test's process.
+		{Path: "internal/kube/kubetest", Harness: true, Imports: []string{"internal/kube"}},
+		// A client of the API of Kubernetes.
+		{Path: "internal/kube"},
 		// Every operation on volumes, for the commands, the CSI driver, the agents and other programs.
 		{Path: "volume/manage", Imports: []string{
 			"apiclient", "identity", "internal/apicall", "internal/fault", "internal/freeze", "internal/logopen",

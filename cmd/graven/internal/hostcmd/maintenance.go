@@ -146,7 +146,7 @@ func (m *maintenance) obstacle(ctx context.Context, patience time.Duration) (str
 		if err != nil {
 			return "", err
 		}
-		if why := obstacleIn(&s, m.target.Daemon); why == "" || time.Since(begun) >= patience {
+		if why := apicall.ObstacleIn(&s, m.target.Daemon); why == "" || time.Since(begun) >= patience {
 			return ui.Printable(why), nil
 		}
 		if err := wait.Sleep(ctx, wait.PollPause(begun)); err != nil {
@@ -154,18 +154,6 @@ func (m *maintenance) obstacle(ctx context.Context, patience time.Duration) (str
 		}
 	}
 	return "", nil
-}
-
-func obstacleIn(s *openapi.Status, daemonID string) string {
-	for _, other := range s.InMaintenance {
-		if other.DaemonID != daemonID {
-			return "daemon " + other.DaemonID + " is in maintenance"
-		}
-	}
-	if s.Maintenance == nil {
-		return "the API server does not tell"
-	}
-	return s.Maintenance.Reason
 }
 
 func (m maintained) rows(t *ui.Table) {

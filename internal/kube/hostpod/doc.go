@@ -1,0 +1,34 @@
+// Package hostpod makes a pod of the Helm chart a host of `graven cluster`. It types the commands that an operator
+// would: the manager and the agents do the rest, as on any host.
+//
+// # What it promises
+//
+// The pods create a cluster only if there are three, if each has reported that its node has no data, and if
+// Kubernetes has neither the driver's Secret nor one of its volumes. The founder first reports its claim, and then
+// reads the reports again, so two pods never found a cluster each.
+//
+// Any other pod asks for a token, and joins. So does a pod whose node has lost its folder or its address, and takes
+// its former place. No pod deletes data.
+//
+// One member is the steward. It issues the tokens, renews the driver's Secret, hands the operator's Secrets to the
+// cluster, and gives up the hosts whose nodes were deleted.
+//
+// A pod that is deleted keeps its services until the cluster can do without its host, unless its DaemonSet has gone.
+// A drain ignores DaemonSets, so each pod has a guard pod, and their disruption budget allows one eviction only while
+// one host may go down.
+//
+// A problem that lasts becomes one event of the pod.
+//
+// # What it assumes
+//
+// A supervisor runs the host's units. The node's folder outlasts the pod, and is all that the cluster needs:
+// everything in Kubernetes can be made again. The services work without Kubernetes.
+//
+// # Concurrency
+//
+// [Pod.Run] does all work in its goroutine.
+//
+// # On the wire
+//
+// A pod's report is the annotation graven.io/host. The Secret graven-invitations has the steward's answer to each pod.
+package hostpod
