@@ -24,6 +24,7 @@ LINUX := $(TOOLS)/linux-$(LINUX_VERSION)
 DEBIAN := $(TOOLS)/debian-12
 KUBERNETES := $(TOOLS)/kubernetes
 SIDECARS := $(TOOLS)/sidecars
+POSTGRES := $(TOOLS)/postgres
 REDOCLY := tools/npm/node_modules/.bin/redocly
 OXLINT := tools/npm/node_modules/.bin/oxlint
 CLIENT := openapi/typescript
@@ -65,6 +66,20 @@ build: ## build bin/graven
 .PHONY: packages
 packages: build ## build a deb, an rpm and the deb for Proxmox VE into bin/packages
 	@NFPM=$(NFPM) VERSION='$(VERSION)' deploy/package/build $(BIN)/graven $(BIN)/packages
+
+ARCHES ?= amd64 arm64
+IMAGE_NAME ?= graven:$(subst +,-,$(VERSION:v%=%))
+NATIVE = $(shell go env GOHOSTARCH)
+program = $(if $(filter $(NATIVE),$(1)),$(BIN)/graven,$(BIN)/graven-$(1))
+
+.PHONY: image
+image: build $(ARCHES:%=$(TOOLS)/image-base-%.tar.gz) ## build the image for ARCHES into bin/graven-image.tar, without a container engine
+	@$(foreach a,$(filter-out $(NATIVE),$(ARCHES)),CGO_ENABLED=0 GOARCH=$(a) $(HASTY) go build -ldflags "$(LDFLAGS)" -o $(call program,$(a)) ./cmd/graven;)
+	@NAME='$(IMAGE_NAME)' deploy/image/build $(BIN)/graven-image.tar $(foreach a,$(ARCHES),$(a) $(TOOLS)/image-base-$(a).tar.gz $(call program,$(a)))
+
+.PHONY: chart
+chart: ## pack the Helm chart into bin/graven-chart.tgz
+	@deploy/kubernetes/package $(BIN)/graven-chart.tgz
 
 .PHONY: packages-test
 packages-test: packages ## install, upgrade and remove the deb, in a namespace
@@ -360,15 +375,16 @@ labtest = $(call gotest,$(1),$(REQUIRE),-timeout 0 -tools $(TOOLS) -bin $(BIN),$
 .PHONY: realtest
 realtest kubelettest: TEST_FORMAT := standard-verbose
 realtest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) ## the deb under systemd in a virtual machine; the chart and the CSI controller under Kubernetes' programs
-	@$(call labtest,realtest,-skip '^TestKubelet$$')
+	@$(call labtest,realtest,-skip '^TestKubelet')
 
 .PHONY: realtest-unless-passed
 realtest-unless-passed: $(PASSED)
 	@$(call unless-passed,realtest,-programs ./cmd/graven -tests '$(REAL_TESTS)' -pages '$(REAL_PAGES)')
 
 .PHONY: kubelettest
-kubelettest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) ## pods on volumes under kubelet and containerd, in a virtual machine
-	@$(call labtest,kubelettest,-run '^TestKubelet$$')
+kubelettest: prereqs packages chart $(DEBIAN) $(KUBERNETES) $(SIDECARS) $(POSTGRES) ## the chart's pods under kubelets, in namespaces and virtual machines; RUN chooses among the tests
+	@$(MAKE) --no-print-directory image ARCHES=amd64 IMAGE_NAME=localhost/graven:test LEVEL=1
+	@$(call labtest,kubelettest,-run '$(or $(RUN),^TestKubelet)')
 
 ##### Tools
 
@@ -389,6 +405,15 @@ $(LINUX): tools/vm/kernel
 $(DEBIAN): $(addprefix tools/vm/,debian boot shell initramfs) $(LINUX) | prereqs
 	@echo "installing Debian for the tests' virtual machine, once"
 	@tools/vm/debian $(LINUX) $@
+	@touch $@
+
+$(TOOLS)/image-base-%.tar.gz: deploy/image/base deploy/image/debian
+	@mkdir -p $(TOOLS)
+	@echo "unpacking Debian's packages for the $* image, once"
+	@deploy/image/base $* $@
+
+$(POSTGRES): deploy/image/debian
+	@LEAVE_OUT=libllvm.* deploy/image/debian amd64 $@ postgresql-15 postgresql-client-15 tzdata bash dash coreutils util-linux
 	@touch $@
 
 $(KUBERNETES): tools/kubernetes.yaml

@@ -95,7 +95,16 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
-      - run: git config --global --add safe.directory "$PWD" && make packages
+      - run: git config --global --add safe.directory "$PWD" && tools/apt-update && apt-get install --yes jq
+      # The repository's variables IMAGE_REPOSITORY and SIDECAR_PREFIX give the chart its defaults.
+      - env:
+          REPOSITORY: ${{ vars.IMAGE_REPOSITORY }}
+          SIDECAR_PREFIX: ${{ vars.SIDECAR_PREFIX }}
+        run: |
+          make packages image
+          IMAGE=${REPOSITORY:+$REPOSITORY:${GITHUB_REF_NAME#v}} make chart
+          mv bin/graven-image.tar "bin/packages/graven-image-$GITHUB_REF_NAME.tar"
+          mv bin/graven-chart.tgz "bin/packages/graven-chart-$GITHUB_REF_NAME.tgz"
       - uses: actions/upload-artifact@v4
         with:
           name: packages
@@ -113,12 +122,21 @@ jobs:
         with:
           name: packages
           path: bin/packages
-      - name: Build the image
+      - name: Try the image
         run: |
-          docker build -f deploy/Dockerfile -t "graven:$GITHUB_REF_NAME" .
+          skopeo copy "oci-archive:bin/packages/graven-image-$GITHUB_REF_NAME.tar" "docker-daemon:graven:$GITHUB_REF_NAME"
           docker run --rm "graven:$GITHUB_REF_NAME" version
           docker save "graven:$GITHUB_REF_NAME" | gzip >"bin/packages/graven-image-$GITHUB_REF_NAME.tar.gz"
-      - name: Publish the packages and the image
+      - name: Push the image
+        if: vars.IMAGE_REPOSITORY != ''
+        env:
+          REPOSITORY: ${{ vars.IMAGE_REPOSITORY }}
+          REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
+          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
+        run: |
+          skopeo login --username "$REGISTRY_USER" --password-stdin "${REPOSITORY%%/*}" <<<"$REGISTRY_PASSWORD"
+          skopeo copy --all "oci-archive:bin/packages/graven-image-$GITHUB_REF_NAME.tar" "docker://$REPOSITORY:${GITHUB_REF_NAME#v}"
+      - name: Publish the packages, the image and the chart
         env:
           GH_TOKEN: ${{ github.token }}
         run: |

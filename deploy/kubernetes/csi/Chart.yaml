@@ -1,5 +1,5 @@
 apiVersion: v2
 name: graven-csi
-description: The CSI driver csi.graven.io, which gives pods the volumes of a Graven cluster
+description: The CSI driver csi.graven.io, and on request the Graven cluster whose volumes it gives to pods
 type: application
 version: 0.11.0

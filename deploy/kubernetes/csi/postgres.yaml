@@ -14,7 +14,7 @@ spec:
           env:
             - {name: PGDATA, value: /data/postgres}
             - {name: POSTGRES_PASSWORD, valueFrom: {secretKeyRef: {name: db, key: password}}}
-          readinessProbe: {exec: {command: [pg_isready, -h, 127.0.0.1]}}
+          startupProbe: {exec: {command: [pg_isready, -h, 127.0.0.1]}, timeoutSeconds: 30, failureThreshold: 360}
           volumeMounts: [{name: data, mountPath: /data}]
   volumeClaimTemplates:
     - metadata: {name: data}

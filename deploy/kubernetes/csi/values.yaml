@@ -2,8 +2,47 @@
 image: ""
 # Such as [{name: my-registry}].
 imagePullSecrets: []
-# The Secret in the release's namespace that has the keys api, ca.crt, csi.crt and csi.key.
+# The Secret in the release's namespace that has the keys api, ca.crt, csi.crt and csi.key. A cluster inside
+# Kubernetes writes it.
 secret: graven-csi
+
+cluster:
+  # Runs the Graven cluster itself, on three or more nodes.
+  enabled: false
+  # The nodes that keep data. A node joins when it gets these labels.
+  nodeSelector: {graven.io/storage: "true"}
+  # With fewer tolerations, a taint would stop a host for as long as it lasts.
+  tolerations: [{operator: Exists}]
+  # Has all that a node keeps: settings, keys, etcd, the pool, and without disksBelow the copies of volumes.
+  folder: /var/lib/graven-kubernetes
+  # Each file system that is mounted directly below this folder becomes a store disk, such as /mnt/graven/disk1.
+  disksBelow: ""
+  # Of a node that joins, such as 32GiB. By default a quarter of the folder's free space, from 1 to 64 GiB.
+  poolSize: ""
+  # Only open logs take space in a thin pool.
+  thin: false
+  # The network for the cluster's traffic, such as 10.0.1.0/24. By default each node uses its InternalIP.
+  network: ""
+  # The host of a deleted node is given up when it has been down for this time; 0 for never.
+  forgetAfter: 10m
+  # Secrets in the release's namespace, with a file for each backup target, master key and destination. They may be absent.
+  secrets: {targets: graven-targets, masterKeys: graven-master-keys, notifications: graven-notifications}
+  resources: {requests: {cpu: 200m, memory: 256Mi}}
+
+gateways:
+  # Where the gateways run: host, as services of Graven's package, or pod. By default pod with cluster.enabled, else host.
+  in: ""
+  # Half of the limit is the gateways' memory budget.
+  resources: {requests: {cpu: 100m, memory: 128Mi}, limits: {memory: 2Gi}}
+
+shares:
+  # Starts an NFS server for each claim of a file system with ReadWriteMany.
+  enabled: true
+  # The networks or addresses from which the servers admit clients, such as [10.0.0.0/24]. By default all.
+  clients: []
+  resources: {requests: {cpu: 50m, memory: 128Mi}}
+  nodeSelector: {}
+  tolerations: []
 
 sidecars:
   # The prefix under which you pull the images of Kubernetes' SIG Storage. Required.
@@ -12,6 +51,7 @@ sidecars:
   attacher: csi-attacher:v4.13.1
   resizer: csi-resizer:v2.3.1
   snapshotter: csi-snapshotter:v8.7.1
+  snapshotController: snapshot-controller:v8.7.1
   changedBlocks: csi-snapshot-metadata:v1.0.0
   registrar: csi-node-driver-registrar:v2.18.0
   resources: {}
@@ -53,7 +93,10 @@ volumeAttributesClasses: {}
 
 snapshots:
   # Needs the definitions and the snapshot controller of kubernetes-csi/external-snapshotter.
+  # With cluster.enabled, snapshots are on whenever Kubernetes has these definitions.
   enabled: false
+  # Whether the packaged chart installs the definitions and runs the controller. By default as cluster.enabled.
+  # controller: false
   # Snapshots of several claims at once. Needs the definitions of group snapshots, too.
   groups: false
 

@@ -16,5 +16,17 @@ securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true,
 
 {{/* Not empty if the controller takes snapshots, which the other options imply. */}}
 {{- define "graven.snapshots" -}}
-{{ if or .Values.snapshots.enabled .Values.snapshots.groups .Values.changedBlocks.enabled }}true{{ end }}
+{{- $found := and (or (.Values.cluster).enabled .Values.snapshots.controller) (.Capabilities.APIVersions.Has "snapshot.storage.k8s.io/v1") -}}
+{{ if or .Values.snapshots.enabled .Values.snapshots.groups .Values.changedBlocks.enabled $found }}true{{ end }}
+{{- end }}
+
+{{/* Not empty if a pod runs the gateways. With --reuse-values, the values of 0.10.0 lack the newer keys. */}}
+{{- define "graven.gatewayPod" -}}
+{{- $in := (.Values.gateways).in | default ((.Values.cluster).enabled | default false | ternary "pod" "host") -}}
+{{ if eq $in "pod" }}true{{ end }}
+{{- end }}
+
+{{/* The folder that the node's driver and its gateways have as /run. A restart of the node empties it. */}}
+{{- define "graven.run" -}}
+{name: run, hostPath: {path: /run/graven_pods, type: DirectoryOrCreate}}
 {{- end }}

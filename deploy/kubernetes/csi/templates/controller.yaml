@@ -24,7 +24,7 @@ spec:
           image: {{ include "graven.image" . }}
           resources: {{ toJson .Values.controller.resources }}
           {{- include "graven.unprivileged" . | nindent 10 }}
-          args: [csi, controller, --lost-after={{ .Values.controller.lostAfter }}]
+          args: [csi, controller, --lost-after={{ .Values.controller.lostAfter }}{{ if (.Values.shares).enabled }}, --shares{{ end }}]
           env:
             - {name: GRAVEN_API, valueFrom: {secretKeyRef: {name: {{ quote .Values.secret }}, key: api}}}
             - {name: GRAVEN_TLS_CA, value: /tls/ca.crt}
@@ -57,6 +57,12 @@ spec:
           {{- include "graven.unprivileged" . | nindent 10 }}
           args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=2m, --feature-gates=CSIVolumeGroupSnapshot={{ .Values.snapshots.groups }}]
           volumeMounts: [{name: socket, mountPath: /csi}]
+        {{- end }}
+        {{- if and (hasKey .Subcharts "snapshot-controller") (include "graven.snapshots" .) }}
+        - name: snapshot-controller
+          {{- include "graven.sidecar" (list . "snapshotController") | nindent 10 }}
+          {{- include "graven.unprivileged" . | nindent 10 }}
+          args: [--leader-election, --feature-gates=CSIVolumeGroupSnapshot={{ .Values.snapshots.groups }}]
         {{- end }}
         {{- if .Values.changedBlocks.enabled }}
         - name: changed-blocks

@@ -1,5 +1,6 @@
 {{- $kubelet := clean .Values.node.kubeletDir -}}
-# Gateways and disks are services of the hosts, so these pods can be replaced at any time.
+{{- $inPod := include "graven.gatewayPod" . -}}
+# Gateways and disks are services of the hosts or of other pods, so these pods can be replaced at any time.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata: {name: graven-csi-node, namespace: {{ quote .Release.Namespace }}}
@@ -24,11 +25,15 @@ spec:
           image: {{ include "graven.image" . }}
           resources: {{ toJson .Values.node.resources }}
           securityContext: {privileged: true}
-          args: [csi, node, --in-container, "--driver={{ join "," .Values.node.drivers }}"]
+          args: [csi, node, {{ $inPod | empty | ternary "--in-container" "--gateways-in-pod" }}, "--driver={{ join "," .Values.node.drivers }}"]
           volumeMounts:
             - {name: socket, mountPath: /csi}
             - {name: dev, mountPath: /dev}
             - {name: kubelet, mountPath: {{ quote $kubelet }}, mountPropagation: Bidirectional}
+            {{- if $inPod }}
+            - {name: run, mountPath: /run}
+            - {name: modules, mountPath: /lib/modules, readOnly: true}
+            {{- end }}
         - name: registrar
           {{- include "graven.sidecar" (list . "registrar") | nindent 10 }}
           args: [--csi-address=/csi/csi.sock, {{ printf "--kubelet-registration-path=%s/plugins/csi.graven.io/csi.sock" $kubelet | quote }}]
@@ -38,3 +43,7 @@ spec:
         - {name: registration, hostPath: {path: {{ print $kubelet "/plugins_registry" | quote }}, type: Directory}}
         - {name: kubelet, hostPath: {path: {{ quote $kubelet }}, type: Directory}}
         - {name: dev, hostPath: {path: /dev, type: Directory}}
+        {{- if $inPod }}
+        - {{ include "graven.run" . }}
+        - {name: modules, hostPath: {path: /lib/modules}}
+        {{- end }}

@@ -25,6 +25,13 @@ rules:
   - {apiGroups: [groupsnapshot.storage.k8s.io], resources: [volumegroupsnapshotcontents], verbs: [get, list, watch, update, patch]}
   - {apiGroups: [groupsnapshot.storage.k8s.io], resources: [volumegroupsnapshotcontents/status], verbs: [update, patch]}
   {{- end }}
+  {{- if hasKey .Subcharts "snapshot-controller" }}
+  - {apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshotclasses], verbs: [get, list, watch]}
+  - {apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshots, volumesnapshotcontents], verbs: [get, list, watch, create, update, patch, delete]}
+  - {apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshots/status, volumesnapshotcontents/status], verbs: [update, patch]}
+  - {apiGroups: [groupsnapshot.storage.k8s.io], resources: [volumegroupsnapshots, volumegroupsnapshotcontents], verbs: [get, list, watch, create, update, patch, delete]}
+  - {apiGroups: [groupsnapshot.storage.k8s.io], resources: [volumegroupsnapshots/status], verbs: [update, patch]}
+  {{- end }}
   {{- if .Values.changedBlocks.enabled }}
   - {apiGroups: [cbt.storage.k8s.io], resources: [snapshotmetadataservices], resourceNames: [csi.graven.io], verbs: [get]}
   - {apiGroups: [authentication.k8s.io], resources: [tokenreviews], verbs: [create]}
@@ -42,6 +49,11 @@ kind: Role
 metadata: {name: graven-csi-controller, namespace: {{ quote .Release.Namespace }}}
 rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, watch, create, update, delete]}
+  {{- if (.Values.shares).enabled }}
+  - {apiGroups: [""], resources: [podtemplates], resourceNames: [graven-share], verbs: [get]}
+  - {apiGroups: [""], resources: [services, persistentvolumeclaims], verbs: [get, create, patch]}
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [create, patch, delete]}
+  {{- end }}
   {{- if .Values.capacity.enabled }}
   - {apiGroups: [storage.k8s.io], resources: [csistoragecapacities], verbs: [get, list, watch, create, update, patch, delete]}
   - {apiGroups: [apps], resources: [replicasets], verbs: [get]} # to find the Deployment, which owns the capacities

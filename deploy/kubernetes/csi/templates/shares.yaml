@@ -1,0 +1,47 @@
+{{- if (.Values.shares).enabled }}
+{{- $shares := .Values.shares }}
+# The NFS server of a claim with ReadWriteMany. The controller adds the claim's volume as export.
+apiVersion: v1
+kind: PodTemplate
+metadata: {name: graven-share, namespace: {{ quote .Release.Namespace }}}
+template:
+  spec:
+    priorityClassName: system-cluster-critical
+    automountServiceAccountToken: false
+    enableServiceLinks: false
+    securityContext: {runAsUser: 0, runAsGroup: 0}
+    imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
+    nodeSelector: {{ toJson ($shares.nodeSelector | default dict) }}
+    tolerations: {{ toJson ($shares.tolerations | default list) }}
+    containers:
+      - name: ganesha
+        image: {{ include "graven.image" . }}
+        resources: {{ toJson ($shares.resources | default dict) }}
+        securityContext: {capabilities: {add: [DAC_READ_SEARCH, SYS_RESOURCE]}} # it opens files by their handles
+        command:
+          - sh
+          - -ec
+          # The records of its clients move with the volume, so the next server lets them reclaim their locks.
+          - |
+            mkdir -p /export/lost+found/graven-nfs
+            printf %s "$CONFIGURATION" >/tmp/ganesha.conf
+            exec ganesha.nfsd -F -L STDOUT -f /tmp/ganesha.conf -p /tmp/ganesha.pid
+        env:
+          - name: CONFIGURATION
+            value: |
+              NFS_CORE_PARAM { Protocols = 4; Enable_UDP = false; Enable_NLM = false; Enable_RQUOTA = false; }
+              NFSv4 {
+                Minor_Versions = 1, 2; Lease_Lifetime = 45; Grace_Period = 60; Only_Numeric_Owners = true;
+                RecoveryBackend = fs; RecoveryRoot = "/export/lost+found/graven-nfs";
+              }
+              NFS_KRB5 { Active_krb5 = false; }
+              EXPORT {
+                Export_Id = 1; Path = /export; Pseudo = /share; Filesystem_Id = 1.1; SecType = sys; Squash = None;
+                FSAL { Name = VFS; }
+                CLIENT { Clients = {{ $shares.clients | default (list "*") | join ", " }}; Access_Type = RW; }
+              }
+        ports: [{name: nfs, containerPort: 2049}]
+        startupProbe: {tcpSocket: {port: nfs}, periodSeconds: 2, timeoutSeconds: 10, failureThreshold: 300}
+        volumeMounts: [{name: export, mountPath: /export}]
+    volumes: [{name: export, emptyDir: {}}]
+{{- end }}
