@@ -5,7 +5,7 @@
 // [Main] runs a package's tests in a network namespace that has no route out. A [Lab] is the
 // machine outside of a guest: it has the address [Address], runs scripts and services, and prints
 // the ends of the services' logs if the test fails; -artifacts keeps the whole logs.
-// A [Guest] is a Debian with systemd in QEMU.
+// A [Guest] is a Debian with systemd in QEMU. A [Container] has the same files in namespaces.
 //
 // # What it assumes
 //

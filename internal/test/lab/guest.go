@@ -15,9 +15,13 @@ import (
 	"github.com/gravenio/graven/internal/test/disk"
 )
 
-// Guest is the Debian of tools/vm/debian, with the host name h1 or h2. It has the lab's folder share as /share.
+// Guest is the Debian of tools/vm/debian, with the host name h1 or h2. It has the lab's folder share as /share,
+// and a copy of the lab's file data.img, if that exists, as /dev/vdb.
 type Guest struct {
 	Shell
+	// MayLoseDisks allows the kernel's messages about a disk that fails.
+	MayLoseDisks bool
+
 	lab   *Lab
 	boots int
 	index string // of its disk and its tap device
@@ -36,14 +40,14 @@ func (l *Lab) Boot() *Guest {
 // BootSecond starts the guest h2, in one network with the lab and the first guest.
 func (l *Lab) BootSecond() *Guest {
 	l.T.Helper()
-	l.Run("ip tuntap add tap1 mode tap; ip link add guests type bridge")
-	l.T.Cleanup(func() { l.Run("ip link delete tap1; ip link delete guests") })
+	l.Run("ip tuntap add tap1 mode tap")
+	l.T.Cleanup(func() { l.Run("ip link delete tap1") })
 	g := l.boot("1") // with the first guest's name and address, so it is connected only afterwards
 	g.Run(`sed -i 's/` + GuestAddress + `/` + secondAddress + `/; s/\bh1$/h2/' /etc/hostname /etc/hosts /etc/network/interfaces
 		echo h2 >/proc/sys/kernel/hostname
-		ip address delete ` + GuestAddress + `/24 dev eth0; ip address add ` + secondAddress + `/24 dev eth0`)
-	l.Run(`ip address delete ` + Address + `/24 dev tap0; ip address add ` + Address + `/24 dev guests
-		ip link set tap0 master guests; ip link set tap1 master guests up; ip link set guests up`)
+		ip address delete ` + GuestAddress + `/24 dev eth0; ip address add ` + secondAddress + `/24 dev eth0
+		ip route replace default via ` + Address)
+	l.Run("ip link set tap1 master hosts up")
 	return g
 }
 
@@ -52,6 +56,8 @@ func (l *Lab) boot(index string) *Guest {
 	g := &Guest{lab: l, index: index}
 	g.Shell = Shell{T: l.T, execute: g.execute}
 	l.Run(`mkdir -p share; qemu-img create -q -f qcow2 -F raw -b "` + l.Tools + `/debian-12/root.img" root` + index + `.qcow2`)
+	l.Run(`[[ -e data.img ]] || truncate -s 1M data.img
+		qemu-img create -q -f qcow2 -F raw -b data.img data` + index + `.qcow2`)
 	g.Start()
 	g.Want("running", "systemctl is-system-running --wait")
 	return g
@@ -67,10 +73,11 @@ func (g *Guest) Start() {
 	defer shell.Close()
 	// The journal goes to the console, too, so that it has what happens at the end of a shutdown.
 	g.qemu = l.Start(g.console(), `qemu-system-x86_64 `+disk.TryKVM()+` \
-		-accel tcg,thread=multi,tb-size=1024 -cpu Nehalem -smp 2 -m 4G -nodefaults -display none -no-reboot \
+		-accel tcg,thread=multi,tb-size=1024 -cpu Nehalem -smp `+fmt.Sprint(l.GuestCPUs)+` \
+		-m 4G -nodefaults -display none -no-reboot \
 		-kernel "`+l.Tools+`/debian-12/vmlinuz" -initrd "`+l.Tools+`/debian-12/initramfs" \
 		-append 'console=hvc0 panic=-1 mitigations=off nokaslr init_on_alloc=0 net.ifnames=0 loglevel=5 systemd.show_status=0 systemd.journald.forward_to_console=1 tsc=reliable' \
-		-drive file=root`+g.index+`.qcow2,if=virtio -device virtio-rng-pci \
+		-drive file=root`+g.index+`.qcow2,if=virtio -drive file=data`+g.index+`.qcow2,if=virtio -device virtio-rng-pci \
 		-netdev tap,id=net,ifname=tap`+g.index+`,script=no,downscript=no -device virtio-net-pci,netdev=net,mac=52:54:00:12:34:5`+g.index+`,romfile= \
 		-fsdev local,id=share,path=share,security_model=none,readonly=on -device virtio-9p-pci,fsdev=share,mount_tag=share \
 		-device virtio-serial-pci -chardev stdio,id=console -device virtconsole,chardev=console \
@@ -131,6 +138,12 @@ func (g *Guest) Shutdown() {
 	}
 }
 
+// SetLink connects the guest to the network, or cuts it off. The test can still run scripts there.
+func (g *Guest) SetLink(up bool) {
+	g.T.Helper()
+	g.lab.Run("ip link set tap" + g.index + map[bool]string{true: " master hosts", false: " nomaster"}[up])
+}
+
 // CutPower ends the guest at once, and checks its console.
 func (g *Guest) CutPower() {
 	g.T.Helper()
@@ -152,6 +165,8 @@ func (g *Guest) checkConsole() {
 	bad := regexp.MustCompile(`.*(I/O error|EXT4-fs error|XFS .*[Ss]hut|Aborting journal|blocked for more than|Out of memory|panic|fatal error|` +
 		`ordering cycle|graven.*(timed out\. |Killing process|status=31/SYS)|Failed unmounting (srv|.*globalmount)).*`)
 	for _, line := range bad.FindAllString(strings.ReplaceAll(g.Console(), "panic=-1", ""), 20) {
-		g.T.Errorf("%s: %s", g.console(), line)
+		if !g.MayLoseDisks || !regexp.MustCompile(`nbd|ublk|blocked for more than`).MatchString(line) {
+			g.T.Errorf("%s: %s", g.console(), line)
+		}
 	}
 }

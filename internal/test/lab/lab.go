@@ -30,6 +30,7 @@ func Main(m *testing.M) {
 	tools := flag.String("tools", "", "`folder` with the tools that the Makefile has installed")
 	flag.String("bin", "", "`folder` with graven and its packages")
 	flag.Duration("patience", 10*time.Minute, "how long a test waits for what must happen")
+	flag.Bool("hold", false, "keep the machines of a test that fails, until the file held is removed")
 	flag.Parse()
 	if *tools == "" || os.Getenv(isolatedVariable) != "" {
 		os.Exit(m.Run())
@@ -49,6 +50,8 @@ func Main(m *testing.M) {
 type Lab struct {
 	Shell
 	Dir, Tools, Bin, Repository string
+	// GuestCPUs counts from the next start of a guest.
+	GuestCPUs int
 
 	env []string
 }
@@ -57,6 +60,7 @@ type Lab struct {
 func New(t *testing.T) *Lab {
 	t.Helper()
 	l := &Lab{Tools: flag.Lookup("tools").Value.String(), Bin: flag.Lookup("bin").Value.String()}
+	l.GuestCPUs = 2
 	if l.Tools == "" {
 		t.Skip("make realtest runs it")
 	}
@@ -67,10 +71,12 @@ func New(t *testing.T) *Lab {
 	path := []string{l.Bin, l.Tools + "/kubernetes/bin", l.Tools + "/sidecars", os.Getenv("PATH"), "/usr/sbin"}
 	l.Setenv("PATH", strings.Join(path, ":"))
 	l.Setenv("repository", l.Repository)
-	l.Run(`ip link set lo up; ip tuntap add tap0 mode tap; ip address add ` + Address + `/24 dev tap0; ip link set tap0 up`)
+	l.Run(`ip link set lo up; ip link add hosts address 52:54:00:12:34:99 type bridge
+		ip address add ` + Address + `/24 dev hosts; ip link set hosts up
+		ip tuntap add tap0 mode tap; ip link set tap0 master hosts up`)
 	artifacts := t.ArtifactDir()
 	t.Cleanup(func() {
-		l.Run(`ip link delete tap0; touch lab.log; cp *.log "` + artifacts + `"`)
+		l.Run(`ip link delete tap0; ip link delete hosts; touch lab.log; cp *.log "` + artifacts + `"`)
 		if t.Failed() {
 			t.Log(l.Run("tail -v -n 8 *.log | cut -c 1-300"))
 		}
@@ -101,13 +107,19 @@ func (l *Lab) Start(name, line string) *subprocess.Process {
 // StartCommand is Start for a prepared command.
 func (l *Lab) StartCommand(name string, cmd *exec.Cmd) *subprocess.Process {
 	l.T.Helper()
-	log, err := os.OpenFile(filepath.Join(l.Dir, name+".log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
-	l.Check(err)
+	log := l.log(name)
 	cmd.Stdout, cmd.Stderr = log, log
 	p, err := subprocess.Start(cmd, syscall.SIGKILL)
 	l.Check(errors.Join(err, log.Close()))
 	l.T.Cleanup(func() { subprocess.Stop(time.Second, p) })
 	return p
+}
+
+func (l *Lab) log(name string) *os.File {
+	l.T.Helper()
+	file, err := os.OpenFile(filepath.Join(l.Dir, name+".log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	l.Check(err)
+	return file
 }
 
 // Write creates a file in Dir.
@@ -116,4 +128,14 @@ func (l *Lab) Write(name, text string) {
 	path := filepath.Join(l.Dir, name)
 	l.Check(os.MkdirAll(filepath.Dir(path), 0o755))
 	l.Check(os.WriteFile(path, []byte(text), 0o644))
+}
+
+// HoldIfFailed lets a developer look at the machines of a failed test, with the flag -hold.
+func (l *Lab) HoldIfFailed() {
+	if !l.T.Failed() || flag.Lookup("hold").Value.String() != "true" {
+		return
+	}
+	l.Write("held", "export '"+strings.Join(l.env, "' '")+"'\n")
+	fmt.Printf("held: run nsenter --net --target %d, then . %s/held\n", os.Getpid(), l.Dir)
+	l.Run("while [[ -e held ]]; do sleep 1; done")
 }

@@ -22,11 +22,16 @@ const (
 type cluster struct{ *lab.Lab }
 
 func startCluster(t *testing.T) cluster {
+	c := startEtcd(t)
+	c.startGraven()
+	c.startKubernetes(",-node-lifecycle-controller") // only the test decides whether a node is lost
+	return c
+}
+
+func startEtcd(t *testing.T) cluster {
 	c := cluster{lab.New(t)}
 	c.Write("etcd.yaml", "data-dir: etcd\nlisten-client-urls: http://127.0.0.1:2379\nlisten-peer-urls: http://127.0.0.1:2380\nunsafe-no-fsync: true\nlog-level: warn\n")
 	c.Start("etcd", "graven etcd --config-file etcd.yaml")
-	c.startGraven()
-	c.startKubernetes()
 	// The manual's commands run in the repository, with these variables.
 	c.Run(`ln -s "$repository/deploy" .`)
 	c.Setenv("image", "localhost/graven:test")
@@ -52,7 +57,7 @@ func (c cluster) startGraven() {
 	c.Await("3", `graven daemon ls -o json | jq '[.items[] | select(.state == "up" and .store)] | length'`)
 }
 
-func (c cluster) startKubernetes() {
+func (c cluster) startKubernetes(withoutControllers string) {
 	c.Setenv("KUBECONFIG", c.Dir+"/kubeconfig")
 	c.Setenv("HOME", c.Dir) // for the caches of kubectl and Helm
 	c.Run(`ip address replace ` + serviceAddress + `/32 dev lo
@@ -63,20 +68,26 @@ func (c cluster) startKubernetes() {
 		kubectl config set-credentials admin --token secret
 		kubectl config set-context lab --cluster lab --user admin
 		kubectl config use-context lab`)
-	c.Start("kube-apiserver", `kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address `+serviceAddress+` --secure-port 443 --advertise-address `+lab.Address+` \
+	c.Start("kube-apiserver", `kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 0.0.0.0 --secure-port 443 \
+		--advertise-address `+lab.Address+` \
 		--service-cluster-ip-range `+serviceAddress+`/24 --tls-cert-file kube.crt --tls-private-key-file kube.key --token-auth-file tokens \
 		--service-account-issuer lab --service-account-key-file kube.crt --service-account-signing-key-file kube.key \
 		--authorization-mode RBAC --allow-privileged --disable-admission-plugins TaintNodesByCondition --kubelet-preferred-address-types InternalIP`)
 	c.Await("ok", "kubectl get --raw /readyz")
-	// Without that controller, only the test decides whether a node is lost.
 	c.Start("kube-controller-manager", `kube-controller-manager --kubeconfig kubeconfig --leader-elect=false --secure-port 0 --root-ca-file kube-ca/ca.crt \
-		--service-account-private-key-file kube.key --controllers '*,-node-lifecycle-controller' --flex-volume-plugin-dir flex`)
+		--service-account-private-key-file kube.key --controllers '*`+withoutControllers+`' \
+		--flex-volume-plugin-dir flex`)
 	c.Start("kube-scheduler", "kube-scheduler --kubeconfig kubeconfig --leader-elect=false --secure-port 0")
 	c.Await(".*", "kubectl get serviceaccount default")
 }
 
 // follow runs the blocks below a heading of the manual's page.
 func (c cluster) follow(heading string) {
+	c.T.Helper()
+	c.followOn(page, heading)
+}
+
+func (c cluster) followOn(page, heading string) {
 	c.T.Helper()
 	for _, block := range c.Blocks(page, heading) {
 		c.Run(block)
@@ -114,6 +125,12 @@ func (c cluster) snapshot(claim string) string {
 func (c cluster) await(pattern, object, field string) string {
 	c.T.Helper()
 	return c.Await(pattern, "kubectl get "+object+" -o jsonpath='{"+field+"}'")
+}
+
+// wantRefused runs a script that must fail with a text.
+func (c cluster) wantRefused(script, text string) {
+	c.T.Helper()
+	c.Want("(?s).*"+text+".*", "! {\n"+script+"\n}")
 }
 
 func (c cluster) decode(script string, into any) {

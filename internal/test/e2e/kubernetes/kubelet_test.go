@@ -1,16 +1,13 @@
 package kubernetes
 
-import (
-	"testing"
-
-	"github.com/gravenio/graven/internal/test/lab"
-)
+import "testing"
 
 // A pod's data survives the restart of the driver, expansion, a snapshot and its restore, and a reboot.
 // The chart's pods run under kubelet and containerd, in a guest with systemd.
-func TestKubelet(t *testing.T) {
+func TestKubeletWithPackage(t *testing.T) {
 	c := startCluster(t)
-	node := c.bootNode()
+	c.prepareNodes()
+	node := c.bootWithPackage(c.Boot)
 
 	c.Step("install")
 	c.installSnapshots()
@@ -60,29 +57,6 @@ func TestKubelet(t *testing.T) {
 	c.Await("0", "graven volume ls -o json | jq '.items | length'")
 	node.Want("", "ls /run/graven/disks; systemctl list-units --no-legend 'graven-*@*'")
 	node.Shutdown()
-}
-
-const testdata = `"$repository"/internal/test/e2e/kubernetes/testdata/`
-
-func (c cluster) bootNode() *lab.Guest {
-	c.Write("share/volume.env", "GRAVEN_API="+gravenAPI+"\nGRAVEN_TLS_CA=/etc/graven/ca.crt\nGRAVEN_TLS_CERT=/etc/graven/h1.crt\nGRAVEN_TLS_KEY=/etc/graven/h1.key\n")
-	c.Run(`graven ca issue client h1 --dir ca --out share --group gateways
-		cp "` + c.Bin + `"/packages/graven_*.deb share/graven.deb
-		cp ca/ca.crt kubeconfig ` + testdata + `node "` + c.Tools + `"/kubernetes/{bin/kubelet,lib/cni/{ptp,host-local,loopback}} share/
-		` + testdata + `images "` + c.Tools + `/debian-12/base.tar" "$PWD/share/graven.deb"
-		ip route add 10.1.0.0/24 via ` + lab.GuestAddress)
-	c.Step("boot")
-	g := c.Boot()
-	c.T.Cleanup(func() {
-		if c.T.Failed() {
-			out, _ := c.Try(`kubectl get pods,pvc -A; kubectl get events -A | tail -n 40
-				kubectl -n graven logs -l app --all-containers --prefix --tail 20 --request-timeout 1m`)
-			c.T.Log(out)
-		}
-	})
-	g.Run("/share/node")
-	c.await("True", "node h1", `.status.conditions[?(@.type=="Ready")].status`)
-	return g
 }
 
 func (c cluster) awaitRunning(pod string) {
