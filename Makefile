@@ -369,8 +369,8 @@ disktest-unless-passed: prereqs $(LINUX) $(PASSED)
 
 REAL_TESTS := $(E2E)/systemd $(E2E)/kubernetes
 
-# $(call labtest,NAME,FLAGS) runs tests of real hosts, one after the other: an emulated guest needs a core.
-labtest = $(call gotest,$(1),$(REQUIRE),-timeout 0 -tools $(TOOLS) -bin $(BIN),$(REAL_TESTS),-count=1 -p 1 $(2))
+# $(call labtest,NAME,FLAGS,ARGUMENTS) runs tests of real hosts, one after the other: an emulated guest needs a core.
+labtest = $(call gotest,$(1),$(REQUIRE),-timeout 0 -tools $(TOOLS) -bin $(BIN) $(3),$(REAL_TESTS),-count=1 -p 1 $(2))
 
 .PHONY: realtest
 realtest kubelettest: TEST_FORMAT := standard-verbose
@@ -384,7 +384,7 @@ realtest-unless-passed: $(PASSED)
 .PHONY: kubelettest
 kubelettest: prereqs packages chart $(DEBIAN) $(KUBERNETES) $(SIDECARS) $(POSTGRES) ## the chart's pods under kubelets, in namespaces and virtual machines; RUN chooses among the tests
 	@$(MAKE) --no-print-directory image ARCHES=amd64 IMAGE_NAME=localhost/graven:test LEVEL=1
-	@$(call labtest,kubelettest,-run '$(or $(RUN),^TestKubelet)')
+	@$(call labtest,kubelettest,-run '$(or $(RUN),^TestKubelet)',-patience 20m)
 
 ##### Tools
 

@@ -42,7 +42,8 @@ func (r Request) Send(ctx context.Context, dir string) error {
 		}
 	}
 	if err != nil {
-		return cmp.Or(context.Cause(ctx), fmt.Errorf("the pod that runs %s on this node does not answer: %w", r.Unit, err))
+		err = fmt.Errorf("the pod that runs %s on this node does not answer: %w", r.Unit, err)
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	if failure != "" {
 		return errors.New(failure)

@@ -47,8 +47,11 @@ func (p *Pod) govern(ctx context.Context) {
 		reason string
 		do     func(context.Context) error
 	}{
-		{"NoInvitation", s.invite}, {"NoDriverSecret", s.keepDriverSecret}, {"NoServiceName", s.addNames},
-		{"SecretRefused", s.giveSecrets}, {"HostNotRemoved", s.forget},
+		{"NoInvitation", s.invite},
+		{"NoDriverSecret", s.keepDriverSecret},
+		{"NoServiceName", s.addNames},
+		{"SecretRefused", s.giveSecrets},
+		{"HostNotRemoved", s.forget},
 	} {
 		var err error
 		if isSteward {

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -41,11 +42,27 @@ func TestChartValues(t *testing.T) {
 		"node.drivers={iscsi}":         "/node/drivers",
 		"storageClasses.a.replicas=3":  "/storageClasses/a",
 		"node.kubeletDir=var/kubelet/": "/node/kubeletDir",
+		"cluster.disksBelow=mnt":       "/cluster/disksBelow",
+		"cluster.network=10.0.0.1":     "/cluster/network",
+		"cluster.forgetAfter=10":       "/cluster/forgetAfter",
+		"gateways.in=systemd":          "/gateways/in",
+		"shares.clients={a;b}":         "/shares/clients",
 	} {
 		if out, err := l.Try("helm template" + chart + required + " --set '" + values + "'"); err == nil || !strings.Contains(out, place) {
 			t.Errorf("%s is not refused with %s: %.300s", values, place, out)
 		}
 	}
+}
+
+// `helm upgrade --reuse-values` has only the keys of the last release. They must yield the pods of that release.
+func TestChartWithReleasedValues(t *testing.T) {
+	l := lab.New(t)
+	l.Run(`git -C "$repository" archive 6629a542:deploy/kubernetes csi | tar -x
+		cp -r` + chart + ` new; cp csi/values.yaml new/`)
+	const pods = required + " | grep -E '^kind:|image:|hostPath|--in-container'"
+	released := regexp.QuoteMeta(l.Run("helm template csi" + pods))
+	l.Want(released, "helm template new"+pods)
+	l.Want(released, "helm template --set shares.enabled=false"+chart+pods)
 }
 
 // The tests run the sidecars that the chart names.

@@ -68,8 +68,8 @@ func (c cluster) startKubernetes(withoutControllers string) {
 		kubectl config set-credentials admin --token secret
 		kubectl config set-context lab --cluster lab --user admin
 		kubectl config use-context lab`)
-	c.Start("kube-apiserver", `kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 0.0.0.0 --secure-port 443 \
-		--advertise-address `+lab.Address+` \
+	c.Start("kube-apiserver", `kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 0.0.0.0 \
+		--secure-port 443 --advertise-address `+lab.Address+` \
 		--service-cluster-ip-range `+serviceAddress+`/24 --tls-cert-file kube.crt --tls-private-key-file kube.key --token-auth-file tokens \
 		--service-account-issuer lab --service-account-key-file kube.crt --service-account-signing-key-file kube.key \
 		--authorization-mode RBAC --allow-privileged --disable-admission-plugins TaintNodesByCondition --kubelet-preferred-address-types InternalIP`)

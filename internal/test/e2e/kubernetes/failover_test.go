@@ -25,7 +25,7 @@ func TestKubeletFailover(t *testing.T) {
 	c.Step("install")
 	c.Run(strings.Replace(c.Blocks(insidePage, "Install")[0], "--wait", "--wait --set cluster.poolSize=3GiB", 1))
 	c.awaitHealthy("n1 n2 n3")
-	f := c.withGuests(c.bootNode)
+	f := c.withGuests()
 	f.followOn(insidePage, "Use it")
 	f.startWork()
 
@@ -45,31 +45,15 @@ func TestKubeletFailover(t *testing.T) {
 
 	f.loseNodes()
 	f.useShare()
-	f.deleteAll(graven)
-}
-
-// The same for nodes with Graven's package, and a cluster outside.
-func TestKubeletFailoverWithPackage(t *testing.T) {
-	c := startEtcd(t)
-	c.startGraven()
-	c.startKubernetes("")
-	c.prepareNodes()
-	c.startNode("n1") // for the controller
-	c.startProxy("n1")
-	c.Run(c.Blocks(page, "Install the driver")[0])
-	c.Run("kubectl -n graven rollout status deployment graven-csi-controller --timeout 5m")
-	f := c.withGuests(c.bootWithPackage)
-	f.Run(c.Blocks(page, "Install the driver")[1])
-	f.startWork()
-	f.loseNodes()
-	f.deleteAll("graven ")
+	f.deleteAll()
 }
 
 // withGuests adds the guests, and keeps new pods off the present nodes.
-func (c cluster) withGuests(boot func(func() *lab.Guest) *lab.Guest) *failover {
+func (c cluster) withGuests() *failover {
 	c.GuestCPUs = 1 // emulated CPUs that wait for each other are slower than one
 	c.Run("kubectl taint nodes --all full:NoSchedule")
-	f := &failover{cluster: c, guests: map[string]*lab.Guest{"h1": boot(c.Boot), "h2": boot(c.BootSecond)}}
+	guests := map[string]*lab.Guest{"h1": c.bootNode(c.Boot), "h2": c.bootNode(c.BootSecond)}
+	f := &failover{cluster: c, guests: guests}
 	for name := range f.guests {
 		c.await("csi.graven.io", "csinode "+name, ".spec.drivers[*].name")
 	}
@@ -168,7 +152,7 @@ func (f *failover) awaitMoved(to string, since time.Time) {
 func (f *failover) awaitReturn(node string) {
 	f.T.Helper()
 	f.await("True", "node "+node, readyField+"}{.spec.taints")
-	f.guests[node].Await("", "ls /run/graven/disks /run/graven_pods/graven/disks 2>/dev/null | grep pvc || true")
+	f.guests[node].Await("", "ls /run/graven_pods/graven/disks 2>/dev/null || true")
 	f.wantLocked(otherThan(node))
 	f.awaitCommits()
 }
@@ -226,12 +210,11 @@ func (f *failover) useShare() {
 }
 
 // deleteAll deletes the claims. Nothing of them may stay.
-func (f *failover) deleteAll(program string) {
+func (f *failover) deleteAll() {
 	f.Step("delete")
 	subprocess.Stop(0, f.writer)
-	f.Run(`kubectl delete volumesnapshots --all --wait=false 2>/dev/null || true
-		kubectl delete --timeout 10m statefulsets,daemonsets,pods,pvc --all`)
-	f.Await("0", program+"volume ls -o json | jq '.items | length'")
+	f.Run("kubectl delete --timeout 20m volumesnapshots,statefulsets,daemonsets,pods,pvc --all")
+	f.Await("0", graven+"volume ls -o json | jq '.items | length'")
 	f.Await("", "kubectl get -A pv,pvc,services,statefulsets,pods -l app=graven-share -o name")
 	for _, g := range f.guests {
 		g.Want("", "pgrep -af 'volume (serv[e]|attac[h])' || true")

@@ -7,7 +7,7 @@ import "testing"
 func TestKubeletWithPackage(t *testing.T) {
 	c := startCluster(t)
 	c.prepareNodes()
-	node := c.bootWithPackage(c.Boot)
+	node := c.bootWithPackage()
 
 	c.Step("install")
 	c.installSnapshots()

@@ -50,9 +50,9 @@ func (c cluster) bootNode(boot func() *lab.Guest) *lab.Guest {
 }
 
 // bootWithPackage is bootNode for a node whose gateways are services of the host.
-func (c cluster) bootWithPackage(boot func() *lab.Guest) *lab.Guest {
-	g := c.bootNode(boot)
-	name := g.Run("uname -n")
+func (c cluster) bootWithPackage() *lab.Guest {
+	const name = "h1"
+	g := c.bootNode(c.Boot)
 	c.Write("share/volume.env", "GRAVEN_API="+gravenAPI+"\nGRAVEN_TLS_CA=/etc/graven/ca.crt\n"+
 		"GRAVEN_TLS_CERT=/etc/graven/"+name+".crt\nGRAVEN_TLS_KEY=/etc/graven/"+name+".key\n")
 	c.Run(`graven ca issue client ` + name + ` --dir ca --out share --group gateways
