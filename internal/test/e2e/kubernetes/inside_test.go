@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -174,7 +175,8 @@ func TestKubeletInstallation(t *testing.T) {
 		graven cluster init --kit /tmp/site.kit --passphrase-file /tmp/words --etcd-port 7078 \
 			--address 10.0.0.13 --pool-size 1GiB' <site.kit`)
 	c.awaitHealthy("n1 n2 n3")
-	c.nodes["n1"].Await(c.Run("cat default.key"), "cat /var/lib/graven-kubernetes/settings/master-keys/default.key")
+	key := regexp.QuoteMeta(c.Run("cat default.key"))
+	c.nodes["n1"].Await(key, "cat /var/lib/graven-kubernetes/settings/master-keys/default.key")
 }
 
 func (c inside) checkDashboard() {
