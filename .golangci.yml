@@ -1,5 +1,5 @@
 # Rules that an off-the-shelf linter knows. Our own are in internal/test/lint.
-# The binary is built from tools/lint, so its version is pinned there.
+# tools/lint/go.mod pins the version. Choose one that conda-forge has, or the gate has to build it.
 version: "2"
 
 run:

@@ -12,13 +12,13 @@ COMMIT  ?= $(shell git rev-parse --verify --quiet HEAD 2>/dev/null || echo unkno
 DATE    ?= $(shell git log -1 --format=%cI 2>/dev/null || echo unknown)
 LDFLAGS = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
 
-# Go builds these on first use, and keeps them in its cache. golangci-lint takes minutes.
+# Go builds these on first use, and keeps them in its cache.
 tool = go tool -modfile=$(CURDIR)/tools/$(1)/go.mod
 GOFUMPT := $(call tool,.) gofumpt
 GOTESTSUM := $(call tool,.) gotestsum
-LINT := $(call tool,lint) golangci-lint
 ACTIONLINT := $(call tool,workflows) actionlint
 NFPM := "$$($(call tool,packages) -n nfpm)"
+LINT := $(TOOLS)/lint/bin/golangci-lint
 LINUX_VERSION := 6.12
 LINUX := $(TOOLS)/linux-$(LINUX_VERSION)
 DEBIAN := $(TOOLS)/debian-12
@@ -240,7 +240,7 @@ vet: ## go vet
 	go vet ./...
 
 .PHONY: lint
-lint: ## golangci-lint
+lint: $(LINT) ## golangci-lint
 	$(HASTY) $(LINT) run ./...
 
 .PHONY: script-lint
@@ -249,7 +249,7 @@ script-lint: $(OXLINT) ## lint shell scripts, JavaScript and TypeScript
 	$(OXLINT) --deny-warnings web/static $(addprefix $(CLIENT)/,src test examples)
 
 .PHONY: tools-check
-tools-check: ## test and lint the modules below tools
+tools-check: $(LINT) ## test and lint the modules below tools
 	@export $(HASTY); status=0; for module in tools tools/compat tools/bench/peers; do \
 		($(call gotest,$${module##*/},env -C $$module,,./...)) || status=1; \
 		env -C $$module $(LINT) run ./... || status=1; \
@@ -389,12 +389,22 @@ kubelettest: prereqs packages chart $(DEBIAN) $(KUBERNETES) $(SIDECARS) $(POSTGR
 ##### Tools
 
 .PHONY: tools
-tools: $(REDOCLY) $(TSC) $(LINUX) ## build or fetch the linters, and the kernel of the virtual machines
-	@$(HASTY) $(LINT) version
+tools: $(LINT) $(REDOCLY) $(TSC) $(LINUX) ## build or fetch the linters, and the kernel of the virtual machines
 
 .PHONY: $(PASSED)
 $(PASSED):
 	@go build -o $@ ./internal/test/passed/passed
+
+# Building the linter takes three times as long as linting, so conda-forge's build of the same version comes first.
+$(LINT): tools/lint/go.mod
+	@rm -rf $(TOOLS)/lint
+	@version=$$(awk '$$1 ~ /golangci-lint\/v2$$/ { print substr($$2, 2) }' $<); \
+	if ! command -v micromamba >/dev/null || ! micromamba create --quiet --yes --prefix $(TOOLS)/lint \
+		--override-channels --channel conda-forge golangci-lint=$$version >/dev/null; then \
+		echo "building golangci-lint $$version, once: this takes minutes"; \
+		$(HASTY) go build -C tools/lint -o $(@D)/ tool; \
+	fi
+	@touch $@
 
 $(LINUX): tools/vm/kernel
 	@mkdir -p $(TOOLS)
@@ -423,7 +433,7 @@ $(KUBERNETES): tools/kubernetes.yaml
 
 $(SIDECARS): tools/sidecars/go.mod
 	@echo "building Kubernetes' sidecars, once: this takes minutes"
-	cd tools/sidecars && $(HASTY) CGO_ENABLED=0 go build -ldflags '-s -w' -o $@/ tool
+	cd tools/sidecars && $(HASTY) CGO_ENABLED=0 go build -gcflags all=-dwarf=false -ldflags '-s -w' -o $@/ tool
 	install -D -m 644 -t $@/definitions "$$(go list -C tools/sidecars -m -f '{{.Dir}}' github.com/kubernetes-csi/external-snapshotter/client/v8)"/config/crd/*
 	@touch $@
 

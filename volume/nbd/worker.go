@@ -110,6 +110,8 @@ func (c *conn) writeFollows() bool {
 }
 
 // leave returns a request that takes time. If others have begun, it is left to the next worker.
+//
+//nolint:unparam // its callers return its results
 func (w *worker) leave(r *request, code Code) (*request, Code, error) {
 	if w.pending() == 0 {
 		return r, code, nil

@@ -95,7 +95,7 @@ func (t *Transit) unwrap(ctx context.Context, name, volumeID, sealed string) ([]
 }
 
 func (t *Transit) call(ctx context.Context, operation, name string, in texts) (texts, error) {
-	failed := func(kind error, why string) (texts, error) {
+	failed := func(kind error, why string) (texts, error) { //nolint:unparam // the results of call
 		why = words.Clip(strings.Join(strings.Fields(why), " "), 200)
 		err := fmt.Errorf("the key service at %s does not %s with master key %s: %s", t.mount, operation, name, why)
 		return texts{}, fault.Mark(err, kind)
