@@ -23,6 +23,12 @@ type events struct {
 	kube *kube.Client
 	log  *slog.Logger
 	open map[string]*problem // by reason
+	// isClear has the reasons that are known to have no event. The pod's former container may have left any.
+	isClear map[string]bool
+}
+
+func newEvents(k *kube.Client, log *slog.Logger) *events {
+	return &events{kube: k, log: log, open: map[string]*problem{}, isClear: map[string]bool{}}
 }
 
 type problem struct {
@@ -35,13 +41,10 @@ func (e *events) note(ctx context.Context, pod *kube.Pod, reason string, err err
 	p, now := e.open[reason], time.Now()
 	if err == nil {
 		delete(e.open, reason)
-		if p != nil && !p.told.IsZero() {
-			_ = e.kube.Delete(ctx, e.kube.Own("v1", "events", eventName(pod, reason))) // else it expires
+		if pod != nil && !e.isClear[reason] {
+			e.isClear[reason] = e.kube.Delete(ctx, e.kube.Own("v1", "events", eventName(pod, reason))) == nil
 		}
 		return
-	}
-	if e.open == nil {
-		e.open = map[string]*problem{}
 	}
 	if p == nil {
 		p = &problem{since: now}
@@ -56,11 +59,21 @@ func (e *events) note(ctx context.Context, pod *kube.Pod, reason string, err err
 	if pod == nil || now.Sub(p.since) < lasting || !isNew && now.Sub(p.told) < tellAgain {
 		return
 	}
+	e.isClear[reason] = false
 	if err := e.tell(ctx, pod, reason, p, now); err != nil {
 		e.log.Debug("can't write an event", "err", err)
 		return
 	}
 	p.told = now
+}
+
+// end deletes the events of a pod that stops. Kubernetes would keep them for an hour.
+func (e *events) end(ctx context.Context, pod *kube.Pod) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // a node that shuts down does not wait
+	defer cancel()
+	for reason := range e.open {
+		e.note(ctx, pod, reason, nil)
+	}
 }
 
 func eventName(pod *kube.Pod, reason string) string {

@@ -51,7 +51,7 @@ type Options struct {
 // Pod is this pod.
 type Pod struct {
 	Options
-	events   events
+	events   *events
 	api      *openapi.ClientWithResponses
 	ask      string
 	refused  error             // why the last join has failed
@@ -67,7 +67,7 @@ type Pod struct {
 
 // New returns a pod that does nothing yet.
 func New(o Options) *Pod {
-	return &Pod{Options: o, events: events{kube: o.Kube, log: o.Logger}, removing: map[string]string{}}
+	return &Pod{Options: o, events: newEvents(o.Kube, o.Logger), removing: map[string]string{}}
 }
 
 // Run keeps the host in the cluster until ctx ends. It then returns as soon as the host's services may stop.
@@ -76,7 +76,9 @@ func (p *Pod) Run(ctx context.Context) {
 		p.note(ctx, "NotServing", p.round(ctx))
 		_ = wait.Sleep(ctx, pause) // the loop looks at ctx
 	}
-	p.awaitTurn(context.WithoutCancel(ctx))
+	ctx = context.WithoutCancel(ctx)
+	p.awaitTurn(ctx)
+	p.events.end(ctx, p.self)
 }
 
 func (p *Pod) note(ctx context.Context, reason string, err error) {

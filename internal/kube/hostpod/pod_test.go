@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/gravenio/graven/internal/hosts/hosttest"
 	"github.com/gravenio/graven/internal/hosts/machine"
@@ -28,7 +29,8 @@ type scene struct {
 	k        *kubetest.API
 	commands []string
 	failure  error
-	isSafe   atomic.Bool // one host may go down
+	isSafe   atomic.Bool            // one host may go down
+	daemon   atomic.Pointer[string] // the answer about d4, in JSON; nil for a failure
 }
 
 func newScene(t *testing.T) *scene {
@@ -42,8 +44,12 @@ func newScene(t *testing.T) *scene {
 		s.k.Set("pods/"+node, `{spec: {nodeName: `+node+`},
   metadata: {annotations: {graven.io/host: '{"holds": "nothing"}'}}}`)
 	}
-	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
+		if strings.HasSuffix(r.URL.Path, "/d4") {
+			s.answerForD4(w)
+			return
+		}
 		reason := map[bool]string{false: "a volume is degraded"}[s.isSafe.Load()]
 		fmt.Fprintf(w, `{"maintenance": {"reason": %q}}`, reason) // also passes for a daemon
 	}))
@@ -59,6 +65,14 @@ func newScene(t *testing.T) *scene {
 		},
 	})
 	return s
+}
+
+func (s *scene) answerForD4(w http.ResponseWriter) {
+	if text := s.daemon.Load(); text != nil {
+		fmt.Fprint(w, *text)
+		return
+	}
+	w.WriteHeader(http.StatusInternalServerError)
 }
 
 // want checks an outcome, and the commands since the last check.
@@ -159,4 +173,30 @@ func TestTurnIsAMaintenance(t *testing.T) {
 
 	s.failure = errors.New("n2 is in maintenance")
 	s.want(s.takeTurn(t.Context()), "n2 is in", "maintenance n1 --for 15m", "maintenance n1 --end")
+}
+
+func TestOnlyTheHostOfADeletedNodeIsGivenUp(t *testing.T) {
+	s := newScene(t)
+	s.ForgetAfter = time.Hour
+	up := manager.Listed{State: manager.StateUp}
+	lost := manager.Listed{Name: "h4", Daemon: "d4", State: manager.StateDown}
+	forget := func(hosts ...manager.Listed) error {
+		return steward{Pod: s.Pod, hosts: manager.Cluster{Hosts: hosts}}.forget(t.Context())
+	}
+	setDown := func(node string, since time.Duration) {
+		s.daemon.Store(new(fmt.Sprintf(`{"labels": {%q: %q}, "down_since": %q}`,
+			nodeLabel, node, time.Now().Add(-since).Format(time.RFC3339))))
+	}
+
+	s.want(forget(up, up, up, lost), "read the daemon of host h4")
+	setDown("n4", time.Minute)
+	s.want(forget(up, up, up, lost), "")
+	setDown("", 2*time.Hour) // it is outside Kubernetes
+	s.want(forget(up, up, up, lost), "")
+	setDown("n4", 2*time.Hour)
+	s.want(forget(up, up, lost), "")
+	s.k.Set("nodes/n4", "spec: {}")
+	s.want(forget(up, up, up, lost), "")
+	s.k.Remove("nodes/n4")
+	s.want(forget(up, up, up, lost), "", "remove h4 --lost")
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/hosts/seats"
 	"github.com/gravenio/graven/internal/kube"
+	"github.com/gravenio/graven/openapi"
 )
 
 // steward is the pod that acts for the whole cluster, during one round. Two stewards at once only repeat work.
@@ -174,8 +175,8 @@ func (s steward) giveSecrets(ctx context.Context) (first error) {
 // forget gives up the hosts whose nodes were deleted, once others can take their place. The command refuses that if it
 // could lose data.
 func (s steward) forget(ctx context.Context) (err error) {
-	isAway := func(h manager.Listed) bool { return h.State != manager.StateUp }
-	up := slices.DeleteFunc(slices.Clone(s.hosts.Hosts), isAway)
+	isNotUp := func(h manager.Listed) bool { return h.State != manager.StateUp }
+	up := slices.DeleteFunc(slices.Clone(s.hosts.Hosts), isNotUp)
 	if s.ForgetAfter == 0 || len(up) < leastHosts {
 		return nil
 	}
@@ -189,6 +190,9 @@ func (s steward) forget(ctx context.Context) (err error) {
 
 func (s steward) forgetIfDeleted(ctx context.Context, h manager.Listed) error {
 	d, err := s.daemon(ctx, h.Daemon)
+	if err != nil && !openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return fmt.Errorf("read the daemon of host %s, which is down: %w", h.Name, err)
+	}
 	name := cmp.Or(d.Labels[nodeLabel], s.removing[h.Name])
 	if name == "" || err == nil && (d.DownSince == nil || time.Since(*d.DownSince) < s.ForgetAfter) {
 		return nil // a host without the label is outside Kubernetes

@@ -18,7 +18,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// A host takes its turn to go down by a maintenance, of which the cluster has one at a time.
+// A host begins a maintenance before it goes down. The cluster allows one at a time, so the hosts take turns.
 
 const (
 	// maintenanceMark says that a pod has begun the host's maintenance, and not an operator.
