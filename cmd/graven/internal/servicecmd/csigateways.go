@@ -22,8 +22,8 @@ func newCSIGateways(a *ui.App) *cobra.Command {
 		Use:   "gateways",
 		Short: "Run the gateways and keepers of this node, in a pod",
 		Long: `Run the gateways and the keepers of this node's disks, in place of systemd. The
-pod shares /run with that of ` + "`graven csi node --gateways-in-pod`" + `. While this
-process is away, the disks wait, and its successor continues them.
+pod shares /run with that of ` + "`graven csi node --gateways-in-pod`" + `. If this
+process ends, the disks' I/O waits until the next one has started.
 
 Half of the container's memory limit is the gateways' --memory-budget. The other
 half is for the memory that is beyond that budget.`,
