@@ -1,11 +1,17 @@
 package disk
 
-import "golang.org/x/sys/unix"
+import (
+	"os"
+	"regexp"
 
-// TryKVM returns QEMU's option for KVM, or "" if the user has no KVM. If KVM does not work, QEMU
-// takes the next -accel of its command line.
+	"golang.org/x/sys/unix"
+)
+
+// TryKVM returns QEMU's option for KVM, or "" if the user has no KVM. If KVM does not start, QEMU takes the next
+// -accel of its command line. A KVM without the CPU's support, such as PVM, starts, but can't run an ordinary kernel.
 func TryKVM() string {
-	if unix.Access("/dev/kvm", unix.R_OK|unix.W_OK) != nil {
+	cpus, _ := os.ReadFile("/proc/cpuinfo") // without it, QEMU emulates
+	if unix.Access("/dev/kvm", unix.R_OK|unix.W_OK) != nil || !regexp.MustCompile(`\b(vmx|svm)\b`).Match(cpus) {
 		return ""
 	}
 	return "-accel kvm"
