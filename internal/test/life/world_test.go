@@ -34,7 +34,8 @@ type world struct {
 	users map[string]*user
 	admin *user
 	csi   *grpc.ClientConn // of a controller with ann's rights
-	used  sync.Map         // the kinds of jobs, the operations and the CSI calls that have succeeded
+	nfs   nfsServers
+	used  sync.Map // the kinds of jobs, the operations and the CSI calls that have succeeded
 
 	program string // the path of graven; "" under -short
 }
@@ -91,6 +92,7 @@ func newWorld(t *testing.T) *world {
 func (w *world) startController(t *testing.T) {
 	ann, quiet := w.users["ann"], slog.New(slog.DiscardHandler)
 	c := &csi.Controller{API: ann.api, Cluster: "graven", MaxSize: 1 << 40, Volumes: ann.Manager, Logger: quiet}
+	c.Shares = &w.nfs
 	ln := get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	t.Cleanup(wait.Background(t.Context(), func(ctx context.Context) {
 		if err := csi.Serve(ctx, ln, csi.Options{Controller: c, Logger: quiet}); err != nil {

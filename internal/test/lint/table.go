@@ -147,8 +147,8 @@ func Table() []Package {
 		{Path: "internal/test/life", Harness: true, Imports: []string{
 			".", "apiclient", "csi", "internal/apicall", "internal/freeze", "internal/test/await", "internal/test/disk",
 			"internal/test/e2e", "internal/test/mutate", "internal/test/testcluster", "internal/test/testseed",
-			"internal/volumes/masterkey", "internal/volumes/schedule", "internal/volumes/targetfile", "openapi",
-			"volume/manage", "volume/nbd",
+			"internal/volumes/claim", "internal/volumes/masterkey", "internal/volumes/schedule",
+			"internal/volumes/targetfile", "openapi", "volume/manage", "volume/nbd",
 		}},
 		// A control plane and agents in a test's process.
 		{Path: "internal/test/testcluster", Harness: true, Imports: []string{
