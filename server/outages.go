@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -167,12 +168,24 @@ func (o *outage) domain(all []*store.Daemon) string {
 
 // steps says what to do about the outage. lost is a volume whose gateway went with it, or "".
 func (o *outage) steps(severity openapi.Severity, lost string) steps {
-	var on []string
+	var hosts, nodes []string
 	for _, d := range o.daemons {
-		on = append(on, hostLabel(d))
+		if node := d.Labels[labels.Node]; node != "" {
+			nodes = append(nodes, node)
+		} else {
+			hosts = append(hosts, hostLabel(d))
+		}
 	}
-	slices.Sort(on)
-	out := steps{do("systemctl start graven-agent", "on "+some(slices.Compact(on)))}
+	slices.Sort(hosts)
+	slices.Sort(nodes)
+	var out steps
+	if hosts != nil {
+		out = append(out, do("systemctl start graven-agent", "on "+some(slices.Compact(hosts))))
+	}
+	if nodes != nil {
+		out = append(out, do("kubectl get pods -A -l app=graven-host -o wide",
+			"shows the pod on "+some(nodes)+"; a node without one lacks its label"))
+	}
 	if lost != "" {
 		out = append(out, do("graven volume takeover "+lost, "on another host, to start its guest there"))
 	}

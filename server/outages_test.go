@@ -88,3 +88,14 @@ func TestAdviceForALostHost(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceForAHostInAPod(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	daemons := secondHostDown(now)
+	daemons[1].Labels = map[string]string{"kubernetes-node": "n2"}
+	first := incidentsOf(daemonAlarms(daemons[1]), daemons, true, now)[0].Steps[0]
+	if !strings.HasPrefix(first.Command, "kubectl get pods") || !strings.Contains(first.Purpose, "n2") {
+		t.Errorf("the first step is %+v", first)
+	}
+}

@@ -7,6 +7,9 @@ import (
 	"github.com/gravenio/graven/internal/files/textfile"
 )
 
+// Node is the label of an agent that runs in a pod. It has the name of the pod's node.
+const Node = "kubernetes-node"
+
 // Parse parses arguments with one or several KEY=VALUE. Labels have no commas or spaces; the server checks the other characters.
 func Parse(args []string) (map[string]string, error) {
 	var labels map[string]string

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/moby/sys/mountinfo"
 
@@ -28,24 +27,21 @@ func (p *Pod) disks() (dirs []string, _ error) {
 	}
 	if err == nil && len(dirs) == 0 {
 		err = fault.WithHint(fmt.Errorf("node %s has no disk below %s", p.self.Spec.NodeName, p.DisksBelow),
-			"mount an empty file system at a folder such as %s", filepath.Join(p.DisksBelow, "disk1"))
+			"mount its disks; a new one is an empty file system at a folder such as %s",
+			filepath.Join(p.DisksBelow, "disk1"))
 	}
 	return dirs, err
 }
 
-// addDisks adds an empty disk that has been mounted since the join. That restarts the agent, so it takes a turn.
-// A disk that an operator has removed is still a store disk, and stays out.
+// addDisks adds an empty disk that has been mounted since the join, also in the place of a former disk. That restarts
+// the agent, so it takes a turn. A disk that an operator has removed is still a store disk, and stays out.
 func (p *Pod) addDisks(ctx context.Context) error {
 	mounted, err := p.disks()
 	if err != nil {
 		return err
 	}
-	used, err := p.Host.Machine.StoreDirs()
-	if err != nil {
-		return err
-	}
 	for _, dir := range mounted {
-		if slices.Contains(used, dir) || machine.IsStoreDisk(dir) {
+		if machine.IsStoreDisk(dir) {
 			continue
 		}
 		if _, err := p.Host.Machine.ExamineDisk(dir); err != nil {

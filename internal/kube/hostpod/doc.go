@@ -8,7 +8,7 @@
 // reads the reports again, so two pods never found a cluster each.
 //
 // Any other pod asks for a token, and joins. So does a pod whose node has lost its folder or its address, and takes
-// its former place. No pod deletes data.
+// its former place, unless that is on another node that exists. No pod deletes data.
 //
 // One member is the steward. It issues the tokens, renews the driver's Secret, hands the operator's Secrets to the
 // cluster, and gives up the hosts whose nodes were deleted.

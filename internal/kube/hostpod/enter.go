@@ -19,11 +19,7 @@ import (
 	"github.com/gravenio/graven/internal/labels"
 )
 
-const (
-	invitations = "graven-invitations"
-	// nodeLabel has the name of an agent's node.
-	nodeLabel = "kubernetes-node"
-)
+const invitations = "graven-invitations"
 
 // invitation is the steward's answer to a pod.
 type invitation struct {
@@ -146,7 +142,7 @@ func (p *Pod) move(ctx context.Context) error {
 	if err == nil && i == nil {
 		err = fmt.Errorf("this node's address has changed from %s to %s, and the cluster has not admitted it again",
 			p.host.Address, address)
-		return fault.WithHint(err, "most of the members must be up at their former addresses")
+		return cmp.Or(p.refused, fault.WithHint(err, "most of the members must be up at their former addresses"))
 	}
 	if err != nil {
 		return err
@@ -173,7 +169,9 @@ func (p *Pod) setupFlags(disks []string) ([]string, error) {
 	}
 	of := p.node.Metadata
 	for _, label := range [][2]string{
-		{nodeLabel, of.Name}, {"zone", of.Labels["topology.kubernetes.io/zone"]}, {"rack", of.Labels["graven.io/rack"]},
+		{labels.Node, of.Name},
+		{"zone", of.Labels["topology.kubernetes.io/zone"]},
+		{"rack", of.Labels["graven.io/rack"]},
 	} {
 		if label[1] != "" && labels.IsValue(label[1]) {
 			flags = append(flags, "--label", label[0]+"="+label[1])

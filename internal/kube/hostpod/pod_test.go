@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -19,6 +20,7 @@ import (
 	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/kube/kubetest"
+	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -181,11 +183,11 @@ func TestOnlyTheHostOfADeletedNodeIsGivenUp(t *testing.T) {
 	up := manager.Listed{State: manager.StateUp}
 	lost := manager.Listed{Name: "h4", Daemon: "d4", State: manager.StateDown}
 	forget := func(hosts ...manager.Listed) error {
-		return steward{Pod: s.Pod, hosts: manager.Cluster{Hosts: hosts}}.forget(t.Context())
+		return steward{Pod: s.Pod, hosts: manager.Cluster{Hosts: hosts}}.tendPodless(t.Context())
 	}
 	setDown := func(node string, since time.Duration) {
 		s.daemon.Store(new(fmt.Sprintf(`{"labels": {%q: %q}, "down_since": %q}`,
-			nodeLabel, node, time.Now().Add(-since).Format(time.RFC3339))))
+			labels.Node, node, time.Now().Add(-since).Format(time.RFC3339))))
 	}
 
 	s.want(forget(up, up, up, lost), "read the daemon of host h4")
@@ -194,9 +196,31 @@ func TestOnlyTheHostOfADeletedNodeIsGivenUp(t *testing.T) {
 	setDown("", 2*time.Hour) // it is outside Kubernetes
 	s.want(forget(up, up, up, lost), "")
 	setDown("n4", 2*time.Hour)
-	s.want(forget(up, up, lost), "")
+	s.want(forget(up, up, lost), "only 2 hosts are up")
 	s.k.Set("nodes/n4", "spec: {}")
-	s.want(forget(up, up, up, lost), "")
+	s.want(forget(up, up, up, lost), "node n4 has no pod")
 	s.k.Remove("nodes/n4")
 	s.want(forget(up, up, up, lost), "", "remove h4 --lost")
+}
+
+func TestNoNodeTakesThePlaceOfAnotherThatExists(t *testing.T) {
+	s := newScene(t)
+	down := manager.Listed{Name: "h4", Daemon: "d4", State: manager.StateDown, Address: netip.IPv6Loopback()}
+	wantRefusal := func(node, text string) {
+		t.Helper()
+		asking := peer{report: report{Name: "h4"}, node: node}
+		i := steward{Pod: s.Pod, hosts: manager.Cluster{Hosts: []manager.Listed{down}}}.answer(t.Context(), asking)
+		if !strings.Contains(i.Refusal, text) {
+			t.Errorf("%s gets %+v, want %q", node, i, text)
+		}
+	}
+	const invites = "not part of a cluster" // the scene has no cluster that could issue the token
+
+	wantRefusal("n5", "read the daemon")
+	s.daemon.Store(new(`{"labels": {"kubernetes-node": "n4"}}`))
+	s.k.Set("nodes/n4", "spec: {}")
+	wantRefusal("n5", "the host is on node n4")
+	wantRefusal("n4", invites)
+	s.k.Remove("nodes/n4")
+	wantRefusal("n5", invites)
 }

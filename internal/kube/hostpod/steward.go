@@ -4,22 +4,18 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/hosts/seats"
 	"github.com/gravenio/graven/internal/kube"
-	"github.com/gravenio/graven/openapi"
 )
 
 // steward is the pod that acts for the whole cluster, during one round. Two stewards at once only repeat work.
@@ -52,7 +48,7 @@ func (p *Pod) govern(ctx context.Context) {
 		{"NoDriverSecret", s.keepDriverSecret},
 		{"NoServiceName", s.addNames},
 		{"SecretRefused", s.giveSecrets},
-		{"HostNotRemoved", s.forget},
+		{"HostWithoutPod", s.tendPodless},
 	} {
 		var err error
 		if isSteward {
@@ -69,45 +65,6 @@ func (s steward) store(ctx context.Context, name string, was, files map[string][
 	}
 	secret := kube.New("v1", "Secret", kube.Meta{Name: name}, kube.Fields{"data": files})
 	return s.Kube.Apply(ctx, s.Kube.Own("v1", "secrets", name), secret)
-}
-
-// invite answers each pod that asks for a token.
-func (s steward) invite(ctx context.Context) error {
-	was, err := s.secret(ctx, invitations)
-	if err != nil {
-		return err
-	}
-	answers := map[string][]byte{}
-	for _, asking := range s.all {
-		var i invitation
-		if asking.Ask == "" || asking.Holds == claim || asking.pod == s.Name {
-			continue
-		}
-		if json.Unmarshal(was[asking.pod], &i) != nil || i.Ask != asking.Ask {
-			i = s.answer(ctx, asking)
-		}
-		if answers[asking.pod], err = json.Marshal(i); err != nil {
-			return err
-		}
-	}
-	return s.store(ctx, invitations, was, answers)
-}
-
-func (s steward) answer(ctx context.Context, asking peer) invitation {
-	i := invitation{Ask: asking.Ask}
-	if other, ok := s.all.of(s.report.Authority, asking.Name); ok && other.node != asking.node {
-		i.Refusal = fmt.Sprintf("the nodes %s and %s both have the host name %s: rename one",
-			other.node, asking.node, asking.Name)
-		return i
-	}
-	i.Returns = slices.ContainsFunc(s.hosts.Hosts, func(h manager.Listed) bool {
-		return h.Name == asking.Name && h.Address.IsValid()
-	})
-	issued, err := s.Host.InviteAgain(ctx, asking.Name) // it refuses the name of a host that is up
-	if i.Token = issued.Token; err != nil {
-		i.Refusal = err.Error()
-	}
-	return i
 }
 
 // keepDriverSecret writes the servers' URLs and the certificate of the controller and the gateways.
@@ -170,43 +127,4 @@ func (s steward) giveSecrets(ctx context.Context) (first error) {
 		}
 	}
 	return first
-}
-
-// forget gives up the hosts whose nodes were deleted, once others can take their place. The command refuses that if it
-// could lose data.
-func (s steward) forget(ctx context.Context) (err error) {
-	isNotUp := func(h manager.Listed) bool { return h.State != manager.StateUp }
-	up := slices.DeleteFunc(slices.Clone(s.hosts.Hosts), isNotUp)
-	if s.ForgetAfter == 0 || len(up) < leastHosts {
-		return nil
-	}
-	for _, h := range s.hosts.Hosts {
-		if _, hasPod := s.all.of(s.report.Authority, h.Name); h.State == manager.StateDown && !hasPod {
-			err = errors.Join(err, s.forgetIfDeleted(ctx, h))
-		}
-	}
-	return err
-}
-
-func (s steward) forgetIfDeleted(ctx context.Context, h manager.Listed) error {
-	d, err := s.daemon(ctx, h.Daemon)
-	if err != nil && !openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return fmt.Errorf("read the daemon of host %s, which is down: %w", h.Name, err)
-	}
-	name := cmp.Or(d.Labels[nodeLabel], s.removing[h.Name])
-	if name == "" || err == nil && (d.DownSince == nil || time.Since(*d.DownSince) < s.ForgetAfter) {
-		return nil // a host without the label is outside Kubernetes
-	}
-	if node, err := kube.Find[kube.Node](ctx, s.Kube, kube.Path("v1", "nodes", name)); node != nil || err != nil {
-		return err
-	}
-	s.Logger.Warn("giving up a host whose node was deleted", "host", h.Name, "node", name)
-	s.removing[h.Name] = name
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	if err := s.Cluster(ctx, "", "remove", h.Name, "--lost"); err != nil {
-		return fmt.Errorf("node %s was deleted, but its host can't be given up: %w", name, err)
-	}
-	delete(s.removing, h.Name)
-	return nil
 }
