@@ -4,14 +4,6 @@
 {{- $folder := required "cluster.folder is missing: upgrade with --reset-then-reuse-values" $cluster.folder }}
 {{- /* The subfolders of a node's folder, and where the package has them. */}}
 {{- $places := dict "settings" "/etc/graven" "agent" "/var/lib/graven" "etcd" "/var/lib/graven-etcd" "manager" "/var/lib/graven-manager" "logs" "/var/log/graven" "units" "/etc/systemd/system" }}
-{{- /* With other paths, each host would seem to have lost its data. */}}
-{{- range dig "spec" "template" "spec" "volumes" list (lookup "apps/v1" "DaemonSet" .Release.Namespace "graven-host") }}
-{{- if and (eq .name "agent") (ne (dir .hostPath.path) (clean $folder)) }}
-{{- fail (printf "cluster.folder is %s, but the nodes have their data in %s: keep that value" $folder (dir .hostPath.path)) }}
-{{- else if and (eq .name "disks") (ne .hostPath.path (clean $cluster.disksBelow)) }}
-{{- fail (printf "cluster.disksBelow is %q, but the nodes have their disks below %s: keep that value" $cluster.disksBelow .hostPath.path) }}
-{{- end }}
-{{- end }}
 # The hosts of the cluster. Nothing here deletes their folders, so the next installation finds them.
 apiVersion: apps/v1
 kind: DaemonSet
