@@ -44,8 +44,11 @@ func TestKubeletFailover(t *testing.T) {
 	f.wantRefused(upgradeInside+" --set gateways.in=host", "uses a volume")
 
 	f.loseNodes()
-	f.useShare()
-	f.deleteAll()
+	subprocess.Stop(0, f.writer)
+	f.deleteClaims(f.guests["h1"], f.guests["h2"])
+	for _, g := range f.guests {
+		g.Shutdown()
+	}
 }
 
 // withGuests adds the guests, and keeps new pods off the present nodes.
@@ -73,8 +76,7 @@ func (f *failover) psql() string {
 
 func (f *failover) startWork() {
 	f.Step("start the database and the share")
-	f.Run("kubectl apply -f - <<'END'\n" + f.Blocks(page, "Share a file system")[0] + "END")
-	f.Run("kubectl apply -f " + testdata + "clients.yaml")
+	f.startClients()
 	f.awaitRunning("db-0")
 	f.Run(f.psql() + " -c 'create table commits (n bigint primary key)'")
 	f.startCommits()
@@ -98,15 +100,6 @@ func (f *failover) awaitCommits() {
 	f.Await("", "(( $("+count+") >= "+f.Run(count)+" + 10 ))")
 }
 
-// awaitWrites waits until the client on a node syncs further writes, and returns its pod.
-func (f *failover) awaitWrites(node string) string {
-	f.T.Helper()
-	pod := f.podOn("default", "client", node)
-	last := "kubectl logs --tail 1 " + pod + " | cut -d ' ' -f 1"
-	f.Await("", "(( $("+last+") > "+f.Await(`\d+`, last)+" ))")
-	return pod
-}
-
 // wantLocked checks that the other node sees the file of a node's client, and can't take its lock.
 func (f *failover) wantLocked(node string) {
 	f.T.Helper()
@@ -124,11 +117,7 @@ func (f *failover) wantUndisturbed(node string) {
 	default:
 	}
 	f.await("0", "pod db-0", ".status.containerStatuses[0].restartCount")
-	pod := f.awaitWrites(node)
-	f.await("0", "pod "+pod, ".status.containerStatuses[0].restartCount")
-	f.T.Logf("the longest pause of the share's client on %s was %s s", node,
-		f.Run("kubectl logs "+pod+` |
-			awk 'last && $2 - last > most { most = $2 - last } { last = $2 } END { print most }'`))
+	f.wantClientUndisturbed(node)
 }
 
 // awaitMoved waits until database and share work on a node, and checks that they have each acknowledged write.
@@ -189,35 +178,4 @@ func (f *failover) loseNodes() {
 	f.Want("", inPod("db-0", "test ! -e /data/postgres/late")) // from a new mount
 	f.guests[first].Start()
 	f.awaitReturn(first)
-}
-
-// useShare expands the share, and restores a snapshot of it.
-func (f *failover) useShare() {
-	f.Step("expand and restore the share")
-	client := f.awaitWrites("h1")
-	f.Run(`kubectl patch pvc files -p '{"spec": {"resources": {"requests": {"storage": "20Gi"}}}}'`)
-	f.Run(inPod(client, "echo before >/share/mark; sync /share/mark"))
-	f.apply(`{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: restored},
-  spec: {storageClassName: graven, accessModes: [ReadWriteMany], resources: {requests: {storage: 20Gi}},
-    ` + f.snapshot("files") + `}}`)
-	f.Run(inPod(client, "echo after >/share/mark; sync /share/mark"))
-	f.apply(`{apiVersion: v1, kind: Pod, metadata: {name: reader}, spec: {restartPolicy: Never,
-  containers: [{name: cat, image: "localhost/graven:test", command: [cat, /share/mark],
-    volumeMounts: [{name: share, mountPath: /share}]}],
-  volumes: [{name: share, persistentVolumeClaim: {claimName: restored}}]}}`)
-	f.Await(`\s*20G`, inPod(client, "df -BG --output=size /share | tail -n 1"))
-	f.Await("before", "kubectl logs reader")
-}
-
-// deleteAll deletes the claims. Nothing of them may stay.
-func (f *failover) deleteAll() {
-	f.Step("delete")
-	subprocess.Stop(0, f.writer)
-	f.Run("kubectl delete --timeout 20m volumesnapshots,statefulsets,daemonsets,pods,pvc --all")
-	f.Await("0", graven+"volume ls -o json | jq '.items | length'")
-	f.Await("", "kubectl get -A pv,pvc,services,statefulsets,pods -l app=graven-share -o name")
-	for _, g := range f.guests {
-		g.Want("", "pgrep -af 'volume (serv[e]|attac[h])' || true")
-		g.Shutdown()
-	}
 }

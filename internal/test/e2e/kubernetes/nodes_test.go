@@ -77,6 +77,7 @@ func (c cluster) startProxy(asNode string) {
 	c.Start("kube-proxy", `kube-proxy --kubeconfig kubeconfig --proxy-mode nftables --masquerade-all --oom-score-adj 0 \
 		--conntrack-max-per-core 0 --conntrack-tcp-timeout-established 0 --conntrack-tcp-timeout-close-wait 0 \
 		--healthz-bind-address 127.0.0.1 --hostname-override `+asNode)
+	c.Await(".+", "nft list ruleset | grep default/kubernetes") // its first rules end connections to the API
 }
 
 // podOn returns the name of an app's pod on a node, once it has exactly one.
