@@ -17,7 +17,7 @@ import (
 // tendPodless tells of the hosts that are down and have no pod, and gives up those whose nodes were deleted.
 func (s steward) tendPodless(ctx context.Context) (err error) {
 	for _, h := range s.hosts.Hosts {
-		if _, hasPod := s.all.of(s.report.Authority, h.Name); h.State == manager.StateDown && !hasPod {
+		if h.State == manager.StateDown && !s.all.has(s.report.Authority, h.Name) {
 			err = errors.Join(err, s.tend(ctx, h))
 		}
 	}

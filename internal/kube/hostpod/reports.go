@@ -128,11 +128,9 @@ func (all peers) leading() string {
 	return ""
 }
 
-// of returns the pod of one of a cluster's hosts.
-func (all peers) of(authority, host string) (peer, bool) {
-	i := slices.IndexFunc(all, func(p peer) bool { return p.Authority == authority && strings.EqualFold(p.Name, host) })
-	if i < 0 {
-		return peer{}, false
-	}
-	return all[i], true
+// has reports whether one of a cluster's hosts has a pod.
+func (all peers) has(authority, host string) bool {
+	return slices.ContainsFunc(all, func(p peer) bool {
+		return p.Authority == authority && strings.EqualFold(p.Name, host)
+	})
 }

@@ -33,7 +33,7 @@ func (p *Pod) govern(ctx context.Context) {
 	}
 	hosts, _ := p.Host.List(ctx) // a cluster that does not work has no steward; checkUp reports it
 	i := slices.IndexFunc(hosts.Hosts, func(h manager.Listed) bool {
-		_, hasPod := all.of(p.report.Authority, h.Name)
+		hasPod := all.has(p.report.Authority, h.Name)
 		return hasPod && h.State == manager.StateUp && h.Seat == seats.Voter
 	})
 	s, isSteward := steward{p, all, hosts}, i >= 0 && hosts.Hosts[i].Name == p.host.Name
