@@ -1,4 +1,4 @@
-# Rules that an off-the-shelf linter knows. Our own are in internal/test/lint.
+# Rules that an off-the-shelf linter knows. Our own are in internal/test/lint. make fmt-check checks the format.
 # tools/lint/go.mod pins the version. Choose one that conda-forge has, or the gate has to build it.
 version: "2"
 
@@ -119,14 +119,6 @@ linters:
       # Arguments that a test's helpers always get alike are for the reader's sake.
       - path: _test\.go
         linters: [unparam]
-
-formatters:
-  enable:
-    - gofumpt
-  settings:
-    gofumpt:
-      module-path: github.com/gravenio/graven
-      extra-rules: false
 
 issues:
   max-issues-per-linter: 0

@@ -395,7 +395,7 @@ tools: $(LINT) $(REDOCLY) $(TSC) $(LINUX) ## build or fetch the linters, and the
 $(PASSED):
 	@go build -o $@ ./internal/test/passed/passed
 
-# Building the linter takes three times as long as linting, so conda-forge's build of the same version comes first.
+# Building the linter takes minutes, so conda-forge's build of the same version comes first.
 $(LINT): tools/lint/go.mod
 	@rm -rf $(TOOLS)/lint
 	@version=$$(awk '$$1 ~ /golangci-lint\/v2$$/ { print substr($$2, 2) }' $<); \
