@@ -31,10 +31,12 @@ func TestKubeletUpkeep(t *testing.T) {
 	c.awaitHealthy("n1 n2 n3")
 
 	c.Step("a replaced disk")
+	const working = graven + "daemon show n2 -o json | jq -er '.disks[1] | select(.error | not).disk_id'"
+	former := c.Run(working)
 	c.nodes["n2"].CutPower()
 	c.Run("rm -r n2/var/disks/b; mkdir n2/var/disks/b")
 	c.nodes["n2"].Start()
-	c.Await("1 3", graven+"daemon show n2 -o json | jq -r '[.disks[] | select(.error | not).number] | join(\" \")'")
+	c.Await(`\S+`, working+" | grep -v "+former)
 	c.awaitHealthy("n1 n2 n3")
 	check()
 
