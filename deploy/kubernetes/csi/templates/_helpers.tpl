@@ -16,7 +16,8 @@ securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true,
 
 {{/* Not empty if the controller takes snapshots, which the other options imply. */}}
 {{- define "graven.snapshots" -}}
-{{- $found := and (or (.Values.cluster).enabled .Values.snapshots.controller) (.Capabilities.APIVersions.Has "snapshot.storage.k8s.io/v1") -}}
+{{- $defined := or (hasKey .Subcharts "snapshot-controller") (.Capabilities.APIVersions.Has "snapshot.storage.k8s.io/v1") -}}
+{{- $found := and (or (.Values.cluster).enabled .Values.snapshots.controller) $defined -}}
 {{ if or .Values.snapshots.enabled .Values.snapshots.groups .Values.changedBlocks.enabled $found }}true{{ end }}
 {{- end }}
 

@@ -22,8 +22,9 @@ template:
           - sh
           - -ec
           # The records of its clients move with the volume, so the next server lets them reclaim their locks.
+          # An export without access hides that folder, or a pod that empties the share would delete them.
           - |
-            mkdir -p /export/lost+found/graven-nfs
+            mkdir -p /export/.graven-nfs
             printf %s "$CONFIGURATION" >/tmp/ganesha.conf
             exec ganesha.nfsd -F -L STDOUT -f /tmp/ganesha.conf -p /tmp/ganesha.pid
         env:
@@ -32,13 +33,17 @@ template:
               NFS_CORE_PARAM { Protocols = 4; Enable_UDP = false; Enable_NLM = false; Enable_RQUOTA = false; }
               NFSv4 {
                 Minor_Versions = 1, 2; Lease_Lifetime = 45; Grace_Period = 60; Only_Numeric_Owners = true;
-                RecoveryBackend = fs; RecoveryRoot = "/export/lost+found/graven-nfs";
+                RecoveryBackend = fs; RecoveryRoot = "/export/.graven-nfs";
               }
               NFS_KRB5 { Active_krb5 = false; }
               EXPORT {
                 Export_Id = 1; Path = /export; Pseudo = /share; Filesystem_Id = 1.1; SecType = sys; Squash = None;
                 FSAL { Name = VFS; }
                 CLIENT { Clients = {{ $shares.clients | default (list "*") | join ", " }}; Access_Type = RW; }
+              }
+              EXPORT {
+                Export_Id = 2; Path = "/export/.graven-nfs"; Pseudo = "/share/.graven-nfs"; Access_Type = None;
+                FSAL { Name = VFS; }
               }
         ports: [{name: nfs, containerPort: 2049}]
         startupProbe: {tcpSocket: {port: nfs}, periodSeconds: 2, timeoutSeconds: 10, failureThreshold: 300}

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -63,6 +64,15 @@ func TestChartWithReleasedValues(t *testing.T) {
 	released := regexp.QuoteMeta(l.Run("helm template csi" + pods))
 	l.Want(released, "helm template new"+pods)
 	l.Want(released, "helm template --set shares.enabled=false"+chart+pods)
+}
+
+// Tools such as Argo CD render the chart before Kubernetes has the definitions that the chart brings.
+func TestPackagedChartNeedsNoLookup(t *testing.T) {
+	l := lab.New(t)
+	l.Run(`"$repository"/deploy/kubernetes/package chart.tgz`)
+	const classes = "helm template chart.tgz" + required + ",cluster.enabled=true%s | sed -n 's/^kind: .*Class$/&/p'"
+	l.Want("kind: StorageClass\nkind: VolumeSnapshotClass", fmt.Sprintf(classes, ""))
+	l.Want("kind: StorageClass", fmt.Sprintf(classes, ",snapshots.controller=false"))
 }
 
 // The tests run the sidecars that the chart names.

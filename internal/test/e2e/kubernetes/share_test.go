@@ -34,6 +34,7 @@ func TestKubeletShare(t *testing.T) {
 		"! mount --mkdir -t nfs4 -o vers=4.1,addr="+address+" "+address+":/share /run/stranger")
 
 	c.Step("replace the server")
+	c.Run(inPod(client, "rm -rf /share/.[!.]* /share/.graven-nfs /share/lost+found")) // the locks must survive that
 	c.Run("kubectl -n graven delete pods -l app=graven-share --timeout 10m")
 	c.wantClientUndisturbed("h1")
 	c.Want("held", inPod(client, "flock -n -E 9 /share/"+client+".lock true || { (($? == 9)) && echo held; }"))
