@@ -111,7 +111,7 @@ func mountNFS(source, dir string) error {
 	conn, err := net.DialTimeout("tcp", net.JoinHostPort(address, strconv.Itoa(shares.Port)), 10*time.Second)
 	if err != nil {
 		return status.Errorf(codes.Unavailable, "the NFS server does not answer yet; "+
-			"look at the pods graven-share in the driver's namespace: %s", err)
+			"`kubectl describe statefulsets,pods -A -l app=graven-share` says why: %s", err)
 	}
 	_ = conn.Close() // nothing was written
 	if err := os.MkdirAll(dir, 0o750); err != nil {

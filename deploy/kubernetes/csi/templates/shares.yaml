@@ -7,6 +7,7 @@ metadata: {name: graven-share, namespace: {{ quote .Release.Namespace }}}
 template:
   spec:
     priorityClassName: system-cluster-critical
+    terminationGracePeriodSeconds: 90
     automountServiceAccountToken: false
     enableServiceLinks: false
     securityContext: {runAsUser: 0, runAsGroup: 0}
@@ -45,6 +46,15 @@ template:
                 Export_Id = 2; Path = "/export/.graven-nfs"; Pseudo = "/share/.graven-nfs"; Access_Type = None;
                 FSAL { Name = VFS; }
               }
+        # A drain evicts the node's clients together with the server, and they can't end without one. So the server goes
+        # on for a minute while it has connections: 0801 is its port, and 01 their state.
+        lifecycle:
+          preStop:
+            exec:
+              command:
+                - sh
+                - -c
+                - for i in $(seq 30); do grep -qs ':0801 [0-9A-F:]* 01 ' /proc/net/tcp* || break; sleep 2; done
         ports: [{name: nfs, containerPort: 2049}]
         startupProbe: {tcpSocket: {port: nfs}, periodSeconds: 2, timeoutSeconds: 10, failureThreshold: 300}
         volumeMounts: [{name: export, mountPath: /export}]

@@ -7,7 +7,8 @@ import (
 	"github.com/gravenio/graven/internal/test/lab"
 )
 
-// A share on a node that also keeps data: its server is replaced, and it is expanded, cloned, deleted and restored.
+// A share on a node that also keeps data: its server is replaced and evicted, and it is expanded, cloned, deleted and
+// restored.
 func TestKubeletShare(t *testing.T) {
 	c := startInside(t)
 	c.Step("install")
@@ -30,8 +31,10 @@ func TestKubeletShare(t *testing.T) {
 	c.Run(inPod(client, "echo before >/share/mark; sync /share/mark"))
 	g.Await(`[1-9]\d*`, `ls -l /proc/$(pgrep -nf 'volume serv[e]')/fd | grep -c /var/lib/graven/`) // its own copy
 	address := c.await(`\S+`, "pods -n graven -l app=graven-share", ".items[*].status.podIP")
+	// From the node's own network, the kernel would use the connection that it has.
 	g.Want(".*(No such file|denied|not permitted|does not exist).*",
-		"! mount --mkdir -t nfs4 -o vers=4.1,addr="+address+" "+address+":/share /run/stranger")
+		`! nsenter --net --uts --target "$(pgrep -of 'floc[k] 9')" \
+			mount --mkdir -t nfs4 -o vers=4.1,addr=`+address+" "+address+":/share /run/stranger")
 
 	c.Step("replace the server")
 	c.Run(inPod(client, "rm -rf /share/.[!.]* /share/.graven-nfs /share/lost+found")) // the locks must survive that
@@ -48,6 +51,16 @@ func TestKubeletShare(t *testing.T) {
 	c.claim("clone", "2Gi", "storageClassName: graven, "+c.snapshot("files"))
 	c.Run(inPod(client, "echo after >/share/mark; sync /share/mark"))
 	c.wantMark("clone")
+
+	c.Step("evict server and client together, with no other node for the server")
+	server := c.await(`\S+`, "pods -n graven -l app=graven-share", ".items[*].metadata.name")
+	c.Run("kubectl cordon h1; kubectl -n graven delete --wait=false pod " + server)
+	c.Await(".+", "kubectl -n graven get events -o name --field-selector reason=Killing,involvedObject.uid="+
+		c.await(`\S+`, "pod -n graven "+server, ".metadata.uid"))
+	c.awaitWrites("h1")
+	c.Run("kubectl delete --cascade foreground --timeout 10m daemonset client")
+	g.Await("", "findmnt -nt nfs4 || true")
+	c.Run("kubectl uncordon h1")
 	c.deleteClaims(g)
 
 	c.Step("restore")
