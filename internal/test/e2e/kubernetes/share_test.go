@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,6 +29,11 @@ func TestKubeletShare(t *testing.T) {
 	c.Step("use the share")
 	c.startClients()
 	client := c.awaitWrites("h1")
+	name := c.await(`\S+`, "pv "+c.await(`\S+`, "pvc files", ".spec.volumeName"), ".spec.csi.volumeHandle")
+	holders := strings.Fields(c.Run(graven + "volume show -o json " + name + " | jq -r '.copies[].daemon_id'"))
+	if !slices.Contains(holders, "h1") {
+		c.Run(graven + "volume copy move --to h1 " + name + " " + holders[0])
+	}
 	c.Run(inPod(client, "echo before >/share/mark; sync /share/mark"))
 	g.Await(`[1-9]\d*`, `ls -l /proc/$(pgrep -nf 'volume serv[e]')/fd | grep -c /var/lib/graven/`) // its own copy
 	address := c.await(`\S+`, "pods -n graven -l app=graven-share", ".items[*].status.podIP")
@@ -43,7 +49,6 @@ func TestKubeletShare(t *testing.T) {
 	c.Want("held", inPod(client, "flock -n -E 9 /share/"+client+".lock true || { (($? == 9)) && echo held; }"))
 
 	c.Step("back up, expand and clone")
-	name := c.await(`\S+`, "pv "+c.await(`\S+`, "pvc files", ".spec.volumeName"), ".spec.csi.volumeHandle")
 	c.Run(graven + "volume snapshot create " + name + "@mark; " + graven + "backup create " + name + "@mark")
 	c.Run(graven + "volume snapshot rm " + name + "@mark")
 	c.Run(`kubectl patch pvc files -p '{"spec": {"resources": {"requests": {"storage": "2Gi"}}}}'`)
