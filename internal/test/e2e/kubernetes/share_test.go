@@ -63,7 +63,7 @@ func TestKubeletShare(t *testing.T) {
 	c.Await(".+", "kubectl -n graven get events -o name --field-selector reason=Killing,involvedObject.uid="+
 		c.await(`\S+`, "pod -n graven "+server, ".metadata.uid"))
 	c.awaitWrites("h1")
-	c.Run("kubectl delete --cascade foreground --timeout 10m daemonset client")
+	c.Run("kubectl delete --cascade=foreground --timeout 10m daemonset client")
 	g.Await("", "findmnt -nt nfs4 || true")
 	c.Run("kubectl uncordon h1")
 	c.deleteClaims(g)
