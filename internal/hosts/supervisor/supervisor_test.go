@@ -198,6 +198,7 @@ func TestRefusals(t *testing.T) {
 		{"start", "volume@broken", "error: no such volume; hint: create it"},
 		{"start", "volume@../x", "none of Graven's services"},
 		{"start", "other", "no such file"},
+		{"enable", "other", "no such file"},
 		{"mask", "agent", "does not know"},
 		{"start", "manager", "stopped"}, // the host has no state
 	} {
