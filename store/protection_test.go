@@ -381,6 +381,19 @@ func TestStandby(t *testing.T) {
 	n.pass(3)
 	check(t, equal("jobs", fmt.Sprint(n.done), "map[follow:1]"))
 	n.alarms("policy-late", "the primary's backups")
+
+	leader := s.protection.NewScheduler()
+	often := PolicySettings{Name: "a", EverySeconds: 60, KeepLast: 1, Backup: "offsite"}
+	follows := func() int {
+		check(t, leader.Round(ctx, n.now))
+		all, _ := s.View().Jobs("", MaxJobs, JobFilter{Unfinished: true})
+		for _, j := range all {
+			n.do(&j)
+		}
+		return len(all)
+	}
+	check(t, equal("the first look", follows(), 1), equal("looks within the pause", follows(), 0))
+	check(t, s.SetPolicy(ctx, often), equal("looks after the interval has changed", follows(), 1))
 	check(t, becomes("promote", false), version(schema.Version), openOn(ctx, s, v, asGateway))
 }
 

@@ -24,12 +24,12 @@ type order struct {
 	target    string
 	owner     *schema.LogRecord
 	isRecheck bool
-	// key stays the same as long as the order's jobs fail.
+	// key stays the same as long as the order's jobs fail. It has the policy's interval, from which the pauses follow.
 	key string
 }
 
 func (v volume) order(kind string, p *policyRow, snapshot string) order {
-	key := strings.Join([]string{kind, p.Name, v.id, snapshot}, " ")
+	key := strings.Join([]string{kind, p.Name, p.Every.String(), v.id, snapshot}, " ")
 	return order{kind: kind, policy: p, volumes: []string{v.id}, snapshot: snapshot, owner: v.log, key: key}
 }
 
