@@ -164,6 +164,23 @@ func TestOnlyADrainKeepsTheGuardAway(t *testing.T) {
 	wantGuard(true)
 }
 
+// Otherwise the pod would end its maintenance in the middle of a drain.
+func TestDrainOutlastsAFailedRequest(t *testing.T) {
+	s := newScene(t)
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, c := range []struct{ wasGuarded, isCordoned, want bool }{
+		{true, true, true}, {true, false, false}, {false, true, false},
+	} {
+		s.k.Set("nodes/n1", fmt.Sprintf("spec: {unschedulable: %v}", c.isCordoned))
+		s.want(s.look(t.Context()), "")
+		s.report.Guarded = c.wasGuarded
+		if isDrained, err := s.keepGuard(ended); !errors.Is(err, context.Canceled) || isDrained != c.want {
+			t.Errorf("%+v: the node counts as drained: %v, with the error %v", c, isDrained, err)
+		}
+	}
+}
+
 func TestTurnIsAMaintenance(t *testing.T) {
 	s := newScene(t)
 	s.want(errors.Join(s.look(t.Context()), s.Host.Machine.MakeDir(machine.ManagerDir, machine.OnlyRoot)), "")
