@@ -45,3 +45,10 @@ func (w *Writer) reportActivity(g *Grant) (done func()) {
 		w.reported = now
 	}
 }
+
+// reportFinalActivity sets Grant.Activity for the close. The renewals must have ended, or one may report the same.
+func (w *Writer) reportFinalActivity() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.grant.Activity = w.tally().since(w.reported)
+}

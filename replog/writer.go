@@ -294,7 +294,6 @@ func (w *Writer) stop() bool {
 	w.keepUnrecordedRecovery()
 	if first {
 		w.reportFinalCopies()
-		w.grant.Activity = w.tally().since(w.reported)
 	}
 	w.core.Close()
 	w.dispatch()
@@ -304,6 +303,7 @@ func (w *Writer) stop() bool {
 	w.cancel()
 	w.running.Wait()
 	if first {
+		w.reportFinalActivity()
 		w.slab.inbox.Close()
 	}
 	w.unmapMirror()
