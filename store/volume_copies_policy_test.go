@@ -88,18 +88,14 @@ func copyPolicyRaces() []race {
 		}},
 		{"SetCopyPolicy", "set meanwhile", schema.TableCopies, func(t *testing.T, p *plan) error {
 			v, _ := idleDiskVolume(t, s)
-			p.before = func() error { // as a server of 0.10.0 does, which leaves the volume's record alone
-				set, e := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID)
-				set.Want(3)
-				return byHand(t.Context(), e.Key, *set)
-			}
+			p.before = thirdCopyByOlderServer(t, v.VolumeID)
 			err := shared.edges.SetCopyPolicy(p.in(t.Context()), v.VolumeID, CopyPolicy{Locality: new(false)})
 			set, _ := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID)
 			return errors.Join(err, equal("the wanted copies", set.Wanted(), 3))
 		}},
 		{"OpenLog", "a third copy wanted", schema.TableCopies, func(t *testing.T, p *plan) error {
 			v, _ := idleDiskVolume(t, s)
-			p.before = func() error { return s.SetCopyPolicy(t.Context(), v.VolumeID, three) }
+			p.before = thirdCopyByOlderServer(t, v.VolumeID)
 			_, err := shared.edges.OpenLog(p.in(t.Context()), OpenLogRequest{Log: v.Log.LogID, Volume: true})
 			return answered(err, ErrInvalid)
 		}},
@@ -112,6 +108,15 @@ func copyPolicyRaces() []race {
 			_, err := shared.edges.MoveCopy(p.in(t.Context()), v.VolumeID, ds[0].DaemonID, ds[2].DaemonID)
 			return answered(err, ErrConflict)
 		}},
+	}
+}
+
+// thirdCopyByOlderServer sets the count as a server of 0.10.0 does, which leaves the volume's record alone.
+func thirdCopyByOlderServer(t *testing.T, volume string) func() error {
+	return func() error {
+		set, e := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+volume)
+		set.Want(3)
+		return byHand(t.Context(), e.Key, *set)
 	}
 }
 
