@@ -7195,7 +7195,7 @@ components:
         stored_bytes: &stored
           type: integer
           format: int64
-          description: What the volume's objects take in the store; 0 while the gateway still counts them.
+          description: What the volume's objects take in the store. A gateway reports 0 while it still counts them; the server then keeps the former figures.
           minimum: 0
         freeing_bytes: &freeing
           type: integer

@@ -5142,7 +5142,7 @@ type ReportVolumeRequest struct {
 	// StoreError Why the gateway can't write to the store at present; absent if it can.
 	StoreError string `json:"store_error,omitempty,omitzero"`
 
-	// StoredBytes What the volume's objects take in the store; 0 while the gateway still counts them.
+	// StoredBytes What the volume's objects take in the store. A gateway reports 0 while it still counts them; the server then keeps the former figures.
 	StoredBytes int64 `json:"stored_bytes"`
 
 	// UncopiedBytes While the volume is being moved: what its new store still lacks. Otherwise, with the store `cluster://`: what the copy that is being
@@ -6510,7 +6510,7 @@ type VolumeReport struct {
 	// StoreError Why the gateway can't write to the store at present; absent if it can.
 	StoreError string `json:"store_error,omitempty,omitzero"`
 
-	// StoredBytes What the volume's objects take in the store; 0 while the gateway still counts them.
+	// StoredBytes What the volume's objects take in the store. A gateway reports 0 while it still counts them; the server then keeps the former figures.
 	StoredBytes int64 `json:"stored_bytes"`
 
 	// UncopiedBytes While the volume is being moved: what its new store still lacks. Otherwise, with the store `cluster://`: what the copy that is being

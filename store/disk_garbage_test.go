@@ -34,6 +34,8 @@ func TestGarbageDoesNotCrowdADisk(t *testing.T) {
 	grow(10)
 	f.reportGarbage(v, r, 85, 10)
 	want("75% of data and 10% of garbage", false)
+	f.reportGarbage(v, r, 0, 0)
+	want("a gateway that still counts the objects", false)
 	if err := f.s.ReportVolume(t.Context(), v.VolumeID, r.Writer, VolumeReport{StoredBytes: 75 << 30}); err != nil {
 		t.Fatal(err)
 	}

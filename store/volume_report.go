@@ -26,9 +26,26 @@ func (s *Store) ReportVolume(ctx context.Context, idOrName string, w WriterRef, 
 		if err != nil {
 			return err
 		}
-		tx.Put(schema.PrefixVolumeReports+v.ID, schema.VolumeReportRecord{Header: schema.NewHeader(), VolumeReport: r})
+		key := schema.PrefixVolumeReports + v.ID
+		whole, err := s.withLastCount(ctx, key, r)
+		if err != nil {
+			return err
+		}
+		tx.Put(key, schema.VolumeReportRecord{Header: schema.NewHeader(), VolumeReport: whole})
 		return tx.Commit(ctx)
 	})
+}
+
+// withLastCount completes the report of a gateway that still counts the volume's objects. Otherwise the volume's
+// garbage would pass for data after each open, raise an alarm, and make copies move.
+func (s *Store) withLastCount(ctx context.Context, key string, r VolumeReport) (VolumeReport, error) {
+	if r.StoredBytes > 0 {
+		return r, nil
+	}
+	last := txn.At[schema.VolumeReportRecord](key)
+	_, err := s.db.Load(ctx, last)
+	r.StoredBytes, r.FreeingBytes, r.GarbageBytes = last.Rec.StoredBytes, last.Rec.FreeingBytes, last.Rec.GarbageBytes
+	return r, err
 }
 
 // readAsWriter reads a volume for a transaction that only the writer of its log may make.

@@ -5192,7 +5192,7 @@ export interface components {
             used_bytes: number;
             /**
              * Format: int64
-             * @description What the volume's objects take in the store; 0 while the gateway still counts them.
+             * @description What the volume's objects take in the store. A gateway reports 0 while it still counts them; the server then keeps the former figures.
              */
             stored_bytes: number;
             /**
@@ -5269,7 +5269,7 @@ export interface components {
             used_bytes: number;
             /**
              * Format: int64
-             * @description What the volume's objects take in the store; 0 while the gateway still counts them.
+             * @description What the volume's objects take in the store. A gateway reports 0 while it still counts them; the server then keeps the former figures.
              */
             stored_bytes: number;
             /**
