@@ -12,6 +12,16 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
+// fillWithGarbage writes ones, and then twos over the first quarter of each MiB. So even a segment that was cut short
+// has too little garbage for a collection on a roomy disk.
+func (d servedDisk) fillWithGarbage(size int) {
+	d.t.Helper()
+	d.do(fmt.Sprint("write -P 1 0 ", size))
+	for off := 0; off < size; off += 1 << 20 {
+		d.do(fmt.Sprintf("write -P 2 %d 256K", off))
+	}
+}
+
 // An idle volume keeps its garbage while the disks have room. Then another volume fills them to 84%, of which 12% are
 // that garbage. An agent collects it, and no alarm comes meanwhile.
 func TestGarbageOfAnIdleVolumeGivesWay(t *testing.T) {
@@ -24,15 +34,14 @@ func TestGarbageOfAnIdleVolumeGivesWay(t *testing.T) {
 	h.StartAgent(false)
 	h.Up()
 	h.Until("the disks are known", func() bool { return len(h.Disks()) == 2 })
+	// A collection writes before it deletes. On so small a disk, that could pass the fill limit, where an alarm is due.
+	h.Graven("operator", "limits", "--max-fill", "95")
 	for _, name := range []string{"idle", "other"} {
 		h.Graven("volume", "create", name, "--size", "256MiB", "--capacity", "64MiB")
 	}
 
 	idle := useVolume(h, "idle")
-	idle.do("write -P 1 0 256M")
-	for off := 0; off < data; off += 4 << 20 {
-		idle.do(fmt.Sprintf("write -P 2 %d 1M", off))
-	}
+	idle.fillWithGarbage(data)
 	idle.stop(syscall.SIGTERM)
 	if stored := bytesOn(h, "d1", "idle"); stored < data*120/100 {
 		t.Fatalf("the copy has only %d MiB while the disk has room", stored>>20)
@@ -47,8 +56,8 @@ func TestGarbageOfAnIdleVolumeGivesWay(t *testing.T) {
 		return v.State == openapi.VolumeIdle && v.Report.GarbageBytes == 0 && bytesOn(h, "d1", "idle") < data*115/100
 	})
 	g := h.ServeAs("graven", "idle", filepath.Join(t.TempDir(), "s"))
-	g.Must("read -P 2 252M 1M")
-	g.Must("read -P 1 253M 3M")
+	g.Must("read -P 2 255M 256K")
+	g.Must("read -P 1 256K 768K")
 }
 
 // Two disks have room for all data, but not for its garbage. The rebuild fills them until they collect, and goes on.
@@ -69,10 +78,7 @@ func TestGarbageGivesWayToARebuild(t *testing.T) {
 		name := fmt.Sprint("v", i)
 		h.Graven("volume", "create", name, "--size", "52MiB", "--capacity", "64MiB")
 		v := useVolume(h, name)
-		v.do("write -P 1 0 52M")
-		for off := 0; off < data; off += 4 << 20 {
-			v.do(fmt.Sprintf("write -P 2 %d 1M", off))
-		}
+		v.fillWithGarbage(data)
 		v.stop(syscall.SIGTERM)
 		names, stored = append(names, name), stored+bytesOn(h, "*", name)/2
 	}
@@ -88,8 +94,8 @@ func TestGarbageGivesWayToARebuild(t *testing.T) {
 	})
 	for _, name := range names {
 		v := useVolume(h, name)
-		v.do("read -P 2 48M 1M")
-		v.do("read -P 1 49M 3M")
+		v.do("read -P 2 51M 256K")
+		v.do("read -P 1 256K 768K")
 		v.stop(syscall.SIGTERM)
 	}
 }

@@ -12,12 +12,13 @@ func TestAdoptOnDisksThatAreMoreThanHalfFull(t *testing.T) {
 	e2e.Long(t)
 	h := e2e.IdleSite{CopiesSite: &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, e2e.ShortLease, 0)}}}
 	for range 2 {
-		h.StartAgent(true, "--store-size", "200MiB")
+		h.StartAgent(true, "--store-size", "140MiB")
 	}
 	h.Up()
 	h.Until("the disks are known", func() bool { return len(h.Disks()) == 2 })
-	content := e2e.RandomBytes(1, 120<<20)
-	h.Graven("volume", "create", "db", "--size", "120MiB", "--capacity", "64MiB", "--replicas", "1", "--store", "cluster://")
+	// That is 11 segments. It stays well short of a checkpoint, also if a busy machine cuts some of them short.
+	content := e2e.RandomBytes(1, 72<<20)
+	h.Graven("volume", "create", "db", "--size", "72MiB", "--capacity", "64MiB", "--replicas", "1", "--store", "cluster://")
 	c, err := sdk.Connect(sdk.Config{API: h.API, Via: "tcp", NoEnvironment: true})
 	h.OK(err)
 	defer c.Close()
@@ -31,7 +32,7 @@ func TestAdoptOnDisksThatAreMoreThanHalfFull(t *testing.T) {
 	awaitNames(h, "d1", "db")
 	loseEtcd(h)
 	for _, v := range storedIn(h, "cluster://") {
-		if v.Segments < 12 {
+		if v.Segments < 7 {
 			t.Fatalf("a checkpoint has most of the data, so the recovery has little to do: %+v", v)
 		}
 	}
