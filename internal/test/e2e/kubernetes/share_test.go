@@ -57,11 +57,21 @@ func TestKubeletShare(t *testing.T) {
 	c.Run(inPod(client, "echo after >/share/mark; sync /share/mark"))
 	c.wantMark("clone")
 
-	c.Step("evict server and client together, with no other node for the server")
-	server := c.await(`\S+`, "pods -n graven -l app=graven-share", ".items[*].metadata.name")
+	c.Step("evict a client after its server, which has no other node")
+	c.Run("kubectl cordon h1; kubectl -n graven delete pods -l app=graven-share --timeout 10m")
+	c.Run("kubectl delete --wait=false --cascade=foreground daemonset client")
+	c.awaitKilling("default", client)
+	c.Run("kubectl uncordon h1")
+	c.Await("", "kubectl get daemonsets,pods -o name | grep client || true")
+	g.Await("", "findmnt -nt nfs4 || true")
+	c.Await("", "kubectl -n graven get pods -l app=graven-share -o name")
+
+	c.Step("evict server and client together")
+	c.Run("kubectl apply -f " + testdata + "clients.yaml")
+	c.awaitWrites("h1")
+	server := c.podOn("graven", "graven-share", "h1")
 	c.Run("kubectl cordon h1; kubectl -n graven delete --wait=false pod " + server)
-	c.Await(".+", "kubectl -n graven get events -o name --field-selector reason=Killing,involvedObject.uid="+
-		c.await(`\S+`, "pod -n graven "+server, ".metadata.uid"))
+	c.awaitKilling("graven", server)
 	c.awaitWrites("h1")
 	c.Run("kubectl delete --cascade=foreground --timeout 10m daemonset client")
 	g.Await("", "findmnt -nt nfs4 || true")
@@ -99,6 +109,13 @@ func (c cluster) awaitWrites(node string) string {
 	last := "kubectl logs --tail 1 " + pod + " | cut -d ' ' -f 1"
 	c.Await("", "(( $("+last+") > "+c.Await(`\d+`, last)+" ))")
 	return pod
+}
+
+// awaitKilling waits until kubelet begins to stop a pod.
+func (c cluster) awaitKilling(namespace, pod string) {
+	c.T.Helper()
+	uid := c.await(`\S+`, "pod -n "+namespace+" "+pod, ".metadata.uid")
+	c.Await("(?s).+", "kubectl get events -A -o name --field-selector reason=Killing,involvedObject.uid="+uid)
 }
 
 // wantClientUndisturbed checks that no write of the share's client on a node has failed.
