@@ -18,7 +18,8 @@ func TestAdoptOnDisksThatAreMoreThanHalfFull(t *testing.T) {
 	h.Until("the disks are known", func() bool { return len(h.Disks()) == 2 })
 	// That is 11 segments. It stays well short of a checkpoint, also if a busy machine cuts some of them short.
 	content := e2e.RandomBytes(1, 72<<20)
-	h.Graven("volume", "create", "db", "--size", "72MiB", "--capacity", "64MiB", "--replicas", "1", "--store", "cluster://")
+	h.Graven("volume", "create", "db", "--size", "72MiB", "--capacity", "64MiB", "--replicas", "1",
+		"--store", "cluster://")
 	c, err := sdk.Connect(sdk.Config{API: h.API, Via: "tcp", NoEnvironment: true})
 	h.OK(err)
 	defer c.Close()
