@@ -25,6 +25,9 @@ func withTarget(work targetWork) func(*job, context.Context) (*openapi.JobResult
 			if j.Job.Policy == nil {
 				t.caller = j.creator()
 			}
+			if t.Target != nil {
+				t.Owns = j.query("", "").Owns
+			}
 			if j.outlasts() {
 				t.Outlast = outageTime
 			}

@@ -27,12 +27,13 @@ func (j *job) restoreInPlace(ctx context.Context, t *openTarget) ([]*backup.Back
 	if err != nil {
 		return nil, err
 	}
-	isLocal, err := s.Has(ctx, b)
-	if err == nil && !isLocal && j.request.SkipDamage {
-		err = t.salvage(ctx, b)
-	}
-	if err != nil {
-		return nil, err
+	if j.request.SkipDamage {
+		if t.lost, err = s.SalvageInPlace(ctx, b); err != nil {
+			return nil, err
+		}
+		if len(t.lost) > 0 {
+			t.tellCluster(ctx, []*backup.Backup{b})
+		}
 	}
 
 	former, err := j.ownSnapshot(ctx, t.m, beforeRestore)

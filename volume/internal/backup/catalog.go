@@ -25,8 +25,7 @@ type Backup struct {
 	*run
 	header
 	damaged bool
-	// lost has the damaged pieces that a restore leaves out; see Target.Salvage.
-	lost pieceSet
+	salvage
 }
 
 // Public returns the backup as the API has it.

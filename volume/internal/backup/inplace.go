@@ -24,9 +24,11 @@ func (s *Site) Replace(ctx context.Context, b *Backup, apply func(context.Contex
 		return s.Volume.RollBack(ctx, local.find(b.identity))
 	}
 	return s.holding(ctx, b, func(m *manifest) error {
-		base, err := s.closest(ctx, local, m)
-		if err != nil {
-			return err
+		base := b.base
+		if base == nil {
+			if base, err = s.closest(ctx, local, m); err != nil {
+				return err
+			}
 		}
 		var from Snapshot
 		if base.run != nil {
@@ -38,12 +40,6 @@ func (s *Site) Replace(ctx context.Context, b *Backup, apply func(context.Contex
 		unnamed.Snapshot = ""
 		return s.export(ctx, base, &unnamed, from, apply)
 	})
-}
-
-// Has reports whether the volume has the snapshot of a backup.
-func (s *Site) Has(ctx context.Context, b *Backup) (bool, error) {
-	local, err := s.history(ctx)
-	return local.has(b.run), err
 }
 
 // closest returns the backup whose snapshot the volume has, and from which m differs least. Without such a backup,

@@ -36,11 +36,16 @@ func (t *Target) WriteImage(ctx context.Context, b *Backup, out io.Writer) error
 // holding keeps policies from a backup while it is used. The manifest is read after the hold was written, so a
 // sweep sees one of them.
 func (t *Target) holding(ctx context.Context, b *Backup, use func(*manifest) error) error {
-	hold := t.hold(ctx, b.run, uuid.NewString())
+	var holds []string
+	for _, r := range append(listing{b.run}, b.donors...) {
+		holds = append(holds, t.hold(ctx, r, uuid.NewString()))
+	}
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTime)
 		defer cancel()
-		_ = t.store.Delete(ctx, hold) // it expires
+		for _, hold := range holds {
+			_ = t.store.Delete(ctx, hold) // it expires
+		}
 	}()
 	m, err := t.manifest(ctx, b.run)
 	t.markManifest(ctx, b.run, err)

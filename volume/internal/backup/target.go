@@ -44,6 +44,8 @@ type Target struct {
 	Progress struct{ Done, Total atomic.Int64 }
 	// Outlast is how long a request is repeated during an outage. Without it, that takes a few seconds.
 	Outlast time.Duration
+	// Owns is that of the client's [Query]. A salvage takes data only from older backups that it permits.
+	Owns func(owner string, groups []string) bool
 
 	store objects.Store
 	key   *age.X25519Identity

@@ -73,6 +73,11 @@ func (v *verifier) isDamagedBeyond(ctx context.Context, r *run, other *manifest)
 	if v.record(ctx, r.object()+damageSuffix+theManifest, r.hasDamagedManifest(), err); err != nil {
 		return true, unlessDamage(err)
 	}
+	err = v.readBeyond(ctx, m, other)
+	return m.needsAny(v.damaged), err
+}
+
+func (v *verifier) readBeyond(ctx context.Context, m, other *manifest) error {
 	shared := pieceSet{}
 	for run, region := range other.pieces {
 		shared.add(run, region)
@@ -84,8 +89,7 @@ func (v *verifier) isDamagedBeyond(ctx context.Context, r *run, other *manifest)
 			unread = append(unread, piece{v.series, run, region})
 		}
 	}
-	err = inParallel(ctx, verifiesAtOnce, unread, func() func(context.Context, piece) error { return v.check })
-	return m.needsAny(v.damaged), err
+	return inParallel(ctx, verifiesAtOnce, unread, func() func(context.Context, piece) error { return v.check })
 }
 
 func (v *verifier) check(ctx context.Context, p piece) error {
