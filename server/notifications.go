@@ -7,8 +7,10 @@ import (
 	"hash/fnv"
 	"io/fs"
 	"maps"
+	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
@@ -19,9 +21,10 @@ import (
 )
 
 func (s *Server) newNotifier() *notify.Notifier {
+	state, _, _ := strings.Cut(os.Getenv("STATE_DIRECTORY"), ":") // systemd sets it
 	return notify.New(notify.Options{
 		Folder: notify.Folder(s.o.Destinations), Records: notifyRecords{s.store}, Logger: s.o.Logger,
-		Incidents: s.incidentsToTell,
+		State: state, Incidents: s.incidentsToTell,
 		Origin: func() notify.Origin {
 			return notify.Origin{ClusterID: s.store.ClusterID(), Server: s.store.ServerName()}
 		},

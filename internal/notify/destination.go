@@ -1,9 +1,8 @@
 package notify
 
 import (
-	"bytes"
 	"cmp"
-	"crypto/rand"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -11,17 +10,13 @@ import (
 	"net"
 	"net/mail"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
@@ -60,6 +55,8 @@ type Destination struct {
 	Token    string   `yaml:"token,omitempty"`
 	From     string   `yaml:"from,omitempty"`
 	To       []string `yaml:"to,omitempty"`
+	// Helo is the name with which this host greets the mail server.
+	Helo string `yaml:"helo,omitempty"`
 	// Severity is the lowest that is told.
 	Severity openapi.Severity `yaml:"severity,omitempty"`
 	// Delay is how long an incident must last, and how long it must be over. For a heartbeat, it is the interval.
@@ -69,7 +66,10 @@ type Destination struct {
 	// NoTLS sends mail without STARTTLS.
 	NoTLS bool `yaml:"no-tls,omitempty"`
 
-	url *url.URL // set by Check
+	url  *url.URL // set by Check
+	only []string // the mailboxes that get a mail, unless all do
+	// dial replaces the network in tests.
+	dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // String returns the destination's name, so that no log gets a secret.
@@ -93,7 +93,7 @@ func CheckName(name string) error {
 
 // Check completes a destination with the defaults, and says what is wrong with it.
 func (d *Destination) Check() error {
-	d.Severity, d.Delay = cmp.Or(d.Severity, openapi.SeverityWarning), cmp.Or(d.Delay, DefaultDelay)
+	d.normalize()
 	switch {
 	case !slices.Contains(Kinds(), d.Kind):
 		kind, _, _ := strings.Cut(string(d.Kind), "/")
@@ -117,12 +117,22 @@ func (d *Destination) Check() error {
 		return errors.New("there is only one of user and password: give both, or neither")
 	case d.Kind == Mail:
 		return d.checkMail()
-	case d.From != "" || len(d.To) > 0 || d.NoTLS:
-		return fmt.Errorf("from, to and no-tls are only for mail, not for %s", d.Kind)
+	case d.From != "" || len(d.To) > 0 || d.Helo != "" || d.NoTLS:
+		return fmt.Errorf("from, to, helo and no-tls are only for mail, not for %s", d.Kind)
 	case d.Token != "" && d.User != "":
 		return errors.New("there is both a token and a password: give only one")
 	}
 	return nil
+}
+
+// normalize reads the values as people type them.
+func (d *Destination) normalize() {
+	d.Kind = Kind(strings.ToLower(string(d.Kind)))
+	if d.Kind == "smtp" || d.Kind == "email" || d.Kind == "e-mail" {
+		d.Kind = Mail
+	}
+	d.Severity = cmp.Or(openapi.Severity(strings.ToLower(string(d.Severity))), openapi.SeverityWarning)
+	d.Delay, d.To = cmp.Or(d.Delay, DefaultDelay), splitAddresses(d.To)
 }
 
 // parseURL moves the credentials out of the URL. Its errors don't repeat the URL, which may be a secret.
@@ -159,6 +169,8 @@ func (d *Destination) checkMail() error {
 		return fmt.Errorf("to has %d addresses: must have at most %d", len(d.To), maxReceivers)
 	case d.Token != "":
 		return errors.New("mail takes a user and a password, but no token")
+	case d.Helo != "" && !heloName.MatchString(d.Helo):
+		return errors.New("helo must be a host's name, such as h1.example.com")
 	case d.NoTLS && d.hasImplicitTLS():
 		return errors.New("smtps:// and port 465 always use TLS: leave no-tls out")
 	case d.NoTLS && d.Password != "" && !d.isLoopback():
@@ -194,29 +206,4 @@ func (d *Destination) conceal(err error) error {
 		}
 	}
 	return errors.New(words.Clip(words.OneLine(text), 300))
-}
-
-// Parse reads the file of the destination with a name.
-func Parse(name string, content []byte) (*Destination, error) {
-	d, decoder := &Destination{Name: name}, yaml.NewDecoder(bytes.NewReader(textfile.Decode(content)))
-	decoder.KnownFields(true)
-	if err := decoder.Decode(d); err != nil {
-		line := regexp.MustCompile(`line \d+`).FindString(err.Error()) // the rest may be a secret
-		return nil, fmt.Errorf("%s is not NAME: VALUE with kind, url, user, password, token, from, to, severity, "+
-			"delay, ca or no-tls", cmp.Or(line, "line 1"))
-	}
-	if err := d.Check(); err != nil {
-		return nil, err
-	}
-	return d, nil
-}
-
-// Encode returns the file's content. etcd has the hash of that in a `graven cluster`, so a random line keeps a reader
-// of etcd from testing guesses of the password.
-func (d Destination) Encode() []byte {
-	b, err := yaml.Marshal(d)
-	if err != nil {
-		panic(err) // it has only plain types
-	}
-	return append(fmt.Appendf(nil, "# A destination of Graven's notifications. Salt: %s\n", rand.Text()), b...)
 }

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -31,6 +32,27 @@ func TestWrongFiles(t *testing.T) {
 		_, err := Parse("ops", []byte(content))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: %v, want an error with %q", content, err, want)
+		}
+	}
+}
+
+func TestFilesAsPeopleWriteThem(t *testing.T) {
+	t.Parallel()
+	const letter, defaults = "url: h\nfrom: a@h\nkind: ", "mail warning 1m0s "
+	for content, want := range map[string]string{
+		"kind: Slack\nurl: http://h\ndelay: 1d":                         "slack warning 24h0m0s [] false",
+		"Kind: NTFY\nURL: http://h/t\nSeverity: Critical\ndelay: 5 min": "ntfy critical 5m0s [] false",
+
+		letter + "mail\nto: b@h\nno_tls: yes":         defaults + "[b@h] true",
+		letter + "E-Mail\nto: b@h, c@h\ndelay:":       defaults + "[b@h c@h] false",
+		letter + "smtp\nto: b@h; c@h b@h":             defaults + "[b@h c@h] false",
+		letter + "mail\nto:\n- '\"B, c\" <b@h>, d@h'": defaults + `["B, c" <b@h> d@h] false`,
+	} {
+		d, err := Parse("ops", []byte(content))
+		if err != nil {
+			t.Errorf("%q: %v", content, err)
+		} else if got := fmt.Sprintf("%s %s %v %s %t", d.Kind, d.Severity, d.Delay, d.To, d.NoTLS); got != want {
+			t.Errorf("%q is %s, want %s", content, got, want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -9,6 +10,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -28,7 +30,9 @@ const (
 
 // Options connect a Notifier to its server.
 type Options struct {
-	Folder  Folder
+	Folder Folder
+	// State is the folder in which the server remembers what it has told about etcd; default Folder.
+	State   string
 	Records Records
 	// Incidents returns the present incidents, the most serious first.
 	Incidents func() []Incident
@@ -45,12 +49,17 @@ type Notifier struct {
 	mu       sync.Mutex
 	still    map[string]*stillness // by the names of the destinations
 	silences Silences
+	alertIDs map[string]string     // see alertIDsIn
 	known    []openapi.Destination // as of the last look
 }
 
 // New starts nothing.
 func New(o Options) *Notifier {
-	return &Notifier{o: o, id: rand.Text(), send: (*Destination).send, still: map[string]*stillness{}}
+	o.State = cmp.Or(o.State, string(o.Folder))
+	return &Notifier{
+		o: o, id: rand.Text(), send: (*Destination).send,
+		still: map[string]*stillness{}, alertIDs: map[string]string{},
+	}
 }
 
 // running is a sender's goroutine.
@@ -89,9 +98,9 @@ func (n *Notifier) followFolder(ctx context.Context, senders map[string]running)
 	}
 	for _, name := range names {
 		d, err := n.o.Folder.Read(name)
-		if r, ok := senders[name]; err == nil && ok {
+		if r, ok := senders[name]; err == nil && ok && !reflect.DeepEqual(d, r.destination.Load()) {
 			r.destination.Store(d)
-		} else if err == nil {
+		} else if err == nil && !ok {
 			senders[name] = n.start(ctx, d)
 		}
 	}
@@ -99,6 +108,7 @@ func (n *Notifier) followFolder(ctx context.Context, senders map[string]running)
 
 func (n *Notifier) start(ctx context.Context, d *Destination) running {
 	r := running{sender: &sender{Notifier: n}, done: make(chan struct{})}
+	r.file = ownFile{folder: n.o.State, destination: d.Name, server: n.id}
 	r.destination.Store(d)
 	ctx, r.end = context.WithCancelCause(ctx)
 	go func() {
@@ -127,7 +137,7 @@ func (n *Notifier) List(ctx context.Context) ([]openapi.Destination, Silences, e
 			found[name] = n.describe(name, e, found[name].Error, now)
 		}
 	}
-	n.silences = silencesIn(entries)
+	n.silences, n.alertIDs = silencesIn(entries), alertIDsIn(entries)
 	maps.DeleteFunc(n.silences, func(_ string, until time.Time) bool { return !now.Before(until) })
 	n.known = slices.SortedFunc(maps.Values(found), func(a, b openapi.Destination) int {
 		return strings.Compare(a.Name, b.Name)
@@ -164,7 +174,7 @@ func (n *Notifier) describe(name string, e Entry, fileError string, now time.Tim
 	r := decodeRecord(e)
 	d := openapi.Destination{
 		Name: name, Kind: string(r.Kind), Host: r.Host, Severity: string(r.Severity), Sender: r.Sender,
-		OpenIncidents: len(r.Notices), WaitingMessages: len(r.Waiting), Error: r.Error,
+		OpenIncidents: len(told(r.Notices)), WaitingMessages: len(r.Waiting), Error: r.Error,
 	}
 	if !r.Delivered.IsZero() {
 		d.DeliveredAt = &r.Delivered
@@ -191,10 +201,16 @@ func (n *Notifier) Failing() []openapi.Destination {
 	return slices.DeleteFunc(slices.Clone(n.known), func(d openapi.Destination) bool { return d.Error == "" })
 }
 
-func (n *Notifier) knownSilences() Silences {
+// outlook returns what a destination's tracker sees of the incidents, and of the records at the last look.
+func (n *Notifier) outlook(d *Destination, all []Incident, keep func(*Incident) bool) *outlook {
+	kept := slices.DeleteFunc(slices.Clone(all), func(in Incident) bool { return !keep(&in) })
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.silences
+	o := &outlook{now: time.Now(), incidents: kept, delay: d.Delay, severity: d.Severity, silences: n.silences}
+	if d.Kind == Alertmanager { // those of a cluster know by its labels that they have the same alert
+		o.commonIDs = n.alertIDs
+	}
+	return o
 }
 
 // Silence withholds the messages about new incidents of a kind, or of AllKinds, until a time. The zero time ends that.
@@ -226,5 +242,7 @@ func (n *Notifier) Test(ctx context.Context, name string) error {
 		return err
 	}
 	m := testMessage(strings.ToLower(rand.Text()[:12]), time.Now().UTC())
+	ctx, cancel := context.WithTimeout(ctx, testTime)
+	defer cancel()
 	return n.send(d, ctx, &m, n.o.Origin(), testTime)
 }

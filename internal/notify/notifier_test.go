@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net"
 	"os"
 	"strings"
 	"sync"
@@ -33,6 +34,8 @@ type site struct {
 	incidents []Incident
 	hanging   string              // the destination that does not answer
 	got       map[string][]string // "EVENT KIND", by destination
+	// serve, if set, is the other end of each connection that a server makes. The messages are then really sent.
+	serve func(server string, conn net.Conn)
 }
 
 func newSite(t *testing.T, kinds map[string]Kind) *site {
@@ -81,6 +84,8 @@ type server struct {
 	*Notifier
 	site   *site
 	cutOff atomic.Bool
+	// walled says that a firewall keeps it from the destinations.
+	walled atomic.Bool
 	stop   func()
 }
 
@@ -96,7 +101,12 @@ func (s *site) start(name string, folder Folder) *server {
 			return all
 		},
 	})
-	v.send = func(d *Destination, ctx context.Context, m *message, _ Origin, within time.Duration) error {
+	v.send = func(d *Destination, ctx context.Context, m *message, from Origin, within time.Duration) error {
+		if s.serve != nil {
+			piped := *d
+			piped.dial = v.dial
+			return piped.send(ctx, m, from, within)
+		}
 		hangs := v.cutOff.Load()
 		s.change(func() {
 			if hangs = hangs || s.hanging == d.Name; !hangs {
@@ -187,7 +197,7 @@ func TestMessagesWaitForADestinationThatHangs(t *testing.T) {
 		s.pass(DefaultDelay+2*lookEvery, "daemon-down d1")
 		s.want("chat", "begin daemon-down")
 		s.pass(10 * time.Minute)
-		if a.failing() != "ops" || b.failing() != "ops" || b.Failing()[0].Sender != "a" {
+		if a.failing() != "ops" || b.failing() != "ops" || b.Failing()[0].WaitingMessages != 2 {
 			t.Errorf("failing are %+v and %+v", a.Failing(), b.Failing())
 		}
 

@@ -1,58 +1,118 @@
 package notify
 
 import (
+	"maps"
+	"slices"
+	"strings"
 	"time"
+
+	"github.com/gravenio/graven/internal/words"
 )
+
+// Nothing that fails may hold up the rest. So each receiver has its own place in the queue, and a refused mailbox only
+// falls behind. A message that the destination rejects is dropped, but only when the destination takes a later one in
+// its place: a destination with wrong settings rejects all of them, and those must wait.
 
 const (
 	// maxWaiting is how many messages wait for a destination that fails. Then the oldest are dropped.
 	maxWaiting = 100
 	// retryEvery is the longest pause after a failure.
 	retryEvery = 30 * time.Second
+	// deadMailboxPauses makes the pause longer for a mailbox that does not exist: relays ban a client that insists.
+	deadMailboxPauses = 10
 	// repeatEvery is how often Alertmanager gets the open alerts again, since it forgets them when it restarts.
 	repeatEvery = time.Minute
 )
 
 // delivery is how the messages to a destination fare.
 type delivery struct {
-	Waiting      []message `json:"waiting,omitempty"`
-	Delivered    time.Time `json:"delivered,omitzero"`
-	Error        string    `json:"error,omitempty"`
-	FailingSince time.Time `json:"failing_since,omitzero"`
+	Waiting []message `json:"waiting,omitempty"`
+	// Ahead says how many of the waiting messages a mailbox has got.
+	Ahead        map[string]int `json:"ahead,omitempty"`
+	Delivered    time.Time      `json:"delivered,omitzero"`
+	Error        string         `json:"error,omitempty"`
+	FailingSince time.Time      `json:"failing_since,omitzero"`
+	// NotBefore ends the pause for which the destination has asked.
+	NotBefore time.Time `json:"not_before,omitzero"`
 }
 
 // outbox has a tracker's messages until they are delivered, and says which is next. It does no I/O.
 type outbox struct {
 	tracker
 	delivery
-	failed   time.Time // the last attempt, if it has failed
+	pauses
+	// first is the number of the first waiting message. A number stays the same while the queue moves.
+	first    int
 	repeated time.Time
 	repeats  []message // they need no record, since the next sender repeats them anyway
+}
+
+// pauses is what a sender has learned from its failures.
+type pauses struct {
+	failed time.Time // the last attempt, if it has failed
+	// isStuck says that the last attempt has failed in a way in which another server's may not.
+	isStuck bool
+	refused map[string]refusedMailbox
+	// untried is the number after the newest rejected message. With mayOvertake, that one is next, without a pause.
+	untried     int
+	mayOvertake bool
+}
+
+type refusedMailbox struct {
+	text  string
+	until time.Time
+}
+
+// attempt is one message to some of a destination's receivers.
+type attempt struct {
+	message
+	to                  []string
+	number              int
+	isRepeat, overtakes bool
+}
+
+// retryPause is the time between two attempts that fail.
+func (d *Destination) retryPause() time.Duration { return min(d.Delay, retryEvery) }
+
+// receivers returns the mailboxes. Any other kind of destination has one receiver, without a name.
+func (d *Destination) receivers() []string {
+	if d.Kind == Mail {
+		return d.To
+	}
+	return []string{""}
 }
 
 // fill adds the messages that are due, and reports whether the record must have them.
 func (b *outbox) fill(d *Destination, o *outlook) (changed bool) {
 	if d.Kind == Heartbeat {
-		b.notices, b.Waiting = nil, nil // the destination may have had another kind
+		b.notices = nil // the destination may have had another kind
+		b.drop(len(b.Waiting))
 		b.repeat(o.now, d.Delay, []message{{}})
 		return false
 	}
+	if changed = b.dropDelivered(d); changed && len(b.Waiting) == 0 { // the mailbox that was behind is gone
+		b.setError("", o.now)
+	}
+
 	due := b.see(o)
 	b.Waiting = append(b.Waiting, due...)
-	b.Waiting = b.Waiting[max(0, len(b.Waiting)-maxWaiting):]
+	b.drop(max(0, len(b.Waiting)-maxWaiting))
 	if len(b.Waiting) > 0 {
 		b.repeats, b.repeated = nil, o.now // a repeat must not overtake its end
 	} else if d.Kind == Alertmanager {
 		var open []message
-		for _, n := range b.told() {
+		for _, n := range told(b.notices) {
 			m := *n.Told
 			m.Event = begun
 			open = append(open, m)
 		}
 		b.repeat(o.now, repeatEvery, open)
 	}
-	return len(due) > 0
+	return changed || len(due) > 0
 }
+
+// isEmpty reports whether no message waits, and none is owed.
+func (b *outbox) isEmpty() bool { return len(b.Waiting) == 0 && len(told(b.notices)) == 0 }
 
 func (b *outbox) repeat(now time.Time, every time.Duration, all []message) {
 	if now.Sub(b.repeated) >= every {
@@ -60,32 +120,128 @@ func (b *outbox) repeat(now time.Time, every time.Duration, all []message) {
 	}
 }
 
-// next returns the message to send now, or nil.
-func (b *outbox) next(d *Destination, now time.Time) *message {
-	switch {
-	case now.Sub(b.failed) < min(d.Delay, retryEvery):
+// drop removes the oldest waiting messages.
+func (b *outbox) drop(n int) {
+	b.Waiting, b.first = b.Waiting[n:], b.first+n
+	for receiver := range b.Ahead {
+		if b.Ahead[receiver] -= n; b.Ahead[receiver] <= 0 {
+			delete(b.Ahead, receiver)
+		}
+	}
+}
+
+// dropDelivered removes the messages that all receivers have, and reports whether there were any.
+func (b *outbox) dropDelivered(d *Destination) bool {
+	n := len(b.Waiting)
+	for _, receiver := range d.receivers() {
+		n = min(n, max(b.Ahead[receiver], 0))
+	}
+	b.drop(n)
+	return n > 0
+}
+
+// endPauses lets the next attempt begin at once, because the destination has other settings.
+func (b *outbox) endPauses() { b.pauses, b.NotBefore = pauses{}, time.Time{} }
+
+// next returns what to send now, or nil.
+func (b *outbox) next(d *Destination, now time.Time) *attempt {
+	overtakes := b.mayOvertake && b.untried >= b.first && b.untried < b.first+len(b.Waiting)
+	if b.mayOvertake = overtakes; now.Before(b.NotBefore) || !overtakes && now.Sub(b.failed) < d.retryPause() {
 		return nil
-	case len(b.Waiting) > 0:
-		return &b.Waiting[0]
-	case len(b.repeats) > 0:
-		return &b.repeats[0]
+	}
+
+	var to []string
+	oldest := len(b.Waiting)
+	for _, receiver := range d.receivers() {
+		switch at := max(b.Ahead[receiver], 0); {
+		case now.Before(b.refused[receiver].until):
+		case at < oldest:
+			oldest, to = at, []string{receiver}
+		case at == oldest:
+			to = append(to, receiver)
+		}
+	}
+	switch {
+	case oldest < len(b.Waiting) && overtakes:
+		return &attempt{message: b.Waiting[b.untried-b.first], to: to, number: b.untried, overtakes: true}
+	case oldest < len(b.Waiting):
+		return &attempt{message: b.Waiting[oldest], to: to, number: b.first + oldest}
+	case len(b.Waiting) == 0 && len(b.repeats) > 0:
+		return &attempt{message: b.repeats[0], isRepeat: true}
 	}
 	return nil
 }
 
-// sent notes the result for the message from next.
-func (b *outbox) sent(err error, now time.Time) {
-	if err != nil {
-		if b.Error == "" {
-			b.FailingSince = now.UTC()
-		}
-		b.Error, b.failed = err.Error(), now
-		return
-	}
-	if len(b.Waiting) > 0 {
-		b.Waiting = b.Waiting[1:]
-	} else {
+// sent notes the result of an attempt.
+func (b *outbox) sent(d *Destination, a *attempt, err error, now time.Time) {
+	f := failureOf(err)
+	b.failed, b.isStuck, b.mayOvertake, b.NotBefore = time.Time{}, false, false, time.Time{}
+	if a.isRepeat && (err == nil || f.isRejected) && len(b.repeats) > 0 && b.repeats[0].ID == a.ID {
 		b.repeats = b.repeats[1:]
 	}
-	b.Delivered, b.Error, b.FailingSince = now.UTC(), "", time.Time{}
+	if err == nil {
+		f.reached = a.to
+	} else if len(f.refused) == 0 {
+		b.fail(a, f, now)
+		return
+	}
+
+	if err == nil || len(f.reached) > 0 {
+		b.Delivered, b.untried = now.UTC(), 0
+	}
+	for _, receiver := range f.reached {
+		if b.Ahead == nil {
+			b.Ahead = map[string]int{}
+		}
+		b.Ahead[receiver] = max(a.number+1-b.first, 0)
+		delete(b.refused, receiver)
+	}
+	b.dropDelivered(d)
+	b.refuse(d, f.refused, now)
+}
+
+// fail notes an attempt that has failed as a whole.
+func (b *outbox) fail(a *attempt, f failure, now time.Time) {
+	b.setError(f.Error(), now)
+	b.failed = now
+	switch {
+	case f.retryAfter > 0:
+		b.NotBefore = now.Add(f.retryAfter)
+	case !f.isRejected:
+		b.isStuck = true
+	case !a.isRepeat:
+		b.untried, b.mayOvertake = max(b.untried, a.number+1), !a.overtakes
+	}
+}
+
+// refuse lets mailboxes pause, and makes the error name all that are behind.
+func (b *outbox) refuse(d *Destination, news map[string]refusal, now time.Time) {
+	if b.refused == nil {
+		b.refused = map[string]refusedMailbox{}
+	}
+	for mailbox, r := range news {
+		b.refused[mailbox] = refusedMailbox{r.text, now.Add(d.retryPause())}
+	}
+	b.isStuck = len(b.refused) >= len(d.receivers()) // as for a client for which it does not relay
+	for mailbox, r := range news {
+		if r.isPermanent && !b.isStuck {
+			b.refused[mailbox] = refusedMailbox{r.text, now.Add(deadMailboxPauses * d.retryPause())}
+		}
+	}
+
+	var texts []string
+	for _, mailbox := range slices.Sorted(maps.Keys(b.refused)) {
+		texts = append(texts, b.refused[mailbox].text)
+	}
+	b.setError(words.Clip(strings.Join(texts, "; "), maxText), now)
+}
+
+func (b *outbox) setError(text string, now time.Time) {
+	switch {
+	case text == "":
+		b.FailingSince = time.Time{}
+	case b.Error == "":
+		b.FailingSince = now.UTC()
+	}
+	b.Error = text
 }

@@ -33,7 +33,7 @@ func sendTo(t *testing.T, d *Destination, change func(*message)) error {
 		Kind: openapi.AlarmDaemonDown, Severity: openapi.SeverityCritical, Text: "host " + hostile + " is down",
 		Steps: []openapi.IncidentStep{{Command: "systemctl start graven-agent", Purpose: "on " + hostile}},
 	}}
-	m := (&notice{untold: time.Now()}).tell(&in, time.Now())
+	m := (&notice{Untold: time.Now()}).tell(&in, time.Now())
 	if change != nil {
 		change(&m)
 	}
@@ -141,9 +141,9 @@ func TestRefusalsHaveNoSecrets(t *testing.T) {
 
 // smtpServer takes one connection, and then has the login and the letter.
 type smtpServer struct {
-	implicit, startTLS bool
-	refuseLogin        bool
-	login, letter      string
+	implicit, startTLS  bool
+	refuseLogin         bool
+	name, login, letter string
 }
 
 func (s *smtpServer) serve(ln net.Listener, config *tls.Config) {
@@ -158,6 +158,9 @@ func (s *smtpServer) serve(ln net.Listener, config *tls.Config) {
 	}
 	for answer := "220 ready"; c.PrintfLine("%s", answer) == nil; {
 		line, err := c.ReadLine()
+		if name, ok := strings.CutPrefix(line, "EHLO "); ok {
+			s.name = name
+		}
 		switch verb, rest, _ := strings.Cut(line, " "); {
 		case err != nil, verb == "QUIT": // without an answer, as some servers do
 			return
@@ -212,6 +215,9 @@ func TestMail(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if !strings.Contains(s.name, ".") {
+			t.Errorf("%s: strict relays refuse the name %q", scheme, s.name)
+		}
 		subject, _ := new(mime.WordDecoder).DecodeHeader(letter.Header.Get("Subject"))
 		_, noDate := letter.Header.Date()
 		if s.login != "\x00u\x00hunter2" ||
@@ -219,6 +225,20 @@ func TestMail(t *testing.T) {
 			letter.Header.Get("Bcc") != "" || letter.Header.Get("Message-Id") == "" || noDate != nil ||
 			!strings.Contains(s.letter, "systemctl start graven-agent") {
 			t.Errorf("%s: the login is %q, and the letter:\n%s", scheme, s.login, s.letter)
+		}
+	}
+}
+
+func TestGreeting(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ host, address, want string }{
+		{"H1.example.com.", "127.0.0.2", "h1.example.com"},
+		{"h1", "127.0.0.2", "[127.0.0.2]"},
+		{"localhost.localdomain", "127.0.0.2", "[127.0.0.2]"},
+		{"h_1.example.com", "::1", "[IPv6:::1]"},
+	} {
+		if got := greeting(c.host, &net.TCPAddr{IP: net.ParseIP(c.address)}); got != c.want {
+			t.Errorf("host %s at %s greets as %s, want %s", c.host, c.address, got, c.want)
 		}
 	}
 }

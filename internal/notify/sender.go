@@ -15,9 +15,7 @@ import (
 const (
 	lookEvery = 5 * time.Second
 	saveEvery = 10 * time.Second
-	sendTime  = 15 * time.Second
-	// takeOverAfter is longer than a live sender's pause between two records: that is saveEvery, or a look and one
-	// delivery.
+	// takeOverAfter is longer than a live sender's pause between two records, which is saveEvery and a look.
 	takeOverAfter = 30 * time.Second
 	// leaveTime is how long a server that stops tries to hand a destination on.
 	leaveTime = 2 * time.Second
@@ -31,11 +29,16 @@ type sender struct {
 	*Notifier
 	destination atomic.Pointer[Destination]
 
-	own    outbox  // for the failures of etcd
-	shared *outbox // nil unless this server is the destination's sender
-	still  stillness
-	saved  Entry
-	at     time.Time // of the last attempt to save
+	own      outbox // for the failures of etcd
+	file     ownFile
+	shared   *outbox // nil unless this server is the destination's sender
+	isActive bool    // the last look has confirmed that
+	still    stillness
+	saved    Entry
+	at       time.Time // of the last attempt to save
+
+	flight *flight   // nil unless a message is on its way
+	failed time.Time // when this server's last attempt has failed
 }
 
 // isAboutEtcd reports whether an incident keeps the servers from agreeing on a sender.
@@ -45,64 +48,65 @@ func isAboutEtcd(in *Incident) bool {
 }
 
 func (s *sender) run(ctx context.Context) {
-	for {
-		d := s.destination.Load()
-		s.look(ctx, d)
-		if wait.Sleep(ctx, min(lookEvery, d.Delay/2)) != nil {
-			s.leave(ctx, d)
-			return
+	d := s.destination.Load()
+	for ctx.Err() == nil {
+		if next := s.destination.Load(); next != d {
+			d = next
+			s.own.endPauses()
+			if s.shared != nil {
+				s.shared.endPauses()
+			}
 		}
+		s.look(ctx, d)
+		s.deliverFor(ctx, d, min(lookEvery, d.Delay/2))
 	}
+	s.leave(ctx, d)
 }
 
 func (s *sender) look(ctx context.Context, d *Destination) {
 	all := s.o.Incidents()
-	isReady := !slices.ContainsFunc(all, func(in Incident) bool { return in.Kind == openapi.AlarmNotReady })
 	if d.Kind != Heartbeat {
-		s.own.fill(d, s.outlook(d, all, isAboutEtcd))
-		for s.deliver(ctx, d, &s.own) {
-		}
+		s.lookAtEtcd(d, all)
 	}
-	if !isReady || !s.isSender(ctx, d) { // an outdated view would end and begin incidents wrongly
+	// An outdated view would end and begin incidents wrongly.
+	isReady := !slices.ContainsFunc(all, func(in Incident) bool { return in.Kind == openapi.AlarmNotReady })
+	if s.isActive = isReady && s.isSender(ctx, d); !s.isActive {
 		return
 	}
 	changed := s.shared.fill(d, s.outlook(d, s.o.Incidents(), func(in *Incident) bool {
 		return !isAboutEtcd(in) && (in.Kind != openapi.AlarmDestination || in.Where != d.Name)
 	}))
-	if changed || time.Since(s.at) >= saveEvery || s.shared.next(d, time.Now()) != nil {
-		s.save(ctx, d, s.id)
-	}
-	for more := true; more && s.shared != nil && s.shared.next(d, time.Now()) != nil; {
-		more = s.deliver(ctx, d, s.shared)
+	if changed || time.Since(s.at) >= saveEvery {
 		s.save(ctx, d, s.id)
 	}
 }
 
-func (s *sender) outlook(d *Destination, all []Incident, keep func(*Incident) bool) *outlook {
-	kept := slices.DeleteFunc(slices.Clone(all), func(in Incident) bool { return !keep(&in) })
-	return &outlook{now: time.Now(), incidents: kept, delay: d.Delay, severity: d.Severity, silences: s.knownSilences()}
+// lookAtEtcd fills this server's own outbox. While that is empty, it continues one that an earlier server has left.
+func (s *sender) lookAtEtcd(d *Destination, all []Incident) {
+	if s.own.isEmpty() && s.flight == nil {
+		if content := s.file.adopt(); content != nil {
+			r := decodeRecord(Entry{Value: content})
+			s.own = *r.resume(time.Now())
+			s.saveOwn(d)
+		}
+	}
+	if s.own.fill(d, s.outlook(d, all, isAboutEtcd)) {
+		s.saveOwn(d)
+	}
 }
 
-// deliver sends the next message, and reports whether there was one that has arrived. A delivery that has begun may
-// finish while the server stops, or else the next sender would repeat it.
-func (s *sender) deliver(ctx context.Context, d *Destination, from *outbox) bool {
-	m := from.next(d, time.Now())
-	if m == nil || ctx.Err() != nil {
-		return false
+func (s *sender) saveOwn(d *Destination) {
+	var err error
+	if s.own.isEmpty() {
+		err = s.file.remove()
+	} else {
+		content, _ := json.Marshal(record{At: time.Now(), Notices: told(s.own.notices), delivery: s.own.delivery})
+		err = s.file.write(content)
 	}
-	finishing, cancel := outlasting(ctx)
-	defer cancel()
-	err := s.send(d, finishing, m, s.o.Origin(), sendTime)
-	if err != nil && ctx.Err() != nil {
-		return false
+	if err != nil {
+		s.o.Logger.Warn("can't note what was told about etcd, so a restart would lose the incident's end; "+
+			"set STATE_DIRECTORY to a folder that this server may write", "destination", d.Name, "err", err)
 	}
-	if err != nil && from.Error == "" {
-		s.o.Logger.Warn("a destination of notifications fails; retrying", "destination", d.Name, "err", err)
-	} else if err == nil && len(from.Waiting) > 0 {
-		s.o.Logger.Info("sent a notification", "destination", d.Name, "event", m.Event, "kind", m.Kind, "id", m.ID)
-	}
-	from.sent(err, time.Now())
-	return err == nil
 }
 
 // outlasting returns a context that ends leaveTime after its parent.
@@ -115,7 +119,8 @@ func outlasting(parent context.Context) (context.Context, context.CancelFunc) {
 	return ctx, func() { stop(); cancel() }
 }
 
-// isSender reads the record, and takes the destination over if it has no live sender.
+// isSender reads the record, and takes the destination over if it has no live sender. It also accepts an offer,
+// unless its own attempt has just failed, so that the servers take turns until one of them reaches the destination.
 func (s *sender) isSender(ctx context.Context, d *Destination) bool {
 	key := destinationKeys + d.Name
 	all, err := s.o.Records.Read(ctx, key)
@@ -128,11 +133,12 @@ func (s *sender) isSender(ctx context.Context, d *Destination) bool {
 	switch {
 	case s.shared != nil && (r.SenderID == s.id || s.saved.Revision == 0): // its memory is at least as new
 		return true
+	case r.Offered && time.Since(s.failed) >= 2*d.retryPause():
 	case r.SenderID != "" && r.SenderID != s.id && still < takeOverAfter:
 		s.shared = nil
 		return false
 	}
-	s.shared = &outbox{tracker: tracker{notices: r.Notices}, delivery: r.delivery}
+	s.shared = r.resume(time.Now().Add(-still))
 	if !s.save(ctx, d, s.id) {
 		s.shared = nil
 	}
@@ -146,7 +152,8 @@ func (s *sender) save(ctx context.Context, d *Destination, senderID string) (ok 
 	defer cancel()
 	value, _ := json.Marshal(record{ // plain types
 		SenderID: senderID, Sender: s.o.Origin().Server, Kind: d.Kind, Host: d.Host(), Severity: d.Severity,
-		Notices: s.shared.told(), delivery: s.shared.delivery,
+		Offered: s.shared.isStuck && senderID != "", At: time.Now(),
+		Notices: s.shared.notices, Recent: s.shared.recent, delivery: s.shared.delivery,
 	})
 	s.at = time.Now()
 	revision, err := s.o.Records.Swap(ctx, destinationKeys+d.Name, value, s.saved.Revision)
@@ -172,9 +179,19 @@ func (s *sender) isOwn(ctx context.Context, d *Destination) bool {
 
 // leave hands the destination on, or deletes its record if the destination was removed.
 func (s *sender) leave(ctx context.Context, d *Destination) {
+	if s.flight != nil {
+		s.finish(ctx, d, <-s.flight.done)
+	}
+	isRemoved := errors.Is(context.Cause(ctx), errRemoved)
+	if isRemoved {
+		s.own = outbox{}
+		s.saveOwn(d)
+	}
+	s.file.close()
+
 	switch {
 	case s.shared == nil:
-	case errors.Is(context.Cause(ctx), errRemoved):
+	case isRemoved:
 		ctx, cancel := outlasting(ctx)
 		defer cancel()
 		_, _ = s.o.Records.Swap(ctx, destinationKeys+d.Name, nil, s.saved.Revision) // or else an alarm names the record

@@ -3,6 +3,8 @@ package notify
 import (
 	"context"
 	"encoding/json"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,21 +44,68 @@ type record struct {
 	Host     string           `json:"host"`
 	Severity openapi.Severity `json:"severity"`
 
-	Notices []*notice `json:"notices,omitempty"`
+	// Offered says that the sender's last attempt has failed, so that another server may try.
+	Offered bool `json:"offered,omitempty"`
+	// At is the sender's time. It relates the other times to the clock of the next sender.
+	At time.Time `json:"at,omitzero"`
+
+	Notices []*notice            `json:"notices,omitempty"`
+	Recent  map[string]time.Time `json:"recent,omitempty"`
 	delivery
 }
 
 // decodeRecord takes what it can from a damaged record: the worst result is a repeated message.
 func decodeRecord(e Entry) (r record) {
 	_ = json.Unmarshal(e.Value, &r)
-	valid := r.Notices[:0]
-	for _, n := range r.Notices {
-		if n != nil && n.Told != nil && len(n.Alarms) > 0 {
-			valid = append(valid, n)
+	r.Notices = slices.DeleteFunc(r.Notices, func(n *notice) bool { return n == nil || len(n.Alarms) == 0 })
+	return r
+}
+
+// resume returns the outbox with which the next sender goes on. By its clock, the record was written at a time.
+//
+// Servers may take turns faster than an incident's delay passes, so the times of an offer go on. Any other record may
+// be from long ago, so its times begin anew.
+func (r *record) resume(written time.Time) *outbox {
+	shift := func(t time.Time) time.Time {
+		if t.IsZero() {
+			return t
+		}
+		return written.Add(t.Sub(r.At))
+	}
+	b := &outbox{tracker: tracker{notices: r.Notices}, delivery: r.delivery}
+	b.NotBefore = shift(r.NotBefore)
+	if !r.Offered {
+		for _, n := range b.notices {
+			n.Absent, n.Untold = nil, time.Time{}
+		}
+		return b
+	}
+
+	for _, n := range b.notices {
+		n.Untold = shift(n.Untold)
+		for key, since := range n.Absent {
+			n.Absent[key] = shift(since)
 		}
 	}
-	r.Notices = valid
-	return r
+	for key, at := range r.Recent {
+		b.remember(key, shift(at))
+	}
+	return b
+}
+
+// alertIDsIn returns the IDs of the open alerts of all Alertmanagers, by the keys of their alarms.
+func alertIDsIn(entries map[string]Entry) map[string]string {
+	ids := map[string]string{}
+	for _, key := range slices.Sorted(maps.Keys(entries)) {
+		if r := decodeRecord(entries[key]); r.Kind == Alertmanager {
+			for _, n := range told(r.Notices) {
+				for alarm := range n.Alarms {
+					ids[alarm] = n.Told.ID
+				}
+			}
+		}
+	}
+	return ids
 }
 
 type silence struct {

@@ -2,6 +2,8 @@ package notify
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -25,6 +27,7 @@ const (
 	// These bound a record in etcd. An alarm beyond the limit only fails to keep its notice open.
 	maxNotices = 64
 	maxAlarms  = 128
+	maxRecent  = 1024
 )
 
 // Incident is an incident with the keys of its alarms. A key stays the same while the alarm lasts.
@@ -42,10 +45,10 @@ type notice struct {
 	Alarms map[string]bool `json:"alarms"`
 	Flaps  bool            `json:"flaps,omitempty"`
 
-	// These times are by the sender's clock, so they begin anew with the next sender.
-	absent  map[string]time.Time // since when
-	untold  time.Time            // since when there has been something to tell
-	planned bool                 // it has been part of a maintenance
+	// These times are by the sender's clock.
+	Absent  map[string]time.Time `json:"absent,omitempty"`  // since when
+	Untold  time.Time            `json:"untold,omitzero"`   // since when there has been something to tell
+	Planned bool                 `json:"planned,omitempty"` // it has been part of a maintenance
 }
 
 // tracker decides which messages a destination gets. It does no I/O.
@@ -61,6 +64,9 @@ type outlook struct {
 	delay     time.Duration
 	severity  openapi.Severity
 	silences  Silences
+	// commonIDs is nil unless the destination must give an incident the ID that others give it. It has their IDs, by
+	// the keys of the alarms.
+	commonIDs map[string]string
 }
 
 // rank orders severities, the lowest first.
@@ -86,7 +92,11 @@ func (t *tracker) see(o *outlook) (due []message) {
 	maps.DeleteFunc(t.recent, func(_ string, at time.Time) bool { return o.now.Sub(at) > flapWindow })
 	for _, n := range t.notices {
 		if n.isDue(news[n], o) {
-			due = append(due, n.tell(news[n], o.now))
+			n.tell(news[n], o.now)
+			if n.Told.Event == begun && o.commonIDs != nil {
+				n.Told.ID = t.commonID(news[n], o.commonIDs)
+			}
+			due = append(due, *n.Told)
 		}
 		if last := t.forgetAbsent(n, present, o); len(n.Alarms) == 0 && n.Told != nil {
 			due = append(due, n.end(last))
@@ -94,6 +104,21 @@ func (t *tracker) see(o *outlook) (due []message) {
 	}
 	t.notices = slices.DeleteFunc(t.notices, func(n *notice) bool { return len(n.Alarms) == 0 })
 	return due
+}
+
+// commonID returns an ID on which senders agree without a word: that of a sender which has told the incident already,
+// or else one that follows from its alarms.
+func (t *tracker) commonID(in *Incident, known map[string]string) string {
+	derive := func(from string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(from))) }
+	keys := slices.Sorted(slices.Values(in.Own))
+	id := derive(keys[0])
+	if i := slices.IndexFunc(keys, func(key string) bool { return known[key] != "" }); i >= 0 {
+		id = known[keys[i]]
+	}
+	for slices.ContainsFunc(told(t.notices), func(n *notice) bool { return n.Told.ID == id }) {
+		id = derive(id)
+	}
+	return id
 }
 
 // noticeFor returns the notice that an incident continues, or else a new one, and gives it the incident's alarms.
@@ -138,16 +163,16 @@ func (t *tracker) forgetAbsent(n *notice, present map[string]bool, o *outlook) (
 	if n.Flaps && n.Told != nil {
 		hold = max(hold, flapHold)
 	}
-	before := n.absent
-	n.absent = map[string]time.Time{}
+	before := n.Absent
+	n.Absent = map[string]time.Time{}
 	for key := range n.Alarms {
 		since, wasAbsent := before[key]
 		switch {
 		case present[key]:
 		case !wasAbsent:
-			n.absent[key] = o.now
+			n.Absent[key] = o.now
 		case o.now.Sub(since) < hold:
-			n.absent[key] = since
+			n.Absent[key] = since
 		default:
 			if n.Alarms[key] {
 				t.remember(key, o.now)
@@ -163,12 +188,14 @@ func (t *tracker) remember(key string, now time.Time) {
 	if t.recent == nil {
 		t.recent = map[string]time.Time{}
 	}
-	t.recent[key] = now
+	if len(t.recent) < maxRecent {
+		t.recent[key] = now
+	}
 }
 
 // told returns the notices that have had a message.
-func (t *tracker) told() []*notice {
-	return slices.DeleteFunc(slices.Clone(t.notices), func(n *notice) bool { return n.Told == nil })
+func told(all []*notice) []*notice {
+	return slices.DeleteFunc(slices.Clone(all), func(n *notice) bool { return n.Told == nil })
 }
 
 func (n *notice) has(key string) bool {
@@ -190,27 +217,27 @@ func (n *notice) isDue(in *Incident, o *outlook) bool {
 	case in == nil && n.Told == nil: // the time runs on, so that an incident that comes and goes is told, too
 		return false
 	case in == nil:
-		n.untold = time.Time{}
+		n.Untold = time.Time{}
 		return false
 	case in.Planned:
-		n.planned, n.untold = true, time.Time{}
+		n.Planned, n.Untold = true, time.Time{}
 		return false
-	case n.untold.IsZero():
-		n.untold = o.now
+	case n.Untold.IsZero():
+		n.Untold = o.now
 	}
-	isFirst := n.Told == nil && (!n.planned || in.Severity == openapi.SeverityCritical)
+	isFirst := n.Told == nil && (!n.Planned || in.Severity == openapi.SeverityCritical)
 	needed := o.delay
 	if !isFirst && !n.isWorse(in) && in.Kind != openapi.AlarmDaemonDown {
 		needed = max(needed, afterthought)
 	}
-	return o.now.Sub(n.untold) >= needed && !o.silences.cover(in.Kind, o.now)
+	return o.now.Sub(n.Untold) >= needed && !o.silences.cover(in.Kind, o.now)
 }
 
 func (n *notice) tell(in *Incident, now time.Time) message {
 	m := message{
 		Event: begun, ID: strings.ToLower(rand.Text()[:12]), Kind: in.Kind, Severity: in.Severity, Steps: in.Steps,
 		Summary: words.Clip(words.OneLine(in.Text), maxText), Detail: words.Clip(words.OneLine(in.Detail), maxText),
-		Began: n.untold.UTC(),
+		Began: n.Untold.UTC(),
 	}
 	if in.Since != nil && in.Since.Before(now) {
 		m.Began = in.Since.UTC()
@@ -223,7 +250,7 @@ func (n *notice) tell(in *Incident, now time.Time) message {
 			n.Alarms[key] = true
 		}
 	}
-	n.Told, n.untold = &m, time.Time{}
+	n.Told, n.Untold = &m, time.Time{}
 	return m
 }
 

@@ -5,7 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
+	"io"
 	"mime"
 	"net/http"
 	"net/url"
@@ -20,9 +20,14 @@ const (
 	// alertLife is how long Alertmanager keeps an alert that is not repeated. It is long, so that a dead cluster's
 	// alerts are not called resolved.
 	alertLife = 24 * time.Hour
+	// These limit the reading of an answer's body.
+	bodyTime = 2 * time.Second
+	maxBody  = 4096
 )
 
 func (d *Destination) sendRequest(ctx context.Context, m *message, from Origin) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	r, err := d.request(ctx, m, from)
 	if err != nil {
 		return errors.New("the URL is invalid")
@@ -36,20 +41,17 @@ func (d *Destination) sendRequest(ctx context.Context, m *message, from Origin) 
 	config := d.tlsConfig()
 	config.ServerName = "" // a proxy has another name
 	// A transport follows no redirect, which would turn a POST into a GET, and could pass the secrets on.
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, DisableKeepAlives: true}
+	transport := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, DialContext: d.connect, TLSClientConfig: config, DisableKeepAlives: true,
+	}
 	answer, err := transport.RoundTrip(r)
 	if err != nil {
 		return err
 	}
 	defer answer.Body.Close()
-	if answer.StatusCode/100 == 2 {
-		return nil
-	}
-	err = fmt.Errorf("%s answers %d %s", d.Host(), answer.StatusCode, http.StatusText(answer.StatusCode))
-	if answer.StatusCode/100 == 3 {
-		return fmt.Errorf("%w: use the URL to which it redirects", err)
-	}
-	return err
+	defer time.AfterFunc(bodyTime, cancel).Stop()
+	body, _ := io.ReadAll(io.LimitReader(answer.Body, maxBody)) // without a body, the status decides
+	return d.judge(answer, body)
 }
 
 func (d *Destination) request(ctx context.Context, m *message, from Origin) (*http.Request, error) {

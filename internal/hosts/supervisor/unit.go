@@ -83,6 +83,9 @@ func (u *unit) command(environ []string) (*exec.Cmd, error) {
 	cmd := exec.Command(filepath.Join(u.root, line[0]), line[1:]...)
 	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Credential: owner, Setpgid: true}
 	cmd.Env = append(append(cmd.Env, environ...), u.words["Environment"]...)
+	if state := u.text("StateDirectory"); state != "" {
+		cmd.Env = append(cmd.Env, "STATE_DIRECTORY="+filepath.Join(u.root, "/var/lib", state))
+	}
 	for _, file := range u.words["EnvironmentFile"] {
 		text, err := os.ReadFile(filepath.Join(u.root, strings.TrimPrefix(file, "-")))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -111,6 +111,7 @@ Many URLs are secrets. With - as the URL, the command reads standard input.`,
 	f, dir := cmd.Flags(), destinationsFlag(cmd)
 	f.StringVar(&fl.From, "from", "", "the sender's `ADDRESS`, for mail")
 	f.StringSliceVar(&fl.To, "to", nil, "the receivers' `ADDRESSES`, for mail, separated by commas")
+	f.StringVar(&fl.Helo, "helo", "", "`NAME` to greet the mail server with (default each host's full name or address)")
 	f.StringVar(&fl.User, "user", "", "`NAME` for SMTP, or for HTTP's basic authentication")
 	f.StringVar(&fl.passwordFile, "password-file", "", "`FILE` with the password of --user; - for standard input")
 	f.StringVar(&fl.tokenFile, "bearer-file", "", "`FILE` with a bearer token for the URL; - for standard input")
@@ -142,11 +143,7 @@ Many URLs are secrets. With - as the URL, the command reads standard input.`,
 
 func (fl *destinationFlags) destination(in io.Reader, name, kind, url string) (*notify.Destination, error) {
 	d := fl.Destination
-	d.Name, d.URL, d.Kind = name, url, notify.Kind(strings.ToLower(kind))
-	d.Severity = openapi.Severity(strings.ToLower(fl.severity))
-	if d.Kind == "smtp" || d.Kind == "email" {
-		d.Kind = notify.Mail
-	}
+	d.Name, d.URL, d.Kind, d.Severity = name, url, notify.Kind(kind), openapi.Severity(fl.severity)
 	if d.Delay <= 0 {
 		return nil, fmt.Errorf("--delay is %v: must be 1s to 24h", d.Delay)
 	}

@@ -1,0 +1,71 @@
+package notify
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// maxRetryAfter keeps one wrong answer from silencing a destination for days.
+const maxRetryAfter = time.Hour
+
+// judge returns an error unless an answer says that the message has arrived. The error repeats nothing of the body,
+// which may have a secret.
+func (d *Destination) judge(answer *http.Response, body []byte) error {
+	status := answer.StatusCode
+	err := fmt.Errorf("%s answers %d %s", d.Host(), status, http.StatusText(status))
+	switch status / 100 {
+	case 2:
+		if problem := d.problemIn(bytes.TrimSpace(body)); problem != "" {
+			return &failure{error: fmt.Errorf("%w, but %s", err, problem), retryAfter: retryAfter(answer.Header)}
+		}
+		return nil
+	case 3:
+		return fmt.Errorf("%w: use the URL to which it redirects", err)
+	}
+	return &failure{
+		error: err, retryAfter: retryAfter(answer.Header),
+		isRejected: status == http.StatusBadRequest || status == http.StatusRequestEntityTooLarge ||
+			status == http.StatusUnprocessableEntity,
+	}
+}
+
+// problemIn finds the failures that services report with the status of a success.
+func (d *Destination) problemIn(body []byte) string {
+	var result struct{ OK, Success *bool }
+	_ = json.Unmarshal(body, &result) // most bodies are no JSON
+	text := strings.ToLower(string(body))
+	isPage := strings.HasPrefix(text, "<!doctype html") || strings.HasPrefix(text, "<html")
+	switch {
+	case text == "ok (not found)": // Healthchecks
+		return "does not know this check: correct the URL"
+	case text == "ok (rate limited)":
+		return "has ignored the request, because it gets too many: raise the delay"
+	case result.OK != nil && !*result.OK, result.Success != nil && !*result.Success:
+		return "its JSON reports a failure: check the URL and the token"
+	case isPage && d.Kind != Webhook && d.Kind != Heartbeat: // these two may be any URL
+		return "with a web page, such as a proxy's for signing in: check the URL and the credentials"
+	}
+	return ""
+}
+
+// retryAfter reads seconds, or a date by the clock of the answer's sender.
+func retryAfter(h http.Header) time.Duration {
+	text := h.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
+		return min(time.Duration(seconds)*time.Second, maxRetryAfter)
+	}
+	until, err := http.ParseTime(text)
+	if err != nil {
+		return 0
+	}
+	now, err := http.ParseTime(h.Get("Date"))
+	if err != nil {
+		now = time.Now()
+	}
+	return min(until.Sub(now), maxRetryAfter)
+}

@@ -1,0 +1,382 @@
+package notify
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/mail"
+	"net/textproto"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gravenio/graven/internal/wait"
+)
+
+// These tests speak SMTP and HTTP through pipes, so that synctest's clock times the whole way of a message.
+
+func (v *server) dial(context.Context, string, string) (net.Conn, error) {
+	if v.walled.Load() {
+		return nil, errors.New("no route to host")
+	}
+	here, there := net.Pipe()
+	go func() {
+		defer there.Close()
+		v.site.serve(v.o.Origin().Server, there)
+	}()
+	return here, nil
+}
+
+func (s *site) note(name, text string) { s.change(func() { s.got[name] = append(s.got[name], text) }) }
+
+// rule returns what a test has last set for a key.
+func (s *site) rule(key string) (text string) {
+	s.change(func() { text = strings.Join(s.got["rule "+key], "") })
+	return text
+}
+
+func (s *site) setRule(key, text string) { s.change(func() { s.got["rule "+key] = []string{text} }) }
+
+// linger takes as long as the rule for a key says.
+func (s *site) linger(key string) {
+	d, _ := time.ParseDuration(s.rule(key))
+	_ = wait.Sleep(s.Context(), d)
+}
+
+// newMailSite has the destination ops, with the mailboxes a, b and c. A mailbox notes "begin" or "end" for each mail.
+// The rule with a mailbox's name is the answer to its RCPT.
+func newMailSite(t *testing.T) *site {
+	t.Helper()
+	s := newSite(t, nil)
+	s.mailTo("a", "b", "c")
+	s.serve = func(_ string, conn net.Conn) {
+		c := textproto.NewConn(conn)
+		var to []string
+		s.linger("greeting")
+		for answer := "220 ready"; c.PrintfLine("%s", answer) == nil && !strings.HasPrefix(answer, "421"); {
+			line, err := c.ReadLine()
+			verb, rest, _ := strings.Cut(line, " ")
+			switch answer = "250 ok"; {
+			case err != nil, verb == "QUIT":
+				return
+			case verb == "RCPT":
+				box, _, _ := strings.Cut(strings.TrimPrefix(rest, "TO:<"), "@")
+				if answer = cmp.Or(s.rule(box), answer); answer[0] == '2' {
+					to = append(to, box)
+				}
+			case verb == "DATA":
+				_ = c.PrintfLine("354 go on")
+				answer = s.takeLetter(c, to)
+			}
+		}
+	}
+	return s
+}
+
+func (s *site) mailTo(boxes ...string) {
+	d := &Destination{Name: "ops", Kind: Mail, URL: "127.0.0.1:1", From: "graven@example.com"}
+	for _, box := range boxes {
+		d.To = append(d.To, box+"@example.com")
+	}
+	if err := s.folder.Write(d); err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s *site) takeLetter(c *textproto.Conn, to []string) (answer string) {
+	text, _ := c.ReadDotBytes()
+	letter, err := mail.ReadMessage(strings.NewReader(string(text)))
+	if err != nil {
+		return "554 no mail"
+	}
+	event := "begin"
+	if strings.Contains(letter.Header.Get("Subject"), "resolved") {
+		event = "end"
+	}
+	if s.rule("spam") == event {
+		return "554 5.7.1 looks like spam"
+	}
+	for _, box := range to {
+		s.note(box, event)
+	}
+	s.note("ids", letter.Header.Get("Message-Id"))
+	s.linger("confirmation")
+	return "250 queued"
+}
+
+// newWebSite has destinations whose answer is the rule "answer", or else 200. It notes the events of a webhook under
+// its name, and the labels of alerts, after + for firing and - for resolved.
+func newWebSite(t *testing.T, kinds map[string]Kind) *site {
+	t.Helper()
+	s := newSite(t, nil)
+	for name, kind := range kinds {
+		if err := s.folder.Write(&Destination{Name: name, Kind: kind, URL: "http://127.0.0.1:1/" + name}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.serve = func(server string, conn net.Conn) {
+		r, err := http.ReadRequest(bufio.NewReader(conn))
+		if err != nil {
+			return
+		}
+		body, _ := io.ReadAll(r.Body)
+		name := strings.Split(r.URL.Path, "/")[1]
+		var m message
+		var alerts []alert
+		_, _ = json.Unmarshal(body, &m), json.Unmarshal(body, &alerts) // one of them fits
+		s.note("requests", server)
+		answer := cmp.Or(s.rule("answer"), s.rule(string(m.Kind)))
+		if answer == "" && alerts == nil {
+			s.note(name, strings.TrimSpace(fmt.Sprint(m.Event, " ", m.Kind)))
+			s.note("ids", m.ID)
+		}
+		for _, a := range alerts {
+			s.note(name, fmt.Sprint(map[bool]string{true: "+", false: "-"}[a.EndsAt.After(time.Now())], a.Labels))
+		}
+		s.linger("confirmation")
+		_, _ = io.WriteString(conn, "HTTP/1.0 "+cmp.Or(answer, "200 OK\r\n\r\n"))
+	}
+	return s
+}
+
+func (v *server) wantProblem(text string) {
+	v.site.Helper()
+	var got string
+	for _, d := range v.Failing() {
+		got += d.Error
+	}
+	if !strings.Contains(got, text) || (got == "") != (text == "") {
+		v.site.Errorf("the problem is %q, want %q", got, text)
+	}
+}
+
+func TestRefusedMailboxStopsNoOther(t *testing.T) {
+	t.Parallel()
+	for _, refusal := range []string{"550 5.1.1 no such user", "452 4.2.2 the mailbox is full", "421 go away"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newMailSite(t)
+			s.setRule("b", refusal)
+			first, second := s.start("first", s.folder), s.start("second", s.folder)
+			s.pass(10*time.Minute, "daemon-down d1")
+			first.stop()
+			s.pass(10 * time.Minute)
+			s.want("a", "begin, end")
+			s.want("c", "begin, end")
+			second.wantProblem("b@example.com")
+
+			s.setRule("b", "")
+			s.pass(10 * time.Minute)
+			s.want("a", "")
+			s.want("b", "begin, end")
+			second.wantProblem("")
+		})
+	}
+}
+
+func TestRemovedMailboxEndsTheAlarm(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newMailSite(t)
+		s.setRule("b", "550 no such user")
+		v := s.start("v", s.folder)
+		s.pass(10*time.Minute, "daemon-down d1")
+		s.mailTo("a", "c")
+		s.pass(time.Minute, "daemon-down d1")
+		s.want("a", "begin")
+		v.wantProblem("")
+	})
+}
+
+func TestSlowServersGetOneMessage(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ kind, step, takes string }{
+		{"mail", "confirmation", "18s"},
+		{"mail", "confirmation", "5m"},
+		{"mail", "greeting", "35s"},
+		{"webhook", "confirmation", "45s"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, want := newMailSite(t), "begin, end"
+			if c.kind == "webhook" {
+				s, want = newWebSite(t, map[string]Kind{"a": Webhook}), "begin daemon-down, end daemon-down"
+			}
+			s.setRule(c.step, c.takes)
+			v := s.start("first", s.folder)
+			s.start("second", s.folder)
+			s.pass(3*time.Minute, "daemon-down d1")
+			s.pass(20 * time.Minute)
+			s.want("a", want)
+			v.wantProblem("")
+		})
+	}
+}
+
+func TestRepeatedMailKeepsItsID(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newMailSite(t)
+		s.setRule("confirmation", "1h")
+		s.start("v", s.folder)
+		s.pass(2*time.Minute, "daemon-down d1")
+		s.setRule("confirmation", "")
+		s.pass(20 * time.Minute)
+		if ids := s.got["ids"]; len(ids) != 3 || ids[0] != ids[1] || ids[1] == ids[2] {
+			t.Errorf("the mails have the IDs %q, want that of the begin twice, and another one", ids)
+		}
+	})
+}
+
+func TestRejectedMessageStopsNoOther(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newMailSite(t)
+		s.setRule("spam", "begin")
+		v := s.start("v", s.folder)
+		s.pass(10*time.Minute, "daemon-down d1")
+		v.wantProblem("554")
+		s.pass(10 * time.Minute)
+		s.want("a", "end")
+	})
+	synctest.Test(t, func(t *testing.T) {
+		s := newWebSite(t, map[string]Kind{"ops": Webhook})
+		s.setRule("policy-late", "413 Too Large\r\n\r\n")
+		s.start("a", s.folder)
+		s.start("b", s.folder)
+		s.pass(10*time.Minute, "policy-late v")
+		s.pass(10 * time.Minute)
+		s.pass(10*time.Minute, "daemon-down d1")
+		s.want("ops", "begin daemon-down")
+
+		s.setRule("answer", "400 Bad Request\r\n\r\n") // it rejects all, so none is to blame
+		s.pass(10*time.Minute, "daemon-down d1", "no-spare-room x")
+		s.pass(10*time.Minute, "no-spare-room x")
+		s.setRule("answer", "")
+		s.pass(time.Minute, "no-spare-room x")
+		s.want("ops", "begin no-spare-room, end daemon-down")
+	})
+}
+
+func TestServerThatReachesTheDestinationTakesIt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newWebSite(t, map[string]Kind{"ops": Webhook, "alive": Heartbeat})
+		a, b, c := s.start("a", s.folder), s.start("b", s.folder), s.start("c", s.folder)
+		a.walled.Store(true)
+		b.walled.Store(true)
+		s.pass(2*time.Minute, "daemon-down d1")
+		s.want("ops", "begin daemon-down")
+		if a.wantProblem(""); len(s.got["alive"]) < 2 {
+			t.Errorf("the heartbeat has got %d requests, want 2 or more", len(s.got["alive"]))
+		}
+
+		// While the servers take turns in vain, they still measure how long incidents last.
+		c.walled.Store(true)
+		s.pass(5 * time.Minute)
+		s.pass(2*time.Minute, "policy-late v")
+		s.pass(5 * time.Minute)
+		b.walled.Store(false)
+		s.pass(2 * time.Minute)
+		s.want("ops", "end daemon-down, begin policy-late, end policy-late")
+	})
+}
+
+func TestErrorsThatArriveAsSuccesses(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		kind       Kind
+		body, want string
+	}{
+		{Heartbeat, "OK (not found)", "does not know"},
+		{Heartbeat, "OK (rate limited)\n", "too many"},
+		{Heartbeat, `{"ok":false,"msg":"no such monitor"}`, "reports a failure"},
+		{Slack, `{"success": false}`, "reports a failure"},
+		{Alertmanager, "\n<!DOCTYPE html><title>Sign in</title>", "web page"},
+		{Heartbeat, "OK", ""},
+		{Heartbeat, `{"ok":true}`, ""},
+		{Webhook, "<html>Thank you</html>", ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newWebSite(t, map[string]Kind{"ops": c.kind})
+			s.setRule("answer", "200 OK\r\n\r\n"+c.body)
+			v := s.start("v", s.folder)
+			s.pass(2*time.Minute, "daemon-down d1")
+			v.wantProblem(c.want)
+		})
+	}
+}
+
+func TestRetryAfterBindsAllServers(t *testing.T) {
+	t.Parallel()
+	for _, header := range []string{
+		"Retry-After: 600",
+		"Date: Mon, 04 Jan 2027 10:00:00 GMT\r\nRetry-After: Mon, 04 Jan 2027 10:10:00 GMT",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newWebSite(t, map[string]Kind{"ops": Webhook})
+			s.setRule("answer", "429 Too Many Requests\r\n"+header+"\r\n\r\n")
+			a := s.start("a", s.folder)
+			s.start("b", s.folder)
+			s.pass(5*time.Minute, "daemon-down d1")
+			a.stop()
+			s.setRule("answer", "")
+			s.pass(5*time.Minute, "daemon-down d1")
+			s.want("requests", "a")
+			s.pass(2*time.Minute, "daemon-down d1")
+			s.want("ops", "begin daemon-down")
+		})
+	}
+}
+
+func TestEndOfAnOutageOutlivesTheServer(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newWebSite(t, map[string]Kind{"ops": Webhook, "am": Alertmanager})
+		a := s.start("a", s.folder)
+		a.cutOff.Store(true)
+		s.pass(10*time.Minute, "not-ready! a")
+		a.stop()
+		s.start("b", s.folder)
+		s.start("c", s.folder)
+		s.pass(10 * time.Minute)
+		s.want("ops", "begin not-ready, end not-ready")
+		if ids := s.got["ids"]; len(slices.Compact(ids)) != 1 {
+			t.Errorf("the messages have the IDs %q", ids)
+		}
+		if got := slices.Compact(s.got["am"]); len(got) != 2 || got[1] != "-"+got[0][1:] {
+			t.Errorf("Alertmanager has got %q, want an alert and its end", got)
+		}
+		if files, _ := os.ReadDir(string(s.folder)); len(files) != 2 {
+			t.Errorf("the folder has %v, want only the destinations", files)
+		}
+	})
+}
+
+func TestAlertmanagersGetTheSameLabels(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, late := newWebSite(t, map[string]Kind{"am1": Alertmanager, "am2": Alertmanager}), Folder(t.TempDir())
+		s.start("a", s.folder)
+		s.start("b", late)
+		s.pass(5*time.Minute, "daemon-down d2")
+		if err := late.Write(&Destination{Name: "am3", Kind: Alertmanager, URL: "http://127.0.0.1:1/am3"}); err != nil {
+			t.Fatal(err)
+		}
+		s.pass(5*time.Minute, "daemon-down d1,d2") // the third first hears of an incident that has grown
+		s.pass(5 * time.Minute)
+		want := slices.Compact(s.got["am1"])
+		for _, name := range []string{"am2", "am3"} {
+			if got := slices.Compact(s.got[name]); len(got) != 2 || !slices.Equal(got, want) {
+				t.Errorf("%s has got %q, and am1 %q", name, got, want)
+			}
+		}
+	})
+}
