@@ -22,9 +22,9 @@ type attempt struct {
 	harmless bool // the server can't have carried out the request
 }
 
-// attempt sends the request to server n. left is the number of servers that may still be
+// send sends the request to server n. left is the number of servers that may still be
 // tried, including this one. A hasty attempt may fail with errSlowToConnect.
-func (c *Client) attempt(r *http.Request, n, left int, hasty bool) (a attempt) {
+func (c *Client) send(r *http.Request, n, left int, hasty bool) (a attempt) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	limit := c.share(r.Context(), left)
 	timer := time.AfterFunc(limit, func() { cancel(&timeoutError{"no answer", limit}) })

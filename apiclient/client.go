@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gravenio/graven/openapi"
@@ -20,6 +21,7 @@ type Client struct {
 	own     *renewing // nil if Options.Transport is set
 	servers *servers
 	holds   *holds
+	proxied sync.Map // with DirectFirst, has the hosts that only the proxy has reached
 	api     *openapi.ClientWithResponses
 }
 

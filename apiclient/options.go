@@ -58,6 +58,10 @@ type Options struct {
 	// or new then works although the servers that it was given are gone. If nil, the client has its own.
 	Named *Named
 
+	// DirectFirst makes the environment's proxy the second choice, for a server that the client can't connect to. It
+	// suits a service in the cluster, whose proxy is meant for other traffic.
+	DirectFirst bool
+
 	// Logger gets a message at level debug when a server fails; default none.
 	Logger *slog.Logger
 
@@ -79,7 +83,7 @@ func (o Options) withDefaults() Options {
 // transport returns the client's own transport.
 func (o *Options) transport() *http.Transport {
 	return &http.Transport{
-		Proxy:               o.proxy,
+		Proxy:               o.proxyFor,
 		DialContext:         (&net.Dialer{Timeout: o.DialTimeout, KeepAlive: 15 * time.Second}).DialContext,
 		TLSClientConfig:     o.TLS,
 		DialTLSContext:      o.DialTLS,

@@ -1,9 +1,12 @@
 package apiclient
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"mime"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
 )
@@ -24,12 +27,52 @@ func (e *ProxyError) Error() string {
 // Unwrap returns the cause.
 func (e *ProxyError) Unwrap() error { return e.Err }
 
+// directKey marks the context of a request that uses no proxy.
+type directKey struct{}
+
+func (o *Options) proxyFor(r *http.Request) (*url.URL, error) {
+	if r.Context().Value(directKey{}) != nil {
+		return nil, nil //nolint:nilnil // as http.Transport wants it
+	}
+	return o.proxy(r)
+}
+
+// attempt is send, by the way that leads to the server. With DirectFirst, the client keeps to the proxy only for as
+// long as that works: trying the direct way first may cost the whole DialTimeout.
+func (c *Client) attempt(r *http.Request, n, left int, hasty bool) attempt {
+	at := c.servers.url(n)
+	if !c.o.DirectFirst || c.o.Transport != nil {
+		return c.send(r, n, left, hasty)
+	}
+	var direct attempt
+	if _, isProxied := c.proxied.Load(at.Host); !isProxied {
+		direct = c.send(r.WithContext(context.WithValue(r.Context(), directKey{}, true)), n, left, hasty)
+		if direct.err == nil || !direct.harmless || errors.Is(direct.err, errSlowToConnect) {
+			return direct
+		}
+		if proxy, _ := c.o.proxy(&http.Request{URL: at}); proxy == nil { // also for an invalid one
+			return direct
+		}
+	}
+
+	a := c.send(r, n, left, hasty)
+	if a.err == nil {
+		c.proxied.Store(at.Host, true)
+		return a
+	}
+	c.proxied.Delete(at.Host)
+	if failed, ok := errors.AsType[*ProxyError](a.err); ok && direct.err != nil {
+		failed.Err = fmt.Errorf("%w; nor without the proxy: %w", failed.Err, plain(direct.err))
+	}
+	return a
+}
+
 // blameProxy makes the failure of a request that went through a proxy a ProxyError. An answer that no Graven server gives is one, too.
 func (c *Client) blameProxy(a *attempt, r *http.Request) {
 	if c.o.Transport != nil || r == nil {
 		return
 	}
-	proxy, err := c.o.proxy(r)
+	proxy, err := c.o.proxyFor(r)
 	if proxy == nil || err != nil {
 		return
 	}

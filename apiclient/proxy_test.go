@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -109,5 +110,40 @@ func TestProxyVariable(t *testing.T) {
 		if got != tt.want {
 			t.Errorf("%s with %s: %s, want %s", tt.scheme, tt.set, got, tt.want)
 		}
+	}
+}
+
+func TestDirectFirst(t *testing.T) {
+	t.Parallel()
+	var asked atomic.Int64
+	answer := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }
+	api := httptest.NewServer(http.HandlerFunc(answer))
+	defer api.Close()
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		asked.Add(1)
+		answer(w, r)
+	}))
+	defer proxy.Close()
+	o := through(t, proxy.URL)
+	o.DirectFirst, o.Timeout = true, time.Minute
+	post := func(server string) error {
+		r, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, server+"/v1/x", strings.NewReader("{}"))
+		rsp, err := client(t, o, server).Do(r)
+		if err != nil {
+			return err
+		}
+		return rsp.Body.Close()
+	}
+
+	const hidden = "http://127.0.0.1:1" // only the proxy answers for it
+	if err := post(api.URL); err != nil || asked.Load() != 0 {
+		t.Errorf("a server within reach: %v, with %d requests to the proxy, want none", err, asked.Load())
+	}
+	if err := post(hidden); err != nil || asked.Load() != 1 {
+		t.Errorf("a server behind the proxy: %v, with %d requests to the proxy, want one", err, asked.Load())
+	}
+	o.proxy = through(t, hidden).proxy
+	if err := post(hidden); err == nil || !strings.Contains(err.Error(), "nor without the proxy") {
+		t.Errorf("without any way: %v, want both reasons", err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -22,6 +23,10 @@ func RunEtcd(ctx context.Context, file string, ready func()) error {
 	config, err := embed.ConfigFromFile(file)
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)
+	}
+	// Members reach each other directly, as their managers do. etcd has no setting for that.
+	if err := os.Setenv("NO_PROXY", "*"); err != nil {
+		return err
 	}
 	// etcd's other checks blame a healthy member if the leader, or any peer of a starting member, is corrupt.
 	if gates, ok := config.ServerFeatureGate.(interface{ Set(string) error }); ok {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"os"
 	"strings"
 	"syscall"
@@ -164,7 +163,8 @@ func serveExternal(ctx context.Context, endpoints []string, dial store.DialOptio
 	log := o.Logger
 	etcd, err := store.Dial(ctx, endpoints, dial)
 	if err != nil {
-		return fault.WithHint(err, "%s", ui.NoEtcdHint(endpoints, http.ProxyFromEnvironment))
+		return fault.WithHint(err, "check --etcd-endpoints (%s), and that etcd is running",
+			strings.Join(endpoints, ","))
 	}
 	defer etcd.Close()
 	so.Logger, so.Lease = log, etcd.Lease

@@ -78,7 +78,7 @@ func (a *App) InitRoot(root *cobra.Command) {
 
 // prepare runs before each command. It applies the settings and checks the global flags.
 func (a *App) prepare(cmd *cobra.Command) error {
-	if RunsForLong(cmd) {
+	if a.isService = RunsForLong(cmd); a.isService {
 		a.surviveBrokenPipe()
 		_, _ = memlimit.Set(memlimit.WithRatio(0.9)) // of the cgroup's memory, if that is limited
 	}

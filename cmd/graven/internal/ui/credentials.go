@@ -27,6 +27,7 @@ type Credentials struct {
 	Files     identity.Files
 	tokenFile string
 	Loaded    *identity.TLS // from Files; nil until TLS is called
+	isService bool
 }
 
 // tokenVariable holds a token itself. There is no such flag, because all users of a machine
@@ -82,7 +83,7 @@ func isToken(text string) bool {
 
 // APIOptions returns the credentials and the TLS settings for requests to the API.
 func (c *Credentials) APIOptions(endpoints []string, log *slog.Logger) (apiclient.Options, error) {
-	var o apiclient.Options
+	o := apiclient.Options{DirectFirst: c.isService}
 	needed := slices.ContainsFunc(endpoints, func(e string) bool { return strings.HasPrefix(e, "https://") })
 	t, err := c.TLS(needed, log)
 	if err != nil {

@@ -8,9 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/identity"
@@ -47,23 +45,6 @@ func NoAnswerHint(err error) string {
 func proxyHint(err error) string {
 	p, _ := errors.AsType[*apiclient.ProxyError](err)
 	return fmt.Sprintf("add %s to the list in NO_PROXY if it can be reached without the proxy; else correct %s", p.Server, p.Variable)
-}
-
-// NoEtcdHint returns what to do when no etcd member has answered. Its client uses the proxy for
-// https, whatever the endpoint's scheme is.
-func NoEtcdHint(endpoints []string, proxy func(*http.Request) (*url.URL, error)) string {
-	hint := fmt.Sprintf("check --etcd-endpoints (%s), and that etcd is running", strings.Join(endpoints, ","))
-	for _, e := range endpoints {
-		u, err := url.Parse(e)
-		if err != nil {
-			continue
-		}
-		u.Scheme = "https"
-		if via, _ := proxy(&http.Request{URL: u}); via != nil {
-			return fmt.Sprintf("%s; requests to it go through the proxy %s, which HTTPS_PROXY sets: add %s to the list in NO_PROXY if it can be reached without", hint, via.Redacted(), u.Hostname())
-		}
-	}
-	return hint
 }
 
 // IsTLSAlert reports whether a peer has ended a connection with a TLS alert. It looks at all wrapped

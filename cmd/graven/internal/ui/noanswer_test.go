@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"strings"
 	"syscall"
 	"testing"
@@ -69,17 +68,6 @@ func TestProxyHints(t *testing.T) {
 	failed := &apiclient.ProxyError{Server: "10.0.0.9", Proxy: "http://127.0.0.1:1", Variable: "http_proxy", Err: errors.New("refused")}
 	if got := NoAnswerHint(fmt.Errorf("get: %w", failed)); !strings.Contains(got, "add 10.0.0.9 to the list in NO_PROXY") || !strings.Contains(got, "correct http_proxy") {
 		t.Error(got)
-	}
-	via := func(r *http.Request) (*url.URL, error) {
-		if r.URL.Scheme != "https" || r.URL.Hostname() != "10.0.0.5" {
-			return nil, nil
-		}
-		return &url.URL{Scheme: "http", Host: "127.0.0.1:1"}, nil
-	}
-	for endpoints, want := range map[string]string{"http://127.0.0.1:2379": "is running", "http://127.0.0.1:2379,http://10.0.0.5:2379": "add 10.0.0.5 to the list in NO_PROXY"} {
-		if got := NoEtcdHint(strings.Split(endpoints, ","), via); !strings.Contains(got, want) || strings.Contains(got, "PROXY") != strings.Contains(want, "PROXY") {
-			t.Errorf("%s: %s", endpoints, got)
-		}
 	}
 }
 
