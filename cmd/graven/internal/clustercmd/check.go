@@ -1,8 +1,11 @@
 package clustercmd
 
 import (
+	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/gravenio/graven/apiclient"
@@ -36,7 +39,7 @@ func check(a *ui.App, s *openapi.Status, err error) error {
 
 func pluginState(s *openapi.Status, err error) (state int, text string) {
 	switch {
-	case ui.IsType[*apiclient.NoAnswerError](err), openapi.IsProblem(err, openapi.ProblemUnavailable):
+	case isUnanswered(err), openapi.IsProblem(err, openapi.ProblemUnavailable):
 		return pluginCritical, err.Error()
 	case err != nil:
 		return pluginUnknown, err.Error()
@@ -56,4 +59,23 @@ func pluginState(s *openapi.Status, err error) (state int, text string) {
 		return pluginWarning, text
 	}
 	return pluginOK, text
+}
+
+// isUnanswered reports whether all API servers have failed. If the cause lies with this client, such as in its
+// certificates or its proxy, the cluster may be well.
+func isUnanswered(err error) bool {
+	none, ok := errors.AsType[*apiclient.NoAnswerError](err)
+	return ok && !slices.ContainsFunc(none.Attempts, func(a apiclient.Attempt) bool {
+		name, _ := errors.AsType[*net.DNSError](a.Err)
+		return ui.IsCertificateError(a.Err) || ui.IsType[*apiclient.ProxyError](a.Err) || name != nil && name.IsNotFound
+	})
+}
+
+// mentionsCheck finds the flag in a command line that could not be parsed.
+func mentionsCheck(args []string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool {
+		value, hasValue := strings.CutPrefix(arg, "--check=")
+		isSet, err := strconv.ParseBool(value)
+		return arg == "--check" || hasValue && (isSet || err != nil)
+	})
 }

@@ -3,8 +3,14 @@ package clustercmd
 import (
 	"bytes"
 	"errors"
+	"io"
+	"log/slog"
+	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
@@ -36,6 +42,35 @@ func TestCheckIsAPlugin(t *testing.T) {
 		status := ui.ExitStatus(check(&ui.App{Streams: ui.Streams{Out: &out}}, &c.s, c.err))
 		if status != c.status || !strings.HasPrefix(out.String(), c.line) || strings.Count(out.String(), "\n") != 1 {
 			t.Errorf("exit status %d and %q, want %d and %q", status, &out, c.status, c.line)
+		}
+	}
+}
+
+func TestCheckTellsItsOwnErrorsFromTheCluster(t *testing.T) {
+	t.Parallel()
+	untrusted := httptest.NewUnstartedServer(nil)
+	untrusted.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)
+	untrusted.StartTLS()
+	defer untrusted.Close()
+	missing, dead := filepath.Join(t.TempDir(), "missing"), " --api http://127.0.0.1:1"
+	for line, want := range map[string]int{
+		"--check" + dead:                         pluginCritical,
+		"--nonsense --check" + dead:              pluginUnknown,
+		"--check=true extra" + dead:              pluginUnknown,
+		"--check -o xml" + dead:                  pluginUnknown,
+		"--check --config " + missing + dead:     pluginUnknown,
+		"--check --token-file " + missing + dead: pluginUnknown,
+		"--check --api ftp://127.0.0.1:1":        pluginUnknown,
+		"--check --api " + untrusted.URL:         pluginUnknown,
+		"--check=false --nonsense" + dead:        ui.ExitUsage,
+	} {
+		var out bytes.Buffer
+		a, root := &ui.App{Streams: ui.Streams{Out: &out, Err: io.Discard}}, &cobra.Command{Use: "graven"}
+		a.InitRoot(root)
+		root.AddCommand(NewStatus(a))
+		status := a.Execute(t.Context(), root, strings.Fields("status "+line))
+		if status != want || strings.HasPrefix(out.String(), "GRAVEN UNKNOWN - ") != (want == pluginUnknown) {
+			t.Errorf("%s: exit status %d and %q, want %d", line, status, &out, want)
 		}
 	}
 }

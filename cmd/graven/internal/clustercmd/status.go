@@ -53,6 +53,12 @@ critical or no API server answers, and 3 if it can't tell.`,
 	}
 	cmd.Flags().BoolVar(&each, "alarms", false, "also list each alarm (default unless the output is a terminal)")
 	cmd.Flags().BoolVar(&plugin, "check", false, "print one line, and exit as a monitoring plugin does")
+	a.OnError(cmd, func(args []string, err error) error {
+		if plugin || mentionsCheck(args) { // for a plugin, the status 2 of a wrong usage would say "critical"
+			return check(a, &openapi.Status{}, err)
+		}
+		return err
+	})
 	return cmd
 }
 

@@ -44,6 +44,8 @@ type App struct {
 	targets         string // see TargetsFlag
 	adminFileDenied bool   // AdminFile would apply if this user could read it
 
+	handlers map[*cobra.Command]func(args []string, err error) error // see OnError
+
 	// Named has the API servers that any of the clients has learned of.
 	Named apiclient.Named
 
@@ -91,6 +93,15 @@ func (a *App) prepare(cmd *cobra.Command) error {
 	return nil
 }
 
+// OnError lets a command replace any of its errors, also one about its flags or settings, after which it has not run.
+// handle gets the whole command line.
+func (a *App) OnError(cmd *cobra.Command, handle func(args []string, err error) error) {
+	if a.handlers == nil {
+		a.handlers = map[*cobra.Command]func([]string, error) error{}
+	}
+	a.handlers[cmd] = handle
+}
+
 // Execute runs a command line, reports its error, and returns the exit status.
 func (a *App) Execute(ctx context.Context, root *cobra.Command, args []string) int {
 	WrapFlags(root, a.width())
@@ -101,6 +112,9 @@ func (a *App) Execute(ctx context.Context, root *cobra.Command, args []string) i
 	noteBitRates(a.Err, args)
 	cmd, err := root.ExecuteContextC(ctx)
 	a.closeClients()
+	if handle := a.handlers[cmd]; handle != nil && err != nil && !IsType[Exit](err) {
+		err = handle(args, err)
+	}
 	if err != nil && !IsType[Exit](err) {
 		tell := Report
 		if a.Output == OutputJSON || wantsJSON(args) {

@@ -47,6 +47,14 @@ func proxyHint(err error) string {
 	return fmt.Sprintf("add %s to the list in NO_PROXY if it can be reached without the proxy; else correct %s", p.Server, p.Variable)
 }
 
+// IsCertificateError reports whether a server was reached, but it and this client have not agreed on TLS.
+func IsCertificateError(err error) bool {
+	return IsType[*tls.CertificateVerificationError](err) || IsType[x509.HostnameError](err) ||
+		IsType[x509.UnknownAuthorityError](err) || IsType[x509.CertificateInvalidError](err) ||
+		errors.Is(err, identity.ErrRevoked) || IsTLSAlert(err) ||
+		IsType[tls.RecordHeaderError](err) || errors.Is(err, http.ErrSchemeMismatch)
+}
+
 // IsTLSAlert reports whether a peer has ended a connection with a TLS alert. It looks at all wrapped
 // errors, because a request may have failed differently at each server.
 func IsTLSAlert(err error) bool {
