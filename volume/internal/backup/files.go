@@ -21,6 +21,9 @@ import (
 
 const fileDone = "done"
 
+// EtcdFolder begins the names of the backups of etcd.
+const EtcdFolder = "etcd/"
+
 func partName(file string, n int) string { return fmt.Sprintf("%s/%06d", file, n) }
 
 // PutFile writes a file. Its name must be new, or have been written with the same content.
@@ -40,7 +43,11 @@ func (t *Target) PutFile(ctx context.Context, name string, content io.Reader) er
 			return err
 		}
 	}
-	return t.put(ctx, name+"/"+fileDone, nil)
+	if err := t.put(ctx, name+"/"+fileDone, nil); err != nil {
+		return err
+	}
+	_ = t.renew(ctx, 0) // the file counts, and keys that may only add objects must still write files
+	return nil
 }
 
 // GetFile reads a file.

@@ -22,7 +22,8 @@ type Retention struct {
 	Partners []string
 }
 
-// tidy deletes what the backup made has replaced, and reports a failure for an alarm. The backup counts either way.
+// tidy deletes what the backup made has replaced, renews what it shares with all backups, and reports a failure for an
+// alarm. The backup counts either way.
 func (w *writer) tidy(ctx context.Context, runs listing, made, previous *run, policy *schedule.Schedule) error {
 	w.Outlast = 0 // the next run tidies, too
 	hasFailed := slices.ContainsFunc(w.Record.Backups, func(b openapi.NewestBackup) bool {
@@ -39,9 +40,17 @@ func (w *writer) tidy(ctx context.Context, runs listing, made, previous *run, po
 		err = cmp.Or(err, w.sweepSettled(ctx, made.series))
 	}
 
-	var text string
 	if err != nil {
 		w.Feedback.Notef("the backup is complete, but the space of older backups was not freed: %v", err)
+	}
+	// Only a policy with a refresh says that the target has a lock. Other keys may be allowed only to add objects.
+	if unrenewed := w.renew(ctx, w.refresh); unrenewed != nil && w.refresh > 0 {
+		w.Feedback.Notef("the backup is complete, but %v", unrenewed)
+		err = cmp.Or(err, unrenewed)
+	}
+
+	var text string
+	if err != nil {
 		text = words.Clip(err.Error(), maxReport)
 	} else if !hasFailed {
 		return nil

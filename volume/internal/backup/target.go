@@ -13,10 +13,8 @@ import (
 	"time"
 
 	"filippo.io/age"
-	"github.com/klauspost/compress/zstd"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/files/atomicfile"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -31,7 +29,7 @@ var (
 	ErrDenied = errors.New("the target refuses this client")
 )
 
-// keyCheck names an object that has only its own name, by which a client knows that it has the right key.
+// keyCheck names an object by which a client knows that it has the right key.
 const keyCheck = "key-check"
 
 // requestsAtOnce limits the small requests of an operation.
@@ -47,10 +45,11 @@ type Target struct {
 	// Owns is that of the client's [Query]. A salvage takes data only from older backups that it permits.
 	Owns func(owner string, groups []string) bool
 
-	store objects.Store
-	key   *age.X25519Identity
-	now   func() time.Time
-	pause time.Duration // before a request is repeated; it doubles
+	store   objects.Store
+	storeID string // the content of the store's marker; "" for a store without a marker
+	key     *age.X25519Identity
+	now     func() time.Time
+	pause   time.Duration // before a request is repeated; it doubles
 
 	bandwidth int64 // how many bytes a backup reads in a second; 0 for no limit
 
@@ -106,16 +105,19 @@ func InitWithCA(ctx context.Context, files targetfile.Folder, name, url, ca stri
 	if err := t.checkKey(ctx); !errors.Is(err, objects.ErrNotExist) {
 		return f, err
 	}
-	sealed, err := t.newSealer(0).seal(func(w *zstd.Encoder) error { return atomicfile.Bytes([]byte(keyCheck))(w) })
-	if err != nil {
-		return nil, err
-	}
-	return f, t.put(ctx, keyCheck, sealed)
+	return f, t.putKeyCheck(ctx, "")
 }
 
-// restoreMarker gives a target its lost marker back. An empty mount point has no keyCheck, and so gets none.
+// restoreMarker gives a target its lost marker back. An empty mount point has no other object, and so gets none.
 func restoreMarker(ctx context.Context, f *targetfile.File, where objects.Location) error {
-	restore := func() error { return keysOf(f).Restore(ctx, where, f.StoreID, keyCheck) }
+	restore := func() (err error) {
+		for _, prefix := range []string{keyCheck, runsFolder, EtcdFolder} {
+			if err = keysOf(f).Restore(ctx, where, f.StoreID, prefix); !errors.Is(err, objects.ErrNoStore) {
+				break
+			}
+		}
+		return err
+	}
 	if where.Dir == "" {
 		return restore()
 	}
@@ -188,7 +190,7 @@ func Open(ctx context.Context, f *targetfile.File) (*Target, error) {
 }
 
 func connect(ctx context.Context, f *targetfile.File) (*Target, error) {
-	t := &Target{Name: f.Name, now: time.Now, pause: time.Second}
+	t := &Target{Name: f.Name, storeID: f.StoreID, now: time.Now, pause: time.Second}
 	where, err := locate(f.URL)
 	if err == nil {
 		t.key, err = age.ParseX25519Identity(f.Identity)
@@ -204,13 +206,18 @@ func connect(ctx context.Context, f *targetfile.File) (*Target, error) {
 	default:
 		t.store, err = keysOf(f).Open(ctx, where, f.StoreID)
 	}
+	if errors.Is(err, objects.ErrNoStore) {
+		return t, fault.WithHint(t.failed(err), "if the place is right and has the backups, "+repeatInit, t.Name)
+	}
 	return t, t.failed(err)
 }
+
+const repeatInit = "repeat `graven target init %s URL` on a host that has the target's file"
 
 func (t *Target) checkKey(ctx context.Context) error {
 	sealed, err := t.get(ctx, keyCheck, maxPiece)
 	if errors.Is(err, objects.ErrNotExist) {
-		return fault.WithHint(err, "repeat `graven target init %s URL` on a host that has the target's file", t.Name)
+		return fault.WithHint(err, repeatInit, t.Name)
 	} else if err != nil {
 		return err
 	}
