@@ -5374,7 +5374,7 @@ components:
         pid: {type: integer, format: int32, minimum: 0, description: Set with `host` to the command's process ID.}
         kinds:
           type: array
-          description: The kinds of jobs that the caller can do. With `import_cleanup`, an agent also discards the data of an upload whose owner has gone.
+          description: The kinds of jobs that the caller can do. With `import_cleanup`, an agent also discards the data of an upload whose owner has gone. With `undo`, the caller also gets restores that are `cancelling` and have no owner, and only undoes their work.
           maxItems: 32
           items: {type: string, maxLength: 32}
         daemon_id: {$ref: '#/components/schemas/ID'}

@@ -1785,7 +1785,7 @@ type ClaimJobRequest struct {
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	JobID UUID `json:"job_id,omitempty,omitzero"`
 
-	// Kinds The kinds of jobs that the caller can do. With `import_cleanup`, an agent also discards the data of an upload whose owner has gone.
+	// Kinds The kinds of jobs that the caller can do. With `import_cleanup`, an agent also discards the data of an upload whose owner has gone. With `undo`, the caller also gets restores that are `cancelling` and have no owner, and only undoes their work.
 	Kinds []string `json:"kinds"`
 
 	// Owner The caller, as text for users.

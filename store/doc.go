@@ -318,6 +318,7 @@
 //     log's lease, and the next open fences it.
 //   - A job that has begun is never called cancelled, unless its owner can stop at any point. It can
 //     only be abandoned, with an unknown outcome.
+//   - A cancelled restore keeps its lock until an owner has undone its work (jobs/failed.go).
 //   - An upload is never repeated. Its second owner only frees the received data (jobs/failed.go).
 //   - No job survives a restore of etcd, which could revive a job that has ended. For a minute after
 //     a restore, while gateways register again, exclusive jobs are refused.

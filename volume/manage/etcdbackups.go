@@ -18,7 +18,7 @@ type EtcdBackups struct {
 	Cluster string
 }
 
-func (e EtcdBackups) folder() string { return "etcd/" + e.Cluster }
+func (e EtcdBackups) folder() string { return backup.EtcdFolder + e.Cluster }
 
 func (e EtcdBackups) use(ctx context.Context, do func(*backup.Target) error) error {
 	f, err := targetfile.Parse(e.Target, e.File)
@@ -64,5 +64,8 @@ func (e EtcdBackups) Add(ctx context.Context, name string, content io.Reader, ol
 
 // Read reads a backup.
 func (e EtcdBackups) Read(ctx context.Context, name string, to io.Writer) error {
-	return e.use(ctx, func(t *backup.Target) error { return t.GetFile(ctx, e.folder()+"/"+name, to) })
+	return e.use(ctx, func(t *backup.Target) error {
+		t.Outlast = briefOutageTime // after an error, a restore takes an older backup
+		return t.GetFile(ctx, e.folder()+"/"+name, to)
+	})
 }

@@ -92,7 +92,7 @@ func (i *importer) begin(ctx context.Context, g *gateway.Gateway) error {
 	if err != nil {
 		return err
 	}
-	if err := i.setMark(ctx, g, left); err != nil {
+	if err := i.setMark(ctx, g, left, current); err != nil {
 		return err
 	}
 	if !current {

@@ -22,8 +22,9 @@ func canMark(v *volume.Volume) bool {
 	return v.Stats().Version >= snapshotFormat && len(v.Snapshots()) < volume.MaxSnapshots
 }
 
-// setMark marks the volume before its disk is changed, unless an earlier import has left a mark.
-func (i *importer) setMark(ctx context.Context, g *gateway.Gateway, left *imported.Unfinished) error {
+// setMark marks the volume before its disk is changed, unless an earlier import has left a mark. isAtBase says that
+// the disk equals the increment's base. Only then does a rollback to the base undo the import.
+func (i *importer) setMark(ctx context.Context, g *gateway.Gateway, left *imported.Unfinished, isAtBase bool) error {
 	if left == nil && !canMark(g.Volume) {
 		i.Feedback.Warnf("volume %s can't have another snapshot, so nothing marks its disk as incomplete if this import is cut off", i.volume.Name)
 		return nil
@@ -37,7 +38,7 @@ func (i *importer) setMark(ctx context.Context, g *gateway.Gateway, left *import
 	case left != nil:
 	case i.created:
 		err = gateway.TakeMark(ctx, g.Volume, imported.Mark(imported.Creates))
-	case i.base.Name != "":
+	case i.base.Name != "" && isAtBase:
 		err = gateway.TakeMark(ctx, g.Volume, imported.MarkChanges(i.base.ID))
 	default:
 		err = gateway.TakeMark(ctx, g.Volume, imported.Mark(imported.Replaces))

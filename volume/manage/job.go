@@ -50,7 +50,7 @@ func (m *Manager) RunJob(ctx context.Context, jobID string) (_ *openapi.Job, err
 	if apiclient.JobEnded(found) {
 		return found, apiclient.JobError(found)
 	}
-	if name := found.Request.Target; name != "" {
+	if name := found.Request.Target; name != "" && !found.Cancelling {
 		if _, err := m.targets.Read(name); err != nil {
 			return found, unreachable(ctx, "the target "+name, err)
 		}
@@ -58,7 +58,7 @@ func (m *Manager) RunJob(ctx context.Context, jobID string) (_ *openapi.Job, err
 	if err := reachStores(ctx, m.begin(), found); err != nil {
 		return found, err
 	}
-	r := m.commandClaim(jobID, jobkind.Names()...)
+	r := m.commandClaim(jobID, append(jobkind.Names(), jobkind.Undo)...)
 	return owner.One(ctx, m.cluster.API, r, func(ctx context.Context, c *owner.Claim) (*openapi.JobResult, error) {
 		return m.doJob(ctx, c, &gateway.Owner{Name: "command"}, nil)
 	})
@@ -119,6 +119,9 @@ func (m *Manager) doJob(ctx context.Context, c *owner.Claim, as *gateway.Owner, 
 	if !j.again() && c.Job.Kind == openapi.JobSnapshot { // a later owner must look whether the snapshot exists
 		as.Deadline = c.Deadline
 	}
+	if c.Job.Cancelling {
+		return nil, j.undoIfEnded(ctx, owner.Cancelled())
+	}
 	claimed := ctx
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
@@ -129,9 +132,7 @@ func (m *Manager) doJob(ctx context.Context, c *owner.Claim, as *gateway.Owner, 
 	if classify(ctx, &err); err != nil && !owner.IsDecided(err) {
 		result, err = nil, j.verdictOn(err, as)
 	}
-	j.dropPartial(claimed, err)
-	j.undoInPlace(claimed, err)
-	return result, err
+	return result, j.undoIfEnded(claimed, err)
 }
 
 // verdictOn decides whether the job fails with an error, or waits for its next owner.

@@ -26,10 +26,7 @@ func withTarget(work targetWork) func(*job, context.Context) (*openapi.JobResult
 				t.caller = j.creator()
 			}
 			if t.Target != nil {
-				t.Owns = j.query("", "").Owns
-			}
-			if j.outlasts() {
-				t.Outlast = outageTime
+				t.Owns, t.Outlast = j.query("", "").Owns, j.outageTime()
 			}
 			return work(j, ctx, t)
 		}

@@ -2,13 +2,10 @@ package manage
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"strings"
 
-	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/backup"
-	"github.com/gravenio/graven/volume/internal/owner"
 )
 
 // beforeRestore begins the name of the snapshot that keeps the former disk.
@@ -49,27 +46,4 @@ func (j *job) restoreInPlace(ctx context.Context, t *openTarget) ([]*backup.Back
 		t.notes.Infof("Snapshot %s@%s keeps the former disk.", j.volume.Name, former.Name)
 	}
 	return []*backup.Backup{b}, err
-}
-
-// undoInPlace puts the former disk back if such a restore ends with an error.
-func (j *job) undoInPlace(ctx context.Context, failed error) {
-	if j.Job.Kind != openapi.JobRestoreInPlace || failed == nil || !owner.Ends(ctx, failed) {
-		return
-	}
-	ctx = context.WithoutCancel(ctx)
-	c, err := findTarget(ctx, j.begin(), j.volume.VolumeID)
-	if err != nil {
-		return
-	}
-	name := SnapshotName{c.volume.Name, j.ownSnapshotName(beforeRestore)}
-	former, err := c.findSnapshot(ctx, name.Snapshot)
-	if err != nil {
-		return // the disk was not changed
-	}
-	if err := c.rollBack(ctx, former); err != nil {
-		advice := fmt.Sprintf("`graven volume snapshot rollback %s` puts it back", name)
-		c.Feedback.Warnf("the former disk of volume %s was not put back: %v; %s", name.Volume, err, advice)
-		return
-	}
-	c.Feedback.Infof("The disk of volume %s is as before; you can delete snapshot %s.", name.Volume, name)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/backup"
 	"github.com/gravenio/graven/volume/internal/owner"
@@ -16,6 +17,8 @@ import (
 const (
 	// outageTime is how long a job's owner waits for a target, before another owner may try.
 	outageTime = 10 * time.Minute
+	// briefOutageTime is for what can't be cancelled, or must not wait for long. It outlasts a server's restart.
+	briefOutageTime = time.Minute
 	// commandOutageTime is how long an operation without a job waits, since nobody could continue it.
 	commandOutageTime = 24 * time.Hour
 	// handOverTime is how long an agent gives jobs back after it has begun to fail. By then the control plane knows,
@@ -23,10 +26,18 @@ const (
 	handOverTime = 15 * time.Second
 )
 
-// outlasts reports whether the job waits for its target. A standby's jobs don't: their lock would be in the way of
-// a forced promotion.
+// outlasts reports whether the job waits for its target until it is cancelled. A standby's jobs don't: their lock
+// would be in the way of a forced promotion.
 func (j *job) outlasts() bool {
-	return j.Job.Kind == openapi.JobBackup || j.Job.Kind == openapi.JobRestore || j.Job.Kind == openapi.JobVerify
+	return jobkind.Of(j.Job.Kind).Stoppable && j.Job.Kind != openapi.JobFollow
+}
+
+// outageTime returns how long this owner repeats a request to the job's target.
+func (j *job) outageTime() time.Duration {
+	if j.outlasts() {
+		return outageTime
+	}
+	return briefOutageTime
 }
 
 // afterTarget decides what an error of the target means for the job. A job that has begun outlasts any outage. Any

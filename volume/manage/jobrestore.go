@@ -13,7 +13,6 @@ import (
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/backup"
-	"github.com/gravenio/graven/volume/internal/owner"
 )
 
 // restore creates the job's volume from a backup. The job's lock keeps gateways out until a standby has its role.
@@ -162,19 +161,4 @@ func (j *job) inheritedFrom(ctx context.Context, b *backup.Backup) (spec.Spec, e
 			"name no limits, or ask an admin", b.Volume.Name)
 	}
 	return inherited, nil
-}
-
-// dropPartial deletes the volume of a restore that ends with an error before the disk is complete.
-func (j *job) dropPartial(ctx context.Context, failed error) {
-	if j.Job.Kind != openapi.JobRestore || failed == nil || !owner.Ends(ctx, failed) {
-		return
-	}
-	ctx = context.WithoutCancel(ctx)
-	c, err := findTarget(ctx, j.begin(), j.volume.VolumeID)
-	if err != nil || c.volume.UnfinishedImport == nil {
-		return
-	}
-	if err := deleteVolume(ctx, c.Cluster, &c.volume, false); err != nil {
-		c.Feedback.Warnf("volume %s has only a part of the backup, and was not deleted: %v", c.volume.Name, err)
-	}
 }

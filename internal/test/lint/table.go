@@ -283,8 +283,8 @@ func Table() []Package {
 		}},
 		// Claims jobs, renews the claims, and reports progress and outcome.
 		{Path: "volume/internal/owner", Imports: []string{
-			"apiclient", "internal/apicall", "internal/fault", "internal/network/transfer", "openapi",
-			"volume/internal/feedback",
+			"apiclient", "internal/apicall", "internal/fault", "internal/network/transfer",
+			"internal/volumes/jobkind", "openapi", "volume/internal/feedback",
 		}},
 		// Notices and progress of an operation.
 		{Path: "volume/internal/feedback"},

@@ -5,6 +5,10 @@ import (
 	"strings"
 )
 
+// Undo is what an owner names among its kinds of jobs if it undoes a cancelled job that another owner has begun.
+// Owners before 0.12.0 would continue that job.
+const Undo = "undo"
+
 // Kind has the rules for the jobs of a kind. Its lists are separated by spaces.
 type Kind struct {
 	Name string
@@ -24,6 +28,7 @@ type Kind struct {
 	Background bool // later jobs of the volume run beside it, unless they are background jobs, too
 	Slow       bool // it can take hours, so it does not take an agent's slot for short jobs
 	Stoppable  bool // its owner can stop at any point, and leaves the disk as it was
+	Undoes     bool // it leaves the disk as it was only by undoing its work, so a cancellation needs an owner
 	Once       bool // it can't be repeated, so it fails if its owner stops
 	OnPrimary  bool // it is refused on a standby
 

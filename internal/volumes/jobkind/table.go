@@ -106,13 +106,13 @@ var table = []Kind{
 		Name: "restore", Needs: "target backup", Takes: "standby without store skip_damage",
 		Does:    "creates a volume from a backup",
 		Calls:   "deleteVolume unwrapVolumeKeys reserveGrowth setProtection reportProtection",
-		Creates: true, TakesSpec: true, Exclusive: true, Slow: true, Stoppable: true, HasTarget: true,
+		Creates: true, TakesSpec: true, Exclusive: true, Slow: true, Stoppable: true, Undoes: true, HasTarget: true,
 	},
 	{
 		Name: "restore_in_place", Needs: "target backup", Takes: "skip_damage",
 		Does:      "takes a snapshot, and then makes the disk equal a backup",
 		Calls:     "unwrapVolumeKeys reserveGrowth createSnapshot reportProtection",
-		Exclusive: true, Slow: true, Stoppable: true, OnPrimary: true, HasTarget: true,
+		Exclusive: true, Slow: true, Stoppable: true, Undoes: true, OnPrimary: true, HasTarget: true,
 	},
 	{
 		Name: "verify", Needs: "target", Takes: "snapshot",

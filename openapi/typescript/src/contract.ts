@@ -3550,7 +3550,7 @@ export interface components {
              * @description Set with `host` to the command's process ID.
              */
             pid?: number;
-            /** @description The kinds of jobs that the caller can do. With `import_cleanup`, an agent also discards the data of an upload whose owner has gone. */
+            /** @description The kinds of jobs that the caller can do. With `import_cleanup`, an agent also discards the data of an upload whose owner has gone. With `undo`, the caller also gets restores that are `cancelling` and have no owner, and only undoes their work. */
             kinds: string[];
             daemon_id?: components["schemas"]["ID"];
             /** @description The backup targets for which the agent takes no further job now. */

@@ -89,7 +89,7 @@ func (s *Service) tryCancelJob(ctx context.Context, tx *txn.Txn, j *jobEntries, 
 		return refuse.As(refuse.ErrConflict, "job %s has ended: its state is %s", j.id, rec.Outcome)
 	case j.outdated:
 		return s.endJob(ctx, tx, j, j.dueEnd())
-	case rec.Attempts == 0, j.kind.Stoppable && !j.owner.Exists():
+	case rec.Attempts == 0, j.kind.Stoppable && !j.kind.Undoes && !j.owner.Exists():
 		return s.endJob(ctx, tx, j, endCancelled())
 	case abandon && j.kind.Background: // the request does not say why
 		return s.endJob(ctx, tx, j, &jobEnd{
@@ -129,7 +129,7 @@ func (j *jobEntries) dueEnd() *jobEnd {
 // endWithoutOwner returns how the job must end instead of getting another owner, or nil.
 func (j *jobEntries) endWithoutOwner() *jobEnd {
 	switch rec := &j.rec; {
-	case rec.Cancelling:
+	case rec.Cancelling && !needsUndo(rec):
 		return endCancelled()
 	case rec.Attempts == 0 && rec.DeadlineSeconds > 0 && !j.deadline.Exists() && j.kind.Once:
 		return &jobEnd{JobFailed, problemFailed, fmt.Sprintf("no owner has begun the job within %d seconds, so nothing was changed: repeat the upload", rec.DeadlineSeconds)}

@@ -22,18 +22,33 @@ func needsCleanup(rec *schema.JobRecord) bool {
 	return kind.Once && rec.Attempts > 0
 }
 
+// A cancelled restore must leave no half of a disk. Its owner sees to that, but may be lost. The job then keeps its
+// lock, so that no guest writes before the former disk is back, and gets an owner that only undoes the work. That
+// owner needs no target.
+
+// needsUndo reports whether a job that has no owner was cancelled after it may have changed its volume.
+func needsUndo(rec *schema.JobRecord) bool {
+	return rec.Cancelling && rec.Attempts > 0 && jobkind.Of(rec.Kind).Undoes
+}
+
 // claimedAs returns the kind that a claim must name to get a job.
 func claimedAs(rec *schema.JobRecord) string {
-	if needsCleanup(rec) {
+	switch {
+	case needsCleanup(rec):
 		return imported.CleanupKind
+	case needsUndo(rec):
+		return jobkind.Undo
 	}
 	return rec.Kind
 }
 
 // endOfOrphan returns how a job ends that has waited in vain for another owner.
 func endOfOrphan(rec *schema.JobRecord) *jobEnd {
-	if needsCleanup(rec) {
+	switch {
+	case needsCleanup(rec):
 		return endOfUpload(rec)
+	case needsUndo(rec):
+		return &jobEnd{JobFailed, problemUnknown, "a client has cancelled the job, but no agent can undo its work"}
 	}
 	return &jobEnd{JobFailed, problemUnknown, "the job's command has died, and no agent can take the job, so its work may be done wholly, partly or not at all: repeat the command"}
 }
@@ -66,6 +81,11 @@ func roomKeptBy(v *view.VolumeRow, kind string) string {
 		return fmt.Sprintf("; the store keeps the received data until another upload replaces them, or `graven volume snapshot rollback %s@%s` frees them", name, upload.RollbackTo)
 	case kind == "import" && upload != nil:
 		return fmt.Sprintf("; the store keeps the received data until another upload replaces them, or `graven volume rm %s` frees them", name)
+	case jobkind.Of(kind).Undoes && upload != nil && upload.RollbackTo != "":
+		return fmt.Sprintf("; the disk has only a part of the backup, and `graven volume snapshot rollback %s@%s` "+
+			"puts the former disk back", name, upload.RollbackTo)
+	case jobkind.Of(kind).Undoes && upload != nil:
+		return fmt.Sprintf("; volume %s has only a part of the backup, and is not served", name)
 	case kind == view.KindFlatten && v.Rec.Origin != nil:
 		return fmt.Sprintf("; the clone keeps the copies that a checkpoint names: `graven volume flatten %s` continues, and only `graven volume rm %[1]s` frees them", name)
 	case kind == "move" && v.Rec.IsMoving():

@@ -129,7 +129,7 @@ func (t *Table) waitsFor(id string, row *JobRow) (text string, needsOwner bool) 
 		return "the client that has created the job", false
 	case n.noAgent:
 		return cmp.Or(row.Rec.WaitsFor, "the volume's gateway"), false
-	case t.hasAgent(row.Rec.Kind, n.stores):
+	case t.hasAgent(claimedAs(row.Rec), n.stores):
 		return cmp.Or(t.unavailableFor(row.Rec), row.Rec.WaitsFor, "an agent that is free"), false
 	case t.missingTarget(row.Rec) != "":
 		return fmt.Sprintf("an agent that has the target %s: give the hosts its file, "+
@@ -176,8 +176,9 @@ func (t *Table) isOrphan(id string, row *JobRow) bool {
 	if needsCleanup(row.Rec) {
 		return t.claims[id] == "" && time.Since(view.Latest(row.Seen, row.Left)) >= CleanupTime
 	}
-	if kind := jobkind.Of(row.Rec.Kind); !kind.Exclusive || !row.Rec.ByCaller || len(row.Rec.Volumes) > 1 ||
-		t.claims[id] != "" {
+	// While agents are up, but none can undo a job, its lock helps nobody: the import's mark keeps guests out.
+	isLeft := row.Rec.ByCaller || needsUndo(row.Rec) && t.hasAgent(row.Rec.Kind, nil)
+	if kind := jobkind.Of(row.Rec.Kind); !kind.Exclusive || !isLeft || len(row.Rec.Volumes) > 1 || t.claims[id] != "" {
 		return false
 	}
 	_, needsOwner := t.waitsFor(id, row)
@@ -228,7 +229,7 @@ func (t *Table) offersJob(id string, r *ClaimJobRequest, claimant string) bool {
 	row, _ := t.rows.Get(id)
 	switch {
 	case row == nil, row.Rec.Outcome != "", t.claims[id] != "", !slices.Contains(r.Kinds, claimedAs(row.Rec)),
-		slices.Contains(r.Skip, id), slices.Contains(r.BusyTargets, row.Rec.Target):
+		slices.Contains(r.Skip, id), slices.Contains(r.BusyTargets, row.Rec.Target) && !needsUndo(row.Rec):
 		return false
 	case row.isReserved() && (r.JobID == "" || claimant != row.Rec.Creator.Name):
 		return false

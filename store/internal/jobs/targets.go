@@ -30,7 +30,7 @@ const targetScheme = "target://"
 
 // placesOf returns the store and the target that a job names.
 func placesOf(rec *schema.JobRecord) []string {
-	if rec.Target == "" {
+	if rec.Target == "" || needsUndo(rec) {
 		return []string{rec.Store}
 	}
 	return []string{rec.Store, targetScheme + rec.Target}
@@ -87,7 +87,7 @@ func accessTo(target string, failures []schema.TargetError) int {
 // alike, any gets the job: the error may have passed, and otherwise the job's creator learns of it.
 func (t *Table) hasBetterAgent(failures []schema.TargetError, rec *schema.JobRecord, stores []string) bool {
 	access := accessTo(rec.Target, failures)
-	if access == writable {
+	if access == writable || needsUndo(rec) {
 		return false
 	}
 	for id, a := range t.agents {
@@ -121,7 +121,7 @@ func (t *Table) HasTarget(daemonID, name string) bool {
 
 // missingTarget says that no agent has a job's target, or returns "".
 func (t *Table) missingTarget(rec *schema.JobRecord) string {
-	if rec.Target == "" || t.hasAgent(rec.Kind, []string{targetScheme + rec.Target}) {
+	if rec.Target == "" || needsUndo(rec) || t.hasAgent(rec.Kind, []string{targetScheme + rec.Target}) {
 		return ""
 	}
 	return fmt.Sprintf(

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
@@ -165,7 +166,11 @@ func (l *Loop) awaitSlot(ctx context.Context, most time.Duration) bool {
 func (l *Loop) count(job *openapi.Job, n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.running[string(job.Kind)] += n
+	if job.Cancelling {
+		l.running[jobkind.Undo] += n
+	} else {
+		l.running[string(job.Kind)] += n
+	}
 	if l.using[job.Request.Target] += n; l.using[job.Request.Target] == 0 {
 		delete(l.using, job.Request.Target)
 	}

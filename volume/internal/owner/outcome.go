@@ -34,6 +34,7 @@ type verdict struct {
 	problem   openapi.ProblemType
 	untouched bool
 	final     bool // it applies even if the owner stops
+	pending   bool // the job needs another owner even if it was cancelled
 	backsOff  bool // the owner pauses before it gives the job back
 }
 
@@ -61,6 +62,14 @@ func Retry(err error) error {
 	return &verdict{error: err, state: openapi.JobWaiting, backsOff: true}
 }
 
+// NotUndone is [Retry] for an owner that has failed to undo the job's work. It applies to a cancelled job, too.
+func NotUndone(err error) error {
+	return &verdict{error: err, state: openapi.JobWaiting, backsOff: true, pending: true}
+}
+
+// Cancelled returns the error with which an owner ends a job that was cancelled before it had the job.
+func Cancelled() error { return &verdict{error: errCancelled, state: openapi.JobCancelled} }
+
 // The backoff doubles with each attempt of a job.
 const (
 	firstBackoff = 500 * time.Millisecond
@@ -75,7 +84,7 @@ func (c *Claim) backoff(err error) time.Duration {
 	return min(maxBackoff, firstBackoff<<min(max(0, c.Job.Attempts-1), 16))
 }
 
-// IsDecided reports whether err comes from [Fail], [Stop], [Wait] or [Retry].
+// IsDecided reports whether err comes from [Fail], [Wait] or another function of this file.
 func IsDecided(err error) bool {
 	_, ok := errors.AsType[*verdict](err)
 	return ok
@@ -98,7 +107,12 @@ func outcome(ctx context.Context, result *openapi.JobResult, err error) openapi.
 			}
 		}
 		return openapi.JobReport{State: openapi.JobDone, Result: result}
-	case errors.Is(context.Cause(ctx), errCancelled):
+	case decided && v.pending:
+		return openapi.JobReport{State: openapi.JobWaiting, WaitsFor: words.Clip(err.Error(), maxText)}
+	case decided && v.untouched && errors.Is(context.Cause(ctx), errCancelled):
+		// Only the control plane knows whether an earlier owner has left something to undo.
+		return openapi.JobReport{State: openapi.JobWaiting, WaitsFor: "an owner that ends it", Untouched: true}
+	case errors.Is(context.Cause(ctx), errCancelled), errors.Is(err, errCancelled):
 		return openapi.JobReport{State: openapi.JobCancelled}
 	case decided && v.final:
 	case ctx.Err() != nil:

@@ -147,7 +147,7 @@ wholly, partly or not at all.`,
 		case err != nil:
 			return explain(err)
 		case !apiclient.JobEnded(job):
-			ui.Note(a.Err, "The job's owner is stopping. `graven job wait %s` waits for that.", id)
+			ui.Note(a.Err, "The job is being stopped. `graven job wait %s` waits for that.", id)
 		}
 		return show(a, job)
 	}
