@@ -62,6 +62,9 @@ func (r *released) settings() (lines []string) {
 		if p := v.Protection; p != nil {
 			line += fmt.Sprint(" policies ", p.Policies, " together ", p.Together, " standby ", p.Standby)
 		}
+		if v.Limits.Locked { // only the volume with a changed log
+			line += fmt.Sprint(" locked, log ", len(v.Log.Replicas), v.Log.AckQuorum, v.Log.CapacityBytes)
+		}
 		lines = append(lines, line)
 	}
 	for _, p := range asked[openapi.PolicyList](r, "policy", "ls").Items {
@@ -132,6 +135,7 @@ func TestWriteReleasedProtection(t *testing.T) {
 	w.writeEncrypted()
 	w.writeBackups()
 	w.writePolicy()
+	w.writeChangedLog()
 
 	backups, hashes := map[string]string{}, map[string]string{}
 	for _, b := range asked[openapi.BackupList](&w.released, "backup", "ls").Items {
@@ -223,6 +227,16 @@ func (w *volumesWriter) writePolicy() {
 		}
 		return i >= 0
 	})
+}
+
+// writeChangedLog leaves etcd with schema 4, and a volume with a snapshot from before the change of its log, and with
+// writes that only the new log has.
+func (w *volumesWriter) writeChangedLog() {
+	w.create("changed", apicall.ClusterStore)
+	w.snapshot("changed", "before", 0)
+	w.run("volume", "set", "changed", "--replicas=2", "--ack=2", "--capacity=65MiB")
+	w.run("volume", "set", "changed", "--iops=4000", "--lock-limits")
+	w.write("changed", 100, syscall.SIGKILL)
 }
 
 // writeStaged leaves segments that were stages, and writes that only a stage has. A gateway stages the large writes
