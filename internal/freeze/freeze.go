@@ -1,12 +1,14 @@
 package freeze
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/internal/files/atomicfile"
@@ -24,10 +26,19 @@ type freeze struct {
 	freezeError, thawError error
 	// left is closed when the last user has left, and thawed when the guest is no longer frozen.
 	left, thawed chan struct{}
+	// hasLapsed says that the guest had thawed before the hook did that. It is set before thawed is closed.
+	hasLapsed bool
 
 	// The freezer's lock guards these.
-	users  int
-	ending bool
+	users   int
+	ending  bool
+	volumes []string // of all its users
+}
+
+// note is the file about a guest that may be frozen.
+type note struct {
+	subject
+	Volumes []string `json:"volumes,omitempty"`
 }
 
 func newFreeze(s subject) *freeze {
@@ -36,20 +47,39 @@ func newFreeze(s subject) *freeze {
 }
 
 // join begins a guest's freeze, or shares the one that has begun.
-func (f *Freezer) join(ctx context.Context, s subject) (*freeze, error) {
+func (f *Freezer) join(ctx context.Context, s subject, volume string) (*freeze, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	z := f.freezes[s]
-	if z == nil {
-		z = newFreeze(s)
-		f.freezes[s] = z
-		f.running.Go(func() { f.hold(ctx, z) })
-	}
+	z := cmp.Or(f.freezes[s], newFreeze(s))
 	if z.ending {
 		return nil, fmt.Errorf("the thaw of guest %s after an earlier freeze has not succeeded yet", s.Name)
 	}
+	if !slices.Contains(z.volumes, volume) {
+		volumes := append(slices.Clone(z.volumes), volume)
+		text, _ := json.Marshal(note{s, volumes}) // strings
+		if err := atomicfile.Write(f.noteOf(s), text); err != nil {
+			return nil, err
+		}
+		z.volumes = volumes
+	}
+	if f.freezes[s] == nil {
+		f.freezes[s] = z
+		f.running.Go(func() { f.hold(ctx, z) })
+	}
 	z.users++
 	return z, nil
+}
+
+// freezeOf returns nil unless the volume's guest may be frozen.
+func (f *Freezer) freezeOf(volume string) *freeze {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, z := range f.freezes {
+		if slices.Contains(z.volumes, volume) {
+			return z
+		}
+	}
+	return nil
 }
 
 // leave reports whether the freeze ends.
@@ -76,12 +106,10 @@ func (f *Freezer) check(z *freeze) error {
 
 // hold freezes a guest, and thaws it again.
 func (f *Freezer) hold(ctx context.Context, z *freeze) {
-	note, _ := json.Marshal(z.subject) // strings
-	z.freezeError = atomicfile.Write(f.noteOf(z.subject), note)
-	mayBeFrozen := z.freezeError == nil
-	if mayBeFrozen {
-		_, z.freezeError = f.run(ctx, z.Hook, "freeze", z.Name)
-		mayBeFrozen = !isUntouched(z.freezeError)
+	printed, err := f.run(ctx, z.Hook, "freeze", z.Name)
+	mayBeFrozen := !isUntouched(err)
+	if z.freezeError = err; !mayBeFrozen && printed == saysExempt {
+		z.freezeError = fmt.Errorf("guest %s %s", z.Name, textExempt)
 	}
 	close(z.frozen)
 	if z.freezeError != nil {
@@ -110,8 +138,9 @@ func (f *Freezer) hold(ctx context.Context, z *freeze) {
 // thaw tries until it succeeds. If ctx ends first, the note stays for the next freezer.
 func (f *Freezer) thaw(ctx context.Context, z *freeze) {
 	try := func() error {
-		_, err := f.run(context.WithoutCancel(ctx), z.Hook, "thaw", z.Name)
+		printed, err := f.run(context.WithoutCancel(ctx), z.Hook, "thaw", z.Name)
 		if err == nil {
+			z.hasLapsed = printed == saysLapsed && z.freezeError == nil
 			f.forget(z)
 		} else {
 			f.Logger.Error("can't thaw a guest; retrying", "guest", z.Name, "err", err)
@@ -146,14 +175,15 @@ func (f *Freezer) thawLeftovers(ctx context.Context) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, e := range entries {
-		var s subject
+		var n note
 		path := filepath.Join(f.State, e.Name())
-		if note, err := os.ReadFile(path); err != nil || json.Unmarshal(note, &s) != nil || path != f.noteOf(s) {
+		text, err := os.ReadFile(path)
+		if err != nil || json.Unmarshal(text, &n) != nil || path != f.noteOf(n.subject) {
 			continue // the freeze begins only after its note is whole
 		}
-		f.Logger.Warn("thawing a guest that an earlier freezer may have left frozen", "guest", s.Name)
-		z := newFreeze(s)
-		z.ending, f.freezes[s] = true, z
+		f.Logger.Warn("thawing a guest that an earlier freezer may have left frozen", "guest", n.Name)
+		z := newFreeze(n.subject)
+		z.ending, z.volumes, f.freezes[n.subject] = true, n.Volumes, z
 		f.running.Go(func() { f.thaw(ctx, z) })
 	}
 	return err

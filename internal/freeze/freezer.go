@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	// MaxFrozen is the longest time from a freeze to the beginning of its thaw.
-	MaxFrozen = 10 * time.Second
+	// MaxFrozen is the longest time from a freeze to the beginning of its thaw. Windows thaws by itself after 10 s,
+	// which begin before the hook ends. The thaw must reach it earlier, or it can't confirm that the freeze has lasted.
+	MaxFrozen = 7 * time.Second
 	// A connection lasts at most sessionTime, unless it waits for a thaw.
 	sessionTime = 2 * time.Minute
 	maxSessions = 1024
@@ -69,6 +70,12 @@ func (f *Freezer) serve(ctx context.Context, conn net.Conn) {
 	lines := bufio.NewScanner(conn)
 	lines.Buffer(nil, maxLine)
 	lines.Scan()
+	if volume, ok := strings.CutPrefix(lines.Text(), sayWatch); ok {
+		timeout.Stop()
+		f.running.Go(func() { lines.Scan(); cancel() }) // it returns when the gateway has left
+		f.watch(session, conn, volume)
+		return
+	}
 	volume, ok := strings.CutPrefix(lines.Text(), sayFreeze)
 	if !ok {
 		return
@@ -76,7 +83,7 @@ func (f *Freezer) serve(ctx context.Context, conn net.Conn) {
 	s, err := f.find(session, volume)
 	var z *freeze
 	if err == nil {
-		z, err = f.join(ctx, s)
+		z, err = f.join(ctx, s, volume)
 	}
 	if err != nil {
 		f.Logger.Warn("can't freeze a guest", "volume", volume, "err", err)
@@ -97,16 +104,39 @@ func (f *Freezer) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 	if timeout.Stop(); leave() {
-		if <-z.tried; z.thawError != nil {
-			reply(conn, z.thawError)
-		}
-		select {
-		case <-z.thawed:
-		case <-ctx.Done():
+		if !z.awaitThaw(ctx, conn) {
 			return
+		}
+		if z.hasLapsed {
+			reply(conn, fmt.Errorf("guest %s %s", z.Name, textLapsed))
 		}
 	}
 	reply(conn, nil)
+}
+
+// watch answers when a volume's guest is not frozen.
+func (f *Freezer) watch(ctx context.Context, conn net.Conn, volume string) {
+	if z := f.freezeOf(volume); z == nil || z.awaitThaw(ctx, conn) {
+		reply(conn, nil)
+	}
+}
+
+// awaitThaw sends the error of the first attempt to thaw, if it has one. It reports whether the guest is thawed.
+func (z *freeze) awaitThaw(ctx context.Context, conn net.Conn) bool {
+	select {
+	case <-z.tried:
+	case <-ctx.Done():
+		return false
+	}
+	if z.thawError != nil {
+		reply(conn, z.thawError)
+	}
+	select {
+	case <-z.thawed:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 func reply(conn net.Conn, err error) {

@@ -84,8 +84,7 @@ func (h *host) guest(volume string) *Guest {
 
 func (h *host) thaw(g *Guest) {
 	h.Helper()
-	_, err := g.Thaw(h.Context())
-	h.must(err)
+	h.must(g.Thaw(h.Context()))
 }
 
 func (h *host) calls() string {
@@ -181,17 +180,19 @@ func TestThawIsRepeatedAlsoByTheNextFreezer(t *testing.T) {
 	h.put("thaw-fails", "1")
 	stop, g := h.start(&Freezer{}), h.guest("vm1")
 	h.must(g.Freeze(ctx, "s"))
-	awaitThaw, err := g.Thaw(ctx)
-	h.fails(err, "no agent")
+	h.fails(g.Thaw(ctx), "no agent")
 	await.Until(t, h.calls, func() bool { return strings.Count(h.calls(), "thaw") > 1 })
 	h.fails(g.Freeze(ctx, "next"), "has not succeeded yet")
 	h.thaw(g)
 	stop()
-	h.fails(awaitThaw(ctx), "has stopped")
 
-	h.must(os.Remove(h.path("thaw-fails")))
-	h.put("calls", "")
 	h.start(&Freezer{})
-	h.awaitThawed()
-	h.called("thaw vm1")
+	h.must(Watch(ctx, g.Socket, "vm2", func(err error) { t.Errorf("another guest has the error %v", err) }))
+	h.must(Watch(ctx, g.Socket, "vm1", func(err error) {
+		h.fails(err, "no agent")
+		h.must(os.Remove(h.path("thaw-fails")))
+	}))
+	if notes, _ := os.ReadDir(h.path("state")); len(notes) > 0 {
+		t.Errorf("the watch has ended before the thaw, with the notes %v", notes)
+	}
 }

@@ -19,6 +19,8 @@ func (h *host) glue(file, args, output string, status int) {
 	}
 }
 
+const windowsHasThawed = "couldn't hold writes: fsfreeze is limited up to 10 seconds: "
+
 func TestGlueForLibvirt(t *testing.T) {
 	h := newHost(t)
 	h.link("testdata/tool", "virsh")
@@ -32,13 +34,19 @@ func TestGlueForLibvirt(t *testing.T) {
 	h.called("domtime u2")
 	h.put("domtime u2", "Time: 1")
 	h.glue("libvirt", "freeze u2", "", 1)
-	h.put("domfsfreeze u2", "Froze 1 filesystem(s)")
+	h.put("domfsfreeze u2", "Froze 0 filesystem(s)")
+	h.glue("libvirt", "freeze u2", "", 1)
+	h.put("domfsfreeze u2", "Froze 10 filesystem(s)")
 	h.glue("libvirt", "freeze u2", "", 0)
 
 	h.glue("libvirt", "thaw u2", "", 1)
 	h.put("domfsthaw u2", "Thawed 1 filesystem(s)")
 	h.glue("libvirt", "thaw u2", "", 0)
 	h.glue("libvirt", "thaw u3", "", 0) // it has stopped
+	h.put("domfsthaw u2", "Thawed 0 filesystem(s)")
+	h.glue("libvirt", "thaw u2", "lapsed", 0)
+	h.put("domfsthaw u2 fails", "error: "+windowsHasThawed)
+	h.glue("libvirt", "thaw u2", "lapsed", 0)
 }
 
 func TestGlueForProxmox(t *testing.T) {
@@ -50,13 +58,25 @@ func TestGlueForProxmox(t *testing.T) {
 		h.glue("proxmox", "guest "+volume, vm, 0)
 	}
 
-	h.put("config 100", "lock: backup\n")
 	h.put("guest cmd 100 fsfreeze-status", "thawed\n")
+	h.glue("proxmox", "freeze 100", "", untouched) // its settings can't be read
+	h.put("config 100", "lock: backup\n")
 	h.glue("proxmox", "freeze 100", "", untouched)
 	h.put("config 100", "agent: 1\n")
 	h.put("guest cmd 100 fsfreeze-freeze", `{"error": {"desc": "failed"}}`)
 	h.glue("proxmox", "freeze 100", "", 1)
+	h.put("guest cmd 100 fsfreeze-freeze", "0\n")
+	h.glue("proxmox", "freeze 100", "", 1)
 	h.put("guest cmd 100 fsfreeze-freeze", "2\n")
+	for _, agent := range []string{
+		"1,freeze-fs=0", "enabled=1,freeze-fs-on-backup=0,type=isa", "guest-fsfreeze=no,enabled=1", "1,freeze-fs=Off",
+		"1,freeze-fs=false",
+	} {
+		h.put("config 100", "agent: "+agent+"\n")
+		h.glue("proxmox", "freeze 100", "exempt", untouched)
+		h.called("config 100")
+	}
+	h.put("config 100", "agent: 1,fstrim_cloned_disks=0,freeze-fs=1\ndescription: agent: 1,freeze-fs=0\n")
 	h.glue("proxmox", "freeze 100", "", 0)
 	h.put("guest cmd 100 fsfreeze-status", "frozen\n")
 	h.glue("proxmox", "freeze 100", "", untouched)
@@ -65,4 +85,10 @@ func TestGlueForProxmox(t *testing.T) {
 	h.put("guest cmd 100 fsfreeze-thaw", "2\n")
 	h.glue("proxmox", "thaw 100", "", 0)
 	h.glue("proxmox", "thaw 101", "", 0)
+	for _, answer := range []string{"0\n", `{"error": {"desc": "` + windowsHasThawed + `"}}`} {
+		h.put("guest cmd 100 fsfreeze-thaw", answer)
+		h.glue("proxmox", "thaw 100", "lapsed", 0)
+	}
+	h.put("guest cmd 100 fsfreeze-thaw", `{"error": {"desc": "failed"}}`)
+	h.glue("proxmox", "thaw 100", "", 1)
 }

@@ -8,6 +8,8 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // DefaultSocket is where the package's freezer listens. Below /run, graven-NAME belongs to volumes.
@@ -16,9 +18,22 @@ const DefaultSocket = "/run/graven_freezer.sock"
 // The words of the protocol.
 const (
 	sayFreeze, sayCheck, sayThaw = "freeze ", "check", "thaw"
+	sayWatch                     = "watch "
 	answerOK, answerError        = "ok", "error "
 	maxLine                      = 1024
 )
+
+// These are parts of errors that reach a job only as text, through a gateway and an API server of any release.
+const (
+	textExempt = "is not frozen, because its settings forbid that"
+	textLapsed = "had thawed by itself, as Windows does after 10 s"
+)
+
+// IsExempt reports whether the error of a freeze says that the guest shall not be frozen.
+func IsExempt(text string) bool { return strings.Contains(text, textExempt) }
+
+// HasLapsed reports whether the error of a thaw says that the freeze had ended earlier, at an unknown time.
+func HasLapsed(text string) bool { return strings.Contains(text, textLapsed) }
 
 var (
 	errNotFrozen = errors.New("the guest is no longer frozen")
@@ -82,26 +97,37 @@ func (g *Guest) Check(ctx context.Context) error {
 }
 
 // Thaw ends the freeze, if there is one. After an error, the guest may still be frozen, and the freezer goes on
-// trying. The caller must then call await, from any goroutine, which returns nil when the guest is thawed.
-func (g *Guest) Thaw(ctx context.Context) (await func(context.Context) error, _ error) {
-	ending := *g
-	if g.conn = nil; ending.conn == nil || ending.asked {
-		ending.Close()
-		return nil, nil
+// trying; see [Watch].
+func (g *Guest) Thaw(ctx context.Context) error {
+	defer g.Close()
+	if g.conn == nil || g.asked {
+		return nil
 	}
-	err := ending.ask(ctx, sayThaw)
-	if err == nil || errors.Is(err, errStopped) { // the next freezer thaws the guest
-		ending.Close()
-		return nil, nil
+	return g.ask(ctx, sayThaw)
+}
+
+// Watch returns nil when a volume's guest is not frozen. Until then, it calls failed with the errors of the thaw. It
+// outlasts the freezer, whose successor knows the guest from its note.
+func Watch(ctx context.Context, socket, volume string, failed func(error)) error {
+	if socket == "" {
+		return nil
 	}
-	return func(ctx context.Context) error {
-		defer ending.Close()
-		for {
-			if err := ending.answer(ctx); err == nil || errors.Is(err, errStopped) || errors.Is(err, errPending) {
-				return err
+	g := &Guest{Socket: socket}
+	defer g.Close()
+	for pause := firstPause; ; pause = min(2*pause, maxPause) {
+		if g.connect(ctx) == nil {
+			err := g.ask(ctx, sayWatch+volume)
+			for ; err != nil && !errors.Is(err, errStopped) && !errors.Is(err, errPending); err = g.answer(ctx) {
+				failed(err)
+			}
+			if err == nil {
+				return nil
 			}
 		}
-	}, err
+		if err := wait.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
 }
 
 // Close ends the freeze, and does not wait.

@@ -24,6 +24,10 @@ const (
 	HookTime = 20 * time.Second
 	// untouched is the exit status by which a hook says that its freeze has changed nothing.
 	untouched = 75
+	// A hook prints saysExempt with that status if the guest's settings forbid a freeze. Its thaw prints saysLapsed if
+	// the guest was no longer frozen.
+	saysExempt, saysLapsed = "exempt", "lapsed"
+
 	maxOutput = 400
 )
 
@@ -73,14 +77,15 @@ func (f *Freezer) run(ctx context.Context, hook, verb, arg string) (string, erro
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	err := cmd.Run()
+	printed := strings.TrimSpace(out.b.String())
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) { // a child may keep the output open
-		return strings.TrimSpace(out.b.String()), nil
+		return printed, nil
 	}
 	text := strings.Join(strings.Fields(words.Clip(said.b.String(), maxOutput)), " ")
 	if err = cmp.Or(context.Cause(ctx), err); text != "" {
 		err = fmt.Errorf("%s (%w)", text, err)
 	}
-	return "", fmt.Errorf("hook %s %s %s: %w", filepath.Base(hook), verb, arg, err)
+	return printed, fmt.Errorf("hook %s %s %s: %w", filepath.Base(hook), verb, arg, err)
 }
 
 func isUntouched(err error) bool {

@@ -7,11 +7,17 @@ import (
 	"github.com/gravenio/graven/internal/wait"
 )
 
+// Only the freezer knows whether a guest is still frozen: it also thaws without a request, and after its own restart.
+// So the gateway asks it, after each step of a freeze and when it starts, and reports what it hears. The next job may
+// be hours away.
+
 // guest is the volume's guest. Without Freezing, it can't be frozen.
 type guest struct {
 	freeze.Guest
 	report func(ctx context.Context, thawError string) error
-	stop   func() // ends the wait for a thaw that has failed; may be nil
+	// mayHaveAlarm belongs to the goroutine of watch while that runs.
+	mayHaveAlarm bool
+	stop         func() // ends that goroutine; may be nil
 }
 
 // Freezing has the freezer at a unix socket freeze the guest of the volume with this name, when a policy asks for it.
@@ -20,33 +26,52 @@ func (s *Snapshots) Freezing(socket, volume string, report func(ctx context.Cont
 	s.guest = guest{Guest: freeze.Guest{Socket: socket, Volume: volume}, report: report}
 }
 
-// thaw reports a failure itself, because only the gateway learns of its end. That can be hours before the next job.
+// MayBeFrozen says that a former gateway may have left the guest frozen, or its alarm. Call it after Freezing.
+// [Snapshots.Run] then asks the freezer at once, which systemd starts for that.
+func (s *Snapshots) MayBeFrozen() { s.guest.mayHaveAlarm = true }
+
+func (g *guest) freeze(ctx context.Context, purpose string) error {
+	defer g.watch(ctx)
+	return g.Freeze(ctx, purpose)
+}
+
 func (g *guest) thaw(ctx context.Context) error {
-	await, failure := g.Thaw(ctx)
-	if failure == nil {
-		return nil
-	}
-	g.end()
+	defer g.watch(ctx)
+	return g.Thaw(ctx)
+}
+
+// watch keeps the alarm true until the guest is thawed.
+func (g *guest) watch(ctx context.Context) {
+	g.stopWatching()
 	g.stop = wait.Background(context.WithoutCancel(ctx), func(ctx context.Context) {
-		g.tell(ctx, clip(failure.Error()))
-		if await(ctx) == nil {
-			g.tell(ctx, "")
+		err := freeze.Watch(ctx, g.Socket, g.Volume, func(failure error) {
+			g.mayHaveAlarm = true
+			g.tell(ctx, clip(failure.Error()))
+		})
+		if err == nil && g.mayHaveAlarm {
+			g.mayHaveAlarm = !g.tell(ctx, "")
 		}
 	})
-	return failure
 }
 
-func (g *guest) tell(ctx context.Context, thawError string) {
-	for g.report(ctx, thawError) != nil {
-		if wait.Sleep(ctx, troubleEvery) != nil {
-			return
+// tell reports whether the control plane has got the report.
+func (g *guest) tell(ctx context.Context, thawError string) bool {
+	for {
+		err := g.report(ctx, thawError)
+		if err == nil || wait.Sleep(ctx, retryAfter(err)) != nil {
+			return err == nil
 		}
 	}
 }
 
-func (g *guest) end() {
-	if g.Close(); g.stop != nil {
+func (g *guest) stopWatching() {
+	if g.stop != nil {
 		g.stop()
 	}
 	g.stop = nil
+}
+
+func (g *guest) end() {
+	g.Close()
+	g.stopWatching()
 }

@@ -88,6 +88,9 @@ func (s *Snapshots) Reconnecting(disconnect func()) { s.grown = disconnect }
 // reported at once.
 func (s *Snapshots) Run(ctx context.Context) {
 	defer s.guest.end()
+	if s.guest.mayHaveAlarm {
+		s.guest.watch(ctx)
+	}
 	for ctx.Err() == nil {
 		s.reconcileIfAsked(ctx)
 		begun := time.Now()
@@ -232,7 +235,7 @@ func (s *Snapshots) carryOut(ctx context.Context, t *openapi.SnapshotTask) *open
 	case t.Kind == openapi.SnapshotTaskPause, t.Kind == openapi.SnapshotTaskTake, t.Kind == openapi.SnapshotTaskAbort:
 		err = s.groupStep(ctx, id, t)
 	case t.Kind == openapi.SnapshotTaskFreeze:
-		err = s.guest.Freeze(ctx, t.SnapshotID)
+		err = s.guest.freeze(ctx, t.SnapshotID)
 	case t.Kind == openapi.SnapshotTaskThaw:
 		err = s.guest.thaw(ctx)
 	case t.Kind == openapi.SnapshotTaskDelete:

@@ -12,11 +12,12 @@ import (
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/format"
 )
 
 // A freeze is an improvement, and its failure never costs a snapshot. A gateway pauses for an ID that says frozen only
-// while its guest is frozen, so the ID is true. The freezer on the guest's host ends each freeze by itself, so this
-// job may stop anywhere.
+// while its guest is frozen, so the ID is true. Only the thaw shows whether the guest has ended the freeze by itself;
+// then the job takes other snapshots. The freezer on the guest's host ends each freeze, so this job may stop anywhere.
 
 // maxFreezeError is the limit of the API, in bytes.
 const maxFreezeError = 1024
@@ -38,7 +39,9 @@ func (j *job) snapshotFrozen(ctx context.Context, group []*groupMember) error {
 	}
 
 	err := snapshotTogether(ctx, group)
-	j.thaw(ctx, served)
+	if lapse := j.thaw(ctx, served); lapse != nil && err == nil {
+		err = errors.Join(lapse, inParallel(group, func(c *groupMember) error { return c.discard(ctx) }))
+	}
 	if err != nil && len(frozen) > 0 && !slices.ContainsFunc(group, (*groupMember).mayExist) {
 		for _, c := range frozen { // a freeze may have lapsed
 			c.freezeError = cmp.Or(c.freezeError, err)
@@ -56,6 +59,17 @@ func (j *job) snapshotFrozen(ctx context.Context, group []*groupMember) error {
 
 func (c *groupMember) mayExist() bool { return c.begun }
 
+// discard deletes the snapshot that was just taken.
+func (c *groupMember) discard(ctx context.Context) (err error) {
+	if c.opened != nil {
+		err = c.opened.DeleteSnapshot(ctx, format.ID(c.id))
+	} else {
+		_, err = c.step(ctx, openapi.SnapshotTaskAbort)
+	}
+	c.begun = err != nil
+	return err
+}
+
 // freeze repeats its step, because a server waits less long for a gateway than a guest may take.
 func (c *groupMember) freeze(ctx context.Context) error {
 	if len(c.volume.Hosts) > 1 {
@@ -69,12 +83,16 @@ func (c *groupMember) freeze(ctx context.Context) error {
 	}
 }
 
-func (*job) thaw(ctx context.Context, served []*groupMember) {
+// thaw returns an error only if a freeze has not lasted. The gateway reports any other failure.
+func (*job) thaw(ctx context.Context, served []*groupMember) (lapse error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), freeze.HookTime)
 	defer cancel()
-	_ = inParallel(served, func(c *groupMember) error { // each member keeps its error
+	return inParallel(served, func(c *groupMember) error {
 		_, err := c.step(ctx, openapi.SnapshotTaskThaw)
-		c.isThawed = c.freezeError == nil && err == nil // the gateway reports a failure
+		c.isThawed = c.freezeError == nil && err == nil
+		if err != nil && freeze.HasLapsed(causeOf(err)) {
+			return err
+		}
 		return nil
 	})
 }
@@ -85,6 +103,9 @@ func (j *job) reportFreeze(ctx context.Context, c *groupMember) {
 	if c.freezeError != nil {
 		text = words.Clip(causeOf(c.freezeError), maxFreezeError)
 		c.Feedback.Warnf("volume %s: %s", c.volume.Name, text)
+	}
+	if freeze.IsExempt(text) { // its operator wants that
+		text = ""
 	}
 	report := openapi.ReportProtectionRequest{FreezeError: &text}
 	was := cmp.Or(c.volume.Protection, &openapi.Protection{})

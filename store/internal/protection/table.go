@@ -219,13 +219,14 @@ func (t *Table) nextSnapshot(v volume, now time.Time) (first time.Time) {
 	return first
 }
 
-// freezeErrors ignores the errors that no policy will clear. A volume without a gateway has no frozen guest.
+// freezeErrors ignores the errors that nothing will clear: that of a freeze without a policy that freezes, and that of
+// a thaw without a gateway. A change of the policy thaws no guest.
 func (t *Table) freezeErrors(v volume) (ofFreeze, ofThaw string) {
-	if v.Rec.Standby || !slices.ContainsFunc(t.policiesOf(v), func(p *policyRow) bool { return p.Freeze }) {
-		return "", ""
+	if !v.Rec.Standby && slices.ContainsFunc(t.policiesOf(v), func(p *policyRow) bool { return p.Freeze }) {
+		ofFreeze = v.FreezeError
 	}
-	if t.VolumeLog(v.id).Writer == nil {
-		return v.FreezeError, ""
+	if !v.Rec.Standby && t.VolumeLog(v.id).Writer != nil {
+		ofThaw = v.ThawError
 	}
-	return v.FreezeError, v.ThawError
+	return ofFreeze, ofThaw
 }

@@ -84,6 +84,9 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 	g.Snapshots.Moving(g.follow)
 	if g.o.Mode == serve {
 		g.Snapshots.Freezing(g.o.server.o.FreezeSocket, g.Record.Name, g.reportThaw)
+		if g.Record.Protection != nil { // or else it has never had a policy
+			g.Snapshots.MayBeFrozen()
+		}
 	}
 	g.Snapshots.Reconciling(func(ctx context.Context) error {
 		_, err := g.reconcile(ctx)

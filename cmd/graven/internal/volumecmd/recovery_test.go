@@ -2,14 +2,10 @@ package volumecmd
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -17,12 +13,9 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/backupcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/freeze"
 	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
-	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -319,59 +312,4 @@ func TestSecondSiteFollowsAllVolumes(t *testing.T) {
 	if list, _ := listVolumes(t.Context(), second.api, order{}, openapi.ListVolumesParams{}); len(list.volumes) != 3 {
 		t.Errorf("the second site has %d volumes, want 3", len(list.volumes))
 	}
-}
-
-func TestPolicyFreezesTheGuest(t *testing.T) {
-	t.Parallel()
-	disk.Tool(t, "sh")
-	s := newSite(t, nil)
-	dir, err := os.MkdirTemp("", "freeze") // short enough for a socket
-	s.ok(nil, err)
-	t.Cleanup(func() { s.ok(nil, os.RemoveAll(dir)) })
-	hook, _ := filepath.Abs("../../../../internal/freeze/testdata/hook")
-	s.ok(nil, os.Mkdir(dir+"/hooks", 0o700))
-	s.ok(nil, os.Symlink(hook, dir+"/hooks/test"))
-	ln, err := net.Listen("unix", dir+"/socket")
-	s.ok(nil, err)
-	f := &freeze.Freezer{Hooks: dir + "/hooks", State: dir + "/state", Logger: slog.New(slog.DiscardHandler)}
-	t.Cleanup(wait.Background(t.Context(), func(ctx context.Context) { _ = f.Serve(ctx, ln) }))
-
-	s.run("policy set often --every 5s --keep-last 100 --freeze --backup offsite")
-	names := []string{"vm1-system", "vm1-data"}
-	for _, name := range names {
-		s.create(name, "a", "--together vm1")
-		s.open(name, manage.GatewayOptions{FreezeSocket: dir + "/socket"})
-		s.run("volume set " + name + " --policy often")
-	}
-	awaitNewest := func(frozen bool) {
-		for _, name := range names {
-			await.Until(t, func() string { return fmt.Sprint(s.snapshots(name), s.alarms(openapi.AlarmGuestFreeze)) },
-				func() bool {
-					all := s.snapshots(name)
-					return len(all) > 0 && all[len(all)-1].Frozen == frozen &&
-						strings.Contains(s.alarms(openapi.AlarmGuestFreeze), "no agent") != frozen
-				})
-		}
-	}
-	awaitNewest(true)
-	await.Until(t, "a frozen backup", func() bool {
-		all, _ := s.m.ListBackups(t.Context(), "offsite", manage.SnapshotName{})
-		return slices.ContainsFunc(all, func(b openapi.Backup) bool { return b.Frozen })
-	})
-	s.ok(nil, os.WriteFile(dir+"/fails", []byte("1"), 0o600))
-	s.ok(nil, os.Rename(dir+"/fails", dir+"/freeze-fails"))
-	awaitNewest(false)
-	s.ok(nil, os.Remove(dir+"/freeze-fails"))
-	awaitNewest(true)
-	await.Until(t, "a thaw for each freeze", func() bool {
-		calls, _ := os.ReadFile(dir + "/calls")
-		return bytes.Count(calls, []byte("freeze vm1\n")) == bytes.Count(calls, []byte("thaw vm1\n"))
-	})
-
-	s.ok(nil, os.WriteFile(dir+"/fails", []byte("1"), 0o600))
-	s.ok(nil, os.Rename(dir+"/fails", dir+"/thaw-fails"))
-	await.Until(t, "the alarm", func() bool { return strings.Contains(s.alarms(openapi.AlarmGuestFrozen), "no agent") })
-	s.run("policy set often --every 7d") // so only the gateway can clear the alarm
-	s.ok(nil, os.Remove(dir+"/thaw-fails"))
-	await.Until(t, "the alarm's end", func() bool { return s.alarms(openapi.AlarmGuestFrozen) == "" })
 }
