@@ -336,7 +336,7 @@ sub view_of {
 sub remove_view {
     my ($view, %options) = @_;
     stop_gateway($view);
-    for my $command (['release', $view], ['rm', $view, '--yes']) {
+    for my $command (['release', $view], ['rm', $view, '--snapshots', '--yes']) {
         my (undef, $problem) = try_graven($view, ['volume', @$command], %options);
         die $problem->{text} if $problem && $problem->{kind} ne 'not-found';
     }
@@ -354,7 +354,10 @@ sub attach_view {
     my (undef, @pids) = read_view($view);
     remove_view($view) if !is_attached($view) && find_volume($view);    # its creation or its removal was interrupted
     write_file(view_file($view), "$snapshot @pids $$");
-    graven($view, ['volume', 'create', $view, "--from=$snapshot", log_flags($scfg, $disk, 0)]) if !is_attached($view);
+    if (!is_attached($view)) {
+        graven($view, ['volume', 'create', $view, "--from=$snapshot", log_flags($scfg, $disk, 0)]);
+        unprotect($view);
+    }
     systemctl($view, 'start');
     my $device = attach($view);
     my ($status, undef, $error) = run(['blockdev', '--setro', $device], {});
@@ -686,35 +689,79 @@ sub limit_flags {
     return @flags;
 }
 
-# policy_flags is limit_flags for the storage's policies. The disks of one guest form a group.
-sub policy_flags {
-    my ($scfg, $disk, $present) = @_;
-    my ($policies) = ($scfg->{graven_policy} // '') =~ /\A([a-z0-9._,-]+)\z/ or return;
-    my ($vmid) = $disk->{name} =~ /\Avm-([0-9]+)-(?!state-|fleece-|cloudinit)/ or return;
-    my %wanted = map { $_ => 1 } grep { length && $_ ne 'none' } split /,/, $policies;
-    my $wanted = join(',', sort keys %wanted);
-    my $group = $wanted ? "pve-$vmid" : '';
-    return if $present && join(',', @{ $present->{policies} // [] }) eq $wanted && ($present->{together} // '') eq $group;
-    return "--policy=$wanted", "--together=$group";
+# Saved RAM, a backup's fleecing image and the cloud-init drive are no part of a guest's data.
+sub is_temporary { return $_[0]->{name} =~ /\Avm-[0-9]+-(?:state-|fleece-|cloudinit)/ }
+
+# group_flags makes the disks of one guest a group, whichever policy they get. A group that an operator has chosen
+# stays, unless the storage sets the policies.
+sub group_flags {
+    my ($scfg, $disk, $record) = @_;
+    my $present = (($record // {})->{protection} // {})->{together} // '';
+    my $policies = $scfg->{graven_policy} // '';
+    return if !length $policies && (!$record || $present !~ /\A(?:pve-[0-9]+)?\z/);
+    my $wanted = is_temporary($disk) || $policies eq 'none' ? '' : "pve-$disk->{vmid}";
+    return $record && $present eq $wanted ? () : "--together=$wanted";
 }
 
-# pass_settings gives a disk the storage's limits and policies. With the volume's record, it sets only what differs.
-sub pass_settings {
+# policy_flags is limit_flags for the storage's policies. Only an explicit "none" keeps the default policy away.
+sub policy_flags {
     my ($scfg, $disk, $record) = @_;
-    my ($limits, $protection) = map { $record && ($record->{$_} // {}) } qw(limits protection);
-    my @flags = (limit_flags($scfg, $disk, $limits), policy_flags($scfg, $disk, $protection)) or return;
-    graven($disk->{volume}, ['volume', 'set', $disk->{volume}, @flags], timeout => STATUS_TIME);
+    return if $disk->{is_template};
+    my $option = is_temporary($disk) ? 'none' : $scfg->{graven_policy} // '';
+    my ($policies) = $option =~ /\A([a-z0-9._,-]+)\z/ or return;
+    my $wanted = join(',', sort { $a cmp $b } uniq grep { length && $_ ne 'none' } split /,/, $policies);
+    my $present = $record && $record->{protection};
+    return $present && join(',', @{ $present->{policies} // [] }) eq $wanted ? () : "--policy=$wanted";
+}
+
+# pass_settings gives a disk its group, and the storage's limits and policies. With the volume's record, it sets only
+# what differs. A disk that is not in use gets no more than it needs under a default policy. Each setting has a command
+# of its own, so that a full group or a missing policy stops no other.
+sub pass_settings {
+    my ($scfg, $disk, $record, $is_used) = @_;
+    my @policy = grep { $is_used || $_ eq '--policy=' } policy_flags($scfg, $disk, $record);
+    my @limits = $is_used ? limit_flags($scfg, $disk, $record && ($record->{limits} // {})) : ();
+    my $errors = '';
+    for my $flags (grep { @$_ } [group_flags($scfg, $disk, $record)], \@policy, \@limits) {
+        my $volume = $disk->{volume};
+        my (undef, $problem) = try_graven($volume, ['volume', 'set', $volume, @$flags], timeout => STATUS_TIME);
+        $errors .= $problem->{text} if $problem;
+        last if $problem && $problem->{kind} eq 'unavailable';
+    }
+    die $errors if length $errors;
     return;
 }
 
-# follow_settings passes a change of the storage's settings on to the disks that this node uses.
+# settle is for a disk that is new, or has a new owner. The default policy comes ten seconds after a creation.
+sub settle {
+    my ($scfg, $disk) = @_;
+    eval { pass_settings($scfg, $disk, find_volume($disk->{volume}, timeout => STATUS_TIME)); 1 }
+        or warn "disk $disk->{name} gets its group later: $@";
+    return;
+}
+
+# unprotect keeps all policies from a volume that is no disk.
+sub unprotect {
+    my ($volume) = @_;
+    my @command = ('volume', 'set', $volume, '--policy=', '--together=');
+    my (undef, $problem) = try_graven($volume, \@command, timeout => STATUS_TIME);
+    warn "volume $volume may get snapshots: $problem->{text}" if $problem;
+    return;
+}
+
+# follow_settings passes a change of the storage's settings on to the disks of this node.
 sub follow_settings {
     my ($scfg, $records) = @_;
-    my ($begun, %is_here) = (time, map { $_ => 1 } remembered_volumes('state'));
-    for my $record (grep { $is_here{ $_->{name} } } @$records) {
+    my ($begun, %is_used) = (time, map { $_ => 1 } remembered_volumes('state'));
+    PVE::Cluster::cfs_update();
+    my ($guests, $node) = (PVE::Cluster::get_vmlist()->{ids}, PVE::INotify::nodename());
+    for my $record (@$records) {
         last if time - $begun >= STATUS_TIME;    # the next call continues
-        my $name = disk_name($scfg, $record->{name}) // next;
-        eval { pass_settings($scfg, disk($scfg, $name), $record); 1 } or warn $@;
+        my $disk = disk($scfg, disk_name($scfg, $record->{name}) // next);
+        my $guest = $guests->{ $disk->{vmid} };
+        my $is_used = $is_used{ $record->{name} };
+        next if !$is_used && (!$guest || $guest->{node} ne $node || $record->{state} eq 'deleting');
+        eval { pass_settings($scfg, $disk, $record, $is_used); 1 } or warn $@;
     }
     return;
 }
@@ -800,7 +847,9 @@ sub create_volume {
     my @store = map { "--store=$_" } ($scfg->{graven_store} // '') =~ /\A(.+)\z/;
     my $size = max(whole_blocks($bytes), BLOCK);
     my @flags = (log_flags($scfg, $disk, $size), @store, key_flags($scfg, 0), option_flags($scfg));
+    @flags = grep { !/\A--(?:policy|together)=/ } @flags if is_temporary($disk);
     graven($disk->{volume}, ['volume', 'create', $disk->{volume}, "--size=$size", @flags]);
+    settle($scfg, $disk);
     return;
 }
 
@@ -853,7 +902,10 @@ sub free_image {
     return undef if !$record && !deleted_volumes($scfg, $disk);
     if ($record && $record->{state} ne 'deleting') {    # else no node can use it any more
         $record->{name} = deleted_name($scfg, $record);
-        my $free_name = sub { without_gateway($disk, sub { rename_to($disk, { volume => $record->{name} }) }) };
+        my $free_name = sub {
+            without_gateway($disk, sub { rename_to($disk, { volume => $record->{name} }) });
+            unprotect($record->{name}) if $record->{protection};    # or it stays in its guest's group until it is gone
+        };
         # Under the same lock, Proxmox has checked that a template has no linked clones.
         $disk->{is_template} ? $free_name->() : after_lock($free_name);
     }
@@ -872,6 +924,7 @@ sub rename_volume {
     my $new = disk($scfg, $name || $class->find_free_diskname($storeid, $scfg, $vmid));
     die "the disk of a template can't be renamed, nor a disk to a template's name\n" if $disk->{is_template} || $new->{is_template};
     without_gateway($disk, sub { rename_to($disk, $new) });
+    settle($scfg, $new);
     return "$storeid:" . volname($disk->{base}, $new->{name});
 }
 
@@ -898,6 +951,7 @@ sub clone_image {
     my @log = log_flags($scfg, $clone, scalar $class->volume_size_info($scfg, $storeid, $volname));
     graven($clone->{volume}, ['volume', 'create', $clone->{volume}, '--from=' . export_of($source, $snap), @log,
         key_flags($scfg, 1), option_flags($scfg)]);
+    settle($scfg, $clone);
     return volname(length $snap ? undef : $source->{name}, $clone->{name});
 }
 
@@ -932,7 +986,7 @@ sub activate_volume {
     my ($class, $storeid, $scfg, $volname) = @_;
     my $disk = disk($scfg, $volname);
     serve($disk);
-    eval { pass_settings($scfg, $disk); 1 } or warn "disk $disk->{name} gets its limits and policies later: $@";
+    eval { pass_settings($scfg, $disk, undef, 1); 1 } or warn "disk $disk->{name} gets its limits and policies later: $@";
     return 1;
 }
 

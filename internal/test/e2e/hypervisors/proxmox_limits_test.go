@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
 )
@@ -53,6 +55,51 @@ func TestProxmoxPolicy(t *testing.T) {
 	storage["graven_policy"] = "none"
 	n.poll()
 	has("vm-100-disk-0", "[]")
+}
+
+func TestProxmoxUnderADefaultPolicy(t *testing.T) {
+	p := newProxmoxWithDevices(t)
+	n := p.nodeWithDevices("a", 15)
+	p.vms[100], p.vms[101] = "a", "a"
+	p.storages["gv"]["graven_replicas"] = 1 // so that the pools have room for all
+	graven := func(line string) { e2e.Must(t, append(strings.Fields(line), "--api", p.API)...) }
+	protection := func(volume string) string {
+		got := cmp.Or(p.Volume(volume).Protection, &openapi.Protection{})
+		return fmt.Sprint(got.Policies, got.Together)
+	}
+	has := func(volume, want string) {
+		t.Helper()
+		if got := protection(volume); got != want {
+			t.Errorf("%s has %s, want %s", volume, got, want)
+		}
+	}
+	graven("policy set nightly --every=1d --keep-last=1 --default")
+	temporary := []string{"vm-100-state-a", "vm-100-fleece-0", "vm-100-cloudinit"}
+	for _, name := range temporary {
+		n.call("vdisk_alloc", "gv", 100, "raw", name, 1024)
+	}
+	volid := n.format(100)
+	n.call("volume_snapshot", volid, "vzdump")
+	view := n.mount(volid, "vzdump")
+	has("vm-100-disk-0", "[]pve-100")
+
+	t.Log("an earlier plugin has left disks of a stopped guest, and the youngest volume gets the default last")
+	for _, rest := range []string{"state-old --policy nightly", "disk-7 --together mine", "disk-8"} {
+		graven("volume create --size 1MiB --capacity 64MiB --replicas 1 vm-101-" + rest)
+	}
+	await.Until(t, "the default policy", func() bool { return protection("vm-101-disk-8") == "[nightly]" })
+	n.poll()
+	has("vm-101-disk-8", "[nightly]pve-101")
+	has("vm-101-disk-7", "[nightly]mine")
+	for _, v := range e2e.Decoded[openapi.VolumeList](t, e2e.Must(t, "--api", p.API, "volume", "ls", "-ojson")).Items {
+		if strings.HasPrefix(v.Name, "view.") || v.Name == "vm-101-state-old" || slices.Contains(temporary, v.Name) {
+			has(v.Name, "[]")
+		}
+	}
+	view.unmount()
+
+	n.call("rename_volume", "gv:vm-101-disk-8", 100, "vm-100-disk-8")
+	has("vm-100-disk-8", "[nightly]pve-100")
 }
 
 func TestProxmoxEncryption(t *testing.T) {
