@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/gravenio/graven/internal/apicall"
@@ -20,7 +21,7 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// DamagedObject is an object that no copy has intact.
+// DamagedObject is an object that no copy has intact. VOLUME/log/LSN stands for the end of the volume's log.
 type DamagedObject struct {
 	Object string `json:"object"`
 	Place  string `json:"place"`
@@ -45,11 +46,14 @@ type CheckResult struct {
 	DamagedCopies []DamagedCopy
 
 	record openapi.Volume
+	inLog  *gateway.LogDamage // or nil
 }
 
 // Err returns an error of the kind [ErrDamaged] if anything is damaged, even in only one copy.
 func (r *CheckResult) Err() error {
 	switch {
+	case r.inLog != nil:
+		return fault.WithHint(fault.Mark(r.inLog, ErrDamaged), "%s", r.inLog.Remedy())
 	case len(r.Damaged) > 0:
 		return fault.Mark(damagedHint(&r.record, r.Damaged), ErrDamaged)
 	case len(r.DamagedCopies) > 0:
@@ -89,7 +93,17 @@ func (m *Manager) Check(ctx context.Context, name string) (_ *CheckResult, err e
 }
 
 func checkVolume(ctx context.Context, c *gateway.Cluster, v openapi.Volume) (*CheckResult, error) {
-	staged := checkStages(ctx, c, &v)
+	var staged []volume.Damage
+	inLog, err := c.CheckLog(ctx, &v)
+	if err != nil {
+		c.Feedback.Notef("the newest writes were not checked: %v", err)
+	}
+	if err == nil && inLog == nil {
+		staged = checkStages(ctx, c, &v)
+	} else {
+		staged = reportedStage(&v)
+	}
+
 	found, err := readObjects(ctx, c, &v)
 	if err != nil {
 		return nil, err
@@ -106,6 +120,12 @@ func checkVolume(ctx context.Context, c *gateway.Cluster, v openapi.Volume) (*Ch
 	r := &CheckResult{Objects: found.Objects, Bytes: found.Bytes, Damaged: []DamagedObject{}, DamagedCopies: append(judgeCopies(c, &v, found), vanished...), record: v}
 	for _, d := range found.Damaged {
 		r.Damaged = append(r.Damaged, DamagedObject{d.Object, gateway.ObjectPlace(v.Stores[0].URL, d.Object), d.Blocks, d.Why.Error()})
+	}
+	if r.inLog = inLog; inLog != nil {
+		r.Damaged = append(r.Damaged, DamagedObject{
+			Object: fmt.Sprintf("%s/log/%d", v.VolumeID, inLog.LSN), Detail: inLog.Error(),
+			Place: "the pools of " + strings.Join(inLog.Damaged, ", "),
+		})
 	}
 	r.Result = resultOf(c, &v)
 	return r, nil

@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/replog/core"
+	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/control"
 )
 
@@ -38,14 +39,20 @@ func (g *Gateway) openLog(ctx context.Context) error {
 			return recovery.acceptLoss(g, quiet, refuse)
 		}
 	}
-	opening, cancel := context.WithCancel(ctx)
-	defer cancel()
+	opening, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	if recovery == nil && g.o.Mode != Background {
+		open.Options.AcceptLoss = g.tellOfDamage(end)
+	}
 	if g.Owner != nil && recovery == nil { // a job that waits can be cancelled, and needs no slot
+		var cancel context.CancelFunc
 		opening, cancel = context.WithTimeout(opening, g.jobOpenTime())
 		defer cancel()
 	}
 	g.writer, err = logopen.Open(opening, open, g.Feedback.Waiting)
 	switch {
+	case err != nil && errors.Is(context.Cause(opening), volume.ErrDamaged):
+		return context.Cause(opening)
 	case lockingJob(err) != "":
 		return g.locked(ctx, err)
 	case errors.Is(err, replog.ErrInUse):

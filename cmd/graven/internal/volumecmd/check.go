@@ -25,9 +25,12 @@ objects that the clone shares with its origins.
 
 On the cluster's own disks, it reads every complete copy. An object that is bad
 in one copy is listed with that copy's daemon, and is then repaired from the
-other copy, usually within a minute. If the volume's last gateway has crashed,
-the command first opens the volume, which verifies and stores its newest writes.
-Nothing else is changed.
+other copy, usually within a minute.
+
+The command first opens the log of a volume without a gateway, and lists writes
+that no replica has intact as log/LSN. If the last gateway has crashed, it also
+opens the volume, which verifies and stores its newest writes. Nothing else is
+changed.
 
 The exit status is 1 if something is damaged or missing, even in only one copy.`,
 		Example: `  graven volume check v1`,
