@@ -195,6 +195,7 @@ var alarmKinds = []alarmRules{
 		},
 	},
 	{kind: openapi.AlarmKitOutdated, severity: warning, steps: steps{
+		do("graven cluster target add NAME", "on its host, for a target that only one host has"),
 		do("graven cluster kit create FILE", "on a member's host; keep the file outside the cluster"),
 	}},
 	{

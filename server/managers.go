@@ -1,9 +1,12 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -33,7 +36,11 @@ type managers struct {
 	silent   bool
 	problems []hostreport.Problem // those that last
 	invalid  error                // why the report can't be decoded
-	kitLacks string
+	kitLacks []string
+	targets  []string // of the report
+	// strays has, for each target that only agents know, the report at which it was first seen. reports counts them.
+	strays  map[string]int
+	reports int
 }
 
 // run reads the report again and again, until ctx ends.
@@ -42,6 +49,7 @@ func (m *managers) run(ctx context.Context, st *store.Store) {
 		value, revision, err := st.ManagersReport(ctx)
 		if err == nil {
 			m.take(value, revision, time.Now())
+			m.compareTargets(slices.Collect(maps.Keys(st.View().Targets())))
 		}
 		if h := st.Health(); err != nil || h.NoSpace || h.Corrupt { // another alarm says that etcd fails
 			m.excuse(time.Now())
@@ -60,7 +68,8 @@ func (m *managers) take(value []byte, revision int64, now time.Time) {
 		m.silent = revision != 0 && now.Sub(m.since) >= managersSilence
 		return
 	}
-	m.revision, m.since, m.silent, m.problems, m.invalid, m.kitLacks = revision, now, false, nil, nil, ""
+	m.revision, m.since, m.silent, m.problems, m.invalid = revision, now, false, nil, nil
+	m.kitLacks, m.targets, m.reports = nil, nil, m.reports+1
 	if revision == 0 {
 		return
 	}
@@ -68,13 +77,39 @@ func (m *managers) take(value []byte, revision int64, now time.Time) {
 	if m.invalid = json.Unmarshal(value, &report); m.invalid != nil {
 		return
 	}
-	m.kitLacks = oneLine(strings.Join(report.KitLacks, ", "), maxManagerText)
+	m.kitLacks, m.targets = report.KitLacks, report.Targets
 	for _, p := range report.Problems {
 		if p.Lasts() && len(m.problems) < maxManagerProblems {
 			p.Host, p.Text = oneLine(p.Host, maxManagerHost), oneLine(p.Text, maxManagerText)
 			m.problems = append(m.problems, p)
 		}
 	}
+}
+
+// compareTargets finds the targets that agents use, and of which no manager has a file: the agent has another folder
+// for them, or no manager. No kit can have their keys.
+func (m *managers) compareTargets(announced []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	strays := map[string]int{}
+	for _, name := range announced {
+		if m.targets != nil && !slices.Contains(m.targets, name) {
+			strays[name] = cmp.Or(m.strays[name], m.reports)
+		}
+	}
+	m.strays = strays
+}
+
+// lacking returns what the kit lacks. An agent finds a new file sooner than a report does, so a stray counts only if
+// a report that was begun afterwards does not have it either. The caller holds m.mu.
+func (m *managers) lacking() string {
+	all := slices.Clone(m.kitLacks)
+	for _, name := range slices.Sorted(maps.Keys(m.strays)) {
+		if m.reports >= m.strays[name]+2 {
+			all = append(all, "target "+name+" (only in an agent's own folder)")
+		}
+	}
+	return oneLine(strings.Join(all, ", "), maxManagerText)
 }
 
 // excuse restarts the time of the managers' silence, because they can't write now.
@@ -112,8 +147,8 @@ func (m *managers) alarms(daemons []*store.Daemon) (out []alarm) {
 			out[i].place = some(names)
 		}
 	}
-	if m.kitLacks != "" {
-		out = append(out, newAlarm(openapi.AlarmKitOutdated, "the recovery kit lacks "+m.kitLacks))
+	if lacks := m.lacking(); lacks != "" {
+		out = append(out, newAlarm(openapi.AlarmKitOutdated, "the recovery kit lacks "+lacks))
 	}
 	return out
 }

@@ -48,3 +48,28 @@ func TestSilentManagersAreAnAlarm(t *testing.T) {
 	want("a long silence", managersSilence/2, 1, 1)
 	want("the next report", 0, 2, 0)
 }
+
+func TestTargetThatNoManagerKnowsIsAnAlarm(t *testing.T) {
+	t.Parallel()
+	var m managers
+	const stray = "the recovery kit lacks target own (only in an agent's own folder)"
+	for i, step := range []struct{ report, want string }{
+		{`{}`, ""},
+		{`{}`, ""},
+		{`{}`, ""}, // the managers of 0.11.0 don't say
+		{`{"targets": ["far"]}`, ""},
+		{`{"targets": ["far"]}`, ""},
+		{`{"targets": ["far"]}`, stray},
+		{`{"targets": ["far", "own"]}`, ""},
+	} {
+		m.take([]byte(step.report), int64(i+1), time.Now())
+		m.compareTargets([]string{"far", "own"})
+		var got string
+		for _, a := range m.alarms(nil) {
+			got += a.Detail
+		}
+		if got != step.want {
+			t.Errorf("report %d: got %q, want %q", i, got, step.want)
+		}
+	}
+}

@@ -8,6 +8,17 @@ type Report struct {
 	Problems []Problem `json:"problems,omitempty"`
 	// KitLacks names what the cluster has got since its newest recovery kit was made.
 	KitLacks []string `json:"kit_lacks,omitempty"`
+	// Unshared is what the next report assumes of a host that is down.
+	Unshared []Unshared `json:"unshared,omitempty"`
+	// Targets names the backup targets of which any manager has a file. It is nil in the reports of 0.11.0.
+	Targets []string `json:"targets"`
+}
+
+// Unshared is a secret file of one host that was never handed to the others.
+type Unshared struct {
+	Host   string `json:"host,omitempty"`
+	Secret string `json:"secret"` // KIND/NAME
+	Mark   string `json:"mark"`   // a short hash of the name and the content
 }
 
 // Problem is what a host's manager fails to do.

@@ -30,7 +30,10 @@ const (
 
 // Kit is a recovery kit: what a cluster can't get back from its backups. Its file is JSON, encrypted by age with a
 // passphrase.
-type Kit struct{ c kitContent }
+type Kit struct {
+	c     kitContent
+	lacks []string // see Lacks
+}
 
 type kitContent struct {
 	V           int         `json:"v"`
@@ -48,12 +51,15 @@ type kitContent struct {
 // Made returns when the kit was made.
 func (k *Kit) Made() time.Time { return k.c.Made }
 
+// Lacks names the secrets that a new kit could not get, because only other hosts have them.
+func (k *Kit) Lacks() []string { return k.lacks }
+
 // Secrets returns the kit's secrets, sorted.
 func (k *Kit) Secrets() []Secret { return slices.Sorted(maps.Keys(k.c.Files)) }
 
 // Seal writes the kit's file.
 func (k *Kit) Seal(to io.Writer, passphrase string) error {
-	recipient, err := age.NewScryptRecipient(passphrase)
+	recipient, err := age.NewScryptRecipient(normalPassphrase(passphrase))
 	if err != nil {
 		return err
 	}
@@ -79,11 +85,15 @@ func OpenKit(path string, passphrase func() (string, error)) (*Kit, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, err := age.NewScryptIdentity(typed)
-	if err != nil {
-		return nil, err
+	var keys []age.Identity
+	for _, spelling := range spellings(typed) {
+		key, err := age.NewScryptIdentity(spelling)
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, key)
 	}
-	plain, err := age.Decrypt(bytes.NewReader(sealed), key)
+	plain, err := age.Decrypt(bytes.NewReader(sealed), keys...)
 	if _, isWrong := errors.AsType[*age.NoIdentityMatchError](err); isWrong {
 		return nil, fault.WithHint(fmt.Errorf("the passphrase does not open %s", path),
 			"nothing was changed; repeat the command with the passphrase of this kit")

@@ -8,10 +8,8 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/notify"
+	"github.com/gravenio/graven/internal/hostreport"
 	"github.com/gravenio/graven/internal/revocation"
-	"github.com/gravenio/graven/internal/volumes/masterkey"
-	"github.com/gravenio/graven/internal/volumes/targetfile"
 )
 
 // kitKey has the marks of the newest kit. Like accessKey, it is outside keyPrefix.
@@ -20,15 +18,22 @@ const kitKey = "/graven-cluster/kit"
 // marks names what a kit has, by short hashes that change with the content.
 type marks map[string]string
 
+func markOf(id string) string { return hashOf([]byte(id))[:16] }
+
+func markOfFile(s Secret, sha256 string) string { return markOf(string(s) + sha256) }
+
 // marks leaves out new tokens and names: their loss does no harm that a command could not repair.
 func (c *kitContent) marks() marks {
 	all := marks{}
-	add := func(id, name string) { all[hashOf([]byte(id))[:16]] = name }
+	add := func(id, name string) { all[markOf(id)] = name }
 	add(string(c.Authorities.Graven.Cert)+string(c.Authorities.Etcd.Cert), "this cluster's authority")
 	for secret, e := range c.Access.Secrets {
 		if add(string(secret)+e.SHA256, secret.String()); e.SHA256 == "" {
 			add(string(secret), "the removal of "+secret.String())
 		}
+	}
+	for secret, content := range c.Files {
+		all[markOfFile(secret, hashOf(content))] = secret.String()
 	}
 	if c.BackupTarget != "" {
 		add(c.BackupTarget, "the target of etcd's backups")
@@ -97,42 +102,45 @@ func (h *Host) MakeKit(ctx context.Context) (*Kit, error) {
 	if err != nil {
 		return nil, err
 	}
+	held := h.readEditions(heldFile)
 	k.c.Files = map[Secret][]byte{}
-	for _, secret := range slices.AppendSeq(own, maps.Keys(k.c.Access.Secrets)) {
+	for _, secret := range slices.AppendSeq(slices.Clone(own), maps.Keys(k.c.Access.Secrets)) {
 		file, err := secret.File()
-		e, isListed := k.c.Access.Secrets[secret]
-		if err != nil || (isListed && e.SHA256 == "") {
+		e := k.c.Access.Secrets[secret]
+		if err != nil || (e.SHA256 == "" && !slices.Contains(own, secret)) {
 			continue
 		}
 		content, err := h.readSecret(file)
-		if isListed && (err != nil || hashOf(content) != e.SHA256) {
+		switch {
+		case e.SHA256 != "" && (err != nil || hashOf(content) != e.SHA256):
 			return nil, fault.WithHint(fmt.Errorf("this host lacks the cluster's file of %s", secret),
 				"`graven cluster ls` says why; or run the command on another member's host")
-		} else if err != nil {
+		case err != nil:
 			return nil, err
+		case e.SHA256 != "" || !secret.isShared(content, e, held[secret]): // else it is about to be deleted
+			k.c.Files[secret] = content
 		}
-		k.c.Files[secret] = content
 	}
-	return &k, nil
+	k.lacks, err = h.leftOut(ctx, &k)
+	return &k, err
 }
 
-// ownSecrets also finds the files that were never handed out. They may be the only copies of their keys.
-func (h *Host) ownSecrets() (all []Secret, _ error) {
-	m := h.Machine
-	for kind, names := range map[SecretKind]func() ([]string, error){
-		Target:      targetfile.Folder(m.Path(string(targetfile.Default))).Names,
-		MasterKey:   masterkey.Folder(m.Path(string(masterkey.DefaultFolder))).Names,
-		Destination: notify.Folder(m.Path(string(notify.DefaultFolder))).Names,
-	} {
-		found, err := names()
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range found {
-			all = append(all, kind.Named(name))
-		}
+// leftOut names the unshared files of the other hosts that a kit does not have.
+func (h *Host) leftOut(ctx context.Context, k *Kit) (names []string, _ error) {
+	st, err := h.loadJoined()
+	if err != nil {
+		return nil, err
 	}
-	return all, nil
+	c := h.newClient(h.ownTrust(), st.Self.Address, false)
+	defer c.close()
+	err = h.onMember(ctx, func(ctx context.Context, etcd *registry) error {
+		last, _, err := etcd.lastReport(ctx)
+		others := marks{}
+		others.addUnshared(unsharedOf(ctx, c, k.c.Hosts, last))
+		names = others.namesBeyond(slices.Collect(maps.Keys(k.c.marks())))
+		return err
+	})
+	return names, err
 }
 
 // RecordKit has status compare the cluster with a kit from now on.
@@ -147,19 +155,58 @@ func (h *Host) RecordKit(ctx context.Context, k *Kit) error {
 // maxKitLacks keeps the report short.
 const maxKitLacks = 20
 
-// kitLacks names what the recorded kit lacks. A cluster without a kit lacks nothing.
-func (h *Host) kitLacks(ctx context.Context, etcd *registry) ([]string, error) {
-	got, err := etcd.Get(ctx, kitKey)
-	if err != nil || len(got.Kvs) == 0 {
-		return nil, err
-	}
-	var recorded []string
-	_ = json.Unmarshal(got.Kvs[0].Value, &recorded) // or else it lacks everything
-	now, err := h.kitNow(ctx, etcd)
-	lacking := now.marks()
-	for _, mark := range recorded {
+// namesBeyond returns the sorted names of the marks that a kit does not have.
+func (m marks) namesBeyond(has []string) []string {
+	lacking := maps.Clone(m)
+	for _, mark := range has {
 		delete(lacking, mark)
 	}
 	names := slices.Compact(slices.Sorted(maps.Values(lacking)))
-	return names[:min(len(names), maxKitLacks)], err
+	return names[:min(len(names), maxKitLacks)]
+}
+
+// reportKit compares the recorded kit with the cluster. Users without a kit may keep their own copies of the cluster's
+// secrets, so they hear only of a key that the loss of one host would destroy.
+func (s *service) reportKit(ctx context.Context, etcd *registry, last, next *hostreport.Report) error {
+	got, err := etcd.Get(ctx, kitKey)
+	if err != nil {
+		return err
+	}
+	now, err := s.kitNow(ctx, etcd)
+	if err != nil {
+		return err
+	}
+	next.Unshared = unsharedOf(ctx, s.client, now.Hosts, *last)
+	next.Targets = targetsIn(now.Access.Secrets, next.Unshared)
+
+	var recorded []string
+	needed, files := now.marks(), slices.Clone(next.Unshared)
+	if len(got.Kvs) > 0 {
+		_ = json.Unmarshal(got.Kvs[0].Value, &recorded) // or else it lacks everything
+	} else {
+		recorded = slices.Collect(maps.Keys(needed))
+		files = slices.DeleteFunc(files, func(u hostreport.Unshared) bool {
+			kind, _ := Secret(u.Secret).split()
+			return kind == Destination
+		})
+	}
+	needed.addUnshared(files)
+	next.KitLacks = needed.namesBeyond(recorded)
+	return nil
+}
+
+// targetsIn returns the names of all targets that the managers know. The result is not nil.
+func targetsIn(listed editions, unshared []hostreport.Unshared) []string {
+	all := slices.DeleteFunc(slices.Collect(maps.Keys(listed)), func(s Secret) bool { return listed[s].SHA256 == "" })
+	for _, u := range unshared {
+		all = append(all, Secret(u.Secret))
+	}
+	names := []string{}
+	for _, secret := range all {
+		if kind, name := secret.split(); kind == Target {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }

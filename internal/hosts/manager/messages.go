@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/hostreport"
 	"github.com/gravenio/graven/internal/hosts/machine"
 )
 
@@ -51,6 +52,8 @@ type hello struct {
 	Expires      time.Time    `json:"certificate_expires"`
 	LastBackup   time.Time    `json:"last_backup,omitzero"`
 	Problem      string       `json:"problem,omitempty"` // of the background work
+	// Unshared are the host's secret files that are not the cluster's.
+	Unshared []hostreport.Unshared `json:"unshared,omitempty"`
 }
 
 type joinRequest struct {

@@ -67,7 +67,7 @@ func (s *service) report(ctx context.Context, etcd *registry, last hostreport.Re
 		before[p.Host] = p.Reports
 	}
 	var next hostreport.Report
-	if next.KitLacks, err = s.kitLacks(ctx, etcd); err != nil {
+	if err := s.reportKit(ctx, etcd, &last, &next); err != nil {
 		return 0, err
 	}
 	for _, h := range c.Hosts {

@@ -238,6 +238,7 @@ func (s *service) hello(r *http.Request, g greeting) (hello, error) {
 	if saved := s.backups(); len(saved) > 0 {
 		answer.LastBackup = saved[0].Time
 	}
+	answer.Unshared = s.unshared()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	answer.Problem = strings.Join(slices.Sorted(maps.Values(s.problems)), "; ")

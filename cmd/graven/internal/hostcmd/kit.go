@@ -1,12 +1,15 @@
 package hostcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -36,7 +39,9 @@ func (a app) newKitCreate() *cobra.Command {
 		Use:   "create FILE",
 		Short: "Write a recovery kit",
 		Long: `Write a recovery kit to a new file. Run the command on a member's host. From
-then on, the alarm kit-outdated says when you need a new kit.`,
+then on, the alarm kit-outdated says when you need a new kit.
+
+The exit status is 1 if the kit lacks a file that only another host has.`,
 		Example: "  graven cluster kit create /media/safe/2027-01-04.kit",
 		Args:    ui.Exactly("FILE"),
 	}
@@ -59,6 +64,12 @@ then on, the alarm kit-outdated says when you need a new kit.`,
 		}
 		if err != nil {
 			return err
+		}
+		if lacks := k.Lacks(); len(lacks) > 0 {
+			return cmp.Or(a.showKit(k, file), fault.WithHint(
+				fmt.Errorf("%s was written, but lacks %s", file, strings.Join(lacks, ", ")),
+				"run `graven cluster target add NAME` on a target's host, copy any other file to this host, "+
+					"and make a new kit; keep older kits until then"))
 		}
 		ui.Note(a.Err, "note: keep %s and its passphrase outside the cluster, and delete older kits", file)
 		return a.showKit(k, file)
@@ -129,6 +140,10 @@ func (a app) newPassphrase(ctx context.Context, source string) (string, error) {
 	typed, err := a.passphrase(ctx, source, "Choose a passphrase: ")
 	if n := len([]rune(typed)); err == nil && n < minPassphrase {
 		err = fault.Invalidf("the passphrase has %d characters: must have at least %d", n, minPassphrase)
+	}
+	if err == nil && !utf8.ValidString(typed) {
+		a.warn(errors.New("the passphrase is not in UTF-8, and is read as Windows-1252: " +
+			"check with `graven cluster kit open` that the typed words open the kit"))
 	}
 	if err != nil || source != "" {
 		return typed, err

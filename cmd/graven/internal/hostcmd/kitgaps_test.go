@@ -1,0 +1,81 @@
+package hostcmd
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gravenio/graven/cmd/graven/internal/backupcmd"
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
+	"github.com/gravenio/graven/internal/hosts/hosttest"
+	"github.com/gravenio/graven/internal/volumes/targetfile"
+	"github.com/gravenio/graven/openapi"
+)
+
+func (h *host) initTarget(t *testing.T, name string) {
+	folder := h.Path(string(targetfile.Default))
+	cmdtest.Command(backupcmd.NewTarget).Must(t, "target", "init", name, t.TempDir(), "--targets", folder)
+}
+
+func (h *host) createKit(t *testing.T) (has, said string, status int) {
+	dir := t.TempDir()
+	if err := os.WriteFile(dir+"/passphrase", []byte("correct horse battery"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	kit := filepath.Join(dir, "kit")
+	return h.cluster.Output(t, "cluster", "kit", "create", kit, "--passphrase-file", dir+"/passphrase")
+}
+
+func (h *host) awaitWholeKit(t *testing.T) {
+	t.Helper()
+	h.awaitStatus(t, func(s openapi.Status) bool {
+		return !slices.ContainsFunc(s.Alarms, func(a openapi.Alarm) bool { return a.Kind == openapi.AlarmKitOutdated })
+	})
+}
+
+func newCluster(t *testing.T, network hosttest.Network) *host {
+	if testing.Short() {
+		t.Skip("it waits for the managers' reports")
+	}
+	t.Parallel()
+	h := newHost(t, network, 1)
+	h.cluster.Must(t, append([]string{"cluster", "init"}, h.flags...)...)
+	return h
+}
+
+func TestKitLacksTheTargetOfAnotherHost(t *testing.T) {
+	network := hosttest.NewNetwork()
+	h1, h2 := newCluster(t, network), newHost(t, network, 2)
+	h2.cluster.Must(t, append([]string{"cluster", "join", h1.cluster.Must(t, "cluster", "add", "h2")}, h2.flags...)...)
+	h2.initTarget(t, "far")
+	h1.awaitKitLacks(t, "target far (only on h2)") // although there is no kit
+
+	if _, said, status := h1.createKit(t); status != 1 || !strings.Contains(said, "target far (only on h2)") {
+		t.Errorf("a kit without the target has exit status %d: %s", status, said)
+	}
+	h2.cluster.Must(t, "cluster", "target", "add", "far")
+	h1.awaitKitLacks(t, "target far")
+	if has, said, status := h1.createKit(t); status != 0 || !strings.Contains(has, "target far") {
+		t.Errorf("the kit has %s, with exit status %d: %s", has, status, said)
+	}
+	h1.awaitWholeKit(t)
+}
+
+func TestKitLacksANewKeyUnderARemovedName(t *testing.T) {
+	h := newCluster(t, hosttest.NewNetwork())
+	h.initTarget(t, "far")
+	h.cluster.Must(t, "cluster", "target", "add", "far")
+	h.cluster.Must(t, "cluster", "target", "rm", "far", "--yes")
+	h.createKit(t)
+
+	h.initTarget(t, "far")
+	if has, _, _ := h.createKit(t); !strings.Contains(has, "target far") {
+		t.Fatalf("the kit has %s", has)
+	}
+	h.initTarget(t, "near")
+	h.awaitKitLacks(t, "target near (only on h1)")
+	h.createKit(t)
+	h.awaitWholeKit(t)
+}
