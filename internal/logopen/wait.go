@@ -1,6 +1,7 @@
 package logopen
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,7 +61,28 @@ func waitText(ctx context.Context, api *openapi.ClientWithResponses, log string,
 	if text := missingText(rsp.JSON200); text != "" {
 		return text + "; waiting for them (" + lostText(rsp.JSON200) + ")"
 	}
-	return unwrittenText(rsp.JSON200)
+	return cmp.Or(damagedText(rsp.JSON200), unwrittenText(rsp.JSON200))
+}
+
+// damagedText names the damaged replicas if they may be why a log can't be opened; else it returns "". A volume's
+// gateway says that itself, with its own remedy.
+func damagedText(l *openapi.Log) string {
+	var damaged []string
+	for _, r := range apicall.Members(l) {
+		if r.Reported != nil && r.Reported.Suspect && !apicall.IsUnavailable(&r) {
+			damaged = append(damaged, r.DaemonID)
+		}
+	}
+	missing := unavailable(l)
+	if l.Volume != "" || len(damaged) == 0 || len(damaged)+len(missing) < int(l.AckQuorum) {
+		return ""
+	}
+
+	text := Title(l) + " is damaged on " + strings.Join(damaged, ", ")
+	if len(missing) > 0 {
+		text += ", and unavailable on " + strings.Join(missing, ", ")
+	}
+	return text + "; waiting for an intact replica (--timeout limits this; see `graven log recover --help`)"
 }
 
 // unwrittenText reports how much of a new log's replicas is written if too few of them are complete; else

@@ -34,6 +34,10 @@ func TestWaitText(t *testing.T) {
 			200, strings.NewReplacer(`"name"`, `"volume":"v1","name"`, `"daemon_state":"up"`, `"lacks":"down"`).Replace(twoDown), patience,
 			"those on d1, d2, d3 are unavailable; waiting for them (see `graven daemon ls` and, if they are permanently lost, `graven volume recover v1 --new-log`)",
 		},
+		"damage": {
+			200, strings.ReplaceAll(twoDown, `"missing":true`, `"reported":{"suspect":true}`), patience,
+			"log l1 is damaged on d3, and unavailable on d2",
+		},
 		"new replicas":     {200, oneWhole, patience, "log l1 is new; waiting until its replicas are created: d1 40%, d2"},
 		"nothing in sight": {200, strings.ReplaceAll(twoDown, "true", "false"), patience, ""},
 		"no such log":      {404, `{"type":"urn:graven:problem:not-found","status":404,"title":"t"}`, patience, ""},
