@@ -53,7 +53,7 @@ func (s *site) linger(key string) {
 }
 
 // newMailSite has the destination ops, with the mailboxes a, b and c. A mailbox notes "begin" or "end" for each mail.
-// The rule with a mailbox's name is the answer to its RCPT.
+// The rule with a mailbox's name is the answer to its RCPT; after "bye" the server hangs up.
 func newMailSite(t *testing.T) *site {
 	t.Helper()
 	s := newSite(t, nil)
@@ -62,7 +62,7 @@ func newMailSite(t *testing.T) *site {
 		c := textproto.NewConn(conn)
 		var to []string
 		s.linger("greeting")
-		for answer := "220 ready"; c.PrintfLine("%s", answer) == nil && !strings.HasPrefix(answer, "421"); {
+		for answer := "220 ready"; c.PrintfLine("%s", answer) == nil && !strings.HasSuffix(answer, "bye"); {
 			line, err := c.ReadLine()
 			verb, rest, _ := strings.Cut(line, " ")
 			switch answer = "250 ok"; {
@@ -161,9 +161,12 @@ func (v *server) wantProblem(text string) {
 
 func TestRefusedMailboxStopsNoOther(t *testing.T) {
 	t.Parallel()
-	for _, refusal := range []string{"550 5.1.1 no such user", "452 4.2.2 the mailbox is full", "421 go away"} {
+	for i, refusal := range []string{"550 no such user", "452 it is full", "421 bye", "550 bye", "450 bye"} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newMailSite(t)
+			if i%2 == 1 {
+				s.mailTo("a", "c", "b")
+			}
 			s.setRule("b", refusal)
 			first, second := s.start("first", s.folder), s.start("second", s.folder)
 			s.pass(10*time.Minute, "daemon-down d1")

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	netmail "net/mail"
 	"net/textproto"
@@ -72,7 +73,13 @@ func (d *Destination) sendMail(ctx context.Context, m *message, from Origin, sen
 	}
 	accepted, refusals := d.nameMailboxes(session)
 	if len(accepted) > 0 {
-		if err := d.handOver(session, letter, sent); err != nil {
+		w, err := session.Data()
+		if err != nil && replyCode(err) == 0 && refusals != nil { // the server has hung up after a refusal
+			return refusals
+		} else if err != nil {
+			return fmt.Errorf("%s refuses the mail: %w", d.Host(), err)
+		}
+		if err := d.handOver(w, letter, sent); err != nil {
 			return err
 		}
 	}
@@ -109,7 +116,8 @@ func envelope(address string) string {
 	return (&netmail.Address{Address: parsed.Address}).String()
 }
 
-// nameMailboxes goes on after a mailbox that the server refuses. If one ends the session, none gets this mail.
+// nameMailboxes goes on after a mailbox that the server refuses. If that ends the session, the others get the mail
+// with the next attempt, while that mailbox pauses.
 func (d *Destination) nameMailboxes(session *smtp.Client) (accepted []string, refusals *failure) {
 	mailboxes := d.To
 	if d.only != nil {
@@ -122,24 +130,23 @@ func (d *Destination) nameMailboxes(session *smtp.Client) (accepted []string, re
 			continue
 		}
 		code := replyCode(err)
+		if code == 0 && refusals != nil { // the server has hung up after another mailbox
+			return nil, refusals
+		}
 		err = fmt.Errorf("%s refuses %s: %w", d.Host(), envelope(mailbox), err)
 		if refusals == nil {
 			refusals = &failure{refused: map[string]refusal{}}
 		}
 		refusals.error = errors.Join(refusals.error, err)
 		refusals.refused[mailbox] = refusal{text: d.conceal(err).Error(), isPermanent: code/100 == 5}
-		if code == 0 || code == 421 || code == 521 {
+		if code == 0 || code == 421 {
 			return nil, refusals
 		}
 	}
 	return accepted, refusals
 }
 
-func (d *Destination) handOver(session *smtp.Client, letter *mail.Msg, sent func()) error {
-	w, err := session.Data()
-	if err != nil {
-		return fmt.Errorf("%s refuses the mail: %w", d.Host(), err)
-	}
+func (d *Destination) handOver(w io.WriteCloser, letter *mail.Msg, sent func()) error {
 	if _, err := letter.WriteTo(w); err != nil {
 		return err
 	}
