@@ -56,12 +56,15 @@ func (s *sender) begin(ctx context.Context, d *Destination) {
 	}
 
 	s.flight = f
-	addressed := *d
+	addressed, origin := *d, s.o.Origin()
 	addressed.only = f.to
+	if f.from == &s.own {
+		origin.ClusterID = s.cluster
+	}
 	go func() {
 		finishing, cancel := outlasting(ctx)
 		defer cancel()
-		f.done <- s.send(&addressed, finishing, &f.message, s.o.Origin(), sendTime)
+		f.done <- s.send(&addressed, finishing, &f.message, origin, sendTime)
 	}()
 }
 

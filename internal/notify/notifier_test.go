@@ -92,10 +92,15 @@ type server struct {
 var errNoEtcd = errors.New("etcd does not work")
 
 func (s *site) start(name string, folder Folder) *server {
-	v := &server{site: s}
+	v, started := &server{site: s}, time.Now()
 	v.Notifier = New(Options{
 		Folder: folder, Records: v, Logger: slog.New(slog.DiscardHandler),
-		Origin: func() Origin { return Origin{Server: name} },
+		Origin: func() Origin {
+			if time.Since(started) < time.Second { // it has not read etcd yet
+				return Origin{Server: name}
+			}
+			return Origin{ClusterID: "c1", Server: name}
+		},
 		Incidents: func() (all []Incident) {
 			s.change(func() { all = s.incidents })
 			return all

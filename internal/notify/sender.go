@@ -29,8 +29,12 @@ type sender struct {
 	*Notifier
 	destination atomic.Pointer[Destination]
 
-	own      outbox // for the failures of etcd
-	file     ownFile
+	own  outbox // for the failures of etcd
+	file ownFile
+	// cluster is the cluster's ID in the messages of own. A server that starts does not know it yet, and with another
+	// label, Alertmanager would see another alert.
+	cluster string
+
 	shared   *outbox // nil unless this server is the destination's sender
 	isActive bool    // the last look has confirmed that
 	still    stillness
@@ -84,9 +88,10 @@ func (s *sender) look(ctx context.Context, d *Destination) {
 // lookAtEtcd fills this server's own outbox. While that is empty, it continues one that an earlier server has left.
 func (s *sender) lookAtEtcd(d *Destination, all []Incident) {
 	if s.own.isEmpty() && s.flight == nil {
+		s.cluster = s.o.Origin().ClusterID
 		if content := s.file.adopt(); content != nil {
 			r := decodeRecord(Entry{Value: content})
-			s.own = *r.resume(time.Now())
+			s.own, s.cluster = *r.resume(time.Now()), r.Cluster
 			s.saveOwn(d)
 		}
 	}
@@ -100,7 +105,9 @@ func (s *sender) saveOwn(d *Destination) {
 	if s.own.isEmpty() {
 		err = s.file.remove()
 	} else {
-		content, _ := json.Marshal(record{At: time.Now(), Notices: told(s.own.notices), delivery: s.own.delivery})
+		content, _ := json.Marshal(record{ // plain types
+			Cluster: s.cluster, At: time.Now(), Notices: told(s.own.notices), delivery: s.own.delivery,
+		})
 		err = s.file.write(content)
 	}
 	if err != nil {

@@ -44,6 +44,8 @@ type record struct {
 	Host     string           `json:"host"`
 	Severity openapi.Severity `json:"severity"`
 
+	// Cluster is only in a server's own record.
+	Cluster string `json:"cluster,omitempty"`
 	// Offered says that the sender's last attempt has failed, so that another server may try.
 	Offered bool `json:"offered,omitempty"`
 	// At is the sender's time. It relates the other times to the clock of the next sender.

@@ -3,7 +3,7 @@
 {{- $namespace := quote .Release.Namespace }}
 {{- $folder := required "cluster.folder is missing: upgrade with --reset-then-reuse-values" $cluster.folder }}
 {{- /* The subfolders of a node's folder, and where the package has them. */}}
-{{- $places := dict "settings" "/etc/graven" "agent" "/var/lib/graven" "etcd" "/var/lib/graven-etcd" "manager" "/var/lib/graven-manager" "logs" "/var/log/graven" "units" "/etc/systemd/system" }}
+{{- $places := dict "settings" "/etc/graven" "agent" "/var/lib/graven" "etcd" "/var/lib/graven-etcd" "manager" "/var/lib/graven-manager" "server" "/var/lib/graven-server" "logs" "/var/log/graven" "units" "/etc/systemd/system" }}
 # The hosts of the cluster. Nothing here deletes their folders, so the next installation finds them.
 apiVersion: apps/v1
 kind: DaemonSet

@@ -142,3 +142,43 @@ func TestPowerCutIsToldTwice(t *testing.T) {
 		t.Errorf("without a server, the plugin exits with %d: %s", status, out)
 	}
 }
+
+// The servers are killed while etcd is away, so only their files know that an end is owed.
+func TestEndOfEtcdsOutageIsToldAfterAKill(t *testing.T) {
+	e2e.Long(t)
+	smtp, letters := startMailServer(t)
+	alertmanager, routed := startAlertmanager(t)
+	s, dir := e2e.NewSite(t, e2e.LongLease, 3), t.TempDir()
+	e2e.Must(t, "notify", "add", "am", "alertmanager", alertmanager, "--delay", "2s", "--severity", "critical",
+		"--dir", dir)
+	e2e.WriteFile(t, filepath.Join(dir, "ops.yaml"), strings.Join([]string{
+		"kind: Mail", "url: " + smtp, "from: graven@example.com", "to: ops@example.com", "severity: critical",
+		"delay: 2s",
+	}, "\n"))
+	restart := func() {
+		for _, server := range s.Servers() {
+			s.OK(server.Start())
+			s.OK(server.Ready(s.Ctx()))
+		}
+	}
+	for _, server := range s.Servers() {
+		s.OK(server.Stop())
+		server.AddArgs("--destinations", dir)
+	}
+	restart()
+	count := func(text string) int { return strings.Count(strings.Join(letters(), "\n"), text) }
+
+	s.OK(s.Etcd()[0].Kill())
+	s.Until("each server has told the outage, and has noted that", func() bool {
+		files, _ := filepath.Glob(filepath.Join(dir, ".told-*"))
+		return count("] critical:") == 2 && len(routed()) > 0 && len(files) == 4
+	})
+	for _, server := range s.Servers() {
+		s.OK(server.Kill())
+	}
+	s.OK(s.StartEtcd(s.Ctx()))
+	restart()
+	await.Until(t, func() string { return fmt.Sprint("two ends, in ", routed(), letters()) }, func() bool {
+		return count("] resolved:") == 2 && slices.Contains(routed(), "resolved not-ready")
+	})
+}
