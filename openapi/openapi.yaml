@@ -2935,6 +2935,104 @@ paths:
               examples: {TargetList: {$ref: '#/components/examples/TargetList'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         default: {$ref: '#/components/responses/Other'}
+  /v1/recovery-plan:
+    get:
+      operationId: planRecovery
+      x-roles: [client]
+      tags: [protection]
+      summary: Plan a restore, or a switch of sites
+      description: |
+        The plan gives each volume a verdict with its reason, and each group one moment. It changes nothing: post the
+        [jobs](#operation/createJob) for the verdicts with the state `planned`. The commands `graven backup restore`,
+        `graven backup follow`, `graven volume promote` and `graven volume demote` follow the same plan.
+      parameters:
+        - name: action
+          in: query
+          required: true
+          schema: {$ref: '#/components/schemas/RecoveryAction'}
+        - name: of
+          in: query
+          description: The volumes, as `all`, `group:NAME` for those with that `together`, or `owner:NAME`.
+          schema: {type: string, maxLength: 140}
+        - name: volumes
+          in: query
+          description: For `promote` and `demote`, in place of `of`, the names of the volumes of one guest.
+          schema: {type: array, maxItems: 16, items: {type: string, maxLength: 128}}
+        - name: except
+          in: query
+          description: Volumes to leave out, by their names or series. They hold no group back.
+          schema: {type: array, maxItems: 1000, items: {type: string, maxLength: 128}}
+        - name: target
+          in: query
+          description: For `restore`, the target's name.
+          schema: {type: string, maxLength: 40}
+        - name: policy
+          in: query
+          description: For `follow`, the policy of the standbys, which names the target.
+          schema: {type: string, maxLength: 40}
+        - name: of_cluster
+          in: query
+          description: For `restore`, only the backups of the cluster whose ID begins like this.
+          schema: {type: string, maxLength: 64}
+        - name: at
+          in: query
+          description: For `restore`, no backup after this time.
+          schema: {type: string, format: date-time}
+        - name: newer_than_seconds
+          in: query
+          description: For `restore`, only the volumes with a backup in so many seconds before `at`, or before now.
+          schema: {type: integer, format: int64, minimum: 0, maximum: 3153600000}
+        - name: in_place
+          in: query
+          description: For `restore` with `at`, also replace the disks of the volumes that exist.
+          schema: {type: boolean}
+        - name: standby
+          in: query
+          description: For `restore`, the new volumes become standbys.
+          schema: {type: boolean}
+        - name: skip_damage
+          in: query
+          description: For `restore`, the jobs continue past damage.
+          schema: {type: boolean}
+        - name: force
+          in: query
+          description: For `promote`, the other site is lost.
+          schema: {type: boolean}
+        - name: apart
+          in: query
+          description: Give each volume its own newest moment, although the disks of a guest may then not fit together.
+          schema: {type: boolean}
+        - name: max_step_back_seconds
+          in: query
+          description: |
+            How much older than its own newest moment a volume may become for the sake of its group. The default is the
+            delay at which the moment's policy raises `policy-late`, or an hour without a policy.
+          schema: {type: integer, format: int64, minimum: 0, maximum: 3153600000}
+      responses:
+        '200':
+          description: The plan.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/RecoveryPlan'}
+              example:
+                items:
+                  - volume: data
+                    series: 0b6f1c1e-7a52-4c0d-9d53-2f4a8c6e1b90
+                    state: planned
+                    reason: newest
+                    detail: it gets its newest snapshot
+                    snapshot: 'auto:mirror:20270102T020410Z'
+                    taken_at: '2027-01-02T02:04:10Z'
+                    group: 0b6f1c1e-7a52-4c0d-9d53-2f4a8c6e1b90
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: No agent can read the target.
+          x-problem-types: [store-unreachable, transfer-failed]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+
   /v1/targets/{target}/backups:
     parameters:
       - name: target
@@ -5087,7 +5185,7 @@ components:
         | `delete_backup` | `target` | `snapshot`, `all` | | yes |
         | `follow` | `target` | | yes | yes |
         | `demote` | | `target`, `discard` | yes | |
-        | `promote` | | `target`, `force`, `volumes` | yes | |
+        | `promote` | | `target`, `force`, `max_step_back_seconds`, `volumes` | yes | |
 
         `volumes` replaces `volume`. `delete_backup` needs `snapshot` or `all`. Only an upload creates an `import`.
       required: &jobRequestRequired [kind]
@@ -5177,6 +5275,12 @@ components:
         all: {type: boolean, description: Delete all backups of the volume.}
         discard: {type: boolean, description: 'Keep the disk as a snapshot, and follow the other site.'}
         force: {type: boolean, description: 'Promote without the last writes of the other site, which is lost.'}
+        max_step_back_seconds:
+          type: integer
+          format: int64
+          minimum: 0
+          maximum: 3153600000
+          description: As for [a plan](#operation/planRecovery). A forced promotion fails if it needs a larger step.
         by_caller:
           type: boolean
           description: The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds.
@@ -8285,10 +8389,18 @@ components:
         final: {type: boolean, description: The volume was demoted with this backup.}
         damaged: {type: boolean, description: The backup is known to lack a piece or its manifest.}
         frozen: {type: boolean, description: 'The guest was frozen for the snapshot. Only lists have this and the next members.'}
-        cluster_id: {type: string, description: The cluster that has written it; only beside `partners`.}
+        cluster_id: {type: string, description: 'The cluster that has written it. Before 0.12.0, only groups record it.'}
+        identity: {type: string, description: What its snapshot has in common with all copies of that snapshot.}
+        origin: {type: string, description: The `identity` of the backup from which its volume was restored.}
+        together: {type: string, description: The volume's group at the time.}
+        members:
+          type: array
+          description: The series of the group's other volumes at the time; absent before 0.12.0.
+          x-go-type-skip-optional-pointer: false
+          items: {type: string}
         partners:
           type: array
-          description: The series of the volumes that its policies took at the same moments.
+          description: The series of the members that its policies took at the same moments.
           x-go-type-skip-optional-pointer: false
           items: {type: string}
         spec:
@@ -8339,6 +8451,12 @@ components:
         thaw_error: {type: string, description: Why the guest is still frozen.}
         cluster_id: {type: string, description: 'It tells the sites of a group apart. Only `GET …/protection` has it.'}
         source: {$ref: '#/components/schemas/StandbySource'}
+        primary: {$ref: '#/components/schemas/FollowedPrimary'}
+        members:
+          type: array
+          description: The series of the group's other volumes. Only `GET …/protection` has it.
+          x-go-type-skip-optional-pointer: false
+          items: {type: string}
         partners:
           type: object
           description: |
@@ -8346,6 +8464,97 @@ components:
           additionalProperties:
             type: array
             items: {type: string}
+    FollowedPrimary:
+      type: object
+      description: |
+        What the backup that a standby has followed last says of its primary. A promotion takes the group and the
+        policies from here, because the target may be lost by then.
+      x-go-type-skip-optional-pointer: false
+      required: [snapshot]
+      properties:
+        snapshot: {type: string, maxLength: 63, description: The standby's snapshot of that backup.}
+        together: {type: string, maxLength: 128, description: As in `Backup`.}
+        members:
+          type: array
+          description: As in `Backup`; absent if the backup does not tell.
+          x-go-type-skip-optional-pointer: false
+          maxItems: 64
+          items: {type: string, maxLength: 64}
+        partners:
+          type: array
+          description: As in `Backup`.
+          maxItems: 64
+          items: {type: string, maxLength: 64}
+        policies:
+          type: array
+          maxItems: 64
+          items: {$ref: '#/components/schemas/PolicyName'}
+
+    RecoveryAction:
+      type: string
+      description: The command that a plan is for.
+      enum: [restore, follow, promote, demote]
+      x-enum-varnames: [RecoveryRestore, RecoveryFollow, RecoveryPromote, RecoveryDemote]
+
+    RecoveryPlan:
+      type: object
+      required: [items]
+      properties:
+        items:
+          type: array
+          description: A verdict on each volume of the target, or on each of the cluster's volumes; sorted by name.
+          items: {$ref: '#/components/schemas/Verdict'}
+        policies:
+          type: array
+          description: The policies that the new volumes inherit, and that the cluster lacks. Create them first.
+          items: {$ref: '#/components/schemas/Policy'}
+
+    VerdictState:
+      type: string
+      enum: [planned, exists, skipped, failed, damaged]
+      x-enum-varnames: [VerdictPlanned, VerdictExists, VerdictSkipped, VerdictFailed, VerdictDamaged]
+
+    Verdict:
+      type: object
+      description: What a recovery does with one volume, and why.
+      required: [volume, series, state, reason, detail]
+      properties:
+        volume: {type: string, description: 'The name that the volume has or gets; its series if no name is known.'}
+        series: {type: string, description: The ID under which targets keep the volume's backups.}
+        state:
+          description: |
+            `planned`: a job is needed. `exists`: the volume is there, or has its role. `skipped`: the request does
+            not ask for it. `failed`: the request asks for it, and can't have it. `damaged`: an earlier restore has
+            skipped damage.
+          x-go-type: VerdictState
+          anyOf: [{$ref: '#/components/schemas/VerdictState'}, {type: string}]
+        reason:
+          type: string
+          description: A word for programs, such as `newest`, `group-moment` or `too-young`. The manual lists them.
+        detail: {type: string, description: 'The reason as a sentence, with the remedy.'}
+        warnings:
+          type: array
+          description: What the user may not expect of the result.
+          items: {type: string}
+        backup:
+          type: object
+          x-go-type: Backup
+          description: For `restore` and `follow`, the `Backup` that the volume gets, or has got.
+          x-go-type-skip-optional-pointer: false
+        snapshot: {type: string, description: The snapshot whose disk the volume gets; absent if that is not known.}
+        taken_at: {type: string, format: date-time, x-go-type-skip-optional-pointer: false}
+        step_back_seconds:
+          type: integer
+          format: int64
+          description: How much older that snapshot is than the volume's newest one, for the sake of its group.
+        group: {type: string, description: The same text for all volumes that get one moment together.}
+        in_place: {type: boolean, description: 'The volume exists, and needs a job `restore_in_place`.'}
+        job_id: {type: string, description: An unfinished job that does this already.}
+        policies:
+          type: array
+          description: For `follow`, the policies of the new standby.
+          items: {$ref: '#/components/schemas/PolicyName'}
+
     StandbySource:
       type: object
       description: The volume that a standby has followed last, and the ownership under which it was permitted to.
@@ -8414,6 +8623,7 @@ components:
         series: {type: string, maxLength: 64, x-go-type-skip-optional-pointer: false}
         followed: {type: string, maxLength: 128, x-go-type-skip-optional-pointer: false}
         source: {$ref: '#/components/schemas/StandbySource'}
+        primary: {$ref: '#/components/schemas/FollowedPrimary'}
         retention_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}
         freeze_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}
         thaw_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}

@@ -1228,6 +1228,30 @@ func (e RecordLogEventRequestKind) Valid() bool {
 	}
 }
 
+// Defines values for RecoveryAction.
+const (
+	RecoveryDemote  RecoveryAction = "demote"
+	RecoveryFollow  RecoveryAction = "follow"
+	RecoveryPromote RecoveryAction = "promote"
+	RecoveryRestore RecoveryAction = "restore"
+)
+
+// Valid indicates whether the value is a known member of the RecoveryAction enum.
+func (e RecoveryAction) Valid() bool {
+	switch e {
+	case RecoveryDemote:
+		return true
+	case RecoveryFollow:
+		return true
+	case RecoveryPromote:
+		return true
+	case RecoveryRestore:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for ReplicaLacks.
 const (
 	LacksAll     ReplicaLacks = "unfilled"
@@ -1378,6 +1402,33 @@ func (e Transport) Valid() bool {
 	case TransportTCP:
 		return true
 	case TransportVerbs:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for VerdictState.
+const (
+	VerdictDamaged VerdictState = "damaged"
+	VerdictExists  VerdictState = "exists"
+	VerdictFailed  VerdictState = "failed"
+	VerdictPlanned VerdictState = "planned"
+	VerdictSkipped VerdictState = "skipped"
+)
+
+// Valid indicates whether the value is a known member of the VerdictState enum.
+func (e VerdictState) Valid() bool {
+	switch e {
+	case VerdictDamaged:
+		return true
+	case VerdictExists:
+		return true
+	case VerdictFailed:
+		return true
+	case VerdictPlanned:
+		return true
+	case VerdictSkipped:
 		return true
 	default:
 		return false
@@ -1599,7 +1650,7 @@ type Backup struct {
 	// BackupID Jobs take it in place of the snapshot's name.
 	BackupID string `json:"backup_id"`
 
-	// ClusterID The cluster that has written it; only beside `partners`.
+	// ClusterID The cluster that has written it. Before 0.12.0, only groups record it.
 	ClusterID string `json:"cluster_id,omitempty,omitzero"`
 
 	// Damaged The backup is known to lack a piece or its manifest.
@@ -1614,7 +1665,16 @@ type Backup struct {
 	// Frozen The guest was frozen for the snapshot. Only lists have this and the next members.
 	Frozen bool `json:"frozen,omitempty,omitzero"`
 
-	// Partners The series of the volumes that its policies took at the same moments.
+	// Identity What its snapshot has in common with all copies of that snapshot.
+	Identity string `json:"identity,omitempty,omitzero"`
+
+	// Members The series of the group's other volumes at the time; absent before 0.12.0.
+	Members *[]string `json:"members,omitempty"`
+
+	// Origin The `identity` of the backup from which its volume was restored.
+	Origin string `json:"origin,omitempty,omitzero"`
+
+	// Partners The series of the members that its policies took at the same moments.
 	Partners *[]string `json:"partners,omitempty"`
 
 	// Policies The settings of the volume's policies.
@@ -1639,6 +1699,9 @@ type Backup struct {
 
 	// Target The target's name; only in the list of a volume's backups.
 	Target string `json:"target,omitempty,omitzero"`
+
+	// Together The volume's group at the time.
+	Together string `json:"together,omitempty,omitzero"`
 
 	// Volume The volume's name at the time; empty if it is unknown.
 	Volume string `json:"volume"`
@@ -2525,6 +2588,23 @@ type FieldProblem struct {
 // FlushMode How a daemon makes remotely written data persistent (see the documentation of `rdmaio`).
 type FlushMode string
 
+// FollowedPrimary What the backup that a standby has followed last says of its primary. A promotion takes the group and the
+// policies from here, because the target may be lost by then.
+type FollowedPrimary struct {
+	// Members As in `Backup`; absent if the backup does not tell.
+	Members *[]string `json:"members,omitempty"`
+
+	// Partners As in `Backup`.
+	Partners []string     `json:"partners,omitempty,omitzero"`
+	Policies []PolicyName `json:"policies,omitempty,omitzero"`
+
+	// Snapshot The standby's snapshot of that backup.
+	Snapshot string `json:"snapshot"`
+
+	// Together As in `Backup`.
+	Together string `json:"together,omitempty,omitzero"`
+}
+
 // FormerStore defines model for FormerStore.
 type FormerStore struct {
 	// Emptied The store has no objects of the volume any more. Until then, the volume's gateway removes them.
@@ -3134,7 +3214,7 @@ type JobReport struct {
 // | `delete_backup` | `target` | `snapshot`, `all` | | yes |
 // | `follow` | `target` | | yes | yes |
 // | `demote` | | `target`, `discard` | yes | |
-// | `promote` | | `target`, `force`, `volumes` | yes | |
+// | `promote` | | `target`, `force`, `max_step_back_seconds`, `volumes` | yes | |
 //
 // `volumes` replaces `volume`. `delete_backup` needs `snapshot` or `all`. Only an upload creates an `import`.
 //
@@ -3213,6 +3293,9 @@ type JobRequest struct {
 	//
 	// Example: default
 	MasterKey MasterKeyName `json:"master_key,omitempty,omitzero"`
+
+	// MaxStepBackSeconds As for [a plan](#operation/planRecovery). A forced promotion fails if it needs a larger step.
+	MaxStepBackSeconds int64 `json:"max_step_back_seconds,omitempty,omitzero"`
 
 	// MinCopies With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
 	// With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
@@ -4334,12 +4417,19 @@ type Protection struct {
 	Followed string `json:"followed,omitempty,omitzero"`
 
 	// FreezeError Why the last attempt to freeze the guest has failed.
-	FreezeError    string     `json:"freeze_error,omitempty,omitzero"`
+	FreezeError string `json:"freeze_error,omitempty,omitzero"`
+
+	// Members The series of the group's other volumes. Only `GET …/protection` has it.
+	Members        *[]string  `json:"members,omitempty"`
 	NextSnapshotAt *time.Time `json:"next_snapshot_at,omitempty"`
 
 	// Partners By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it.
 	Partners map[string][]string `json:"partners,omitempty,omitzero"`
 	Policies []PolicyName        `json:"policies,omitempty,omitzero"`
+
+	// Primary What the backup that a standby has followed last says of its primary. A promotion takes the group and the
+	// policies from here, because the target may be lost by then.
+	Primary *FollowedPrimary `json:"primary,omitempty"`
 
 	// Series The ID under which targets keep the backups; `volume_id` if absent.
 	Series string `json:"series,omitempty,omitzero"`
@@ -4693,6 +4783,18 @@ type RecordVolumeKeysRequest struct {
 // RecordedJobRequest A `JobRequest` in an answer, to which later releases may add members.
 type RecordedJobRequest = JobRequest
 
+// RecoveryAction The command that a plan is for.
+type RecoveryAction string
+
+// RecoveryPlan defines model for RecoveryPlan.
+type RecoveryPlan struct {
+	// Items A verdict on each volume of the target, or on each of the cluster's volumes; sorted by name.
+	Items []Verdict `json:"items"`
+
+	// Policies The policies that the new volumes inherit, and that the cluster lacks. Create them first.
+	Policies []Policy `json:"policies,omitempty,omitzero"`
+}
+
 // RegisterRequest Example: {"capacity_bytes":4294967296,"flush_modes":["ack"],"free_bytes":4294967296,"incarnation":1,"labels":{"host":"h1","zone":"z1"},"lease_ttl_seconds":10,"media":"file","pool_id":"5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11","replicas":[],"tcp_addr":"127.0.0.1","tcp_port":7001,"transports":["tcp"],"version":"v0.1.0"}
 type RegisterRequest struct {
 	// CapacityBytes A size in bytes, at most 1 PiB.
@@ -5005,13 +5107,17 @@ type ReplicaVerdictAction string
 //
 // Example: {"damage":"","target":"offsite"}
 type ReportProtectionRequest struct {
-	Damage         *string `json:"damage,omitempty"`
-	Discard        *bool   `json:"discard,omitempty"`
-	Followed       *string `json:"followed,omitempty"`
-	FreezeError    *string `json:"freeze_error,omitempty"`
-	RetentionError *string `json:"retention_error,omitempty"`
-	Series         *string `json:"series,omitempty"`
-	Snapshot       *string `json:"snapshot,omitempty"`
+	Damage      *string `json:"damage,omitempty"`
+	Discard     *bool   `json:"discard,omitempty"`
+	Followed    *string `json:"followed,omitempty"`
+	FreezeError *string `json:"freeze_error,omitempty"`
+
+	// Primary What the backup that a standby has followed last says of its primary. A promotion takes the group and the
+	// policies from here, because the target may be lost by then.
+	Primary        *FollowedPrimary `json:"primary,omitempty"`
+	RetentionError *string          `json:"retention_error,omitempty"`
+	Series         *string          `json:"series,omitempty"`
+	Snapshot       *string          `json:"snapshot,omitempty"`
 
 	// SnapshotID A UUID in lower-case hexadecimal with dashes.
 	//
@@ -6082,6 +6188,54 @@ type UpdateVolumeRequest struct {
 	Together *string `json:"together,omitempty"`
 }
 
+// Verdict What a recovery does with one volume, and why.
+type Verdict struct {
+	// Backup For `restore` and `follow`, the `Backup` that the volume gets, or has got.
+	Backup *Backup `json:"backup,omitempty"`
+
+	// Detail The reason as a sentence, with the remedy.
+	Detail string `json:"detail"`
+
+	// Group The same text for all volumes that get one moment together.
+	Group string `json:"group,omitempty,omitzero"`
+
+	// InPlace The volume exists, and needs a job `restore_in_place`.
+	InPlace bool `json:"in_place,omitempty,omitzero"`
+
+	// JobID An unfinished job that does this already.
+	JobID string `json:"job_id,omitempty,omitzero"`
+
+	// Policies For `follow`, the policies of the new standby.
+	Policies []PolicyName `json:"policies,omitempty,omitzero"`
+
+	// Reason A word for programs, such as `newest`, `group-moment` or `too-young`. The manual lists them.
+	Reason string `json:"reason"`
+
+	// Series The ID under which targets keep the volume's backups.
+	Series string `json:"series"`
+
+	// Snapshot The snapshot whose disk the volume gets; absent if that is not known.
+	Snapshot string `json:"snapshot,omitempty,omitzero"`
+
+	// State `planned`: a job is needed. `exists`: the volume is there, or has its role. `skipped`: the request does
+	// not ask for it. `failed`: the request asks for it, and can't have it. `damaged`: an earlier restore has
+	// skipped damage.
+	State VerdictState `json:"state"`
+
+	// StepBackSeconds How much older that snapshot is than the volume's newest one, for the sake of its group.
+	StepBackSeconds int64      `json:"step_back_seconds,omitempty,omitzero"`
+	TakenAt         *time.Time `json:"taken_at,omitempty"`
+
+	// Volume The name that the volume has or gets; its series if no name is known.
+	Volume string `json:"volume"`
+
+	// Warnings What the user may not expect of the result.
+	Warnings []string `json:"warnings,omitempty,omitzero"`
+}
+
+// VerdictState defines model for VerdictState.
+type VerdictState string
+
 // Volume defines model for Volume.
 type Volume struct {
 	// Adopting Its adoption is not finished, so no gateway can serve it. `graven volume adopt` finishes it.
@@ -7126,6 +7280,54 @@ type GetPlacementParams struct {
 
 	// Exclude Daemons to leave out; may be repeated.
 	Exclude []ID `form:"exclude,omitempty" json:"exclude,omitempty,omitzero"`
+}
+
+// PlanRecoveryParams defines parameters for PlanRecovery.
+type PlanRecoveryParams struct {
+	Action RecoveryAction `form:"action" json:"action"`
+
+	// Of The volumes, as `all`, `group:NAME` for those with that `together`, or `owner:NAME`.
+	Of string `form:"of,omitempty" json:"of,omitempty,omitzero"`
+
+	// Volumes For `promote` and `demote`, in place of `of`, the names of the volumes of one guest.
+	Volumes []string `form:"volumes,omitempty" json:"volumes,omitempty,omitzero"`
+
+	// Except Volumes to leave out, by their names or series. They hold no group back.
+	Except []string `form:"except,omitempty" json:"except,omitempty,omitzero"`
+
+	// Target For `restore`, the target's name.
+	Target string `form:"target,omitempty" json:"target,omitempty,omitzero"`
+
+	// Policy For `follow`, the policy of the standbys, which names the target.
+	Policy string `form:"policy,omitempty" json:"policy,omitempty,omitzero"`
+
+	// OfCluster For `restore`, only the backups of the cluster whose ID begins like this.
+	OfCluster string `form:"of_cluster,omitempty" json:"of_cluster,omitempty,omitzero"`
+
+	// At For `restore`, no backup after this time.
+	At time.Time `form:"at,omitempty" json:"at,omitempty,omitzero"`
+
+	// NewerThanSeconds For `restore`, only the volumes with a backup in so many seconds before `at`, or before now.
+	NewerThanSeconds int64 `form:"newer_than_seconds,omitempty" json:"newer_than_seconds,omitempty,omitzero"`
+
+	// InPlace For `restore` with `at`, also replace the disks of the volumes that exist.
+	InPlace bool `form:"in_place,omitempty" json:"in_place,omitempty,omitzero"`
+
+	// Standby For `restore`, the new volumes become standbys.
+	Standby bool `form:"standby,omitempty" json:"standby,omitempty,omitzero"`
+
+	// SkipDamage For `restore`, the jobs continue past damage.
+	SkipDamage bool `form:"skip_damage,omitempty" json:"skip_damage,omitempty,omitzero"`
+
+	// Force For `promote`, the other site is lost.
+	Force bool `form:"force,omitempty" json:"force,omitempty,omitzero"`
+
+	// Apart Give each volume its own newest moment, although the disks of a guest may then not fit together.
+	Apart bool `form:"apart,omitempty" json:"apart,omitempty,omitzero"`
+
+	// MaxStepBackSeconds How much older than its own newest moment a volume may become for the sake of its group. The default is the
+	// delay at which the moment's policy raises `policy-late`, or an hour without a policy.
+	MaxStepBackSeconds int64 `form:"max_step_back_seconds,omitempty" json:"max_step_back_seconds,omitempty,omitzero"`
 }
 
 // ListBackupsParams defines parameters for ListBackups.

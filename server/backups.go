@@ -13,7 +13,7 @@ import (
 )
 
 // maxBackupList limits an agent's list, in bytes. It has room for about 200,000 backups.
-const maxBackupList = 64 << 20
+const maxBackupList = 96 << 20
 
 func (s manageOps) ListBackups(
 	ctx context.Context, r manageops.ListBackupsRequestObject,

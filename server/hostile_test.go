@@ -240,6 +240,9 @@ func TestNoClocksComeIn(t *testing.T) {
 		if op.id == "reportProtection" { // a snapshot's age raises an alarm, but deletes and fences nothing
 			continue
 		}
+		if op.id == "planRecovery" { // it changes nothing
+			continue
+		}
 		for _, p := range op.Parameters {
 			noClock(t, op.id+" "+p.Value.Name, p.Value.Schema, nil)
 		}

@@ -20,6 +20,7 @@ func (s manageOps) GetProtection(
 	}
 	out := deref(protection(v.Protection))
 	out.Partners, out.ClusterID = s.store.View().Partners(v.VolumeID), s.store.ClusterID()
+	out.Members = new(s.store.View().Members(v.VolumeID))
 	return manageops.GetProtection200JSONResponse(out), nil
 }
 
@@ -45,6 +46,7 @@ func (s manageOps) ReportProtection(
 		Target: b.Target, Damage: b.Damage, Split: b.Split, RetentionError: b.RetentionError,
 		FreezeError: b.FreezeError, ThawError: b.ThawError, Verified: b.Verified,
 		Source:  decoded[*store.StandbySource](encoded(b.Source)),
+		Primary: decoded[*store.FollowedPrimary](encoded(b.Primary)),
 		Standby: b.Standby, Discard: b.Discard, Series: b.Series, Followed: b.Followed,
 	}
 	if b.Snapshot != nil {
@@ -71,6 +73,7 @@ func protection(p *store.Protection) *openapi.Protection {
 		Target: p.Site.Target, Series: p.Site.Series, Followed: p.Site.Followed, Discard: p.Site.Discard,
 		Split: p.Site.Split, Source: decoded[*openapi.StandbySource](encoded(p.Site.Source)),
 		FreezeError: p.FreezeError, ThawError: p.ThawError,
+		Primary: decoded[*openapi.FollowedPrimary](encoded(p.Site.Primary)),
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Targets)) {
 		t := p.Targets[name]

@@ -108,6 +108,7 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Put("/v1/policies/{policy}", manageAPI.SetPolicy)
 	r.Delete("/v1/policies/{policy}", manageAPI.DeletePolicy)
 	r.Get("/v1/targets", manageAPI.ListTargets)
+	r.Get("/v1/recovery-plan", s.unhurried(s.api12().PlanRecovery))
 	r.Get("/v1/targets/{target}/backups", s.unhurried(manageAPI.ListBackups))
 	r.Get("/v1/volumes/{volume}/protection", manageAPI.GetProtection)
 	r.Patch("/v1/volumes/{volume}/protection", withPreference(manageAPI.SetProtection))

@@ -6,12 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/network/transfer"
-	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
@@ -85,50 +86,86 @@ func (f *standbys) round(ctx context.Context, now time.Time) {
 	}
 }
 
-// noteSeries returns the series of the present volumes, and counts them as seen until the next look.
-func (f *standbys) noteSeries(until time.Time) map[string]bool {
+// noteSeries counts the series of the present volumes as seen until the next look.
+func (f *standbys) noteSeries(until time.Time) {
 	if f.seen == nil {
 		f.seen = map[string]time.Time{}
 	}
 	volumes, _ := f.s.store.View().VolumesAfter("", math.MaxInt)
-	present := map[string]bool{}
 	for i := range volumes {
 		series := cmp.Or(deref(volumes[i].Protection).Site.Series, volumes[i].VolumeID)
-		present[series], f.seen[series] = true, until
+		f.seen[series] = until
 	}
-	return present
+}
+
+// newBackups is the source of a round's plan. It has only the newest backup of each series without a volume here.
+type newBackups struct {
+	viewSource
+	all []openapi.Backup
+}
+
+func (n newBackups) Backups(context.Context, string) ([]openapi.Backup, error) { return n.all, nil }
+
+// plan returns the plan for the series that are new to the server.
+func (f *standbys) plan(ctx context.Context, p store.PolicySettings, state *following) (*openapi.RecoveryPlan, error) {
+	list, err := f.s.listBackups(ctx, transfer.Request{Target: p.Backup, Admin: true, NewestAfter: state.since})
+	if err != nil {
+		return nil, err
+	}
+	f.noteSeries(state.next)
+	backups := slices.DeleteFunc(list.Items, func(b openapi.Backup) bool {
+		return b.Spec == nil || !b.TakenAt.After(f.seen[b.Series])
+	})
+	if len(backups) == 0 {
+		return &openapi.RecoveryPlan{}, nil
+	}
+
+	now := time.Now()
+	r := &recovery.Request{
+		Action: openapi.RecoveryFollow, Policy: p.Name, Of: string(p.Follow),
+		NewerThanSeconds: int64(now.Sub(state.since)/time.Second) + 1, // a first backup can take long
+	}
+	facts, err := recovery.Read(ctx, newBackups{viewSource{f.s}, backups}, r, now)
+	if err != nil {
+		return nil, err
+	}
+	return recovery.Plan(r, facts)
 }
 
 // follow goes on after a volume that fails, and returns the first error.
 func (f *standbys) follow(ctx context.Context, p store.PolicySettings, state *following) (first error) {
 	ctx, cancel := context.WithTimeout(ctx, maxFollowPause)
 	defer cancel()
-	list, err := f.s.listBackups(ctx, transfer.Request{Target: p.Backup, Admin: true, NewestAfter: state.since})
+	busy, unfinished := f.restoring(p)
+	plan, err := f.plan(ctx, p, state)
 	if err != nil {
 		return err
 	}
-	// A restore gives its volume the series before it ends, so the jobs are read before the volumes.
-	busy, unfinished := f.restoring(p)
-	present, last := f.noteSeries(state.next), state.jobs
+	for _, lacking := range plan.Policies {
+		if err := f.s.store.SetPolicy(ctx, decoded[store.PolicySettings](encoded(lacking))); err != nil {
+			first = cmp.Or(first, fmt.Errorf("create policy %s: %w", lacking.Name, err))
+		}
+	}
+
+	last := state.jobs
 	state.jobs = map[string]string{}
-	for _, b := range list.Items {
-		isChosen := b.Spec != nil && p.Follow.Includes(b.Spec.Together, b.Spec.Owner, b.Spec.Groups)
-		isNew := !present[b.Series] && b.TakenAt.After(f.seen[b.Series])
-		if !isChosen || !isNew || strings.HasPrefix(b.Volume, schedule.DeletedClaimPrefix) {
+	for i := range plan.Items {
+		v := &plan.Items[i]
+		if v.State != openapi.VerdictPlanned && v.State != openapi.VerdictFailed {
 			continue
 		}
-		state.jobs[b.Series] = last[b.Series]
-		if j, ok := f.s.store.View().Job(last[b.Series]); ok && j.Problem != "" {
-			first = cmp.Or(first, fmt.Errorf("job %s for volume %s has failed: %s", j.JobID, b.Volume, j.Detail))
+		state.jobs[v.Series] = last[v.Series]
+		if j, ok := f.s.store.View().Job(last[v.Series]); ok && j.Problem != "" {
+			first = cmp.Or(first, fmt.Errorf("job %s for volume %s has failed: %s", j.JobID, v.Volume, j.Detail))
 		}
-		if busy[b.Series] || busy[b.Volume] || unfinished >= maxNewStandbys {
+		if busy[v.Series] || (v.Backup != nil && busy[v.Backup.Volume]) || unfinished >= maxNewStandbys {
 			continue
 		}
-		made, err := f.restore(ctx, p, b)
+		made, err := f.restore(ctx, p, v)
 		if err == nil {
-			state.jobs[b.Series], unfinished = made.JobID, unfinished+1
+			state.jobs[v.Series], unfinished = made.JobID, unfinished+1
 		} else if !errors.Is(err, store.ErrJobConflict) {
-			first = cmp.Or(first, fmt.Errorf("volume %s: %w", b.Volume, err))
+			first = cmp.Or(first, fmt.Errorf("volume %s: %w", v.Volume, err))
 		}
 	}
 	return first
@@ -149,15 +186,18 @@ func (f *standbys) restoring(p store.PolicySettings) (series map[string]bool, of
 	return series, ofPolicy
 }
 
-// restore gives the standby the volume's name, or a name with a part of its series if another volume has that one.
-func (f *standbys) restore(ctx context.Context, p store.PolicySettings, b openapi.Backup) (*store.Job, error) {
-	name := b.Volume
-	if _, taken := f.s.store.View().Volume(name); taken {
-		name = words.Clip(name, 54) + "-" + b.Series[:8]
+// restore leaves out the policies that the server could not create. The promotion tells of those.
+func (f *standbys) restore(ctx context.Context, p store.PolicySettings, v *openapi.Verdict) (*store.Job, error) {
+	if v.State == openapi.VerdictFailed {
+		return nil, errors.New(v.Detail)
 	}
 	daemons, _ := f.s.store.View().Daemons()
+	policies := slices.DeleteFunc(slices.Clone(v.Policies), func(name string) bool {
+		_, exists := f.s.policyNamed(name)
+		return !exists
+	})
 	return f.s.createJob(ctx, openapi.JobRequest{
-		Kind: openapi.JobRestore, Volume: name, Target: p.Backup, Backup: b.Series + "@" + b.BackupID,
-		Standby: true, Policies: []string{p.Name}, Replicas: spec.ReplicasOfStandby(len(daemons)),
+		Kind: openapi.JobRestore, Volume: v.Volume, Target: p.Backup, Backup: v.Series + "@" + v.Backup.BackupID,
+		Standby: true, Policies: policies, Replicas: spec.ReplicasOfStandby(len(daemons)),
 	}, "", nil)
 }

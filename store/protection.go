@@ -78,6 +78,9 @@ type TargetError = schema.TargetError
 // StandbySource is the volume that a standby has followed last.
 type StandbySource = schema.StandbySource
 
+// FollowedPrimary is what the backup that a standby has followed last says of its volume.
+type FollowedPrimary = schema.FollowedPrimary
+
 // TargetErrors returns what all agents have reported, sorted by their IDs.
 func (v *View) TargetErrors() []TargetError { return v.jobs.TargetErrors() }
 
@@ -86,3 +89,6 @@ func (v *View) TargetProblems() []string { return v.protection.TargetProblems() 
 
 // Partners returns, by policy, the series of the volumes that are taken at one moment with a volume.
 func (v *View) Partners(volumeID string) map[string][]string { return v.protection.Partners(volumeID) }
+
+// Members returns the sorted series of the other volumes of a volume's group; an empty list without a group.
+func (v *View) Members(volumeID string) []string { return v.protection.Members(volumeID) }

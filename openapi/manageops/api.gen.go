@@ -40,6 +40,7 @@ type Epoch = openapi.Epoch
 type FailureDomain = openapi.FailureDomain
 type FieldProblem = openapi.FieldProblem
 type FlushMode = openapi.FlushMode
+type FollowedPrimary = openapi.FollowedPrimary
 type FormerStore = openapi.FormerStore
 type GuestRates = openapi.GuestRates
 type HealthState = openapi.HealthState

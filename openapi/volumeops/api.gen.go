@@ -45,6 +45,7 @@ type Extent = openapi.Extent
 type ExtentList = openapi.ExtentList
 type FailureDomain = openapi.FailureDomain
 type FieldProblem = openapi.FieldProblem
+type FollowedPrimary = openapi.FollowedPrimary
 type FormerStore = openapi.FormerStore
 type GuestRates = openapi.GuestRates
 type HostLoss = openapi.HostLoss

@@ -40,15 +40,14 @@ func (t *openTarget) site(ctx context.Context, volumeID string, primary bool) (*
 	}, nil
 }
 
-// addPolicies gives a site what its backups record of its policies.
+// addPolicies gives a site what its backups record of its policies, its group and its cluster.
 func (t *openTarget) addPolicies(ctx context.Context, s *backup.Site) error {
 	api := apiclient.ManageOps(t.m.cluster.API)
-	if s.Record.Together != "" {
-		has, err := apicall.Answer[openapi.Protection](api.GetProtectionWithResponse(ctx, s.Description.VolumeID))
-		if s.Record.Partners, s.Record.ClusterID = has.Partners, has.ClusterID; err != nil {
-			return err
-		}
+	has, err := apicall.Answer[openapi.Protection](api.GetProtectionWithResponse(ctx, s.Description.VolumeID))
+	if err != nil {
+		return err
 	}
+	s.Record.Members, s.Record.Partners, s.Record.ClusterID = has.Members, has.Partners, has.ClusterID
 	for _, name := range s.Record.Policies {
 		p, err := apicall.Answer[openapi.Policy](api.GetPolicyWithResponse(ctx, name))
 		if p.Volumes, p.RetentionPaused = 0, false; err == nil {
@@ -111,7 +110,7 @@ func (s *siteVolume) Confirm(ctx context.Context) error {
 
 func (s *siteVolume) Report(ctx context.Context, r openapi.ReportProtectionRequest) error {
 	api := apiclient.ManageOps(s.m.cluster.API)
-	ctx = apiclient.Optional(apiclient.Repeatable(ctx), "source", "retention_error")
+	ctx = apiclient.Optional(apiclient.Repeatable(ctx), "source", "primary", "retention_error")
 	_, err := apicall.Checked(api.ReportProtectionWithResponse(ctx, s.id, r))
 	return err
 }

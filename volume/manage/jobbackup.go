@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/gravenio/graven/identity"
+	planner "github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/backup"
@@ -96,10 +97,7 @@ func (j *job) backup(ctx context.Context, t *openTarget) ([]*backup.Backup, erro
 	return []*backup.Backup{made}, err
 }
 
-// ownSnapshotName follows from the job, so that a later owner finds the snapshot.
-func (j *job) ownSnapshotName(prefix string) string {
-	return prefix + j.Job.CreatedAt.UTC().Format("20060102T150405Z") + ":" + j.Job.JobID[len(j.Job.JobID)-4:]
-}
+func (j *job) ownSnapshotName(prefix string) string { return planner.SnapshotOfJob(prefix, j.Job) }
 
 // ownSnapshot takes a snapshot for the job, unless an earlier owner has done so.
 func (j *job) ownSnapshot(ctx context.Context, m *Manager, prefix string) (*openapi.Snapshot, error) {
@@ -156,17 +154,4 @@ func (j *job) demote(ctx context.Context, t *openTarget) ([]*backup.Backup, erro
 	}
 	final, err := s.Demote(ctx, j.request.Discard)
 	return []*backup.Backup{final}, err
-}
-
-func (j *job) promote(ctx context.Context, t *openTarget) (_ []*backup.Backup, err error) {
-	sites := make([]*backup.Site, len(j.Job.Volumes))
-	for i, v := range j.Job.Volumes {
-		if sites[i], err = t.site(ctx, v.VolumeID, false); err != nil {
-			return nil, err
-		}
-	}
-	if j.request.Force {
-		return nil, backup.Force(ctx, sites)
-	}
-	return backup.Promote(ctx, sites)
 }

@@ -5,11 +5,12 @@ import (
 	"io"
 	"strings"
 
+	planner "github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/volume/internal/backup"
 )
 
 // beforeRestore begins the name of the snapshot that keeps the former disk.
-const beforeRestore = "before-restore:"
+const beforeRestore = planner.BeforeRestore
 
 // restoreInPlace makes the disk of an existing volume equal a backup. A later owner begins again: the job's lock has
 // kept guests out, and the snapshot has the former disk.

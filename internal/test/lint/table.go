@@ -84,7 +84,7 @@ func Table() []Package {
 		// `graven target` and `backup`, and `graven volume demote` and `promote`.
 		{Path: "cmd/graven/internal/backupcmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "internal/apicall", "internal/fault",
-			"internal/files/smallfile", "internal/files/textfile", "internal/volumes/imported",
+			"internal/files/smallfile", "internal/files/textfile", "internal/volumes/recovery",
 			"internal/volumes/jobclient", "internal/volumes/schedule", "internal/volumes/spec", "openapi",
 			"volume/manage",
 		}},
@@ -248,7 +248,7 @@ func Table() []Package {
 			"volume", "volume/copies", "volume/format", "volume/internal/adoption", "volume/internal/backup",
 			"volume/internal/feedback", "volume/internal/gateway", "volume/internal/image", "volume/internal/owner",
 			"volume/internal/readcache", "volume/internal/reserve", "volume/mirror", "volume/move", "volume/nbd",
-			"volume/objects", "volume/rbddiff", "volume/serving",
+			"volume/objects", "volume/rbddiff", "volume/serving", "internal/volumes/recovery",
 		}, Tests: []string{".", "pmemlog/format"}},
 		// Which volumes a store has that the cluster does not know, and in which order they are adopted.
 		{Path: "volume/internal/adoption", Imports: []string{
@@ -258,7 +258,7 @@ func Table() []Package {
 		}},
 		// Backups in a bucket or a folder, and the standbys that follow them.
 		{Path: "volume/internal/backup", Imports: []string{
-			"identity",
+			"identity", "internal/volumes/recovery",
 			"internal/fault", "internal/files/atomicfile", "internal/volumes/description", "internal/volumes/imported",
 			"internal/volumes/schedule", "internal/volumes/targetfile", "openapi", "volume/format",
 			"volume/internal/feedback", "volume/internal/image", "volume/objects", "volume/rbddiff",
@@ -465,6 +465,7 @@ func Table() []Package {
 			"internal/volumes/spec", "internal/volumes/successor", "internal/volumes/volumeorder", "openapi",
 			"openapi/manageops", "openapi/volumeops", "server/internal/ops11", "store", "store/history",
 			"store/placement", "volume/hostlist", "web",
+			"internal/volumes/recovery", "server/internal/ops12",
 		}, Tests: []string{"grant"}},
 		// The control state in etcd, and the comparisons that guard each change.
 		{Path: "store", Imports: []string{
@@ -623,6 +624,10 @@ func Table() []Package {
 		}},
 		// What servers and volumes both know of data keys.
 		{Path: "internal/volumes/datakeys", Pure: true},
+		// Which moment each volume gets in a restore or a promotion.
+		{Path: "internal/volumes/recovery", Imports: []string{
+			"internal/volumes/imported", "internal/volumes/schedule", "openapi",
+		}},
 		// The orders of a list of volumes.
 		{Path: "internal/volumes/volumeorder", Imports: []string{"openapi"}},
 		// Requests to the API servers, and which requests may be repeated at another server.
@@ -630,7 +635,7 @@ func Table() []Package {
 			"internal/release",
 			"openapi", "openapi/manageops", "openapi/volumeops",
 			"internal/volumes/jobkind",
-			"openapi/ops11",
+			"openapi/ops11", "openapi/ops12",
 		}},
 		// Certificates, tokens and roles of callers, and a certificate authority.
 		{Path: "identity", Imports: []string{
@@ -655,6 +660,10 @@ func Table() []Package {
 		{Path: "internal/freeze", Imports: []string{"internal/files/atomicfile"}},
 		// Replaces a file durably, and keeps its owner, group and mode.
 		{Path: "internal/files/atomicfile"},
+		// The server interfaces of the operations of release 0.12.0.
+		{Path: "server/internal/ops12", Imports: []string{"openapi"}},
+		// The client of the operations of release 0.12.0.
+		{Path: "openapi/ops12", Imports: []string{"openapi"}},
 		// The server interfaces of the operations of release 0.11.0.
 		{Path: "server/internal/ops11", Imports: []string{"openapi"}},
 		// The client of the operations of release 0.11.0.

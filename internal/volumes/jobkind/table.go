@@ -139,9 +139,9 @@ var table = []Kind{
 		Exclusive: true, HasTarget: true,
 	},
 	{
-		Name: "promote", Takes: "target force",
+		Name: "promote", Takes: "target force max_step_back_seconds",
 		Does:  "makes a standby the primary",
-		Calls: "unwrapVolumeKeys reserveGrowth reportProtection",
+		Calls: "unwrapVolumeKeys reserveGrowth reportProtection setProtection",
 		Group: true, Exclusive: true, HasTarget: true,
 	},
 }

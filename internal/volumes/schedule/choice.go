@@ -19,7 +19,8 @@ func OfGroup(name string) Choice { return Choice(groupPrefix + name) }
 // OfOwner selects the volumes of a client, or of a group of clients.
 func OfOwner(name string) Choice { return Choice(ownerPrefix + name) }
 
-func (c Choice) isValid() bool {
+// IsValid reports whether the text is one of these choices.
+func (c Choice) IsValid() bool {
 	kind, name, _ := strings.Cut(string(c), ":")
 	return c == AllVolumes || (name != "" && (kind+":" == groupPrefix || kind+":" == ownerPrefix))
 }
@@ -27,6 +28,6 @@ func (c Choice) isValid() bool {
 // Includes reports whether a volume is selected.
 func (c Choice) Includes(together, owner string, groups []string) bool {
 	isOwner := func(name string) bool { return c == OfOwner(name) }
-	return c.isValid() &&
+	return c.IsValid() &&
 		(c == AllVolumes || c == OfGroup(together) || isOwner(owner) || slices.ContainsFunc(groups, isOwner))
 }

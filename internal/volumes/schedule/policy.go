@@ -17,6 +17,8 @@ const (
 	MaxEvery = 366 * Day
 	// MaxKept limits the sum of a policy's counts.
 	MaxKept = 1000
+	// MaxOfVolume limits the policies of one volume.
+	MaxOfVolume = 8
 )
 
 var namePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,39}$`)
@@ -109,7 +111,7 @@ func New(p Policy) (*Schedule, error) {
 		return broken("verify_seconds", "needs a backup target, and must be at least the policy's interval")
 	case p.KeepSnapshots != 0 && (p.Backup == "" || p.KeepSnapshots < 0):
 		return broken("keep_snapshots", "needs a backup target, and must not be negative")
-	case p.Follow != "" && (p.Backup == "" || !p.Follow.isValid()):
+	case p.Follow != "" && (p.Backup == "" || !p.Follow.IsValid()):
 		return broken("follow", "needs a backup target, and must be all, group:NAME or owner:NAME, not %.80q", p.Follow)
 	}
 	s.at, s.zone = time.Duration(at.Hour())*time.Hour+time.Duration(at.Minute())*time.Minute, zone

@@ -1769,6 +1769,28 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/recovery-plan": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Plan a restore, or a switch of sites
+         * @description The plan gives each volume a verdict with its reason, and each group one moment. It changes nothing: post the
+         *     [jobs](#operation/createJob) for the verdicts with the state `planned`. The commands `graven backup restore`,
+         *     `graven backup follow`, `graven volume promote` and `graven volume demote` follow the same plan.
+         */
+        get: operations["planRecovery"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/targets/{target}/backups": {
         parameters: {
             query?: never;
@@ -3114,7 +3136,7 @@ export interface components {
          *     | `delete_backup` | `target` | `snapshot`, `all` | | yes |
          *     | `follow` | `target` | | yes | yes |
          *     | `demote` | | `target`, `discard` | yes | |
-         *     | `promote` | | `target`, `force`, `volumes` | yes | |
+         *     | `promote` | | `target`, `force`, `max_step_back_seconds`, `volumes` | yes | |
          *
          *     `volumes` replaces `volume`. `delete_backup` needs `snapshot` or `all`. Only an upload creates an `import`.
          * @example {
@@ -3235,6 +3257,11 @@ export interface components {
             discard?: boolean;
             /** @description Promote without the last writes of the other site, which is lost. */
             force?: boolean;
+            /**
+             * Format: int64
+             * @description As for [a plan](#operation/planRecovery). A forced promotion fails if it needs a larger step.
+             */
+            max_step_back_seconds?: number;
             /** @description The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds. */
             by_caller?: boolean;
             upload?: components["schemas"]["JobUpload"];
@@ -3357,6 +3384,11 @@ export interface components {
             discard?: boolean;
             /** @description Promote without the last writes of the other site, which is lost. */
             force?: boolean;
+            /**
+             * Format: int64
+             * @description As for [a plan](#operation/planRecovery). A forced promotion fails if it needs a larger step.
+             */
+            max_step_back_seconds?: number;
             /** @description The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds. */
             by_caller?: boolean;
             /** @description As in `JobRequest`. */
@@ -6328,9 +6360,17 @@ export interface components {
             damaged?: boolean;
             /** @description The guest was frozen for the snapshot. Only lists have this and the next members. */
             frozen?: boolean;
-            /** @description The cluster that has written it; only beside `partners`. */
+            /** @description The cluster that has written it. Before 0.12.0, only groups record it. */
             cluster_id?: string;
-            /** @description The series of the volumes that its policies took at the same moments. */
+            /** @description What its snapshot has in common with all copies of that snapshot. */
+            identity?: string;
+            /** @description The `identity` of the backup from which its volume was restored. */
+            origin?: string;
+            /** @description The volume's group at the time. */
+            together?: string;
+            /** @description The series of the group's other volumes at the time; absent before 0.12.0. */
+            members?: string[];
+            /** @description The series of the members that its policies took at the same moments. */
             partners?: string[];
             /** @description The volume's `VolumeSpec`. Only the newest backup of a series has this and the next member. */
             spec?: {
@@ -6424,10 +6464,79 @@ export interface components {
             /** @description It tells the sites of a group apart. Only `GET …/protection` has it. */
             cluster_id?: string;
             source?: components["schemas"]["StandbySource"];
+            primary?: components["schemas"]["FollowedPrimary"];
+            /** @description The series of the group's other volumes. Only `GET …/protection` has it. */
+            members?: string[];
             /** @description By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it. */
             partners?: {
                 [key: string]: string[];
             };
+        };
+        /**
+         * @description What the backup that a standby has followed last says of its primary. A promotion takes the group and the
+         *     policies from here, because the target may be lost by then.
+         */
+        FollowedPrimary: {
+            /** @description The standby's snapshot of that backup. */
+            snapshot: string;
+            /** @description As in `Backup`. */
+            together?: string;
+            /** @description As in `Backup`; absent if the backup does not tell. */
+            members?: string[];
+            /** @description As in `Backup`. */
+            partners?: string[];
+            policies?: components["schemas"]["PolicyName"][];
+        };
+        /**
+         * @description The command that a plan is for.
+         * @enum {string}
+         */
+        RecoveryAction: "restore" | "follow" | "promote" | "demote";
+        RecoveryPlan: {
+            /** @description A verdict on each volume of the target, or on each of the cluster's volumes; sorted by name. */
+            items: components["schemas"]["Verdict"][];
+            /** @description The policies that the new volumes inherit, and that the cluster lacks. Create them first. */
+            policies?: components["schemas"]["Policy"][];
+        };
+        /** @enum {string} */
+        VerdictState: "planned" | "exists" | "skipped" | "failed" | "damaged";
+        /** @description What a recovery does with one volume, and why. */
+        Verdict: {
+            /** @description The name that the volume has or gets; its series if no name is known. */
+            volume: string;
+            /** @description The ID under which targets keep the volume's backups. */
+            series: string;
+            /**
+             * @description `planned`: a job is needed. `exists`: the volume is there, or has its role. `skipped`: the request does
+             *     not ask for it. `failed`: the request asks for it, and can't have it. `damaged`: an earlier restore has
+             *     skipped damage.
+             */
+            state: components["schemas"]["VerdictState"] | string;
+            /** @description A word for programs, such as `newest`, `group-moment` or `too-young`. The manual lists them. */
+            reason: string;
+            /** @description The reason as a sentence, with the remedy. */
+            detail: string;
+            /** @description What the user may not expect of the result. */
+            warnings?: string[];
+            /** @description For `restore` and `follow`, the `Backup` that the volume gets, or has got. */
+            backup?: Record<string, never>;
+            /** @description The snapshot whose disk the volume gets; absent if that is not known. */
+            snapshot?: string;
+            /** Format: date-time */
+            taken_at?: string;
+            /**
+             * Format: int64
+             * @description How much older that snapshot is than the volume's newest one, for the sake of its group.
+             */
+            step_back_seconds?: number;
+            /** @description The same text for all volumes that get one moment together. */
+            group?: string;
+            /** @description The volume exists, and needs a job `restore_in_place`. */
+            in_place?: boolean;
+            /** @description An unfinished job that does this already. */
+            job_id?: string;
+            /** @description For `follow`, the policies of the new standby. */
+            policies?: components["schemas"]["PolicyName"][];
         };
         /** @description The volume that a standby has followed last, and the ownership under which it was permitted to. */
         StandbySource: {
@@ -6496,6 +6605,7 @@ export interface components {
             series?: string;
             followed?: string;
             source?: components["schemas"]["StandbySource"];
+            primary?: components["schemas"]["FollowedPrimary"];
             retention_error?: string;
             freeze_error?: string;
             thaw_error?: string;
@@ -11430,6 +11540,88 @@ export interface operations {
                 };
             };
             400: components["responses"]["BadRequest"];
+            default: components["responses"]["Other"];
+        };
+    };
+    planRecovery: {
+        parameters: {
+            query: {
+                action: components["schemas"]["RecoveryAction"];
+                /** @description The volumes, as `all`, `group:NAME` for those with that `together`, or `owner:NAME`. */
+                of?: string;
+                /** @description For `promote` and `demote`, in place of `of`, the names of the volumes of one guest. */
+                volumes?: string[];
+                /** @description Volumes to leave out, by their names or series. They hold no group back. */
+                except?: string[];
+                /** @description For `restore`, the target's name. */
+                target?: string;
+                /** @description For `follow`, the policy of the standbys, which names the target. */
+                policy?: string;
+                /** @description For `restore`, only the backups of the cluster whose ID begins like this. */
+                of_cluster?: string;
+                /** @description For `restore`, no backup after this time. */
+                at?: string;
+                /** @description For `restore`, only the volumes with a backup in so many seconds before `at`, or before now. */
+                newer_than_seconds?: number;
+                /** @description For `restore` with `at`, also replace the disks of the volumes that exist. */
+                in_place?: boolean;
+                /** @description For `restore`, the new volumes become standbys. */
+                standby?: boolean;
+                /** @description For `restore`, the jobs continue past damage. */
+                skip_damage?: boolean;
+                /** @description For `promote`, the other site is lost. */
+                force?: boolean;
+                /** @description Give each volume its own newest moment, although the disks of a guest may then not fit together. */
+                apart?: boolean;
+                /**
+                 * @description How much older than its own newest moment a volume may become for the sake of its group. The default is the
+                 *     delay at which the moment's policy raises `policy-late`, or an hour without a policy.
+                 */
+                max_step_back_seconds?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The plan. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    /**
+                     * @example {
+                     *       "items": [
+                     *         {
+                     *           "volume": "data",
+                     *           "series": "0b6f1c1e-7a52-4c0d-9d53-2f4a8c6e1b90",
+                     *           "state": "planned",
+                     *           "reason": "newest",
+                     *           "detail": "it gets its newest snapshot",
+                     *           "snapshot": "auto:mirror:20270102T020410Z",
+                     *           "taken_at": "2027-01-02T02:04:10Z",
+                     *           "group": "0b6f1c1e-7a52-4c0d-9d53-2f4a8c6e1b90"
+                     *         }
+                     *       ]
+                     *     }
+                     */
+                    "application/json": components["schemas"]["RecoveryPlan"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description No agent can read the target. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };
     };

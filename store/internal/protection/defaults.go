@@ -42,9 +42,9 @@ func (v *View) checkDefault(p schedule.Policy) error {
 			count, kept = count+1, kept+v.t.policies[name].Keeps()
 		}
 	}
-	if p.Default && (count > maxVolumePolicies || kept > schedule.MaxKept) {
+	if p.Default && (count > schedule.MaxOfVolume || kept > schedule.MaxKept) {
 		return refuse.Invalid("default", "is for at most %d policies, which keep at most %d snapshots together",
-			maxVolumePolicies, schedule.MaxKept)
+			schedule.MaxOfVolume, schedule.MaxKept)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func (t *Table) frontiers(v volume, group []volume, p *policyRow) []ownSnapshot 
 func (v volume) commonOfStandbys(group []volume, policy string) string {
 	common := v.snapshotsOf(policy)
 	for _, o := range group {
-		if o.Rec.Standby && !o.Policies[policy].IsZero() {
+		if o.Rec.Standby && !o.Policies[policy].IsZero() && !v.hasLost(o) {
 			common = slices.DeleteFunc(common, func(s ownSnapshot) bool {
 				return records.FindSnapshot(o.Snapshots, s.Name) == nil
 			})
@@ -45,6 +45,32 @@ func (v volume) commonOfStandbys(group []volume, policy string) string {
 		return ""
 	}
 	return common[len(common)-1].SnapshotID
+}
+
+// hasLost reports whether another standby's primary has left the group of this standby's primary. Its snapshots
+// no longer count for the group's common one.
+func (v volume) hasLost(o volume) bool {
+	primary := v.Site.Primary
+	return primary != nil && primary.Together != "" && primary.Members != nil && o.series() != v.series() &&
+		!slices.Contains(*primary.Members, o.series())
+}
+
+func (v volume) series() string { return cmp.Or(v.Site.Series, v.id) }
+
+// Members returns the sorted series of the other volumes of a volume's group; an empty list without a group.
+func (v *View) Members(volumeID string) []string {
+	v.RLock()
+	defer v.RUnlock()
+	all := []string{}
+	if one, ok := v.t.volume(volumeID); ok && one.Together != "" {
+		for _, o := range v.t.groups()[one.group()] {
+			if o.series() != one.series() {
+				all = append(all, o.series())
+			}
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // Partners returns, by policy, the sorted series of the volumes that are taken at one moment with a volume.
@@ -58,7 +84,7 @@ func (v *View) Partners(volumeID string) map[string][]string {
 	group, all := v.t.groups()[one.group()], map[string][]string{}
 	for policy := range one.Policies {
 		for _, o := range one.partners(group, policy) {
-			all[policy] = append(all[policy], cmp.Or(o.Site.Series, o.id))
+			all[policy] = append(all[policy], o.series())
 		}
 		slices.Sort(all[policy])
 	}

@@ -21,11 +21,8 @@ import (
 	"github.com/gravenio/graven/store/internal/view"
 )
 
-// Limits for one volume.
-const (
-	maxVolumePolicies = 8
-	maxVolumeTargets  = 16
-)
+// maxVolumeTargets limits the targets that a volume's record has.
+const maxVolumeTargets = 16
 
 // Change sets a volume's policies, its group and its claim. A nil member keeps its value.
 type Change struct {
@@ -55,8 +52,9 @@ type Report struct {
 	// Only the owner of a job that has locked the volume may set the other members.
 	Standby, Discard *bool
 	Series, Followed *string
-	// Source counts only beside Followed, and from an agent or an admin.
-	Source *schema.StandbySource
+	// Source and Primary count only beside Followed, and from an agent or an admin.
+	Source  *schema.StandbySource
+	Primary *schema.FollowedPrimary
 }
 
 // editor changes a volume's record within a transaction. It returns a text for the journal, or "".
@@ -172,8 +170,8 @@ func set[T any](to, from *T) {
 func (s *Service) attach(
 	ctx context.Context, tx *txn.Txn, names []string, before map[string]time.Time,
 ) (map[string]time.Time, error) {
-	if len(names) > maxVolumePolicies {
-		return nil, refuse.Invalid("policies", "must be at most %d, not %d", maxVolumePolicies, len(names))
+	if len(names) > schedule.MaxOfVolume {
+		return nil, refuse.Invalid("policies", "must be at most %d, not %d", schedule.MaxOfVolume, len(names))
 	}
 	next, kept := map[string]time.Time{}, 0
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
@@ -218,6 +216,7 @@ func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Repor
 		// A series gives access to its backups. An agent has checked the rights of the job's creator.
 		if p, ok := caller.In(ctx); !ok || jobs.ClaimIn(ctx).IsAgent() || p.Is(caller.RoleAdmin) {
 			rec.Site.Source = cmp.Or(r.Source, rec.Site.Source)
+			rec.Site.Primary = cmp.Or(r.Primary, rec.Site.Primary)
 		} else if r.Series != nil {
 			return "", refuse.As(refuse.ErrConflict, "only an agent or an admin makes volume %s a standby of "+
 				"another volume: give the target's file to the hosts", v.Rec.Name)

@@ -80,6 +80,20 @@ type Site struct {
 	Split string `json:"split,omitempty"`
 	// Source is nil until the volume has followed with 0.11.0 or later.
 	Source *StandbySource `json:"source,omitempty"`
+	// Primary is nil until the volume has followed with 0.12.0 or later. It needs no gate: if an older server drops
+	// it, a promotion takes the standbys of one group for a guest, and asks before a large step back.
+	Primary *FollowedPrimary `json:"primary,omitempty"`
+}
+
+// FollowedPrimary is what the backup that a standby has followed last says of its volume.
+type FollowedPrimary struct {
+	// Snapshot is the standby's of that backup.
+	Snapshot string `json:"snapshot"`
+	Together string `json:"together,omitempty"`
+	// Members and Partners are series. Members is nil if the backup does not tell.
+	Members  *[]string `json:"members,omitempty"`
+	Partners []string  `json:"partners,omitempty"`
+	Policies []string  `json:"policies,omitempty"`
 }
 
 // StandbySource is the volume that a standby has followed last, with the owners of both at the time.

@@ -39,14 +39,27 @@ func (b *Backup) Public() openapi.Backup {
 // Listed returns backups, which are sorted by their series, with all that a restore of many volumes must know. A job's
 // result has less, because etcd stores it, and older servers must accept it.
 func Listed(backups []*Backup) []openapi.Backup {
-	all, described := make([]openapi.Backup, len(backups)), ""
+	all := make([]openapi.Backup, len(backups))
+	var described *openapi.Backup
 	for i, b := range slices.Backward(backups) {
-		all[i] = b.Public()
-		all[i].Frozen, all[i].Partners, all[i].ClusterID = imported.IsFrozen(b.SnapshotID), ifAny(b.Partners), b.Cluster
-		if b.series != described && b.Snapshot != "" {
+		one := &all[i]
+		*one = b.Public()
+		one.Frozen, one.ClusterID = imported.IsFrozen(b.SnapshotID), b.Cluster
+		one.Identity, one.Origin = b.identity, b.Origin
+		if one.Together = b.Together; b.Together != "" {
+			one.Members, one.Partners = b.Members, ifAny(b.Partners)
+		}
+		if b.Snapshot == "" {
+			continue
+		}
+
+		if described == nil || described.Series != b.series {
 			s := b.Volume.Specification()
 			s.Together = cmp.Or(s.Together, b.Together)
-			all[i].Spec, all[i].Policies, described = &s, ifAny(b.Policies), b.series
+			one.Spec, described = &s, one
+		}
+		if described.Policies == nil && len(described.Spec.Policies) > 0 { // a promotion by 0.11.0 has recorded none
+			described.Policies = ifAny(b.Policies)
 		}
 	}
 	return all

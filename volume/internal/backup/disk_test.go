@@ -133,6 +133,7 @@ func (v *fakeVolume) Report(_ context.Context, r openapi.ReportProtectionRequest
 	update(&v.newest, r.Snapshot)
 	update(&v.damage, r.Damage)
 	v.record.Source = cmp.Or(r.Source, v.record.Source)
+	v.record.Primary = cmp.Or(r.Primary, v.record.Primary)
 	if r.RetentionError != nil {
 		v.record.Backups = []openapi.NewestBackup{{Target: r.Target, RetentionError: *r.RetentionError}}
 	}
@@ -173,6 +174,7 @@ func (v *fakeVolume) Import(_ context.Context, export io.Reader) error {
 	}
 	v.want(v.disk.equals(v.truth[s.identity()]), "the imported disk differs from snapshot %s", s.Name)
 	v.want(v.snapshots.named(s.Name).Name == "", "the volume has a snapshot %s already", s.Name)
+	s.Time = v.clock
 	v.snapshots, v.marked = append(v.snapshots, s), nil
 	return nil
 }

@@ -34,6 +34,11 @@ func (s *Site) followed(ctx context.Context, to *run, h *header) (openapi.Report
 	r.Followed, r.Discard, r.Split = &to.identity, new(false), new("")
 	s.Record.Source = s.sourceFor(h)
 	r.Source = s.Record.Source
+	r.Primary = &openapi.FollowedPrimary{
+		Snapshot: copied.Name, Together: h.Together, Members: h.members(), Partners: h.Partners,
+		Policies: h.Volume.Specification().Policies,
+	}
+	s.Record.Primary = r.Primary
 	return r, err
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/gravenio/graven/internal/volumes/description"
+	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/image"
@@ -51,11 +52,25 @@ type header struct {
 	Together string `json:"together,omitempty"`
 	// Source is what the volume has followed last, if it has been a standby.
 	Source *openapi.StandbySource `json:"source,omitempty"`
-	// Policies are the volume's, which a new cluster lacks. Partners are the series that they take at the same moments.
+	// Policies are the volume's, which a new cluster lacks.
 	Policies []openapi.Policy `json:"policies,omitempty"`
-	Partners []string         `json:"partners,omitempty"`
-	// Cluster has written the backup of a group's volume. After a split, two sites have snapshots of the same names.
+	// Members are the series of the group's other volumes; nil before 0.12.0. Partners are those that the policies
+	// back up to this target at the same moments.
+	Members  *[]string `json:"members,omitempty"`
+	Partners []string  `json:"partners,omitempty"`
+	// Cluster has written the backup. Before 0.12.0, only the volumes of a group have recorded it.
 	Cluster string `json:"cluster_id,omitempty"`
+	// Origin is the identity of the snapshot from which the volume was restored or imported.
+	Origin string `json:"origin,omitempty"`
+}
+
+// members returns the group's other volumes, or nil if the backup does not tell. A backup of 0.11.0 has only the
+// partners, and only if a policy was at work.
+func (h *header) members() *[]string {
+	if h.Members == nil && h.Cluster != "" && (len(h.Partners) > 0 || schedule.IsAutomatic(h.Snapshot)) {
+		return new(append([]string{}, h.Partners...))
+	}
+	return h.Members
 }
 
 // contents is the second line of a manifest.

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
-// The names of the snapshots that a change of roles takes begin with these words. No policy deletes them.
-const demoted, promoted = "demoted:", "promoted:"
+// No policy deletes the snapshots whose names begin with these words.
+const demoted, promoted = recovery.Demoted, recovery.Promoted
 
 func (s Snapshot) isDemotion() bool { return !s.isImported() && strings.HasPrefix(s.Name, demoted) }
 
@@ -27,11 +27,9 @@ func (h history) lastOfRoles() Snapshot {
 	return h.last(func(s Snapshot) bool { return s.CanAnchor() || s.isPromotion() })
 }
 
-// milestone returns the newest snapshot that shows the volume's role. A user may take snapshots in any role.
+// milestone returns the newest snapshot that shows the volume's role.
 func (h history) milestone() Snapshot {
-	return h.last(func(s Snapshot) bool {
-		return s.isImported() || s.isDemotion() || strings.HasPrefix(s.Name, promoted) || schedule.IsAutomatic(s.Name)
-	})
+	return h.last(func(s Snapshot) bool { return recovery.Snapshot(s).ShowsRole() })
 }
 
 // Demote makes the volume a standby, and writes its final backup. With discard, the next follow may replace the
@@ -163,19 +161,19 @@ func makePrimaries(ctx context.Context, sites []*Site) error {
 	return nil
 }
 
-// Force makes standbys primaries without their target. It rolls several back to their newest common snapshot.
-// On a primary, it only clears the alarm of a split.
-func Force(ctx context.Context, all []*Site) (err error) {
+// Force makes standbys primaries without their target. It rolls the disks of a guest back to their newest common
+// snapshot; by at most maxStepBack, unless that is zero. On a primary, it only clears the alarm of a split.
+func Force(ctx context.Context, all []*Site, maxStepBack time.Duration) (err error) {
 	sites := standbys(all)
-	locals := make([]history, len(sites))
+	disks := make([]standbyDisk, len(sites))
 	for i, s := range sites {
-		if locals[i], err = s.undo(ctx); err != nil {
+		if disks[i], err = s.standbyDisk(ctx); err != nil {
 			return err
 		}
 	}
-	common, err := commonSnapshot(locals)
-	for i := 0; err == nil && i < len(sites); i++ {
-		err = sites[i].settle(ctx, locals[i], common)
+	moments, err := planForce(disks, maxStepBack)
+	for i := 0; err == nil && i < len(disks); i++ {
+		err = disks[i].settle(ctx, moments[disks[i].series()+disks[i].Description.Name])
 	}
 	for i := 0; err == nil && i < len(all); i++ {
 		err = all[i].markPromotion(ctx)
@@ -195,30 +193,64 @@ func (s *Site) markPromotion(ctx context.Context) error {
 	return err
 }
 
-// commonSnapshot returns the name to which the volumes roll back. It returns "" if a disk may have writes of its
-// own, or if each has all writes of the other site.
-func commonSnapshot(locals []history) (string, error) {
-	all := func(holds func(history) bool) bool {
-		return !slices.ContainsFunc(locals, func(h history) bool { return !holds(h) })
-	}
-	if len(locals) < 2 || !all(func(h history) bool { return h.milestone().isImported() }) ||
-		all(func(h history) bool { return strings.HasPrefix(h.milestone().Name, demoted) }) {
-		return "", nil
-	}
-	common := locals[0].last(func(s Snapshot) bool {
-		return all(func(h history) bool { return h.named(s.Name).isImported() })
-	})
-	if common.Name == "" {
-		return "", fault.Invalidf("the volumes have no snapshot in common, so their disks are of different moments: " +
-			"to accept that, promote them one by one")
-	}
-	return common.Name, nil
+// standbyDisk is a standby without an unfinished import.
+type standbyDisk struct {
+	*Site
+	local history
+	// equal has imported snapshots that the disk equals. It is empty if the disk may have writes of its own.
+	equal history
 }
 
-// settle rolls the disk back to a snapshot, unless its name is "", and says how old the disk is.
-func (s *Site) settle(ctx context.Context, local history, name string) error {
-	at := cmp.Or(local.named(name), local.milestone())
-	if name != "" {
+// standbyDisk also looks at the older snapshots, because an interrupted promotion may have rolled back to one.
+func (s *Site) standbyDisk(ctx context.Context) (d standbyDisk, err error) {
+	d.Site = s
+	if d.local, err = s.undo(ctx); err != nil || !d.local.milestone().isImported() {
+		return d, err
+	}
+	if d.equal, err = s.Volume.Equal(ctx, history{d.local.milestone()}); err != nil || len(d.equal) > 0 {
+		return d, err
+	}
+	copies := slices.DeleteFunc(slices.Clone(d.local), func(s Snapshot) bool { return !s.isImported() })
+	d.equal, err = s.Volume.Equal(ctx, copies)
+	return d, err
+}
+
+// planForce returns the snapshot for each standby, by its series and name; "" if it keeps its disk. The job plans
+// again, because it has locked the volumes, and its creator may not have planned at all.
+func planForce(disks []standbyDisk, maxStepBack time.Duration) (map[string]string, error) {
+	r := &recovery.Request{
+		Action: openapi.RecoveryPromote, Force: true, MaxStepBackSeconds: int64(maxStepBack / time.Second),
+	}
+	facts := &recovery.Facts{}
+	for _, s := range disks {
+		d := &s.Description
+		v := recovery.Volume{ID: d.VolumeID, Name: d.Name, Owner: d.Owner, Groups: d.Groups, Protection: s.Record}
+		v.IsWritten = len(s.equal) == 0
+		for _, snapshot := range s.local {
+			v.Snapshots = append(v.Snapshots, recovery.Snapshot(snapshot))
+		}
+		r.Volumes, facts.Volumes = append(r.Volumes, d.VolumeID), append(facts.Volumes, v)
+		facts.Policies = append(facts.Policies, s.Policies...)
+	}
+	plan, err := recovery.Plan(r, facts)
+	if err != nil {
+		return nil, err
+	}
+
+	moments := map[string]string{}
+	for i := range plan.Items {
+		v := &plan.Items[i]
+		if moments[v.Series+v.Volume] = v.Snapshot; v.State == openapi.VerdictFailed {
+			return nil, fault.Invalidf("volume %s was not promoted: %s", v.Volume, v.Detail)
+		}
+	}
+	return moments, nil
+}
+
+// settle gives the disk the content of a snapshot, unless its name is "", and says how old the disk is.
+func (s standbyDisk) settle(ctx context.Context, name string) error {
+	at := cmp.Or(s.local.named(name), s.equal.last(Snapshot.isImported))
+	if name != "" && s.equal.named(name).Name == "" {
 		if err := s.Volume.RollBack(ctx, at); err != nil {
 			return err
 		}

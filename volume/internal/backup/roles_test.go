@@ -20,7 +20,7 @@ func (w *world) force(volumes ...*fakeVolume) error {
 		s := v.site(nil)
 		s.Target, sites = nil, append(sites, s)
 	}
-	return Force(w.Context(), sites)
+	return Force(w.Context(), sites, 0)
 }
 
 func (w *world) pair() (primary, standby *fakeVolume) {
@@ -167,4 +167,19 @@ func TestRefusedPromotionImportsTheWholeGroup(t *testing.T) {
 	w.must(cmp.Or(a.write(0).backup(nil), b.write(0).backup(nil)))
 	_, err := Promote(t.Context(), []*Site{first.site(nil), second.site(nil)})
 	w.want(err != nil && first.disk.equals(a.disk) && second.disk.equals(b.disk), "after %v, a standby lags", err)
+}
+
+// A restored etcd, or an interrupted demotion, can leave a standby whose newest snapshot is older than its disk.
+func TestForceKeepsWritesThatNoSnapshotHas(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	data, dataCopy := w.pair()
+	wal, walCopy := w.pair()
+	for v, standby := range map[*fakeVolume]*fakeVolume{data: dataCopy, wal: walCopy} {
+		w.must(cmp.Or(errorOf(v.write(0).Take(t.Context(), "both")), v.backup(nil), standby.follow(nil)))
+	}
+	walCopy.disk.cells[9] = 9
+	written := walCopy.disk.clone()
+	w.must(w.force(dataCopy, walCopy))
+	w.want(walCopy.disk.equals(written), "a volume's own writes were rolled back")
 }

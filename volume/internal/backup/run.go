@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -135,13 +136,26 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 		Version: manifestVersion, Object: r.object(), Volume: w.described(), Snapshot: w.of.Name, SnapshotID: w.of.ID,
 		Size: size, Parent: cmp.Or(parent.run, &run{}).identity, Followed: w.Record.Followed, Final: w.final,
 		MasterKey: w.MasterKey, Together: w.Record.Together, Source: w.Record.Source,
-		Policies: w.Policies, Partners: w.partners(), Cluster: w.Record.ClusterID,
+		Policies: w.Policies, Partners: w.partners(), Cluster: w.Record.ClusterID, Members: w.Record.Members,
+		Origin: cmp.Or(parent.Origin, w.origin()),
 	}}
 }
 
+// origin returns the identity of the volume's oldest imported snapshot, or "".
+func (w *writer) origin() string {
+	if i := slices.IndexFunc(w.local, Snapshot.isImported); i >= 0 {
+		return w.local[i].identity()
+	}
+	return ""
+}
+
+// partners leaves out those of a policy that makes no backups in this target: a restore would miss them.
 func (s *Site) partners() (all []string) {
-	for _, some := range s.Record.Partners {
-		all = append(all, some...)
+	for name, some := range s.Record.Partners {
+		isElsewhere := func(p openapi.Policy) bool { return p.Name == name && p.Backup != s.Name }
+		if !slices.ContainsFunc(s.Policies, isElsewhere) {
+			all = append(all, some...)
+		}
 	}
 	slices.Sort(all)
 	return slices.Compact(all)

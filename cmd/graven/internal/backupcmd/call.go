@@ -220,20 +220,21 @@ func (c *call) show(all []openapi.Backup, state string, err error) error {
 		series[b.Volume] = b.Series
 	}
 	return c.ShowValue(openapi.BackupList{Items: append([]openapi.Backup{}, all...)}, func(t *ui.Table) {
-		t.Row("VOLUME", "SNAPSHOT", "TAKEN", "SIZE", "DATA", "ADDED", "STATE", "WRITER")
+		t.Row("VOLUME", "SNAPSHOT", "TAKEN", "SIZE", "DATA", "ADDED", "STATE", "CLUSTER", "WRITER")
 		for _, b := range all {
 			name, state := ui.Printable(b.Volume), state
 			if series[b.Volume] == "" {
 				name = strings.TrimSpace(name + " (" + b.Series + ")")
 			}
 			if b.Damaged && state != deleted {
-				state = damaged
+				state = string(openapi.VerdictDamaged)
 			}
 			if b.Frozen {
 				state += ", frozen"
 			}
 			t.Row(name, cmp.Or(b.Snapshot, b.BackupID), t.Stamp(b.TakenAt), words.Size(b.SizeBytes),
-				words.Size(b.DataBytes), words.Size(b.AddedBytes), state, fmt.Sprintf("%.8s", b.VolumeID))
+				words.Size(b.DataBytes), words.Size(b.AddedBytes), state, ui.Printable(words.Clip(b.ClusterID, 8)),
+				fmt.Sprintf("%.8s", b.VolumeID))
 		}
 	})
 }

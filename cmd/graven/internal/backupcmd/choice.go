@@ -1,32 +1,32 @@
 package backupcmd
 
 import (
-	"context"
 	"strings"
 
 	"github.com/spf13/pflag"
 
-	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/schedule"
-	"github.com/gravenio/graven/openapi"
 )
 
-const choiceNames = "--all, --of-group or --of-owner"
+const choiceNames = "--all, --of-together or --of-owner"
 
 // choiceFlags adds the flags that choose many volumes. The function that it returns reads them; without any, it
 // returns "".
 func choiceFlags(f *pflag.FlagSet) func() (schedule.Choice, error) {
 	all := f.Bool("all", false, "choose all volumes")
-	group := f.String("of-group", "", "choose the volumes that have --together `GROUP`")
+	group := f.String("of-together", "", "choose the volumes that have --together `GROUP`")
+	ui.FormerFlag(f, "of-together", "of-group")
 	owner := f.String("of-owner", "", "choose the volumes of a client, or of a group of clients, with this `NAME`")
 	return func() (schedule.Choice, error) {
 		group, owner := strings.TrimSpace(*group), strings.TrimSpace(*owner)
+		hasGroup := f.Changed("of-together") || f.Changed("of-group")
 		switch {
-		case f.Changed("of-group") && f.Changed("of-owner"):
-			return "", fault.Invalidf("--of-group and --of-owner exclude each other")
-		case f.Changed("of-group") && group == "", f.Changed("of-owner") && owner == "":
-			return "", fault.Invalidf("--of-group or --of-owner is empty: give a name")
+		case hasGroup && f.Changed("of-owner"):
+			return "", fault.Invalidf("--of-together and --of-owner exclude each other")
+		case hasGroup && group == "", f.Changed("of-owner") && owner == "":
+			return "", fault.Invalidf("--of-together or --of-owner is empty: give a name")
 		case group != "":
 			return schedule.OfGroup(group), nil
 		case owner != "":
@@ -52,15 +52,4 @@ func wantNamesOrChoice(args []string, choice schedule.Choice, what string) error
 		}
 	}
 	return nil
-}
-
-func listVolumes(ctx context.Context, api *openapi.ClientWithResponses) ([]openapi.Volume, error) {
-	body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
-		return api.ListVolumesWithResponse(ctx, &openapi.ListVolumesParams{Continue: from, Limit: limit})
-	})
-	if err != nil {
-		return nil, err
-	}
-	list, err := apicall.Decoded[openapi.VolumeList](body)
-	return list.Items, err
 }

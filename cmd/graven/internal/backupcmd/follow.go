@@ -2,7 +2,6 @@ package backupcmd
 
 import (
 	"context"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
@@ -21,8 +21,9 @@ func newFollow(a *ui.App) *cobra.Command {
 		Short: "Give each volume of another site a standby, now and later",
 		Long: `Create a standby with this policy for each chosen volume that has a recent
 backup in the policy's target. From then on, the cluster itself gives each new
-volume of the other site a standby. Only admins may run the command; repeat it
-to continue it. --stop ends that, and leaves the present standbys alone.`,
+volume of the other site a standby. A standby also keeps its primary's policies,
+which the command creates. Only admins may run the command; repeat it to
+continue it. --stop ends that, and leaves the present standbys alone.`,
 		Example: `  graven backup follow mirror --all
   graven backup follow mirror --of-owner shop
   graven backup follow mirror --stop`,
@@ -31,20 +32,25 @@ to continue it. --stop ends that, and leaves the present standbys alone.`,
 	a.TargetsFlag(cmd.Flags())
 	readChoice := choiceFlags(cmd.Flags())
 	stop := cmd.Flags().Bool("stop", false, "create no more standbys")
+	f := &planFlags{FlagSet: cmd.Flags()}
+	f.addDryRun()
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		choice, err := readChoice()
 		if err == nil && *stop == (choice != "") {
 			err = fault.Invalidf("choose volumes with %s, or else use --stop", choiceNames)
 		}
+		if err == nil && *stop && f.dryRun {
+			err = fault.Invalidf("--stop has no plan: leave --dry-run out")
+		}
 		if err != nil {
 			return err
 		}
-		return (&call{App: a}).follow(cmd.Context(), args[0], choice)
+		return (&call{App: a}).follow(cmd.Context(), args[0], choice, f.dryRun)
 	}
 	return cmd
 }
 
-func (c *call) follow(ctx context.Context, policy string, choice schedule.Choice) error {
+func (c *call) follow(ctx context.Context, policy string, choice schedule.Choice, dryRun bool) error {
 	client, err := c.Client()
 	if err != nil {
 		return err
@@ -57,8 +63,7 @@ func (c *call) follow(ctx context.Context, policy string, choice schedule.Choice
 		return err
 	}
 	p.Follow = choice
-	counts, err := schedule.New(p)
-	if err != nil {
+	if _, err := schedule.New(p); err != nil {
 		return fault.Invalidf("policy %s has no target: run `graven policy set %[1]s --backup TARGET`", policy)
 	}
 	save := func(ctx context.Context) error {
@@ -78,7 +83,8 @@ func (c *call) follow(ctx context.Context, policy string, choice schedule.Choice
 	}
 	c.target = p.Backup
 	r := &restoreOfMany{
-		call: c, want: selection{choice: choice, after: time.Now().Add(-2 * counts.Patience())}, accepted: save,
+		call: c, accepted: save, dryRun: dryRun,
+		want: recovery.Request{Action: openapi.RecoveryFollow, Policy: policy, Of: string(choice)},
 		request: openapi.JobRequest{
 			Kind: openapi.JobRestore, Standby: true, Policies: []string{policy},
 			Replicas: spec.ReplicasOfStandby(status.Daemons.Up + status.Daemons.Down),

@@ -1,195 +1,164 @@
 package backupcmd
 
 import (
-	"cmp"
+	"context"
+	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/spf13/pflag"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
-// selection says which backups a restore of many volumes takes.
-type selection struct {
-	choice schedule.Choice
-	// at leaves out later backups, and after the volumes that have no later backup. Both may be zero.
-	at, after time.Time
+// planFlags are the flags of the commands that follow a plan.
+type planFlags struct {
+	*pflag.FlagSet
+	dryRun, apart bool
+	except        []string
+	maxStepBack   time.Duration
 }
 
-// series has the backups of one volume that a selection permits, the oldest first.
-type series struct {
-	backups  []openapi.Backup
-	spec     openapi.VolumeSpec
-	policies []openapi.Policy
-	// volume is the cluster's volume of this series, or nil.
-	volume *openapi.Volume
+func (f *planFlags) addDryRun() {
+	f.BoolVar(&f.dryRun, "dry-run", false, "only print the plan: what each volume would get, and why")
 }
 
-func (s *series) newest() openapi.Backup { return s.backups[len(s.backups)-1] }
+func (f *planFlags) addExcept() {
+	f.StringSliceVar(&f.except, "except", nil, "leave out the chosen volumes with these `NAMES` or series")
+}
 
-// name returns the name that the volume has today, or else had at its newest backup.
-func (s *series) name() string {
-	if s.volume != nil {
-		return s.volume.Name
+func (f *planFlags) addConsent() {
+	f.BoolVar(&f.apart, "apart", false, "give each volume its own newest moment, not that of its group")
+	ui.DurationVar(f.FlagSet, &f.maxStepBack, "max-step-back", 0,
+		"how many of its newest writes a volume may lose to fit its group (default 1.5 intervals and 5m)")
+}
+
+// into adds the flags to a request.
+func (f *planFlags) into(r *recovery.Request) (err error) {
+	r.Apart = f.apart
+	for _, name := range f.except {
+		r.Except = append(r.Except, strings.Fields(name)...)
 	}
-	return s.newest().Volume
+	r.MaxStepBackSeconds, err = secondsOf(f.FlagSet, "max-step-back", f.maxStepBack)
+	return err
 }
 
-// named returns the newest backup of a snapshot.
-func (s *series) named(snapshot string) (openapi.Backup, bool) {
-	return s.last(func(b openapi.Backup) bool { return b.Snapshot == snapshot })
+// secondsOf refuses a duration that a plan would take for an absent one.
+func secondsOf(f *pflag.FlagSet, name string, d time.Duration) (int64, error) {
+	if f.Changed(name) && d < time.Second {
+		return 0, fault.Invalidf("--%s is %v: give at least a second, such as 90m or 3d", name, d)
+	}
+	return int64(d / time.Second), nil
 }
 
-// sharing returns the backup of the same moment as another volume's backup. After a split, two sites have snapshots of
-// the same names.
-func (s *series) sharing(other openapi.Backup) (openapi.Backup, bool) {
-	return s.last(func(b openapi.Backup) bool { return b.Snapshot == other.Snapshot && b.ClusterID == other.ClusterID })
+// item is a verdict, and what has become of it.
+type item struct {
+	openapi.Verdict
+	Error string              `json:"error,omitempty"`
+	Lost  []openapi.LostRange `json:"lost,omitempty"`
 }
 
-func (s *series) last(wanted func(openapi.Backup) bool) (openapi.Backup, bool) {
-	for _, b := range slices.Backward(s.backups) {
-		if wanted(b) {
-			return b, true
+func (it *item) fail(err error) { it.State, it.Error = openapi.VerdictFailed, err.Error() }
+
+func (it *item) isPlanned() bool { return it.State == openapi.VerdictPlanned }
+
+// plan is a plan while a command follows it.
+type plan struct {
+	// items are the volumes that the command line asks for, and skipped the others.
+	items, skipped []*item
+	policies       []openapi.Policy
+}
+
+// plan prints the plan's warnings.
+func (c *call) plan(ctx context.Context, r *recovery.Request) (*plan, error) {
+	m, err := c.manager()
+	if err != nil {
+		return nil, err
+	}
+	made, err := m.PlanRecovery(ctx, *r)
+	if err != nil {
+		return nil, inFlags(err)
+	}
+
+	p := &plan{items: []*item{}, skipped: []*item{}, policies: made.Policies}
+	for i := range made.Items {
+		it := &item{Verdict: made.Items[i]}
+		for _, text := range it.Warnings {
+			ui.Note(c.Err, "warning: %s", ui.Printable("volume "+it.Volume+": "+text))
 		}
+		switch it.State {
+		case openapi.VerdictSkipped:
+			p.skipped = append(p.skipped, it)
+			continue
+		case openapi.VerdictFailed, openapi.VerdictDamaged:
+			it.Error = it.Detail
+		case openapi.VerdictPlanned, openapi.VerdictExists:
+		}
+		p.items = append(p.items, it)
 	}
-	return openapi.Backup{}, false
+	return p, nil
 }
 
-// isSplit reports whether another site went on after the newest backup's writer had begun, and has not given way.
-func (s *series) isSplit() bool {
-	isOwn := func(b openapi.Backup) bool { return b.VolumeID == s.newest().VolumeID }
-	first := s.backups[slices.IndexFunc(s.backups, isOwn)]
-	other, ok := s.last(func(b openapi.Backup) bool { return !isOwn(b) })
-	return ok && !other.Final && !other.TakenAt.Before(first.TakenAt)
+// inFlags names the flag in place of the member of a plan's request.
+func inFlags(err error) error {
+	broken, ok := errors.AsType[*recovery.RequestError](err)
+	switch {
+	case !ok:
+		return err
+	case broken.Member == "volumes":
+		return fault.WithHint(errors.New("an argument "+broken.Rule), "`graven volume ls` lists the volumes")
+	}
+	flag := strings.ReplaceAll(strings.TrimSuffix(broken.Member, "_seconds"), "_", "-")
+	return fault.Invalidf("--%s %s", flag, broken.Rule)
 }
 
-// catalog has the series by their IDs.
-type catalog map[string]*series
-
-// newCatalog leaves out the backups whose manifests are damaged, and counts the series that have no other.
-func newCatalog(all []openapi.Backup, volumes []openapi.Volume, at time.Time) (_ catalog, unreadable []string) {
-	local := map[string]*openapi.Volume{}
-	for i := range volumes {
-		v := &volumes[i]
-		local[v.VolumeID], local[cmp.Or(v.Protection, &openapi.Protection{}).Series] = v, v
-	}
-	c := catalog{}
-	for _, b := range all {
-		s := cmp.Or(c[b.Series], &series{})
-		c[b.Series], s.volume = s, cmp.Or(s.volume, local[b.Series], local[b.VolumeID])
-		if b.Spec != nil {
-			s.spec, s.policies = *b.Spec, listOf(b.Policies)
-		}
-		if b.Volume != "" && (at.IsZero() || !b.TakenAt.After(at)) {
-			s.backups = append(s.backups, b)
-		}
-	}
-	for _, b := range all {
-		isLost := b.Volume == "" && len(c[b.Series].backups) == 0 && (at.IsZero() || !b.TakenAt.After(at))
-		if isLost && !slices.Contains(unreadable, b.Series) {
-			unreadable = append(unreadable, b.Series)
-		}
-	}
-	maps.DeleteFunc(c, func(_ string, s *series) bool { return len(s.backups) == 0 })
-	return c, unreadable
+// rows returns the volumes of a table. Those that the command line does not choose would hide the others.
+func (p *plan) rows() []*item {
+	return slices.DeleteFunc(slices.Concat(p.items, p.skipped), func(it *item) bool {
+		return it.Reason == recovery.NotChosen
+	})
 }
 
-// choose returns one series for each name, sorted by the names. Of several, it takes that with the newest backup: the
-// others are of volumes that were deleted, or lost and restored. It warns if two were written at the same time.
-func (c catalog) choose(want selection) (chosen []*series, warnings []string) {
-	byName := map[string][]*series{}
-	for _, id := range slices.Sorted(maps.Keys(c)) {
-		s := c[id]
-		isChosen := want.choice.Includes(s.spec.Together, s.spec.Owner, s.spec.Groups) &&
-			s.newest().TakenAt.After(want.after)
-		if isChosen && !strings.HasPrefix(s.name(), schedule.DeletedClaimPrefix) {
-			byName[s.name()] = append(byName[s.name()], s)
+func (p *plan) table(t *ui.Table) {
+	t.Row("VOLUME", "SNAPSHOT", "TAKEN", "DATA", "STATE", "REASON", "CLUSTER", "WRITER")
+	for _, it := range p.rows() {
+		var taken, data, cluster, writer string
+		if it.TakenAt != nil {
+			taken = t.Stamp(*it.TakenAt)
 		}
+		if b := it.Backup; b != nil {
+			data, cluster, writer = words.Size(b.DataBytes), words.Clip(b.ClusterID, 8), words.Clip(b.VolumeID, 8)
+		}
+		t.Row(ui.Printable(it.Volume), it.Snapshot, taken, data, string(it.State), it.Reason,
+			ui.Printable(cluster), writer)
 	}
-	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		all := byName[name]
-		slices.SortStableFunc(all, func(a, b *series) int {
-			x, y := a.newest(), b.newest()
-			return cmp.Or(y.TakenAt.Compare(x.TakenAt), compareBools(b.volume != nil, a.volume != nil))
-		})
-		if chosen = append(chosen, all[0]); all[0].isSplit() {
-			warnings = append(warnings, fmt.Sprintf("two sites have written volume %s, and it gets the newest backup "+
-				"of either: compare WRITER with `graven backup ls %[1]s`", name))
-		}
-		for _, other := range all[1:] {
-			if b := other.newest(); b.TakenAt.After(all[0].backups[0].TakenAt) {
-				warnings = append(warnings, fmt.Sprintf("another volume %s has backups until %s, and is left out: "+
-					"`graven backup restore %s --to NAME` restores it", name, words.Time(b.TakenAt), b.Series))
-			}
-		}
-	}
-	return chosen, warnings
 }
 
-func compareBools(a, b bool) int {
-	number := map[bool]int{true: 1}
-	return number[a] - number[b]
-}
-
-// moment returns the newest backup of a series whose snapshot its whole group has backed up. If the restore of the
-// group has begun with some snapshots, it prefers those. isCommon is false if the group has no such moment.
-func (c catalog) moment(s *series, begun map[string]bool) (_ openapi.Backup, isCommon bool) {
-	var common []openapi.Backup
-	for _, b := range slices.Backward(s.backups) {
-		if b.Final || c.isCommon(s, b) {
-			common = append(common, b)
+// explain prints why a volume does not simply get its newest moment, with one line for each cause. It returns the
+// names of the volumes that have failed.
+func (p *plan) explain(a *ui.App) (failed []string) {
+	var causes []string
+	names := map[string][]string{}
+	for _, it := range p.rows() {
+		cause := it.Error
+		if noteLost(a, it.Volume, it.Lost); cause != "" {
+			failed = append(failed, it.Volume)
+		} else if it.State == openapi.VerdictSkipped || it.Reason == recovery.GroupMoment {
+			cause = it.Detail
 		}
-	}
-	if len(listOf(s.newest().Partners)) > 0 { // the members' backups of two sites can be listed in different orders
-		slices.SortStableFunc(common, func(a, b openapi.Backup) int {
-			return cmp.Or(b.TakenAt.Compare(a.TakenAt), cmp.Compare(a.ClusterID, b.ClusterID))
-		})
-	}
-	if i := slices.IndexFunc(common, func(b openapi.Backup) bool { return begun[b.Snapshot] }); i >= 0 {
-		return common[i], true
-	}
-	return append(common, s.newest())[0], len(common) > 0
-}
-
-// isCommon also asks for the partners of the partners, so that all members of a group decide alike while it changes.
-// A partner without any backup has nothing to restore.
-func (c catalog) isCommon(s *series, b openapi.Backup) bool {
-	has := func(id string) bool {
-		_, ok := cmp.Or(c[id], s).sharing(b)
-		return ok
-	}
-	for _, id := range listOf(b.Partners) {
-		theirs, ok := cmp.Or(c[id], s).sharing(b)
-		if !ok || slices.ContainsFunc(listOf(theirs.Partners), func(id string) bool { return !has(id) }) {
-			return false
+		if cause != "" && names[cause] == nil {
+			causes = append(causes, cause)
 		}
+		names[cause] = append(names[cause], it.Volume)
 	}
-	return true
-}
-
-// policiesOf returns the newest settings of the policies of some series, sorted by name.
-func policiesOf(all []*series) (policies []openapi.Policy) {
-	byAge, byName := slices.Clone(all), map[string]openapi.Policy{}
-	slices.SortStableFunc(byAge, func(a, b *series) int { return a.newest().TakenAt.Compare(b.newest().TakenAt) })
-	for _, s := range byAge {
-		for _, p := range s.policies {
-			byName[p.Name] = p
-		}
+	for _, cause := range causes {
+		ui.Note(a.Err, "%s", ui.Printable(fmt.Sprintf("%s: %s", strings.Join(names[cause], ", "), cause)))
 	}
-	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		policies = append(policies, byName[name])
-	}
-	return policies
-}
-
-// listOf returns an optional list of a backup.
-func listOf[T any](list *[]T) []T {
-	if list == nil {
-		return nil
-	}
-	return *list
+	return failed
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/jobclient"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/internal/words"
@@ -28,13 +29,13 @@ const restored = "restored"
 
 // restoreFlags are the flags of `graven backup restore`.
 type restoreFlags struct {
-	*pflag.FlagSet
-	request         openapi.JobRequest
-	out, at         string
-	newerThan       time.Duration
-	inPlace, dryRun bool
-	choice          func() (schedule.Choice, error)
-	readSpec        func() error
+	planFlags
+	request            openapi.JobRequest
+	out, at, ofCluster string
+	newerThan          time.Duration
+	inPlace            bool
+	choice             func() (schedule.Choice, error)
+	readSpec           func() error
 }
 
 func newRestore(a *ui.App) *cobra.Command {
@@ -45,9 +46,10 @@ func newRestore(a *ui.App) *cobra.Command {
 the existing volume with --in-place, or to an image with --out. --to works in
 any cluster, also in a new one. --out needs only the target's file.
 
---all, --of-group and --of-owner restore many volumes under their names, and
-each group at one moment. They also create the volumes' policies. Repeat the
-command to continue it.
+--all, --of-together and --of-owner restore many volumes under their names, and
+each group at one moment. They also create the volumes' policies. --dry-run
+prints the plan, with a reason for each volume. The command fails if a chosen
+volume is left out. Repeat the command to continue it.
 
 A new volume has the options of the backup's volume, as far as this cluster
 allows. A flag replaces an option, and its value none removes the option.
@@ -58,11 +60,11 @@ each later backup, until ` + "`graven volume promote`" + ` makes it the primary.
   graven backup restore v1@monday --in-place
   graven backup restore v1@monday --out v1.raw --skip-damage
   graven backup restore --all --dry-run
-  graven backup restore --of-group vm1 --at '2027-01-04 08:00'
+  graven backup restore --of-together vm1 --at '2027-01-04 08:00'
   graven backup restore v1 --to v1 --standby --policy mirror`,
 		Args: atMostOne,
 	}
-	c, f := newCall(a, cmd, theOnlyTarget), &restoreFlags{FlagSet: cmd.Flags()}
+	c, f := newCall(a, cmd, theOnlyTarget), &restoreFlags{planFlags: planFlags{FlagSet: cmd.Flags()}}
 	f.register()
 	c.noWaitFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -91,7 +93,11 @@ func (f *restoreFlags) register() {
 		"with many volumes: take no backup after this `TIME`, such as '2027-01-04 08:00' or 6h")
 	ui.DurationVar(f.FlagSet, &f.newerThan, "newer-than", 0,
 		"with many volumes: leave out those whose newest backup is older, such as deleted ones")
-	f.BoolVar(&f.dryRun, "dry-run", false, "with many volumes: only list the backups that would be restored")
+	f.StringVar(&f.ofCluster, "of-cluster", "",
+		"with many volumes: take only the backups of the cluster whose `ID` begins like this, or of \"this\" one")
+	f.addDryRun()
+	f.addExcept()
+	f.addConsent()
 	f.readSpec = newVolumeFlags(f.FlagSet, r)
 }
 
@@ -131,7 +137,8 @@ func (f *restoreFlags) ofNewVolume() []string {
 }
 
 func (c *call) restoreOne(ctx context.Context, f *restoreFlags, backup string) error {
-	r, err := f.request, f.refuse("for many volumes: name one backup as VOLUME@SNAPSHOT", "at", "newer-than", "dry-run")
+	r, err := f.request, f.refuse("for many volumes: name one backup as VOLUME@SNAPSHOT",
+		"at", "newer-than", "dry-run", "of-cluster", "except", "apart", "max-step-back")
 	switch {
 	case err != nil:
 	case f.out != "" && (r.Volume != "" || f.inPlace), f.out == "" && r.Volume == "" && !f.inPlace:
@@ -187,8 +194,10 @@ func (c *call) wantOwnBackup(
 }
 
 func (c *call) restoreMany(ctx context.Context, f *restoreFlags, choice schedule.Choice) (err error) {
-	r := &restoreOfMany{call: c, want: selection{choice: choice}, request: f.request}
-	r.inPlace, r.dryRun = f.inPlace, f.dryRun
+	r := &restoreOfMany{call: c, request: f.request, dryRun: f.dryRun, want: recovery.Request{
+		Action: openapi.RecoveryRestore, Of: string(choice), OfCluster: strings.TrimSpace(f.ofCluster),
+		InPlace: f.inPlace, Standby: f.request.Standby, SkipDamage: f.request.SkipDamage,
+	}}
 	if err := f.refuse("for one volume, and not for "+choiceNames, "to", "out", "no-wait", "claim"); err != nil {
 		return err
 	}
@@ -200,12 +209,18 @@ func (c *call) restoreMany(ctx context.Context, f *restoreFlags, choice schedule
 			"'2027-01-04 08:00' or now")
 	}
 	if f.Changed("at") {
-		if r.want.at, err = words.ParseTime(f.at, time.Now(), c.Zone()); err != nil {
+		if r.want.At, err = words.ParseTime(f.at, time.Now(), c.Zone()); err != nil {
 			return fault.Invalidf("--at is %q: %s", f.at, err)
 		}
 	}
-	if f.newerThan > 0 {
-		r.want.after = cmp.Or(r.want.at, time.Now()).Add(-f.newerThan)
+	if f.Changed("of-cluster") && r.want.OfCluster == "" {
+		return fault.Invalidf("--of-cluster is empty: give the beginning of an ID that `graven backup ls` shows")
+	}
+	if f.newerThan != 0 {
+		r.want.NewerThanSeconds, err = secondsOf(f.FlagSet, "newer-than", f.newerThan)
+	}
+	if err := cmp.Or(err, f.into(&r.want)); err != nil {
+		return err
 	}
 	return r.run(ctx)
 }

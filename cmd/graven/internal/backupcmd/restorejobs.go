@@ -58,7 +58,7 @@ func (o *overall) note(it *item, job *openapi.Job) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, n := range job.Notices {
-		if n.Level != "note" && !o.said[n.Text] && (n.Level == "warning" || it.inPlace) {
+		if n.Level != "note" && !o.said[n.Text] && (n.Level == "warning" || it.InPlace) {
 			o.said[n.Text] = true
 			o.show(manage.Progress{Step: manage.StepBackup, Ended: true})
 			ui.Note(o.app.Err, "%s: %s", strings.Replace(n.Level, "info", "note", 1), ui.Printable(n.Text))
@@ -112,8 +112,8 @@ func (r *restoreOfMany) runJobs(ctx context.Context) error {
 		done: map[*item]int64{}, waits: map[*item]string{}, said: map[string]bool{},
 	}
 	var todo []*item
-	for _, it := range r.items {
-		if it.State == planned {
+	for _, it := range r.planned.items {
+		if it.isPlanned() {
 			todo, o.all, o.total = append(todo, it), o.all+1, o.total+it.Backup.DataBytes
 		}
 	}
@@ -132,6 +132,7 @@ func (r *restoreOfMany) runJobs(ctx context.Context) error {
 	if o.show(manage.Progress{Step: manage.StepBackup, Ended: true}); ctx.Err() != nil {
 		return fault.WithHint(context.Cause(ctx), "the jobs that have begun go on; %s", r.howToRepeat())
 	}
+	r.undoParts(ctx)
 	return nil
 }
 
@@ -139,7 +140,7 @@ func (r *restoreOfMany) restore(ctx context.Context, m *manage.Manager, it *item
 	job, err := r.runJob(ctx, m, it, o)
 	for openapi.IsProblem(err, openapi.ProblemNoPlacement) && o.awaitsPlace(it, withoutJob(err, job).Error()) {
 		if err = wait.Sleep(ctx, placePause); err == nil {
-			it.jobID = ""
+			it.JobID = ""
 			job, err = r.runJob(ctx, m, it, o)
 		}
 	}
@@ -147,19 +148,20 @@ func (r *restoreOfMany) restore(ctx context.Context, m *manage.Manager, it *item
 		return withoutJob(err, job)
 	}
 	if it.State = restored; job.Result != nil && len(job.Result.Lost) > 0 {
-		it.State, it.Lost, it.Error = damaged, job.Result.Lost, "the backup is damaged, and the rest was restored"
+		it.State, it.Lost = openapi.VerdictDamaged, job.Result.Lost
+		it.Error = "the backup is damaged, and the rest was restored"
 	}
 	return nil
 }
 
 func (r *restoreOfMany) runJob(ctx context.Context, m *manage.Manager, it *item, o *overall) (*openapi.Job, error) {
-	if it.jobID == "" {
+	if it.JobID == "" {
 		if err := r.startRestore(ctx, it); err != nil {
 			return nil, err
 		}
 	}
 	f := jobclient.Follower{API: r.api, Run: m.RunJob, Show: func(job *openapi.Job) { o.note(it, job) }}
-	job, err := f.Follow(ctx, it.jobID, nil)
+	job, err := f.Follow(ctx, it.JobID, nil)
 	if job != nil {
 		o.note(it, job)
 	}
@@ -177,8 +179,10 @@ func withoutJob(err error, job *openapi.Job) error {
 // startRestore takes the job of a policy that has begun the same standby.
 func (r *restoreOfMany) startRestore(ctx context.Context, it *item) error {
 	request := r.request
-	if it.inPlace {
+	if it.InPlace {
 		request = openapi.JobRequest{Kind: openapi.JobRestoreInPlace, SkipDamage: request.SkipDamage}
+	} else if len(it.Policies) > 0 {
+		request.Policies = it.Policies
 	}
 	request.Target, request.Volume, request.Backup = r.target, it.Volume, it.Backup.Series+"@"+it.Backup.BackupID
 	job, err := r.start(withOptional(ctx), request)
@@ -191,6 +195,6 @@ func (r *restoreOfMany) startRestore(ctx context.Context, it *item) error {
 	if job == nil {
 		return err
 	}
-	it.jobID = job.JobID
+	it.JobID = job.JobID
 	return nil
 }

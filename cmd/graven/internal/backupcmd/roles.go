@@ -10,9 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
@@ -36,7 +37,7 @@ keeps its disk, and the volume then follows the other site.`,
 	c, r := newCall(a, cmd, thePolicysTarget), openapi.JobRequest{Kind: openapi.JobDemote}
 	cmd.Flags().BoolVar(&r.Discard, "discard", false, "follow the other site although it lacks writes of this one")
 	c.noWaitFlag(cmd)
-	c.changeRoles(cmd, &r, "standby")
+	c.changeRoles(cmd, &r, &planFlags{FlagSet: cmd.Flags()}, "standby")
 	return cmd
 }
 
@@ -51,123 +52,131 @@ command fails unless the volume on the other site was demoted.
 If the other site is lost, add --force, which needs no target. The disk stays as
 the standby has it, and the command says how old it is. Several volumes are
 rolled back to their newest common snapshot, so name a guest's disks together.
---all, --of-group and --of-owner do that for each group.`,
+--all, --of-together and --of-owner do that for each group. A disk that has left
+its group holds no other disk back, and a large step back needs --max-step-back.
+--dry-run prints the plan.`,
 		Example: `  graven volume promote v1
   graven volume promote data wal --force
-  graven volume promote --all --force`,
+  graven volume promote --all --force --dry-run`,
 		Args: cobra.ArbitraryArgs,
 	}
 	c, r := newCall(a, cmd, thePolicysTarget), openapi.JobRequest{Kind: openapi.JobPromote}
 	cmd.Flags().BoolVar(&r.Force, "force", false, "do without the other site's newest writes")
 	c.noWaitFlag(cmd)
-	c.changeRoles(cmd, &r, "primary")
+	f := &planFlags{FlagSet: cmd.Flags()}
+	f.addConsent()
+	c.changeRoles(cmd, &r, f, "primary")
 	return cmd
 }
 
 // changeRoles completes a command that gives volumes a role.
-func (c *call) changeRoles(cmd *cobra.Command, r *openapi.JobRequest, role string) {
+func (c *call) changeRoles(cmd *cobra.Command, r *openapi.JobRequest, f *planFlags, role string) {
 	readChoice := choiceFlags(cmd.Flags())
+	f.addDryRun()
+	f.addExcept()
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		choice, err := readChoice()
-		if err := cmp.Or(err, wantNamesOrChoice(args, choice, "NAME")); err != nil {
+		want := &recovery.Request{
+			Action: openapi.RecoveryAction(r.Kind), Of: string(choice), Volumes: args, Force: r.Force,
+		}
+		if err := cmp.Or(err, wantNamesOrChoice(args, choice, "NAME"), f.into(want)); err != nil {
 			return err
 		}
-		if choice != "" {
-			return c.changeChosen(cmd.Context(), *r, choice, role)
+		r.MaxStepBackSeconds = want.MaxStepBackSeconds
+
+		// The job of named volumes plans for itself, but an older agent would not ask before a step back.
+		asksPlan := f.dryRun || want.Apart || want.MaxStepBackSeconds > 0 || len(want.Except) > 0
+		if choice != "" || asksPlan || (r.Force && len(args) > 1) {
+			return c.changePlanned(cmd.Context(), *r, want, f.dryRun, role)
 		}
 		made, err := c.changeRole(cmd.Context(), *r, args)
 		if err != nil || c.noWait {
 			return err
 		}
-		return c.showRole(args, role, made)
+		return c.showRole(args, role, made, &plan{})
 	}
 }
 
-// changeChosen goes on after a volume that fails, because the other guests are needed, too.
-func (c *call) changeChosen(ctx context.Context, r openapi.JobRequest, choice schedule.Choice, role string) error {
-	if c.noWait {
-		return fault.Invalidf("--no-wait is for named volumes, and not for %s", choiceNames)
+// changePlanned goes on after a guest that fails, because the other guests are needed, too.
+func (c *call) changePlanned(
+	ctx context.Context, r openapi.JobRequest, want *recovery.Request, dryRun bool, role string,
+) error {
+	if c.noWait && (want.Of != "" || want.Apart || len(want.Except) > 0) {
+		return fault.Invalidf("--no-wait is for named volumes, and not for --apart, --except, %s", choiceNames)
 	}
-	api, err := c.Client()
+	p, err := c.plan(ctx, want)
 	if err != nil {
 		return err
 	}
-	volumes, err := listVolumes(ctx, api)
-	if err != nil {
-		return err
-	}
-	batches, chosen := batchesOf(volumes, choice, r.Kind == openapi.JobPromote)
-	if chosen == 0 {
+	if len(p.items) == 0 {
+		p.explain(c.App)
 		return errors.New("the cluster has no such volume with a backup or a second site")
 	}
-	if len(batches) == 0 {
+	isRefused := slices.ContainsFunc(p.items, func(it *item) bool { return it.Error != "" })
+	isOneJob := want.Of == "" && !want.Apart
+	if dryRun {
+		err := c.ShowValue(map[string]any{"items": p.items, "skipped": p.skipped}, p.table)
+		return cmp.Or(err, c.outcomeOfRoles(p))
+	} else if isOneJob && isRefused {
+		return fault.Mark(c.outcomeOfRoles(p), fault.ErrInvalid)
+	}
+
+	batches := batchesOf(p)
+	if isOneJob { // also with the primaries, whose alarms a forced promotion clears
+		batches = [][]*item{p.items}
+	} else if len(batches) == 0 && !isRefused {
 		ui.Note(c.Err, "note: all chosen volumes have that role already")
 	}
-	noteSuffixes(c.App, volumes, slices.Concat(batches...))
-	var changed, left []string
+	var changed []string
 	var made []openapi.Backup
-	for _, names := range batches {
-		some, err := (&call{App: c.App, target: c.target}).changeRole(ctx, r, names)
-		if ctx.Err() != nil {
+	for _, batch := range batches {
+		var names []string
+		for _, it := range batch {
+			names = append(names, it.Volume)
+		}
+		some, err := (&call{App: c.App, target: c.target, noWait: c.noWait}).changeRole(ctx, r, names)
+		switch {
+		case ctx.Err() != nil:
 			return fault.WithHint(context.Cause(ctx), "repeat the command to continue")
-		} else if err != nil {
-			ui.Note(c.Err, "%s: %s", strings.Join(names, ", "), ui.Printable(err.Error()))
-			left = append(left, names...)
+		case isOneJob && (err != nil || c.noWait):
+			return err
+		case err == nil:
+			changed, made = append(changed, names...), append(made, some...)
 			continue
 		}
-		changed, made = append(changed, names...), append(made, some...)
+		for _, it := range batch {
+			it.fail(err)
+		}
 	}
-	if len(left) == 0 {
-		return c.showRole(changed, role, made)
-	} else if len(changed) > 0 {
-		_ = c.showRole(changed, role, made) // the failure matters more
+	failure := c.outcomeOfRoles(p)
+	if failure != nil && len(changed) == 0 {
+		return failure
 	}
-	return fault.WithHint(fmt.Errorf("the role of %s was not changed", words.List(left)),
-		"remove the causes, and repeat the command")
+	return cmp.Or(failure, c.showRole(changed, role, made, p))
 }
 
-// noteSuffixes names the standbys that could not get the names of their primaries.
-func noteSuffixes(a *ui.App, volumes []openapi.Volume, chosen []string) {
-	for i := range volumes {
-		v := &volumes[i]
-		suffix := fmt.Sprintf("-%.8s", cmp.Or(v.Protection, &openapi.Protection{}).Series)
-		if name, ok := strings.CutSuffix(v.Name, suffix); ok && slices.Contains(chosen, v.Name) {
-			ui.Note(a.Err, "warning: the other site's volume %s is called %s here, because its name was taken", name,
-				v.Name)
+// batchesOf returns the volumes of each job.
+func batchesOf(p *plan) (batches [][]*item) {
+	index := map[string]int{}
+	for _, it := range p.items {
+		if !it.isPlanned() {
+			continue
 		}
+		key := cmp.Or(it.Group, it.Volume)
+		if _, has := index[key]; !has {
+			index[key], batches = len(batches), append(batches, nil)
+		}
+		batches[index[key]] = append(batches[index[key]], it)
 	}
+	return batches
 }
 
-// batchesOf returns the volumes of each job, and how many volumes with backups are chosen. A promotion takes the
-// standbys of a group together. A demotion also repeats that of a standby, which may lack its final backup.
-func batchesOf(volumes []openapi.Volume, choice schedule.Choice, promotes bool) (batches [][]string, chosen int) {
-	ofGroup := map[string]int{}
-	for i := range volumes {
-		v, p := &volumes[i], cmp.Or(volumes[i].Protection, &openapi.Protection{})
-		if !choice.Includes(p.Together, v.Log.Owner, v.Log.Groups) || (len(p.Backups) == 0 && !p.Standby) ||
-			strings.HasPrefix(v.Name, schedule.DeletedClaimPrefix) {
-			continue
-		}
-		if chosen++; promotes && !p.Standby {
-			continue
-		}
-		// Volumes of different owners are one group only if they share a group of clients.
-		keys := append([]string{"/" + v.Log.Owner}, v.Log.Groups...)
-		at := len(batches)
-		for _, key := range keys {
-			if n, ok := ofGroup[p.Together+" "+key]; ok && promotes && p.Together != "" {
-				at = n
-			}
-		}
-		if at == len(batches) {
-			batches = append(batches, nil)
-		}
-		batches[at] = append(batches[at], v.Name)
-		for _, key := range keys {
-			ofGroup[p.Together+" "+key] = at
-		}
+func (c *call) outcomeOfRoles(p *plan) error {
+	if left := p.explain(c.App); len(left) > 0 {
+		return fault.WithHint(fmt.Errorf("the role of %s was not changed", words.List(left)),
+			"remove the causes, and repeat the command")
 	}
-	return batches, chosen
+	return nil
 }
 
 func (c *call) changeRole(ctx context.Context, r openapi.JobRequest, names []string) ([]openapi.Backup, error) {
@@ -181,16 +190,17 @@ func (c *call) changeRole(ctx context.Context, r openapi.JobRequest, names []str
 			return nil, err
 		}
 	}
-	made, err := c.job(ctx, r)
+	made, err := c.job(apiclient.Optional(ctx, "max_step_back_seconds"), r)
 	if openapi.IsProblem(err, openapi.ProblemLogInUse) {
 		err = fault.WithHint(err, "if the gateway is a service, `systemctl stop graven-volume@%s` stops it", names[0])
 	}
 	return made, err
 }
 
-func (c *call) showRole(names []string, role string, made []openapi.Backup) error {
+func (c *call) showRole(names []string, role string, made []openapi.Backup, p *plan) error {
 	result := map[string]any{
 		"volumes": append([]string{}, names...), "role": role, "items": append([]openapi.Backup{}, made...),
+		"plan": append([]*item{}, slices.Concat(p.items, p.skipped)...),
 	}
 	return c.ShowValue(result, func(t *ui.Table) {
 		t.Row("volume", strings.Join(names, ", "))

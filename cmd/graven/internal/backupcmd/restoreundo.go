@@ -1,0 +1,44 @@
+package backupcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/volumes/recovery"
+	"github.com/gravenio/graven/openapi"
+)
+
+// undoParts puts the former disks of a guest back if the restore in place of one of them has failed. That job has left
+// its disk as it was, so the others would not fit it.
+func (r *restoreOfMany) undoParts(ctx context.Context) {
+	failed := slices.DeleteFunc(slices.Clone(r.planned.items), func(it *item) bool {
+		return it.State != openapi.VerdictFailed || it.Group == ""
+	})
+	for _, it := range r.planned.items {
+		i := slices.IndexFunc(failed, func(o *item) bool { return o.Group == it.Group })
+		if i < 0 || !it.InPlace || it.State == openapi.VerdictFailed {
+			continue
+		}
+		if err := r.undo(ctx, it); err != nil {
+			it.fail(fmt.Errorf("it was restored, but %s of its group was not, so the disks don't fit together; "+
+				"its former disk was not put back: %w", failed[i].Volume, err))
+			continue
+		}
+		it.Lost = nil
+		it.fail(fmt.Errorf("it has its former disk again, because %s of its group can't be restored", failed[i].Volume))
+	}
+}
+
+func (r *restoreOfMany) undo(ctx context.Context, it *item) error {
+	job, err := apiclient.NewJobs(r.api).Get(ctx, it.JobID)
+	if err != nil {
+		return err
+	}
+	former := recovery.SnapshotOfJob(recovery.BeforeRestore, job)
+	_, err = (&call{App: r.App}).await(ctx, openapi.JobRequest{
+		Kind: openapi.JobRollback, Volume: it.Volume, Snapshot: former,
+	})
+	return err
+}

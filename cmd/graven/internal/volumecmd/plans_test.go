@@ -1,0 +1,206 @@
+package volumecmd
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+// awaitAfter waits until volumes have a backup, or have followed one, of a snapshot that is taken from now on.
+func (s *site) awaitAfter(names ...string) {
+	s.t.Helper()
+	now := time.Now()
+	for _, name := range names {
+		await.Until(s.t, "a new backup of "+name, func() bool { return newestBackup(s.find(name)).After(now) })
+	}
+}
+
+// nextSecond returns a time between the backups so far and all later ones, which have whole seconds.
+func nextSecond(t *testing.T) string {
+	t.Helper()
+	now := time.Now()
+	await.Until(t, "the next second", func() bool { return time.Now().Unix() > now.Unix() })
+	return now.UTC().Format(time.RFC3339)
+}
+
+// mirroredGuest returns two sites. The second has standbys of the volumes system and data.
+func mirroredGuest(t *testing.T) (first, second *site) {
+	t.Helper()
+	first = newSite(t, nil)
+	second = newSite(t, first)
+	for _, s := range []*site{first, second} {
+		s.run("policy set mirror --every 5s --keep-last 50 --backup offsite")
+	}
+	first.run("policy set nightly --every 7d --keep-last 3")
+	first.run("policy set tape --every 7d --keep-last 3 --backup vault")
+	first.create("system", "a", "--together vm --policy mirror,nightly,tape")
+	first.create("data", "b", "--together vm --policy mirror")
+	first.awaitAfter("system", "data")
+	second.restores("backup follow mirror --all", "[{data restored} {system restored}]")
+	return first, second
+}
+
+func TestFailoverAfterADiskWasDeleted(t *testing.T) {
+	t.Parallel()
+	first, second := mirroredGuest(t)
+	await.Until(t, "the deletion", func() bool {
+		_, _, status := first.try("volume rm data --yes --snapshots")
+		return status == 0
+	})
+	first.write("system", "x")
+	second.awaitAfter("system")
+
+	second.run("volume promote --all --force")
+	second.holds("system", "x")
+	second.holds("data", "b")
+	want := []string{"mirror", "nightly", "tape"}
+	if got := second.find("system").Protection.Policies; !slices.Equal(got, want) {
+		t.Errorf("the promoted volume has the policies %v, want %v", got, want)
+	}
+}
+
+func TestLargeStepBackNeedsConsent(t *testing.T) {
+	t.Parallel()
+	first, second := mirroredGuest(t)
+	second.run("volume set data --policy none")
+	await.Until(t, "the last import", func() bool { return second.isIdle("data") })
+	stalled := newestBackup(second.find("data"))
+	first.write("system", "x")
+	await.Within(t, 5*time.Minute, "a lag that is not usual", func() bool {
+		return newestBackup(second.find("system")).Sub(stalled) > 40*time.Second
+	})
+	second.run("volume set system --policy none")
+	await.Until(t, "the last import", func() bool { return second.isIdle("system") })
+
+	second.fails("volume promote --all --force", "--max-step-back")
+	second.fails("volume promote data system --force", "--max-step-back")
+	jobs := apiclient.NewJobs(second.api)
+	request := openapi.JobRequest{Kind: openapi.JobPromote, Volumes: []string{"data", "system"}, Force: true}
+	job, err := jobs.Start(t.Context(), request, "")
+	if err == nil {
+		_, err = jobs.Wait(t.Context(), job.JobID, nil)
+	}
+	if err == nil || !strings.Contains(err.Error(), "would lose") || !second.find("system").Protection.Standby {
+		t.Fatalf("a job without consent has ended with %v", err)
+	}
+	second.restores("volume promote --all --force --max-step-back 1h --dry-run", "[{data planned} {system planned}]")
+	second.run("volume promote --all --force --max-step-back 1h")
+	second.holds("system", "a")
+}
+
+func (s *site) isIdle(name string) bool {
+	p := &openapi.ListJobsParams{Volume: name, Unfinished: true}
+	list, err := apicall.Answer[openapi.JobList](apiclient.VolumeOps(s.api).ListJobsWithResponse(s.t.Context(), p))
+	return err == nil && len(list.Items) == 0
+}
+
+func TestRestoreToATimeNamesTheVolumesThatItLeavesOut(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, nil)
+	for name, flags := range map[string]string{"system": "--together vm", "db": ""} {
+		s.create(name, "a", flags)
+		s.run("backup create " + name)
+		s.write(name, "x")
+	}
+	at := " --in-place --at " + nextSecond(t)
+	s.create("data", "y", "--together vm")
+	s.run("backup create data")
+
+	s.restores("backup restore --of-group vm"+at, "[{data failed} {system failed}]")
+	s.restores("backup restore --all --dry-run"+at, "[{data failed} {db planned} {system failed}]")
+	s.restores("backup restore --all"+at, "[{data failed} {db restored} {system failed}]")
+	s.holds("system", "x")
+	s.holds("db", "a")
+	s.fails("backup restore --of-together vm --except dat"+at, "--except names no volume")
+	s.restores("backup restore --of-together vm --except data"+at, "[{system restored}]")
+	s.holds("system", "a")
+	s.holds("data", "y")
+}
+
+func TestFailedRestoreInPlaceLeavesTheWholeGuestAsItWas(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, nil)
+	s.create("system", "a", "--together vm")
+	s.create("data", "b", "--together vm")
+	for _, name := range []string{"system", "data"} {
+		s.run("volume snapshot create " + name + "@both")
+		s.run("backup create " + name + "@both")
+		s.run("volume snapshot rm " + name + "@both")
+		s.write(name, "x")
+	}
+	pieces, _ := filepath.Glob(s.folder + "/pieces/" + s.find("data").VolumeID + "/*/*")
+	s.ok(nil, os.WriteFile(pieces[0], []byte("rot"), 0o600))
+
+	s.restores("backup restore --of-group vm --in-place --at now", "[{data failed} {system failed}]")
+	s.holds("system", "x")
+	s.holds("data", "x")
+}
+
+func TestClustersShareATarget(t *testing.T) {
+	t.Parallel()
+	const name = "vm-100-disk-0"
+	ours := newSite(t, nil)
+	theirs, spare := newSite(t, ours), newSite(t, ours)
+	for i, s := range []*site{ours, theirs} {
+		s.create(name, "ab"[i:i+1], "")
+		s.run("backup create " + name)
+		nextSecond(t)
+	}
+	ours.write(name, "x")
+	ours.restores("backup restore --all --in-place --at now", "[{"+name+" restored}]")
+	ours.holds(name, "a")
+
+	spare.restores("backup restore --all", fmt.Sprintf("[{%s failed} {%[1]s failed}]", name))
+	status, err := apicall.Answer[openapi.Status](ours.api.GetStatusWithResponse(t.Context()))
+	ours.ok(nil, err)
+	spare.restores("backup restore --all --of-cluster "+status.ClusterID[:8], "[{"+name+" restored}]")
+	spare.holds(name, "a")
+	spare.restores("backup restore --all", "[{"+name+" exists}]")
+
+	// A program gets the same plan from the route and from the library, also of the volume that is left out.
+	request := openapi.PlanRecoveryParams{Action: openapi.RecoveryRestore, Target: "offsite", Of: "all"}
+	fromRoute, err := apicall.Answer[openapi.RecoveryPlan](
+		apiclient.Ops12(ours.api).PlanRecoveryWithResponse(t.Context(), &request))
+	ours.ok(nil, err)
+	fromLibrary, err := ours.m.PlanRecovery(t.Context(), request)
+	ours.ok(nil, err)
+	got, _ := json.Marshal(fromRoute)
+	want, _ := json.Marshal(fromLibrary)
+	if string(got) != string(want) || len(fromRoute.Items) != 2 || !strings.Contains(string(got), "other-cluster") {
+		t.Errorf("the route answers\n%s, and the library\n%s", got, want)
+	}
+	request.InPlace = true
+	_, err = apicall.Checked(apiclient.Ops12(ours.api).PlanRecoveryWithResponse(t.Context(), &request))
+	if !openapi.IsProblem(err, openapi.ProblemInvalidRequest) {
+		t.Errorf("a plan in place without a time: got %v, want a refusal", err)
+	}
+}
+
+func TestSiteIsRestoredASecondTime(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second, third := newSite(t, first), newSite(t, first)
+	first.create("v", "a", "")
+	first.run("backup create v")
+	second.restores("backup restore --all", "[{v restored}]")
+	second.write("v", "b")
+	nextSecond(t)
+	second.run("backup create v")
+
+	third.restores("backup restore --all", "[{v restored}]")
+	third.holds("v", "b")
+	if all, _ := third.m.ListBackups(t.Context(), "offsite", manage.SnapshotName{}); len(all) != 2 {
+		t.Errorf("the target has %d backups, want 2", len(all))
+	}
+}

@@ -1,0 +1,298 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+)
+
+// stored is what a target has of a series, and what the cluster has of that.
+type stored struct {
+	// backups also has those that the request does not permit.
+	backups []*openapi.Backup
+	// spec is that of the newest backup.
+	spec openapi.VolumeSpec
+	// clusters have written the backups, as far as these tell.
+	clusters []string
+	// unreadable is the newest permitted backup if its manifest is damaged.
+	unreadable *openapi.Backup
+	// copied is the backup from which the volume with the series' name was restored, or nil. isSalvaged says that this
+	// restore has skipped damage.
+	copied     *openapi.Backup
+	isSalvaged bool
+	// isContinued says that an earlier restore has chosen the moment.
+	isContinued bool
+}
+
+// readTarget adds a series for each in the target. It works on copies of the backups, which it completes.
+func (p *planner) readTarget() error {
+	local, clusterOf := map[string]*Volume{}, map[string]string{}
+	for i := range p.Facts.Volumes {
+		v := &p.Facts.Volumes[i]
+		clusterOf[v.ID] = p.ClusterID
+		if other := local[v.series()]; other == nil || other.Protection.Standby {
+			local[v.series()] = v
+		}
+	}
+	backups := slices.Clone(p.Backups)
+	for i := range backups {
+		b := &backups[i]
+		s := p.byKey[b.Series]
+		if s == nil {
+			s = p.add(b.Series, &series{id: b.Series, volume: local[b.Series]})
+		}
+		if s.backups = append(s.backups, b); b.Spec != nil {
+			s.spec, s.policies = *b.Spec, listOf(b.Policies)
+		}
+		clusterOf[b.VolumeID] = cmp.Or(b.ClusterID, clusterOf[b.VolumeID])
+	}
+
+	for _, s := range p.all {
+		for _, b := range s.backups {
+			s.complete(b, clusterOf[b.VolumeID])
+		}
+	}
+	cluster, err := p.chosenCluster()
+	if err != nil {
+		return err
+	}
+	for _, s := range p.all {
+		s.addPoints(p.At, cluster)
+	}
+	p.findMembers()
+	for _, s := range p.all {
+		p.findCopy(s)
+	}
+	return nil
+}
+
+// complete adds to a backup what releases before 0.12.0 leave out.
+func (s *series) complete(b *openapi.Backup, cluster string) {
+	if b.Members == nil && b.ClusterID != "" && (b.Partners != nil || schedule.IsAutomatic(b.Snapshot)) {
+		b.Members = new(listOf(b.Partners))
+	}
+	if b.Identity == "" {
+		b.Together = s.spec.Together
+	}
+	b.ClusterID = cmp.Or(b.ClusterID, cluster)
+	if b.ClusterID != "" && !slices.Contains(s.clusters, b.ClusterID) {
+		s.clusters = append(s.clusters, b.ClusterID)
+	}
+}
+
+// chosenCluster returns the whole ID for Request.OfCluster, or "" for any cluster.
+func (p *planner) chosenCluster() (string, error) {
+	prefix := strings.ToLower(p.OfCluster)
+	if prefix == "" || prefix == ThisCluster {
+		return map[string]string{ThisCluster: p.ClusterID}[prefix], nil
+	}
+	last := map[string]time.Time{}
+	for _, s := range p.all {
+		for _, b := range s.backups {
+			if b.ClusterID != "" && b.TakenAt.After(last[b.ClusterID]) {
+				last[b.ClusterID] = b.TakenAt
+			}
+		}
+	}
+	var matches, choices []string
+	for _, id := range slices.Sorted(maps.Keys(last)) {
+		if choices = append(choices, id+" (until "+words.Time(last[id])+")"); strings.HasPrefix(id, prefix) {
+			matches = append(matches, id)
+		}
+	}
+	if len(matches) != 1 {
+		return "", &RequestError{"of_cluster", fmt.Sprintf("is %q, and must begin the ID of one cluster that has "+
+			"written to the target: %s", words.Clip(p.OfCluster, 64), cmp.Or(words.List(choices), "none is known"))}
+	}
+	return matches[0], nil
+}
+
+// addPoints also names the series: as the cluster does, or else as its newest permitted backup does.
+func (s *series) addPoints(at time.Time, cluster string) {
+	permitted := slices.DeleteFunc(s.ownBackups(), func(b *openapi.Backup) bool {
+		isForeign := cluster != "" && b.ClusterID != "" && b.ClusterID != cluster
+		return isForeign || (!at.IsZero() && b.TakenAt.After(at))
+	})
+	if isSplit(permitted) { // the members' backups of two sites can be listed in different orders
+		slices.SortStableFunc(permitted, func(a, b *openapi.Backup) int {
+			return cmp.Or(a.TakenAt.Compare(b.TakenAt), cmp.Compare(b.ClusterID, a.ClusterID))
+		})
+		s.warn("two sites have written it, and it gets the newest backup of either: compare them with " +
+			"`graven backup ls`, and choose one with --of-cluster")
+	} else if cluster != "" && len(s.clusters) > 1 {
+		s.warn("another cluster has written backups of it, too, which may be newer")
+	}
+
+	for _, b := range slices.Backward(s.backups) {
+		s.name = cmp.Or(b.Volume, s.name)
+	}
+	for _, b := range permitted {
+		if s.name, s.unreadable = cmp.Or(b.Volume, s.name), b; b.Snapshot == "" {
+			continue
+		}
+		s.unreadable = nil
+		s.addPoint(&point{
+			snapshot: b.Snapshot, cluster: b.ClusterID, time: b.TakenAt, backup: b, partners: listOf(b.Partners),
+			isSwitch: b.Final || strings.HasPrefix(b.Snapshot, Promoted),
+		})
+	}
+	if s.volume != nil {
+		s.name = s.volume.Name
+	}
+	if s.isIgnored = cluster != "" && len(s.clusters) > 0 && !slices.Contains(s.clusters, cluster); s.isIgnored {
+		s.skip(otherCluster, "it belongs to cluster %s", s.clusters[0])
+	}
+}
+
+// ownBackups returns the backups that can be a state of the cluster's primary. A standby that was promoted by force,
+// such as for a drill, writes to the same series, but has never handed its writes over.
+func (s *series) ownBackups() []*openapi.Backup {
+	all := slices.Clone(s.backups)
+	if s.volume == nil || s.volume.Protection.Standby {
+		return all
+	}
+	first := slices.IndexFunc(all, func(b *openapi.Backup) bool { return b.VolumeID == s.volume.ID })
+	if first < 0 {
+		return all
+	}
+	counts := map[string]bool{}
+	for _, b := range all {
+		counts[b.VolumeID] = b.Final || b.VolumeID == s.volume.ID
+	}
+	later := slices.DeleteFunc(all[first:], func(b *openapi.Backup) bool { return !counts[b.VolumeID] })
+	return all[:first+len(later)]
+}
+
+// isSplit reports whether another site went on after the newest backup's writer had begun, and has not given way.
+func isSplit(backups []*openapi.Backup) bool {
+	if len(backups) == 0 {
+		return false
+	}
+	isOwn := func(b *openapi.Backup) bool { return b.VolumeID == backups[len(backups)-1].VolumeID }
+	first := backups[slices.IndexFunc(backups, isOwn)]
+	for _, other := range slices.Backward(backups) {
+		if !isOwn(other) {
+			return !other.Final && !other.TakenAt.Before(first.TakenAt)
+		}
+	}
+	return false
+}
+
+// findMembers gives each point of a group its members. If a backup of an older release does not list them, they are
+// those of the point before it, or else all series whose group has that name.
+func (p *planner) findMembers() {
+	byGroup := map[string][]*series{}
+	for _, s := range p.all {
+		if at := s.newest(); at != nil {
+			byGroup[at.backup.Together] = append(byGroup[at.backup.Together], s)
+		}
+	}
+	for _, s := range p.all {
+		var before *point
+		for _, at := range s.points {
+			switch b := at.backup; {
+			case b.Members != nil:
+				at.members = slices.Concat(at.partners, *b.Members)
+				slices.Sort(at.members)
+				at.members = slices.Compact(at.members)
+			case b.Together == "":
+			case before != nil && before.backup.Together == b.Together:
+				at.members = before.members
+			default:
+				for _, o := range where(byGroup[b.Together], s.mayBeMember) {
+					at.members = append(at.members, o.id)
+				}
+			}
+			before = at
+		}
+	}
+}
+
+func (s *series) mayBeMember(o *series) bool {
+	return o != s && o.name != s.name && !s.isOfOtherCluster(o) &&
+		shareParty(s.spec.Owner, s.spec.Groups, o.spec.Owner, o.spec.Groups)
+}
+
+// isOfOtherCluster is false if the backups don't tell.
+func (s *series) isOfOtherCluster(o *series) bool {
+	return len(s.clusters) > 0 && len(o.clusters) > 0 && !s.sharesCluster(o)
+}
+
+func (s *series) sharesCluster(o *series) bool {
+	return slices.ContainsFunc(s.clusters, func(id string) bool { return slices.Contains(o.clusters, id) })
+}
+
+// findCopy looks for a volume that an earlier run has restored from the series, also under a former name.
+func (p *planner) findCopy(s *series) {
+	if s.volume != nil || p.makesStandbys() { // a copy follows nothing
+		return
+	}
+	for _, name := range s.names() {
+		if v := p.byName[name]; v != nil {
+			if p.matchCopy(s, v); s.copied != nil {
+				s.name = name
+				return
+			}
+		}
+	}
+}
+
+// names returns the series' name, and then its other names.
+func (s *series) names() []string {
+	all := []string{s.name}
+	for _, b := range slices.Backward(s.backups) {
+		if b.Volume != "" && !slices.Contains(all, b.Volume) {
+			all = append(all, b.Volume)
+		}
+	}
+	return all
+}
+
+// matchCopy finds the backup from which a volume was restored. The volume has an imported snapshot of that backup. When
+// the snapshot has expired, the volume's own backups tell.
+func (p *planner) matchCopy(s *series, v *Volume) {
+	for _, snapshot := range v.Snapshots {
+		name, isSalvaged := strings.CutPrefix(snapshot.Name, "damaged:")
+		for _, b := range s.backups {
+			// A salvaged disk differs from its backup, so its snapshot has an identity of its own.
+			isSame := isSalvaged || b.Identity == "" || b.Identity == identityOf(snapshot)
+			if imported.Is(snapshot.ID) && b.Snapshot == name && isSame {
+				s.copied, s.isSalvaged = b, isSalvaged
+				return
+			}
+		}
+	}
+	if own := p.byKey[v.series()]; own != nil && own != s {
+		s.copied = s.originOf(own)
+	}
+}
+
+// originOf returns the series' backup from which the volume of another series was restored, or nil.
+func (s *series) originOf(o *series) *openapi.Backup {
+	origins := map[string]bool{}
+	for _, b := range o.backups {
+		origins[b.Origin] = b.Origin != ""
+	}
+	if i := slices.IndexFunc(s.backups, func(b *openapi.Backup) bool { return origins[b.Identity] }); i >= 0 {
+		return s.backups[i]
+	}
+	return nil
+}
+
+func identityOf(s Snapshot) string { return fmt.Sprintf("%016x", imported.Identity(s.ID)) }
+
+// listOf returns an optional list of a backup.
+func listOf[T any](list *[]T) []T {
+	if list == nil {
+		return nil
+	}
+	return *list
+}

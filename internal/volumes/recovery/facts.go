@@ -1,0 +1,180 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/openapi"
+)
+
+// The names of the snapshots that a change of roles takes begin with these words.
+const (
+	Demoted  = "demoted:"
+	Promoted = "promoted:"
+)
+
+// BeforeRestore begins the name of the snapshot in which a restore in place keeps the former disk.
+const BeforeRestore = "before-restore:"
+
+// SnapshotOfJob names a snapshot that a job takes for itself. The name follows from the job, so that a later owner
+// finds the snapshot, and so does the job's creator.
+func SnapshotOfJob(prefix string, job *openapi.Job) string {
+	return prefix + job.CreatedAt.UTC().Format("20060102T150405Z") + ":" + job.JobID[len(job.JobID)-4:]
+}
+
+// Facts is all that a plan depends on.
+type Facts struct {
+	Now       time.Time
+	ClusterID string
+	Policies  []openapi.Policy
+	Backups   []openapi.Backup // of the target
+	Jobs      []openapi.Job    // the unfinished ones
+	Volumes   []Volume
+}
+
+// Volume is a volume of the cluster.
+type Volume struct {
+	ID, Name, Owner string
+	Groups          []string
+	Protection      openapi.Protection
+	// IsInUse says that the volume has a gateway, and IsUnfinished that an import has changed only a part of it.
+	IsInUse, IsUnfinished bool
+	// WantsNoPolicy says that the volume was given the policy none.
+	WantsNoPolicy bool
+	// IsWritten says that the disk equals none of its imported snapshots. Only the owner of a job can know that.
+	IsWritten bool
+	Snapshots []Snapshot // the oldest first
+}
+
+// VolumeOf converts a volume of the API, without its snapshots.
+func VolumeOf(v *openapi.Volume) Volume {
+	out := Volume{
+		ID: v.VolumeID, Name: v.Name, Owner: v.Log.Owner, Groups: v.Log.Groups,
+		Protection:   *cmp.Or(v.Protection, &openapi.Protection{}),
+		IsInUse:      v.State == openapi.VolumeServed || v.Publication != nil,
+		IsUnfinished: v.UnfinishedImport != nil,
+	}
+	out.WantsNoPolicy = v.Spec.DefaultPolicy != nil && !*v.Spec.DefaultPolicy && len(out.Protection.Policies) == 0
+	return out
+}
+
+func (v *Volume) series() string { return cmp.Or(v.Protection.Series, v.ID) }
+
+// sharesParty reports whether two volumes can be in one group: tenants may use the same names for their groups.
+func (v *Volume) sharesParty(o *Volume) bool { return shareParty(v.Owner, v.Groups, o.Owner, o.Groups) }
+
+func shareParty(owner string, groups []string, otherOwner string, otherGroups []string) bool {
+	return owner == otherOwner || slices.ContainsFunc(groups, func(g string) bool {
+		return slices.Contains(otherGroups, g)
+	})
+}
+
+// Snapshot is a snapshot of a Volume.
+type Snapshot struct {
+	ID   uuid.UUID
+	Name string
+	Time time.Time
+}
+
+// ShowsRole reports whether the snapshot tells that its volume was a standby or a primary then. A user may take
+// snapshots in any role.
+func (s Snapshot) ShowsRole() bool {
+	return imported.Is(s.ID) || isOfSwitch(s.Name) || schedule.IsAutomatic(s.Name)
+}
+
+func isOfSwitch(snapshot string) bool {
+	return strings.HasPrefix(snapshot, Demoted) || strings.HasPrefix(snapshot, Promoted)
+}
+
+// Source reads the facts: from the API, or from an API server's view.
+type Source interface {
+	ClusterID(ctx context.Context) (string, error)
+	Policies(ctx context.Context) ([]openapi.Policy, error)
+	Backups(ctx context.Context, target string) ([]openapi.Backup, error)
+	UnfinishedJobs(ctx context.Context) ([]openapi.Job, error)
+	Volumes(ctx context.Context) ([]openapi.Volume, error)
+	// Snapshots returns none for a volume that is gone.
+	Snapshots(ctx context.Context, volumeID string) ([]openapi.Snapshot, error)
+}
+
+// PlanFrom checks a request, reads the facts, and plans.
+func PlanFrom(ctx context.Context, from Source, r *Request, now time.Time) (*openapi.RecoveryPlan, error) {
+	if err := Check(r); err != nil {
+		return nil, err
+	}
+	f, err := Read(ctx, from, r, now)
+	if err != nil {
+		return nil, err
+	}
+
+	// Snapshots cost a request for each volume, so a first plan finds out which volumes the request concerns.
+	draft, err := Plan(r, f)
+	if err != nil || r.Action == openapi.RecoveryDemote {
+		return draft, err
+	}
+	concerned := map[string]bool{}
+	for i := range draft.Items {
+		if v := &draft.Items[i]; v.Reason != NotChosen {
+			concerned[v.Volume], concerned[v.Series] = true, true
+		}
+	}
+	for i := range f.Backups {
+		if b := &f.Backups[i]; concerned[b.Series] {
+			concerned[b.Volume] = true
+		}
+	}
+	for i := range f.Volumes {
+		if v := &f.Volumes[i]; concerned[v.Name] {
+			if v.Snapshots, err = snapshotsOf(ctx, from, v.ID); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return Plan(r, f)
+}
+
+// Read returns the facts without the snapshots. It takes the jobs before the volumes, so that it misses no restore
+// that ends meanwhile.
+func Read(ctx context.Context, from Source, r *Request, now time.Time) (_ *Facts, err error) {
+	f := &Facts{Now: now}
+	if f.Policies, err = from.Policies(ctx); err != nil {
+		return nil, err
+	}
+	if usesTarget(r) {
+		target, err := newPlanner(r, f).target()
+		if err != nil {
+			return nil, err
+		}
+		if f.Backups, err = from.Backups(ctx, target); err != nil {
+			return nil, err
+		}
+		if f.ClusterID, err = from.ClusterID(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if f.Jobs, err = from.UnfinishedJobs(ctx); err != nil {
+		return nil, err
+	}
+
+	volumes, err := from.Volumes(ctx)
+	for i := range volumes {
+		f.Volumes = append(f.Volumes, VolumeOf(&volumes[i]))
+	}
+	return f, err
+}
+
+func snapshotsOf(ctx context.Context, from Source, volumeID string) (all []Snapshot, _ error) {
+	listed, err := from.Snapshots(ctx, volumeID)
+	for _, s := range listed {
+		id, _ := uuid.Parse(s.SnapshotID) // the server has checked it
+		all = append(all, Snapshot{id, s.Name, s.CreatedAt})
+	}
+	return all, err
+}

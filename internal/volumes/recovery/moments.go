@@ -1,0 +1,232 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/internal/words"
+)
+
+// The disks of a guest fit together only at a moment of which all have a point. They make their backups at their own
+// speeds, so the newest point of one disk need not be such a moment. And the guest's disks change, so each point has
+// its own list of members.
+//
+// chooseMoments goes through the points of all series, the newest first. A point is complete if each member has a point
+// of the same snapshot, and so on for the members of those points. The first complete point gives all these series
+// their moment. A member is not waited for in these cases:
+//
+//   - It has got a later moment. Then this series has left the group, and the group's later points don't list it.
+//     So a deleted disk gets its last point, and the other disks get their newest moment.
+//   - It has no point at all, or is ignored. No older moment would have it either. It gets its own verdict.
+//   - No policy takes it with this series, and it has not merely fallen behind a snapshot that both have. Users back
+//     such disks up one after the other, while the guest is stopped.
+
+func (p *planner) chooseMoments() {
+	var queue []*point
+	for _, s := range p.all {
+		queue = append(queue, s.points...)
+	}
+	slices.SortStableFunc(queue, func(a, b *point) int {
+		return cmp.Or(b.rank.Compare(a.rank), cmp.Compare(b.index-len(b.of.points), a.index-len(a.of.points)))
+	})
+	for _, at := range queue {
+		if at.of.moment == nil {
+			join(p.momentOf(at))
+		}
+	}
+}
+
+// momentOf returns the points of a complete moment, or nil.
+func (p *planner) momentOf(first *point) []*point {
+	found := []*point{first}
+	if p.Apart || first.of.isIgnored {
+		return found
+	}
+	for i := 0; i < len(found); i++ {
+		at := found[i]
+		for _, key := range at.members {
+			o := p.byKey[key]
+			isFound := slices.ContainsFunc(found, func(f *point) bool { return f.of == o })
+			if o == nil || isFound || o.isIgnored || len(o.points) == 0 {
+				continue
+			}
+
+			switch theirs := o.counterpart(at); {
+			case o.moment != nil && o.moment != theirs:
+				if at.isGuessed() && !o.newest().rank.After(at.of.newest().rank) {
+					return nil
+				}
+			case theirs != nil:
+				found = append(found, theirs)
+			case slices.Contains(at.partners, key), o.isBehind(at):
+				return nil
+			}
+		}
+	}
+	if len(found) == 1 && first.isGuessed() {
+		return nil
+	}
+	return found
+}
+
+// isGuessed reports whether the point is an older one of a standby, which knows only the members of its newest. Such a
+// point must meet them: it may be from before they joined, and then nothing is gained by going back to it.
+func (p *point) isGuessed() bool { return p.backup == nil && p != p.of.newest() }
+
+// isBehind reports whether the series ends with an earlier snapshot of another volume.
+func (s *series) isBehind(theirs *point) bool {
+	shared := theirs.of.counterpart(s.newest())
+	return shared != nil && shared.index < theirs.index
+}
+
+// join gives series their moment, and makes them one group, with those that have that moment already.
+func join(moment []*point) {
+	g := &group{}
+	for _, at := range moment {
+		at.of.moment = at
+		g.add(at.of)
+	}
+}
+
+// add adds a series with its former group.
+func (g *group) add(s *series) {
+	if s.group == g {
+		return
+	}
+	for _, o := range append(s.mates(), s) {
+		g.members, o.group = append(g.members, o), g
+	}
+	slices.SortFunc(g.members, func(a, b *series) int { return cmp.Compare(a.key, b.key) })
+}
+
+// membersOf returns the series that belong to the group of a series at its moment.
+func (p *planner) membersOf(s *series) (members []*series) {
+	for _, key := range s.current().members {
+		if o := p.byKey[key]; o != nil && o != s && !o.isIgnored {
+			members = append(members, o)
+		}
+	}
+	return members
+}
+
+// hasLeft reports whether a member of the series' moment has gone on without the series.
+func (p *planner) hasLeft(s, member *series) bool {
+	return s.moment != nil && member.moment != nil && member.group != s.group &&
+		!member.moment.rank.Before(s.moment.rank) && !slices.Contains(p.membersOf(member), s)
+}
+
+const apartRemedy = "to accept disks of different moments, add --apart; or leave a volume out with --except"
+
+// refuseMoments fails the open series whose moments need the user's consent. A refusal is for the whole group.
+func (p *planner) refuseMoments() {
+	for _, s := range p.open() {
+		switch {
+		case !s.isOpen():
+		case s.moment == nil:
+			s.fail(noCommonMoment, "it has no snapshot in common with the rest of its group (%s): %s",
+				words.List(namesOf(p.membersOf(s))), apartRemedy)
+		case !s.isContinued:
+			p.refuseLargeStep(s)
+		}
+	}
+	for _, s := range p.open() {
+		p.refuseLargeGap(s)
+	}
+}
+
+func (p *planner) limitOf(s *series) time.Duration {
+	limit := s.usualLag(s.moment)
+	for _, o := range s.mates() {
+		limit = max(limit, o.usualLag(s.moment))
+	}
+	return cmp.Or(seconds(p.MaxStepBackSeconds), limit, usualLimit)
+}
+
+func (p *planner) refuseLargeStep(s *series) {
+	if s.stepBack() <= p.limitOf(s) {
+		return
+	}
+	var step time.Duration
+	behind := where(s.group.members, func(o *series) bool { return o.stepBack() == 0 })
+	for _, o := range s.group.members {
+		step = max(step, o.stepBack())
+	}
+	why := fmt.Sprintf("the newest moment of its whole group is %s, so %s would lose %s of writes",
+		words.Time(s.moment.time), s.name, roundedUp(s.stepBack()))
+	if len(behind) > 0 {
+		why += " for the sake of " + words.List(namesOf(behind))
+	}
+	for _, o := range where(s.group.members, (*series).isOpen) {
+		o.fail(largeStep, "%s: to accept that, add --max-step-back %s; %s", why, roundedUp(step), apartRemedy)
+	}
+}
+
+// refuseLargeGap is for the members that no policy takes together, and that have no snapshot in common.
+func (p *planner) refuseLargeGap(s *series) {
+	if p.Apart || s.moment == nil {
+		return
+	}
+	for _, o := range p.membersOf(s) {
+		if o.moment == nil || o.group == s.group || p.hasLeft(s, o) {
+			continue
+		}
+		gap := s.moment.time.Sub(o.moment.time).Abs()
+		if gap <= max(usualLimit, seconds(p.MaxStepBackSeconds)) {
+			continue
+		}
+		for _, one := range where(slices.Concat(s.group.members, o.group.members), (*series).isOpen) {
+			one.fail(noCommonMoment, "%s and %s of its group have no snapshot in common, and would be %s apart: %s",
+				s.name, o.name, roundedUp(gap), apartRemedy)
+		}
+	}
+}
+
+// roundedUp formats a duration as a flag takes it.
+func roundedUp(d time.Duration) string {
+	for _, u := range []struct {
+		size time.Duration
+		name string
+	}{{24 * time.Hour, "d"}, {time.Hour, "h"}, {time.Minute, "m"}} {
+		if d > 2*u.size {
+			return fmt.Sprint(int64((d+u.size-1)/u.size), u.name)
+		}
+	}
+	return fmt.Sprint(int64((d+time.Second-1)/time.Second), "s")
+}
+
+// planMoments plans all open series, and warns of each member that will not fit a series' disk.
+func (p *planner) planMoments(what string) {
+	open := p.open()
+	for _, s := range open {
+		gone := where(p.membersOf(s), func(o *series) bool { return p.hasLeft(s, o) && !p.Apart })
+		switch at := words.Time(s.moment.time); {
+		case s.isContinued:
+			s.plan(continues, "it gets the %s of %s, with which the restore of its group has begun", what, at)
+		case s.moment != s.newest():
+			s.plan(GroupMoment, "it gets the %s of %s, the newest that its whole group has; its own newest is of %s",
+				what, at, words.Time(s.newest().time))
+		case len(gone) > 0:
+			s.plan(leftGroup, "it gets its last %s, of %s", what, at)
+			s.warn("it has left the group of %s since, or was deleted", words.List(namesOf(gone)))
+		default:
+			s.plan(newest, "it gets its newest %s, of %s", what, at)
+		}
+	}
+
+	for _, s := range open {
+		unfit := where(p.membersOf(s), func(o *series) bool {
+			return (p.Apart || !p.hasLeft(s, o)) && !o.getsMomentOf(s)
+		})
+		if len(unfit) > 0 {
+			s.warn("its disk may not fit that of %s, which does not get the same moment", words.List(namesOf(unfit)))
+		}
+	}
+}
+
+// getsMomentOf reports whether the series is planned for the same moment as another one, or was restored from it.
+func (s *series) getsMomentOf(o *series) bool {
+	theirs := s.counterpart(o.moment)
+	return theirs != nil && ((s.isPlanned() && s.moment == theirs) || (s.copied != nil && s.copied == theirs.backup))
+}

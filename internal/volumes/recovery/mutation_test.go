@@ -1,0 +1,39 @@
+package recovery
+
+import (
+	"testing"
+
+	"github.com/gravenio/graven/internal/test/mutate"
+)
+
+func mutations() []mutate.Mutation {
+	one := func(rule, file, old, weakened string) mutate.Mutation {
+		patch := mutate.Patch{File: "internal/volumes/recovery/" + file, Old: old, New: weakened}
+		return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{patch}}
+	}
+	never := func(rule, file, condition string) mutate.Mutation {
+		return one(rule, file, condition, "(false && "+condition+")")
+	}
+	return []mutate.Mutation{
+		one("a deleted disk holds no standby back", "roles.go", "return ours.Members == nil ||", "return true ||"),
+		never("a group waits for its slowest disk", "moments.go", "slices.Contains(at.partners, key)"),
+		never("a former disk pulls no group back", "moments.go", "o.moment != nil && o.moment != theirs"),
+		one("a large step back needs consent", "moments.go", "s.stepBack() <= p.limitOf(s)", "true"),
+		one("a volume without so old a backup fails", "restore.go", "s.fail(tooYoung", "s.skip(tooYoung"),
+		one("a volume without any backup fails", "restore.go", "!p.InPlace || !isLocal", "true || !isLocal"),
+		never("a guest is replaced whole", "restore.go", "slices.Contains(members, o)"),
+		one("today's guest is replaced whole", "restore.go", " || p.areTogetherToday(s, o)", ""),
+		one("a restore continues with its moment", "restore.go", "\t\tp.continueGroups()\n", ""),
+		one("the existing volume's series wins", "names.go", "return own[:1]", "return all[len(all)-1:]"),
+		one("two clusters are told apart", "names.go", " && areOfOneLine(all, s, o)", ""),
+		one("no disk joins another cluster's guest", "names.go", "\t\tp.keepGuestsApart()\n", ""),
+	}
+}
+
+// TestMutation takes each rule out, and expects the random histories to notice.
+func TestMutation(t *testing.T) {
+	for _, m := range mutations() {
+		mutate.Fit(t, "../../..", m)
+	}
+	mutate.Worlds{Test: "TestSim", Most: 5000}.Notice(t, "../../..", mutations())
+}

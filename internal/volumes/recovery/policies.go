@@ -1,0 +1,71 @@
+package recovery
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/openapi"
+)
+
+// policy returns the cluster's policy of a name, or nil.
+func (p *planner) policy(name string) *openapi.Policy {
+	if i := slices.IndexFunc(p.Policies, func(o openapi.Policy) bool { return o.Name == name }); i >= 0 {
+		return &p.Policies[i]
+	}
+	return nil
+}
+
+// target returns the name of the target that a restore or a new standby reads.
+func (p *planner) target() (string, error) {
+	switch policy := p.policy(p.Policy); {
+	case p.Action != openapi.RecoveryFollow:
+		return p.Target, nil
+	case policy == nil:
+		return "", &RequestError{"policy", "names no policy: create it as at the other site"}
+	case policy.Backup == "":
+		return "", &RequestError{"policy", "has no target: give it the target of the other site's backups"}
+	default:
+		return policy.Backup, nil
+	}
+}
+
+// planPolicies finds the policies that the new volumes inherit and the cluster lacks, with their newest settings.
+func (p *planner) planPolicies(target string) {
+	// A default would also reach the volumes of a cluster that only takes some guests in.
+	keepsDefault := schedule.Choice(p.Of) == schedule.AllVolumes && !p.makesStandbys() &&
+		!slices.ContainsFunc(p.Policies, func(o openapi.Policy) bool { return o.Default })
+	fresh := where(p.all, func(s *series) bool { return s.isPlanned() && !s.verdict.InPlace && s.verdict.JobID == "" })
+	slices.SortStableFunc(fresh, func(a, b *series) int { return a.lastTime().Compare(b.lastTime()) })
+
+	lacking := map[string]openapi.Policy{}
+	for _, s := range fresh {
+		for _, policy := range s.policies {
+			if p.policy(policy.Name) == nil {
+				policy.Follow, policy.Default = "", policy.Default && keepsDefault
+				lacking[policy.Name] = policy
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(lacking)) {
+		p.created = append(p.created, lacking[name])
+	}
+	if p.Action != openapi.RecoveryFollow {
+		return
+	}
+
+	// A standby follows the target of each of its policies. So it gets those with another target only at its promotion.
+	for _, s := range fresh {
+		s.verdict.Policies = []string{p.Policy}
+		for _, name := range s.spec.Policies {
+			policy, exists := lacking[name]
+			if own := p.policy(name); own != nil {
+				policy, exists = *own, true
+			}
+			suits := exists && name != p.Policy && (policy.Backup == "" || policy.Backup == target)
+			if suits && len(s.verdict.Policies) < schedule.MaxOfVolume {
+				s.verdict.Policies = append(s.verdict.Policies, name)
+			}
+		}
+	}
+}

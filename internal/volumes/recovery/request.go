@@ -1,0 +1,87 @@
+package recovery
+
+import (
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/openapi"
+)
+
+// Request says what to plan.
+type Request = openapi.PlanRecoveryParams
+
+// ThisCluster may stand for the cluster's own ID in Request.OfCluster.
+const ThisCluster = "this"
+
+// RequestError names a member of a request, and the rule that it breaks.
+type RequestError struct{ Member, Rule string }
+
+func (e *RequestError) Error() string { return e.Member + " " + e.Rule }
+
+// Check refuses a request that is incomplete, or has a member that its action would ignore.
+func Check(r *Request) error {
+	restores, follows := r.Action == openapi.RecoveryRestore, r.Action == openapi.RecoveryFollow
+	promotes, isNamed := r.Action == openapi.RecoveryPromote, len(r.Volumes) > 0
+	choosesMoments := restores || (promotes && r.Force)
+	const onlyRestores, onlyMoments = "is only for a restore", "is only for a restore or a forced promotion"
+
+	for _, c := range []struct {
+		isBroken     bool
+		member, rule string
+	}{
+		{!r.Action.Valid(), "action", "must be restore, follow, promote or demote"},
+		{isNamed && (usesTarget(r) || r.Of != ""), "volumes", "is only for a promotion or a demotion without of"},
+		{!isNamed && !schedule.Choice(r.Of).IsValid(), "of", "must be all, group:NAME or owner:NAME"},
+		{restores != (r.Target != ""), "target", "is required for a restore, and for no other action"},
+		{restores && !schedule.IsName(r.Target), "target", schedule.NameRule},
+		{follows != (r.Policy != ""), "policy", "is required for the action follow, and for no other action"},
+		{!restores && r.OfCluster != "", "of_cluster", onlyRestores},
+		{!restores && !r.At.IsZero(), "at", onlyRestores},
+		{!restores && r.NewerThanSeconds != 0, "newer_than_seconds", onlyRestores},
+		{!restores && r.InPlace, "in_place", onlyRestores},
+		{!restores && r.Standby, "standby", onlyRestores},
+		{!restores && r.SkipDamage, "skip_damage", onlyRestores},
+		{!promotes && r.Force, "force", "is only for a promotion"},
+		{!choosesMoments && r.Apart, "apart", onlyMoments},
+		{!choosesMoments && r.MaxStepBackSeconds != 0, "max_step_back_seconds", onlyMoments},
+		{follows && len(r.Except) > 0, "except", "is not for the action follow, which the cluster continues"},
+		{r.InPlace && r.Standby, "standby", "excludes in_place"},
+		{r.InPlace && r.At.IsZero(), "at", "is required with in_place, so that a repetition takes the same backups"},
+		{r.NewerThanSeconds < 0, "newer_than_seconds", "must not be negative"},
+		{r.MaxStepBackSeconds < 0, "max_step_back_seconds", "must not be negative"},
+	} {
+		if c.isBroken {
+			return &RequestError{c.member, c.rule}
+		}
+	}
+	return nil
+}
+
+// Plan returns the verdicts for a request that has passed [Check]. The error is a RequestError for a name or an ID
+// that means nothing.
+func Plan(r *Request, f *Facts) (*openapi.RecoveryPlan, error) {
+	p := newPlanner(r, f)
+	plan := p.planRoles
+	if usesTarget(r) {
+		plan = p.planRestore
+	}
+	if err := plan(); err != nil {
+		return nil, err
+	}
+
+	// A mistyped exception would let a restore replace the disk that it should have spared.
+	for _, name := range r.Except {
+		isKnown := slices.ContainsFunc(p.all, func(s *series) bool { return s.isCalled(name) })
+		if !isKnown && p.byName[name] == nil {
+			return nil, &RequestError{"except", "names no volume or series: " + name}
+		}
+	}
+	return p.result(), nil
+}
+
+func usesTarget(r *Request) bool {
+	return r.Action == openapi.RecoveryRestore || r.Action == openapi.RecoveryFollow
+}
+
+func seconds(n int64) time.Duration { return time.Duration(n) * time.Second }

@@ -1,0 +1,330 @@
+package recovery
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+)
+
+// planRestore plans a restore, or new standbys. The moments come first, and from all series, so that they are the same
+// whichever volumes a run chooses, and whatever an earlier run has restored.
+func (p *planner) planRestore() error {
+	target, err := p.target()
+	if err != nil {
+		return err
+	}
+	if err := p.readTarget(); err != nil {
+		return err
+	}
+	for _, s := range p.all {
+		s.isIgnored = s.isIgnored || slices.ContainsFunc(p.Except, s.isCalled)
+	}
+	p.chooseMoments()
+
+	for _, s := range p.open() {
+		p.skipUnwanted(s, p.isChosen(s))
+	}
+	p.skipOld()
+	p.resolveNames()
+	p.addMissing(target)
+	for _, s := range p.open() {
+		p.meetCluster(s)
+	}
+	for _, s := range p.open() {
+		p.refuseBackups(s)
+	}
+
+	if p.makesStandbys() {
+		// A standby goes on to the newest backup by itself, so any moment will do for a start.
+		for _, s := range p.open() {
+			s.moment = cmp.Or(s.moment, s.newest())
+		}
+	} else {
+		p.continueGroups()
+		p.refuseMoments()
+	}
+	if p.InPlace {
+		p.spareGuests()
+	}
+	p.planMoments("backup")
+	p.planPolicies(target)
+	return nil
+}
+
+func (p *planner) makesStandbys() bool { return p.Standby || p.Action == openapi.RecoveryFollow }
+
+// isChosen takes the group at the series' moment, and today's group: the user may mean either. A series of which
+// nothing is known could be any volume.
+func (p *planner) isChosen(s *series) bool {
+	groups := []string{s.spec.Together}
+	if at := s.current(); at.backup != nil {
+		groups = append(groups, at.backup.Together)
+	}
+	if v := s.volume; v != nil && p.chooses(v.Protection.Together, v.Owner, v.Groups) {
+		return true
+	}
+	return s.name == "" || slices.ContainsFunc(groups, func(together string) bool {
+		return p.chooses(together, s.spec.Owner, s.spec.Groups)
+	})
+}
+
+// skipOld takes out the volumes that seem to be deleted. A volume whose group still lists it is only late.
+func (p *planner) skipOld() {
+	age := seconds(p.NewerThanSeconds)
+	if policy := p.policy(p.Policy); policy != nil && age == 0 {
+		age = 2 * patienceOf(policy.EverySeconds)
+	}
+	if age == 0 {
+		return
+	}
+	after := cmp.Or(p.At, p.Now).Add(-age)
+
+	isRecent := map[*series]bool{}
+	for _, s := range p.all {
+		last := s.lastTime()
+		if last.IsZero() || last.After(after) {
+			isRecent[s] = true
+		}
+		if last.After(after) && s.newest() != nil {
+			for _, key := range s.newest().partners {
+				isRecent[p.byKey[key]] = true
+			}
+		}
+	}
+	for _, s := range p.open() {
+		if !isRecent[s] {
+			s.skip(tooOld, "its newest backup is of %s", words.Time(s.lastTime()))
+		}
+	}
+}
+
+// lastTime returns the time of the newest permitted backup, or zero.
+func (s *series) lastTime() time.Time {
+	if s.unreadable != nil {
+		return s.unreadable.TakenAt
+	}
+	return cmp.Or(s.newest(), &point{}).time
+}
+
+// addMissing gives a verdict to the volumes that are asked for, and of which the target has nothing: the partners of
+// a moment, and the cluster's volumes in a restore in place.
+func (p *planner) addMissing(target string) {
+	taken, local := map[string]bool{}, map[string]*Volume{}
+	for _, s := range where(p.all, func(s *series) bool { return !s.isSkipped() || s.volume != nil }) {
+		taken[s.name] = true
+	}
+	for i := range p.Facts.Volumes {
+		local[p.Facts.Volumes[i].series()] = &p.Facts.Volumes[i]
+	}
+	add := func(id string, isChosen bool) *series {
+		s := p.add(id, &series{id: id, volume: local[id]})
+		if s.volume != nil {
+			s.name = s.volume.Name
+		}
+		p.skipUnwanted(s, isChosen)
+		return s
+	}
+
+	for _, s := range where(p.all, func(s *series) bool { return !s.isSkipped() }) {
+		isWanted := !p.Apart && p.Action == openapi.RecoveryRestore && (p.InPlace || s.volume == nil)
+		for _, id := range s.current().partners {
+			if p.byKey[id] != nil || (!isWanted && !slices.Contains(p.Except, id)) {
+				continue
+			}
+			if o := add(id, p.InPlace || local[id] == nil); o.isOpen() {
+				o.fail(noBackup, "it belongs to the group of %s, but target %s has no backup of it that you may use: "+
+					"to do without it, add --except %s", s.name, target, cmp.Or(o.name, id))
+			}
+		}
+	}
+
+	isLocal := p.OfCluster == "" || p.OfCluster == ThisCluster || strings.HasPrefix(p.ClusterID, p.OfCluster)
+	for i := range p.Facts.Volumes {
+		v := &p.Facts.Volumes[i]
+		if !p.InPlace || !isLocal || taken[v.Name] || p.byKey[v.series()] != nil {
+			continue
+		}
+		switch s := add(v.series(), p.chooses(v.Protection.Together, v.Owner, v.Groups)); {
+		case !s.isOpen():
+		case !p.needsBackup(s, target):
+			s.skip(noBackup, "nothing backs it up to target %s, so it keeps its present disk", target)
+		default:
+			s.fail(noBackup, "target %s has no backup of it: to keep its present disk, add --except %s", target, v.Name)
+		}
+	}
+}
+
+// needsBackup reports whether the user can expect that a restore in place includes a volume without a backup: its
+// policy should have made one, or the rest of its guest is restored.
+func (p *planner) needsBackup(s *series, target string) bool {
+	writes := slices.ContainsFunc(s.volume.Protection.Policies, func(name string) bool {
+		return cmp.Or(p.policy(name), &openapi.Policy{}).Backup == target
+	})
+	return writes || (!s.volume.WantsNoPolicy && slices.ContainsFunc(p.all, func(o *series) bool {
+		return len(o.backups) > 0 && o.isOpen() && p.areTogetherToday(s, o)
+	}))
+}
+
+// meetCluster decides about a series whose name a volume or a job has.
+func (p *planner) meetCluster(s *series) {
+	job := p.restoreOf(s)
+	v := p.byName[s.name]
+	isOwn := v != nil && (v == s.volume || s.copied != nil)
+	switch {
+	case job != nil:
+		p.joinJob(s, job)
+	case v == nil:
+	case !isOwn && p.Action == openapi.RecoveryFollow && p.byName[SpareName(s.name, s.id)] == nil:
+		s.name = s.spareName()
+	case v.IsUnfinished && v != s.volume:
+		s.fail(unfinished, "a volume with an unfinished import has its name: remove that with `graven volume rm`")
+	case !isOwn:
+		s.fail(nameTaken, "another volume has its name: rename that volume")
+	case !p.InPlace:
+		s.exists()
+	case v.Protection.Standby:
+		s.fail(isStandby, "it is a standby: restore its primary, or promote it first")
+	case v.IsInUse:
+		s.fail(inUse, "it is in use: stop its guest and its gateway")
+	default:
+		s.verdict.InPlace = true
+	}
+}
+
+func (s *series) exists() {
+	if s.copied != nil {
+		s.moment = s.pointOf(s.copied)
+	}
+	if s.isSalvaged {
+		s.decide(openapi.VerdictDamaged, present, "an earlier restore has skipped damage")
+		return
+	}
+	s.decide(openapi.VerdictExists, present, "the cluster has it, and it stays as it is")
+}
+
+// pointOf also makes a point for a backup that the request does not permit.
+func (s *series) pointOf(b *openapi.Backup) *point {
+	if i := slices.IndexFunc(s.points, func(p *point) bool { return p.backup == b }); i >= 0 {
+		return s.points[i]
+	}
+	return &point{of: s, snapshot: b.Snapshot, cluster: b.ClusterID, time: b.TakenAt, backup: b}
+}
+
+// restoreOf returns the unfinished job that restores to the series' name, or that makes its standby.
+func (p *planner) restoreOf(s *series) *openapi.Job {
+	var named *openapi.Job
+	for i := range p.Jobs {
+		job := &p.Jobs[i]
+		id, _, _ := strings.Cut(job.Request.Backup, "@")
+		switch {
+		case id == s.id && job.Request.Standby && p.Action == openapi.RecoveryFollow,
+			id == s.id && s.volume == nil && slices.Contains(s.names(), job.Volume):
+			return job
+		case id != "" && job.Volume == s.name:
+			named = job
+		}
+	}
+	return named
+}
+
+// joinJob has a run wait for the job of an earlier run. A restore in place names its moment, so that job must have it.
+func (p *planner) joinJob(s *series, job *openapi.Job) {
+	i := slices.IndexFunc(s.points, func(at *point) bool { return job.Request.Backup == s.id+"@"+at.backup.BackupID })
+	if i < 0 || job.Request.Standby != p.makesStandbys() || (p.InPlace && s.points[i] != s.moment) {
+		s.fail(inUse, "job %s restores another backup to it: wait for that job, or cancel it", job.JobID)
+		return
+	}
+	s.isContinued = s.moment != s.points[i]
+	s.name, s.moment = job.Volume, s.points[i]
+	s.verdict.JobID, s.verdict.InPlace = job.JobID, job.Kind == openapi.JobRestoreInPlace
+}
+
+// refuseBackups fails a series without a backup that the request can use. No restore falls back to an older backup
+// because of damage.
+func (p *planner) refuseBackups(s *series) {
+	switch {
+	case s.verdict.JobID != "":
+	case s.unreadable != nil && len(s.points) == 0:
+		s.fail(damagedBackup, "all its manifests are damaged")
+	case s.unreadable != nil:
+		s.fail(damagedBackup, "the manifest of its newest backup is damaged: for the backup before it, add --at %s",
+			s.newest().time.UTC().Format(time.RFC3339))
+	case len(s.points) == 0:
+		s.fail(tooYoung, "it has no backup that old, and its oldest is of %s: choose a later time, or leave it out "+
+			"with --except %s", words.Time(s.backups[0].TakenAt), cmp.Or(s.name, s.id))
+	case !p.InPlace || s.moment == nil:
+	case s.moment.backup.Damaged && !p.SkipDamage && !p.hasSnapshot(s):
+		s.fail(damagedBackup, "its backup of %s is damaged: choose another time, or add --skip-damage",
+			words.Time(s.moment.time))
+	case p.At.Sub(s.moment.time) > cmp.Or(s.usualLag(s.moment), usualLimit):
+		s.warn("its backup is %s older than the chosen time", roundedUp(p.At.Sub(s.moment.time)))
+	}
+}
+
+// hasSnapshot reports whether a restore in place can roll the volume back, and so reads no backup.
+func (p *planner) hasSnapshot(s *series) bool {
+	b, v := s.moment.backup, cmp.Or(p.byName[s.name], &Volume{})
+	return slices.ContainsFunc(v.Snapshots, func(snapshot Snapshot) bool {
+		return b.Identity == identityOf(snapshot) || (b.Identity == "" && b.Snapshot == snapshot.Name)
+	})
+}
+
+// continueGroups gives the rest of a group the moment with which its restore has begun, although the target may have a
+// newer one by now. Only the series of one group count: a disk that has left it was restored from its own last backup.
+func (p *planner) continueGroups() {
+	if p.InPlace {
+		return
+	}
+	for _, s := range p.open() {
+		if s.verdict.JobID != "" {
+			continue
+		}
+		var moment *point
+		for _, o := range where(s.mates(), func(o *series) bool { return o.copied != nil || o.verdict.JobID != "" }) {
+			theirs := o.moment
+			if o.copied != nil {
+				theirs = o.pointOf(o.copied)
+			}
+			ours := s.counterpart(theirs)
+			if ours == nil || (moment != nil && moment != ours) {
+				s.fail(otherMoment, "%s of its group has got the backup of %s, and it can't get that moment: remove "+
+					"%[1]s and repeat the command, or add --apart", o.name, words.Time(theirs.time))
+				break
+			}
+			moment = ours
+		}
+		if moment != nil && s.isOpen() {
+			s.isContinued, s.moment = s.moment != moment, moment
+		}
+	}
+}
+
+// spareGuests leaves all disks of a guest alone if one of them can't be restored. That is a member at the moment, or a
+// volume that is in the group today. A disk that was deleted before the moment is neither.
+func (p *planner) spareGuests() {
+	for blocking := where(p.all, (*series).hasFailed); len(blocking) > 0; {
+		var spared []*series
+		for _, s := range where(p.open(), func(s *series) bool { return s.verdict.JobID == "" }) {
+			members := slices.Concat(p.membersOf(s), s.mates())
+			i := slices.IndexFunc(blocking, func(o *series) bool {
+				return slices.Contains(members, o) || p.areTogetherToday(s, o)
+			})
+			if i >= 0 {
+				s.fail(groupBlocked, "it was left alone, because %s of its group can't be restored",
+					cmp.Or(blocking[i].name, blocking[i].id))
+				spared = append(spared, s)
+			}
+		}
+		blocking = spared
+	}
+}
+
+func (p *planner) areTogetherToday(s, o *series) bool {
+	v, theirs := p.byName[s.name], p.byName[o.name]
+	return v != nil && theirs != nil && v.Protection.Together != "" &&
+		v.Protection.Together == theirs.Protection.Together && v.sharesParty(theirs)
+}

@@ -1,0 +1,253 @@
+package recovery
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/openapi"
+)
+
+// A promotion by force can't read the target. Its points are the standbys' imported snapshots, and each standby has
+// recorded the members of the backup that it has followed last.
+
+// planRoles plans a promotion or a demotion. Its keys are the IDs of volumes, because a series can have several
+// standbys in one cluster.
+func (p *planner) planRoles() error {
+	for i := range p.Facts.Volumes {
+		v := &p.Facts.Volumes[i]
+		s := p.add(v.ID, &series{id: v.series(), name: v.Name, volume: v})
+		for _, name := range v.Protection.Policies {
+			if policy := p.policy(name); policy != nil {
+				s.policies = append(s.policies, *policy)
+			}
+		}
+		p.skipUnwanted(s, p.isChosenForRole(s))
+		if s.isOpen() {
+			p.checkRole(s)
+		}
+	}
+	for _, name := range p.Request.Volumes {
+		if !slices.ContainsFunc(p.all, func(s *series) bool { return s.volume.Name == name || s.volume.ID == name }) {
+			return &RequestError{"volumes", "names no volume: " + name}
+		}
+	}
+	if p.Action == openapi.RecoveryDemote {
+		for _, s := range p.open() {
+			s.plan(switches, "it becomes a standby, and writes its final backup")
+		}
+		return nil
+	}
+
+	standbys := p.open()
+	p.readStandbys(standbys)
+	p.addMissingStandbys(standbys)
+	guests := p.guestsOf(standbys)
+	if p.Force {
+		p.planForce(guests)
+	}
+	for _, guest := range guests {
+		g := &group{} // also gets a former disk that returns to the same moment
+		for _, s := range where(guest, func(s *series) bool { return !s.hasFailed() }) {
+			if g.add(s); s.isOpen() {
+				s.plan(switches, "it imports the other site's final backup, and becomes the primary")
+			}
+			if name, ok := strings.CutSuffix(s.name, SpareName("", s.id)); ok {
+				s.warn("the other site calls it %s, which name was taken here", name)
+			}
+		}
+	}
+	return nil
+}
+
+func (p *planner) isChosenForRole(s *series) bool {
+	v := s.volume
+	if len(p.Request.Volumes) > 0 {
+		return slices.Contains(p.Request.Volumes, v.Name) || slices.Contains(p.Request.Volumes, v.ID)
+	}
+	primary := v.Protection.Primary
+	return p.chooses(v.Protection.Together, v.Owner, v.Groups) ||
+		(v.Protection.Standby && primary != nil && p.chooses(primary.Together, v.Owner, v.Groups))
+}
+
+// checkRole takes out a volume that can't change its role, or need not. A demotion also repeats that of a standby,
+// which may lack its final backup.
+func (p *planner) checkRole(s *series) {
+	has, promotes := &s.volume.Protection, p.Action == openapi.RecoveryPromote
+	isRestored := slices.ContainsFunc(p.Jobs, func(job openapi.Job) bool {
+		return job.Kind == openapi.JobRestore && job.Request.Standby && job.Volume == s.name
+	})
+	wantsBackups := slices.ContainsFunc(s.policies, func(o openapi.Policy) bool { return o.Backup != "" })
+	switch hasBackup := len(has.Backups) > 0 || len(p.Request.Volumes) > 0; {
+	case has.Standby:
+	case promotes && isRestored:
+		s.fail(unfinished, "its first backup is still being imported: repeat the command when that job has ended")
+	case promotes && hasBackup:
+		s.decide(openapi.VerdictExists, present, "it is a primary already")
+	case hasBackup:
+	case !promotes && wantsBackups:
+		s.fail(noBackup, "it has no backup yet, so the other site lacks it: wait for its policy, or add --except %s",
+			s.name)
+	default:
+		s.skip(noBackup, "it has no backup, and so no second site")
+	}
+}
+
+// primaryOf returns what the standby has recorded of its newest snapshot, or nil. An older agent records nothing, and
+// a restored etcd has the record of an earlier snapshot.
+func (s *series) primaryOf() *openapi.FollowedPrimary {
+	primary := s.volume.Protection.Primary
+	if primary == nil || s.newest() == nil || s.newest().snapshot != primary.Snapshot {
+		return nil
+	}
+	return primary
+}
+
+// readStandbys gives the standbys their points. All points of a standby have the members of its newest.
+func (p *planner) readStandbys(standbys []*series) {
+	for _, s := range standbys {
+		for _, snapshot := range s.volume.Snapshots {
+			if imported.Is(snapshot.ID) {
+				s.addPoint(s.importedPoint(snapshot))
+			}
+		}
+	}
+
+	bySeries, byGroup := map[string][]*series{}, map[string][]*series{}
+	for _, s := range p.all {
+		bySeries[s.id] = append(bySeries[s.id], s)
+		if together := s.volume.Protection.Together; together != "" {
+			byGroup[together] = append(byGroup[together], s)
+		}
+	}
+	for _, s := range standbys {
+		candidates := byGroup[s.volume.Protection.Together]
+		for _, id := range listOf(cmp.Or(s.primaryOf(), &openapi.FollowedPrimary{}).Members) {
+			candidates = slices.Concat(candidates, bySeries[id])
+		}
+		if len(p.Request.Volumes) > 0 {
+			candidates = standbys
+		}
+		var members []string
+		for _, o := range where(candidates, func(o *series) bool { return p.isMember(s, o) }) {
+			members = append(members, o.volume.ID)
+		}
+		slices.Sort(members)
+		members = slices.Compact(members)
+		for _, at := range s.points {
+			at.members, at.partners = members, members
+		}
+	}
+}
+
+// importedPoint prefers the time at which the original was taken to that of the import.
+func (s *series) importedPoint(snapshot Snapshot) *point {
+	at := &point{snapshot: snapshot.Name, time: snapshot.Time, isSwitch: isOfSwitch(snapshot.Name)}
+	if policy, taken := schedule.ParseSnapshot(snapshot.Name); policy != "" {
+		at.time = taken
+	}
+	for _, b := range s.volume.Protection.Backups {
+		if b.SnapshotID == snapshot.ID.String() && b.TakenAt != nil {
+			at.time = *b.TakenAt
+		}
+	}
+	return at
+}
+
+// isMember decides about a volume that the standby's record lists, that is in its group here, or that the user has
+// named with it. What the primaries have said counts. But a user can take volumes together that have no group.
+func (p *planner) isMember(s, o *series) bool {
+	isNamed := len(p.Request.Volumes) > 0
+	ours, theirs := s.primaryOf(), cmp.Or(o.volume.Protection.Primary, &openapi.FollowedPrimary{})
+	switch {
+	case s == o, !isNamed && !s.volume.sharesParty(o.volume):
+		return false
+	case ours == nil:
+		return true
+	case ours.Together == "" && theirs.Together == "":
+		return isNamed || !schedule.IsAutomatic(ours.Snapshot)
+	}
+	return ours.Members == nil || slices.Contains(*ours.Members, o.id)
+}
+
+// addMissingStandbys fails the disks that a guest had at the other site, and that have no standby.
+func (p *planner) addMissingStandbys(standbys []*series) {
+	known := map[string]bool{}
+	for _, s := range p.all {
+		known[s.id] = true
+	}
+	for _, job := range p.Jobs {
+		id, _, _ := strings.Cut(job.Request.Backup, "@")
+		known[id] = known[id] || (job.Request.Standby && p.byName[job.Volume] != nil)
+	}
+	for _, s := range standbys {
+		for _, id := range cmp.Or(s.primaryOf(), &openapi.FollowedPrimary{}).Partners {
+			if known[id] {
+				continue
+			}
+			known[id] = true
+			o := p.add(id, &series{id: id})
+			if p.skipUnwanted(o, len(p.Request.Volumes) == 0); o.isOpen() {
+				o.fail(noStandby, "it belongs to the group of %s, and has no standby: `graven backup restore %s --to "+
+					"NAME` restores it if the target has a backup; to do without it, add --except %[2]s", s.name, id)
+			}
+		}
+	}
+}
+
+// guestsOf returns the standbys that one job must promote. Of two standbys, the one with the newer snapshot knows
+// whether both are still in one group.
+func (p *planner) guestsOf(standbys []*series) (guests [][]*series) {
+	for _, s := range standbys {
+		g := &group{}
+		g.add(s)
+		for _, o := range where(p.membersOf(s), (*series).isOpen) {
+			isNewer := !s.current().rank.Before(o.current().rank)
+			if !p.Apart && (isNewer || slices.Contains(p.membersOf(o), s)) {
+				g.add(o)
+			}
+		}
+	}
+	for _, s := range standbys {
+		if s.group.members[0] == s {
+			guests = append(guests, s.group.members)
+		}
+	}
+	for _, s := range standbys {
+		s.group = nil
+	}
+	return guests
+}
+
+// planForce rolls no disk of a guest back if one of them may have writes of its own: after a demotion that is called
+// off, or a promotion that was interrupted after its rollbacks.
+func (p *planner) planForce(guests [][]*series) {
+	for _, guest := range guests {
+		written := where(guest, (*series).mayHaveOwnWrites)
+		if len(written) == 0 {
+			continue
+		}
+		for _, s := range guest {
+			s.plan(ownWrites, "it keeps its present disk, because %s has been a primary since it last followed",
+				written[0].name)
+			if s.isIgnored = true; len(written) < len(guest) {
+				s.warn("its disk may not fit the other disks of its group, of which only some have followed")
+			}
+			s.points = nil
+		}
+	}
+	p.chooseMoments()
+	p.refuseMoments()
+	p.planMoments("snapshot")
+}
+
+func (s *series) mayHaveOwnWrites() bool {
+	for _, snapshot := range slices.Backward(s.volume.Snapshots) {
+		if snapshot.ShowsRole() && !imported.IsMark(snapshot.ID) {
+			return !imported.Is(snapshot.ID) || s.volume.IsWritten
+		}
+	}
+	return true
+}

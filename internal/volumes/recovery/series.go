@@ -1,0 +1,169 @@
+package recovery
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/openapi"
+)
+
+// usualLimit bounds the step back to a snapshot that no policy has taken. It is also how far apart two volumes may
+// have taken such a snapshot: a user can use a name again.
+const usualLimit = time.Hour
+
+// series is a volume of a plan.
+type series struct {
+	// key is the ID in a restore, and the ID of the volume in a promotion.
+	key, id, name string
+	// volume is the cluster's volume of this series, or nil.
+	volume *Volume
+	// points are those that the request permits, the oldest first.
+	points     []*point
+	bySnapshot map[string][]*point
+	policies   []openapi.Policy
+	// isIgnored says that the series holds no group back.
+	isIgnored bool
+	stored    // only for restores
+
+	// moment is nil if the group has no moment for the series.
+	moment  *point
+	group   *group
+	verdict openapi.Verdict
+}
+
+// point is a state of a disk.
+type point struct {
+	of                *series
+	index             int // in the series
+	snapshot, cluster string
+	time              time.Time
+	// rank orders the points of all series. It is the time, unless a clock was set back since an earlier point.
+	rank time.Time
+	// isSwitch says that a demotion or a promotion has taken the snapshot, while no guest could write.
+	isSwitch bool
+	// members and partners are keys of the planner. members includes partners.
+	members, partners []string
+	// backup is nil for a standby's snapshot, whose time can be that of its import.
+	backup *openapi.Backup
+}
+
+// group has the series that get one moment.
+type group struct{ members []*series }
+
+func (s *series) addPoint(p *point) {
+	p.of, p.index, p.rank = s, len(s.points), p.time
+	if last := s.newest(); last != nil && last.rank.After(p.rank) {
+		p.rank = last.rank
+	}
+	if s.bySnapshot == nil {
+		s.bySnapshot = map[string][]*point{}
+	}
+	s.points, s.bySnapshot[p.snapshot] = append(s.points, p), append(s.bySnapshot[p.snapshot], p)
+}
+
+// newest returns nil without a point.
+func (s *series) newest() *point {
+	if len(s.points) == 0 {
+		return nil
+	}
+	return s.points[len(s.points)-1]
+}
+
+// current returns the point whose group counts: the moment, or else the newest point, or else an empty point.
+func (s *series) current() *point { return cmp.Or(s.moment, s.newest(), &point{of: s}) }
+
+func (s *series) isCalled(name string) bool {
+	return name == s.name || name == s.id || (s.volume != nil && name == s.volume.ID)
+}
+
+// mates returns the other series that get the same moment.
+func (s *series) mates() []*series {
+	if s.group == nil {
+		return nil
+	}
+	return where(s.group.members, func(o *series) bool { return o != s })
+}
+
+// counterpart returns the series' point of the same moment as another volume's point, or nil. After a split, two sites
+// have snapshots of the same names.
+func (s *series) counterpart(theirs *point) *point {
+	for _, p := range slices.Backward(s.bySnapshot[theirs.snapshot]) {
+		isSameSite := p.cluster == theirs.cluster || p.cluster == "" || theirs.cluster == ""
+		if isSameSite && (p.backup == nil || p.time.Sub(theirs.time).Abs() <= usualLimit) {
+			return p
+		}
+	}
+	if theirs.isSwitch {
+		return s.switchBeside(theirs)
+	}
+	return nil
+}
+
+// switchBeside returns the newest point of the same switch of sites. Each volume switches at its own time, but the
+// guest is stopped for all of them. So the switch lies between the other volume's ordinary points.
+func (s *series) switchBeside(theirs *point) *point {
+	var after, before time.Time
+	for _, p := range theirs.of.points {
+		switch {
+		case p.isSwitch:
+		case p.index < theirs.index:
+			after = p.rank
+		case before.IsZero():
+			before = p.rank
+		}
+	}
+	for _, p := range slices.Backward(s.points) {
+		if p.isSwitch && !p.rank.Before(after) && (before.IsZero() || !p.rank.After(before)) {
+			return p
+		}
+	}
+	return nil
+}
+
+// stepBack takes the earliest time that a member has for the snapshot, because the others may be those of imports.
+func (s *series) stepBack() time.Duration {
+	if s.moment == nil || s.newest() == nil || s.moment == s.newest() {
+		return 0
+	}
+	taken := s.moment.time
+	for _, o := range s.mates() {
+		if o.moment != nil && o.moment.snapshot == s.moment.snapshot && o.moment.time.Before(taken) {
+			taken = o.moment.time
+		}
+	}
+	return max(0, s.newest().time.Sub(taken))
+}
+
+// usualLag returns how old a series' point can be while all is well: as old as its policy's alarm permits. If the
+// volume lacks that policy, the distance of its snapshots shows the interval. It returns zero if nothing does.
+func (s *series) usualLag(at *point) time.Duration {
+	name, _ := schedule.ParseSnapshot(at.snapshot)
+	if i := slices.IndexFunc(s.policies, func(p openapi.Policy) bool { return p.Name == name }); i >= 0 {
+		return patienceOf(s.policies[i].EverySeconds)
+	}
+	var last time.Time
+	var gaps []time.Duration
+	for _, p := range s.points {
+		if policy, taken := schedule.ParseSnapshot(p.snapshot); policy == name && taken.After(last) {
+			gaps, last = append(gaps, taken.Sub(last)), taken
+		}
+	}
+	if len(gaps) < 2 { // the first is no distance
+		return 0
+	}
+	return patienceOf(int64(slices.Min(gaps) / time.Second))
+}
+
+func patienceOf(everySeconds int64) time.Duration {
+	return (&schedule.Schedule{Every: seconds(everySeconds)}).Patience()
+}
+
+// namesOf returns the names of some series.
+func namesOf(all []*series) (names []string) {
+	for _, s := range all {
+		names = append(names, cmp.Or(s.name, s.id))
+	}
+	return names
+}

@@ -1,0 +1,166 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/openapi"
+)
+
+// The reasons of verdicts, by their states. docs/reference/plans.md explains each.
+const (
+	// Planned volumes.
+	newest      = "newest"
+	GroupMoment = "group-moment"
+	leftGroup   = "left-group"
+	continues   = "continues"
+	ownWrites   = "own-writes"
+	switches    = "switches"
+
+	// Volumes that exist, whole or damaged.
+	present = "present"
+
+	// Skipped volumes.
+	NotChosen    = "not-chosen"
+	excepted     = "excepted"
+	tooOld       = "too-old"
+	deletedClaim = "deleted-claim"
+	otherCluster = "other-cluster"
+	namesake     = "namesake"
+
+	// Failed volumes. A volume that nothing backs up is skipped with noBackup.
+	noBackup       = "no-backup"
+	noStandby      = "no-standby"
+	tooYoung       = "too-young"
+	damagedBackup  = "damaged-backup"
+	noCommonMoment = "no-common-moment"
+	largeStep      = "large-step-back"
+	otherMoment    = "other-moment"
+	ambiguous      = "ambiguous"
+	nameTaken      = "name-taken"
+	inUse          = "in-use"
+	isStandby      = "standby"
+	unfinished     = "unfinished"
+	groupBlocked   = "group-blocked"
+)
+
+// planner has the state of one plan. Each step looks only at the series that are still open, and gives its verdict to
+// those that it takes out. So no step can drop a volume.
+type planner struct {
+	*Request
+	*Facts
+	all    []*series
+	byKey  map[string]*series // by what points call their members
+	byName map[string]*Volume
+	// created has the policies that the cluster lacks.
+	created []openapi.Policy
+}
+
+func newPlanner(r *Request, f *Facts) *planner {
+	p := &planner{Request: r, Facts: f, byKey: map[string]*series{}, byName: map[string]*Volume{}}
+	for i := range f.Volumes {
+		p.byName[f.Volumes[i].Name] = &f.Volumes[i]
+	}
+	return p
+}
+
+func (p *planner) add(key string, s *series) *series {
+	s.key = key
+	p.all, p.byKey[key] = append(p.all, s), s
+	return s
+}
+
+// open returns the series without a verdict.
+func (p *planner) open() []*series { return where(p.all, (*series).isOpen) }
+
+func where(all []*series, wanted func(*series) bool) []*series {
+	return slices.DeleteFunc(slices.Clone(all), func(s *series) bool { return !wanted(s) })
+}
+
+// skipUnwanted takes out a series that the request does not ask for.
+func (p *planner) skipUnwanted(s *series, isChosen bool) {
+	switch {
+	case slices.ContainsFunc(p.Except, s.isCalled):
+		s.skip(excepted, "it is named as an exception")
+		s.isIgnored = true
+	case !isChosen:
+		s.skip(NotChosen, "it is not among the chosen volumes")
+	case strings.HasPrefix(s.name, schedule.DeletedClaimPrefix):
+		s.skip(deletedClaim, "it only keeps the snapshots of a deleted claim")
+	}
+}
+
+func (p *planner) chooses(together, owner string, groups []string) bool {
+	return schedule.Choice(p.Of).Includes(together, owner, groups)
+}
+
+func (s *series) isOpen() bool { return s.verdict.State == "" }
+
+func (s *series) isPlanned() bool { return s.verdict.State == openapi.VerdictPlanned }
+
+func (s *series) isSkipped() bool { return s.verdict.State == openapi.VerdictSkipped }
+
+func (s *series) hasFailed() bool { return s.verdict.State == openapi.VerdictFailed }
+
+func (s *series) decide(state openapi.VerdictState, reason, format string, args ...any) {
+	s.verdict.State, s.verdict.Reason, s.verdict.Detail = state, reason, fmt.Sprintf(format, args...)
+}
+
+func (s *series) plan(reason, format string, args ...any) {
+	s.decide(openapi.VerdictPlanned, reason, format, args...)
+}
+
+func (s *series) skip(reason, format string, args ...any) {
+	s.decide(openapi.VerdictSkipped, reason, format, args...)
+}
+
+func (s *series) fail(reason, format string, args ...any) {
+	s.decide(openapi.VerdictFailed, reason, format, args...)
+}
+
+func (s *series) warn(format string, args ...any) {
+	s.verdict.Warnings = append(s.verdict.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (p *planner) result() *openapi.RecoveryPlan {
+	plan := &openapi.RecoveryPlan{Items: make([]openapi.Verdict, len(p.all)), Policies: p.created}
+	for i, s := range p.all {
+		plan.Items[i] = s.result()
+	}
+	slices.SortStableFunc(plan.Items, func(a, b openapi.Verdict) int {
+		return cmp.Or(cmp.Compare(a.Volume, b.Volume), cmp.Compare(a.Series, b.Series))
+	})
+	return plan
+}
+
+// result also names the moment of a volume that is left out, which helps to choose among namesakes.
+func (s *series) result() openapi.Verdict {
+	v := s.verdict
+	v.Volume, v.Series = cmp.Or(s.name, s.id), s.id
+	if v.State != openapi.VerdictPlanned {
+		v.InPlace, v.JobID, v.Policies, v.Warnings = false, "", nil, nil
+	}
+	if s.group != nil {
+		v.Group = s.group.members[0].key
+	}
+
+	at := s.moment
+	if at == nil {
+		return v
+	}
+	v.Snapshot, v.TakenAt = at.snapshot, &at.time
+	v.StepBackSeconds = int64(s.stepBack() / time.Second)
+	if at.backup != nil {
+		b := *at.backup
+		b.Spec, b.Policies, b.Partners, b.Members = nil, nil, nil, nil
+		if s.isPlanned() {
+			b.Spec = &s.spec
+		}
+		v.Backup = &b
+	}
+	return v
+}

@@ -1,0 +1,68 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/gravenio/graven/internal/volumes/recovery"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/openapi/manageops"
+	"github.com/gravenio/graven/server/internal/ops12"
+	"github.com/gravenio/graven/store"
+)
+
+func (s api12) PlanRecovery(
+	ctx context.Context, r ops12.PlanRecoveryRequestObject,
+) (ops12.PlanRecoveryResponseObject, error) {
+	plan, err := recovery.PlanFrom(ctx, viewSource{s.Server}, &r.Params, time.Now())
+	if broken, ok := errors.AsType[*recovery.RequestError](err); ok {
+		return nil, invalid(broken.Member, "%s", broken.Rule)
+	} else if err != nil {
+		return nil, err
+	}
+	return ops12.PlanRecovery200JSONResponse(*plan), nil
+}
+
+// viewSource implements recovery.Source with what the caller could also list.
+type viewSource struct{ s *Server }
+
+func (v viewSource) ClusterID(context.Context) (string, error) { return v.s.store.ClusterID(), nil }
+
+func (v viewSource) Policies(context.Context) (all []openapi.Policy, _ error) {
+	for _, p := range v.s.store.View().Policies() {
+		all = append(all, policy(p))
+	}
+	return all, nil
+}
+
+func (v viewSource) Backups(ctx context.Context, target string) ([]openapi.Backup, error) {
+	answer, err := manageOps{v.s}.ListBackups(ctx, manageops.ListBackupsRequestObject{Target: target})
+	list, _ := answer.(manageops.ListBackups200JSONResponse)
+	return list.Items, err
+}
+
+func (v viewSource) UnfinishedJobs(context.Context) (all []openapi.Job, _ error) {
+	jobs, _ := v.s.store.View().Jobs("", math.MaxInt, store.JobFilter{Unfinished: true})
+	for i := range jobs {
+		all = append(all, *job(&jobs[i]))
+	}
+	return all, nil
+}
+
+func (v viewSource) Volumes(context.Context) (all []openapi.Volume, _ error) {
+	volumes, _ := v.s.store.View().VolumesAfter("", math.MaxInt)
+	for i := range volumes {
+		all = append(all, volume(&volumes[i]))
+	}
+	return all, nil
+}
+
+func (v viewSource) Snapshots(_ context.Context, volumeID string) (all []openapi.Snapshot, _ error) {
+	snapshots, _ := v.s.store.View().Snapshots(volumeID)
+	for i := range snapshots {
+		all = append(all, volumeSnapshot(&snapshots[i]))
+	}
+	return all, nil
+}

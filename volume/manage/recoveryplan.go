@@ -1,0 +1,81 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"time"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	planner "github.com/gravenio/graven/internal/volumes/recovery"
+	"github.com/gravenio/graven/openapi"
+)
+
+// PlanRecovery says what a restore of many volumes, new standbys, a promotion or a demotion would do with each volume,
+// and why. It changes nothing. The request and the plan are those of GET /v1/recovery-plan, but the method also works
+// with older API servers, and reads a target itself if [Options.Targets] has its file.
+func (m *Manager) PlanRecovery(ctx context.Context, r openapi.PlanRecoveryParams) (_ *openapi.RecoveryPlan, err error) {
+	defer classify(ctx, &err)
+	plan, err := planner.PlanFrom(ctx, apiSource{m}, &r, time.Now())
+	if _, isInvalid := errors.AsType[*planner.RequestError](err); isInvalid {
+		err = fault.Mark(err, fault.ErrInvalid)
+	}
+	return plan, err
+}
+
+// apiSource implements planner.Source.
+type apiSource struct{ m *Manager }
+
+func (s apiSource) ClusterID(ctx context.Context) (string, error) {
+	status, err := apicall.Answer[openapi.Status](s.m.cluster.API.GetStatusWithResponse(ctx))
+	return status.ClusterID, err
+}
+
+func (s apiSource) Policies(ctx context.Context) ([]openapi.Policy, error) {
+	list, err := apicall.Answer[openapi.PolicyList](apiclient.ManageOps(s.m.cluster.API).ListPoliciesWithResponse(ctx))
+	return list.Items, err
+}
+
+func (s apiSource) Backups(ctx context.Context, target string) ([]openapi.Backup, error) {
+	_, err := s.m.targets.Read(target)
+	if s.m.targets != "" && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+		return s.m.ListBackups(ctx, target, SnapshotName{})
+	}
+	api := apiclient.ManageOps(s.m.cluster.API)
+	ctx = apiclient.WithTimeout(ctx, 10*time.Minute) // the agent reads a part of each manifest
+	list, err := apicall.Answer[openapi.BackupList](api.ListBackupsWithResponse(ctx, target, nil))
+	return list.Items, err
+}
+
+func (s apiSource) UnfinishedJobs(ctx context.Context) ([]openapi.Job, error) {
+	body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+		p := &openapi.ListJobsParams{Unfinished: true, Continue: from, Limit: limit}
+		return apiclient.VolumeOps(s.m.cluster.API).ListJobsWithResponse(ctx, p)
+	})
+	if err != nil {
+		return nil, err
+	}
+	list, err := apicall.Decoded[openapi.JobList](body)
+	return list.Items, err
+}
+
+func (s apiSource) Volumes(ctx context.Context) ([]openapi.Volume, error) {
+	body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+		return s.m.cluster.API.ListVolumesWithResponse(ctx, &openapi.ListVolumesParams{Continue: from, Limit: limit})
+	})
+	if err != nil {
+		return nil, err
+	}
+	list, err := apicall.Decoded[openapi.VolumeList](body)
+	return list.Items, err
+}
+
+func (s apiSource) Snapshots(ctx context.Context, volumeID string) ([]openapi.Snapshot, error) {
+	list, err := apicall.Answer[openapi.SnapshotList](s.m.cluster.API.ListSnapshotsWithResponse(ctx, volumeID))
+	if openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return nil, nil
+	}
+	return list.Items, err
+}
