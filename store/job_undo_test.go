@@ -3,7 +3,6 @@ package store
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -24,7 +23,7 @@ func TestCancelledRestoreKeepsItsLockUntilItIsUndone(t *testing.T) {
 	check(t, posted(s.CancelJob(t.Context(), job.JobID, false)), jobIs(t, s, job, "waiting"),
 		answered(openOn(t.Context(), s, v, asGateway), ErrLogInUse))
 	wantClaim(t, s, "an owner that would continue", restore, nil)
-	undo := ClaimJobRequest{JobID: job.JobID, Kinds: []string{jobkind.Undo}}
+	undo := ClaimJobRequest{JobID: job.JobID, Kinds: []string{"undo"}}
 	wantClaim(t, s, "an owner that undoes", undo, job)
 	expire(t, s, schema.PrefixJobOwners+job.JobID)
 	wantClaim(t, s, "a second such owner", undo, job)
