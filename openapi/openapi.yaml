@@ -8392,6 +8392,8 @@ components:
         cluster_id: {type: string, description: 'The cluster that has written it. Before 0.12.0, only groups record it.'}
         identity: {type: string, description: What its snapshot has in common with all copies of that snapshot.}
         origin: {type: string, description: The `identity` of the backup from which its volume was restored.}
+        followed: {type: string, description: The `identity` of the backup that its volume had followed last.}
+        discarded: {type: boolean, description: The volume was demoted with this backup to give its writes up.}
         together: {type: string, description: The volume's group at the time.}
         members:
           type: array
@@ -8418,6 +8420,10 @@ components:
       type: object
       required: [items]
       properties:
+        unfinished:
+          type: array
+          description: In the list of a whole target, the last attempt of each series that has no complete backup.
+          items: {$ref: '#/components/schemas/Backup'}
         items:
           type: array
           items: {$ref: '#/components/schemas/Backup'}
@@ -8474,6 +8480,7 @@ components:
       properties:
         snapshot: {type: string, maxLength: 63, description: The standby's snapshot of that backup.}
         together: {type: string, maxLength: 128, description: As in `Backup`.}
+        cluster_id: {type: string, maxLength: 64, description: As in `Backup`.}
         members:
           type: array
           description: As in `Backup`; absent if the backup does not tell.
@@ -8547,13 +8554,14 @@ components:
           type: integer
           format: int64
           description: How much older that snapshot is than the volume's newest one, for the sake of its group.
-        group: {type: string, description: The same text for all volumes that get one moment together.}
+        group: {type: string, description: The same text for all disks of one guest.}
         in_place: {type: boolean, description: 'The volume exists, and needs a job `restore_in_place`.'}
         job_id: {type: string, description: An unfinished job that does this already.}
         policies:
           type: array
           description: For `follow`, the policies of the new standby.
           items: {$ref: '#/components/schemas/PolicyName'}
+        together: {type: string, description: 'For `follow`, the group of the new standby.'}
 
     StandbySource:
       type: object

@@ -1659,8 +1659,14 @@ type Backup struct {
 	// DataBytes How much of the disk holds data.
 	DataBytes int64 `json:"data_bytes"`
 
+	// Discarded The volume was demoted with this backup to give its writes up.
+	Discarded bool `json:"discarded,omitempty,omitzero"`
+
 	// Final The volume was demoted with this backup.
 	Final bool `json:"final,omitempty,omitzero"`
+
+	// Followed The `identity` of the backup that its volume had followed last.
+	Followed string `json:"followed,omitempty,omitzero"`
 
 	// Frozen The guest was frozen for the snapshot. Only lists have this and the next members.
 	Frozen bool `json:"frozen,omitempty,omitzero"`
@@ -1715,6 +1721,9 @@ type Backup struct {
 // BackupList defines model for BackupList.
 type BackupList struct {
 	Items []Backup `json:"items"`
+
+	// Unfinished In the list of a whole target, the last attempt of each series that has no complete backup.
+	Unfinished []Backup `json:"unfinished,omitempty,omitzero"`
 }
 
 // BlockSize The logical block size, 512 or 4096, of the disk that `graven volume attach` makes. Virtual machines see what QEMU is told.
@@ -2591,6 +2600,9 @@ type FlushMode string
 // FollowedPrimary What the backup that a standby has followed last says of its primary. A promotion takes the group and the
 // policies from here, because the target may be lost by then.
 type FollowedPrimary struct {
+	// ClusterID As in `Backup`.
+	ClusterID string `json:"cluster_id,omitempty,omitzero"`
+
 	// Members As in `Backup`; absent if the backup does not tell.
 	Members *[]string `json:"members,omitempty"`
 
@@ -6196,7 +6208,7 @@ type Verdict struct {
 	// Detail The reason as a sentence, with the remedy.
 	Detail string `json:"detail"`
 
-	// Group The same text for all volumes that get one moment together.
+	// Group The same text for all disks of one guest.
 	Group string `json:"group,omitempty,omitzero"`
 
 	// InPlace The volume exists, and needs a job `restore_in_place`.
@@ -6225,6 +6237,9 @@ type Verdict struct {
 	// StepBackSeconds How much older that snapshot is than the volume's newest one, for the sake of its group.
 	StepBackSeconds int64      `json:"step_back_seconds,omitempty,omitzero"`
 	TakenAt         *time.Time `json:"taken_at,omitempty"`
+
+	// Together For `follow`, the group of the new standby.
+	Together string `json:"together,omitempty,omitzero"`
 
 	// Volume The name that the volume has or gets; its series if no name is known.
 	Volume string `json:"volume"`

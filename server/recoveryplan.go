@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/openapi/manageops"
@@ -28,7 +29,9 @@ func (s api12) PlanRecovery(
 // viewSource implements recovery.Source with what the caller could also list.
 type viewSource struct{ s *Server }
 
-func (v viewSource) ClusterID(context.Context) (string, error) { return v.s.store.ClusterID(), nil }
+func (v viewSource) Identify(ctx context.Context) (string, recovery.Rights, error) {
+	return v.s.store.ClusterID(), identity.From(ctx).Owns, nil
+}
 
 func (v viewSource) Policies(context.Context) (all []openapi.Policy, _ error) {
 	for _, p := range v.s.store.View().Policies() {
@@ -37,10 +40,10 @@ func (v viewSource) Policies(context.Context) (all []openapi.Policy, _ error) {
 	return all, nil
 }
 
-func (v viewSource) Backups(ctx context.Context, target string) ([]openapi.Backup, error) {
+func (v viewSource) Backups(ctx context.Context, target string) (openapi.BackupList, error) {
 	answer, err := manageOps{v.s}.ListBackups(ctx, manageops.ListBackupsRequestObject{Target: target})
 	list, _ := answer.(manageops.ListBackups200JSONResponse)
-	return list.Items, err
+	return openapi.BackupList(list), err
 }
 
 func (v viewSource) UnfinishedJobs(context.Context) (all []openapi.Job, _ error) {

@@ -104,7 +104,9 @@ type newBackups struct {
 	all []openapi.Backup
 }
 
-func (n newBackups) Backups(context.Context, string) ([]openapi.Backup, error) { return n.all, nil }
+func (n newBackups) Backups(context.Context, string) (openapi.BackupList, error) {
+	return openapi.BackupList{Items: n.all}, nil
+}
 
 // plan returns the plan for the series that are new to the server.
 func (f *standbys) plan(ctx context.Context, p store.PolicySettings, state *following) (*openapi.RecoveryPlan, error) {
@@ -198,6 +200,6 @@ func (f *standbys) restore(ctx context.Context, p store.PolicySettings, v *opena
 	})
 	return f.s.createJob(ctx, openapi.JobRequest{
 		Kind: openapi.JobRestore, Volume: v.Volume, Target: p.Backup, Backup: v.Series + "@" + v.Backup.BackupID,
-		Standby: true, Policies: policies, Replicas: spec.ReplicasOfStandby(len(daemons)),
+		Standby: true, Policies: policies, Together: v.Together, Replicas: spec.ReplicasOfStandby(len(daemons)),
 	}, "", nil)
 }

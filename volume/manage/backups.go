@@ -155,16 +155,35 @@ func (t *openTarget) salvage(ctx context.Context, b *backup.Backup) (err error) 
 
 // sendBackups answers an API server that lists a target for a client.
 func (m *Manager) sendBackups(ctx context.Context, r transfer.Request, out io.Writer) error {
-	all, err := m.list(ctx, r.Target, func(t *openTarget) ([]*backup.Backup, error) {
-		if r.Admin && !r.NewestAfter.IsZero() {
+	var list openapi.BackupList
+	var err error
+	if r.Admin && !r.NewestAfter.IsZero() {
+		list.Items, err = m.list(ctx, r.Target, func(t *openTarget) ([]*backup.Backup, error) {
 			return t.ListNewest(ctx, r.NewestAfter)
-		}
-		return t.List(ctx, backup.Query{Volume: r.Volume, Owns: rightsOf(r.Client, r.Groups, r.Admin)})
-	})
+		})
+	} else {
+		q := backup.Query{Volume: r.Volume, Owns: rightsOf(r.Client, r.Groups, r.Admin)}
+		list, err = m.listWhole(ctx, r.Target, q)
+	}
 	if err != nil {
 		return err
 	}
-	return json.NewEncoder(out).Encode(openapi.BackupList{Items: all})
+	return json.NewEncoder(out).Encode(list)
+}
+
+// listWhole also lists the unfinished first backups, unless the query names a volume. It looks for them first, so that
+// it misses none that ends meanwhile.
+func (m *Manager) listWhole(ctx context.Context, target string, q backup.Query) (list openapi.BackupList, err error) {
+	list.Items, err = m.list(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
+		if q.Volume == "" {
+			unfinished, err := t.Unfinished(ctx, q)
+			if list.Unfinished = backup.Listed(unfinished); err != nil {
+				return nil, err
+			}
+		}
+		return t.List(ctx, q)
+	})
+	return list, err
 }
 
 func (n SnapshotName) query(owns func(string, []string) bool) backup.Query {

@@ -140,7 +140,11 @@ func (j *job) follow(ctx context.Context, t *openTarget) ([]*backup.Backup, erro
 	if err != nil {
 		return nil, err
 	}
+	before := s.Record.Primary
 	followed, err := s.Follow(ctx)
+	if followed != nil && err == nil {
+		t.followGroup(ctx, s, before)
+	}
 	return []*backup.Backup{followed}, err
 }
 

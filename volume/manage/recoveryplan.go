@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	planner "github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/internal/backup"
 )
 
 // PlanRecovery says what a restore of many volumes, new standbys, a promotion or a demotion would do with each volume,
@@ -28,9 +31,12 @@ func (m *Manager) PlanRecovery(ctx context.Context, r openapi.PlanRecoveryParams
 // apiSource implements planner.Source.
 type apiSource struct{ m *Manager }
 
-func (s apiSource) ClusterID(ctx context.Context) (string, error) {
+func (s apiSource) Identify(ctx context.Context) (string, planner.Rights, error) {
 	status, err := apicall.Answer[openapi.Status](s.m.cluster.API.GetStatusWithResponse(ctx))
-	return status.ClusterID, err
+	if c := status.Caller; c != nil {
+		return status.ClusterID, rightsOf(c.Name, c.Groups, slices.Contains(c.Roles, string(identity.RoleAdmin))), err
+	}
+	return status.ClusterID, nil, err
 }
 
 func (s apiSource) Policies(ctx context.Context) ([]openapi.Policy, error) {
@@ -38,15 +44,14 @@ func (s apiSource) Policies(ctx context.Context) ([]openapi.Policy, error) {
 	return list.Items, err
 }
 
-func (s apiSource) Backups(ctx context.Context, target string) ([]openapi.Backup, error) {
+func (s apiSource) Backups(ctx context.Context, target string) (openapi.BackupList, error) {
 	_, err := s.m.targets.Read(target)
 	if s.m.targets != "" && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
-		return s.m.ListBackups(ctx, target, SnapshotName{})
+		return s.m.listWhole(ctx, target, backup.Query{})
 	}
 	api := apiclient.ManageOps(s.m.cluster.API)
 	ctx = apiclient.WithTimeout(ctx, 10*time.Minute) // the agent reads a part of each manifest
-	list, err := apicall.Answer[openapi.BackupList](api.ListBackupsWithResponse(ctx, target, nil))
-	return list.Items, err
+	return apicall.Answer[openapi.BackupList](api.ListBackupsWithResponse(ctx, target, nil))
 }
 
 func (s apiSource) UnfinishedJobs(ctx context.Context) ([]openapi.Job, error) {

@@ -549,6 +549,10 @@ func Table() []Package {
 			"internal/volumes/schedule",
 			"grant", "internal/published/roster", "internal/volumes/partid", "store/planner", "volume/hostlist",
 		}},
+		// Which moment each volume gets in a restore or a promotion.
+		{Path: "internal/volumes/recovery", Imports: []string{
+			"internal/apicall", "internal/volumes/imported", "internal/volumes/schedule", "openapi",
+		}},
 		// Checks and decodes the API's answers.
 		{Path: "internal/apicall", Imports: []string{"internal/fault", "internal/published/roster", "openapi"}},
 		// The connection that carries a download or an upload between an API server and an agent or a gateway.
@@ -624,10 +628,6 @@ func Table() []Package {
 		}},
 		// What servers and volumes both know of data keys.
 		{Path: "internal/volumes/datakeys", Pure: true},
-		// Which moment each volume gets in a restore or a promotion.
-		{Path: "internal/volumes/recovery", Imports: []string{
-			"internal/volumes/imported", "internal/volumes/schedule", "openapi",
-		}},
 		// The orders of a list of volumes.
 		{Path: "internal/volumes/volumeorder", Imports: []string{"openapi"}},
 		// Requests to the API servers, and which requests may be repeated at another server.

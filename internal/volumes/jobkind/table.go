@@ -129,7 +129,7 @@ var table = []Kind{
 	{
 		Name: "follow", Needs: "target",
 		Does:      "updates a [standby](../volumes/second-site.md) to the newest backup",
-		Calls:     "unwrapVolumeKeys reserveGrowth reportProtection",
+		Calls:     "unwrapVolumeKeys reserveGrowth reportProtection setProtection",
 		Exclusive: true, Stoppable: true, HasTarget: true,
 	},
 	{

@@ -21,7 +21,8 @@ type stored struct {
 	// spec is that of the newest backup.
 	spec openapi.VolumeSpec
 	// clusters have written the backups, as far as these tell.
-	clusters []string
+	clusters          []string
+	hasSeveralWriters bool
 	// unreadable is the newest permitted backup if its manifest is damaged.
 	unreadable *openapi.Backup
 	// copied is the backup from which the volume with the series' name was restored, or nil. isSalvaged says that this
@@ -33,7 +34,7 @@ type stored struct {
 }
 
 // readTarget adds a series for each in the target. It works on copies of the backups, which it completes.
-func (p *planner) readTarget() error {
+func (p *planner) readTarget() (err error) {
 	local, clusterOf := map[string]*Volume{}, map[string]string{}
 	for i := range p.Facts.Volumes {
 		v := &p.Facts.Volumes[i]
@@ -55,21 +56,29 @@ func (p *planner) readTarget() error {
 		clusterOf[b.VolumeID] = cmp.Or(b.ClusterID, clusterOf[b.VolumeID])
 	}
 
+	writers := map[string]bool{}
 	for _, s := range p.all {
 		for _, b := range s.backups {
 			s.complete(b, clusterOf[b.VolumeID])
 		}
+		for _, id := range s.clusters {
+			writers[id] = true
+		}
 	}
-	cluster, err := p.chosenCluster()
-	if err != nil {
+	p.isShared = len(writers) > 1
+	if p.cluster, err = p.chosenCluster(); err != nil {
 		return err
 	}
 	for _, s := range p.all {
-		s.addPoints(p.At, cluster)
+		s.addPoints(p.At, p.cluster)
 	}
 	p.findMembers()
+	byFirstName := map[string][]*series{}
+	for _, s := range where(p.all, func(s *series) bool { return s.volume != nil }) {
+		byFirstName[s.backups[0].Volume] = append(byFirstName[s.backups[0].Volume], s)
+	}
 	for _, s := range p.all {
-		p.findCopy(s)
+		p.findCopy(s, byFirstName[s.name])
 	}
 	return nil
 }
@@ -83,6 +92,7 @@ func (s *series) complete(b *openapi.Backup, cluster string) {
 		b.Together = s.spec.Together
 	}
 	b.ClusterID = cmp.Or(b.ClusterID, cluster)
+	s.hasSeveralWriters = s.hasSeveralWriters || b.VolumeID != s.backups[0].VolumeID
 	if b.ClusterID != "" && !slices.Contains(s.clusters, b.ClusterID) {
 		s.clusters = append(s.clusters, b.ClusterID)
 	}
@@ -117,7 +127,7 @@ func (p *planner) chosenCluster() (string, error) {
 
 // addPoints also names the series: as the cluster does, or else as its newest permitted backup does.
 func (s *series) addPoints(at time.Time, cluster string) {
-	permitted := slices.DeleteFunc(s.ownBackups(), func(b *openapi.Backup) bool {
+	permitted := slices.DeleteFunc(s.history(), func(b *openapi.Backup) bool {
 		isForeign := cluster != "" && b.ClusterID != "" && b.ClusterID != cluster
 		return isForeign || (!at.IsZero() && b.TakenAt.After(at))
 	})
@@ -141,7 +151,7 @@ func (s *series) addPoints(at time.Time, cluster string) {
 		s.unreadable = nil
 		s.addPoint(&point{
 			snapshot: b.Snapshot, cluster: b.ClusterID, time: b.TakenAt, backup: b, partners: listOf(b.Partners),
-			isSwitch: b.Final || strings.HasPrefix(b.Snapshot, Promoted),
+			isSwitch: b.Final || strings.HasPrefix(b.Snapshot, Promoted), isFinal: b.Final,
 		})
 	}
 	if s.volume != nil {
@@ -150,25 +160,6 @@ func (s *series) addPoints(at time.Time, cluster string) {
 	if s.isIgnored = cluster != "" && len(s.clusters) > 0 && !slices.Contains(s.clusters, cluster); s.isIgnored {
 		s.skip(otherCluster, "it belongs to cluster %s", s.clusters[0])
 	}
-}
-
-// ownBackups returns the backups that can be a state of the cluster's primary. A standby that was promoted by force,
-// such as for a drill, writes to the same series, but has never handed its writes over.
-func (s *series) ownBackups() []*openapi.Backup {
-	all := slices.Clone(s.backups)
-	if s.volume == nil || s.volume.Protection.Standby {
-		return all
-	}
-	first := slices.IndexFunc(all, func(b *openapi.Backup) bool { return b.VolumeID == s.volume.ID })
-	if first < 0 {
-		return all
-	}
-	counts := map[string]bool{}
-	for _, b := range all {
-		counts[b.VolumeID] = b.Final || b.VolumeID == s.volume.ID
-	}
-	later := slices.DeleteFunc(all[first:], func(b *openapi.Backup) bool { return !counts[b.VolumeID] })
-	return all[:first+len(later)]
 }
 
 // isSplit reports whether another site went on after the newest backup's writer had begun, and has not given way.
@@ -230,12 +221,13 @@ func (s *series) sharesCluster(o *series) bool {
 	return slices.ContainsFunc(s.clusters, func(id string) bool { return slices.Contains(o.clusters, id) })
 }
 
-// findCopy looks for a volume that an earlier run has restored from the series, also under a former name.
-func (p *planner) findCopy(s *series) {
+// findCopy looks for a volume that an earlier run has restored from the series, also under a former name. renamed
+// has the cluster's series that have begun under the series' name.
+func (p *planner) findCopy(s *series, renamed []*series) {
 	if s.volume != nil || p.makesStandbys() { // a copy follows nothing
 		return
 	}
-	for _, name := range s.names() {
+	for _, name := range append(p.namesOfCopies(s), namesOf(where(renamed, s.isOfOtherCluster))...) {
 		if v := p.byName[name]; v != nil {
 			if p.matchCopy(s, v); s.copied != nil {
 				s.name = name
@@ -245,9 +237,13 @@ func (p *planner) findCopy(s *series) {
 	}
 }
 
-// names returns the series' name, and then its other names.
-func (s *series) names() []string {
+// namesOfCopies returns the series' name. Another cluster can rename its volume between two runs, so its series also
+// have their other names. In this cluster, a copy with a former name has replaced the volume on purpose.
+func (p *planner) namesOfCopies(s *series) []string {
 	all := []string{s.name}
+	if len(s.clusters) == 0 || slices.Contains(s.clusters, p.ClusterID) {
+		return all
+	}
 	for _, b := range slices.Backward(s.backups) {
 		if b.Volume != "" && !slices.Contains(all, b.Volume) {
 			all = append(all, b.Volume)

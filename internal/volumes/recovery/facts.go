@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
@@ -20,13 +21,16 @@ const (
 	Promoted = "promoted:"
 )
 
+// timeLayout is that of the times in the names of snapshots.
+const timeLayout = "20060102T150405Z"
+
 // BeforeRestore begins the name of the snapshot in which a restore in place keeps the former disk.
 const BeforeRestore = "before-restore:"
 
 // SnapshotOfJob names a snapshot that a job takes for itself. The name follows from the job, so that a later owner
 // finds the snapshot, and so does the job's creator.
 func SnapshotOfJob(prefix string, job *openapi.Job) string {
-	return prefix + job.CreatedAt.UTC().Format("20060102T150405Z") + ":" + job.JobID[len(job.JobID)-4:]
+	return prefix + job.CreatedAt.UTC().Format(timeLayout) + ":" + job.JobID[len(job.JobID)-4:]
 }
 
 // Facts is all that a plan depends on.
@@ -34,10 +38,16 @@ type Facts struct {
 	Now       time.Time
 	ClusterID string
 	Policies  []openapi.Policy
-	Backups   []openapi.Backup // of the target
-	Jobs      []openapi.Job    // the unfinished ones
-	Volumes   []Volume
+	// Owns is nil for an admin.
+	Owns Rights
+	// Backups are the target's, and Unfinished the last attempts of its series without a backup.
+	Backups, Unfinished []openapi.Backup
+	Jobs                []openapi.Job // the unfinished ones
+	Volumes             []Volume
 }
+
+// Rights reports whether the caller may use a volume with an owner and groups.
+type Rights func(owner string, groups []string) bool
 
 // Volume is a volume of the cluster.
 type Volume struct {
@@ -48,17 +58,18 @@ type Volume struct {
 	IsInUse, IsUnfinished bool
 	// WantsNoPolicy says that the volume was given the policy none.
 	WantsNoPolicy bool
-	// IsWritten says that the disk equals none of its imported snapshots. Only the owner of a job can know that.
+	// IsWritten says that the disk equals none of the snapshots that both sites have. Only a job can know that.
 	IsWritten bool
 	Snapshots []Snapshot // the oldest first
 }
 
 // VolumeOf converts a volume of the API, without its snapshots.
 func VolumeOf(v *openapi.Volume) Volume {
+	isOfJob := v.Log.Writer != nil && v.Log.Writer.Name == apicall.CommandWriter // such as that of a policy
 	out := Volume{
 		ID: v.VolumeID, Name: v.Name, Owner: v.Log.Owner, Groups: v.Log.Groups,
 		Protection:   *cmp.Or(v.Protection, &openapi.Protection{}),
-		IsInUse:      v.State == openapi.VolumeServed || v.Publication != nil,
+		IsInUse:      (v.State == openapi.VolumeServed && !isOfJob) || v.Publication != nil,
 		IsUnfinished: v.UnfinishedImport != nil,
 	}
 	out.WantsNoPolicy = v.Spec.DefaultPolicy != nil && !*v.Spec.DefaultPolicy && len(out.Protection.Policies) == 0
@@ -95,9 +106,9 @@ func isOfSwitch(snapshot string) bool {
 
 // Source reads the facts: from the API, or from an API server's view.
 type Source interface {
-	ClusterID(ctx context.Context) (string, error)
+	Identify(ctx context.Context) (clusterID string, _ Rights, _ error)
 	Policies(ctx context.Context) ([]openapi.Policy, error)
-	Backups(ctx context.Context, target string) ([]openapi.Backup, error)
+	Backups(ctx context.Context, target string) (openapi.BackupList, error)
 	UnfinishedJobs(ctx context.Context) ([]openapi.Job, error)
 	Volumes(ctx context.Context) ([]openapi.Volume, error)
 	// Snapshots returns none for a volume that is gone.
@@ -152,12 +163,13 @@ func Read(ctx context.Context, from Source, r *Request, now time.Time) (_ *Facts
 		if err != nil {
 			return nil, err
 		}
-		if f.Backups, err = from.Backups(ctx, target); err != nil {
+		list, err := from.Backups(ctx, target)
+		if f.Backups, f.Unfinished = list.Items, list.Unfinished; err != nil {
 			return nil, err
 		}
-		if f.ClusterID, err = from.ClusterID(ctx); err != nil {
-			return nil, err
-		}
+	}
+	if f.ClusterID, f.Owns, err = from.Identify(ctx); err != nil {
+		return nil, err
 	}
 	if f.Jobs, err = from.UnfinishedJobs(ctx); err != nil {
 		return nil, err

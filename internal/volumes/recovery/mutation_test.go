@@ -21,11 +21,12 @@ func mutations() []mutate.Mutation {
 		one("a large step back needs consent", "moments.go", "s.stepBack() <= p.limitOf(s)", "true"),
 		one("a volume without so old a backup fails", "restore.go", "s.fail(tooYoung", "s.skip(tooYoung"),
 		one("a volume without any backup fails", "restore.go", "!p.InPlace || !isLocal", "true || !isLocal"),
-		never("a guest is replaced whole", "restore.go", "slices.Contains(members, o)"),
-		one("today's guest is replaced whole", "restore.go", " || p.areTogetherToday(s, o)", ""),
+		one("a guest is replaced whole", "inplace.go", "slices.Contains(members, o) ||", "len(members) < 0 ||"),
+		one("today's guest is replaced whole", "inplace.go", " || p.areTogetherToday(s, o)", ""),
+		one("no part of today's guest is replaced", "restore.go", "\t\tp.refuseParts()\n", ""),
 		one("a restore continues with its moment", "restore.go", "\t\tp.continueGroups()\n", ""),
 		one("the existing volume's series wins", "names.go", "return own[:1]", "return all[len(all)-1:]"),
-		one("two clusters are told apart", "names.go", " && areOfOneLine(all, s, o)", ""),
+		one("two clusters are told apart", "names.go", " && p.areOfOneLine(all, s, o)", ""),
 		one("no disk joins another cluster's guest", "names.go", "\t\tp.keepGuestsApart()\n", ""),
 	}
 }

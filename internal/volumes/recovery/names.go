@@ -49,7 +49,7 @@ func (p *planner) resolveNames() {
 	}
 	for _, s := range p.all {
 		if winner := winners[s]; winner != nil {
-			p.settleLoser(s, winner, s.isOfOtherCluster(winner) && !areOfOneLine(byName[s.name], s, winner))
+			p.settleLoser(s, winner, s.isOfOtherCluster(winner) && !p.areOfOneLine(byName[s.name], s, winner))
 		}
 	}
 }
@@ -68,7 +68,9 @@ func (p *planner) keepGuestsApart() {
 		if s.spec.Together == "" || s.volume != nil || s.copied != nil {
 			continue
 		}
-		namesakes := byGroup[s.spec.Together]
+		namesakes := where(byGroup[s.spec.Together], func(o *series) bool {
+			return shareParty(s.spec.Owner, s.spec.Groups, o.spec.Owner, o.spec.Groups)
+		})
 		guest := where(namesakes, s.sharesCluster)
 		if i := slices.IndexFunc(guest, func(o *series) bool { return o.verdict.Reason == ambiguous }); i >= 0 {
 			s.fail(ambiguous, "%s of its group has a name that several volumes have: choose a cluster with "+
@@ -100,10 +102,11 @@ func (p *planner) claimants(all []*series) []*series {
 	}
 
 	last := where(all, func(s *series) bool {
-		return !slices.ContainsFunc(all, func(o *series) bool { return o.isBetterThan(s) && areOfOneLine(all, s, o) })
+		isLater := func(o *series) bool { return o.isBetterThan(s) && p.areOfOneLine(all, s, o) }
+		return !slices.ContainsFunc(all, isLater)
 	})
 	local := where(last, func(s *series) bool { return slices.Contains(s.clusters, p.ClusterID) })
-	if p.OfCluster != "" { // a series without a cluster may be of any
+	if p.cluster != "" { // a series without a cluster may be of any
 		local = where(last, func(s *series) bool { return len(s.clusters) > 0 })
 	}
 	if len(local) == 1 && p.Action == openapi.RecoveryRestore {
@@ -112,12 +115,9 @@ func (p *planner) claimants(all []*series) []*series {
 	return last
 }
 
-// isBetterThan prefers a series that can be restored, and then the later one.
+// isBetterThan prefers a series that existed at the chosen time, and then the later one.
 func (s *series) isBetterThan(o *series) bool {
-	if (s.moment == nil) != (o.moment == nil) {
-		return s.moment != nil
-	}
-	ours, theirs := s.current().time, o.current().time
+	ours, theirs := s.lastTime(), o.lastTime()
 	if ours.Equal(theirs) {
 		return s.id > o.id
 	}
@@ -125,20 +125,29 @@ func (s *series) isBetterThan(o *series) bool {
 }
 
 // areOfOneLine reports whether two series have had a name one after the other, possibly with others between them.
-func areOfOneLine(all []*series, from, to *series) bool {
+func (p *planner) areOfOneLine(all []*series, from, to *series) bool {
 	line := []*series{from}
 	for i := 0; i < len(line); i++ {
 		line = append(line, where(all, func(o *series) bool {
-			return !slices.Contains(line, o) && (line[i].sharesCluster(o) || line[i].follows(o) || o.follows(line[i]))
+			s := line[i]
+			return !slices.Contains(line, o) && (s.sharesCluster(o) || p.follows(s, o) || p.follows(o, s))
 		})...)
 	}
 	return slices.Contains(line, to)
 }
 
-// follows reports whether the series has taken the place of another. Backups without a cluster have only their times.
-func (s *series) follows(o *series) bool {
-	isLater := !s.backups[0].TakenAt.Before(o.backups[len(o.backups)-1].TakenAt)
-	return isLater && (!s.isOfOtherCluster(o) || o.originOf(s) != nil)
+// follows reports whether a series has taken the place of another. A copy has done so only if it was restored from
+// the other's end: its own first backups expire, so their times don't tell whether the other has gone on. Backups
+// without a cluster have nothing but their times, which count only if no other cluster is known to share the target.
+func (p *planner) follows(s, o *series) bool {
+	last := o.backups[len(o.backups)-1]
+	if s.backups[0].TakenAt.Before(last.TakenAt) {
+		return false
+	}
+	if origin := o.originOf(s); origin != nil {
+		return origin == last || origin == o.current().backup
+	}
+	return !s.isOfOtherCluster(o) && !p.isShared
 }
 
 // settleLoser decides what the loss of its name means for a series and for its group.
@@ -147,7 +156,7 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool) {
 	isReplaced := func(o *series) bool { return p.InPlace && p.byName[o.name] != nil }
 	switch {
 	case s.copied != nil: // the volume with the name has its data
-	case isForeign && p.Action == openapi.RecoveryFollow:
+	case p.Action == openapi.RecoveryFollow && (isForeign || s.isBetterThan(winner)):
 		s.verdict.State, s.name = "", s.spareName()
 	case isForeign:
 		// The other disks of that cluster's guest must not join this cluster's guest.
@@ -159,7 +168,7 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool) {
 	case slices.ContainsFunc(mates, isReplaced), len(mates) > 0 && winner.spec.Together != s.spec.Together:
 		s.fail(nameTaken, "its group needs it, but its name belongs to series %s: restore it with "+
 			"`graven backup restore %s --to NAME`, and add --except %[2]s", winner.id, s.id)
-	case len(winner.points) > 0 && len(s.points) > 0 && s.newest().time.After(winner.backups[0].TakenAt):
+	case len(s.points) > 0 && (s.lastTime().After(winner.backups[0].TakenAt) || len(s.clusters) == 0):
 		winner.warn("another volume of that name has backups until %s, and is left out: "+
 			"`graven backup restore %s --to NAME` restores it", words.Time(s.newest().time), s.id)
 	}
@@ -172,9 +181,51 @@ func (s *series) spareName() string {
 	return name
 }
 
-// SpareName returns the name for the standby of a series if its primary's name is taken.
-func SpareName(name, series string) string {
-	return fmt.Sprintf("%s-%.8s", words.Clip(name, 54), series)
+// GroupOf returns the group for a standby. That is its primary's, with a suffix if another guest of this cluster has
+// that name. volumes are the cluster's other volumes.
+func GroupOf(primary *openapi.FollowedPrimary, volumes []Volume) string {
+	if primary.Together == "" || primary.ClusterID == "" || primary.Members == nil {
+		return primary.Together
+	}
+	isTaken := false
+	for i := range volumes {
+		v := &volumes[i]
+		isOfSite := v.Protection.Primary != nil && v.Protection.Primary.ClusterID == primary.ClusterID
+		if (isOfSite || slices.Contains(*primary.Members, v.series())) && IsGroupOf(v.Protection.Together, primary) {
+			return v.Protection.Together
+		}
+		isTaken = isTaken || v.Protection.Together == primary.Together
+	}
+	if isTaken {
+		return SpareName(primary.Together, primary.ClusterID)
+	}
+	return primary.Together
+}
+
+// IsGroupOf reports whether a standby can have got its group from [GroupOf].
+func IsGroupOf(together string, primary *openapi.FollowedPrimary) bool {
+	return together == primary.Together || together == SpareName(primary.Together, primary.ClusterID)
+}
+
+// planGroups gives the new standbys their groups, also beside those that this plan creates.
+func (p *planner) planGroups() {
+	volumes := slices.Clone(p.Facts.Volumes)
+	for _, s := range where(p.all, (*series).isPlanned) {
+		b := s.newest().backup
+		primary := &openapi.FollowedPrimary{Together: b.Together, ClusterID: b.ClusterID, Members: b.Members}
+		together := GroupOf(primary, volumes)
+		if together != b.Together {
+			s.verdict.Together = together
+			s.warn("its group is called %s here, because another guest has the group %s", together, b.Together)
+		}
+		has := openapi.Protection{Together: together, Primary: primary}
+		volumes = append(volumes, Volume{ID: s.id, Protection: has})
+	}
+}
+
+// SpareName adds the beginning of an ID to the name of a volume or a group, if that name is taken.
+func SpareName(name, id string) string {
+	return fmt.Sprintf("%s-%.8s", words.Clip(name, 54), id)
 }
 
 func describe(all []*series) string {

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -33,14 +37,16 @@ func (s *script) backUp(lines ...string) *script {
 				b.Together, b.Members = "vm", &list
 			case "damaged":
 				b.Damaged = true
+			case "discarded":
+				b.Discarded = true
 			default:
 				*map[string]*string{
 					"name": &b.Volume, "cluster": &b.ClusterID, "writer": &b.VolumeID, "origin": &b.Origin,
-					"together": &b.Together,
+					"together": &b.Together, "followed": &b.Followed,
 				}[key] = value
 			}
 		}
-		b.Spec = &openapi.VolumeSpec{Together: b.Together}
+		b.Spec = &openapi.VolumeSpec{Together: b.Together, Owner: "ann"}
 		s.Backups = append(s.Backups, b)
 	}
 	return s
@@ -51,7 +57,9 @@ func (s *script) has(volumes ...Volume) *script {
 	return s
 }
 
-func history(lines ...string) *script { return (&script{Facts{Now: night(2)}}).backUp(lines...) }
+func history(lines ...string) *script {
+	return (&script{Facts{Now: night(2), ClusterID: "cccc"}}).backUp(lines...)
+}
 
 func local(name string) Volume { return Volume{ID: name, Name: name} }
 
@@ -134,6 +142,68 @@ func TestRestorePlans(t *testing.T) {
 		"a drill that has written to the series": {
 			history("a s 0", "a t 5 writer=drill cluster=bbbb").has(local("a")), inPlace, "a@s",
 		},
+		"a drill that was ended": {
+			history("a s 0", "a t 5 writer=drill", "a demoted:1 6 writer=drill discarded"), Request{}, "a@s",
+		},
+		"a drill that 0.11.0 has ended": {
+			history("a s 0", "a demoted:1 6 writer=drill").has(local("a")), inPlace, "a@s",
+		},
+		"the site that has given way after a split": {
+			history("a s 0", "a t 5 writer=b", "a u 6", "a demoted:1 7 discarded"), Request{}, "a@t",
+		},
+		"a time at the other site, before a forced failback": {
+			history("a demoted:1 0", "a t 5 writer=b", "a u 50 followed=at").has(local("a")), inPlace, "a@t",
+		},
+		"a time at the other site, after a forced failover": {
+			history("a s 0", "a t 5 writer=b", "a demoted:2 40 writer=b", "a u 50 followed=x").has(local("a")),
+			inPlace, "a@t",
+		},
+		"half of the way back": {
+			history("a demoted:1 0 partners=b", "a promoted:1 2 members=b writer=x cluster=bbbb",
+				"a demoted:2 9 partners=b writer=x cluster=bbbb",
+				"b demoted:3 1 members=a", "b promoted:3 3 members=a writer=y cluster=bbbb"),
+			Request{},
+			"a@promoted:1 b@promoted:3",
+		},
+		"a disk that has moved to another guest": {
+			history("a s 0 partners=b", "b s 0 partners=a", "c s 0").has(grouped("a", false),
+				Volume{ID: "b", Name: "b", Protection: openapi.Protection{Together: "vm2"}},
+				Volume{ID: "c", Name: "c", Protection: openapi.Protection{Together: "vm2"}}),
+			Request{InPlace: true, At: inPlace.At, Of: "group:vm"},
+			"a:group-blocked b:group-blocked c:not-chosen",
+		},
+		"a volume with a new owner": {
+			history("a s 0").has(Volume{ID: "a", Name: "a", Owner: "bob"}),
+			Request{InPlace: true, At: inPlace.At, Of: "owner:ann"},
+			"a:not-chosen",
+		},
+		"a backup that is known to be damaged": {history("a s 0 damaged"), Request{}, "a:damaged-backup"},
+		"a rehearsal whose first backups have expired": {
+			history("a s 0 name=v", "a u 6 name=v", "b w 7 name=v cluster=bbbb origin=as"),
+			Request{},
+			"a:ambiguous b:ambiguous",
+		},
+		"a backup of 0.11.0 in a shared target": {
+			history("a s 0 name=v cluster=", "b t 5 name=v cluster=bbbb", "c s 0"),
+			Request{},
+			"a:ambiguous b:ambiguous c@s",
+		},
+		"a deleted volume whose copy has its former name": {
+			history("a s 0 name=v cluster=cccc", "a t 5 cluster=cccc", "b u 6 name=v origin=as cluster=cccc").has(
+				Volume{ID: "b", Name: "v"}), Request{}, "a@t b:present",
+		},
+		"a restored volume that was renamed": {
+			history("a s 0", "b t 5 name=a cluster=cccc origin=as", "b u 6 cluster=cccc").has(local("b")),
+			Request{},
+			"a:namesake b:present",
+		},
+		"a guest that only in part has new backups": {
+			history("a s 0 partners=b", "b s 0 partners=a", "x t 5 name=a partners=y origin=as cluster=cccc",
+				"y u 50 name=b partners=x origin=bs cluster=cccc").has(
+				Volume{ID: "x", Name: "a", Protection: openapi.Protection{Together: "vm"}},
+				Volume{ID: "y", Name: "b", Protection: openapi.Protection{Together: "vm"}}),
+			inPlace, "a:namesake b:group-blocked x:group-blocked y:namesake",
+		},
 		"a group from one of two sites": {
 			history("a s 0 partners=b", "a s 0 partners=b writer=x cluster=bbbb",
 				"b s 0 partners=a writer=y cluster=bbbb", "b s 0 partners=a"), Request{}, "a@s! b@s!",
@@ -156,10 +226,51 @@ func TestRestorePlans(t *testing.T) {
 			inPlace, "a@s b:namesake",
 		},
 	} {
-		c.request.Action, c.request.Of, c.request.Target = openapi.RecoveryRestore, "all", "offsite"
+		c.request.Action, c.request.Of, c.request.Target = openapi.RecoveryRestore, cmp.Or(c.request.Of, "all"), "t"
 		if got := summary(t, c.request, &c.Facts); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
+	}
+}
+
+func TestPlanIsForTheCallersVolumes(t *testing.T) {
+	t.Parallel()
+	s := history("a s 0").has(Volume{ID: "a", Name: "a", Owner: "ann"},
+		Volume{ID: "b", Name: "b", Owner: "bob", Protection: openapi.Protection{Policies: []string{"nightly"}}})
+	s.Policies, s.Owns = []openapi.Policy{nightly()}, func(owner string, _ []string) bool { return owner == "ann" }
+	r := Request{Action: openapi.RecoveryRestore, Target: "offsite", Of: "all", InPlace: true, At: night(1)}
+	if got := summary(t, r, &s.Facts); got != "a@s b:not-chosen" {
+		t.Errorf("a tenant gets %s", got)
+	}
+}
+
+func TestUnfinishedFirstBackupFails(t *testing.T) {
+	t.Parallel()
+	s := history("a s 0")
+	s.Unfinished = history("b s 0").Backups
+	plan, err := Plan(&Request{Action: openapi.RecoveryRestore, Target: "offsite", Of: "all"}, &s.Facts)
+	if err != nil || len(plan.Items) != 2 || plan.Items[1].State != openapi.VerdictFailed {
+		t.Errorf("got %+v and %v, want b to fail", plan, err)
+	}
+}
+
+func TestNewStandbysMeetNamesakes(t *testing.T) {
+	t.Parallel()
+	s := history("old s 1438 name=v", "new t 1439 name=v", "a t 1439 partners=b", "b t 1439 partners=a")
+	s.has(Volume{ID: "x", Name: "v", Protection: openapi.Protection{Standby: true, Series: "old"}})
+	s.has(grouped("own", false))
+	s.Policies = []openapi.Policy{{Name: "mirror", EverySeconds: 60, Backup: "offsite"}}
+	plan, err := Plan(&Request{Action: openapi.RecoveryFollow, Of: "all", Policy: "mirror"}, &s.Facts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, v := range plan.Items {
+		got = append(got, fmt.Sprint(v.Volume, " ", v.State, " ", v.Together))
+	}
+	want := []string{"a planned vm-aaaa", "b planned vm-aaaa", "v exists ", "v-new planned "}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
@@ -217,6 +328,56 @@ func TestPromotionWithoutRecordsOfThePrimaries(t *testing.T) {
 		if got := days.Replace(summary(t, r, f)); got != want {
 			t.Errorf("%+v:\n got %s\nwant %s", r, got, want)
 		}
+	}
+}
+
+// switched is a standby with snapshots "NAME:MINUTE"; those that begin with a + are imported.
+func switched(name string, snapshots ...string) Volume {
+	v := standby(name, "vm", "ann")
+	for _, text := range snapshots {
+		s, minute := Snapshot{ID: uuid.New()}, 0
+		rest, isImported := strings.CutPrefix(text, "+")
+		if s.Name = rest; isImported {
+			s.ID = imported.CopyOf(s.ID)
+		}
+		_, _ = fmt.Sscan(rest[strings.LastIndex(rest, ":")+1:], &minute) // a wrong text fails its case
+		s.Time = night(1).Add(time.Duration(minute) * time.Minute)
+		v.Snapshots = append(v.Snapshots, s)
+	}
+	return v
+}
+
+func TestForcedFailback(t *testing.T) {
+	t.Parallel()
+	for want, volumes := range map[string][]Volume{
+		"a@demoted:0 b@demoted:1": {switched("a", "demoted:0", "+s:9"), switched("b", "demoted:1")},
+		"a@promoted:2 b@promoted:3": {
+			switched("a", "demoted:0", "+promoted:2", "+demoted:9"), switched("b", "demoted:1", "+promoted:3"),
+		},
+		"a:no-common-moment b:no-common-moment": { // a would lose writes of its own
+			switched("a", "+s:0", "promoted:1", "demoted:9"), switched("b", "+s:0"),
+		},
+		"a@! b@!": {switched("a", "+s:0", "+t:1", "promoted:2"), switched("b", "+s:0", "+t:1")},
+	} {
+		r := Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}
+		if got := summary(t, r, &Facts{Volumes: volumes}); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+		r.Force = false
+		if plan, _ := Plan(&r, &Facts{Volumes: volumes}); plan.Items[0].Group != plan.Items[1].Group {
+			t.Errorf("%s: a planned switch has one job for each disk", want)
+		}
+	}
+}
+
+func TestDemotionLeavesAGuestInUseAlone(t *testing.T) {
+	t.Parallel()
+	f := &Facts{Volumes: []Volume{grouped("a", false), grouped("b", false), local("c")}}
+	for i := range f.Volumes {
+		f.Volumes[i].Protection.Backups, f.Volumes[i].IsInUse = []openapi.NewestBackup{{Target: "offsite"}}, i == 1
+	}
+	if got := summary(t, Request{Action: openapi.RecoveryDemote, Of: "all"}, f); got != "a:group-blocked b:in-use c@" {
+		t.Errorf("got %s", got)
 	}
 }
 

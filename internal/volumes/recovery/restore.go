@@ -48,10 +48,17 @@ func (p *planner) planRestore() error {
 		p.refuseMoments()
 	}
 	if p.InPlace {
+		p.refuseParts()
 		p.spareGuests()
 	}
 	p.planMoments("backup")
 	p.planPolicies(target)
+	if p.Action == openapi.RecoveryFollow {
+		p.planGroups()
+	}
+	if p.InPlace {
+		p.joinGuests()
+	}
 	return nil
 }
 
@@ -64,8 +71,11 @@ func (p *planner) isChosen(s *series) bool {
 	if at := s.current(); at.backup != nil {
 		groups = append(groups, at.backup.Together)
 	}
-	if v := s.volume; v != nil && p.chooses(v.Protection.Together, v.Owner, v.Groups) {
-		return true
+	if s.volume != nil {
+		return p.choosesVolume(s.volume, groups...)
+	}
+	if s.copied != nil && p.InPlace {
+		return p.choosesVolume(p.byName[s.name], groups...)
 	}
 	return s.name == "" || slices.ContainsFunc(groups, func(together string) bool {
 		return p.chooses(together, s.spec.Owner, s.spec.Groups)
@@ -129,6 +139,7 @@ func (p *planner) addMissing(target string) {
 		return s
 	}
 
+	p.addUnfinished(taken, local)
 	for _, s := range where(p.all, func(s *series) bool { return !s.isSkipped() }) {
 		isWanted := !p.Apart && p.Action == openapi.RecoveryRestore && (p.InPlace || s.volume == nil)
 		for _, id := range s.current().partners {
@@ -142,13 +153,13 @@ func (p *planner) addMissing(target string) {
 		}
 	}
 
-	isLocal := p.OfCluster == "" || p.OfCluster == ThisCluster || strings.HasPrefix(p.ClusterID, p.OfCluster)
+	isLocal := p.cluster == "" || p.cluster == p.ClusterID
 	for i := range p.Facts.Volumes {
 		v := &p.Facts.Volumes[i]
 		if !p.InPlace || !isLocal || taken[v.Name] || p.byKey[v.series()] != nil {
 			continue
 		}
-		switch s := add(v.series(), p.chooses(v.Protection.Together, v.Owner, v.Groups)); {
+		switch s := add(v.series(), p.choosesVolume(v)); {
 		case !s.isOpen():
 		case !p.needsBackup(s, target):
 			s.skip(noBackup, "nothing backs it up to target %s, so it keeps its present disk", target)
@@ -156,6 +167,37 @@ func (p *planner) addMissing(target string) {
 			s.fail(noBackup, "target %s has no backup of it: to keep its present disk, add --except %s", target, v.Name)
 		}
 	}
+}
+
+// addUnfinished gives a verdict to the volumes whose first backup has not ended, unless they exist.
+func (p *planner) addUnfinished(taken map[string]bool, local map[string]*Volume) {
+	for i := range p.Unfinished {
+		b := &p.Unfinished[i]
+		if p.byKey[b.Series] != nil || (local[b.Series] != nil && p.InPlace) {
+			continue
+		}
+		s, spec := p.add(b.Series, &series{id: b.Series, name: b.Volume}), cmp.Or(b.Spec, &openapi.VolumeSpec{})
+		isForeign := b.ClusterID != "" && p.cluster != "" && b.ClusterID != p.cluster
+		isOld := p.NewerThanSeconds > 0 && b.TakenAt.Before(cmp.Or(p.At, p.Now).Add(-seconds(p.NewerThanSeconds)))
+		switch p.skipUnwanted(s, !isForeign && p.chooses(spec.Together, spec.Owner, spec.Groups)); {
+		case !s.isOpen():
+		case isOld, local[s.id] != nil, p.makesStandbys(), taken[s.name] && b.TakenAt.Before(p.lastOf(s.name)):
+			s.skip(noBackup, "its first backup has not ended")
+		default:
+			s.fail(noBackup, "its first backup has not ended, so it can't be restored: to do without it, add "+
+				"--except %s; `graven backup rm %[1]s --all` removes its remains", s.id)
+		}
+	}
+}
+
+// lastOf returns the time of the newest permitted backup of any series with a name.
+func (p *planner) lastOf(name string) (last time.Time) {
+	for _, s := range p.all {
+		if s.name == name && s.lastTime().After(last) {
+			last = s.lastTime()
+		}
+	}
+	return last
 }
 
 // needsBackup reports whether the user can expect that a restore in place includes a volume without a backup: its
@@ -222,7 +264,7 @@ func (p *planner) restoreOf(s *series) *openapi.Job {
 		id, _, _ := strings.Cut(job.Request.Backup, "@")
 		switch {
 		case id == s.id && job.Request.Standby && p.Action == openapi.RecoveryFollow,
-			id == s.id && s.volume == nil && slices.Contains(s.names(), job.Volume):
+			id == s.id && s.volume == nil && slices.Contains(p.namesOfCopies(s), job.Volume):
 			return job
 		case id != "" && job.Volume == s.name:
 			named = job
@@ -256,11 +298,11 @@ func (p *planner) refuseBackups(s *series) {
 	case len(s.points) == 0:
 		s.fail(tooYoung, "it has no backup that old, and its oldest is of %s: choose a later time, or leave it out "+
 			"with --except %s", words.Time(s.backups[0].TakenAt), cmp.Or(s.name, s.id))
-	case !p.InPlace || s.moment == nil:
+	case s.moment == nil:
 	case s.moment.backup.Damaged && !p.SkipDamage && !p.hasSnapshot(s):
-		s.fail(damagedBackup, "its backup of %s is damaged: choose another time, or add --skip-damage",
-			words.Time(s.moment.time))
-	case p.At.Sub(s.moment.time) > cmp.Or(s.usualLag(s.moment), usualLimit):
+		s.fail(damagedBackup, "its backup of %s is damaged: choose another time with --at, or add --skip-damage; "+
+			"if you have put its objects back, run `graven backup verify %s`", words.Time(s.moment.time), s.id)
+	case p.InPlace && p.At.Sub(s.moment.time) > cmp.Or(s.usualLag(s.moment), usualLimit):
 		s.warn("its backup is %s older than the chosen time", roundedUp(p.At.Sub(s.moment.time)))
 	}
 }
@@ -301,30 +343,4 @@ func (p *planner) continueGroups() {
 			s.isContinued, s.moment = s.moment != moment, moment
 		}
 	}
-}
-
-// spareGuests leaves all disks of a guest alone if one of them can't be restored. That is a member at the moment, or a
-// volume that is in the group today. A disk that was deleted before the moment is neither.
-func (p *planner) spareGuests() {
-	for blocking := where(p.all, (*series).hasFailed); len(blocking) > 0; {
-		var spared []*series
-		for _, s := range where(p.open(), func(s *series) bool { return s.verdict.JobID == "" }) {
-			members := slices.Concat(p.membersOf(s), s.mates())
-			i := slices.IndexFunc(blocking, func(o *series) bool {
-				return slices.Contains(members, o) || p.areTogetherToday(s, o)
-			})
-			if i >= 0 {
-				s.fail(groupBlocked, "it was left alone, because %s of its group can't be restored",
-					cmp.Or(blocking[i].name, blocking[i].id))
-				spared = append(spared, s)
-			}
-		}
-		blocking = spared
-	}
-}
-
-func (p *planner) areTogetherToday(s, o *series) bool {
-	v, theirs := p.byName[s.name], p.byName[o.name]
-	return v != nil && theirs != nil && v.Protection.Together != "" &&
-		v.Protection.Together == theirs.Protection.Together && v.sharesParty(theirs)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -12,6 +13,8 @@ import (
 
 // A promotion by force can't read the target. Its points are the standbys' imported snapshots, and each standby has
 // recorded the members of the backup that it has followed last.
+
+const stillImported = "its first backup is still being imported: repeat the command when that job has ended"
 
 // planRoles plans a promotion or a demotion. Its keys are the IDs of volumes, because a series can have several
 // standbys in one cluster.
@@ -30,14 +33,12 @@ func (p *planner) planRoles() error {
 		}
 	}
 	for _, name := range p.Request.Volumes {
-		if !slices.ContainsFunc(p.all, func(s *series) bool { return s.volume.Name == name || s.volume.ID == name }) {
+		if !slices.ContainsFunc(p.all, func(s *series) bool { return s.name == name || s.key == name }) {
 			return &RequestError{"volumes", "names no volume: " + name}
 		}
 	}
 	if p.Action == openapi.RecoveryDemote {
-		for _, s := range p.open() {
-			s.plan(switches, "it becomes a standby, and writes its final backup")
-		}
+		p.planDemotions()
 		return nil
 	}
 
@@ -52,10 +53,10 @@ func (p *planner) planRoles() error {
 		g := &group{} // also gets a former disk that returns to the same moment
 		for _, s := range where(guest, func(s *series) bool { return !s.hasFailed() }) {
 			if g.add(s); s.isOpen() {
-				s.plan(switches, "it imports the other site's final backup, and becomes the primary")
+				s.plan(switches, "it becomes the primary if the target has the other site's final backup")
 			}
 			if name, ok := strings.CutSuffix(s.name, SpareName("", s.id)); ok {
-				s.warn("the other site calls it %s, which name was taken here", name)
+				s.warn("the other site calls it %s, but here that is the name of another volume", name)
 			}
 		}
 	}
@@ -67,9 +68,23 @@ func (p *planner) isChosenForRole(s *series) bool {
 	if len(p.Request.Volumes) > 0 {
 		return slices.Contains(p.Request.Volumes, v.Name) || slices.Contains(p.Request.Volumes, v.ID)
 	}
-	primary := v.Protection.Primary
-	return p.chooses(v.Protection.Together, v.Owner, v.Groups) ||
-		(v.Protection.Standby && primary != nil && p.chooses(primary.Together, v.Owner, v.Groups))
+	if primary := v.Protection.Primary; v.Protection.Standby && primary != nil {
+		return p.choosesVolume(v, primary.Together)
+	}
+	return p.choosesVolume(v)
+}
+
+// planDemotions leaves a guest alone if one of its disks can't switch: neither site could run it.
+func (p *planner) planDemotions() {
+	for _, s := range p.open() {
+		if s.volume.IsInUse {
+			s.fail(inUse, "it is in use: stop its guest and its gateway")
+		}
+	}
+	p.spareGuests()
+	for _, s := range p.open() {
+		s.plan(switches, "it becomes a standby, and writes its final backup")
+	}
 }
 
 // checkRole takes out a volume that can't change its role, or need not. A demotion also repeats that of a standby,
@@ -83,7 +98,7 @@ func (p *planner) checkRole(s *series) {
 	switch hasBackup := len(has.Backups) > 0 || len(p.Request.Volumes) > 0; {
 	case has.Standby:
 	case promotes && isRestored:
-		s.fail(unfinished, "its first backup is still being imported: repeat the command when that job has ended")
+		s.fail(unfinished, stillImported)
 	case promotes && hasBackup:
 		s.decide(openapi.VerdictExists, present, "it is a primary already")
 	case hasBackup:
@@ -108,10 +123,8 @@ func (s *series) primaryOf() *openapi.FollowedPrimary {
 // readStandbys gives the standbys their points. All points of a standby have the members of its newest.
 func (p *planner) readStandbys(standbys []*series) {
 	for _, s := range standbys {
-		for _, snapshot := range s.volume.Snapshots {
-			if imported.Is(snapshot.ID) {
-				s.addPoint(s.importedPoint(snapshot))
-			}
+		for _, snapshot := range s.volume.sharedSnapshots() {
+			s.addPoint(s.pointOfSnapshot(snapshot))
 		}
 	}
 
@@ -128,25 +141,51 @@ func (p *planner) readStandbys(standbys []*series) {
 			candidates = slices.Concat(candidates, bySeries[id])
 		}
 		if len(p.Request.Volumes) > 0 {
-			candidates = standbys
+			candidates = slices.Concat(candidates, standbys)
 		}
 		var members []string
 		for _, o := range where(candidates, func(o *series) bool { return p.isMember(s, o) }) {
 			members = append(members, o.volume.ID)
 		}
 		slices.Sort(members)
-		members = slices.Compact(members)
+		s.members = slices.Compact(members)
 		for _, at := range s.points {
-			at.members, at.partners = members, members
+			at.members, at.partners = s.members, s.members
 		}
 	}
 }
 
-// importedPoint prefers the time at which the original was taken to that of the import.
-func (s *series) importedPoint(snapshot Snapshot) *point {
-	at := &point{snapshot: snapshot.Name, time: snapshot.Time, isSwitch: isOfSwitch(snapshot.Name)}
+// sharedSnapshots returns the snapshots that both sites have, since the volume has last been a primary: that of its
+// demotion, and the imported ones. So no promotion can take writes from the site that has made them.
+func (v *Volume) sharedSnapshots() (shared []Snapshot) {
+	for _, s := range v.Snapshots {
+		switch {
+		case imported.Is(s.ID):
+			shared = append(shared, s)
+		case imported.IsMark(s.ID), !s.ShowsRole():
+		case strings.HasPrefix(s.Name, Demoted):
+			shared = []Snapshot{s}
+		default:
+			shared = nil
+		}
+	}
+	return shared
+}
+
+// pointOfSnapshot prefers the time at which the original was taken to that of the import.
+func (s *series) pointOfSnapshot(snapshot Snapshot) *point {
+	at := &point{
+		snapshot: snapshot.Name, time: snapshot.Time, cluster: ThisCluster,
+		isSwitch: isOfSwitch(snapshot.Name), isFinal: strings.HasPrefix(snapshot.Name, Demoted),
+	}
+	if imported.Is(snapshot.ID) {
+		at.cluster = "other"
+	}
 	if policy, taken := schedule.ParseSnapshot(snapshot.Name); policy != "" {
 		at.time = taken
+	} else if parts := strings.Split(snapshot.Name, ":"); at.isSwitch {
+		taken, _ = time.Parse(timeLayout, parts[1]) // a user's snapshot may have no time there
+		at.time = cmp.Or(taken, at.time)
 	}
 	for _, b := range s.volume.Protection.Backups {
 		if b.SnapshotID == snapshot.ID.String() && b.TakenAt != nil {
@@ -159,15 +198,15 @@ func (s *series) importedPoint(snapshot Snapshot) *point {
 // isMember decides about a volume that the standby's record lists, that is in its group here, or that the user has
 // named with it. What the primaries have said counts. But a user can take volumes together that have no group.
 func (p *planner) isMember(s, o *series) bool {
-	isNamed := len(p.Request.Volumes) > 0
+	isNamed := len(p.Request.Volumes) > 0 && !o.isSkipped()
 	ours, theirs := s.primaryOf(), cmp.Or(o.volume.Protection.Primary, &openapi.FollowedPrimary{})
 	switch {
 	case s == o, !isNamed && !s.volume.sharesParty(o.volume):
 		return false
 	case ours == nil:
 		return true
-	case ours.Together == "" && theirs.Together == "":
-		return isNamed || !schedule.IsAutomatic(ours.Snapshot)
+	case ours.Together == "":
+		return theirs.Together == "" && (isNamed || !schedule.IsAutomatic(ours.Snapshot))
 	}
 	return ours.Members == nil || slices.Contains(*ours.Members, o.id)
 }
@@ -180,7 +219,16 @@ func (p *planner) addMissingStandbys(standbys []*series) {
 	}
 	for _, job := range p.Jobs {
 		id, _, _ := strings.Cut(job.Request.Backup, "@")
-		known[id] = known[id] || (job.Request.Standby && p.byName[job.Volume] != nil)
+		if !job.Request.Standby || known[id] {
+			continue
+		}
+		if known[id] = p.byName[job.Volume] != nil; !known[id] && schedule.Choice(p.Of) == schedule.AllVolumes {
+			known[id] = true
+			o := p.add(id, &series{id: id, name: job.Volume})
+			if p.skipUnwanted(o, p.Owns == nil || p.Owns(job.CreatedBy, nil)); o.isOpen() {
+				o.fail(unfinished, stillImported)
+			}
+		}
 	}
 	for _, s := range standbys {
 		for _, id := range cmp.Or(s.primaryOf(), &openapi.FollowedPrimary{}).Partners {
@@ -221,8 +269,8 @@ func (p *planner) guestsOf(standbys []*series) (guests [][]*series) {
 	return guests
 }
 
-// planForce rolls no disk of a guest back if one of them may have writes of its own: after a demotion that is called
-// off, or a promotion that was interrupted after its rollbacks.
+// planForce rolls no disk of a guest back if one of them may have writes of its own: after a demotion without its
+// final snapshot, or a promotion that was interrupted after its rollbacks.
 func (p *planner) planForce(guests [][]*series) {
 	for _, guest := range guests {
 		written := where(guest, (*series).mayHaveOwnWrites)
@@ -243,11 +291,4 @@ func (p *planner) planForce(guests [][]*series) {
 	p.planMoments("snapshot")
 }
 
-func (s *series) mayHaveOwnWrites() bool {
-	for _, snapshot := range slices.Backward(s.volume.Snapshots) {
-		if snapshot.ShowsRole() && !imported.IsMark(snapshot.ID) {
-			return !imported.Is(snapshot.ID) || s.volume.IsWritten
-		}
-	}
-	return true
-}
+func (s *series) mayHaveOwnWrites() bool { return len(s.points) == 0 || s.volume.IsWritten }

@@ -23,6 +23,8 @@ type series struct {
 	points     []*point
 	bySnapshot map[string][]*point
 	policies   []openapi.Policy
+	// members are those of a standby that has no point.
+	members []string
 	// isIgnored says that the series holds no group back.
 	isIgnored bool
 	stored    // only for restores
@@ -41,8 +43,9 @@ type point struct {
 	time              time.Time
 	// rank orders the points of all series. It is the time, unless a clock was set back since an earlier point.
 	rank time.Time
-	// isSwitch says that a demotion or a promotion has taken the snapshot, while no guest could write.
-	isSwitch bool
+	// isSwitch says that a demotion or a promotion has taken the snapshot, while no guest could write. isFinal says
+	// that it was a demotion.
+	isSwitch, isFinal bool
 	// members and partners are keys of the planner. members includes partners.
 	members, partners []string
 	// backup is nil for a standby's snapshot, whose time can be that of its import.
@@ -71,8 +74,10 @@ func (s *series) newest() *point {
 	return s.points[len(s.points)-1]
 }
 
-// current returns the point whose group counts: the moment, or else the newest point, or else an empty point.
-func (s *series) current() *point { return cmp.Or(s.moment, s.newest(), &point{of: s}) }
+// current returns the point whose group counts: the moment, or else the newest point, or else a point without a time.
+func (s *series) current() *point {
+	return cmp.Or(s.moment, s.newest(), &point{of: s, members: s.members})
+}
 
 func (s *series) isCalled(name string) bool {
 	return name == s.name || name == s.id || (s.volume != nil && name == s.volume.ID)
@@ -90,8 +95,7 @@ func (s *series) mates() []*series {
 // have snapshots of the same names.
 func (s *series) counterpart(theirs *point) *point {
 	for _, p := range slices.Backward(s.bySnapshot[theirs.snapshot]) {
-		isSameSite := p.cluster == theirs.cluster || p.cluster == "" || theirs.cluster == ""
-		if isSameSite && (p.backup == nil || p.time.Sub(theirs.time).Abs() <= usualLimit) {
+		if p.isOfSiteOf(theirs) && (p.backup == nil || p.time.Sub(theirs.time).Abs() <= usualLimit) {
 			return p
 		}
 	}
@@ -101,22 +105,36 @@ func (s *series) counterpart(theirs *point) *point {
 	return nil
 }
 
-// switchBeside returns the newest point of the same switch of sites. Each volume switches at its own time, but the
-// guest is stopped for all of them. So the switch lies between the other volume's ordinary points.
-func (s *series) switchBeside(theirs *point) *point {
-	var after, before time.Time
-	for _, p := range theirs.of.points {
-		switch {
-		case p.isSwitch:
-		case p.index < theirs.index:
-			after = p.rank
-		case before.IsZero():
-			before = p.rank
-		}
+func (p *point) isOfSiteOf(o *point) bool {
+	return p.cluster == o.cluster || p.cluster == "" || o.cluster == ""
+}
+
+// switchOf returns the points of one switch of sites: a demotion, and the promotions that have its data.
+func switchOf(at *point) []*point {
+	all := at.of.points
+	first, last := at.index, at.index
+	for first > 0 && !all[first].isFinal && all[first-1].isSwitch {
+		first--
 	}
+	for last+1 < len(all) && all[last+1].isSwitch && !all[last+1].isFinal {
+		last++
+	}
+	return all[first : last+1]
+}
+
+// switchBeside returns the newest point of the same switch as another volume's point, or nil. Each volume switches at
+// its own time, but the guest is stopped for all of them. So the series must have taken the same step at the same
+// site, between the other volume's points before and after its switch.
+func (s *series) switchBeside(theirs *point) *point {
+	steps, all := switchOf(theirs), theirs.of.points
+	before, after := steps[0].index-1, steps[len(steps)-1].index+1
 	for _, p := range slices.Backward(s.points) {
-		if p.isSwitch && !p.rank.Before(after) && (before.IsZero() || !p.rank.After(before)) {
-			return p
+		isBetween := (before < 0 || !p.rank.Before(all[before].rank)) &&
+			(after == len(all) || !p.rank.After(all[after].rank))
+		isSameStep := func(step *point) bool { return step.isFinal == p.isFinal && step.isOfSiteOf(p) }
+		if p.isSwitch && isBetween && slices.ContainsFunc(steps, isSameStep) {
+			ours := switchOf(p)
+			return ours[len(ours)-1]
 		}
 	}
 	return nil

@@ -208,6 +208,11 @@ func (c *checker) checkName(d *disk, cluster string) {
 		c.want(!joinsGuest || len(o.backedUp) == 0, d, "no disk of another cluster joins a guest")
 	}
 	c.want(c.request.OfCluster == "" || d.cluster == "aaaa", d, "only the chosen cluster's volumes are restored")
+	for _, o := range c.where(func(o *disk) bool { return o.cluster == d.cluster && len(c.permitted(o)) > 0 }) {
+		isLater := c.verdicts[o.id].Volume == v.Volume && slices.Max(c.permitted(o)) > slices.Max(c.permitted(d))
+		c.want(!isLater || v.InPlace || !c.is(o, openapi.VerdictSkipped) || c.verdicts[o.id].Reason != namesake, d,
+			"a deleted disk does not take the name of its successor")
+	}
 	for _, o := range c.disks {
 		isRival := o.cluster != d.cluster && c.verdicts[o.id].Volume == v.Volume && c.verdicts[o.id].Reason != NotChosen
 		isChosen := d.cluster == cluster || c.request.OfCluster != "" || c.isExcepted(o)
@@ -236,7 +241,8 @@ func (c *checker) checkGuest(d *disk, cluster string) {
 	}
 	for _, o := range c.living(cluster) {
 		isOfGuest := c.verdicts[d.id].InPlace && d.group != "" && o.group == d.group
-		c.want(!isOfGuest || !c.is(o, openapi.VerdictFailed), d, "today's guest is replaced whole, or not at all")
+		isWhole := c.is(o, openapi.VerdictPlanned) || c.isExcepted(o) || c.request.Apart
+		c.want(!isOfGuest || isWhole, d, "today's guest is replaced whole, or not at all")
 	}
 }
 

@@ -56,6 +56,10 @@ type planner struct {
 	all    []*series
 	byKey  map[string]*series // by what points call their members
 	byName map[string]*Volume
+	// cluster is the whole ID for Request.OfCluster, or "".
+	cluster string
+	// isShared says that several clusters are known to have written to the target.
+	isShared bool
 	// created has the policies that the cluster lacks.
 	created []openapi.Policy
 }
@@ -96,6 +100,14 @@ func (p *planner) skipUnwanted(s *series, isChosen bool) {
 
 func (p *planner) chooses(together, owner string, groups []string) bool {
 	return schedule.Choice(p.Of).Includes(together, owner, groups)
+}
+
+// choosesVolume is for a volume of the cluster, whose present owners count. A tenant means only its own volumes.
+func (p *planner) choosesVolume(v *Volume, formerGroups ...string) bool {
+	isChosen := slices.ContainsFunc(append(formerGroups, v.Protection.Together), func(together string) bool {
+		return p.chooses(together, v.Owner, v.Groups)
+	})
+	return isChosen && (p.Owns == nil || p.Owns(v.Owner, v.Groups))
 }
 
 func (s *series) isOpen() bool { return s.verdict.State == "" }
@@ -142,7 +154,7 @@ func (s *series) result() openapi.Verdict {
 	v := s.verdict
 	v.Volume, v.Series = cmp.Or(s.name, s.id), s.id
 	if v.State != openapi.VerdictPlanned {
-		v.InPlace, v.JobID, v.Policies, v.Warnings = false, "", nil, nil
+		v.InPlace, v.JobID, v.Policies, v.Together, v.Warnings = false, "", nil, "", nil
 	}
 	if s.group != nil {
 		v.Group = s.group.members[0].key

@@ -6366,6 +6366,10 @@ export interface components {
             identity?: string;
             /** @description The `identity` of the backup from which its volume was restored. */
             origin?: string;
+            /** @description The `identity` of the backup that its volume had followed last. */
+            followed?: string;
+            /** @description The volume was demoted with this backup to give its writes up. */
+            discarded?: boolean;
             /** @description The volume's group at the time. */
             together?: string;
             /** @description The series of the group's other volumes at the time; absent before 0.12.0. */
@@ -6432,6 +6436,8 @@ export interface components {
             policies?: components["schemas"]["Policy"][];
         };
         BackupList: {
+            /** @description In the list of a whole target, the last attempt of each series that has no complete backup. */
+            unfinished?: components["schemas"]["Backup"][];
             items: components["schemas"]["Backup"][];
         };
         TargetList: {
@@ -6481,6 +6487,8 @@ export interface components {
             snapshot: string;
             /** @description As in `Backup`. */
             together?: string;
+            /** @description As in `Backup`. */
+            cluster_id?: string;
             /** @description As in `Backup`; absent if the backup does not tell. */
             members?: string[];
             /** @description As in `Backup`. */
@@ -6529,7 +6537,7 @@ export interface components {
              * @description How much older that snapshot is than the volume's newest one, for the sake of its group.
              */
             step_back_seconds?: number;
-            /** @description The same text for all volumes that get one moment together. */
+            /** @description The same text for all disks of one guest. */
             group?: string;
             /** @description The volume exists, and needs a job `restore_in_place`. */
             in_place?: boolean;
@@ -6537,6 +6545,8 @@ export interface components {
             job_id?: string;
             /** @description For `follow`, the policies of the new standby. */
             policies?: components["schemas"]["PolicyName"][];
+            /** @description For `follow`, the group of the new standby. */
+            together?: string;
         };
         /** @description The volume that a standby has followed last, and the ownership under which it was permitted to. */
         StandbySource: {

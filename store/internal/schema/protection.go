@@ -88,8 +88,9 @@ type Site struct {
 // FollowedPrimary is what the backup that a standby has followed last says of its volume.
 type FollowedPrimary struct {
 	// Snapshot is the standby's of that backup.
-	Snapshot string `json:"snapshot"`
-	Together string `json:"together,omitempty"`
+	Snapshot  string `json:"snapshot"`
+	Together  string `json:"together,omitempty"`
+	ClusterID string `json:"cluster_id,omitempty"`
 	// Members and Partners are series. Members is nil if the backup does not tell.
 	Members  *[]string `json:"members,omitempty"`
 	Partners []string  `json:"partners,omitempty"`

@@ -45,7 +45,7 @@ func Listed(backups []*Backup) []openapi.Backup {
 		one := &all[i]
 		*one = b.Public()
 		one.Frozen, one.ClusterID = imported.IsFrozen(b.SnapshotID), b.Cluster
-		one.Identity, one.Origin = b.identity, b.Origin
+		one.Identity, one.Origin, one.Followed, one.Discarded = b.identity, b.Origin, b.Followed, b.Discarded
 		if one.Together = b.Together; b.Together != "" {
 			one.Members, one.Partners = b.Members, ifAny(b.Partners)
 		}

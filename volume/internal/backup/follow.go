@@ -36,7 +36,7 @@ func (s *Site) followed(ctx context.Context, to *run, h *header) (openapi.Report
 	r.Source = s.Record.Source
 	r.Primary = &openapi.FollowedPrimary{
 		Snapshot: copied.Name, Together: h.Together, Members: h.members(), Partners: h.Partners,
-		Policies: h.Volume.Specification().Policies,
+		Policies: h.Volume.Specification().Policies, ClusterID: h.Cluster,
 	}
 	s.Record.Primary = r.Primary
 	return r, err

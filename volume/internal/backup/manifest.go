@@ -46,6 +46,8 @@ type header struct {
 	Parent   string `json:"parent,omitempty"`
 	Followed string `json:"followed,omitempty"`
 	Final    bool   `json:"final,omitempty"`
+	// Discarded says of a final backup that the user has given its writes up, and not handed them over.
+	Discarded bool `json:"discarded,omitempty"`
 	// MasterKey is the name of the master key of an encrypted volume. The backup does not depend on that key.
 	MasterKey string `json:"master_key,omitempty"`
 	// Together is the volume's group for snapshots, which a standby inherits.

@@ -24,6 +24,12 @@ func (t *Target) Remains(ctx context.Context) ([]*Backup, error) {
 	return t.describe(ctx, runs)
 }
 
+// Unfinished is Remains for the runs that a query's client may use.
+func (t *Target) Unfinished(ctx context.Context, q Query) ([]*Backup, error) {
+	all, err := t.Remains(ctx)
+	return slices.DeleteFunc(all, func(b *Backup) bool { return !q.permits(b) }), err
+}
+
 // ClearNamed is Clear for the only series without a backup whose volume has a name.
 func (t *Target) ClearNamed(ctx context.Context, name string) (bool, error) {
 	all, err := t.Remains(ctx)

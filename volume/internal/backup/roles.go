@@ -53,7 +53,7 @@ func (s *Site) Demote(ctx context.Context, discard bool) (*Backup, error) {
 	if of.isImported() {
 		return nil, s.report(ctx, openapi.ReportProtectionRequest{Discard: &discard})
 	}
-	made, err := (&writer{Site: s, of: of, final: true}).complete(ctx, nil)
+	made, err := (&writer{Site: s, of: of, final: true, discards: discard}).complete(ctx, nil)
 	if err != nil {
 		return nil, fault.AddHint(err, "the volume is a standby without a final backup: repeat the demotion, or "+
 			"take it back with `graven volume promote "+s.Description.Name+" --force`")
@@ -197,20 +197,21 @@ func (s *Site) markPromotion(ctx context.Context) error {
 type standbyDisk struct {
 	*Site
 	local history
-	// equal has imported snapshots that the disk equals. It is empty if the disk may have writes of its own.
+	// equal has snapshots that the disk equals, and that both sites have. It is empty if the disk may have writes of
+	// its own.
 	equal history
 }
 
 // standbyDisk also looks at the older snapshots, because an interrupted promotion may have rolled back to one.
 func (s *Site) standbyDisk(ctx context.Context) (d standbyDisk, err error) {
 	d.Site = s
-	if d.local, err = s.undo(ctx); err != nil || !d.local.milestone().isImported() {
+	if d.local, err = s.undo(ctx); err != nil || !d.local.milestone().CanAnchor() {
 		return d, err
 	}
 	if d.equal, err = s.Volume.Equal(ctx, history{d.local.milestone()}); err != nil || len(d.equal) > 0 {
 		return d, err
 	}
-	copies := slices.DeleteFunc(slices.Clone(d.local), func(s Snapshot) bool { return !s.isImported() })
+	copies := slices.DeleteFunc(slices.Clone(d.local), func(s Snapshot) bool { return !s.CanAnchor() })
 	d.equal, err = s.Volume.Equal(ctx, copies)
 	return d, err
 }
@@ -250,16 +251,20 @@ func planForce(disks []standbyDisk, maxStepBack time.Duration) (map[string]strin
 // settle gives the disk the content of a snapshot, unless its name is "", and says how old the disk is.
 func (s standbyDisk) settle(ctx context.Context, name string) error {
 	at := cmp.Or(s.local.named(name), s.equal.last(Snapshot.isImported))
-	if name != "" && s.equal.named(name).Name == "" {
+	rollsBack := name != "" && s.equal.named(name).Name == ""
+	if rollsBack {
 		if err := s.Volume.RollBack(ctx, at); err != nil {
 			return err
 		}
 	}
-	if !at.isImported() {
+	if !at.isImported() && !rollsBack {
 		return nil
 	}
 	taken := s.timeOf(at)
 	s.Feedback.Warnf("volume %s has the disk of %s, which is %v old (snapshot %s); it lacks all later writes",
 		s.Description.Name, words.Time(taken), time.Since(taken).Round(time.Second), at.Name)
+	if !at.isImported() {
+		return nil
+	}
 	return s.report(ctx, openapi.ReportProtectionRequest{Followed: new(at.identity())})
 }

@@ -17,9 +17,11 @@ import (
 // writer makes one backup.
 type writer struct {
 	*Site
-	of      Snapshot
-	final   bool
-	refresh time.Duration
+	of    Snapshot
+	final bool
+	// discards is for a final backup.
+	discards bool
+	refresh  time.Duration
 	// allows, unless nil, must accept the listing that follows the manifest.
 	allows func(context.Context, listing) error
 
@@ -137,7 +139,7 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 		Size: size, Parent: cmp.Or(parent.run, &run{}).identity, Followed: w.Record.Followed, Final: w.final,
 		MasterKey: w.MasterKey, Together: w.Record.Together, Source: w.Record.Source,
 		Policies: w.Policies, Partners: w.partners(), Cluster: w.Record.ClusterID, Members: w.Record.Members,
-		Origin: cmp.Or(parent.Origin, w.origin()),
+		Origin: cmp.Or(parent.Origin, w.origin()), Discarded: w.discards,
 	}}
 }
 

@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,8 +61,10 @@ func secondsOf(f *pflag.FlagSet, name string, d time.Duration) (int64, error) {
 // item is a verdict, and what has become of it.
 type item struct {
 	openapi.Verdict
-	Error string              `json:"error,omitempty"`
-	Lost  []openapi.LostRange `json:"lost,omitempty"`
+	// Backup takes the place of the verdict's, because scripts find it in every item.
+	Backup openapi.Backup      `json:"backup"`
+	Error  string              `json:"error,omitempty"`
+	Lost   []openapi.LostRange `json:"lost,omitempty"`
 }
 
 func (it *item) fail(err error) { it.State, it.Error = openapi.VerdictFailed, err.Error() }
@@ -88,7 +91,7 @@ func (c *call) plan(ctx context.Context, r *recovery.Request) (*plan, error) {
 
 	p := &plan{items: []*item{}, skipped: []*item{}, policies: made.Policies}
 	for i := range made.Items {
-		it := &item{Verdict: made.Items[i]}
+		it := &item{Verdict: made.Items[i], Backup: *cmp.Or(made.Items[i].Backup, &openapi.Backup{})}
 		for _, text := range it.Warnings {
 			ui.Note(c.Err, "warning: %s", ui.Printable("volume "+it.Volume+": "+text))
 		}
@@ -132,7 +135,7 @@ func (p *plan) table(t *ui.Table) {
 		if it.TakenAt != nil {
 			taken = t.Stamp(*it.TakenAt)
 		}
-		if b := it.Backup; b != nil {
+		if b := it.Backup; b.BackupID != "" {
 			data, cluster, writer = words.Size(b.DataBytes), words.Clip(b.ClusterID, 8), words.Clip(b.VolumeID, 8)
 		}
 		t.Row(ui.Printable(it.Volume), it.Snapshot, taken, data, string(it.State), it.Reason,

@@ -182,7 +182,7 @@ func (r *restoreOfMany) startRestore(ctx context.Context, it *item) error {
 	if it.InPlace {
 		request = openapi.JobRequest{Kind: openapi.JobRestoreInPlace, SkipDamage: request.SkipDamage}
 	} else if len(it.Policies) > 0 {
-		request.Policies = it.Policies
+		request.Policies, request.Together = it.Policies, it.Together
 	}
 	request.Target, request.Volume, request.Backup = r.target, it.Volume, it.Backup.Series+"@"+it.Backup.BackupID
 	job, err := r.start(withOptional(ctx), request)

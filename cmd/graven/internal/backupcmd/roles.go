@@ -86,7 +86,7 @@ func (c *call) changeRoles(cmd *cobra.Command, r *openapi.JobRequest, f *planFla
 
 		// The job of named volumes plans for itself, but an older agent would not ask before a step back.
 		asksPlan := f.dryRun || want.Apart || want.MaxStepBackSeconds > 0 || len(want.Except) > 0
-		if choice != "" || asksPlan || (r.Force && len(args) > 1) {
+		if choice != "" || asksPlan || r.Force {
 			return c.changePlanned(cmd.Context(), *r, want, f.dryRun, role)
 		}
 		made, err := c.changeRole(cmd.Context(), *r, args)

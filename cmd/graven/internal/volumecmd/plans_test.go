@@ -70,6 +70,16 @@ func TestFailoverAfterADiskWasDeleted(t *testing.T) {
 	}
 }
 
+func TestStandbyFollowsItsPrimaryToAnotherGuest(t *testing.T) {
+	t.Parallel()
+	first, second := mirroredGuest(t)
+	second.create("own", "x", "--together vm2")
+	first.run("volume set data --together vm2")
+	await.Until(t, "the standby's new group, which is not that of the local guest", func() bool {
+		return strings.HasPrefix(second.find("data").Protection.Together, "vm2-")
+	})
+}
+
 func TestLargeStepBackNeedsConsent(t *testing.T) {
 	t.Parallel()
 	first, second := mirroredGuest(t)
@@ -134,9 +144,9 @@ func TestFailedRestoreInPlaceLeavesTheWholeGuestAsItWas(t *testing.T) {
 	s.create("system", "a", "--together vm")
 	s.create("data", "b", "--together vm")
 	for _, name := range []string{"system", "data"} {
-		s.run("volume snapshot create " + name + "@both")
-		s.run("backup create " + name + "@both")
-		s.run("volume snapshot rm " + name + "@both")
+		s.run("volume snapshot create " + name + "@of-" + name)
+		s.run("backup create " + name + "@of-" + name)
+		s.run("volume snapshot rm " + name + "@of-" + name)
 		s.write(name, "x")
 	}
 	pieces, _ := filepath.Glob(s.folder + "/pieces/" + s.find("data").VolumeID + "/*/*")

@@ -1,0 +1,79 @@
+package recovery
+
+import (
+	"slices"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// A volume and its promoted standbys write to one series, but not each of their backups is a state of the volume. A
+// standby may have been promoted for a drill, and after a split one site gives its writes up. A term is one writer's
+// backups up to its next demotion.
+
+// history returns the backups that are states of the volume.
+func (s *series) history() []*openapi.Backup {
+	var all []*openapi.Backup
+	for i, b := range s.backups {
+		if !s.isDiscarded(i) && !s.isBesidePrimary(i) {
+			all = append(all, b)
+		}
+	}
+	return all
+}
+
+// endOfTerm returns the index of the last backup of a backup's term.
+func (s *series) endOfTerm(i int) int {
+	end := i
+	for j := i + 1; j < len(s.backups) && !s.backups[end].Final; j++ {
+		if s.backups[j].VolumeID == s.backups[i].VolumeID {
+			end = j
+		}
+	}
+	return end
+}
+
+// isDiscarded reports whether a backup's term has ended with `demote --discard`, and another writer was a primary by
+// the time of the backup. What a volume has written before the split is the past of both sites.
+func (s *series) isDiscarded(i int) bool {
+	if !s.hasSeveralWriters || !s.backups[s.endOfTerm(i)].Discarded {
+		return false
+	}
+	isOtherPrimary := map[string]bool{}
+	for _, b := range s.backups[:i] {
+		isOtherPrimary[b.VolumeID] = !b.Final && b.VolumeID != s.backups[i].VolumeID
+	}
+	for _, is := range isOtherPrimary {
+		if is {
+			return true
+		}
+	}
+	return false
+}
+
+// isBesidePrimary reports whether another writer has made a backup while the cluster's primary had not handed over, and
+// the primary has followed nothing during that writer's term.
+func (s *series) isBesidePrimary(i int) bool {
+	v := s.volume
+	if v == nil || v.Protection.Standby || s.backups[i].VolumeID == v.ID {
+		return false
+	}
+	isOwn := func(b *openapi.Backup) bool { return b.VolumeID == v.ID }
+	var before *openapi.Backup
+	for _, b := range s.backups[:i] {
+		if isOwn(b) {
+			before = b
+		}
+	}
+	if before == nil || before.Final {
+		return false
+	}
+	if before.Identity == "" { // an older agent has made the list, which lacks what was followed
+		return v.Protection.Followed == ""
+	}
+
+	followed, later := v.Protection.Followed, s.backups[s.endOfTerm(i):]
+	if j := slices.IndexFunc(later, func(b *openapi.Backup) bool { return isOwn(b) && !b.Final }); j >= 0 {
+		followed = later[j].Followed
+	}
+	return followed == before.Followed
+}

@@ -1,0 +1,86 @@
+package recovery
+
+import (
+	"cmp"
+	"slices"
+)
+
+// A restore in place replaces all disks of a guest, or none. Two guests count for a volume: its group at the moment,
+// whose disks fit together, and its group of today, which would be torn if only some of its disks went back.
+
+// spareGuests leaves all disks of a guest alone if one of them can't be restored. That is a member at the moment, or a
+// volume that is in the group today. A disk that was deleted before the moment is neither.
+func (p *planner) spareGuests() {
+	for blocking := where(p.all, (*series).hasFailed); len(blocking) > 0; {
+		var spared []*series
+		for _, s := range where(p.open(), func(s *series) bool { return s.verdict.JobID == "" }) {
+			members := slices.Concat(p.membersOf(s), s.mates())
+			i := slices.IndexFunc(blocking, func(o *series) bool {
+				return slices.Contains(members, o) || p.areTogetherToday(s, o)
+			})
+			if i >= 0 {
+				s.fail(groupBlocked, "it was left alone, because %s of its group has failed",
+					cmp.Or(blocking[i].name, blocking[i].id))
+				spared = append(spared, s)
+			}
+		}
+		blocking = spared
+	}
+}
+
+func (p *planner) areTogetherToday(s, o *series) bool {
+	return areTogether(p.byName[s.name], p.byName[o.name])
+}
+
+func areTogether(v, theirs *Volume) bool {
+	return v != nil && theirs != nil && v.Protection.Together != "" &&
+		v.Protection.Together == theirs.Protection.Together && v.sharesParty(theirs)
+}
+
+// refuseParts fails a volume if the request leaves out another disk of either guest.
+func (p *planner) refuseParts() {
+	byName := map[string]*series{}
+	for _, s := range p.all {
+		if byName[s.name] == nil || !s.isSkipped() {
+			byName[s.name] = s
+		}
+	}
+	for _, s := range where(p.open(), func(s *series) bool { return s.verdict.JobID == "" && !p.Apart }) {
+		lost := where(p.membersOf(s), func(o *series) bool { return o.verdict.Reason == namesake && !p.hasLeft(s, o) })
+		if len(lost) > 0 && s.verdict.InPlace {
+			s.fail(groupBlocked, "it was left alone, because %s of its group would get the backup of another volume",
+				lost[0].name)
+		}
+		for i := range p.Facts.Volumes {
+			v := &p.Facts.Volumes[i]
+			if !areTogether(p.byName[s.name], v) || (v.WantsNoPolicy && byName[v.Name].lacksBackups()) {
+				continue
+			}
+			isExcepted := slices.Contains(p.Except, v.Name) || slices.Contains(p.Except, v.series())
+			if o := byName[v.Name]; !isExcepted && (o == nil || o.isSkipped()) {
+				s.fail(groupBlocked, "it is in group %s today, whose volume %s is not restored: choose that group, "+
+					"too, or leave a volume out with --except", v.Protection.Together, v.Name)
+			}
+		}
+	}
+}
+
+func (s *series) lacksBackups() bool { return s == nil || len(s.backups) == 0 }
+
+// joinGuests gives all disks of a guest one group, so that a caller knows which to put back if one fails.
+func (p *planner) joinGuests() {
+	planned := where(p.all, (*series).isPlanned)
+	joins := map[*series][]*series{}
+	for _, s := range where(planned, func(*series) bool { return !p.Apart }) {
+		members := p.membersOf(s)
+		joins[s] = where(planned, func(o *series) bool {
+			return p.areTogetherToday(s, o) || (slices.Contains(members, o) && !p.hasLeft(s, o))
+		})
+	}
+	for _, s := range planned {
+		g := &group{}
+		for _, o := range append(joins[s], s) {
+			g.add(o)
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package manage
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/apicall"
+	planner "github.com/gravenio/graven/internal/volumes/recovery"
+	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/internal/backup"
+)
+
+// A primary's group and policies change while its standby exists. If the standby can't get them, its job still counts,
+// and warns.
+
+// followGroup moves a standby to the group to which its primary has moved since an earlier record, which may be nil.
+// A standby stays in a group that its user has chosen.
+func (t *openTarget) followGroup(ctx context.Context, s *backup.Site, before *openapi.FollowedPrimary) {
+	before = cmp.Or(before, &openapi.FollowedPrimary{})
+	primary := cmp.Or(s.Record.Primary, before)
+	if primary.Together == before.Together || !planner.IsGroupOf(s.Record.Together, before) {
+		return
+	}
+	listed, err := apiSource{t.m}.Volumes(ctx)
+	var others []planner.Volume
+	for i := range listed {
+		if listed[i].VolumeID != s.Description.VolumeID {
+			others = append(others, planner.VolumeOf(&listed[i]))
+		}
+	}
+	if err == nil {
+		err = t.setProtection(ctx, s, openapi.SetProtectionRequest{Together: new(planner.GroupOf(primary, others))})
+	}
+	if err != nil {
+		t.notes.Warnf("standby %s has not followed its primary to the group %q: %v", s.Description.Name,
+			primary.Together, err)
+	}
+}
+
+// inheritPolicies gives a promoted volume the policies that its primary had last. A standby lacks those that came after
+// it, and those with another target. A standby without any policy is for a drill, and gets none.
+func (t *openTarget) inheritPolicies(ctx context.Context, s *backup.Site) {
+	has, name := &s.Record, s.Description.Name
+	if has.Primary == nil || len(has.Policies) == 0 {
+		return
+	}
+	for _, policy := range has.Primary.Policies {
+		if slices.Contains(has.Policies, policy) || !schedule.IsName(policy) {
+			continue
+		}
+		policies := append(slices.Clone(has.Policies), policy)
+		if err := t.setProtection(ctx, s, openapi.SetProtectionRequest{Policies: &policies}); err != nil {
+			t.notes.Warnf("volume %s lacks the policy %s of its former primary: %v", name, policy, err)
+			continue
+		}
+		has.Policies = policies
+		t.notes.Infof("Volume %s has got the policy %s of its former primary.", name, policy)
+	}
+}
+
+func (t *openTarget) setProtection(ctx context.Context, s *backup.Site, change openapi.SetProtectionRequest) error {
+	api := apiclient.ManageOps(t.m.cluster.API)
+	_, err := apicall.Checked(api.SetProtectionWithResponse(ctx, s.Description.VolumeID, change))
+	return err
+}
