@@ -172,6 +172,11 @@ func TestRestorePlans(t *testing.T) {
 			Request{InPlace: true, At: inPlace.At, Of: "group:vm"},
 			"a:group-blocked b:group-blocked c:not-chosen",
 		},
+		"the standby of another cluster's guest of the same name": {
+			history("a s 0 members=", "b s 0 members= cluster=bbbb").has(grouped("a", false),
+				Volume{ID: "b", Name: "b", Protection: openapi.Protection{Standby: true, Together: "vm-bbbb"}}),
+			Request{InPlace: true, At: inPlace.At, Of: "group:vm"}, "a@s b:not-chosen",
+		},
 		"a volume with a new owner": {
 			history("a s 0").has(Volume{ID: "a", Name: "a", Owner: "bob"}),
 			Request{InPlace: true, At: inPlace.At, Of: "owner:ann"},

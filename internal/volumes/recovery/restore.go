@@ -71,6 +71,9 @@ func (p *planner) isChosen(s *series) bool {
 	if at := s.current(); at.backup != nil {
 		groups = append(groups, at.backup.Together)
 	}
+	if s.volume != nil && s.volume.Protection.Standby && p.InPlace { // its primary's group may be another guest here
+		return p.choosesVolume(s.volume)
+	}
 	if s.volume != nil {
 		return p.choosesVolume(s.volume, groups...)
 	}
