@@ -8902,6 +8902,7 @@ components:
         cluster_id:
           type: string
           description: ID of the cluster; empty until the server has read it from etcd.
+        cluster_created_at: {type: string, format: date-time, description: Absent from servers before 0.12.0.}
         version:
           type: string
           description: Version of the server's program.

@@ -5742,6 +5742,9 @@ type Status struct {
 	// Caller The client of this request. A server without identities takes every client for an admin without a name.
 	Caller *Caller `json:"caller,omitempty"`
 
+	// ClusterCreatedAt Absent from servers before 0.12.0.
+	ClusterCreatedAt time.Time `json:"cluster_created_at,omitempty,omitzero"`
+
 	// ClusterID ID of the cluster; empty until the server has read it from etcd.
 	ClusterID string       `json:"cluster_id"`
 	Daemons   DaemonCounts `json:"daemons"`

@@ -29,8 +29,9 @@ func (s api12) PlanRecovery(
 // viewSource implements recovery.Source with what the caller could also list.
 type viewSource struct{ s *Server }
 
-func (v viewSource) Identify(ctx context.Context) (string, recovery.Rights, error) {
-	return v.s.store.ClusterID(), identity.From(ctx).Owns, nil
+func (v viewSource) Identify(ctx context.Context, f *recovery.Facts) error {
+	f.ClusterID, f.CreatedAt, f.Owns = v.s.store.ClusterID(), v.s.store.ClusterCreatedAt(), identity.From(ctx).Owns
+	return nil
 }
 
 func (v viewSource) Policies(context.Context) (all []openapi.Policy, _ error) {

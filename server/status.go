@@ -48,6 +48,7 @@ func (s *Server) GetStatus(ctx context.Context, _ openapi.GetStatusRequestObject
 	}
 	body.Etcd, body.Versions = etcdStatus(members, all.ready), agentVersions(all.members)
 	body.Maintenance = maintenanceOf(slices.Concat(all.found, memberAlarms(members)), body.Etcd, all.neededHost)
+	body.ClusterCreatedAt = s.store.ClusterCreatedAt()
 	body.InMaintenance = maintained(all.members)
 	disks := view.CountDisks()
 	body.StoreBytes = &openapi.StoreByteCounts{Size: disks.SizeBytes, Free: disks.FreeBytes}

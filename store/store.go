@@ -184,6 +184,14 @@ func (s *Store) ClusterID() string {
 	return ""
 }
 
+// ClusterCreatedAt returns when the cluster was created, or zero while that is not known.
+func (s *Store) ClusterCreatedAt() time.Time {
+	if id := s.rollback.Known(); id != nil {
+		return id.CreatedAt
+	}
+	return time.Time{}
+}
+
 // GrantKeys returns the public keys that verify grants, as a map from key ID to the Ed25519 public
 // key in base64; nil while they are unknown.
 func (s *Store) GrantKeys() map[string]string {

@@ -31,12 +31,13 @@ func (m *Manager) PlanRecovery(ctx context.Context, r openapi.PlanRecoveryParams
 // apiSource implements planner.Source.
 type apiSource struct{ m *Manager }
 
-func (s apiSource) Identify(ctx context.Context) (string, planner.Rights, error) {
+func (s apiSource) Identify(ctx context.Context, f *planner.Facts) error {
 	status, err := apicall.Answer[openapi.Status](s.m.cluster.API.GetStatusWithResponse(ctx))
+	f.ClusterID, f.CreatedAt = status.ClusterID, status.ClusterCreatedAt
 	if c := status.Caller; c != nil {
-		return status.ClusterID, rightsOf(c.Name, c.Groups, slices.Contains(c.Roles, string(identity.RoleAdmin))), err
+		f.Owns = rightsOf(c.Name, c.Groups, slices.Contains(c.Roles, string(identity.RoleAdmin)))
 	}
-	return status.ClusterID, nil, err
+	return err
 }
 
 func (s apiSource) Policies(ctx context.Context) ([]openapi.Policy, error) {

@@ -37,6 +37,8 @@ func SnapshotOfJob(prefix string, job *openapi.Job) string {
 type Facts struct {
 	Now       time.Time
 	ClusterID string
+	// CreatedAt is the cluster's, or zero.
+	CreatedAt time.Time
 	Policies  []openapi.Policy
 	// Owns is nil for an admin.
 	Owns Rights
@@ -106,7 +108,8 @@ func isOfSwitch(snapshot string) bool {
 
 // Source reads the facts: from the API, or from an API server's view.
 type Source interface {
-	Identify(ctx context.Context) (clusterID string, _ Rights, _ error)
+	// Identify sets ClusterID, CreatedAt and Owns.
+	Identify(ctx context.Context, f *Facts) error
 	Policies(ctx context.Context) ([]openapi.Policy, error)
 	Backups(ctx context.Context, target string) (openapi.BackupList, error)
 	UnfinishedJobs(ctx context.Context) ([]openapi.Job, error)
@@ -168,7 +171,7 @@ func Read(ctx context.Context, from Source, r *Request, now time.Time) (_ *Facts
 			return nil, err
 		}
 	}
-	if f.ClusterID, f.Owns, err = from.Identify(ctx); err != nil {
+	if err := from.Identify(ctx, f); err != nil {
 		return nil, err
 	}
 	if f.Jobs, err = from.UnfinishedJobs(ctx); err != nil {

@@ -219,7 +219,7 @@ func (p *planner) planMoments(what string) {
 		unfit := where(p.membersOf(s), func(o *series) bool {
 			return (p.Apart || !p.hasLeft(s, o)) && !o.getsMomentOf(s)
 		})
-		if len(unfit) > 0 {
+		if len(unfit) > 0 && !p.makesStandbys() {
 			s.warn("its disk may not fit that of %s, which does not get the same moment", words.List(namesOf(unfit)))
 		}
 	}

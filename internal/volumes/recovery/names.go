@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -138,7 +139,7 @@ func (p *planner) areOfOneLine(all []*series, from, to *series) bool {
 
 // follows reports whether a series has taken the place of another. A copy has done so only if it was restored from
 // the other's end: its own first backups expire, so their times don't tell whether the other has gone on. Backups
-// without a cluster have nothing but their times, which count only if no other cluster is known to share the target.
+// without a cluster have nothing but their times, which count only if nothing says that two clusters share the target.
 func (p *planner) follows(s, o *series) bool {
 	last := o.backups[len(o.backups)-1]
 	if s.backups[0].TakenAt.Before(last.TakenAt) {
@@ -147,7 +148,9 @@ func (p *planner) follows(s, o *series) bool {
 	if origin := o.originOf(s); origin != nil {
 		return origin == last || origin == o.current().backup
 	}
-	return !s.isOfOtherCluster(o) && !p.isShared
+	mayBeOurs := len(o.clusters) == 0 && !p.CreatedAt.IsZero() && p.CreatedAt.Before(last.TakenAt.Add(time.Second))
+	isTheirs := len(s.clusters) > 0 && !slices.Contains(s.clusters, p.ClusterID)
+	return !s.isOfOtherCluster(o) && !p.isShared && (!mayBeOurs || !isTheirs)
 }
 
 // settleLoser decides what the loss of its name means for a series and for its group.

@@ -175,7 +175,8 @@ func TestRestorePlans(t *testing.T) {
 		"the standby of another cluster's guest of the same name": {
 			history("a s 0 members=", "b s 0 members= cluster=bbbb").has(grouped("a", false),
 				Volume{ID: "b", Name: "b", Protection: openapi.Protection{Standby: true, Together: "vm-bbbb"}}),
-			Request{InPlace: true, At: inPlace.At, Of: "group:vm"}, "a@s b:not-chosen",
+			Request{InPlace: true, At: inPlace.At, Of: "group:vm"},
+			"a@s b:not-chosen",
 		},
 		"a volume with a new owner": {
 			history("a s 0").has(Volume{ID: "a", Name: "a", Owner: "bob"}),
@@ -371,6 +372,30 @@ func TestForcedFailback(t *testing.T) {
 		r.Force = false
 		if plan, _ := Plan(&r, &Facts{Volumes: volumes}); plan.Items[0].Group != plan.Items[1].Group {
 			t.Errorf("%s: a planned switch has one job for each disk", want)
+		}
+	}
+}
+
+func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
+	t.Parallel()
+	f := &Facts{Volumes: []Volume{standby("v", "", "ann", 1), standby("v-new", "", "ann", 2)}}
+	f.Volumes[1].Protection.Series = "new"
+	for i := range f.Volumes {
+		f.Volumes[i].Protection.Primary = &openapi.FollowedPrimary{ClusterID: "aaaa"}
+	}
+	if got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all"}, f); got != "new@! v:name-taken" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestBackupWithoutAClusterMayBeOurs(t *testing.T) {
+	t.Parallel()
+	f := &history("a s 0 name=v cluster=", "b t 5 name=v cluster=bbbb").Facts
+	cases := map[string]time.Time{"a:ambiguous b:ambiguous": night(0), "a:namesake b@t!": night(2)}
+	for want, createdAt := range cases {
+		f.CreatedAt = createdAt
+		if got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, f); got != want {
+			t.Errorf("a cluster of %v gets %s, want %s", createdAt, got, want)
 		}
 	}
 }

@@ -42,6 +42,7 @@ func (p *planner) planRoles() error {
 		return nil
 	}
 
+	p.refuseFormerNames()
 	standbys := p.open()
 	p.readStandbys(standbys)
 	p.addMissingStandbys(standbys)
@@ -72,6 +73,23 @@ func (p *planner) isChosenForRole(s *series) bool {
 		return p.choosesVolume(v, primary.Together)
 	}
 	return p.choosesVolume(v)
+}
+
+// refuseFormerNames fails a standby whose name the other site has given to another volume since. That volume's standby
+// has a suffix, so the guest would start on the wrong disk.
+func (p *planner) refuseFormerNames() {
+	for _, s := range p.open() {
+		name, hasSuffix := strings.CutSuffix(s.name, SpareName("", s.id))
+		holder := p.byKey[cmp.Or(p.byName[name], &Volume{}).ID]
+		if !hasSuffix || holder == nil || !holder.isOpen() || len(p.Request.Volumes) > 0 {
+			continue
+		}
+		ours, theirs := s.volume.Protection.Primary, holder.volume.Protection.Primary
+		if ours != nil && theirs != nil && ours.ClusterID != "" && ours.ClusterID == theirs.ClusterID {
+			holder.fail(nameTaken, "the other site has given its name to the volume that is called %s here: rename "+
+				"both with `graven volume rename`", s.name)
+		}
+	}
 }
 
 // planDemotions leaves a guest alone if one of its disks can't switch: neither site could run it.

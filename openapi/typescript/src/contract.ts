@@ -6831,6 +6831,11 @@ export interface components {
         Status: {
             /** @description ID of the cluster; empty until the server has read it from etcd. */
             cluster_id: string;
+            /**
+             * Format: date-time
+             * @description Absent from servers before 0.12.0.
+             */
+            cluster_created_at?: string;
             /** @description Version of the server's program. */
             version: string;
             /**

@@ -77,6 +77,7 @@ func (s *Detector) LoadIdentity(ctx context.Context, due NewGeneration) (*Identi
 	}
 	id.ClusterID, id.Generation, id.WatermarkKey, id.HighestRevision = cluster.ClusterID, cluster.Generation,
 		marks.Secret, new(atomic.Int64)
+	id.CreatedAt = cluster.CreatedAt
 	return id, nil
 }
 
@@ -219,6 +220,7 @@ func FreshRing() schema.KeyRingRecord {
 // Identity is the identity of the cluster, which all servers share.
 type Identity struct {
 	ClusterID       string
+	CreatedAt       time.Time
 	EtcdID          uint64        // etcd's own cluster ID
 	Generation      uint64        // the cluster generation
 	Mod             int64         // ModRevision of the cluster's record
