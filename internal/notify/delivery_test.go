@@ -53,12 +53,13 @@ func (s *site) linger(key string) {
 }
 
 // newMailSite has the destination ops, with the mailboxes a, b and c. A mailbox notes "begin" or "end" for each mail.
-// The rule with a mailbox's name is the answer to its RCPT; after "bye" the server hangs up.
+// The rule with a mailbox's name is the answer to its RCPT; after "bye" the server hangs up. The rule "content NAME" is
+// the answer to the content of a mail for that mailbox, or from that server.
 func newMailSite(t *testing.T) *site {
 	t.Helper()
 	s := newSite(t, nil)
 	s.mailTo("a", "b", "c")
-	s.serve = func(_ string, conn net.Conn) {
+	s.serve = func(server string, conn net.Conn) {
 		c := textproto.NewConn(conn)
 		var to []string
 		s.linger("greeting")
@@ -75,7 +76,7 @@ func newMailSite(t *testing.T) *site {
 				}
 			case verb == "DATA":
 				_ = c.PrintfLine("354 go on")
-				answer = s.takeLetter(c, to)
+				answer = s.takeLetter(c, server, to)
 			}
 		}
 	}
@@ -92,8 +93,9 @@ func (s *site) mailTo(boxes ...string) {
 	}
 }
 
-func (s *site) takeLetter(c *textproto.Conn, to []string) (answer string) {
+func (s *site) takeLetter(c *textproto.Conn, server string, to []string) (answer string) {
 	text, _ := c.ReadDotBytes()
+	s.note("letters", server)
 	letter, err := mail.ReadMessage(strings.NewReader(string(text)))
 	if err != nil {
 		return "554 no mail"
@@ -104,6 +106,11 @@ func (s *site) takeLetter(c *textproto.Conn, to []string) (answer string) {
 	}
 	if s.rule("spam") == event {
 		return "554 5.7.1 looks like spam"
+	}
+	for _, name := range append([]string{server}, to...) {
+		if answer := s.rule("content " + name); answer != "" {
+			return answer
+		}
 	}
 	for _, box := range to {
 		s.note(box, event)
@@ -183,6 +190,108 @@ func TestRefusedMailboxStopsNoOther(t *testing.T) {
 			second.wantProblem("")
 		})
 	}
+}
+
+// Amazon SES refuses a mailbox only after the content, and then for all mailboxes.
+func TestMailboxThatIsRefusedAfterTheContent(t *testing.T) {
+	t.Parallel()
+	for _, later := range []string{"554 not verified", "554 bye", "451 greylisted"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newMailSite(t)
+			s.setRule("content a", "554 not verified")
+			s.setRule("content b", "554 not verified")
+			s.start("first", s.folder)
+			v := s.start("second", s.folder)
+			s.pass(2*time.Minute, "daemon-down d1")
+			s.want("c", "begin")
+
+			s.setRule("content a", "")
+			s.setRule("content b", later)
+			s.pass(10*time.Minute, "daemon-down d1")
+			s.pass(2 * time.Minute)
+			s.want("a", "begin, end")
+			s.want("c", "end")
+			v.wantProblem("b@example.com")
+
+			s.setRule("content b", "")
+			s.pass(10 * time.Minute)
+			s.want("b", "begin, end")
+			v.wantProblem("")
+		})
+	}
+}
+
+func TestServerWhoseMailIsRejectedOffersTheDestination(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newMailSite(t)
+		s.setRule("content first", "550 5.7.1 your address is not authorized")
+		s.setRule("content second", "550 5.7.1 your address is not authorized")
+		v := s.start("first", s.folder)
+		s.start("second", s.folder)
+		s.pass(20*time.Minute, "daemon-down d1")
+		if n := len(s.got["letters"]); n > 100 {
+			t.Errorf("the mail server has got %d letters in 20 minutes, want at most 100", n)
+		}
+
+		s.start("third", s.folder)
+		s.pass(2*time.Minute, "daemon-down d1")
+		s.want("a", "begin")
+		v.wantProblem("")
+	})
+}
+
+func TestOneRejectionLosesNoMessage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newWebSite(t, map[string]Kind{"ops": Webhook})
+		s.setRule("daemon-down", "400 Bad Request\r\n\r\n")
+		s.start("v", s.folder)
+		for len(s.got["requests"]) == 0 {
+			s.pass(time.Second, "daemon-down d1", "policy-late v")
+		}
+		s.setRule("daemon-down", "")
+		s.pass(time.Minute, "daemon-down d1", "policy-late v")
+		s.want("ops", "begin daemon-down, begin policy-late")
+	})
+}
+
+func TestStuckMessageAboutEtcdIsAProblem(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newWebSite(t, map[string]Kind{"ops": Webhook})
+		v := s.start("v", s.folder)
+		v.walled.Store(true)
+		s.pass(5*time.Minute, "not-ready! a")
+		s.pass(5 * time.Minute)
+		v.wantProblem("no route")
+
+		other := s.start("other", s.folder)
+		s.pass(time.Minute)
+		other.wantProblem("")
+		v.walled.Store(false)
+		s.pass(time.Minute)
+		s.want("ops", "begin not-ready, end not-ready")
+	})
+}
+
+func TestChangeOfKindLeavesNothingBehind(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newWebSite(t, map[string]Kind{"ops": Heartbeat})
+		v := s.start("v", s.folder)
+		v.walled.Store(true)
+		s.pass(2 * time.Minute)
+		if err := s.folder.Write(&Destination{Name: "ops", Kind: Webhook, URL: "http://127.0.0.1:1/ops"}); err != nil {
+			t.Fatal(err)
+		}
+		s.pass(20 * time.Second)
+		delete(s.got, "requests")
+		v.walled.Store(false)
+		s.pass(2 * time.Minute)
+		s.want("requests", "")
+		v.wantProblem("")
+	})
 }
 
 func TestRemovedMailboxEndsTheAlarm(t *testing.T) {

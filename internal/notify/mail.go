@@ -153,7 +153,8 @@ func (d *Destination) handOver(w io.WriteCloser, letter *mail.Msg, sent func()) 
 	sent()
 	if err := w.Close(); err != nil {
 		return &failure{
-			error: fmt.Errorf("%s has not taken the mail: %w", d.Host(), err), isRejected: replyCode(err)/100 == 5,
+			error:      fmt.Errorf("%s has not taken the mail: %w", d.Host(), err),
+			isRejected: replyCode(err)/100 == 5, isOfContent: replyCode(err) != 0,
 		}
 	}
 	return nil

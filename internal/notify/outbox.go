@@ -10,15 +10,20 @@ import (
 )
 
 // Nothing that fails may hold up the rest. So each receiver has its own place in the queue, and a refused mailbox only
-// falls behind. A message that the destination rejects is dropped, but only when the destination takes a later one in
-// its place: a destination with wrong settings rejects all of them, and those must wait.
+// falls behind.
+//
+// A rejection does not say who is to blame, so the outbox tries each in turn. It may be one mailbox, so the mail goes
+// to each mailbox alone. It may be this server, or chance, so another server tries next. It may be the message, which
+// is dropped when the destination takes a later one in its place. A destination with wrong settings rejects all of
+// these attempts, and its messages wait.
 
 const (
 	// maxWaiting is how many messages wait for a destination that fails. Then the oldest are dropped.
 	maxWaiting = 100
 	// retryEvery is the longest pause after a failure.
 	retryEvery = 30 * time.Second
-	// deadMailboxPauses makes the pause longer for a mailbox that does not exist: relays ban a client that insists.
+	// deadMailboxPauses makes the pause longer for a mailbox that does not exist, and between two searches for such a
+	// mailbox: relays ban a client that insists.
 	deadMailboxPauses = 10
 	// repeatEvery is how often Alertmanager gets the open alerts again, since it forgets them when it restarts.
 	repeatEvery = time.Minute
@@ -34,6 +39,10 @@ type delivery struct {
 	FailingSince time.Time      `json:"failing_since,omitzero"`
 	// NotBefore ends the pause for which the destination has asked.
 	NotBefore time.Time `json:"not_before,omitzero"`
+	// Since the last delivery, the oldest message was rejected Rejections times, and Rejected is the place in the queue
+	// after the newest rejected one.
+	Rejections int `json:"rejections,omitempty"`
+	Rejected   int `json:"rejected,omitempty"`
 }
 
 // outbox has a tracker's messages until they are delivered, and says which is next. It does no I/O.
@@ -53,8 +62,9 @@ type pauses struct {
 	// isStuck says that the last attempt has failed in a way in which another server's may not.
 	isStuck bool
 	refused map[string]refusedMailbox
-	// untried is the number after the newest rejected message. With mayOvertake, that one is next, without a pause.
-	untried     int
+	// These attempts follow without a pause: the oldest message to each mailbox alone, and with mayOvertake the message
+	// after the rejected ones.
+	alone       []string
 	mayOvertake bool
 }
 
@@ -69,6 +79,7 @@ type attempt struct {
 	to                  []string
 	number              int
 	isRepeat, overtakes bool
+	isLate              bool // another mailbox has got the message
 }
 
 // retryPause is the time between two attempts that fail.
@@ -90,8 +101,10 @@ func (b *outbox) fill(d *Destination, o *outlook) (changed bool) {
 		b.repeat(o.now, d.Delay, []message{{}})
 		return false
 	}
-	if changed = b.dropDelivered(d); changed && len(b.Waiting) == 0 { // the mailbox that was behind is gone
+	changed = b.dropDelivered(d)
+	if b.Error != "" && len(b.Waiting) == 0 && (d.Kind != Alertmanager || b.isEmpty()) { // no attempt would end it
 		b.setError("", o.now)
+		changed = true
 	}
 
 	due := b.see(o)
@@ -123,6 +136,7 @@ func (b *outbox) repeat(now time.Time, every time.Duration, all []message) {
 // drop removes the oldest waiting messages.
 func (b *outbox) drop(n int) {
 	b.Waiting, b.first = b.Waiting[n:], b.first+n
+	b.Rejected = max(b.Rejected-n, 0)
 	for receiver := range b.Ahead {
 		if b.Ahead[receiver] -= n; b.Ahead[receiver] <= 0 {
 			delete(b.Ahead, receiver)
@@ -141,12 +155,16 @@ func (b *outbox) dropDelivered(d *Destination) bool {
 }
 
 // endPauses lets the next attempt begin at once, because the destination has other settings.
-func (b *outbox) endPauses() { b.pauses, b.NotBefore = pauses{}, time.Time{} }
+func (b *outbox) endPauses() {
+	b.pauses, b.NotBefore, b.Rejections, b.Rejected = pauses{}, time.Time{}, 0, 0
+	b.repeats, b.repeated = nil, time.Time{} // they may be those of another kind
+}
 
 // next returns what to send now, or nil.
 func (b *outbox) next(d *Destination, now time.Time) *attempt {
-	overtakes := b.mayOvertake && b.untried >= b.first && b.untried < b.first+len(b.Waiting)
-	if b.mayOvertake = overtakes; now.Before(b.NotBefore) || !overtakes && now.Sub(b.failed) < d.retryPause() {
+	b.mayOvertake = b.mayOvertake && b.Rejected > 0 && b.Rejected < len(b.Waiting)
+	isPausing := !b.mayOvertake && len(b.alone) == 0 && now.Sub(b.failed) < d.retryPause()
+	if isPausing || now.Before(b.NotBefore) {
 		return nil
 	}
 
@@ -161,33 +179,45 @@ func (b *outbox) next(d *Destination, now time.Time) *attempt {
 			to = append(to, receiver)
 		}
 	}
-	switch {
-	case oldest < len(b.Waiting) && overtakes:
-		return &attempt{message: b.Waiting[b.untried-b.first], to: to, number: b.untried, overtakes: true}
-	case oldest < len(b.Waiting):
-		return &attempt{message: b.Waiting[oldest], to: to, number: b.first + oldest}
-	case len(b.Waiting) == 0 && len(b.repeats) > 0:
+	if len(b.Waiting) == 0 && len(b.repeats) > 0 {
 		return &attempt{message: b.repeats[0], isRepeat: true}
 	}
-	return nil
+	if oldest == len(b.Waiting) {
+		return nil
+	}
+
+	a := &attempt{message: b.Waiting[oldest], to: to, number: b.first + oldest}
+	a.isLate = slices.ContainsFunc(d.receivers(), func(receiver string) bool { return b.Ahead[receiver] > oldest })
+	switch {
+	case a.isLate:
+		a.to = to[:1]
+	case len(b.alone) > 0:
+		a.to = b.alone[:1]
+	case b.mayOvertake && b.Rejected > oldest:
+		a.message, a.number, a.overtakes = b.Waiting[b.Rejected], b.first+b.Rejected, true
+	}
+	return a
 }
 
 // sent notes the result of an attempt.
 func (b *outbox) sent(d *Destination, a *attempt, err error, now time.Time) {
-	f := failureOf(err)
-	b.failed, b.isStuck, b.mayOvertake, b.NotBefore = time.Time{}, false, false, time.Time{}
+	f, alone := failureOf(err), b.alone
+	b.failed, b.isStuck, b.alone, b.mayOvertake, b.NotBefore = time.Time{}, false, nil, false, time.Time{}
+	if a.isLate && f.isOfContent { // the same mail has arrived elsewhere
+		f.refused = map[string]refusal{a.to[0]: {text: "for " + a.to[0] + ", " + f.Error(), isPermanent: f.isRejected}}
+	}
 	if a.isRepeat && (err == nil || f.isRejected) && len(b.repeats) > 0 && b.repeats[0].ID == a.ID {
 		b.repeats = b.repeats[1:]
 	}
 	if err == nil {
 		f.reached = a.to
 	} else if len(f.refused) == 0 {
-		b.fail(a, f, now)
+		b.fail(a, f, alone, now)
 		return
 	}
 
 	if err == nil || len(f.reached) > 0 {
-		b.Delivered, b.untried = now.UTC(), 0
+		b.Delivered, b.Rejections, b.Rejected = now.UTC(), 0, 0
 	}
 	for _, receiver := range f.reached {
 		if b.Ahead == nil {
@@ -200,8 +230,8 @@ func (b *outbox) sent(d *Destination, a *attempt, err error, now time.Time) {
 	b.refuse(d, f.refused, now)
 }
 
-// fail notes an attempt that has failed as a whole.
-func (b *outbox) fail(a *attempt, f failure, now time.Time) {
+// fail notes an attempt that has failed as a whole. If alone has mailboxes, it was for the first of them.
+func (b *outbox) fail(a *attempt, f failure, alone []string, now time.Time) {
 	b.setError(f.Error(), now)
 	b.failed = now
 	switch {
@@ -209,8 +239,17 @@ func (b *outbox) fail(a *attempt, f failure, now time.Time) {
 		b.NotBefore = now.Add(f.retryAfter)
 	case !f.isRejected:
 		b.isStuck = true
-	case !a.isRepeat:
-		b.untried, b.mayOvertake = max(b.untried, a.number+1), !a.overtakes
+	case a.isRepeat:
+	case len(alone) > 1:
+		b.alone = alone[1:]
+	case len(a.to) > 1 && !a.overtakes && b.Rejections%deadMailboxPauses == 0:
+		b.alone = a.to
+	default:
+		b.isStuck, b.Rejected = true, max(b.Rejected, a.number+1-b.first)
+		if !a.overtakes {
+			b.Rejections++
+			b.mayOvertake = b.Rejections > 1
+		}
 	}
 }
 

@@ -157,11 +157,15 @@ func (s *sender) isSender(ctx context.Context, d *Destination) bool {
 func (s *sender) save(ctx context.Context, d *Destination, senderID string) (ok bool) {
 	ctx, cancel := outlasting(ctx)
 	defer cancel()
-	value, _ := json.Marshal(record{ // plain types
+	r := record{
 		SenderID: senderID, Sender: s.o.Origin().Server, Kind: d.Kind, Host: d.Host(), Severity: d.Severity,
 		Offered: s.shared.isStuck && senderID != "", At: time.Now(),
 		Notices: s.shared.notices, Recent: s.shared.recent, delivery: s.shared.delivery,
-	})
+	}
+	if r.Error == "" && len(r.Waiting) == 0 { // a message about etcd may be stuck, and only this record raises an alarm
+		r.Error, r.FailingSince, r.Offered = s.own.Error, s.own.FailingSince, s.own.isStuck && senderID != ""
+	}
+	value, _ := json.Marshal(r) // plain types
 	s.at = time.Now()
 	revision, err := s.o.Records.Swap(ctx, destinationKeys+d.Name, value, s.saved.Revision)
 	if err == nil && revision == 0 && !s.isOwn(ctx, d) {
