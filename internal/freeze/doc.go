@@ -19,6 +19,7 @@
 // # On the wire
 //
 // A gateway sends the lines "freeze VOLUME", "check" and "thaw". The answer to each is the line "ok", or "error " and
-// a text. A thaw that has failed gets a second answer when it has succeeded. So does one that finds the guest
-// thawed already, which is an error. The line "watch VOLUME" gets the answers of a thaw, and causes none.
+// a text. A thaw is answered when the guest's other gateways have asked for it, too. A thaw that has failed twice gets
+// a second answer when it has succeeded. So does one that finds the guest thawed already, which is an error. The line
+// "watch VOLUME" gets the answers of a thaw, and causes none.
 package freeze

@@ -21,7 +21,7 @@ const firstPause, maxPause = 100 * time.Millisecond, 10 * time.Second
 // freeze is one freeze of a guest, until its thaw has succeeded.
 type freeze struct {
 	subject
-	// frozen is closed when freezeError is set, and tried when thawError is that of the first attempt.
+	// frozen is closed when freezeError is set, and tried when thawError is that of the first attempts.
 	frozen, tried          chan struct{}
 	freezeError, thawError error
 	// left is closed when the last user has left, and thawed when the guest is no longer frozen.
@@ -82,15 +82,14 @@ func (f *Freezer) freezeOf(volume string) *freeze {
 	return nil
 }
 
-// leave reports whether the freeze ends.
-func (f *Freezer) leave(z *freeze) bool {
+// leave ends the freeze with its last user.
+func (f *Freezer) leave(z *freeze) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if z.users--; z.users == 0 {
 		z.ending = true
 		close(z.left)
 	}
-	return z.ending
 }
 
 // check relies on hold, which sets ending before it runs the thaw.
@@ -147,7 +146,10 @@ func (f *Freezer) thaw(ctx context.Context, z *freeze) {
 		}
 		return err
 	}
-	z.thawError = try()
+	// Windows reports a freeze that has not lasted with many errors. Only the second attempt finds the guest thawed.
+	if z.thawError = try(); z.thawError != nil && ctx.Err() == nil {
+		z.thawError = try()
+	}
 	close(z.tried)
 	for err, pause := z.thawError, firstPause; err != nil && wait.Sleep(ctx, pause) == nil; {
 		err, pause = try(), min(2*pause, maxPause)

@@ -20,6 +20,8 @@ const (
 	// MaxFrozen is the longest time from a freeze to the beginning of its thaw. Windows thaws by itself after 10 s,
 	// which begin before the hook ends. The thaw must reach it earlier, or it can't confirm that the freeze has lasted.
 	MaxFrozen = 7 * time.Second
+	// ThawTime is the longest time until a thaw is answered: the other volumes' snapshots, and two runs of the hook.
+	ThawTime = MaxFrozen + 2*HookTime + 5*time.Second
 	// A connection lasts at most sessionTime, unless it waits for a thaw.
 	sessionTime = 2 * time.Minute
 	maxSessions = 1024
@@ -93,7 +95,7 @@ func (f *Freezer) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 
-	leave := sync.OnceValue(func() bool { return f.leave(z) })
+	leave := sync.OnceFunc(func() { f.leave(z) })
 	defer leave()
 	<-z.frozen
 	reply(conn, z.freezeError)
@@ -103,13 +105,15 @@ func (f *Freezer) serve(ctx context.Context, conn net.Conn) {
 	if lines.Text() != sayThaw {
 		return
 	}
-	if timeout.Stop(); leave() {
-		if !z.awaitThaw(ctx, conn) {
-			return
-		}
-		if z.hasLapsed {
-			reply(conn, fmt.Errorf("guest %s %s", z.Name, textLapsed))
-		}
+
+	// Each gateway waits for the thaw, not only the last: their snapshots may belong to different jobs.
+	timeout.Stop()
+	leave()
+	if !z.awaitThaw(ctx, conn) {
+		return
+	}
+	if z.hasLapsed {
+		reply(conn, fmt.Errorf("guest %s %s", z.Name, textLapsed))
 	}
 	reply(conn, nil)
 }
@@ -121,7 +125,7 @@ func (f *Freezer) watch(ctx context.Context, conn net.Conn, volume string) {
 	}
 }
 
-// awaitThaw sends the error of the first attempt to thaw, if it has one. It reports whether the guest is thawed.
+// awaitThaw sends the error of the first attempts to thaw, if they fail. It reports whether the guest is thawed.
 func (z *freeze) awaitThaw(ctx context.Context, conn net.Conn) bool {
 	select {
 	case <-z.tried:

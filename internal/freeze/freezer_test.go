@@ -106,6 +106,27 @@ func (h *host) awaitThawed() {
 	})
 }
 
+func ended() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}
+
+// Each volume may belong to another job, and a job may have lost an answer.
+func TestEachThawLearnsOfALapse(t *testing.T) {
+	h, ctx := newHost(t), t.Context()
+	h.put("thaw-says", "lapsed")
+	h.put("thaw-fails-once", "") // Windows has several errors, after which it is thawed
+	h.start(&Freezer{})
+	system, data := h.guest("vm1-system"), h.guest("vm1-data")
+	h.must(system.Freeze(ctx, "s"))
+	h.must(data.Freeze(ctx, "other"))
+	h.fails(system.Thaw(ended()), "has not answered yet")
+	for _, g := range []*Guest{data, system, system} {
+		h.fails(g.Thaw(ctx), textLapsed)
+	}
+}
+
 func TestVolumesOfAGuestShareOneFreeze(t *testing.T) {
 	h, ctx := newHost(t), t.Context()
 	h.start(&Freezer{})
@@ -113,10 +134,11 @@ func TestVolumesOfAGuestShareOneFreeze(t *testing.T) {
 	for _, g := range []*Guest{system, data, data} {
 		h.must(g.Freeze(ctx, "s"))
 	}
-	h.thaw(system)
+	h.fails(system.Thaw(ended()), "has not answered yet")
 	h.must(data.Check(ctx))
 	h.called("freeze vm1")
 	h.thaw(data)
+	h.thaw(system)
 	h.called("freeze vm1, thaw vm1")
 	h.fails(data.Check(ctx), "no longer frozen")
 
@@ -187,8 +209,8 @@ func TestThawIsRepeatedAlsoByTheNextFreezer(t *testing.T) {
 	stop()
 
 	h.start(&Freezer{})
-	h.must(Watch(ctx, g.Socket, "vm2", func(err error) { t.Errorf("another guest has the error %v", err) }))
-	h.must(Watch(ctx, g.Socket, "vm1", func(err error) {
+	h.must(Watch(ctx, g.Socket, "vm2", nil, func(err error) { t.Errorf("another guest has the error %v", err) }))
+	h.must(Watch(ctx, g.Socket, "vm1", nil, func(err error) {
 		h.fails(err, "no agent")
 		h.must(os.Remove(h.path("thaw-fails")))
 	}))

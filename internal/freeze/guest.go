@@ -49,12 +49,16 @@ type Guest struct {
 	answers *bufio.Reader
 	purpose string // of the freeze
 	asked   bool   // the answer to the freeze is outstanding
+	// isThawing says that the answer to the thaw is outstanding, and thawError is that answer.
+	isThawing bool
+	thawError error
 }
 
 // Freeze returns when the guest is frozen. If ctx ends, the freeze goes on, and a call with the same purpose waits for
 // it again.
 func (g *Guest) Freeze(ctx context.Context, purpose string) error {
-	if g.conn == nil || g.purpose != purpose {
+	if g.conn == nil || g.purpose != purpose || g.isThawing {
+		g.thawError = nil
 		if err := g.connect(ctx); err != nil {
 			return err
 		}
@@ -86,7 +90,7 @@ func (g *Guest) connect(ctx context.Context) error {
 
 // Check returns an error unless the guest has been frozen since Freeze returned.
 func (g *Guest) Check(ctx context.Context) error {
-	if g.conn == nil || g.asked {
+	if g.conn == nil || g.asked || g.isThawing {
 		return errNotFrozen
 	}
 	err := g.ask(ctx, sayCheck)
@@ -97,18 +101,34 @@ func (g *Guest) Check(ctx context.Context) error {
 }
 
 // Thaw ends the freeze, if there is one. After an error, the guest may still be frozen, and the freezer goes on
-// trying; see [Watch].
+// trying; see [Watch]. If ctx ends, the next call waits again. All later calls repeat the answer, because only the
+// answer says whether the freeze has lasted.
 func (g *Guest) Thaw(ctx context.Context) error {
-	defer g.Close()
-	if g.conn == nil || g.asked {
+	switch {
+	case g.conn == nil || g.asked:
+	case g.isThawing:
+		g.thawError = g.answer(ctx)
+	default:
+		g.thawError = g.ask(ctx, sayThaw)
+	}
+	if g.isThawing = errors.Is(g.thawError, errPending); !g.isThawing {
+		g.Close()
+	}
+	return g.thawError
+}
+
+// Failure returns the error of the last thaw if the guest may have stayed frozen.
+func (g *Guest) Failure() error {
+	if g.thawError == nil || g.isThawing || HasLapsed(g.thawError.Error()) {
 		return nil
 	}
-	return g.ask(ctx, sayThaw)
+	return g.thawError
 }
 
 // Watch returns nil when a volume's guest is not frozen. Until then, it calls failed with the errors of the thaw. It
-// outlasts the freezer, whose successor knows the guest from its note.
-func Watch(ctx context.Context, socket, volume string, failed func(error)) error {
+// outlasts the freezer, whose successor knows the guest from its note. If no freezer answers, failed gets the last
+// known error, if there is one.
+func Watch(ctx context.Context, socket, volume string, known error, failed func(error)) error {
 	if socket == "" {
 		return nil
 	}
@@ -118,11 +138,16 @@ func Watch(ctx context.Context, socket, volume string, failed func(error)) error
 		if g.connect(ctx) == nil {
 			err := g.ask(ctx, sayWatch+volume)
 			for ; err != nil && !errors.Is(err, errStopped) && !errors.Is(err, errPending); err = g.answer(ctx) {
+				known = nil
 				failed(err)
 			}
 			if err == nil {
 				return nil
 			}
+		}
+		if known != nil && ctx.Err() == nil {
+			failed(known)
+			known = nil
 		}
 		if err := wait.Sleep(ctx, pause); err != nil {
 			return err
@@ -135,7 +160,10 @@ func (g *Guest) Close() {
 	if g.conn != nil {
 		_ = g.conn.Close() // nothing is unsent
 	}
-	g.conn = nil
+	if g.isThawing {
+		g.thawError = nil // no answer will come
+	}
+	g.conn, g.isThawing = nil, false
 }
 
 func (g *Guest) ask(ctx context.Context, line string) error {

@@ -43,8 +43,9 @@ func (g *guest) thaw(ctx context.Context) error {
 // watch keeps the alarm true until the guest is thawed.
 func (g *guest) watch(ctx context.Context) {
 	g.stopWatching()
+	known := g.Failure() // the freezer may be gone, or of 0.11.0, which answers no watch
 	g.stop = wait.Background(context.WithoutCancel(ctx), func(ctx context.Context) {
-		err := freeze.Watch(ctx, g.Socket, g.Volume, func(failure error) {
+		err := freeze.Watch(ctx, g.Socket, g.Volume, known, func(failure error) {
 			g.mayHaveAlarm = true
 			g.tell(ctx, clip(failure.Error()))
 		})

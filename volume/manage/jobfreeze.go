@@ -70,14 +70,18 @@ func (c *groupMember) discard(ctx context.Context) (err error) {
 	return err
 }
 
-// freeze repeats its step, because a server waits less long for a gateway than a guest may take.
 func (c *groupMember) freeze(ctx context.Context) error {
 	if len(c.volume.Hosts) > 1 {
 		return errors.New("the guest was migrating, so it was not frozen") // no hook could thaw it on the other host
 	}
+	return c.guestStep(ctx, openapi.SnapshotTaskFreeze, freeze.HookTime)
+}
+
+// guestStep repeats a step for a time, because a server waits less long for a gateway than a guest may take.
+func (c *groupMember) guestStep(ctx context.Context, kind openapi.SnapshotTaskKind, limit time.Duration) error {
 	for begun := time.Now(); ; {
-		_, err := c.step(ctx, openapi.SnapshotTaskFreeze)
-		if !openapi.IsProblem(err, openapi.ProblemGatewaySilent) || time.Since(begun) > freeze.HookTime {
+		_, err := c.step(ctx, kind)
+		if !openapi.IsProblem(err, openapi.ProblemGatewaySilent) || time.Since(begun) > limit {
 			return err
 		}
 	}
@@ -85,11 +89,15 @@ func (c *groupMember) freeze(ctx context.Context) error {
 
 // thaw returns an error only if a freeze has not lasted. The gateway reports any other failure.
 func (*job) thaw(ctx context.Context, served []*groupMember) (lapse error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), freeze.HookTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), freeze.ThawTime)
 	defer cancel()
 	return inParallel(served, func(c *groupMember) error {
-		_, err := c.step(ctx, openapi.SnapshotTaskThaw)
-		c.isThawed = c.freezeError == nil && err == nil
+		if c.freezeError != nil { // no snapshot depends on the answer
+			_, _ = c.step(ctx, openapi.SnapshotTaskThaw)
+			return nil
+		}
+		err := c.guestStep(ctx, openapi.SnapshotTaskThaw, freeze.ThawTime)
+		c.isThawed = err == nil
 		if err != nil && freeze.HasLapsed(causeOf(err)) {
 			return err
 		}

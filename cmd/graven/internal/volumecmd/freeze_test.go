@@ -162,6 +162,43 @@ func TestNextGatewayLearnsOfAFrozenGuest(t *testing.T) {
 	s.awaitAlarm(openapi.AlarmGuestFrozen, "no agent")
 }
 
+func TestGuestWithoutAFreezerStaysFrozen(t *testing.T) {
+	if t.Parallel(); testing.Short() {
+		t.Skip("it waits for the gateway's retries")
+	}
+	s := newFreezingSite(t)
+	s.put("freeze-hangs", "")
+	s.put("thaw-fails", "1")
+	s.create("vm1-system", "a", "")
+	s.serve("vm1-system")
+	s.run("policy set weekly --every 7d --keep-last 1 --freeze")
+	s.run("volume set vm1-system --policy weekly")
+	await.Until(t, "the freeze", func() bool { return s.calls("freeze vm1") > 0 })
+	s.stopFreezer()
+	s.awaitAlarm(openapi.AlarmGuestFrozen, "the freezer has stopped")
+
+	s.ok(nil, os.Remove(s.dir+"/thaw-fails"))
+	s.startFreezer()
+	s.awaitAlarm(openapi.AlarmGuestFrozen, "")
+}
+
+func TestJobWaitsForASlowThaw(t *testing.T) {
+	if t.Parallel(); testing.Short() {
+		t.Skip("the thaw outlasts a request")
+	}
+	s := newFreezingSite(t)
+	s.put("thaw-takes", "12")
+	s.put("thaw-says", "lapsed")
+	s.create("vm1-system", "a", "")
+	s.serve("vm1-system")
+	s.run("policy set weekly --every 7d --keep-last 1 --freeze")
+	s.run("volume set vm1-system --policy weekly")
+	await.Until(t, "the job's end", func() bool { return s.calls("thaw vm1") > 0 && s.hasNoJob() })
+	if all := s.snapshots("vm1-system"); len(all) != 1 || all[0].Frozen {
+		t.Errorf("the snapshots are %+v, want one that is not frozen", all)
+	}
+}
+
 func TestSnapshotOfAGuestThatWasNotFrozen(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ call, says, status, warns string }{
