@@ -177,7 +177,7 @@ sub run {
 sub try_graven {
     my ($volume, $arguments, %options) = @_;
     my @user = delete $options{as_root} ? () : qw(setpriv --reuid graven --regid graven --init-groups --);
-    my $environment = { HOME => '/var/lib/graven', %{ settings($volume) } };
+    my $environment = { HOME => '/var/lib/graven', GRAVEN_DIRECT_FIRST => 'yes', %{ settings($volume) } };
     my ($status, $output, $error) = eval { run([@user, qw(graven --output json), @$arguments], $environment, %options) };
     if (!defined $status) {
         die $@ if $@ !~ /got timeout/;
@@ -604,6 +604,11 @@ sub properties {
             type => 'string',
             pattern => '[a-z0-9][a-z0-9._,-]*',
         },
+        graven_cluster => {
+            description => "A name for this Proxmox cluster, if several share a Graven cluster; it keeps their groups apart.",
+            type => 'string',
+            pattern => '[a-z0-9]{1,16}',
+        },
         graven_iops => {
             description => 'Limit on the requests of each disk in a second; 0 removes it.',
             type => 'integer',
@@ -630,6 +635,7 @@ sub options {
         graven_prefix => { optional => 1, fixed => 1 },
         map { $_ => { optional => 1 } } qw(graven_store graven_replicas graven_log_size nodes disable content bwlimit),
             qw(graven_iops graven_bandwidth graven_burst graven_policy graven_encrypt graven_master_key graven_options),
+            qw(graven_cluster),
     };
 }
 
@@ -690,7 +696,7 @@ sub limit_flags {
 }
 
 # Saved RAM, a backup's fleecing image and the cloud-init drive are no part of a guest's data.
-sub is_temporary { return $_[0]->{name} =~ /\Avm-[0-9]+-(?:state-|fleece-|cloudinit)/ }
+sub is_temporary { return $_[0]->{name} =~ /\Avm-[0-9]+-(?:state-|fleece-[0-9]+\z|cloudinit\z)/ }
 
 # group_flags makes the disks of one guest a group, whichever policy they get. A group that an operator has chosen
 # stays, unless the storage sets the policies.
@@ -698,8 +704,9 @@ sub group_flags {
     my ($scfg, $disk, $record) = @_;
     my $present = (($record // {})->{protection} // {})->{together} // '';
     my $policies = $scfg->{graven_policy} // '';
-    return if !length $policies && (!$record || $present !~ /\A(?:pve-[0-9]+)?\z/);
-    my $wanted = is_temporary($disk) || $policies eq 'none' ? '' : "pve-$disk->{vmid}";
+    return if !length $policies && (!$record || $present !~ /\A(?:pve-[0-9]+(?:\.[a-z0-9]+)?)?\z/);
+    my $group = join '.', "pve-$disk->{vmid}", ($scfg->{graven_cluster} // '') =~ /\A([a-z0-9]+)\z/;
+    my $wanted = is_temporary($disk) || $policies eq 'none' ? '' : $group;
     return $record && $present eq $wanted ? () : "--together=$wanted";
 }
 

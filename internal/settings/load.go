@@ -31,6 +31,10 @@ func Locate(environ []string, file string) Sources {
 // token is a setting without a flag, because all users of a machine can read command lines.
 const token = "token"
 
+// DirectFirst is the variable that makes a proxy the second choice for a command's requests to the API. The hooks of
+// hypervisors set it, because they run commands with a gateway's variables, whose proxy is meant for S3.
+const DirectFirst = Prefix + "_DIRECT_FIRST"
+
 // ofKubernetes matches the variables that Kubernetes sets for a service whose name begins with
 // graven.
 var ofKubernetes = regexp.MustCompile(`^GRAVEN_([A-Z0-9_]+_)?(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT(_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$`)
@@ -43,7 +47,7 @@ func (s Sources) DropUnknown(known []string, all bool) (warnings []string) {
 			continue
 		}
 		switch where, near := s.Variables[name].Where, Nearest(name, known); {
-		case ofKubernetes.MatchString(where):
+		case ofKubernetes.MatchString(where), where == DirectFirst:
 		case near != "":
 			warnings = append(warnings, fmt.Sprintf("unknown variable %s: did you mean %s?", where, Variable(near)))
 		case all:

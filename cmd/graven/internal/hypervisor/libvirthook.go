@@ -147,7 +147,7 @@ func (h *libvirtHook) graven(ctx context.Context, volume string, args ...string)
 		return "", err
 	}
 	cmd := exec.CommandContext(ctx, self, slices.Concat([]string{"volume"}, args, []string{"-o", "json", "--", volume})...)
-	cmd.Args[0], cmd.Env = "graven", os.Environ()
+	cmd.Args[0], cmd.Env = "graven", append([]string{settings.DirectFirst + "=yes"}, os.Environ()...)
 	for _, file := range []string{"volume.env", "volume-" + volume + ".env"} {
 		b, err := os.ReadFile(filepath.Join(h.root, "etc/graven", file))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/settings"
 )
 
@@ -80,7 +81,7 @@ func (a *App) InitRoot(root *cobra.Command) {
 
 // prepare runs before each command. It applies the settings and checks the global flags.
 func (a *App) prepare(cmd *cobra.Command) error {
-	if a.isService = RunsForLong(cmd); a.isService {
+	if RunsForLong(cmd) {
 		a.surviveBrokenPipe()
 		_, _ = memlimit.Set(memlimit.WithRatio(0.9)) // of the cgroup's memory, if that is limited
 	}
@@ -89,6 +90,17 @@ func (a *App) prepare(cmd *cobra.Command) error {
 	}
 	if a.Output != OutputTable && a.Output != OutputJSON {
 		return fault.Invalidf("--output is %q: must be table or json", a.Output)
+	}
+	return a.chooseWay(cmd)
+}
+
+// chooseWay decides whether a proxy is only the second choice. A file of variables has been exported.
+func (a *App) chooseWay(cmd *cobra.Command) (err error) {
+	a.directFirst = RunsForLong(cmd) || cmd.Name() == "fence-agent"
+	if text := textfile.Word(os.Getenv(settings.DirectFirst)); text != "" {
+		if a.directFirst, err = settings.ParseBool(text); err != nil {
+			return fault.Invalidf("%s is %q: %s", settings.DirectFirst, text, err)
+		}
 	}
 	return nil
 }

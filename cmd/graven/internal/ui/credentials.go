@@ -27,7 +27,8 @@ type Credentials struct {
 	Files     identity.Files
 	tokenFile string
 	Loaded    *identity.TLS // from Files; nil until TLS is called
-	isService bool
+
+	directFirst bool // see App.chooseWay
 }
 
 // tokenVariable holds a token itself. There is no such flag, because all users of a machine
@@ -83,7 +84,7 @@ func isToken(text string) bool {
 
 // APIOptions returns the credentials and the TLS settings for requests to the API.
 func (c *Credentials) APIOptions(endpoints []string, log *slog.Logger) (apiclient.Options, error) {
-	o := apiclient.Options{DirectFirst: c.isService}
+	o := apiclient.Options{DirectFirst: c.directFirst}
 	needed := slices.ContainsFunc(endpoints, func(e string) bool { return strings.HasPrefix(e, "https://") })
 	t, err := c.TLS(needed, log)
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -292,6 +293,23 @@ func TestLibvirtHookMigrates(t *testing.T) {
 	isListedOn(c, "none", "v1", "v2")
 	h1.start("vm2", vm)
 	h1.units["v1"].Must("read -P 3 0 4k")
+}
+
+// The proxy in volume.env is meant for S3, and does not lead to the API.
+func TestHooksPassAProxyBy(t *testing.T) {
+	e2e.Long(t)
+	c, h1, _ := hookCluster(t, e2e.LongLease, "v1")
+	// Go uses no proxy for loopback, but knows its name only in lower case.
+	h1.write("etc/graven/volume-v1.env", "GRAVEN_API="+strings.ReplaceAll(c.API, "127.0.0.1", "LOCALHOST")+
+		"\nHTTP_PROXY=http://"+testport.Reserve(t)+"\n")
+	h1.start("vm1", domainXML(t, "v1"))
+	isListedOn(c, "h1, pinned", "v1")
+
+	config := filepath.Join(h1.root, "etc/graven/volume-v1.env")
+	input := strings.NewReader("action=monitor\nvolumes=v1\nlogin_timeout=1\n")
+	if _, said, _ := e2e.Run(t, input, "fence-agent", "--config", config); strings.Contains(said, "HTTP_PROXY") {
+		t.Errorf("the fence agent has used the proxy: %s", said)
+	}
 }
 
 // A start that fails at its second disk gives the first one back.

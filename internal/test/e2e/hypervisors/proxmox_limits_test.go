@@ -3,12 +3,14 @@ package hypervisors
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -100,6 +102,42 @@ func TestProxmoxUnderADefaultPolicy(t *testing.T) {
 
 	n.call("rename_volume", "gv:vm-101-disk-8", 100, "vm-100-disk-8")
 	has("vm-100-disk-8", "[nightly]pve-100")
+}
+
+func TestProxmoxGroupsOfTwoClusters(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n := p.node("a", 15)
+	p.vms[100] = "a"
+	has := func(volume, want string) {
+		t.Helper()
+		if got := cmp.Or(p.Volume(volume).Protection, &openapi.Protection{}).Together; got != want {
+			t.Errorf("%s has the group %q, want %q", volume, got, want)
+		}
+	}
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-cloudinit-data", 1024) // a disk, despite its name
+	has("vm-100-cloudinit-data", "pve-100")
+	p.storages["gv"]["graven_cluster"] = "lab"
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-0", 1024)
+	has("vm-100-disk-0", "pve-100.lab")
+	n.poll()
+	has("vm-100-cloudinit-data", "pve-100.lab")
+	n.call("rename_volume", "gv:vm-100-disk-0", 101, "vm-101-disk-0")
+	has("vm-101-disk-0", "pve-101.lab")
+}
+
+func TestProxmoxPassesAProxyBy(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n := p.node("a", 15)
+	// Go uses no proxy for loopback, but knows its name only in lower case.
+	settings := "GRAVEN_API=" + strings.ReplaceAll(p.API, "127.0.0.1", "LOCALHOST") +
+		"\nHTTP_PROXY=http://" + testport.Reserve(t) + "\n"
+	file := filepath.Join(n.root, "etc/graven/volume.env")
+	e2e.WriteFile(t, file, settings)
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-0", 1024)
+	e2e.WriteFile(t, file, settings+"GRAVEN_DIRECT_FIRST=no\n")
+	if results, _ := n.try("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-1", 1024); results != nil {
+		t.Errorf("the plugin has made %v without the proxy", results)
+	}
 }
 
 func TestProxmoxEncryption(t *testing.T) {
