@@ -8481,6 +8481,7 @@ components:
         snapshot: {type: string, maxLength: 63, description: The standby's snapshot of that backup.}
         together: {type: string, maxLength: 128, description: As in `Backup`.}
         cluster_id: {type: string, maxLength: 64, description: As in `Backup`.}
+        followed: {type: string, maxLength: 128, description: As in `Backup`.}
         members:
           type: array
           description: As in `Backup`; absent if the backup does not tell.

@@ -2603,6 +2603,9 @@ type FollowedPrimary struct {
 	// ClusterID As in `Backup`.
 	ClusterID string `json:"cluster_id,omitempty,omitzero"`
 
+	// Followed As in `Backup`.
+	Followed string `json:"followed,omitempty,omitzero"`
+
 	// Members As in `Backup`; absent if the backup does not tell.
 	Members *[]string `json:"members,omitempty"`
 

@@ -97,6 +97,9 @@ func checkVolume(ctx context.Context, c *gateway.Cluster, v openapi.Volume) (*Ch
 	inLog, err := c.CheckLog(ctx, &v)
 	if err != nil {
 		c.Feedback.Notef("the newest writes were not checked: %v", err)
+	} else if inLog == nil && (v.Log.Writer != nil || v.Publication != nil) {
+		c.Feedback.Infof("The log of volume %s was not read, because a gateway has it. If that gateway has just "+
+			"ended, repeat the check in a minute.", v.Name)
 	}
 	if err == nil && inLog == nil {
 		staged = checkStages(ctx, c, &v)

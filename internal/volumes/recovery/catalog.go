@@ -29,6 +29,8 @@ type stored struct {
 	// restore has skipped damage.
 	copied     *openapi.Backup
 	isSalvaged bool
+	// line is the same for the series that have had a name one after the other.
+	line int
 	// isContinued says that an earlier restore has chosen the moment.
 	isContinued bool
 }

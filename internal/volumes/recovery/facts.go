@@ -3,6 +3,7 @@ package recovery
 import (
 	"cmp"
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -31,6 +33,21 @@ const BeforeRestore = "before-restore:"
 // finds the snapshot, and so does the job's creator.
 func SnapshotOfJob(prefix string, job *openapi.Job) string {
 	return prefix + job.CreatedAt.UTC().Format(timeLayout) + ":" + job.JobID[len(job.JobID)-4:]
+}
+
+// SpareSnapshot returns the name for a standby's copy of a snapshot whose name the standby has already.
+func SpareSnapshot(name string) string {
+	return words.Clip(name, maxSpareBase) + ":" + uuid.NewString()[:8]
+}
+
+// maxSpareBase leaves room for a suffix in the name of a snapshot, a volume or a group.
+const maxSpareBase = 54
+
+var spareSuffix = regexp.MustCompile(`:[0-9a-f]{8}$`)
+
+// originalName returns what the copies of one snapshot have in common, with or without a spare name.
+func originalName(snapshot string) string {
+	return words.Clip(spareSuffix.ReplaceAllString(snapshot, ""), maxSpareBase)
 }
 
 // Facts is all that a plan depends on.

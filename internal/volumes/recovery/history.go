@@ -2,7 +2,10 @@ package recovery
 
 import (
 	"slices"
+	"strings"
+	"time"
 
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -39,6 +42,10 @@ func (s *series) isDiscarded(i int) bool {
 		return false
 	}
 	isOtherPrimary := map[string]bool{}
+	if first := s.backups[0]; first.VolumeID == s.backups[i].VolumeID && s.endOfTerm(0) >= i {
+		// The other writer's earlier backups have expired. Only a planned promotion begins its term with a backup.
+		isOtherPrimary[""] = first.Followed != "" && !strings.HasPrefix(first.Snapshot, Promoted)
+	}
 	for _, b := range s.backups[:i] {
 		isOtherPrimary[b.VolumeID] = !b.Final && b.VolumeID != s.backups[i].VolumeID
 	}
@@ -50,8 +57,24 @@ func (s *series) isDiscarded(i int) bool {
 	return false
 }
 
-// isBesidePrimary reports whether another writer has made a backup while the cluster's primary had not handed over, and
-// the primary has followed nothing during that writer's term.
+// isAfterPromotion reports whether a backup is from the present term of the cluster's primary. That term has begun
+// after a time, which may be zero.
+func (s *series) isAfterPromotion(i int, after time.Time) bool {
+	has := &s.volume.Protection
+	for _, snapshot := range slices.Backward(s.volume.Snapshots) {
+		if strings.HasPrefix(snapshot.Name, Promoted) && !imported.Is(snapshot.ID) && snapshot.Time.After(after) {
+			return s.backups[i].TakenAt.After(snapshot.Time)
+		}
+	}
+	if has.Followed == "" {
+		return s.volume.ID == s.id // it has never been a standby
+	}
+	followed := slices.IndexFunc(s.backups, func(b *openapi.Backup) bool { return b.Identity == has.Followed })
+	return followed >= 0 && followed < i
+}
+
+// isBesidePrimary reports whether another writer has made a backup while the cluster's primary had not handed over. In
+// an earlier term, that shows in that the primary has followed nothing during the other writer's term.
 func (s *series) isBesidePrimary(i int) bool {
 	v := s.volume
 	if v == nil || v.Protection.Standby || s.backups[i].VolumeID == v.ID {
@@ -64,8 +87,11 @@ func (s *series) isBesidePrimary(i int) bool {
 			before = b
 		}
 	}
-	if before == nil || before.Final {
-		return false
+	if before == nil {
+		return s.isAfterPromotion(i, time.Time{})
+	}
+	if before.Final {
+		return v.Protection.Followed != "" && s.isAfterPromotion(i, before.TakenAt)
 	}
 	if before.Identity == "" { // an older agent has made the list, which lacks what was followed
 		return v.Protection.Followed == ""

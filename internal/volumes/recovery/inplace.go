@@ -32,6 +32,17 @@ func (p *planner) areTogetherToday(s, o *series) bool {
 	return areTogether(p.byName[s.name], p.byName[o.name])
 }
 
+// guestOfToday returns the volumes in the group of the volume that has a series' name.
+func (p *planner) guestOfToday(s *series) []*Volume {
+	v := p.byName[s.name]
+	if v == nil || v.Protection.Together == "" {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.byGroup[v.Protection.Together]), func(o *Volume) bool {
+		return !areTogether(v, o)
+	})
+}
+
 func areTogether(v, theirs *Volume) bool {
 	return v != nil && theirs != nil && v.Protection.Together != "" &&
 		v.Protection.Together == theirs.Protection.Together && v.sharesParty(theirs)
@@ -51,9 +62,8 @@ func (p *planner) refuseParts() {
 			s.fail(groupBlocked, "it was left alone, because %s of its group would get the backup of another volume",
 				lost[0].name)
 		}
-		for i := range p.Facts.Volumes {
-			v := &p.Facts.Volumes[i]
-			if !areTogether(p.byName[s.name], v) || (v.WantsNoPolicy && byName[v.Name].lacksBackups()) {
+		for _, v := range p.guestOfToday(s) {
+			if v.WantsNoPolicy && byName[v.Name].lacksBackups() {
 				continue
 			}
 			isExcepted := slices.Contains(p.Except, v.Name) || slices.Contains(p.Except, v.series())
@@ -70,12 +80,18 @@ func (s *series) lacksBackups() bool { return s == nil || len(s.backups) == 0 }
 // joinGuests gives all disks of a guest one group, so that a caller knows which to put back if one fails.
 func (p *planner) joinGuests() {
 	planned := where(p.all, (*series).isPlanned)
+	byName := map[string]*series{}
+	for _, s := range planned {
+		byName[s.name] = s
+	}
 	joins := map[*series][]*series{}
 	for _, s := range where(planned, func(*series) bool { return !p.Apart }) {
-		members := p.membersOf(s)
-		joins[s] = where(planned, func(o *series) bool {
-			return p.areTogetherToday(s, o) || (slices.Contains(members, o) && !p.hasLeft(s, o))
-		})
+		joins[s] = where(p.membersOf(s), func(o *series) bool { return o.isPlanned() && !p.hasLeft(s, o) })
+		for _, v := range p.guestOfToday(s) {
+			if o := byName[v.Name]; o != nil {
+				joins[s] = append(joins[s], o)
+			}
+		}
 	}
 	for _, s := range planned {
 		g := &group{}

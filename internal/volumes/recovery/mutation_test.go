@@ -26,7 +26,7 @@ func mutations() []mutate.Mutation {
 		one("no part of today's guest is replaced", "restore.go", "\t\tp.refuseParts()\n", ""),
 		one("a restore continues with its moment", "restore.go", "\t\tp.continueGroups()\n", ""),
 		one("the existing volume's series wins", "names.go", "return own[:1]", "return all[len(all)-1:]"),
-		one("two clusters are told apart", "names.go", " && p.areOfOneLine(all, s, o)", ""),
+		one("two clusters are told apart", "names.go", "o.line == s.line && ", ""),
 		one("no disk joins another cluster's guest", "names.go", "\t\tp.keepGuestsApart()\n", ""),
 	}
 }

@@ -30,6 +30,7 @@ func (p *planner) resolveNames() {
 	}
 	winners := map[*series]*series{} // by the losers
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		p.findLines(byName[name])
 		best := p.claimants(byName[name])
 		for _, s := range byName[name] {
 			switch {
@@ -50,7 +51,7 @@ func (p *planner) resolveNames() {
 	}
 	for _, s := range p.all {
 		if winner := winners[s]; winner != nil {
-			p.settleLoser(s, winner, s.isOfOtherCluster(winner) && !p.areOfOneLine(byName[s.name], s, winner))
+			p.settleLoser(s, winner, s.isOfOtherCluster(winner) && s.line != winner.line)
 		}
 	}
 }
@@ -103,7 +104,7 @@ func (p *planner) claimants(all []*series) []*series {
 	}
 
 	last := where(all, func(s *series) bool {
-		isLater := func(o *series) bool { return o.isBetterThan(s) && p.areOfOneLine(all, s, o) }
+		isLater := func(o *series) bool { return o.line == s.line && o.isBetterThan(s) }
 		return !slices.ContainsFunc(all, isLater)
 	})
 	local := where(last, func(s *series) bool { return slices.Contains(s.clusters, p.ClusterID) })
@@ -125,16 +126,20 @@ func (s *series) isBetterThan(o *series) bool {
 	return ours.After(theirs)
 }
 
-// areOfOneLine reports whether two series have had a name one after the other, possibly with others between them.
-func (p *planner) areOfOneLine(all []*series, from, to *series) bool {
-	line := []*series{from}
-	for i := 0; i < len(line); i++ {
-		line = append(line, where(all, func(o *series) bool {
-			s := line[i]
-			return !slices.Contains(line, o) && (s.sharesCluster(o) || p.follows(s, o) || p.follows(o, s))
-		})...)
+// findLines gives the same line to the series that have had a name one after the other.
+func (p *planner) findLines(all []*series) {
+	for i, s := range all {
+		s.line = i
+		for _, o := range all[:i] {
+			if o.line == s.line || (!s.sharesCluster(o) && !p.follows(s, o) && !p.follows(o, s)) {
+				continue
+			}
+			former := s.line
+			for _, one := range where(all[:i+1], func(one *series) bool { return one.line == former }) {
+				one.line = o.line
+			}
+		}
 	}
-	return slices.Contains(line, to)
 }
 
 // follows reports whether a series has taken the place of another. A copy has done so only if it was restored from
@@ -212,23 +217,30 @@ func IsGroupOf(together string, primary *openapi.FollowedPrimary) bool {
 
 // planGroups gives the new standbys their groups, also beside those that this plan creates.
 func (p *planner) planGroups() {
-	volumes := slices.Clone(p.Facts.Volumes)
+	byGroup := map[string][]Volume{}
+	for i := range p.Facts.Volumes {
+		v := &p.Facts.Volumes[i]
+		byGroup[v.Protection.Together] = append(byGroup[v.Protection.Together], *v)
+	}
 	for _, s := range where(p.all, (*series).isPlanned) {
 		b := s.newest().backup
+		if b.Together == "" {
+			continue
+		}
 		primary := &openapi.FollowedPrimary{Together: b.Together, ClusterID: b.ClusterID, Members: b.Members}
-		together := GroupOf(primary, volumes)
+		together := GroupOf(primary, slices.Concat(byGroup[b.Together], byGroup[SpareName(b.Together, b.ClusterID)]))
 		if together != b.Together {
 			s.verdict.Together = together
 			s.warn("its group is called %s here, because another guest has the group %s", together, b.Together)
 		}
 		has := openapi.Protection{Together: together, Primary: primary}
-		volumes = append(volumes, Volume{ID: s.id, Protection: has})
+		byGroup[together] = append(byGroup[together], Volume{ID: s.id, Protection: has})
 	}
 }
 
 // SpareName adds the beginning of an ID to the name of a volume or a group, if that name is taken.
 func SpareName(name, id string) string {
-	return fmt.Sprintf("%s-%.8s", words.Clip(name, 54), id)
+	return fmt.Sprintf("%s-%.8s", words.Clip(name, maxSpareBase), id)
 }
 
 func describe(all []*series) string {

@@ -158,6 +158,17 @@ func TestRestorePlans(t *testing.T) {
 			history("a s 0", "a t 5 writer=b", "a demoted:2 40 writer=b", "a u 50 followed=x").has(local("a")),
 			inPlace, "a@t",
 		},
+		"the old site beside a volume that was promoted by force": {
+			history("a s 0", "a t 9").has(Volume{
+				ID: "x", Name: "a", Protection: openapi.Protection{Series: "a", Followed: "as"},
+			}), inPlace, "a@s",
+		},
+		"a drill whose primary's earlier backups have expired": {
+			history("a demoted:1 6 writer=drill discarded followed=x", "a u 50"), inPlace, "a:too-young",
+		},
+		"the same drill of 0.11.0": {
+			history("a demoted:1 6 writer=drill", "a u 50").has(local("a")), inPlace, "a:too-young",
+		},
 		"half of the way back": {
 			history("a demoted:1 0 partners=b", "a promoted:1 2 members=b writer=x cluster=bbbb",
 				"a demoted:2 9 partners=b writer=x cluster=bbbb",
@@ -350,6 +361,7 @@ func switched(name string, snapshots ...string) Volume {
 		s.Time = night(1).Add(time.Duration(minute) * time.Minute)
 		v.Snapshots = append(v.Snapshots, s)
 	}
+	v.Protection.Primary = &openapi.FollowedPrimary{Followed: identityOf(v.Snapshots[0])}
 	return v
 }
 
@@ -362,6 +374,14 @@ func TestForcedFailback(t *testing.T) {
 		},
 		"a:no-common-moment b:no-common-moment": { // a would lose writes of its own
 			switched("a", "+s:0", "promoted:1", "demoted:9"), switched("b", "+s:0"),
+		},
+		"a@s:1:0123abcd b@s:1:4567abcd": { // both have given a drill up, and imported the snapshot again
+			switched("a", "+s:1", "promoted:2", "demoted:3", "+s:1:0123abcd"),
+			switched("b", "+s:1", "promoted:2", "demoted:3", "+s:1:4567abcd"),
+		},
+		"a@s:1 b@s:1:4567abcd": {
+			switched("a", "+s:1", "promoted:2", "demoted:3", "+t:5"),
+			switched("b", "+s:1", "promoted:2", "demoted:3", "+s:1:4567abcd"),
 		},
 		"a@! b@!": {switched("a", "+s:0", "+t:1", "promoted:2"), switched("b", "+s:0", "+t:1")},
 	} {
@@ -419,5 +439,39 @@ func TestMistypedNamesAreRefused(t *testing.T) {
 		if _, err := Plan(&r, f); !errors.As(err, new(*RequestError)) {
 			t.Errorf("%+v: got %v, want a refusal", r, err)
 		}
+	}
+}
+
+// BenchmarkPlan has 4000 volumes with 30 backups each, in guests of two, and a name that 1000 volumes have had.
+func BenchmarkPlan(b *testing.B) {
+	s := history()
+	for i := range 4000 {
+		for n := range 30 {
+			s.backUp(fmt.Sprintf("v%d s%d %[2]d partners=v%d together=vm%d", i, n, i^1, i/2))
+		}
+	}
+	for i := range 1000 {
+		s.backUp(fmt.Sprintf("old%d s %[1]d name=again", i))
+	}
+	s.Policies = []openapi.Policy{nightly()}
+	withVolumes := s.Facts
+	for i := range 4000 {
+		has := openapi.Protection{Together: fmt.Sprint("vm", i/2)}
+		name := fmt.Sprint("v", i)
+		withVolumes.Volumes = append(withVolumes.Volumes, Volume{ID: name, Name: name, Protection: has})
+	}
+	for name, r := range map[string]Request{
+		"restore":  {Action: openapi.RecoveryRestore},
+		"follow":   {Action: openapi.RecoveryFollow, Policy: "nightly"},
+		"in place": {Action: openapi.RecoveryRestore, InPlace: true, At: night(2)},
+	} {
+		b.Run(name, func(b *testing.B) {
+			r.Of = "all"
+			for b.Loop() {
+				if _, err := Plan(&r, map[bool]*Facts{false: &s.Facts, true: &withVolumes}[r.InPlace]); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
 	}
 }

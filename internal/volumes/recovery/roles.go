@@ -132,7 +132,7 @@ func (p *planner) checkRole(s *series) {
 // a restored etcd has the record of an earlier snapshot.
 func (s *series) primaryOf() *openapi.FollowedPrimary {
 	primary := s.volume.Protection.Primary
-	if primary == nil || s.newest() == nil || s.newest().snapshot != primary.Snapshot {
+	if primary == nil || s.newest() == nil || s.newest().local != primary.Snapshot {
 		return nil
 	}
 	return primary
@@ -173,33 +173,39 @@ func (p *planner) readStandbys(standbys []*series) {
 	}
 }
 
-// sharedSnapshots returns the snapshots that both sites have, since the volume has last been a primary: that of its
-// demotion, and the imported ones. So no promotion can take writes from the site that has made them.
-func (v *Volume) sharedSnapshots() (shared []Snapshot) {
+// sharedSnapshots returns the snapshots to which a promotion may take the disk. After a time as the primary, that is
+// the snapshot of the demotion, and those that were imported since. So no promotion takes writes from the site that
+// has made them. If the volume has followed a primary that lacks these writes, the user has given them up.
+func (v *Volume) sharedSnapshots() []Snapshot {
+	var copies, since []Snapshot
 	for _, s := range v.Snapshots {
 		switch {
 		case imported.Is(s.ID):
-			shared = append(shared, s)
+			copies, since = append(copies, s), append(since, s)
 		case imported.IsMark(s.ID), !s.ShowsRole():
 		case strings.HasPrefix(s.Name, Demoted):
-			shared = []Snapshot{s}
+			since = []Snapshot{s}
 		default:
-			shared = nil
+			since = nil
 		}
 	}
-	return shared
+	primary := cmp.Or(v.Protection.Primary, &openapi.FollowedPrimary{})
+	if len(since) > 1 && primary.Followed != identityOf(since[0]) {
+		return copies
+	}
+	return since
 }
 
 // pointOfSnapshot prefers the time at which the original was taken to that of the import.
 func (s *series) pointOfSnapshot(snapshot Snapshot) *point {
 	at := &point{
-		snapshot: snapshot.Name, time: snapshot.Time, cluster: ThisCluster,
+		snapshot: originalName(snapshot.Name), local: snapshot.Name, time: snapshot.Time, cluster: ThisCluster,
 		isSwitch: isOfSwitch(snapshot.Name), isFinal: strings.HasPrefix(snapshot.Name, Demoted),
 	}
 	if imported.Is(snapshot.ID) {
 		at.cluster = "other"
 	}
-	if policy, taken := schedule.ParseSnapshot(snapshot.Name); policy != "" {
+	if policy, taken := schedule.ParseSnapshot(spareSuffix.ReplaceAllString(snapshot.Name, "")); policy != "" {
 		at.time = taken
 	} else if parts := strings.Split(snapshot.Name, ":"); at.isSwitch {
 		taken, _ = time.Parse(timeLayout, parts[1]) // a user's snapshot may have no time there
@@ -224,7 +230,7 @@ func (p *planner) isMember(s, o *series) bool {
 	case ours == nil:
 		return true
 	case ours.Together == "":
-		return theirs.Together == "" && (isNamed || !schedule.IsAutomatic(ours.Snapshot))
+		return theirs.Together == "" && (isNamed || !schedule.IsAutomatic(originalName(ours.Snapshot)))
 	}
 	return ours.Members == nil || slices.Contains(*ours.Members, o.id)
 }

@@ -41,6 +41,8 @@ type point struct {
 	index             int // in the series
 	snapshot, cluster string
 	time              time.Time
+	// local is a standby's own name for the snapshot.
+	local string
 	// rank orders the points of all series. It is the time, unless a clock was set back since an earlier point.
 	rank time.Time
 	// isSwitch says that a demotion or a promotion has taken the snapshot, while no guest could write. isFinal says

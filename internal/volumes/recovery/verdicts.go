@@ -53,9 +53,10 @@ const (
 type planner struct {
 	*Request
 	*Facts
-	all    []*series
-	byKey  map[string]*series // by what points call their members
-	byName map[string]*Volume
+	all     []*series
+	byKey   map[string]*series // by what points call their members
+	byName  map[string]*Volume
+	byGroup map[string][]*Volume
 	// cluster is the whole ID for Request.OfCluster, or "".
 	cluster string
 	// isShared says that several clusters are known to have written to the target.
@@ -66,8 +67,10 @@ type planner struct {
 
 func newPlanner(r *Request, f *Facts) *planner {
 	p := &planner{Request: r, Facts: f, byKey: map[string]*series{}, byName: map[string]*Volume{}}
+	p.byGroup = map[string][]*Volume{}
 	for i := range f.Volumes {
-		p.byName[f.Volumes[i].Name] = &f.Volumes[i]
+		v := &f.Volumes[i]
+		p.byName[v.Name], p.byGroup[v.Protection.Together] = v, append(p.byGroup[v.Protection.Together], v)
 	}
 	return p
 }
@@ -164,7 +167,7 @@ func (s *series) result() openapi.Verdict {
 	if at == nil {
 		return v
 	}
-	v.Snapshot, v.TakenAt = at.snapshot, &at.time
+	v.Snapshot, v.TakenAt = cmp.Or(at.local, at.snapshot), &at.time
 	v.StepBackSeconds = int64(s.stepBack() / time.Second)
 	if at.backup != nil {
 		b := *at.backup

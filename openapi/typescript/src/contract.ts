@@ -6489,6 +6489,8 @@ export interface components {
             together?: string;
             /** @description As in `Backup`. */
             cluster_id?: string;
+            /** @description As in `Backup`. */
+            followed?: string;
             /** @description As in `Backup`; absent if the backup does not tell. */
             members?: string[];
             /** @description As in `Backup`. */

@@ -91,6 +91,8 @@ type FollowedPrimary struct {
 	Snapshot  string `json:"snapshot"`
 	Together  string `json:"together,omitempty"`
 	ClusterID string `json:"cluster_id,omitempty"`
+	// Followed is the identity of the snapshot that the primary had followed last.
+	Followed string `json:"followed,omitempty"`
 	// Members and Partners are series. Members is nil if the backup does not tell.
 	Members  *[]string `json:"members,omitempty"`
 	Partners []string  `json:"partners,omitempty"`

@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/google/uuid"
-
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -36,7 +34,7 @@ func (s *Site) followed(ctx context.Context, to *run, h *header) (openapi.Report
 	r.Source = s.Record.Source
 	r.Primary = &openapi.FollowedPrimary{
 		Snapshot: copied.Name, Together: h.Together, Members: h.members(), Partners: h.Partners,
-		Policies: h.Volume.Specification().Policies, ClusterID: h.Cluster,
+		Policies: h.Volume.Specification().Policies, ClusterID: h.Cluster, Followed: h.Followed,
 	}
 	s.Record.Primary = r.Primary
 	return r, err
@@ -137,7 +135,7 @@ func (s *Site) apply(ctx context.Context, runs listing, local, equal history, to
 		return err
 	}
 	if local.named(to.Snapshot).Name != "" {
-		to.Snapshot = words.Clip(to.Snapshot, 54) + ":" + uuid.NewString()[:8]
+		to.Snapshot = recovery.SpareSnapshot(to.Snapshot)
 	}
 	_, total := differences(base, &to)
 	s.begin(total)
