@@ -8463,6 +8463,12 @@ components:
           description: The series of the group's other volumes. Only `GET …/protection` has it.
           x-go-type-skip-optional-pointer: false
           items: {type: string}
+        members_in:
+          type: object
+          description: By target, those members that have a backup there. Only `GET …/protection` has it.
+          additionalProperties:
+            type: array
+            items: {type: string}
         partners:
           type: object
           description: |

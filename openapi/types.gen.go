@@ -4435,8 +4435,11 @@ type Protection struct {
 	FreezeError string `json:"freeze_error,omitempty,omitzero"`
 
 	// Members The series of the group's other volumes. Only `GET …/protection` has it.
-	Members        *[]string  `json:"members,omitempty"`
-	NextSnapshotAt *time.Time `json:"next_snapshot_at,omitempty"`
+	Members *[]string `json:"members,omitempty"`
+
+	// MembersIn By target, those members that have a backup there. Only `GET …/protection` has it.
+	MembersIn      map[string][]string `json:"members_in,omitempty,omitzero"`
+	NextSnapshotAt *time.Time          `json:"next_snapshot_at,omitempty"`
 
 	// Partners By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it.
 	Partners map[string][]string `json:"partners,omitempty,omitzero"`

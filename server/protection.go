@@ -20,7 +20,8 @@ func (s manageOps) GetProtection(
 	}
 	out := deref(protection(v.Protection))
 	out.Partners, out.ClusterID = s.store.View().Partners(v.VolumeID), s.store.ClusterID()
-	out.Members = new(s.store.View().Members(v.VolumeID))
+	members, byTarget := s.store.View().Members(v.VolumeID)
+	out.Members, out.MembersIn = &members, byTarget
 	return manageops.GetProtection200JSONResponse(out), nil
 }
 

@@ -91,4 +91,7 @@ func (v *View) TargetProblems() []string { return v.protection.TargetProblems() 
 func (v *View) Partners(volumeID string) map[string][]string { return v.protection.Partners(volumeID) }
 
 // Members returns the sorted series of the other volumes of a volume's group; an empty list without a group.
-func (v *View) Members(volumeID string) []string { return v.protection.Members(volumeID) }
+// byTarget has those with a backup in each target.
+func (v *View) Members(volumeID string) (all []string, byTarget map[string][]string) {
+	return v.protection.Members(volumeID)
+}

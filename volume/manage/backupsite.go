@@ -48,6 +48,7 @@ func (t *openTarget) addPolicies(ctx context.Context, s *backup.Site) error {
 		return err
 	}
 	s.Record.Members, s.Record.Partners, s.Record.ClusterID = has.Members, has.Partners, has.ClusterID
+	s.Record.MembersIn = has.MembersIn
 	for _, name := range s.Record.Policies {
 		p, err := apicall.Answer[openapi.Policy](api.GetPolicyWithResponse(ctx, name))
 		if p.Volumes, p.RetentionPaused = 0, false; err == nil {

@@ -35,22 +35,32 @@ func (s *series) endOfTerm(i int) int {
 	return end
 }
 
-// isDiscarded reports whether a backup's term has ended with `demote --discard`, and another writer was a primary by
-// the time of the backup. What a volume has written before the split is the past of both sites.
+// isDiscarded reports whether a backup's term has ended with `demote --discard`, and the backup is from after the
+// split. What a volume has written before the split is the past of both sites. The split is where the term of the site
+// that goes on has begun, or before all backups if that site has never been a standby.
 func (s *series) isDiscarded(i int) bool {
-	if !s.hasSeveralWriters || !s.backups[s.endOfTerm(i)].Discarded {
+	if !s.hasSeveralWriters {
 		return false
 	}
-	isOtherPrimary := map[string]bool{}
-	if first := s.backups[0]; first.VolumeID == s.backups[i].VolumeID && s.endOfTerm(0) >= i {
-		// The other writer's earlier backups have expired. Only a planned promotion begins its term with a backup.
-		isOtherPrimary[""] = first.Followed != "" && !strings.HasPrefix(first.Snapshot, Promoted)
+	end := s.endOfTerm(i)
+	if !s.backups[end].Discarded {
+		return false
 	}
-	for _, b := range s.backups[:i] {
-		isOtherPrimary[b.VolumeID] = !b.Final && b.VolumeID != s.backups[i].VolumeID
+	isOther := func(b *openapi.Backup) bool { return b.VolumeID != s.backups[i].VolumeID && !b.Discarded }
+	other := -1
+	for j, b := range s.backups {
+		if isOther(b) && other < end {
+			other = j
+		}
 	}
-	for _, is := range isOtherPrimary {
-		if is {
+	if other < 0 {
+		return false
+	}
+	if s.backups[other].Followed == "" {
+		return true
+	}
+	for j, b := range s.backups[:i] {
+		if b.VolumeID == s.backups[other].VolumeID && s.endOfTerm(j) >= other {
 			return true
 		}
 	}

@@ -23,16 +23,23 @@ import (
 
 func (p *planner) resolveNames() {
 	byName := map[string][]*series{}
-	for _, s := range p.open() {
-		if s.name != "" {
+	for _, s := range p.all {
+		if s.name != "" && (s.isOpen() || s.verdict.Reason == NotChosen) {
 			byName[s.name] = append(byName[s.name], s)
 		}
 	}
 	winners := map[*series]*series{} // by the losers
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		chosen := where(byName[name], (*series).isOpen)
+		if len(chosen) == 0 {
+			continue
+		}
+		// A volume that this run does not choose keeps its name from its predecessors, for a later run.
 		p.findLines(byName[name])
-		best := p.claimants(byName[name])
-		for _, s := range byName[name] {
+		best := p.claimants(where(byName[name], func(s *series) bool {
+			return slices.ContainsFunc(chosen, func(o *series) bool { return o == s || o.line == s.line })
+		}))
+		for _, s := range chosen {
 			switch {
 			case !slices.Contains(best, s):
 				winners[s] = best[0]
@@ -51,7 +58,8 @@ func (p *planner) resolveNames() {
 	}
 	for _, s := range p.all {
 		if winner := winners[s]; winner != nil {
-			p.settleLoser(s, winner, s.isOfOtherCluster(winner) && s.line != winner.line)
+			p.settleLoser(s, winner, s.isOfOtherCluster(winner) && s.line != winner.line,
+				byName[s.name])
 		}
 	}
 }
@@ -80,16 +88,33 @@ func (p *planner) keepGuestsApart() {
 			continue
 		}
 
-		local := where(namesakes, func(o *series) bool { return o.volume != nil && s.isOfOtherCluster(o) })
-		isHere := func(o *series) bool {
-			return o.volume != nil || o.copied != nil ||
-				slices.ContainsFunc(local, func(l *series) bool { return o.originOf(l) != nil })
+		isHere := func(o *series) bool { return o.volume != nil || o.copied != nil || p.restoreOf(o) != nil }
+		isUnrelated := func(o *series) bool {
+			isRelated := func(theirs *series) bool { return slices.ContainsFunc(guest, theirs.isCopyOrOriginOf) }
+			return s.isOfOtherCluster(o) && !slices.ContainsFunc(where(namesakes, o.sharesCluster), isRelated)
 		}
-		if len(local) > 0 && p.OfCluster == "" && !slices.ContainsFunc(guest, isHere) {
+		if p.cluster != "" || len(s.clusters) == 0 || slices.Contains(s.clusters, p.ClusterID) ||
+			slices.ContainsFunc(guest, isHere) {
+			continue
+		}
+
+		others := where(namesakes, isUnrelated)
+		isInUseHere := slices.ContainsFunc(p.byGroup[s.spec.Together], func(v *Volume) bool {
+			return p.byKey[v.series()] == nil && shareParty(v.Owner, v.Groups, s.spec.Owner, s.spec.Groups)
+		})
+		switch {
+		case slices.ContainsFunc(others, isHere):
 			s.skip(otherCluster, "it belongs to cluster %s, and this cluster has its own group %s: "+
 				"`graven backup restore %s --to NAME` restores it", s.clusters[0], s.spec.Together, s.id)
+		case isInUseHere, slices.ContainsFunc(others, func(o *series) bool { return !o.isSkipped() }):
+			s.fail(ambiguous, "it would join another cluster's guest in group %s: to restore it anyway, add "+
+				"--of-cluster %.8s", s.spec.Together, s.clusters[0])
 		}
 	}
+}
+
+func (s *series) isCopyOrOriginOf(o *series) bool {
+	return s.originOf(o) != nil || o.originOf(s) != nil
 }
 
 // claimants returns the series that have a right to their common name, at least one.
@@ -159,9 +184,12 @@ func (p *planner) follows(s, o *series) bool {
 }
 
 // settleLoser decides what the loss of its name means for a series and for its group.
-func (p *planner) settleLoser(s, winner *series, isForeign bool) {
+func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*series) {
 	mates := where(s.mates(), (*series).isOpen)
 	isReplaced := func(o *series) bool { return p.InPlace && p.byName[o.name] != nil }
+	isPredecessorHere := slices.ContainsFunc(namesakes, func(o *series) bool {
+		return o.copied != nil && s.volume == nil && s.sharesCluster(o) && s.isBetterThan(o)
+	})
 	switch {
 	case s.copied != nil: // the volume with the name has its data
 	case p.Action == openapi.RecoveryFollow && (isForeign || s.isBetterThan(winner)):
@@ -173,6 +201,8 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool) {
 				"`graven backup restore %s --to NAME` restores it", s.clusters[0], s.name, winner.id, o.id)
 		}
 	case p.Action == openapi.RecoveryFollow:
+	case isPredecessorHere:
+		s.fail(nameTaken, "an earlier volume of that name was restored: rename that volume, or add --except %s", s.id)
 	case slices.ContainsFunc(mates, isReplaced), len(mates) > 0 && winner.spec.Together != s.spec.Together:
 		s.fail(nameTaken, "its group needs it, but its name belongs to series %s: restore it with "+
 			"`graven backup restore %s --to NAME`, and add --except %[2]s", winner.id, s.id)

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -149,7 +150,7 @@ func TestRestorePlans(t *testing.T) {
 			history("a s 0", "a demoted:1 6 writer=drill").has(local("a")), inPlace, "a@s",
 		},
 		"the site that has given way after a split": {
-			history("a s 0", "a t 5 writer=b", "a u 6", "a demoted:1 7 discarded"), Request{}, "a@t",
+			history("a s 0", "a t 5 writer=b followed=as", "a u 6", "a demoted:1 7 discarded"), Request{}, "a@t",
 		},
 		"a time at the other site, before a forced failback": {
 			history("a demoted:1 0", "a t 5 writer=b", "a u 50 followed=at").has(local("a")), inPlace, "a@t",
@@ -168,6 +169,37 @@ func TestRestorePlans(t *testing.T) {
 		},
 		"the same drill of 0.11.0": {
 			history("a demoted:1 6 writer=drill", "a u 50").has(local("a")), inPlace, "a:too-young",
+		},
+		"a time long before a second failover": {
+			history("a s 0", "a t 5 writer=b followed=as", "a u 40 writer=c followed=at",
+				"a demoted:1 41 writer=b discarded followed=as"), inPlace, "a@t",
+		},
+		"a deleted claim whose snapshots are kept": {
+			history("a s 0").has(Volume{ID: "a", Name: schedule.DeletedClaimPrefix + "a"}), Request{}, "a@s",
+		},
+		"a disk that was taken out of its guest": {
+			history("a s 0 partners=b", "a t 5 members=", "b s 0 partners=a").has(grouped("a", false), local("b")),
+			Request{InPlace: true, At: inPlace.At, Of: "group:vm"},
+			"a@t b:not-chosen",
+		},
+		"a deleted disk whose name is used outside its guest": {
+			history("a s 0 partners=b", "a t 5 members=", "b s 0 partners=a name=v", "c u 9 name=v"),
+			Request{Of: "group:vm"},
+			"a@t b:namesake c:not-chosen",
+		},
+		"a volume whose predecessor was restored": {
+			history("a s 0 name=v", "b t 5 name=v", "x u 9 name=v origin=as cluster=cccc").has(
+				Volume{ID: "x", Name: "v"}),
+			Request{},
+			"a:namesake b:name-taken x:present",
+		},
+		"a guest here without backups": {
+			history("a s 0 members=").has(Volume{
+				ID: "x", Name: "x", Owner: "ann", Protection: openapi.Protection{Together: "vm"},
+			}), Request{}, "a:ambiguous",
+		},
+		"two clusters' guests of one name": {
+			history("a s 0 members=", "b s 0 members= cluster=bbbb"), Request{}, "a:ambiguous b:ambiguous",
 		},
 		"half of the way back": {
 			history("a demoted:1 0 partners=b", "a promoted:1 2 members=b writer=x cluster=bbbb",

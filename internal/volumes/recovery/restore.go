@@ -71,7 +71,10 @@ func (p *planner) isChosen(s *series) bool {
 	if at := s.current(); at.backup != nil {
 		groups = append(groups, at.backup.Together)
 	}
-	if s.volume != nil && s.volume.Protection.Standby && p.InPlace { // its primary's group may be another guest here
+	// No former group counts for a volume that had left it by the group's moment. And the group of a standby's primary
+	// may be another guest here.
+	hasLeft := slices.ContainsFunc(p.membersOf(s), func(o *series) bool { return p.hasLeft(s, o) && !p.Apart })
+	if s.volume != nil && p.InPlace && (hasLeft || s.volume.Protection.Standby) {
 		return p.choosesVolume(s.volume)
 	}
 	if s.volume != nil {

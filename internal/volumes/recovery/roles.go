@@ -254,8 +254,12 @@ func (p *planner) addMissingStandbys(standbys []*series) {
 			}
 		}
 	}
-	for _, s := range standbys {
-		for _, id := range cmp.Or(s.primaryOf(), &openapi.FollowedPrimary{}).Partners {
+	for _, s := range slices.Concat(standbys, where(p.all, (*series).wasJustPromoted)) {
+		primary := s.volume.Protection.Primary
+		if s.isOpen() {
+			primary = cmp.Or(s.primaryOf(), &openapi.FollowedPrimary{})
+		}
+		for _, id := range primary.Partners {
 			if known[id] {
 				continue
 			}
@@ -263,10 +267,22 @@ func (p *planner) addMissingStandbys(standbys []*series) {
 			o := p.add(id, &series{id: id})
 			if p.skipUnwanted(o, len(p.Request.Volumes) == 0); o.isOpen() {
 				o.fail(noStandby, "it belongs to the group of %s, and has no standby: `graven backup restore %s --to "+
-					"NAME` restores it if the target has a backup; to do without it, add --except %[2]s", s.name, id)
+					"NAME --standby` makes one from the target; to do without it, add --except %[2]s", s.name, id)
 			}
 		}
 	}
+}
+
+// wasJustPromoted reports whether a chosen primary has made no ordinary backup since its promotion. Until then, a
+// repeated command still asks for the rest of its guest.
+func (s *series) wasJustPromoted() bool {
+	if s.verdict.State != openapi.VerdictExists || s.volume.Protection.Primary == nil {
+		return false
+	}
+	has := &s.volume.Protection
+	return slices.ContainsFunc(has.Backups, func(b openapi.NewestBackup) bool {
+		return b.Snapshot == has.Primary.Snapshot || strings.HasPrefix(b.Snapshot, Promoted)
+	})
 }
 
 // guestsOf returns the standbys that one job must promote. Of two standbys, the one with the newer snapshot knows

@@ -177,13 +177,15 @@ func (c *checker) restore(cluster string) {
 func (c *checker) checkSkipped(d *disk) {
 	v, own := c.verdicts[d.id], c.permitted(d)
 	isServed := slices.ContainsFunc(c.disks, func(o *disk) bool {
-		return o != d && c.verdicts[o.id].Volume == v.Volume && !c.is(o, openapi.VerdictSkipped)
+		return o != d && c.verdicts[o.id].Volume == v.Volume &&
+			(!c.is(o, openapi.VerdictSkipped) || (c.verdicts[o.id].Reason == NotChosen && o.cluster == d.cluster))
 	})
 	switch v.Reason {
 	case excepted:
 		c.want(c.isExcepted(d), d, "only the user makes exceptions")
 	case NotChosen:
 		wasInGroup := len(own) > 0 && d.groups[max(c.best(d), own[0])] == "vm1" && d.groups[own[len(own)-1]] == "vm1"
+		wasInGroup = wasInGroup && (!c.request.InPlace || d.isDeleted || d.group == "vm1")
 		c.want(len(d.backedUp) == 0 || (c.request.Of != "all" && !wasInGroup), d, "a chosen volume is not skipped")
 	case otherCluster:
 		c.want(len(c.where(func(o *disk) bool { return o.cluster != d.cluster })) > 0, d, "another cluster exists")

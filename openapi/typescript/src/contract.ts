@@ -6473,6 +6473,10 @@ export interface components {
             primary?: components["schemas"]["FollowedPrimary"];
             /** @description The series of the group's other volumes. Only `GET …/protection` has it. */
             members?: string[];
+            /** @description By target, those members that have a backup there. Only `GET …/protection` has it. */
+            members_in?: {
+                [key: string]: string[];
+            };
             /** @description By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it. */
             partners?: {
                 [key: string]: string[];

@@ -58,19 +58,26 @@ func (v volume) hasLost(o volume) bool {
 func (v volume) series() string { return cmp.Or(v.Site.Series, v.id) }
 
 // Members returns the sorted series of the other volumes of a volume's group; an empty list without a group.
-func (v *View) Members(volumeID string) []string {
+// byTarget has those with a backup in each target.
+func (v *View) Members(volumeID string) (all []string, byTarget map[string][]string) {
 	v.RLock()
 	defer v.RUnlock()
-	all := []string{}
+	all, byTarget = []string{}, map[string][]string{}
 	if one, ok := v.t.volume(volumeID); ok && one.Together != "" {
 		for _, o := range v.t.groups()[one.group()] {
-			if o.series() != one.series() {
-				all = append(all, o.series())
+			if o.series() == one.series() {
+				continue
+			}
+			all = append(all, o.series())
+			for name, has := range o.Targets {
+				if !has.TakenAt.IsZero() {
+					byTarget[name] = append(byTarget[name], o.series())
+				}
 			}
 		}
 	}
 	slices.Sort(all)
-	return slices.Compact(all)
+	return slices.Compact(all), byTarget
 }
 
 // Partners returns, by policy, the sorted series of the volumes that are taken at one moment with a volume.

@@ -61,7 +61,9 @@ func (s *Site) Demote(ctx context.Context, discard bool) (*Backup, error) {
 	if discard {
 		s.Feedback.Infof("Snapshot %s keeps the present disk.", of.Name)
 	}
-	return made, s.report(ctx, openapi.ReportProtectionRequest{Discard: &discard})
+	// The volume has been its own primary so far, and leaves its group if the other site does.
+	own := &openapi.FollowedPrimary{Snapshot: of.Name, Together: s.Record.Together, Members: s.Record.Members}
+	return made, s.report(ctx, openapi.ReportProtectionRequest{Discard: &discard, Primary: own})
 }
 
 // equalsSuccessor reports whether the volume has handed over, and has only got a policy's snapshots since.

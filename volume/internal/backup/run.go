@@ -151,11 +151,15 @@ func (w *writer) origin() string {
 	return ""
 }
 
-// partners leaves out those of a policy that makes no backups in this target: a restore would miss them.
-func (s *Site) partners() (all []string) {
-	for name, some := range s.Record.Partners {
-		isElsewhere := func(p openapi.Policy) bool { return p.Name == name && p.Backup != s.Name }
-		if !slices.ContainsFunc(s.Policies, isElsewhere) {
+// partners leaves out those of a policy that makes no backups in this target: a restore would miss them. A switch of
+// sites is for all members with a backup here, also for those that were demoted a moment ago.
+func (w *writer) partners() (all []string) {
+	if w.final {
+		all = slices.Clone(w.Record.MembersIn[w.Name])
+	}
+	for name, some := range w.Record.Partners {
+		isElsewhere := func(p openapi.Policy) bool { return p.Name == name && p.Backup != w.Name }
+		if !slices.ContainsFunc(w.Policies, isElsewhere) {
 			all = append(all, some...)
 		}
 	}

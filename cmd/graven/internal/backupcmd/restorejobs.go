@@ -41,6 +41,7 @@ type overall struct {
 	said       map[string]bool
 	total      int64
 	ended, all int
+	hasBegun   bool
 	advanced   time.Time // when a job has last copied data
 }
 
@@ -51,6 +52,23 @@ func (o *overall) awaitsPlace(it *item, refusal string) bool {
 	o.waits[it] = "waiting for a place: " + refusal
 	o.draw()
 	return time.Since(o.advanced) < placeTime
+}
+
+// awaitsTarget reports whether any job has reached the target. If none has, the agents may never reach it.
+func (o *overall) awaitsTarget(it *item, target string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.hasBegun {
+		o.waits[it] = "waiting for target " + target
+		o.draw()
+	}
+	return o.hasBegun
+}
+
+func (o *overall) hasCopiedNothing(it *item) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.done[it] == 0
 }
 
 // note shows a job's progress and its warnings.
@@ -65,7 +83,9 @@ func (o *overall) note(it *item, job *openapi.Job) {
 		}
 	}
 	delete(o.waits, it)
+	o.hasBegun = o.hasBegun || job.State == openapi.JobDone
 	if p := job.Progress; p != nil && p.Total > 0 {
+		o.hasBegun = true
 		if done := int64(float64(it.Backup.DataBytes) * float64(p.Done) / float64(p.Total)); done > o.done[it] {
 			o.done[it], o.advanced = done, time.Now()
 		}
@@ -138,11 +158,16 @@ func (r *restoreOfMany) runJobs(ctx context.Context) error {
 
 func (r *restoreOfMany) restore(ctx context.Context, m *manage.Manager, it *item, o *overall) error {
 	job, err := r.runJob(ctx, m, it, o)
-	for openapi.IsProblem(err, openapi.ProblemNoPlacement) && o.awaitsPlace(it, withoutJob(err, job).Error()) {
-		if err = wait.Sleep(ctx, placePause); err == nil {
-			it.JobID = ""
-			job, err = r.runJob(ctx, m, it, o)
+	for isFirst := true; err != nil; isFirst = false {
+		if openapi.IsProblem(err, openapi.ProblemNoPlacement) {
+			if !o.awaitsPlace(it, withoutJob(err, job).Error()) || wait.Sleep(ctx, placePause) != nil {
+				break
+			}
+		} else if job == nil || job.State != openapi.JobFailed || !r.awaitTarget(ctx, it, o, isFirst) {
+			break
 		}
+		it.JobID = ""
+		job, err = r.runJob(ctx, m, it, o)
 	}
 	if err != nil {
 		return withoutJob(err, job)
@@ -152,6 +177,21 @@ func (r *restoreOfMany) restore(ctx context.Context, m *manage.Manager, it *item
 		it.Error = "the backup is damaged, and the rest was restored"
 	}
 	return nil
+}
+
+// awaitTarget reports whether the target was away, and has returned. A job waits for its target only once it has begun.
+// To the user, the whole restore has begun with its first job, so the later jobs must not fail at their start.
+// A short outage can end before this looks, so a first job that has copied nothing is always tried again.
+func (r *restoreOfMany) awaitTarget(ctx context.Context, it *item, o *overall, isFirst bool) bool {
+	for wasAway := isFirst && o.hasCopiedNothing(it); ; wasAway = true {
+		_, err := r.listByAgent(ctx, manage.SnapshotName{Volume: it.Series})
+		if err == nil {
+			return wasAway
+		}
+		if !o.awaitsTarget(it, r.target) || wait.Sleep(ctx, placePause) != nil {
+			return false
+		}
+	}
 }
 
 func (r *restoreOfMany) runJob(ctx context.Context, m *manage.Manager, it *item, o *overall) (*openapi.Job, error) {

@@ -148,11 +148,35 @@ func (c *call) changePlanned(
 			it.fail(err)
 		}
 	}
+	if r.Kind == openapi.JobPromote && !r.Force && len(changed) > 0 {
+		if err := c.addLateFailures(ctx, p, want); err != nil {
+			return err
+		}
+	}
 	failure := c.outcomeOfRoles(p)
 	if failure != nil && len(changed) == 0 {
 		return failure
 	}
 	return cmp.Or(failure, c.showRole(changed, role, made, p))
+}
+
+// addLateFailures plans again after a planned switch. Its jobs have imported the final backups, and only these name
+// the disks that a guest has got last.
+func (c *call) addLateFailures(ctx context.Context, p *plan, want *recovery.Request) error {
+	again, err := c.plan(ctx, want)
+	if err != nil {
+		return err
+	}
+	known := map[string]bool{}
+	for _, it := range p.items {
+		known[it.Series] = true
+	}
+	for _, it := range again.items {
+		if it.Error != "" && !known[it.Series] {
+			p.items = append(p.items, it)
+		}
+	}
+	return nil
 }
 
 // batchesOf returns the volumes of each job.

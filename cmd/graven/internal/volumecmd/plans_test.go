@@ -70,6 +70,26 @@ func TestFailoverAfterADiskWasDeleted(t *testing.T) {
 	}
 }
 
+func TestPlannedSwitchNamesADiskWithoutAStandby(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second := newSite(t, first)
+	for _, name := range []string{"system", "added"} { // the command demotes them in the other order
+		first.create(name, "a", "--together vm")
+		first.run("backup create " + name)
+		if name == "system" {
+			second.run("backup restore system --to system --standby")
+		}
+	}
+	first.run("volume demote --all --target offsite")
+	for range 2 {
+		second.fails("volume promote --all --target offsite", "has no standby")
+	}
+	second.run("backup restore added --to added --standby")
+	second.run("volume promote --all --target offsite")
+	second.holds("added", "a")
+}
+
 func TestStandbyFollowsItsPrimaryToAnotherGuest(t *testing.T) {
 	t.Parallel()
 	first, second := mirroredGuest(t)
@@ -155,6 +175,38 @@ func TestFailedRestoreInPlaceLeavesTheWholeGuestAsItWas(t *testing.T) {
 	s.restores("backup restore --of-group vm --in-place --at now", "[{data failed} {system failed}]")
 	s.holds("system", "x")
 	s.holds("data", "x")
+}
+
+func TestRestoreOfManyOutlastsAnOutage(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, nil)
+	const volumes = 20 // more than the command restores at once
+	for i := range volumes {
+		s.run(fmt.Sprint("volume create --size 4MiB --capacity 64MiB --replicas 1 v", i))
+		s.run(fmt.Sprint("backup create v", i))
+	}
+	ended := make(chan string, 1)
+	go func() {
+		_, said, status := s.try("backup restore --all --in-place --at now")
+		ended <- fmt.Sprint(status, " ", said)
+	}()
+	awaitJob := func(state openapi.JobState) {
+		await.Until(t, "a restore that is "+string(state), func() bool {
+			api := apiclient.VolumeOps(s.api)
+			list, _ := apicall.Answer[openapi.JobList](api.ListJobsWithResponse(t.Context(), nil))
+			return slices.ContainsFunc(list.Items, func(job openapi.Job) bool {
+				return job.Kind == openapi.JobRestoreInPlace && job.State == state
+			})
+		})
+	}
+
+	awaitJob(openapi.JobDone)
+	s.ok(nil, os.Rename(s.folder, s.folder+".away"))
+	awaitJob(openapi.JobFailed)
+	s.ok(nil, os.Rename(s.folder+".away", s.folder))
+	if got := <-ended; !strings.HasPrefix(got, "0 ") {
+		t.Errorf("the command has ended with the status %s", got)
+	}
 }
 
 func TestClustersShareATarget(t *testing.T) {
