@@ -24,13 +24,27 @@ func (s *series) history() []*openapi.Backup {
 	return all
 }
 
+// IsDiscarded reports whether a site has given up the writes of a backup. all has the backups of one series.
+func IsDiscarded(all []openapi.Backup, i int) bool {
+	s := &series{}
+	for j := range all {
+		s.backups = append(s.backups, &all[j])
+		s.hasSeveralWriters = s.hasSeveralWriters || all[j].VolumeID != all[0].VolumeID
+	}
+	return s.isDiscarded(i)
+}
+
 // endOfTerm returns the index of the last backup of a backup's term.
 func (s *series) endOfTerm(i int) int {
 	end := i
 	for j := i + 1; j < len(s.backups) && !s.backups[end].Final; j++ {
-		if s.backups[j].VolumeID == s.backups[i].VolumeID {
-			end = j
+		if s.backups[j].VolumeID != s.backups[i].VolumeID {
+			continue
 		}
+		if s.backups[j].Followed != s.backups[i].Followed {
+			break // it has been a standby between them, and the user has deleted the final backup
+		}
+		end = j
 	}
 	return end
 }

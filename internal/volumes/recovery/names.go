@@ -44,7 +44,7 @@ func (p *planner) resolveNames() {
 			case !slices.Contains(best, s):
 				winners[s] = best[0]
 				s.skip(namesake, "its name belongs to series %s: `graven backup restore %s --to NAME` restores it",
-					best[0].id, s.id)
+					best[0].id, s.reference())
 			case len(best) > 1 && p.Action == openapi.RecoveryRestore:
 				s.fail(ambiguous, "several volumes have that name (%s): choose a cluster with --of-cluster, or leave "+
 					"the other series out with --except", describe(best))
@@ -105,7 +105,7 @@ func (p *planner) keepGuestsApart() {
 		switch {
 		case slices.ContainsFunc(others, isHere):
 			s.skip(otherCluster, "it belongs to cluster %s, and this cluster has its own group %s: "+
-				"`graven backup restore %s --to NAME` restores it", s.clusters[0], s.spec.Together, s.id)
+				"`graven backup restore %s --to NAME` restores it", s.clusters[0], s.spec.Together, s.reference())
 		case isInUseHere, slices.ContainsFunc(others, func(o *series) bool { return !o.isSkipped() }):
 			s.fail(ambiguous, "it would join another cluster's guest in group %s: to restore it anyway, add "+
 				"--of-cluster %.8s", s.spec.Together, s.clusters[0])
@@ -198,17 +198,17 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*se
 		// The other disks of that cluster's guest must not join this cluster's guest.
 		for _, o := range append(where(mates, func(o *series) bool { return o.volume == nil }), s) {
 			o.skip(otherCluster, "it belongs to cluster %s, whose volume %s has the name of series %s: "+
-				"`graven backup restore %s --to NAME` restores it", s.clusters[0], s.name, winner.id, o.id)
+				"`graven backup restore %s --to NAME` restores it", s.clusters[0], s.name, winner.id, o.reference())
 		}
 	case p.Action == openapi.RecoveryFollow:
 	case isPredecessorHere:
 		s.fail(nameTaken, "an earlier volume of that name was restored: rename that volume, or add --except %s", s.id)
 	case slices.ContainsFunc(mates, isReplaced), len(mates) > 0 && winner.spec.Together != s.spec.Together:
 		s.fail(nameTaken, "its group needs it, but its name belongs to series %s: restore it with "+
-			"`graven backup restore %s --to NAME`, and add --except %[2]s", winner.id, s.id)
+			"`graven backup restore %s --to NAME`, and add --except %s", winner.id, s.reference(), s.id)
 	case len(s.points) > 0 && (s.lastTime().After(winner.backups[0].TakenAt) || len(s.clusters) == 0):
 		winner.warn("another volume of that name has backups until %s, and is left out: "+
-			"`graven backup restore %s --to NAME` restores it", words.Time(s.newest().time), s.id)
+			"`graven backup restore %s --to NAME` restores it", words.Time(s.newest().time), s.reference())
 	}
 }
 
@@ -271,6 +271,14 @@ func (p *planner) planGroups() {
 // SpareName adds the beginning of an ID to the name of a volume or a group, if that name is taken.
 func SpareName(name, id string) string {
 	return fmt.Sprintf("%s-%.8s", words.Clip(name, maxSpareBase), id)
+}
+
+// reference names the series' backup for a command. The series alone would also mean its first writer.
+func (s *series) reference() string {
+	if b := s.current().backup; b != nil {
+		return s.id + "@" + b.BackupID
+	}
+	return s.id
 }
 
 func describe(all []*series) string {

@@ -201,6 +201,10 @@ func TestRestorePlans(t *testing.T) {
 		"two clusters' guests of one name": {
 			history("a s 0 members=", "b s 0 members= cluster=bbbb"), Request{}, "a:ambiguous b:ambiguous",
 		},
+		"a drill after a switch whose backups were deleted": {
+			history("a s 0", "a t 5 writer=b followed=1", "a u 40 followed=2",
+				"a demoted:1 41 writer=b discarded followed=au"), inPlace, "a@t",
+		},
 		"half of the way back": {
 			history("a demoted:1 0 partners=b", "a promoted:1 2 members=b writer=x cluster=bbbb",
 				"a demoted:2 9 partners=b writer=x cluster=bbbb",

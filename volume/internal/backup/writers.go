@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 )
 
 // A query finds a whole series, to which a volume and its promoted standbys have written. Deletions and restores
@@ -61,8 +62,16 @@ func (t *Target) ToDelete(ctx context.Context, q Query) ([]*Backup, error) {
 }
 
 // Newest returns, of what FindExactly has found, the newest backup of the named volume. If that volume has handed
-// over by a demotion, Newest returns the newest backup of the series.
+// over by a demotion, Newest returns the newest backup of the series. What a site has discarded counts only if the
+// site's own ID is named.
 func Newest(found []*Backup, volume string) *Backup {
+	listed := Listed(found)
+	for n := len(found); n > 1 && recovery.IsDiscarded(listed, n-1); n-- {
+		if last := found[n-1]; last.volumeID == volume && volume != last.series {
+			break
+		}
+		found = found[:n-1]
+	}
 	if own := writtenBy(found, writersNamed(found, volume)); len(own) > 0 && !own[len(own)-1].Final {
 		return own[len(own)-1]
 	}

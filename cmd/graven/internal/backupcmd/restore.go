@@ -183,14 +183,32 @@ func (c *call) wantOwnBackup(
 		return err
 	}
 	n.Volume = cmp.Or(cmp.Or(v.Protection, &openapi.Protection{}).Series, v.VolumeID)
-	if own, err := c.list(ctx, local, n); err != nil {
+	all, err := c.list(ctx, local, n)
+	if err != nil {
 		return err
-	} else if len(own) == 0 {
+	} else if len(all) == 0 {
 		return fault.WithHint(fmt.Errorf("today's volume %s has no such backup in target %s", v.Name, c.target),
 			"`graven backup ls %s` lists the backups of that name; for one of a former volume, add --to %[1]s", v.Name)
 	}
-	r.Backup = strings.TrimSuffix(n.Volume+"@"+n.Snapshot, "@")
+	if r.Backup = n.Volume + "@" + n.Snapshot; n.Snapshot == "" {
+		r.Backup = newestOf(v, all)
+	}
 	return nil
+}
+
+// newestOf names a volume's newest backup in its series. The series alone would mean its first writer, which after a
+// failover is the lost volume. A promoted volume without a backup of its own has the one that it has followed.
+func newestOf(v *openapi.Volume, series []openapi.Backup) string {
+	if slices.ContainsFunc(series, func(b openapi.Backup) bool { return b.VolumeID == v.VolumeID }) {
+		return v.VolumeID
+	}
+	followed := cmp.Or(v.Protection, &openapi.Protection{}).Followed
+	for _, b := range slices.Backward(series) {
+		if b.Identity == followed && followed != "" {
+			return b.Series + "@" + b.BackupID
+		}
+	}
+	return series[0].Series
 }
 
 func (c *call) restoreMany(ctx context.Context, f *restoreFlags, choice schedule.Choice) (err error) {

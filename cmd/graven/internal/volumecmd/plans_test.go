@@ -70,6 +70,25 @@ func TestFailoverAfterADiskWasDeleted(t *testing.T) {
 	}
 }
 
+func TestRestoreOfOneVolumeAfterAFailoverAndADrill(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second := newSite(t, first)
+	first.create("v", "a", "")
+	first.run("backup create v")
+	second.run("backup restore v --to v --standby")
+	second.run("volume promote v --force")
+	second.write("v", "b")
+	second.run("backup create v")
+	second.write("v", "c")
+	second.run("backup restore v --in-place")
+	second.holds("v", "b")
+
+	second.run("volume demote v --discard --target offsite")
+	first.run("backup restore v --to copy")
+	first.holds("copy", "a")
+}
+
 func TestPlannedSwitchNamesADiskWithoutAStandby(t *testing.T) {
 	t.Parallel()
 	first := newSite(t, nil)
