@@ -8393,6 +8393,7 @@ components:
         identity: {type: string, description: What its snapshot has in common with all copies of that snapshot.}
         origin: {type: string, description: The `identity` of the backup from which its volume was restored.}
         followed: {type: string, description: The `identity` of the backup that its volume had followed last.}
+        promoted_at: {type: string, format: date-time, description: When its volume had last become a primary.}
         discarded: {type: boolean, description: The volume was demoted with this backup to give its writes up.}
         together: {type: string, description: The volume's group at the time.}
         members:

@@ -1686,6 +1686,9 @@ type Backup struct {
 	// Policies The settings of the volume's policies.
 	Policies *[]Policy `json:"policies,omitempty"`
 
+	// PromotedAt When its volume had last become a primary.
+	PromotedAt time.Time `json:"promoted_at,omitempty,omitzero"`
+
 	// Series A UUID in lower-case hexadecimal with dashes.
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11

@@ -551,7 +551,8 @@ func Table() []Package {
 		}},
 		// Which moment each volume gets in a restore or a promotion.
 		{Path: "internal/volumes/recovery", Imports: []string{
-			"internal/apicall", "internal/volumes/imported", "internal/volumes/schedule", "openapi",
+			"internal/apicall", "internal/volumes/imported", "internal/volumes/jobkind", "internal/volumes/schedule",
+			"openapi",
 		}},
 		// Checks and decodes the API's answers.
 		{Path: "internal/apicall", Imports: []string{"internal/fault", "internal/published/roster", "openapi"}},

@@ -15,9 +15,13 @@ import (
 
 // history returns the backups that are states of the volume.
 func (s *series) history() []*openapi.Backup {
+	discarded := make([]bool, len(s.backups))
+	for i := range s.backups {
+		discarded[i] = s.isDiscarded(i)
+	}
 	var all []*openapi.Backup
 	for i, b := range s.backups {
-		if !s.isDiscarded(i) && !s.isBesidePrimary(i) {
+		if !discarded[i] && !s.isBesidePrimary(i, discarded) {
 			all = append(all, b)
 		}
 	}
@@ -60,25 +64,38 @@ func (s *series) isDiscarded(i int) bool {
 	if !s.backups[end].Discarded {
 		return false
 	}
-	isOther := func(b *openapi.Backup) bool { return b.VolumeID != s.backups[i].VolumeID && !b.Discarded }
-	other := -1
-	for j, b := range s.backups {
-		if isOther(b) && other < end {
-			other = j
-		}
-	}
-	if other < 0 {
-		return false
+	other := s.survivorOf(end)
+	if other < 0 || i == end {
+		return i == end
 	}
 	if s.backups[other].Followed == "" {
 		return true
 	}
-	for j, b := range s.backups[:i] {
-		if b.VolumeID == s.backups[other].VolumeID && s.endOfTerm(j) >= other {
+	for j, b := range s.backups[:other+1] {
+		hasBegun := j < i || (!b.PromotedAt.IsZero() && b.PromotedAt.Before(s.backups[i].TakenAt))
+		if hasBegun && b.VolumeID == s.backups[other].VolumeID && s.endOfTerm(j) >= other {
 			return true
 		}
 	}
 	return false
+}
+
+// survivorOf returns the index of a backup of the term to which a discarded final backup has given way, or -1. That is
+// the next backup of another writer, unless that writer has become a primary only later.
+func (s *series) survivorOf(end int) int {
+	final, last := s.backups[end], -1
+	for j, b := range s.backups {
+		switch {
+		case b.VolumeID == final.VolumeID:
+		case j < end:
+			last = j
+		case b.PromotedAt.After(final.TakenAt):
+			return last
+		default:
+			return j
+		}
+	}
+	return last
 }
 
 // isAfterPromotion reports whether a backup is from the present term of the cluster's primary. That term has begun
@@ -99,16 +116,20 @@ func (s *series) isAfterPromotion(i int, after time.Time) bool {
 
 // isBesidePrimary reports whether another writer has made a backup while the cluster's primary had not handed over. In
 // an earlier term, that shows in that the primary has followed nothing during the other writer's term.
-func (s *series) isBesidePrimary(i int) bool {
+func (s *series) isBesidePrimary(i int, discarded []bool) bool {
 	v := s.volume
 	if v == nil || v.Protection.Standby || s.backups[i].VolumeID == v.ID {
 		return false
 	}
-	isOwn := func(b *openapi.Backup) bool { return b.VolumeID == v.ID }
-	var before *openapi.Backup
-	for _, b := range s.backups[:i] {
-		if isOwn(b) {
+	var before, after *openapi.Backup
+	end := s.endOfTerm(i)
+	for j, b := range s.backups {
+		switch {
+		case b.VolumeID != v.ID, discarded[j]:
+		case j < i:
 			before = b
+		case j > end && after == nil && !b.Final:
+			after = b
 		}
 	}
 	if before == nil {
@@ -121,9 +142,8 @@ func (s *series) isBesidePrimary(i int) bool {
 		return v.Protection.Followed == ""
 	}
 
-	followed, later := v.Protection.Followed, s.backups[s.endOfTerm(i):]
-	if j := slices.IndexFunc(later, func(b *openapi.Backup) bool { return isOwn(b) && !b.Final }); j >= 0 {
-		followed = later[j].Followed
+	if after != nil {
+		return after.Followed == before.Followed
 	}
-	return followed == before.Followed
+	return v.Protection.Followed == before.Followed
 }

@@ -6,11 +6,12 @@ import (
 	"github.com/gravenio/graven/internal/test/mutate"
 )
 
+func one(rule, file, old, weakened string) mutate.Mutation {
+	patch := mutate.Patch{File: "internal/volumes/recovery/" + file, Old: old, New: weakened}
+	return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{patch}}
+}
+
 func mutations() []mutate.Mutation {
-	one := func(rule, file, old, weakened string) mutate.Mutation {
-		patch := mutate.Patch{File: "internal/volumes/recovery/" + file, Old: old, New: weakened}
-		return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{patch}}
-	}
 	never := func(rule, file, condition string) mutate.Mutation {
 		return one(rule, file, condition, "(false && "+condition+")")
 	}
@@ -37,4 +38,15 @@ func TestMutation(t *testing.T) {
 		mutate.Fit(t, "../../..", m)
 	}
 	mutate.Worlds{Test: "TestSim", Most: 5000}.Notice(t, "../../..", mutations())
+}
+
+func TestMutationOfSites(t *testing.T) {
+	all := []mutate.Mutation{
+		one("discarded writes are left out", "history.go", "!discarded[i] && ", ""),
+		one("a term ends with a follow", "history.go", "s.backups[j].Followed != s.backups[i].Followed", "false"),
+	}
+	for _, m := range all {
+		mutate.Fit(t, "../../..", m)
+	}
+	mutate.Worlds{Test: "TestSites", Most: 2000}.Notice(t, "../../..", all)
 }

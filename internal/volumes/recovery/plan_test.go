@@ -456,6 +456,19 @@ func TestBackupWithoutAClusterMayBeOurs(t *testing.T) {
 	}
 }
 
+func TestPromotionMeetsAUsersJob(t *testing.T) {
+	t.Parallel()
+	f := &Facts{
+		Volumes: []Volume{switched("a", "+s:0"), switched("b", "+s:0")},
+		Jobs:    []openapi.Job{{JobID: "j", Kind: openapi.JobFollow, Volume: "a"}},
+	}
+	for force, want := range map[bool]string{false: "a:in-use b:group-blocked", true: "a@s:0 b@s:0"} {
+		if got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all", Force: force}, f); got != want {
+			t.Errorf("with force %t: got %s, want %s", force, got, want)
+		}
+	}
+}
+
 func TestDemotionLeavesAGuestInUseAlone(t *testing.T) {
 	t.Parallel()
 	f := &Facts{Volumes: []Volume{grouped("a", false), grouped("b", false), local("c")}}

@@ -240,6 +240,7 @@ func (p *planner) meetCluster(s *series) {
 		s.fail(inUse, "it is in use: stop its guest and its gateway")
 	default:
 		s.verdict.InPlace = true
+		p.refuseLocked(s)
 	}
 }
 

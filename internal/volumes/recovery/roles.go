@@ -47,6 +47,9 @@ func (p *planner) planRoles() error {
 	p.readStandbys(standbys)
 	p.addMissingStandbys(standbys)
 	guests := p.guestsOf(standbys)
+	for _, guest := range guests {
+		p.refuseLockedGuest(guest)
+	}
 	if p.Force {
 		p.planForce(guests)
 	}
@@ -55,6 +58,9 @@ func (p *planner) planRoles() error {
 		for _, s := range where(guest, func(s *series) bool { return !s.hasFailed() }) {
 			if g.add(s); s.isOpen() {
 				s.plan(switches, "it becomes the primary if the target has the other site's final backup")
+			}
+			if p.Force && s.volume.Protection.Discard {
+				s.warn("it has not followed since `demote --discard`, so it keeps the writes that were to be given up")
 			}
 			if name, ok := strings.CutSuffix(s.name, SpareName("", s.id)); ok {
 				s.warn("the other site calls it %s, but here that is the name of another volume", name)
@@ -98,6 +104,7 @@ func (p *planner) planDemotions() {
 		if s.volume.IsInUse {
 			s.fail(inUse, "it is in use: stop its guest and its gateway")
 		}
+		p.refuseLocked(s)
 	}
 	p.spareGuests()
 	for _, s := range p.open() {
@@ -309,12 +316,24 @@ func (p *planner) guestsOf(standbys []*series) (guests [][]*series) {
 	return guests
 }
 
+// refuseLockedGuest fails all disks of a guest if one is locked, because one job promotes them.
+func (p *planner) refuseLockedGuest(guest []*series) {
+	for _, s := range guest {
+		p.refuseLocked(s)
+	}
+	if locked := where(guest, (*series).hasFailed); len(locked) > 0 {
+		for _, s := range where(guest, (*series).isOpen) {
+			s.fail(groupBlocked, "it was left alone, because %s of its group has failed", locked[0].name)
+		}
+	}
+}
+
 // planForce rolls no disk of a guest back if one of them may have writes of its own: after a demotion without its
 // final snapshot, or a promotion that was interrupted after its rollbacks.
 func (p *planner) planForce(guests [][]*series) {
 	for _, guest := range guests {
 		written := where(guest, (*series).mayHaveOwnWrites)
-		if len(written) == 0 {
+		if len(written) == 0 || guest[0].hasFailed() {
 			continue
 		}
 		for _, s := range guest {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 )
@@ -98,6 +99,18 @@ func (p *planner) skipUnwanted(s *series, isChosen bool) {
 		s.skip(NotChosen, "it is not among the chosen volumes")
 	case strings.HasPrefix(s.name, schedule.DeletedClaimPrefix):
 		s.skip(deletedClaim, "it only keeps the snapshots of a deleted claim")
+	}
+}
+
+// refuseLocked fails a volume that a user's job has locked. Commands wait for the jobs of policies, and a forced
+// promotion cancels a standby's update.
+func (p *planner) refuseLocked(s *series) {
+	for i := range p.Jobs {
+		job := &p.Jobs[i]
+		givesWay := job.Policy != nil || (p.Force && job.Kind == openapi.JobFollow)
+		if job.Volume == s.name && jobkind.Of(job.Kind).Exclusive && !givesWay {
+			s.fail(inUse, "job %s (%s) has it: wait for that job, or cancel it", job.JobID, job.Kind)
+		}
 	}
 }
 

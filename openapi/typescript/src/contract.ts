@@ -6368,6 +6368,11 @@ export interface components {
             origin?: string;
             /** @description The `identity` of the backup that its volume had followed last. */
             followed?: string;
+            /**
+             * Format: date-time
+             * @description When its volume had last become a primary.
+             */
+            promoted_at?: string;
             /** @description The volume was demoted with this backup to give its writes up. */
             discarded?: boolean;
             /** @description The volume's group at the time. */

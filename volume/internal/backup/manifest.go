@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/klauspost/compress/zstd"
@@ -46,6 +47,8 @@ type header struct {
 	Parent   string `json:"parent,omitempty"`
 	Followed string `json:"followed,omitempty"`
 	Final    bool   `json:"final,omitempty"`
+	// PromotedAt is zero if the volume has no snapshot of a promotion.
+	PromotedAt time.Time `json:"promoted_at,omitzero"`
 	// Discarded says of a final backup that the user has given its writes up, and not handed them over.
 	Discarded bool `json:"discarded,omitempty"`
 	// MasterKey is the name of the master key of an encrypted volume. The backup does not depend on that key.

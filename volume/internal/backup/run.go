@@ -140,7 +140,16 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 		MasterKey: w.MasterKey, Together: w.Record.Together, Source: w.Record.Source,
 		Policies: w.Policies, Partners: w.partners(), Cluster: w.Record.ClusterID, Members: w.Record.Members,
 		Origin: cmp.Or(parent.Origin, w.origin()), Discarded: w.discards,
+		PromotedAt: w.promotedAt(),
 	}}
+}
+
+// promotedAt returns when the volume's present time as a primary has begun, or zero.
+func (w *writer) promotedAt() time.Time {
+	if last := w.local.last(func(s Snapshot) bool { return s.isPromotion() || s.isImported() }); last.isPromotion() {
+		return last.Time.UTC()
+	}
+	return time.Time{}
 }
 
 // origin returns the identity of the volume's oldest imported snapshot, or "".

@@ -196,13 +196,18 @@ func (c *call) start(ctx context.Context, r openapi.JobRequest) (*openapi.Job, e
 		other, err := jobs.Get(ctx, p.Problem.JobID)
 		if openapi.IsProblem(err, openapi.ProblemNotFound) {
 			continue
-		} else if err != nil || other.Policy == nil {
+		} else if err != nil {
 			return nil, refused
 		}
-		if r.Force && other.Kind == openapi.JobFollow {
+		switch {
+		case r.Force && other.Kind == openapi.JobFollow:
 			_, _ = jobs.Cancel(ctx, other.JobID, false) // it may have ended
+			ui.Note(c.Err, "note: waiting for the end of job %s (%s)", other.JobID, other.Kind)
+		case other.Policy == nil:
+			return nil, refused
+		default:
+			ui.Note(c.Err, "note: waiting for job %s (%s) of policy %s", other.JobID, other.Kind, other.Policy.Name)
 		}
-		ui.Note(c.Err, "note: waiting for job %s (%s) of policy %s", other.JobID, other.Kind, other.Policy.Name)
 		_, _ = jobs.Wait(ctx, other.JobID, nil) // its outcome does not matter, and the next start shows other errors
 	}
 }

@@ -1,0 +1,154 @@
+package recovery
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/test/mutate"
+	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/openapi"
+)
+
+// state is a backup in the tree of a disk's states.
+type state struct {
+	openapi.Backup
+	parent *state
+	// isGivenUp says that its site has written it during a split, and has then given way.
+	isGivenUp, isDeleted bool
+}
+
+// site is one of the two volumes of a series.
+type site struct {
+	Volume
+	head  *state
+	split []*state // what it has written during the present split
+}
+
+// sites is the history of a series: switches, drills and failovers, and the deletion of backups.
+type sites struct {
+	*rand.Rand
+	primary, standby *site
+	states           []*state
+	minute           int
+	story            []string
+	// tidies says that the user deletes the backups of planned switches after a later one, as the manual advises.
+	tidies bool
+}
+
+func (w *sites) now() time.Time {
+	w.minute++
+	return night(1).Add(time.Duration(w.minute) * time.Minute)
+}
+
+func (w *sites) backUp(s *site, prefix string) *state {
+	at := w.now()
+	name := fmt.Sprint(prefix, s.ID, w.minute)
+	s.head = &state{parent: s.head, Backup: openapi.Backup{
+		BackupID: name, Series: "a", VolumeID: s.ID, Volume: "v", Snapshot: name, TakenAt: at, Identity: name,
+		ClusterID: s.ID, Followed: s.Protection.Followed, Final: prefix == Demoted,
+	}}
+	if n := len(s.Snapshots); n > 0 {
+		s.head.PromotedAt = s.Snapshots[n-1].Time
+	}
+	w.states, s.split, w.story = append(w.states, s.head), append(s.split, s.head), append(w.story, name)
+	return s.head
+}
+
+func (w *sites) follow() {
+	w.standby.head, w.standby.Protection.Followed = w.primary.head, w.primary.head.Identity
+	w.story = append(w.story, "follow")
+}
+
+func (w *sites) promote(s *site) {
+	s.Snapshots = append(s.Snapshots, Snapshot{ID: uuid.New(), Name: Promoted + s.ID, Time: w.now()})
+}
+
+func (w *sites) step() {
+	switch w.IntN(6) {
+	case 0:
+		w.follow()
+	case 1: // a planned switch
+		w.backUp(w.primary, Demoted)
+		w.follow()
+		w.promote(w.standby)
+		w.backUp(w.standby, Promoted)
+		if w.primary, w.standby = w.standby, w.primary; w.tidies {
+			w.backUp(w.primary, "")
+		}
+		w.follow()
+	case 2: // a forced promotion; either site gives way afterwards
+		w.story, w.primary.split, w.standby.split = append(w.story, "force"), nil, nil
+		w.promote(w.standby)
+		for range w.IntN(4) {
+			w.backUp([]*site{w.primary, w.standby}[w.IntN(2)], "")
+		}
+		if w.IntN(2) == 0 {
+			w.primary, w.standby = w.standby, w.primary
+			w.backUp(w.primary, "") // the other site can follow only a backup
+		}
+		w.backUp(w.standby, Demoted).Discarded = true
+		for _, s := range w.standby.split {
+			s.isGivenUp = true
+		}
+		w.story = append(w.story, "discarded")
+		w.follow()
+	default:
+		w.backUp(w.primary, "")
+	}
+}
+
+// TestSites restores a primary in place to each time of its random history. It must get nothing that was given up,
+// and nothing older than the newest backup of its own past.
+func TestSites(t *testing.T) {
+	t.Parallel()
+	for seed := range mutate.Seeds(testseed.New(t), 2000) {
+		w := &sites{Rand: rand.New(rand.NewPCG(seed, 0)), primary: &site{}, standby: &site{}}
+		w.primary.ID, w.standby.ID, w.tidies = "a", "b", w.IntN(2) == 0
+		w.backUp(w.primary, "")
+		w.follow()
+		for range 1 + w.IntN(8) {
+			w.step()
+		}
+		if w.tidies {
+			for _, s := range w.states {
+				s.isDeleted = isOfSwitch(s.Snapshot) && !s.Discarded && s != w.primary.head
+			}
+			w.story = append(w.story, "deleted")
+		}
+		if broken := w.check(); broken != "" {
+			t.Fatalf("seed %d: violated: %s\n%s", seed, broken, strings.Join(w.story, " "))
+		}
+	}
+}
+
+func (w *sites) check() (broken string) {
+	v := w.primary.Volume
+	v.Name, v.Protection.Series = "v", "a"
+	f := &Facts{ClusterID: v.ID, Volumes: []Volume{v}}
+	for _, s := range w.states {
+		if !s.isDeleted {
+			f.Backups = append(f.Backups, s.Backup)
+		}
+	}
+	for _, at := range w.states {
+		past := w.primary.head
+		for past != nil && (past.isDeleted || past.TakenAt.After(at.TakenAt)) {
+			past = past.parent
+		}
+		plan, err := Plan(&Request{Action: openapi.RecoveryRestore, Of: "all", InPlace: true, At: at.TakenAt}, f)
+		if err != nil {
+			return err.Error()
+		}
+		got := slices.IndexFunc(w.states, func(s *state) bool { return s.Snapshot == plan.Items[0].Snapshot })
+		if got < 0 || w.states[got].isGivenUp || w.states[got].TakenAt.Before(past.TakenAt) {
+			return fmt.Sprintf("at %s it gets %q, want %s", at.Snapshot, plan.Items[0].Snapshot, past.Snapshot)
+		}
+	}
+	return ""
+}
