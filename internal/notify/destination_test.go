@@ -11,10 +11,13 @@ func TestWrongFiles(t *testing.T) {
 	t.Parallel()
 	const letter = "kind: mail\nfrom: a@example.com\n" + "to: [b@example.com]\n"
 	for content, want := range map[string]string{
-		"":                            "line 1 is not",
-		"kind: slack\nhunter2: x":     "line 2 is not",
-		"kind: https://h/hunter2":     "the kind is",
-		"kind: slack\nurl: h/hunter2": "must begin with https://HOST",
+		"":                                                              "line 1 is not",
+		"kind: slack\nhunter2: x":                                       "line 2 is not",
+		"kind: slack\n<<: hunter2":                                      "line 2 is not",
+		"kind: slack\n<<: {hunter2: x}":                                 "line 2 is not",
+		"kind: slack\n<<: &a {<<: *a}":                                  "line 2 is not",
+		"kind: https://h/hunter2":                                       "the kind is",
+		"kind: slack\nurl: h/hunter2":                                   "must begin with https://HOST",
 		"kind: slack\nurl: 'http://u:hunter2%@h'":                       "must begin with https://HOST",
 		"kind: slack\nurl: http://h:70000/hunter2":                      "port must be",
 		"kind: ntfy\nurl: https://h/":                                   "must end with the topic",
@@ -42,6 +45,10 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 	for content, want := range map[string]string{
 		"kind: Slack\nurl: http://h\ndelay: 1d":                         "slack warning 24h0m0s [] false",
 		"Kind: NTFY\nURL: http://h/t\nSeverity: Critical\ndelay: 5 min": "ntfy critical 5m0s [] false",
+
+		"delay: 2m\n<<: {kind: slack, delay: 3m}\nurl: http://h":   "slack warning 2m0s [] false",
+		"<<: [{kind: slack}, {kind: ntfy, <<: {url: 'http://h'}}]": "slack warning 1m0s [] false",
+		letter + "mail\n<<: {to: &a b@h}\nto: *a":                  defaults + "[b@h] false",
 
 		letter + "mail\nto: b@h\nno_tls: yes":         defaults + "[b@h] true",
 		letter + "E-Mail\nto: b@h, c@h\ndelay:":       defaults + "[b@h c@h] false",

@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"crypto/rand"
 	"fmt"
+	"maps"
 	"net/mail"
 	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -26,10 +28,14 @@ func Parse(name string, content []byte) (*Destination, error) {
 	}
 
 	d, seen := &Destination{Name: name}, map[string]bool{}
+	var merged map[string]yaml.Node
 	for pairs := root.Content[0].Content; len(pairs) >= 2; pairs = pairs[2:] {
-		key := strings.ReplaceAll(strings.ToLower(pairs[0].Value), "_", "-")
-		line := fmt.Sprint("line ", pairs[0].Line)
-		if err := d.set(key, pairs[1], line); err != nil {
+		key, line := keyOf(pairs[0].Value), fmt.Sprint("line ", pairs[0].Line)
+		if key == "<<" { // the library knows the order of YAML's merges, and refuses their cycles
+			if (&yaml.Node{Kind: yaml.MappingNode, Content: pairs[:2]}).Decode(&merged) != nil {
+				return nil, notAKey(line)
+			}
+		} else if err := d.set(key, pairs[1], line); err != nil {
 			return nil, err
 		}
 		if seen[key] {
@@ -37,11 +43,21 @@ func Parse(name string, content []byte) (*Destination, error) {
 		}
 		seen[key] = true
 	}
+	for _, key := range slices.Sorted(maps.Keys(merged)) {
+		if value := merged[key]; key == "<<" || !seen[keyOf(key)] { // the file's own keys win
+			if err := d.set(keyOf(key), &value, fmt.Sprint("line ", value.Line)); err != nil {
+				return nil, err
+			}
+		}
+	}
+
 	if err := d.Check(); err != nil {
 		return nil, err
 	}
 	return d, nil
 }
+
+func keyOf(text string) string { return strings.ReplaceAll(strings.ToLower(text), "_", "-") }
 
 func notAKey(line string) error {
 	return fmt.Errorf("%s is not NAME: VALUE with kind, url, user, password, token, from, to, helo, severity, "+
@@ -54,6 +70,7 @@ func (d *Destination) set(key string, value *yaml.Node, line string) (err error)
 		"kind": &d.Kind, "url": &d.URL, "user": &d.User, "password": &d.Password, "token": &d.Token,
 		"from": &d.From, "helo": &d.Helo, "severity": &d.Severity, "ca": &d.CA,
 	}
+	value = cmp.Or(value.Alias, value)
 	var want string
 	switch {
 	case texts[key] != nil:
