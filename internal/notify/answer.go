@@ -36,8 +36,8 @@ func (d *Destination) judge(answer *http.Response, body []byte) error {
 
 // problemIn finds the failures that services report with the status of a success.
 func (d *Destination) problemIn(body []byte) string {
-	var result struct{ OK, Success *bool }
-	_ = json.Unmarshal(body, &result) // most bodies are no JSON
+	var result struct{ OK, Success json.RawMessage } // services also put numbers and texts there
+	_ = json.Unmarshal(body, &result)                // most bodies are no JSON
 	text := strings.ToLower(string(body))
 	isPage := strings.HasPrefix(text, "<!doctype html") || strings.HasPrefix(text, "<html")
 	switch {
@@ -45,7 +45,7 @@ func (d *Destination) problemIn(body []byte) string {
 		return "does not know this check: correct the URL"
 	case text == "ok (rate limited)":
 		return "has ignored the request, because it gets too many: raise the delay"
-	case result.OK != nil && !*result.OK, result.Success != nil && !*result.Success:
+	case string(result.OK) == "false", string(result.Success) == "false":
 		return "its JSON reports a failure: check the URL and the token"
 	case isPage && d.Kind != Webhook && d.Kind != Heartbeat: // these two may be any URL
 		return "with a web page, such as a proxy's for signing in: check the URL and the credentials"

@@ -71,6 +71,7 @@ func newMailSite(t *testing.T) *site {
 				return
 			case verb == "RCPT":
 				box, _, _ := strings.Cut(strings.TrimPrefix(rest, "TO:<"), "@")
+				s.linger("check " + box)
 				if answer = cmp.Or(s.rule(box), answer); answer[0] == '2' {
 					to = append(to, box)
 				}
@@ -190,6 +191,48 @@ func TestRefusedMailboxStopsNoOther(t *testing.T) {
 			second.wantProblem("")
 		})
 	}
+}
+
+// A relay that verifies each mailbox waits for the mailbox's own server.
+func TestMailboxesThatAreSlowToFailStopNoOther(t *testing.T) {
+	t.Parallel()
+	for _, takes := range []string{"35s", "2m"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newMailSite(t)
+			s.mailTo("a", "b", "c", "d", "e")
+			for _, box := range []string{"b", "c", "d"} {
+				s.setRule(box, "451 can't verify")
+				s.setRule("check "+box, takes)
+			}
+			v := s.start("v", s.folder)
+			s.pass(10*time.Minute, "daemon-down d1")
+			s.want("a", "begin")
+			s.want("e", "begin")
+
+			s.setRule("e", "451 greylisted")
+			s.pass(5 * time.Minute)
+			s.want("a", "end")
+			s.setRule("e", "")
+			s.pass(5 * time.Minute)
+			s.want("e", "end")
+			v.wantProblem("b@example.com")
+		})
+	}
+}
+
+func TestRejectionForOneMailboxStopsNoRefusedOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newMailSite(t)
+		s.mailTo("a", "b")
+		s.setRule("content a", "554 not verified")
+		s.setRule("b", "451 greylisted")
+		s.start("v", s.folder)
+		s.pass(3*time.Minute, "daemon-down d1")
+		s.setRule("b", "")
+		s.pass(10*time.Minute, "daemon-down d1")
+		s.want("b", "begin")
+	})
 }
 
 // Amazon SES refuses a mailbox only after the content, and then for all mailboxes.
@@ -412,6 +455,9 @@ func TestErrorsThatArriveAsSuccesses(t *testing.T) {
 		{Heartbeat, `{"ok":false,"msg":"no such monitor"}`, "reports a failure"},
 		{Slack, `{"success": false}`, "reports a failure"},
 		{Alertmanager, "\n<!DOCTYPE html><title>Sign in</title>", "web page"},
+		{Webhook, `{"ok":1}`, ""},
+		{Webhook, `{"success":"true"}`, ""},
+		{Webhook, `{"success":{"id":7}}`, ""},
 		{Heartbeat, "OK", ""},
 		{Heartbeat, `{"ok":true}`, ""},
 		{Webhook, "<html>Thank you</html>", ""},

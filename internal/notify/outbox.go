@@ -170,9 +170,8 @@ func (b *outbox) next(d *Destination, now time.Time) *attempt {
 
 	var to []string
 	oldest := len(b.Waiting)
-	for _, receiver := range d.receivers() {
+	for _, receiver := range b.inTurn(d, now) {
 		switch at := max(b.Ahead[receiver], 0); {
-		case now.Before(b.refused[receiver].until):
 		case at < oldest:
 			oldest, to = at, []string{receiver}
 		case at == oldest:
@@ -197,6 +196,24 @@ func (b *outbox) next(d *Destination, now time.Time) *attempt {
 		a.message, a.number, a.overtakes = b.Waiting[b.Rejected], b.first+b.Rejected, true
 	}
 	return a
+}
+
+// inTurn returns the receivers from which the next attempt may choose.
+//
+// A refusal may take longer than a pause, so refused mailboxes could fill all the time. Therefore the others go first,
+// and then those whose pause has ended first. After an attempt that has failed as a whole, all are in turn, or else
+// its mailboxes would always go first.
+func (b *outbox) inTurn(d *Destination, now time.Time) []string {
+	ready := slices.DeleteFunc(slices.Clone(d.receivers()), func(receiver string) bool {
+		return b.Ahead[receiver] >= len(b.Waiting) || now.Before(b.refused[receiver].until)
+	})
+	if len(ready) == 0 || !b.failed.IsZero() {
+		return ready
+	}
+
+	byPause := func(x, y string) int { return b.refused[x].until.Compare(b.refused[y].until) }
+	first := slices.MinFunc(ready, byPause)
+	return slices.DeleteFunc(ready, func(receiver string) bool { return byPause(receiver, first) > 0 })
 }
 
 // sent notes the result of an attempt.
