@@ -54,21 +54,25 @@ func TestCheckTellsItsOwnErrorsFromTheCluster(t *testing.T) {
 	defer untrusted.Close()
 	missing, dead := filepath.Join(t.TempDir(), "missing"), " --api http://127.0.0.1:1"
 	for line, want := range map[string]int{
-		"--check" + dead:                         pluginCritical,
-		"--nonsense --check" + dead:              pluginUnknown,
-		"--check=true extra" + dead:              pluginUnknown,
-		"--check -o xml" + dead:                  pluginUnknown,
-		"--check --config " + missing + dead:     pluginUnknown,
-		"--check --token-file " + missing + dead: pluginUnknown,
-		"--check --api ftp://127.0.0.1:1":        pluginUnknown,
-		"--check --api " + untrusted.URL:         pluginUnknown,
-		"--check=false --nonsense" + dead:        ui.ExitUsage,
+		"status --check" + dead:                         pluginCritical,
+		"status --nonsense --check" + dead:              pluginUnknown,
+		"status --check=true extra" + dead:              pluginUnknown,
+		"status --check -o xml" + dead:                  pluginUnknown,
+		"status --check --config " + missing + dead:     pluginUnknown,
+		"status --check --token-file " + missing + dead: pluginUnknown,
+		"status --check --api ftp://127.0.0.1:1":        pluginUnknown,
+		"status --check --api " + untrusted.URL:         pluginUnknown,
+		"--nonsense status --check" + dead:              pluginUnknown,
+		"--check status" + dead:                         pluginUnknown,
+		"--nonsense status" + dead:                      ui.ExitUsage,
+		"--nonsense --check" + dead:                     ui.ExitUsage,
+		"status --check=false --nonsense" + dead:        ui.ExitUsage,
 	} {
 		var out bytes.Buffer
 		a, root := &ui.App{Streams: ui.Streams{Out: &out, Err: io.Discard}}, &cobra.Command{Use: "graven"}
 		a.InitRoot(root)
 		root.AddCommand(NewStatus(a))
-		status := a.Execute(t.Context(), root, strings.Fields("status "+line))
+		status := a.Execute(t.Context(), root, strings.Fields(line))
 		if status != want || strings.HasPrefix(out.String(), "GRAVEN UNKNOWN - ") != (want == pluginUnknown) {
 			t.Errorf("%s: exit status %d and %q, want %d", line, status, &out, want)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"os"
+	"slices"
 	"sync"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
@@ -114,6 +115,17 @@ func (a *App) OnError(cmd *cobra.Command, handle func(args []string, err error) 
 	a.handlers[cmd] = handle
 }
 
+// handlerOf returns nil for a command without a handler. Cobra takes the word after an unknown flag for the flag's
+// value, so it stops at the parent of a command that follows such a flag.
+func (a *App) handlerOf(cmd *cobra.Command, args []string) func([]string, error) error {
+	for _, child := range cmd.Commands() {
+		if a.handlers[child] != nil && slices.Contains(args, child.Name()) {
+			return a.handlers[child]
+		}
+	}
+	return a.handlers[cmd]
+}
+
 // Execute runs a command line, reports its error, and returns the exit status.
 func (a *App) Execute(ctx context.Context, root *cobra.Command, args []string) int {
 	WrapFlags(root, a.width())
@@ -124,7 +136,7 @@ func (a *App) Execute(ctx context.Context, root *cobra.Command, args []string) i
 	noteBitRates(a.Err, args)
 	cmd, err := root.ExecuteContextC(ctx)
 	a.closeClients()
-	if handle := a.handlers[cmd]; handle != nil && err != nil && !IsType[Exit](err) {
+	if handle := a.handlerOf(cmd, args); handle != nil && err != nil && !IsType[Exit](err) {
 		err = handle(args, err)
 	}
 	if err != nil && !IsType[Exit](err) {
