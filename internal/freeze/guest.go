@@ -23,7 +23,7 @@ const (
 	maxLine                      = 1024
 )
 
-// These are parts of errors that reach a job only as text, through a gateway and an API server of any release.
+// These are parts of errors that arrive only as text, through processes of any release.
 const (
 	textExempt = "is not frozen, because its settings forbid that"
 	textLapsed = "had thawed by itself, as Windows does after 10 s"
@@ -31,9 +31,6 @@ const (
 
 // IsExempt reports whether the error of a freeze says that the guest shall not be frozen.
 func IsExempt(text string) bool { return strings.Contains(text, textExempt) }
-
-// HasLapsed reports whether the error of a thaw says that the freeze had ended earlier, at an unknown time.
-func HasLapsed(text string) bool { return strings.Contains(text, textLapsed) }
 
 var (
 	errNotFrozen = errors.New("the guest is no longer frozen")
@@ -119,7 +116,7 @@ func (g *Guest) Thaw(ctx context.Context) error {
 
 // Failure returns the error of the last thaw if the guest may have stayed frozen.
 func (g *Guest) Failure() error {
-	if g.thawError == nil || g.isThawing || HasLapsed(g.thawError.Error()) {
+	if g.thawError == nil || g.isThawing || strings.Contains(g.thawError.Error(), textLapsed) {
 		return nil
 	}
 	return g.thawError

@@ -2,9 +2,13 @@ package control
 
 import (
 	"context"
+	"errors"
 
 	"github.com/gravenio/graven/internal/freeze"
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/format"
 )
 
 // Only the freezer knows whether a guest is still frozen: it also thaws without a request, and after its own restart.
@@ -35,9 +39,13 @@ func (g *guest) freeze(ctx context.Context, purpose string) error {
 	return g.Freeze(ctx, purpose)
 }
 
-func (g *guest) thaw(ctx context.Context) error {
-	defer g.watch(ctx)
-	return g.Thaw(ctx)
+// thaw succeeds for an ID that says frozen only if the freeze has lasted. No other gateway hears the freezer's answer.
+func (s *Snapshots) thaw(ctx context.Context, id format.ID, t *openapi.SnapshotTask) error {
+	defer s.guest.watch(ctx)
+	if imported.IsFrozen(id) && t.Epoch != 0 && uint64(t.Epoch) != s.g.Epoch {
+		return errors.New("it has restarted since the freeze, and can't tell whether the freeze has lasted")
+	}
+	return s.guest.Thaw(ctx)
 }
 
 // watch keeps the alarm true until the guest is thawed.

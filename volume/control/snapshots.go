@@ -237,7 +237,7 @@ func (s *Snapshots) carryOut(ctx context.Context, t *openapi.SnapshotTask) *open
 	case t.Kind == openapi.SnapshotTaskFreeze:
 		err = s.guest.freeze(ctx, t.SnapshotID)
 	case t.Kind == openapi.SnapshotTaskThaw:
-		err = s.guest.thaw(ctx)
+		err = s.thaw(ctx, id, t)
 	case t.Kind == openapi.SnapshotTaskDelete:
 		_, err = s.Delete(ctx, id)
 	case t.Kind == openapi.SnapshotTaskHold:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/internal/freeze"
 	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
@@ -17,10 +18,17 @@ import (
 
 // A freeze is an improvement, and its failure never costs a snapshot. A gateway pauses for an ID that says frozen only
 // while its guest is frozen, so the ID is true. Only the thaw shows whether the guest has ended the freeze by itself;
-// then the job takes other snapshots. The freezer on the guest's host ends each freeze, so this job may stop anywhere.
+// unless the thaw confirms the freeze, the job takes other snapshots. The freezer on the guest's host ends each freeze,
+// so this job may stop anywhere.
 
-// maxFreezeError is the limit of the API, in bytes.
-const maxFreezeError = 1024
+const (
+	// maxFreezeError is the limit of the API, in bytes.
+	maxFreezeError = 1024
+	// guestTime is added to a job's deadline, so that a slow guest leaves time for the snapshots after the thaw.
+	guestTime = 2*freeze.HookTime + freeze.ThawTime
+	// thawGrace is how long a job that must stop gives its gateways to begin the thaw.
+	thawGrace = time.Second
+)
 
 func (j *job) freezes() bool { return j.Job.Policy != nil && j.Job.Policy.Freeze }
 
@@ -39,8 +47,8 @@ func (j *job) snapshotFrozen(ctx context.Context, group []*groupMember) error {
 	}
 
 	err := snapshotTogether(ctx, group)
-	if lapse := j.thaw(ctx, served); lapse != nil && err == nil {
-		err = errors.Join(lapse, inParallel(group, func(c *groupMember) error { return c.discard(ctx) }))
+	if doubt := j.thaw(ctx, served); doubt != nil && err == nil {
+		err = errors.Join(doubt, inParallel(group, func(c *groupMember) error { return c.discard(ctx) }))
 	}
 	if err != nil && len(frozen) > 0 && !slices.ContainsFunc(group, (*groupMember).mayExist) {
 		for _, c := range frozen { // a freeze may have lapsed
@@ -87,10 +95,18 @@ func (c *groupMember) guestStep(ctx context.Context, kind openapi.SnapshotTaskKi
 	}
 }
 
-// thaw returns an error only if a freeze has not lasted. The gateway reports any other failure.
-func (*job) thaw(ctx context.Context, served []*groupMember) (lapse error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), freeze.ThawTime)
+// thaw returns an error unless each freeze is known to have lasted. The gateway reports a guest that stays frozen.
+//
+// A job that must stop only hands the thaw over. Its owner may be one of the gateways, which then answers no more, and
+// closes its volume only after the job has ended.
+func (*job) thaw(working context.Context, served []*groupMember) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(working), freeze.ThawTime)
 	defer cancel()
+	defer context.AfterFunc(working, func() {
+		_ = wait.Sleep(ctx, thawGrace)
+		cancel()
+	})()
+
 	return inParallel(served, func(c *groupMember) error {
 		if c.freezeError != nil { // no snapshot depends on the answer
 			_, _ = c.step(ctx, openapi.SnapshotTaskThaw)
@@ -98,10 +114,7 @@ func (*job) thaw(ctx context.Context, served []*groupMember) (lapse error) {
 		}
 		err := c.guestStep(ctx, openapi.SnapshotTaskThaw, freeze.ThawTime)
 		c.isThawed = err == nil
-		if err != nil && freeze.HasLapsed(causeOf(err)) {
-			return err
-		}
-		return nil
+		return err
 	})
 }
 

@@ -76,9 +76,12 @@ func (j *job) snapshotInTime(ctx context.Context, group []*groupMember) error {
 	if err := j.inTime(); err != nil {
 		return err
 	}
-	if !j.deadline.IsZero() {
+	if deadline := j.deadline; !deadline.IsZero() {
+		if j.freezes() {
+			deadline = deadline.Add(guestTime)
+		}
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, j.deadline)
+		ctx, cancel = context.WithDeadline(ctx, deadline)
 		defer cancel()
 	}
 	if j.freezes() {

@@ -83,6 +83,13 @@ func (s *freezingSite) awaitAlarm(kind openapi.AlarmKind, text string) {
 		})
 }
 
+func (s *freezingSite) wantNoMark(name string) {
+	s.t.Helper()
+	if all := s.snapshots(name); len(all) != 1 || all[0].Frozen {
+		s.t.Errorf("the snapshots are %+v, want one that is not frozen", all)
+	}
+}
+
 func TestPolicyFreezesTheGuest(t *testing.T) {
 	t.Parallel()
 	s := newFreezingSite(t)
@@ -129,6 +136,7 @@ func TestAlarmIsTrueToTheGuest(t *testing.T) {
 			s.run("volume set vm1-system --policy weekly")
 			s.awaitAlarm(openapi.AlarmGuestFrozen, "no agent")
 			await.Until(t, "the job's end", s.hasNoJob)
+			s.wantNoMark("vm1-system")
 
 			if event == "policy" {
 				s.run("volume set vm1-system --policy none")
@@ -194,9 +202,64 @@ func TestJobWaitsForASlowThaw(t *testing.T) {
 	s.run("policy set weekly --every 7d --keep-last 1 --freeze")
 	s.run("volume set vm1-system --policy weekly")
 	await.Until(t, "the job's end", func() bool { return s.calls("thaw vm1") > 0 && s.hasNoJob() })
-	if all := s.snapshots("vm1-system"); len(all) != 1 || all[0].Frozen {
-		t.Errorf("the snapshots are %+v, want one that is not frozen", all)
+	s.wantNoMark("vm1-system")
+}
+
+func TestSlowGuestCostsNoSnapshot(t *testing.T) {
+	if t.Parallel(); testing.Short() {
+		t.Skip("the hooks outlast the job's deadline")
 	}
+	s := newFreezingSite(t)
+	s.put("guest-takes", "6")
+	s.put("freeze-takes", "17")
+	s.put("thaw-takes", "19")
+	s.put("thaw-fails-once", "")
+	s.put("thaw-says", "lapsed")
+	s.create("vm1-system", "a", "")
+	s.serve("vm1-system")
+	s.run("policy set weekly --every 7d --keep-last 1 --freeze")
+	s.run("volume set vm1-system --policy weekly")
+	await.Until(t, "the thaw", func() bool { return s.calls("thaw vm1") > 0 })
+	await.Until(t, "the job's end", s.hasNoJob)
+	s.wantNoMark("vm1-system")
+}
+
+func TestNextGatewayConfirmsNoFreeze(t *testing.T) {
+	if t.Parallel(); testing.Short() {
+		t.Skip("it starts a cluster")
+	}
+	s := newFreezingSite(t)
+	s.create("vm1-system", "a", "")
+	s.serve("vm1-system")
+
+	// The ID's seventh byte says frozen, and the volume's creation had the first epoch.
+	step := &openapi.SnapshotGroupStep{
+		Step: openapi.SnapshotTaskThaw, SnapshotID: "2c827084-8446-91a7-a28e-19a70714eea4", Epoch: 1,
+	}
+	_, err := apicall.Checked(s.api.CreateSnapshotWithResponse(t.Context(), "vm1-system",
+		&openapi.CreateSnapshotParams{}, openapi.CreateSnapshotRequest{Name: "s", Group: step}))
+	if !openapi.IsProblem(err, openapi.ProblemConflict) {
+		t.Errorf("the thaw for a former gateway returns %v, want a conflict", err)
+	}
+}
+
+// The gateway is the job's owner.
+func TestGatewayStopsDuringTheThaw(t *testing.T) {
+	if t.Parallel(); testing.Short() {
+		t.Skip("the job waits for the gateway that stops")
+	}
+	s := newFreezingSite(t)
+	s.put("thaw-takes", "3")
+	s.put("thaw-says", "lapsed")
+	s.create("vm1-system", "a", "")
+	gateway := s.serve("vm1-system")
+	s.run("policy set weekly --every 7d --keep-last 1 --freeze")
+	s.run("volume set vm1-system --policy weekly")
+	await.Until(t, "the thaw", func() bool { return s.calls("thaw vm1") > 0 })
+	s.ok(nil, gateway.Close())
+	s.serve("vm1-system")
+	await.Until(t, "a snapshot", func() bool { return s.hasNoJob() && len(s.snapshots("vm1-system")) > 0 })
+	s.wantNoMark("vm1-system")
 }
 
 func TestSnapshotOfAGuestThatWasNotFrozen(t *testing.T) {
