@@ -42,7 +42,7 @@ func OnAnyMember[T any](ctx context.Context, c *Client, request func(context.Con
 	answers := make(chan answer, maxSends)
 	put := func() {
 		go func() {
-			v, err := request(ctx)
+			v, err := pastProxies(c, func() (T, error) { return request(ctx) })
 			answers <- answer{v, err}
 		}()
 	}
@@ -73,6 +73,16 @@ func OnAnyMember[T any](ctx context.Context, c *Client, request func(context.Con
 		sent, open = sent+1, open+1
 		put()
 	}
+}
+
+// pastProxies sends a request again at once if a proxy has answered in place of a member. Other requests take turns in
+// between, so the next send may meet the same proxy, and maxSends alone would now and then be too few.
+func pastProxies[T any](c *Client, request func() (T, error)) (T, error) {
+	v, err := request()
+	for again := 2 * (len(c.client.Endpoints()) - 1); again > 0 && notEtcd(err); again-- {
+		v, err = request()
+	}
+	return v, err
 }
 
 // firstTimeout returns the time after which a request is repeated for the first time. With
@@ -143,7 +153,9 @@ func notEtcd(err error) bool { return status.Code(err) == codes.Unimplemented }
 func (c *Client) WriteOnce(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op) (resp *clientv3.TxnResponse, revision int64, err error) {
 	limit, lost := c.firstTimeout(writeFraction), false
 	for try := 1; ; try++ {
-		resp, err := c.writeWithin(ctx, limit, cmps, ops, lost)
+		resp, err := pastProxies(c, func() (*clientv3.TxnResponse, error) {
+			return c.writeWithin(ctx, limit, cmps, ops, lost)
+		})
 		switch {
 		case err == nil && resp.Succeeded:
 			return resp, resp.Header.Revision, nil
