@@ -194,11 +194,11 @@ stress: ## repeat the tests changed SINCE a commit, or those in RUN and PKG, wit
 # services the CPU share of a whole stage. Two virtual machines at a time take longer than one after the other.
 .PHONY: test-all
 test-all: ## the checks and all tests, unless the same inputs have passed on this machine; as root on Debian
-	@tools/stages prereqs tools $(CHECKS) build-nocgo unit installations-unless-passed long $(addsuffix -unless-passed,vmtest guesttest disktest realtest)
+	@tools/stages prereqs tools $(CHECKS) build-nocgo unit installations-unless-passed long $(addsuffix -unless-passed,vmtest guesttest disktest nvmetest realtest)
 
 .PHONY: test-full
 test-full: ## everything, nothing from Go's cache, fresh seeds, long fuzzing, make soak: nightly and before a release
-	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 MIGRATIONS=100 FAILOVERS=50 DISKFLAGS='-kills=25 -whole' tools/stages prereqs tools $(CHECKS) build-nocgo unit-full installations fuzz sim vmtest guesttest disktest realtest kubelettest soak
+	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 MIGRATIONS=100 FAILOVERS=50 DISKFLAGS='-kills=25 -whole' tools/stages prereqs tools $(CHECKS) build-nocgo unit-full installations fuzz sim vmtest guesttest disktest nvmetest realtest kubelettest soak
 
 .PHONY: check-prereqs
 check-prereqs: ## find (as root: install) what .ci/run needs
@@ -370,12 +370,18 @@ disktest: prereqs build $(LINUX) ## attached volumes and the CSI node in a virtu
 disktest-unless-passed: prereqs $(LINUX) $(PASSED)
 	@$(call unless-passed,disktest,-programs ./cmd/graven -tests ./internal/test/disktest)
 
+NVME_TESTS := internal/published/nvmetarget internal/test/nvmetest
+
 .PHONY: nvmetest
-nvmetest: prereqs $(LINUX) ## the target of NVMe/TCP under Linux's initiator, in a virtual machine
+nvmetest: prereqs build $(LINUX) ## mapped volumes under Linux's initiator, in a virtual machine
 	@mkdir -p $(TEST_RESULTS)
-	@VM_LIMIT=1200 VM_FILES='$(DISK_FILES) /usr/sbin/nvme /usr/bin/fio' \
-		tools/vm/test $(LINUX) <(echo 'internal/published/nvmetarget -test.run=^TestLinux') | \
+	@VM_LIMIT=1800 VM_FILES='$(DISK_FILES) /usr/sbin/nvme /usr/bin/fio' \
+		tools/vm/test $(LINUX) <(printf '%s -test.run=^TestLinux\n' $(NVME_TESTS)) $(BIN)/graven | \
 		$(GOTESTSUM) --format standard-verbose --jsonfile $(TEST_RESULTS)/nvmetest.json --raw-command -- cat
+
+.PHONY: nvmetest-unless-passed
+nvmetest-unless-passed: prereqs $(LINUX) $(PASSED)
+	@$(call unless-passed,nvmetest,-programs ./cmd/graven -tests '$(addprefix ./,$(NVME_TESTS))')
 
 REAL_TESTS := $(E2E)/systemd $(E2E)/kubernetes
 

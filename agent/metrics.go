@@ -139,6 +139,9 @@ func (m *metrics) register(a *Agent) error {
 	if a.store != nil {
 		all = append(all, a.store.metrics(number)...)
 	}
+	if a.opts.PublishMetrics != nil {
+		all = append(all, a.opts.PublishMetrics)
+	}
 	for _, c := range all {
 		if err := a.opts.Registry.Register(c); err != nil {
 			return fmt.Errorf("agent: Registry: %w", err)

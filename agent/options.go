@@ -138,6 +138,8 @@ type Options struct {
 	TakeJobs func(ctx context.Context, daemonID string) error
 	// Publish serves published volumes until its context ends. If it fails, so does the agent. Nil: other agents serve them.
 	Publish func(ctx context.Context, daemonID string) error
+	// PublishMetrics, unless nil, are shown with the agent's metrics.
+	PublishMetrics prometheus.Collector
 
 	// Endpoints are the API servers, as http or https URLs. The agent uses one until it
 	// fails, then another.

@@ -1943,6 +1943,63 @@ paths:
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/mappings/{host}:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+      - name: host
+        in: path
+        required: true
+        description: The name under which the volume lists the host as its client.
+        schema: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._:-]{0,254}$'}
+        example: h7
+    put:
+      operationId: mapVolume
+      x-roles: [client]
+      tags: [volumes]
+      summary: Give a host a volume by NVMe/TCP
+      description: |
+        The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+        A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/MapRequest'}
+      responses:
+        '200':
+          description: The host can connect.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Mapping'}
+              examples: {Mapping: {$ref: '#/components/examples/Mapping'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: |
+            No agent accepts NVMe hosts (conflict), the volume is in use (log-in-use, other-host), or a server or an agent is older than 0.12.0 (older-servers).
+            Or the mapping is recorded, but no gateway has confirmed it yet (gateway-silent); then repeat the request.
+          x-problem-types: [conflict, log-in-use, other-host, older-servers, gateway-silent]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+    delete:
+      operationId: unmapVolume
+      x-roles: [client]
+      tags: [volumes]
+      summary: End a host's mapping
+      description: |
+        The request succeeds when the gateway has confirmed the change. No command of the host takes effect after that.
+        The volume stays published. It is no error if the volume is not mapped to the host.
+      responses:
+        '204': {description: The volume is not mapped to the host.}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: The clients are not known yet (conflict). Or the change is recorded, but no gateway has confirmed it yet (gateway-silent). Repeat the request.
+          x-problem-types: [conflict, gateway-silent]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
   /v1/daemons/{daemon_id}/proxy:
     parameters:
       - $ref: '#/components/parameters/DaemonRef'
@@ -3999,6 +4056,12 @@ components:
   examples:
     Publication:
       value: {state: serving, since: '2026-01-05T10:00:00Z', daemon_id: d1, proxies: [{address: '10.0.0.1:10809', tls: true}]}
+    Mapping:
+      value:
+        host_nqn: nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55
+        subsystem_nqn: nqn.2026-01.io.graven:7c9e6679-7425-40de-944b-e07fc1f90ae7:5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+        authenticates: false
+        paths: [{daemon_id: d1, address: '10.0.0.1:4420', state: disconnected}]
     VolumeClients:
       value: {number: 1, shared: false, items: [{name: h1, state: writer}]}
     PublicationOrders:
@@ -6857,6 +6920,90 @@ components:
         name: {$ref: '#/components/schemas/HostName'}
         state: {x-go-type: ClientState, anyOf: [{$ref: '#/components/schemas/ClientState'}, {type: string}]}
         connection: {$ref: '#/components/schemas/ClientConnection'}
+        mapping: {$ref: '#/components/schemas/Mapping'}
+    HostNQN:
+      type: string
+      description: The NVMe Qualified Name of a host, which Linux has in /etc/nvme/hostnqn.
+      maxLength: 223
+      example: nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55
+    MapRequest:
+      type: object
+      required: [host_nqn]
+      additionalProperties: false
+      properties:
+        host_nqn: {$ref: '#/components/schemas/HostNQN'}
+        key:
+          type: string
+          description: |
+            The host's key for DH-HMAC-CHAP, as `nvme gen-dhchap-key` prints it. By default the mapping gets the key that
+            this NQN has for the caller's other volumes, or else a random key.
+        no_key: {type: boolean, description: Any machine that names the NQN can use the volume.}
+      example: {host_nqn: 'nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55'}
+    Mapping:
+      type: object
+      description: How a host has a volume by NVMe/TCP.
+      x-go-type-skip-optional-pointer: false
+      required: [host_nqn, subsystem_nqn, authenticates, paths]
+      properties:
+        host_nqn: {$ref: '#/components/schemas/HostNQN'}
+        subsystem_nqn: {type: string, description: Each mapping has a subsystem of its own.}
+        authenticates: {type: boolean, description: The host needs a key.}
+        key: {type: string, description: That key. Only mapVolume returns it.}
+        paths:
+          type: array
+          description: The agents that discovery names now, and all others to which the host is connected.
+          items: {$ref: '#/components/schemas/MappingPath'}
+    MappingPath:
+      type: object
+      description: A host's path through one agent.
+      required: [daemon_id, address, state]
+      properties:
+        daemon_id: {$ref: '#/components/schemas/ID'}
+        address: {type: string, description: IP address and port.}
+        state:
+          type: string
+          description: |
+            `active` carries the host's commands, and `standby` is ready to. `unavailable` has no connection to the gateway.
+            `disconnected` means that the host has no controller at this agent. Agents report a change within about a second.
+    AgentMapping:
+      type: object
+      description: A mapping, as agents and gateways know it.
+      required: [client, mapping_id, host_nqn, block_size_bytes]
+      properties: &agentMappingMembers
+        client: {$ref: '#/components/schemas/HostName'}
+        mapping_id: {$ref: '#/components/schemas/UUID'}
+        host_nqn: {$ref: '#/components/schemas/HostNQN'}
+        key: {type: string, maxLength: 128, description: For DH-HMAC-CHAP.}
+        block_size_bytes: {type: integer, format: int32, minimum: 512, maximum: 4096, description: Of the host's disk.}
+        user: {type: string, maxLength: 1024, description: 'The caller that has mapped the volume, unless that was an admin.'}
+    ReportedMapping:
+      type: object
+      description: An AgentMapping in a request.
+      x-go-type: AgentMapping
+      required: [client, mapping_id, host_nqn, block_size_bytes]
+      additionalProperties: false
+      properties: *agentMappingMembers
+    ReportedTarget:
+      type: object
+      description: An agent's listener for NVMe hosts.
+      x-go-type-skip-optional-pointer: false
+      required: [address]
+      additionalProperties: false
+      properties:
+        address: {type: string, maxLength: 64, description: IP address and port.}
+        paths:
+          type: array
+          description: The mappings whose hosts are connected.
+          maxItems: 2048
+          items: {$ref: '#/components/schemas/ReportedPath'}
+    ReportedPath:
+      type: object
+      description: A MappingPath in a request.
+      required: [mapping_id, state]
+      additionalProperties: false
+      properties:
+        mapping_id: {$ref: '#/components/schemas/UUID'}
+        state: {type: string, maxLength: 16, description: As in a MappingPath.}
     ReportedClient:
       type: object
       description: A VolumeClient in a request.
@@ -6947,6 +7094,12 @@ components:
           x-go-type-skip-optional-pointer: false
           maxItems: 128
           items: {$ref: '#/components/schemas/HostName'}
+        mappings:
+          type: array
+          description: Of `clients`. A restored etcd may lack them.
+          x-go-type-skip-optional-pointer: false
+          maxItems: 128
+          items: {$ref: '#/components/schemas/ReportedMapping'}
         change: {$ref: '#/components/schemas/ClientChange'}
         refined:
           type: string
@@ -6963,6 +7116,7 @@ components:
       required: [clients, ticket]
       properties:
         clients: {$ref: '#/components/schemas/VolumeClients'}
+        mappings: {type: array, items: {$ref: '#/components/schemas/AgentMapping'}, description: Of `clients`.}
         ticket: {type: string, description: For the next report.}
         stop: {type: boolean, description: The volume is being unpublished.}
     ProxyAnnouncement:
@@ -6971,6 +7125,7 @@ components:
       additionalProperties: false
       properties:
         proxy: {$ref: '#/components/schemas/ReportedProxy'}
+        nvme: {$ref: '#/components/schemas/ReportedTarget'}
         gateways: {type: integer, format: int32, minimum: 0, maximum: 1024, description: How many gateways the agent runs at most. 0 moves its gateways to other agents.}
         stores:
           type: array
@@ -7024,6 +7179,9 @@ components:
         gateway: {$ref: '#/components/schemas/HostedGateway'}
         owner: {type: string, description: Of the volume.}
         groups: {type: array, items: {type: string}, description: Whose members may use the volume.}
+        mappings: {type: array, items: {$ref: '#/components/schemas/AgentMapping'}, description: Of the hosts that have the volume by NVMe.}
+        size_bytes: {type: integer, format: int64, description: Of a volume with mappings.}
+        portals: {type: array, items: {type: string}, description: The IP addresses and ports that discovery names for its mappings.}
     Tenure:
       type: object
       description: |

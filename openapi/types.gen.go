@@ -1603,6 +1603,33 @@ type Adoption struct {
 	VolumeID UUID `json:"volume_id"`
 }
 
+// AgentMapping A mapping, as agents and gateways know it.
+type AgentMapping struct {
+	// BlockSizeBytes Of the host's disk.
+	BlockSizeBytes int32 `json:"block_size_bytes"`
+
+	// Client The name of a host, as its gateways and commands give it.
+	//
+	// Example: h1
+	Client HostName `json:"client"`
+
+	// HostNqn The NVMe Qualified Name of a host, which Linux has in /etc/nvme/hostnqn.
+	//
+	// Example: nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55
+	HostNqn HostNQN `json:"host_nqn"`
+
+	// Key For DH-HMAC-CHAP.
+	Key string `json:"key,omitempty,omitzero"`
+
+	// MappingID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	MappingID UUID `json:"mapping_id"`
+
+	// User The caller that has mapped the volume, unless that was an admin.
+	User string `json:"user,omitempty,omitzero"`
+}
+
 // Alarm defines model for Alarm.
 type Alarm struct {
 	DaemonID string    `json:"daemon_id,omitempty,omitzero"`
@@ -3017,6 +3044,11 @@ type HostLoss struct {
 	NoRoomCount int `json:"no_room_count"`
 }
 
+// HostNQN The NVMe Qualified Name of a host, which Linux has in /etc/nvme/hostnqn.
+//
+// Example: nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55
+type HostNQN = string
+
 // HostName The name of a host, as its gateways and commands give it.
 //
 // Example: h1
@@ -3822,6 +3854,56 @@ type MaintenanceRequest struct {
 	Seconds int64 `json:"seconds"`
 }
 
+// MapRequest Example: {"host_nqn":"nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55"}
+type MapRequest struct {
+	// HostNqn The NVMe Qualified Name of a host, which Linux has in /etc/nvme/hostnqn.
+	//
+	// Example: nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55
+	HostNqn HostNQN `json:"host_nqn"`
+
+	// Key The host's key for DH-HMAC-CHAP, as `nvme gen-dhchap-key` prints it. By default the mapping gets the key that
+	// this NQN has for the caller's other volumes, or else a random key.
+	Key string `json:"key,omitempty,omitzero"`
+
+	// NoKey Any machine that names the NQN can use the volume.
+	NoKey bool `json:"no_key,omitempty,omitzero"`
+}
+
+// Mapping How a host has a volume by NVMe/TCP.
+type Mapping struct {
+	// Authenticates The host needs a key.
+	Authenticates bool `json:"authenticates"`
+
+	// HostNqn The NVMe Qualified Name of a host, which Linux has in /etc/nvme/hostnqn.
+	//
+	// Example: nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55
+	HostNqn HostNQN `json:"host_nqn"`
+
+	// Key That key. Only mapVolume returns it.
+	Key string `json:"key,omitempty,omitzero"`
+
+	// Paths The agents that discovery names now, and all others to which the host is connected.
+	Paths []MappingPath `json:"paths"`
+
+	// SubsystemNqn Each mapping has a subsystem of its own.
+	SubsystemNqn string `json:"subsystem_nqn"`
+}
+
+// MappingPath A host's path through one agent.
+type MappingPath struct {
+	// Address IP address and port.
+	Address string `json:"address"`
+
+	// DaemonID An ID or name.
+	//
+	// Example: d1
+	DaemonID ID `json:"daemon_id"`
+
+	// State `active` carries the host's commands, and `standby` is ready to. `unavailable` has no connection to the gateway.
+	// `disconnected` means that the host has no controller at this agent. Agents report a change within about a second.
+	State string `json:"state"`
+}
+
 // MasterKey defines model for MasterKey.
 type MasterKey struct {
 	// Error Why this server can't use the key; absent if it can.
@@ -4575,6 +4657,9 @@ type ProxyAnnouncement struct {
 	// Known A `version` that the agent has. The server waits up to 20 seconds for another version.
 	Known string `json:"known,omitempty,omitzero"`
 
+	// Nvme An agent's listener for NVMe hosts.
+	Nvme *ReportedTarget `json:"nvme,omitempty"`
+
 	// Proxy A Proxy in a request.
 	Proxy ReportedProxy `json:"proxy"`
 
@@ -4611,8 +4696,17 @@ type ProxyRoute struct {
 	// Groups Whose members may use the volume.
 	Groups []string `json:"groups,omitempty,omitzero"`
 
+	// Mappings Of the hosts that have the volume by NVMe.
+	Mappings []AgentMapping `json:"mappings,omitempty,omitzero"`
+
 	// Owner Of the volume.
 	Owner string `json:"owner,omitempty,omitzero"`
+
+	// Portals The IP addresses and ports that discovery names for its mappings.
+	Portals []string `json:"portals,omitempty,omitzero"`
+
+	// SizeBytes Of a volume with mappings.
+	SizeBytes int64 `json:"size_bytes,omitempty,omitzero"`
 
 	// Volume An ID or name.
 	//
@@ -4663,6 +4757,9 @@ type PublicationOrders struct {
 	// Clients The machines that use a published volume, or are refused.
 	Clients VolumeClients `json:"clients"`
 
+	// Mappings Of `clients`.
+	Mappings []AgentMapping `json:"mappings,omitempty,omitzero"`
+
 	// Stop The volume is being unpublished.
 	Stop bool `json:"stop,omitempty,omitzero"`
 
@@ -4705,6 +4802,9 @@ type PublicationReport struct {
 
 	// Known The number of the newest list of clients that the gateway has.
 	Known int64 `json:"known,omitempty,omitzero"`
+
+	// Mappings Of `clients`. A restored etcd may lack them.
+	Mappings *[]ReportedMapping `json:"mappings,omitempty"`
 
 	// Refined Replaces the action of `change`. `suspend` makes the client dormant; `claim` precedes a write that outdates the dormant clients.
 	Refined string `json:"refined,omitempty,omitzero"`
@@ -5408,6 +5508,20 @@ type ReportedGateway = HostedGateway
 // ReportedGivenUpReplica A `GivenUpReplica` in a request, which takes no other members.
 type ReportedGivenUpReplica = GivenUpReplica
 
+// ReportedMapping An AgentMapping in a request.
+type ReportedMapping = AgentMapping
+
+// ReportedPath A MappingPath in a request.
+type ReportedPath struct {
+	// MappingID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	MappingID UUID `json:"mapping_id"`
+
+	// State As in a MappingPath.
+	State string `json:"state"`
+}
+
 // ReportedProxy A Proxy in a request.
 type ReportedProxy = Proxy
 
@@ -5436,6 +5550,15 @@ type ReportedSnapshot struct {
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	SnapshotID UUID `json:"snapshot_id"`
+}
+
+// ReportedTarget An agent's listener for NVMe hosts.
+type ReportedTarget struct {
+	// Address IP address and port.
+	Address string `json:"address"`
+
+	// Paths The mappings whose hosts are connected.
+	Paths []ReportedPath `json:"paths,omitempty,omitzero"`
 }
 
 // ReserveGrowthRequest defines model for ReserveGrowthRequest.
@@ -6520,6 +6643,9 @@ type VolumeArrivedRequest struct {
 type VolumeClient struct {
 	// Connection A client's connection to the disk.
 	Connection *ClientConnection `json:"connection,omitempty"`
+
+	// Mapping How a host has a volume by NVMe/TCP.
+	Mapping *Mapping `json:"mapping,omitempty"`
 
 	// Name The name of a host, as its gateways and commands give it.
 	//
@@ -7857,6 +7983,9 @@ type SetVolumeLimitsJSONRequestBody = SetVolumeLimitsRequest
 
 // ReplaceVolumeLogJSONRequestBody defines body for ReplaceVolumeLog for application/json ContentType.
 type ReplaceVolumeLogJSONRequestBody = ReplaceVolumeLogRequest
+
+// MapVolumeJSONRequestBody defines body for MapVolume for application/json ContentType.
+type MapVolumeJSONRequestBody = MapRequest
 
 // MoveVolumeJSONRequestBody defines body for MoveVolume for application/json ContentType.
 type MoveVolumeJSONRequestBody = NewVolumeStore

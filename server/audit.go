@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/openapi/manageops"
 	"github.com/gravenio/graven/openapi/volumeops"
+	"github.com/gravenio/graven/server/internal/ops12"
 )
 
 // Limits of the audit records about refused requests of one host, so that a client can't
@@ -159,6 +160,8 @@ func auditAttrs(request any) []slog.Attr {
 		return []slog.Attr{slog.String("name", q.Body.Name), slog.Int64("size_bytes", q.Body.SizeBytes)}
 	case manageops.UpdateVolumeRequestObject:
 		return []slog.Attr{slog.String("changes", clip(string(encoded(q.Body))))}
+	case ops12.MapVolumeRequestObject:
+		return []slog.Attr{slog.String("host_nqn", q.Body.HostNqn), slog.Bool("no_key", q.Body.NoKey)}
 	case openapi.CreateSnapshotRequestObject:
 		return []slog.Attr{slog.String("name", q.Body.Name)}
 	case openapi.ReplaceVolumeLogRequestObject:

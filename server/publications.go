@@ -76,6 +76,9 @@ func (s volumeOps) ReportPublication(ctx context.Context, r volumeops.ReportPubl
 		if b.Dormant != nil {
 			report.Clients.Dormant = *b.Dormant
 		}
+		if b.Mappings != nil {
+			report.Clients.Mappings = apicall.MappingsOf(*b.Mappings)
+		}
 	}
 	if b.Change != nil {
 		report.Change = new(clientChange(b.Change))
@@ -91,7 +94,10 @@ func (s volumeOps) ReportPublication(ctx context.Context, r volumeops.ReportPubl
 	if err != nil {
 		return nil, err
 	}
-	return volumeops.ReportPublication200JSONResponse{Clients: *apicall.ClientsOf(o.Roster, nil), Ticket: o.Ticket, Stop: o.Stop}, nil
+	return volumeops.ReportPublication200JSONResponse{
+		Clients: *apicall.ClientsOf(o.Roster, nil), Mappings: apicall.AgentMappings(o.Roster.Mappings),
+		Ticket: o.Ticket, Stop: o.Stop,
+	}, nil
 }
 
 // AnnounceProxy implements volumeops.StrictServerInterface.
@@ -101,7 +107,7 @@ func (s volumeOps) AnnounceProxy(ctx context.Context, r volumeops.AnnounceProxyR
 	b := r.Body
 	caller, _ := identity.In(ctx)
 	s.certificates.sawClients(cmp.Or(caller.Name, r.DaemonID), b.Expiring)
-	version, routes, err := s.store.AnnounceProxy(ctx, wait, r.DaemonID, store.Proxy{Address: b.Proxy.Address, TLS: b.Proxy.TLS, Gateways: int(b.Gateways), Stores: b.Stores}, b.Known)
+	version, routes, err := s.store.AnnounceProxy(ctx, wait, r.DaemonID, announced(b), b.Known)
 	if err != nil {
 		return nil, err
 	}
@@ -113,6 +119,7 @@ func (s volumeOps) AnnounceProxy(ctx context.Context, r volumeops.AnnounceProxyR
 	}
 	for _, r := range routes {
 		route := openapi.ProxyRoute{Volume: r.Volume, VolumeID: r.VolumeID, DaemonID: r.DaemonID, EntryID: r.EntryID, Owner: r.Owner, Groups: r.Groups}
+		route.Mappings, route.SizeBytes, route.Portals = apicall.AgentMappings(r.Mappings), r.Size, r.Portals
 		if g := r.Gateway; g.Epoch > 0 {
 			route.Gateway = &openapi.HostedGateway{Epoch: int64(g.Epoch), Address: g.Address, Key: g.Key, Secret: g.Secret}
 		}
@@ -131,6 +138,9 @@ func volumeClients(all *store.Clients) *openapi.VolumeClients {
 	}
 	out := apicall.ClientsOf(all.Roster, all.Connections)
 	out.Restored = all.Restored
+	for i, c := range out.Items {
+		out.Items[i].Mapping = mapping(all, c.Name)
+	}
 	return out
 }
 

@@ -75,6 +75,8 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post(publicationReportPath, volumeAPI.ReportPublication)
 	r.Get("/v1/volumes/{volume}/clients", volumeAPI.GetVolumeClients)
 	r.Post("/v1/volumes/{volume}/clients", volumeAPI.ChangeVolumeClient)
+	r.Put("/v1/volumes/{volume}/mappings/{host}", s.api12().MapVolume)
+	r.Delete("/v1/volumes/{volume}/mappings/{host}", s.api12().UnmapVolume)
 	r.Put(proxyPath, volumeAPI.AnnounceProxy)
 	r.Get(hostsPath, api.GetVolumeHosts)
 	r.Post(hostsPath, api.ListHost)

@@ -43,6 +43,7 @@ func bodies(w openapi.OpenedLog, setVersion int64) map[string]string {
 		"reserveGrowth":      `{"size_bytes":8192}`,
 		"setCopyPolicy":      `{"copies":3}`,
 		"publishVolume":      `{}`,
+		"mapVolume":          `{"host_nqn":"nqn.h1"}`,
 		"changeVolumeClient": `{"action":"evict","client":"h1"}`,
 		"reportPublication":  `{"daemon_id":"d1","entry_id":"7c9e6679-7425-40de-944b-e07fc1f90ae7"}`,
 		"announceProxy":      `{"proxy":{"address":"127.0.0.1:10809"},"gateways":1}`,

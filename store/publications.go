@@ -45,6 +45,24 @@ func (s *Store) ChangeClient(ctx context.Context, idOrName string, change Client
 	return s.publications.ChangeClient(ctx, idOrName, change, wait)
 }
 
+// MapRequest asks for a mapping, by which a host has a volume over NVMe.
+type MapRequest = publications.MapRequest
+
+// MapVolume publishes a volume, and gives it to a host. It returns the clients when the log's writer has confirmed
+// that, and may be repeated.
+//
+// Errors: those of Publish and of ChangeClient.
+func (s *Store) MapVolume(ctx context.Context, idOrName string, r MapRequest, wait <-chan struct{}) (*Clients, error) {
+	return s.publications.Map(ctx, idOrName, r, wait)
+}
+
+// UnmapVolume ends a client's mapping, if it has one, and returns when the log's writer has confirmed that.
+//
+// Errors: ErrNotFound; ErrForeignLog; ErrGatewaySilent if wait is closed before that; ErrConflict; ErrUnavailable.
+func (s *Store) UnmapVolume(ctx context.Context, idOrName, client string, wait <-chan struct{}) error {
+	return s.publications.Unmap(ctx, idOrName, client, wait)
+}
+
 // Proxy is an agent that accepts NBD clients, and runs gateways.
 type Proxy = schema.Proxy
 

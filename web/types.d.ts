@@ -42,6 +42,8 @@ interface Step {
   body?: object;
   file?: File;
   etag?: string;
+  /** Gets the answer of a request that is no job. */
+  answered?(body: any): unknown;
   run?(): Promise<void>;
 }
 

@@ -62,7 +62,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [checks, build-nocgo, unit, installations, long, vmtest, guesttest-unless-passed, disktest, realtest]
+        stage: [checks, build-nocgo, unit, installations, long, vmtest, guesttest-unless-passed, disktest, nvmetest, realtest]
     steps:
       - uses: actions/checkout@v4
         with:

@@ -95,6 +95,7 @@ func TestMetricsPage(t *testing.T) {
 	a, err := agent.New(agent.Options{
 		ID: "d1", Dir: t.TempDir(), PoolSize: 16 << 20, StoreDir: storeDir, Endpoints: []string{"http://" + testport.Reserve(t)},
 		Registry: ofAgent, CertificateExpires: time.Now, Logger: slog.New(slog.DiscardHandler),
+		PublishMetrics: &servicecmd.NVMeMetrics{},
 	})
 	check(err)
 	defer func() { check(a.Close()) }()

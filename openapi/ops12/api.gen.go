@@ -4,6 +4,7 @@
 package ops12
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -17,8 +18,12 @@ import (
 )
 
 type DiskNumber = openapi.DiskNumber
+type HostNQN = openapi.HostNQN
 type ID = openapi.ID
 type KeyID = openapi.KeyID
+type MapRequest = openapi.MapRequest
+type Mapping = openapi.Mapping
+type MappingPath = openapi.MappingPath
 type OperatorID = openapi.OperatorID
 type Policy = openapi.Policy
 type PolicyName = openapi.PolicyName
@@ -37,6 +42,8 @@ type SnapshotRef = openapi.SnapshotRef
 type VolumeRef = openapi.VolumeRef
 
 type PlanRecoveryParams = openapi.PlanRecoveryParams
+
+type MapVolumeJSONRequestBody = openapi.MapVolumeJSONRequestBody
 
 // RequestEditorFn is the function signature for the RequestEditor callback function
 type RequestEditorFn func(ctx context.Context, req *http.Request) error
@@ -120,6 +127,34 @@ type ClientInterface interface {
 	//
 	// Corresponds with GET /v1/recovery-plan (the `PlanRecovery` operationId).
 	PlanRecovery(ctx context.Context, params *PlanRecoveryParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// UnmapVolume End a host's mapping
+	//
+	// The request succeeds when the gateway has confirmed the change. No command of the host takes effect after that.
+	// The volume stays published. It is no error if the volume is not mapped to the host.
+	//
+	// Corresponds with DELETE /v1/volumes/{volume}/mappings/{host} (the `UnmapVolume` operationId).
+	UnmapVolume(ctx context.Context, volume VolumeRef, host string, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// MapVolumeWithBody Give a host a volume by NVMe/TCP
+	//
+	// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+	// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+	MapVolumeWithBody(ctx context.Context, volume VolumeRef, host string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// MapVolume Give a host a volume by NVMe/TCP
+	//
+	// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+	// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+	MapVolume(ctx context.Context, volume VolumeRef, host string, body MapVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 }
 
 // PlanRecovery Plan a restore, or a switch of sites
@@ -131,6 +166,64 @@ type ClientInterface interface {
 // Corresponds with GET /v1/recovery-plan (the `PlanRecovery` operationId).
 func (c *Client) PlanRecovery(ctx context.Context, params *PlanRecoveryParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewPlanRecoveryRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// UnmapVolume End a host's mapping
+//
+// The request succeeds when the gateway has confirmed the change. No command of the host takes effect after that.
+// The volume stays published. It is no error if the volume is not mapped to the host.
+//
+// Corresponds with DELETE /v1/volumes/{volume}/mappings/{host} (the `UnmapVolume` operationId).
+func (c *Client) UnmapVolume(ctx context.Context, volume VolumeRef, host string, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewUnmapVolumeRequest(c.Server, volume, host)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// MapVolumeWithBody Give a host a volume by NVMe/TCP
+//
+// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+func (c *Client) MapVolumeWithBody(ctx context.Context, volume VolumeRef, host string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewMapVolumeRequestWithBody(c.Server, volume, host, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// MapVolume Give a host a volume by NVMe/TCP
+//
+// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+func (c *Client) MapVolume(ctx context.Context, volume VolumeRef, host string, body MapVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewMapVolumeRequest(c.Server, volume, host, body)
 	if err != nil {
 		return nil, err
 	}
@@ -311,6 +404,101 @@ func NewPlanRecoveryRequest(server string, params *PlanRecoveryParams) (*http.Re
 	return req, nil
 }
 
+// NewUnmapVolumeRequest constructs an http.Request for the UnmapVolume method
+func NewUnmapVolumeRequest(server string, volume VolumeRef, host string) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "host", host, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/mappings/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewMapVolumeRequest calls the generic MapVolume builder with application/json body
+func NewMapVolumeRequest(server string, volume VolumeRef, host string, body MapVolumeJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewMapVolumeRequestWithBody(server, volume, host, "application/json", bodyReader)
+}
+
+// NewMapVolumeRequestWithBody constructs an http.Request for the MapVolume method, with any body, and a specified content type
+func NewMapVolumeRequestWithBody(server string, volume VolumeRef, host string, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "host", host, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/mappings/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
 func (c *Client) applyEditors(ctx context.Context, req *http.Request, additionalEditors []RequestEditorFn) error {
 	for _, r := range c.RequestEditors {
 		if err := r(ctx, req); err != nil {
@@ -365,6 +553,36 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with GET /v1/recovery-plan (the `PlanRecovery` operationId).
 	PlanRecoveryWithResponse(ctx context.Context, params *PlanRecoveryParams, reqEditors ...RequestEditorFn) (*PlanRecoveryResponse, error)
+
+	// UnmapVolumeWithResponse End a host's mapping
+	//
+	// The request succeeds when the gateway has confirmed the change. No command of the host takes effect after that.
+	// The volume stays published. It is no error if the volume is not mapped to the host.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/volumes/{volume}/mappings/{host} (the `UnmapVolume` operationId).
+	UnmapVolumeWithResponse(ctx context.Context, volume VolumeRef, host string, reqEditors ...RequestEditorFn) (*UnmapVolumeResponse, error)
+
+	// MapVolumeWithBodyWithResponse Give a host a volume by NVMe/TCP
+	//
+	// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+	// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+	MapVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, host string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MapVolumeResponse, error)
+
+	// MapVolumeWithResponse Give a host a volume by NVMe/TCP
+	//
+	// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+	// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+	MapVolumeWithResponse(ctx context.Context, volume VolumeRef, host string, body MapVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*MapVolumeResponse, error)
 }
 
 type PlanRecoveryResponse struct {
@@ -408,6 +626,81 @@ func (r PlanRecoveryResponse) ContentType() string {
 	return ""
 }
 
+type UnmapVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r UnmapVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r UnmapVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r UnmapVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r UnmapVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type MapVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Mapping
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r MapVolumeResponse) GetJSON200() *Mapping {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r MapVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r MapVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r MapVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r MapVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // PlanRecoveryWithResponse Plan a restore, or a switch of sites
 //
 // The plan gives each volume a verdict with its reason, and each group one moment. It changes nothing: post the
@@ -423,6 +716,54 @@ func (c *ClientWithResponses) PlanRecoveryWithResponse(ctx context.Context, para
 		return nil, err
 	}
 	return ParsePlanRecoveryResponse(rsp)
+}
+
+// UnmapVolumeWithResponse End a host's mapping
+//
+// The request succeeds when the gateway has confirmed the change. No command of the host takes effect after that.
+// The volume stays published. It is no error if the volume is not mapped to the host.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/volumes/{volume}/mappings/{host} (the `UnmapVolume` operationId).
+func (c *ClientWithResponses) UnmapVolumeWithResponse(ctx context.Context, volume VolumeRef, host string, reqEditors ...RequestEditorFn) (*UnmapVolumeResponse, error) {
+	rsp, err := c.UnmapVolume(ctx, volume, host, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseUnmapVolumeResponse(rsp)
+}
+
+// MapVolumeWithBodyWithResponse Give a host a volume by NVMe/TCP
+//
+// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+func (c *ClientWithResponses) MapVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, host string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MapVolumeResponse, error) {
+	rsp, err := c.MapVolumeWithBody(ctx, volume, host, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseMapVolumeResponse(rsp)
+}
+
+// MapVolumeWithResponse Give a host a volume by NVMe/TCP
+//
+// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+func (c *ClientWithResponses) MapVolumeWithResponse(ctx context.Context, volume VolumeRef, host string, body MapVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*MapVolumeResponse, error) {
+	rsp, err := c.MapVolume(ctx, volume, host, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseMapVolumeResponse(rsp)
 }
 
 // ParsePlanRecoveryResponse parses an HTTP response from a PlanRecoveryWithResponse call
@@ -441,6 +782,48 @@ func ParsePlanRecoveryResponse(rsp *http.Response) (*PlanRecoveryResponse, error
 	switch {
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
 		var dest RecoveryPlan
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseUnmapVolumeResponse parses an HTTP response from a UnmapVolumeWithResponse call
+func ParseUnmapVolumeResponse(rsp *http.Response) (*UnmapVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &UnmapVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	return response, nil
+}
+
+// ParseMapVolumeResponse parses an HTTP response from a MapVolumeWithResponse call
+func ParseMapVolumeResponse(rsp *http.Response) (*MapVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &MapVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Mapping
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}

@@ -2,6 +2,6 @@
 // and openapi.Check reads its errors.
 package ops12
 
-//go:generate -command gen go tool -modfile=../../tools/go.mod oapi-codegen -package ops12 -include-operation-ids planRecovery
+//go:generate -command gen go tool -modfile=../../tools/go.mod oapi-codegen -package ops12 -include-operation-ids planRecovery,mapVolume,unmapVolume
 //go:generate gen -config client.cfg.yaml ../openapi.yaml
 //go:generate gen -config server.cfg.yaml ../openapi.yaml

@@ -19,6 +19,7 @@ import (
 	"github.com/oapi-codegen/runtime"
 )
 
+type AgentMapping = openapi.AgentMapping
 type Backlog = openapi.Backlog
 type Backup = openapi.Backup
 type BlockSize = openapi.BlockSize
@@ -50,6 +51,7 @@ type FollowedPrimary = openapi.FollowedPrimary
 type FormerStore = openapi.FormerStore
 type GuestRates = openapi.GuestRates
 type HostLoss = openapi.HostLoss
+type HostNQN = openapi.HostNQN
 type HostName = openapi.HostName
 type HostedGateway = openapi.HostedGateway
 type ID = openapi.ID
@@ -74,6 +76,8 @@ type Log = openapi.Log
 type LogCapacity = openapi.LogCapacity
 type LogState = openapi.LogState
 type LostGateway = openapi.LostGateway
+type Mapping = openapi.Mapping
+type MappingPath = openapi.MappingPath
 type MasterKeyName = openapi.MasterKeyName
 type Media = openapi.Media
 type MoveCopyRequest = openapi.MoveCopyRequest
@@ -116,7 +120,10 @@ type ReportedClient = openapi.ReportedClient
 type ReportedClients = openapi.ReportedClients
 type ReportedConnection = openapi.ReportedConnection
 type ReportedGateway = openapi.ReportedGateway
+type ReportedMapping = openapi.ReportedMapping
+type ReportedPath = openapi.ReportedPath
 type ReportedProxy = openapi.ReportedProxy
+type ReportedTarget = openapi.ReportedTarget
 type RetiredVolume = openapi.RetiredVolume
 type SetCopyPolicyRequest = openapi.SetCopyPolicyRequest
 type SetVolumeLimitsRequest = openapi.SetVolumeLimitsRequest

@@ -65,6 +65,10 @@ func (c *conn) option(option uint32, data []byte, noZeroes bool) (chosen bool, e
 		if c.proxied != nil {
 			return false, c.reply(option, nbdwire.RepAck, data)
 		}
+	case nbdwire.OptMapping:
+		if m, ok := c.proxied.(mapped); ok {
+			return false, c.nameMapping(m, data)
+		}
 	}
 	return false, c.reply(option, nbdwire.RepErrUnsup, []byte("this server does not support the option"))
 }

@@ -17,6 +17,28 @@ type proxied interface {
 	Enter(ctx context.Context, v Visitor) (disk Disk, leave func(inOrder bool), err error)
 }
 
+// mapped is a proxied connection that can be for a mapping, by which a host has the disk over NVMe.
+type mapped interface {
+	// UseMapping has Enter admit the client of a mapping. It returns false if the mapping has ended.
+	UseMapping(ctx context.Context, id string) (bool, error)
+}
+
+// nameMapping answers the option that names a mapping.
+func (c *conn) nameMapping(m mapped, data []byte) (err error) {
+	_, id, ok := nbdwire.CutData(data)
+	if !ok || len(id) == 0 {
+		return c.reply(nbdwire.OptMapping, nbdwire.RepErrInvalid, []byte("the option's lengths don't fit"))
+	}
+	c.whileConnected(func() { ok, err = m.UseMapping(c.ctx, string(id)) })
+	switch {
+	case err != nil:
+		return c.refuse(nbdwire.OptMapping, notAdmitted{err})
+	case !ok:
+		return c.reply(nbdwire.OptMapping, nbdwire.RepErrUnmapped, nil)
+	}
+	return c.reply(nbdwire.OptMapping, nbdwire.RepAck, nil)
+}
+
 // flagsOf returns an export's flags for this client.
 func (c *conn) flagsOf(e *export) uint16 {
 	if c.proxied != nil && e.snapshot == nil {

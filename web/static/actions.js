@@ -4,6 +4,7 @@ import { backupForms } from "./backups.js";
 import { applies, volumeActions } from "./buttons.js";
 import { byID, el } from "./dom.js";
 import { dataForms } from "./forms.js";
+import { mappingForms } from "./mappings.js";
 import { notificationForms } from "./notifications.js";
 import { policyForms } from "./policies.js";
 import { Question } from "./question.js";
@@ -17,7 +18,7 @@ import { transferForms } from "./transfers.js";
 
 const forms = {
   ...dataForms, ...servingForms, ...transferForms, ...quotaForms, ...policyForms, ...backupForms, ...restoreForms,
-  ...notificationForms,
+  ...notificationForms, ...mappingForms,
 };
 
 const failed = (/** @type {Error} */ e) => report("bad", e.message);

@@ -44,6 +44,11 @@ export const volumeActions = {
   },
   publish: { text: "Publish", only: "idle, unpublished volumes", when: (v) => !v.publication && v.state === "idle" },
   unpublish: { text: "Unpublish", only: "published volumes", when: (v) => v.publication },
+  map: {
+    text: "Map to host", alone: true, only: "idle or published volumes",
+    when: (v) => v.publication || v.state === "idle",
+  },
+  unmap: { text: "Unmap", alone: true, only: "mapped volumes", when: (v) => v.clients?.items.some((c) => c.mapping) },
   flatten: { text: "Flatten", only: "clones", when: (v) => v.cloned_from || v.plaintext === "some" },
   compact: { text: "Compact", only: "volumes with the option compress", when: (v) => v.spec?.compress !== undefined },
   upload: { text: "Upload", alone: true, only: "idle volumes", when: (v) => v.state === "idle" },

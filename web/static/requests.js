@@ -53,7 +53,7 @@ export async function inTurns(items, work, atOnce = AT_ONCE) {
 
 // send sends a step's request, and returns the job if the request has one. The same key gets the same job.
 /** @param {Omit<Step, "names">} step @returns {Promise<Job | undefined>} */
-export async function send({ method, path, body, file, etag }, key = "") {
+export async function send({ method, path, body, file, etag, answered }, key = "") {
   const isJob = path === "v1/jobs" || file !== undefined;
   const headers = {
     ...(body && { "Content-Type": "application/json" }), ...(etag && { "If-Match": etag }),
@@ -63,6 +63,7 @@ export async function send({ method, path, body, file, etag }, key = "") {
     try {
       const signal = file ? undefined : AbortSignal.timeout(CHANGE_MS);
       const r = await api(path, session.token, { method, headers, signal, body: file ?? JSON.stringify(body) });
+      if (answered) answered(await r.json());
       return isJob ? await r.json() : undefined;
     } catch (e) {
       if (e.type !== "urn:graven:problem:gateway-silent" || tries === SILENT_TRIES) throw e;

@@ -7,6 +7,7 @@ import {
   ago, clock, compressed, count, dim, duration, hostOf, inUnits, link, number, own, rate, size, tag,
 } from "./format.js";
 import { jobs } from "./jobs.js";
+import { paths } from "./mappings.js";
 import { placementText } from "./spec.js";
 import { activeClients } from "./serving.js";
 import { space } from "./space.js";
@@ -99,9 +100,10 @@ function proxies(v) {
   return v.publication?.proxies.map((p) => el("div", {}, own(`${p.tls ? "nbds" : "nbd"}://${p.address}/${v.name}`))) ?? none();
 }
 
-function client({ name, state, connection: at }) {
+function client({ name, state, connection: at, mapping }) {
   return el("div", {}, ...spaced(own(name), tag(state), at?.contested && tag("contested")),
-    at ? dim("from ", own(at.address), ", since ", clock(at.since)) : dim("not connected"));
+    at ? dim("from ", own(at.address), ", since ", clock(at.since)) : dim(mapping ? "idle" : "not connected"),
+    ...(mapping ? paths(mapping) : []));
 }
 
 // trouble says what keeps a volume's gateway from working, or returns "".

@@ -24,6 +24,8 @@ cluster:
   poolSize: ""
   # Only open logs take space in a thin pool.
   thin: false
+  # Serves mapped volumes to other machines over NVMe/TCP, at port 4420 of each node. That data travels in clear text.
+  nvme: false
   # The network for the cluster's traffic, such as 10.0.1.0/24. By default each node uses its InternalIP.
   network: ""
   # The host of a deleted node is given up when it has been down for this time, or for a minute after a drain; 0 for never.

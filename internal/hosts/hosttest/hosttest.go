@@ -37,7 +37,10 @@ func NewMachine(tb testing.TB, hostname string, run func(context.Context, machin
 	s := &Services{tb: tb, name: hostname, run: run, units: map[machine.Unit]*unit{}}
 	m := &machine.Machine{
 		Root: tb.TempDir(), Hostname: hostname, Services: s, Admin: user, Service: user, Etcd: user,
-		Ports: machine.Ports{API: 17070, Agent: 17071, Metrics: 17072, Store: 17073, Manager: 17074, NBD: 17075, Etcd: 17076, EtcdPeer: 17077},
+		Ports: machine.Ports{
+			API: 17070, Agent: 17071, Metrics: 17072, Store: 17073, Manager: 17074, NBD: 17075, NVMe: 17069,
+			Etcd: 17076, EtcdPeer: 17077,
+		},
 	}
 	for _, dir := range []string{machine.SettingsDir, machine.AgentDir, "/var/log/graven"} { // as the package and systemd do
 		if err := os.MkdirAll(m.Path(dir), 0o755); err != nil {

@@ -43,7 +43,7 @@ const (
 )
 
 // Ports are the TCP ports of a host's services. All hosts of a cluster have the same ports.
-type Ports struct{ API, Agent, Metrics, Store, Manager, NBD, Etcd, EtcdPeer uint16 }
+type Ports struct{ API, Agent, Metrics, Store, Manager, NBD, NVMe, Etcd, EtcdPeer uint16 }
 
 // User is an account of the machine.
 type User struct{ UID, GID int }
@@ -69,7 +69,10 @@ func This() (*Machine, error) {
 	}
 	m := &Machine{
 		Services: systemd{},
-		Ports:    Ports{API: 7070, Agent: 7071, Metrics: 7072, Store: 7073, Manager: 7074, NBD: 10809, Etcd: 2379, EtcdPeer: 2380},
+		Ports: Ports{
+			API: 7070, Agent: 7071, Metrics: 7072, Store: 7073, Manager: 7074, NBD: 10809, NVMe: 4420,
+			Etcd: 2379, EtcdPeer: 2380,
+		},
 	}
 	var err error
 	if m.Hostname, err = os.Hostname(); err != nil {

@@ -117,7 +117,10 @@ func (h *Host) apply(ctx context.Context, st *state, p plan) error {
 	if err := h.noteVoters(ctx, st, votersOf(p.Members)); err != nil {
 		return err
 	}
-	return h.startAgent(ctx, st)
+	if err := h.startAgent(ctx, st); err != nil || p.Policy.NVMe == "" {
+		return err
+	}
+	return h.Machine.SetNVMe(st.Self.Address, p.Policy.NVMe == On)
 }
 
 // noteVoters has an agent restarted that knows none of the API servers, and so can't learn of the others.

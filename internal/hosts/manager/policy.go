@@ -15,7 +15,19 @@ type Policy struct {
 	ValiditySeconds int64 `json:"certificate_validity_seconds"`
 	// BackupSeconds is the time between two backups on one host.
 	BackupSeconds int64 `json:"backup_every_seconds"`
+	// NVMe says whether the agents accept NVMe hosts. While it is "", each host's own setting applies. Managers before
+	// 0.12.0 drop it, which leaves those settings as they are.
+	NVMe Switch `json:"nvme,omitempty"`
 }
+
+// Switch is a choice that may not have been made.
+type Switch string
+
+// The values of a Switch, besides "".
+const (
+	On  Switch = "on"
+	Off Switch = "off"
+)
 
 // DefaultPolicy returns the policy of a new cluster.
 func DefaultPolicy() Policy {
@@ -31,7 +43,10 @@ func (p Policy) BackupEvery() time.Duration { return time.Duration(p.BackupSecon
 
 // with returns the policy with the fields that are set in a change.
 func (p Policy) with(change Policy) Policy {
-	return Policy{cmp.Or(change.Members, p.Members), cmp.Or(change.ValiditySeconds, p.ValiditySeconds), cmp.Or(change.BackupSeconds, p.BackupSeconds)}
+	return Policy{
+		cmp.Or(change.Members, p.Members), cmp.Or(change.ValiditySeconds, p.ValiditySeconds),
+		cmp.Or(change.BackupSeconds, p.BackupSeconds), cmp.Or(change.NVMe, p.NVMe),
+	}
 }
 
 // Check returns an error that names the flag of an invalid field.

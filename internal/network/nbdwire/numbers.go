@@ -34,6 +34,8 @@ const (
 	OptHost  = 0x47525601 // names the client's host
 	OptEcho  = 0x47525602 // tests whether large packets pass
 	OptRelay = 0x47525603 // names the client for which one proxy connects to another
+	// OptMapping has a volume's name as INFO does, and then the ID of the mapping for which the connection is.
+	OptMapping = 0x47525604
 )
 
 // Replies to options.
@@ -49,6 +51,7 @@ const (
 	RepErrTLSRequired = 1<<31 + 5
 	RepErrUnknown     = 1<<31 + 6
 	RepErrTooBig      = 1<<31 + 9
+	RepErrUnmapped    = 1<<31 + OptMapping // Graven's own: that mapping has ended
 )
 
 // Kinds of information about an export.

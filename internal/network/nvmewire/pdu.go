@@ -5,10 +5,9 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"slices"
-
-	"github.com/gravenio/graven/pmemlog/crc32c"
 )
 
 // le is read-only.
@@ -185,13 +184,13 @@ func (f Framing) Write(w *bufio.Writer, p PDU) {
 	le.PutUint32(head[4:], uint32(total))
 	copy(head[commonSize:size], p.Header)
 	if digests&flagHeaderDigest != 0 {
-		le.PutUint32(head[size:], crc32c.Checksum(head[:size]))
+		le.PutUint32(head[size:], digest(head[:size]))
 	}
 
 	_, _ = w.Write(head) // the writer keeps its first error
 	_, _ = w.Write(p.Data)
 	if digests&flagDataDigest != 0 {
-		_, _ = w.Write(le.AppendUint32(w.AvailableBuffer(), crc32c.Checksum(p.Data)))
+		_, _ = w.Write(le.AppendUint32(w.AvailableBuffer(), digest(p.Data)))
 	}
 }
 
@@ -234,7 +233,7 @@ func (r *Reader) Read() (PDU, error) {
 	if err := r.fill(r.head[commonSize:end]); err != nil {
 		return PDU{}, err
 	}
-	if end > size && le.Uint32(r.head[size:]) != crc32c.Checksum(r.head[:size]) {
+	if end > size && le.Uint32(r.head[size:]) != digest(r.head[:size]) {
 		return PDU{}, Violation(FaultHeaderDigest, "a PDU's header has a wrong digest")
 	}
 
@@ -282,7 +281,7 @@ func (r *Reader) readData(t Type, taken int, total int64, hasDigest bool) ([]byt
 			return nil, err
 		}
 	}
-	if hasDigest && le.Uint32(r.data[n:]) != crc32c.Checksum(r.data[:n]) {
+	if hasDigest && le.Uint32(r.data[n:]) != digest(r.data[:n]) {
 		return nil, Violation(FaultHeader, "a PDU's data has a wrong digest")
 	}
 	return r.data[:n], nil
@@ -317,3 +316,6 @@ func (p *PDU) Transfer() Transfer {
 	h := p.Header
 	return Transfer{le.Uint16(h), le.Uint16(h[2:]), le.Uint32(h[4:]), le.Uint32(h[8:])}
 }
+
+// digest is that of headers and of data.
+func digest(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }

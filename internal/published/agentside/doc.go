@@ -7,6 +7,8 @@
 // Without the control plane, the last known routes and rights apply. If the agent can't reach a gateway, it connects through another agent's proxy.
 // If these can't reach the gateway either, it tells the control plane. Each gateway is a process of its own, which is restarted while it is assigned, and ends with the agent.
 //
+// With [Options].NVMe, the agent also offers mapped volumes to NVMe hosts, by the same routes.
+//
 // # What it assumes
 //
 // A gateway exits by itself when it is no longer needed. A missing route is no proof of that, since etcd may have been restored.

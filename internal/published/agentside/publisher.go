@@ -16,6 +16,7 @@ import (
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/published/nbdproxy"
+	"github.com/gravenio/graven/internal/published/nvmetarget"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
@@ -45,7 +46,10 @@ type Options struct {
 	TLS *identity.TLS
 	// Gateway runs a gateway until that exits, or ctx ends.
 	Gateway func(ctx context.Context, a Assignment) error
-	Logger  *slog.Logger
+	// NVMe, unless nil, returns the present setting of the listener for NVMe hosts.
+	NVMe       func() (NVMe, error)
+	NVMeCounts *nvmetarget.Counts // may be nil
+	Logger     *slog.Logger
 }
 
 // Run works until ctx ends, and closes the listener.
@@ -71,7 +75,9 @@ func Run(ctx context.Context, o Options) (err error) {
 	defer stop()
 	defer wait.Background(serving, func(ctx context.Context) { nbdproxy.Serve(ctx, o.Listener, proxy) })()
 	defer wait.Background(ctx, func(ctx context.Context) { r.meetPeer(ctx, o.Logger) })()
-	o.follow(ctx, r.expiring, func(now *openapi.ProxyRoutes) {
+	p := newPortal(&o, r)
+	defer wait.Background(serving, p.run)()
+	o.follow(ctx, r.expiring, p, func(now *openapi.ProxyRoutes) {
 		r.set(now.Items, now.Peers)
 		g.start(serving, now.Items)
 	})
@@ -94,17 +100,43 @@ func (r *routes) identify(conn *tls.ConnectionState) (identity.Principal, error)
 }
 
 func (o *Options) announce(ctx context.Context, a openapi.ProxyAnnouncement) (openapi.ProxyRoutes, error) {
-	ctx = apiclient.Optional(apiclient.WithTimeout(apiclient.Repeatable(ctx), pollTime), "expiring")
+	ctx = apiclient.Optional(apiclient.WithTimeout(apiclient.Repeatable(ctx), pollTime), "expiring", "nvme")
 	return apicall.Answer[openapi.ProxyRoutes](apiclient.VolumeOps(o.API).AnnounceProxyWithResponse(ctx, o.DaemonID, a))
 }
 
+// announceUntil gives the request up when the announcement is outdated. That is no error, and brings no new routes.
+func (o *Options) announceUntil(
+	ctx context.Context, a openapi.ProxyAnnouncement, outdated <-chan struct{},
+) (openapi.ProxyRoutes, error) {
+	begun := time.Now()
+	call, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer wait.Background(call, func(ctx context.Context) {
+		defer cancel()
+		select {
+		case <-outdated:
+			_ = wait.Sleep(ctx, time.Until(begun.Add(settingPause))) // so that routes arrive while paths keep changing
+		case <-ctx.Done():
+		}
+	})()
+	now, err := o.announce(call, a)
+	if err != nil && call.Err() != nil {
+		return openapi.ProxyRoutes{Version: a.Known}, nil
+	}
+	return now, err
+}
+
 // follow calls changed with each new version of the routes, until ctx ends.
-func (o *Options) follow(ctx context.Context, expiring func() []openapi.ExpiringClient, changed func(*openapi.ProxyRoutes)) {
+func (o *Options) follow(
+	ctx context.Context, expiring func() []openapi.ExpiringClient, p *portal, changed func(*openapi.ProxyRoutes),
+) {
 	a, warnings := o.Announce, rate.Sometimes{Interval: 10 * time.Minute}
 	for pause := retryPause; ctx.Err() == nil; {
 		begun := time.Now()
 		a.Expiring = expiring()
-		now, err := o.announce(ctx, a)
+		var outdated <-chan struct{}
+		a.Nvme, outdated = p.now()
+		now, err := o.announceUntil(ctx, a, outdated)
 		if err == nil && now.Version != a.Known {
 			a.Known, pause = now.Version, retryPause
 			changed(&now)

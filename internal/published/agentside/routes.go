@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/published/nbdproxy"
+	"github.com/gravenio/graven/internal/published/nvmetarget"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -24,9 +25,11 @@ type routes struct {
 	metPeer  atomic.Bool // another agent's proxy has answered at some time
 
 	mu      sync.Mutex
-	byName  map[string]openapi.ProxyRoute // nil before the first answer; never changed
-	peers   []openapi.ProxyPeer           // without this agent; never changed
-	changed chan struct{}                 // closed and replaced
+	byName  map[string]openapi.ProxyRoute   // nil before the first answer; never changed
+	names   map[string]string               // of the volumes, by ID
+	byHost  map[string][]nvmetarget.Mapping // by the host's NQN; never changed
+	peers   []openapi.ProxyPeer             // without this agent; never changed
+	changed chan struct{}                   // closed and replaced
 	links   map[*link]bool
 }
 
@@ -65,8 +68,9 @@ func (r *routes) set(all []openapi.ProxyRoute, peers []openapi.ProxyPeer) {
 	defer r.mu.Unlock()
 	r.peers = slices.DeleteFunc(peers, func(p openapi.ProxyPeer) bool { return p.DaemonID == r.daemonID })
 	r.byName = make(map[string]openapi.ProxyRoute, len(all))
+	r.names, r.byHost = make(map[string]string, len(all)), mappingsByHost(all)
 	for _, route := range all {
-		r.byName[route.Volume] = route
+		r.byName[route.Volume], r.names[route.VolumeID] = route, route.Volume
 	}
 	for l := range r.links {
 		now, ok := r.byName[l.route.Volume]

@@ -24,5 +24,6 @@
 // The proxy itself answers STARTTLS, STRUCTURED_REPLY, LIST and ABORT, and the private option 0x47525601, by which `graven volume serve` names its host.
 // With the private option 0x47525603, another agent's proxy names the client for which it connects, in JSON.
 // The proxy forwards the options that name an export, and after GO or EXPORT_NAME all bytes. Among these options is the private
-// 0x47525602, which names a volume as INFO does, and whose data the gateway returns.
+// 0x47525602, which names a volume as INFO does, and whose data the gateway returns. Only for another agent, it also
+// forwards the private 0x47525604, which names a volume and one of its mappings.
 package nbdproxy

@@ -96,7 +96,7 @@ func (s *session) negotiate(ctx context.Context) error {
 // knownOptions are those that a proxy answers or forwards once it knows its client; read-only.
 var knownOptions = []uint32{
 	nbdwire.OptExportName, nbdwire.OptList, nbdwire.OptInfo, nbdwire.OptGo,
-	nbdwire.OptListMeta, nbdwire.OptSetMeta, nbdwire.OptHost, nbdwire.OptEcho, nbdwire.OptRelay,
+	nbdwire.OptListMeta, nbdwire.OptSetMeta, nbdwire.OptHost, nbdwire.OptEcho, nbdwire.OptRelay, nbdwire.OptMapping,
 }
 
 func (s *session) option(ctx context.Context, m message) (chosen bool, _ error) {
@@ -131,6 +131,10 @@ func (s *session) option(ctx context.Context, m message) (chosen bool, _ error) 
 		return false, s.relayFor(m)
 	case nbdwire.OptList:
 		return false, s.list(ctx, m)
+	case nbdwire.OptMapping:
+		if !s.client.Relayed {
+			return false, s.refuse(m, nbdwire.RepErrPolicy, errors.New("only an agent can connect for a mapping"))
+		}
 	}
 	return s.forward(ctx, m)
 }

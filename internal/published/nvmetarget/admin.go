@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/network/nvmewire"
+	"github.com/gravenio/graven/internal/published/nbdproxy"
 )
 
 const (
@@ -208,7 +209,7 @@ func (a *adminQueue) beginIdentify(c nvmewire.Command) (hasBegun bool) {
 			return
 		}
 		a.admin.complete(c.ID(), failure(nvmewire.Inaccessible), true) // with DoNotRetry, Linux would remove the disk
-		if !errors.Is(err, ErrUnmapped) {
+		if !errors.Is(err, nbdproxy.ErrUnmapped) {
 			a.change(func(p *path) { p.hasResized = true }) // so that the host asks again
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/gravenio/graven/internal/network/nvmewire"
+	"github.com/gravenio/graven/internal/published/nbdproxy"
 	"github.com/gravenio/graven/internal/words"
 )
 
@@ -53,7 +54,7 @@ func (q *queue) joinAsAdmin(ctx context.Context, id uint16, known func()) error 
 	return c.serveAdmin()
 }
 
-// postpone fails a Connect so that the host tries again. Linux deletes a path for good after DoNotRetry or a failed
+// postpone fails a Connect so that the host tries again. Linux deletes a path permanently after DoNotRetry or a failed
 // authentication, and it waits a minute for the answer on a connection that has merely ended.
 func (q *queue) postpone(id uint16, why error) error {
 	q.complete(id, failure(nvmewire.ControllerBusy), true)
@@ -72,7 +73,7 @@ func (q *queue) lookUp(ctx context.Context, id uint16) (Mapping, error) {
 		return m, nil
 	}
 	_, err := q.sizeOf(ctx, name)
-	if errors.Is(err, ErrUnmapped) {
+	if errors.Is(err, nbdproxy.ErrUnmapped) {
 		q.complete(id, failure(nvmewire.InvalidHost), true)
 		return Mapping{}, err
 	}

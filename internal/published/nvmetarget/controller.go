@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/network/nvmewire"
+	"github.com/gravenio/graven/internal/published/nbdproxy"
 	"github.com/gravenio/graven/internal/wait"
 )
 
@@ -18,8 +19,8 @@ type timing struct {
 	setupTime      time.Duration // for a connection to authenticate
 	stallTime      time.Duration // for the rest of a PDU, or for the answer to an R2T
 	activationTime time.Duration // for the open and the echo together
-	// A path that is away pauses before it asks the gateway. The pause doubles while the path keeps losing the disk, so
-	// that the paths of a host with round-robin stop displacing each other.
+	// A path that is unavailable pauses before it asks the gateway. The pause doubles while the path keeps losing the
+	// disk, so that the paths of a host with round-robin stop displacing each other.
 	firstPause, maxPause time.Duration
 }
 
@@ -180,10 +181,11 @@ func (c *controller) open(ctx context.Context, needsEcho bool) (*link, error) {
 		p.endOpen(needsEcho)
 	})
 	l.start()
+	c.admin.Counts.Activations.Add(1)
 	return l, nil
 }
 
-// awaitEcho returns when the path is active, or away.
+// awaitEcho returns when the path is active, or unavailable.
 func (c *controller) awaitEcho(ctx context.Context) error {
 	for {
 		c.mu.Lock()
@@ -209,12 +211,12 @@ func (c *controller) lose(l *link, why error) {
 	}
 	c.link = nil
 	switch {
-	case errors.Is(why, ErrUnmapped):
+	case errors.Is(why, nbdproxy.ErrUnmapped):
 		c.log.Warn("the host's requests fail", "why", why)
 		c.isUnmapped = true
-		c.path.become(standby) // the host would wait for ever for a path that is away
+		c.path.become(standby) // the host would wait indefinitely for a path that is unavailable
 	case c.readsANA:
-		c.log.Info("a path of the host is away", "why", why)
+		c.log.Info("a path of the host is unavailable", "why", why)
 		c.path.lose()
 		c.lost.Notify()
 	default:
@@ -227,7 +229,7 @@ func (c *controller) lose(l *link, why error) {
 	c.echoed.Notify()
 }
 
-// keepPath returns the path to standby each time that it is away, until the controller ends.
+// keepPath returns the path to standby each time that it is unavailable, until the controller ends.
 func (c *controller) keepPath() {
 	t := c.admin.timing
 	for pause, returned := t.firstPause, (time.Time{}); c.await(c.lost); returned = time.Now() {
@@ -235,7 +237,7 @@ func (c *controller) keepPath() {
 			pause = t.firstPause
 		}
 		for next := pause; wait.Sleep(c.ctx, next+rand.N(next/2)) == nil; next = t.firstPause {
-			if _, err := c.askSize(); err == nil || errors.Is(err, ErrUnmapped) {
+			if _, err := c.askSize(); err == nil || errors.Is(err, nbdproxy.ErrUnmapped) {
 				break
 			}
 		}
@@ -256,11 +258,18 @@ func (c *controller) askSize() (uint64, error) {
 	return c.size, nil
 }
 
-// followSize tells the host when the disk has grown, until the controller ends.
+// followSize tells the host when the disk has grown, until the controller ends. It first waits for the gateway to name
+// that size, because the host asks only once.
 func (c *controller) followSize() {
 	for known := c.mapping.Size; ; {
 		now, ok, changed := c.admin.find(c.mapping.Host, c.mapping.Name)
-		if ok && now.Size != known {
+		if ok && now.Size > known {
+			if size, _ := c.askSize(); size < now.Size {
+				if wait.Sleep(c.ctx, c.admin.firstPause) != nil {
+					return
+				}
+				continue
+			}
 			known = now.Size
 			c.change(func(p *path) { p.hasResized = true })
 		}

@@ -21,7 +21,7 @@
 //
 // # Concurrency
 //
-// [Serve] calls its [Mappings] from many goroutines. Each connection has a goroutine that reads its commands. A
+// [Target.Serve] calls its [Mappings] from many goroutines. Each connection has a goroutine that reads its commands. A
 // connection to a gateway has another one, which sends the completions.
 //
 // # On the wire

@@ -55,7 +55,7 @@ func (l *link) close() {
 
 // fail ends the link. The host repeats its open commands: the gateway drains them before it takes the repetitions.
 func (l *link) fail(why error) {
-	l.c.lose(l, why) // first, so that the host finds the path away
+	l.c.lose(l, why) // first, so that the host finds the path unavailable
 	l.disk.Close()
 	l.mu.Lock()
 	open := l.open

@@ -14,7 +14,7 @@ import "github.com/gravenio/graven/internal/network/nvmewire"
 //     next request. That request proves that the host still had the controller after the open. If the host gives the
 //     controller up later, it needs another path, whose open ends this path's connection.
 //  3. Each new connection to the gateway needs a new echo, and a path repeats no command.
-//  4. A path that loses its connection, or can't activate, is away. It fails its commands so that the host tries
+//  4. A path that loses its connection, or can't activate, is unavailable. It fails its commands so that the host tries
 //     elsewhere, and returns to standby when the gateway answers.
 //
 // A host that has never read the ANA log has no multipath, and would take these failures for I/O errors. Its path opens
@@ -28,7 +28,7 @@ const (
 	opened // it has a connection, and has yet to ask for the echo
 	asked
 	active
-	away
+	unavailable
 )
 
 // path decides what a controller may do, and which events its host gets. It does no I/O.
@@ -45,7 +45,7 @@ func (p *path) ana() nvmewire.ANAState {
 	switch p.state {
 	case standby, opening:
 		return nvmewire.ANANonOptimized
-	case away:
+	case unavailable:
 		return nvmewire.ANAInaccessible
 	}
 	return nvmewire.ANAOptimized
@@ -81,7 +81,7 @@ func (p *path) endOpen(needsEcho bool) {
 }
 
 // lose records that the path has no connection, or has given up its activation.
-func (p *path) lose() { p.become(away) }
+func (p *path) lose() { p.become(unavailable) }
 
 // recover records that the gateway answers again. The host may have missed a change of the size.
 func (p *path) recover() {
@@ -108,7 +108,7 @@ func (p *path) nextEvent() (nvmewire.Event, bool) {
 		return 0, false
 	case p.anaChanged:
 		p.anaChanged = false
-	case p.hasResized && p.state != away:
+	case p.hasResized && p.state != unavailable:
 		event, p.hasResized = nvmewire.EventNamespace, false
 	default:
 		return 0, false

@@ -78,11 +78,11 @@ func (m *model) end(p *modelPath, write int, isDone bool) {
 // targetActs does one step of what a controller does.
 func (m *model) targetActs(p *modelPath) {
 	switch n := m.random.IntN(40); {
-	case n == 0 && p.state != standby && p.state != away: // a timeout, or the end of its link
+	case n == 0 && p.state != standby && p.state != unavailable: // a timeout, or the end of its link
 		m.lose(p)
 	case n == 1:
 		p.hasResized = true
-	case n < 4 && p.state == away:
+	case n < 4 && p.state == unavailable:
 		p.recover()
 	case n < 12 && p.requests > 0:
 		p.requests--
@@ -100,7 +100,7 @@ func (m *model) targetActs(p *modelPath) {
 	case len(p.writes) == 0 || p.beginOpen():
 	case p.mayForward() && p.link != nil:
 		p.link.writes, p.writes = append(p.link.writes, p.writes[0]), p.writes[1:]
-	case p.state == away:
+	case p.state == unavailable:
 		m.end(p, p.writes[0], false)
 		p.writes = p.writes[1:]
 	}

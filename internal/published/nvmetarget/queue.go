@@ -27,7 +27,7 @@ const (
 
 // queue is the connection of a host's queue. One goroutine reads its commands, and any goroutine completes them.
 type queue struct {
-	*target
+	*Target
 	conn    net.Conn
 	socket  io.ReadWriter
 	address string
@@ -45,9 +45,9 @@ type queue struct {
 	out     *bufio.Writer
 }
 
-func newQueue(t *target, conn net.Conn) *queue {
+func newQueue(t *Target, conn net.Conn) *queue {
 	address, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
-	return &queue{target: t, conn: conn, socket: rawsock.Of(conn), address: address}
+	return &queue{Target: t, conn: conn, socket: rawsock.Of(conn), address: address}
 }
 
 // serve returns why the connection has ended. It calls known when the host has authenticated.
@@ -130,7 +130,7 @@ func (q *queue) next(idle func()) (c nvmewire.Command, data []byte, err error) {
 	return c, data, err
 }
 
-// read returns the next PDU. An I/O queue may be idle for ever, but not while its host owes data.
+// read returns the next PDU. An I/O queue may be idle permanently, but not while its host owes data.
 func (q *queue) read(idle func()) (nvmewire.PDU, error) {
 	if idle == nil || q.in.HasPDU() {
 		return q.in.Read()

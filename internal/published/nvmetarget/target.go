@@ -15,6 +15,7 @@ import (
 
 	"github.com/gravenio/graven/internal/network/nvmewire"
 	"github.com/gravenio/graven/internal/published/nbdproxy"
+	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/internal/wait"
 )
 
@@ -29,15 +30,12 @@ type Mapping struct {
 	Portals   []netip.AddrPort // of the agents that discovery names
 }
 
-// ErrUnmapped means that the gateway has refused a mapping, which therefore has ended for ever.
-var ErrUnmapped = errors.New("the volume is no longer mapped to this host")
-
 // Mappings are what a target offers.
 type Mappings interface {
 	// OfHost returns a host's mappings, as far as this agent knows, and a channel that is closed after any change.
 	OfHost(nqn string) (all []Mapping, changed <-chan struct{})
 	// Dial connects to a volume's gateway for a mapping, which this agent may not know. It waits for the gateway until
-	// ctx ends. It returns the volume's name as an export. An error may be ErrUnmapped.
+	// ctx ends. It returns the volume's name as an export. An error may be nbdproxy.ErrUnmapped.
 	Dial(ctx context.Context, n Name, address string) (_ *nbdproxy.Upstream, export string, _ error)
 }
 
@@ -45,13 +43,11 @@ type Mappings interface {
 // of an earlier one, whose queued writes may be of any age.
 type Name struct{ Volume, ID uuid.UUID }
 
-const nqnPrefix = "nqn.2026-01.io.graven:"
-
 // NQN returns the name of the mapping's subsystem.
-func (n Name) NQN() string { return nqnPrefix + n.Volume.String() + ":" + n.ID.String() }
+func (n Name) NQN() string { return roster.Subsystem(n.Volume.String(), n.ID.String()) }
 
 func parseNQN(nqn string) (n Name, ok bool) {
-	const idSize = 36
+	const nqnPrefix, idSize = roster.SubsystemPrefix, 36
 	if len(nqn) != len(nqnPrefix)+2*idSize+1 {
 		return n, false
 	}
@@ -64,9 +60,11 @@ func parseNQN(nqn string) (n Name, ok bool) {
 type Options struct {
 	Mappings Mappings
 	Logger   *slog.Logger
+	Counts   *Counts // may be nil
 }
 
-type target struct {
+// Target is an agent's side of the hosts' paths.
+type Target struct {
 	Options
 	timing
 	census   nbdproxy.Census
@@ -76,16 +74,20 @@ type target struct {
 	controllers map[uint16]*controller // by ID
 }
 
-// Serve serves a listener until ctx ends. It then closes the listener and all connections.
-func Serve(ctx context.Context, ln net.Listener, o Options) { newTarget(o).serve(ctx, ln) }
-
-func newTarget(o Options) *target {
-	return &target{
+// New starts nothing.
+func New(o Options) *Target {
+	t := &Target{
 		Options: o, timing: usualTiming(), warnings: rate.NewLimiter(1, 20), controllers: map[uint16]*controller{},
 	}
+	if t.Counts == nil {
+		t.Counts = &Counts{}
+	}
+	t.Counts.target.Store(t)
+	return t
 }
 
-func (t *target) serve(ctx context.Context, ln net.Listener) {
+// Serve serves a listener until ctx ends. It then closes the listener and all connections.
+func (t *Target) Serve(ctx context.Context, ln net.Listener) {
 	wait.Accept(ctx, ln, func(conn net.Conn) {
 		defer conn.Close()
 		defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
@@ -95,7 +97,11 @@ func (t *target) serve(ctx context.Context, ln net.Listener) {
 			defer leave()
 			err = q.serve(ctx, known)
 		}
-		if ctx.Err() == nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) && t.warnings.Allow() {
+		if ctx.Err() != nil || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) {
+			return
+		}
+		t.Counts.Failures.Add(1)
+		if t.warnings.Allow() {
 			t.Logger.Warn("an NVMe connection has ended", "host", q.connect.Host, "address", q.address,
 				"queue", q.connect.Queue, "why", err)
 		}
@@ -104,7 +110,7 @@ func (t *target) serve(ctx context.Context, ln net.Listener) {
 
 // register gives a controller its ID. The ID is random, because a host refuses two controllers of one subsystem with
 // the same ID, and the agents don't know of each other's controllers. The census leaves most IDs free.
-func (t *target) register(c *controller) (unregister func()) {
+func (t *Target) register(c *controller) (unregister func()) {
 	const maxID = 0xffef
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -119,14 +125,14 @@ func (t *target) register(c *controller) (unregister func()) {
 	}
 }
 
-func (t *target) controller(id uint16) *controller {
+func (t *Target) controller(id uint16) *controller {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.controllers[id]
 }
 
 // find returns a host's mapping, and a channel that is closed after any change.
-func (t *target) find(host string, n Name) (_ Mapping, ok bool, changed <-chan struct{}) {
+func (t *Target) find(host string, n Name) (_ Mapping, ok bool, changed <-chan struct{}) {
 	all, changed := t.Mappings.OfHost(host)
 	for _, m := range all {
 		if m.Name == n {

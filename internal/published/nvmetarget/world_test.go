@@ -177,7 +177,7 @@ func (w *world) edit(f func(*[]Mapping)) {
 func (w *world) Dial(ctx context.Context, _ Name, _ string) (*nbdproxy.Upstream, string, error) {
 	switch {
 	case w.isUnmapped.Load():
-		return nil, "", ErrUnmapped
+		return nil, "", nbdproxy.ErrUnmapped
 	case w.isDown.Load():
 		return nil, "", errors.New("the gateway is down")
 	}
@@ -207,9 +207,9 @@ func (w *world) awaitLog(text string) {
 
 // agent starts a target, and returns its address.
 func (w *world) agent() string {
-	ln, t := w.listen(), newTarget(Options{Mappings: w, Logger: slog.New(slog.NewTextHandler(w, nil))})
+	ln, t := w.listen(), New(Options{Mappings: w, Logger: slog.New(slog.NewTextHandler(w, nil))})
 	t.timing = w.timing
-	w.t.Cleanup(wait.Background(context.Background(), func(ctx context.Context) { t.serve(ctx, ln) }))
+	w.t.Cleanup(wait.Background(context.Background(), func(ctx context.Context) { t.Serve(ctx, ln) }))
 	return ln.Addr().String()
 }
 

@@ -10,6 +10,8 @@
 // a guest has stopped, if the machine has lost another connection. Such a client becomes dormant: other clients may have the disk, and
 // the dormant client may return until the disk changes.
 //
+// A host that connects by NVMe is an active client with a [Mapping].
+//
 // # What it assumes
 //
 // The caller stores each result only if the roster is still the one that it has passed.

@@ -48,6 +48,8 @@ type Roster struct {
 	Dormant []string `json:"dormant,omitempty"`
 	// Disk identifies the disk's contents while the volume is not published; see [Roster.Resume].
 	Disk string `json:"disk,omitempty"`
+	// Mappings belong to active clients. Servers before 0.12.0 would drop them.
+	Mappings []Mapping `json:"mappings,omitempty"`
 }
 
 // Action is a change of one client.
@@ -109,6 +111,9 @@ func (r Roster) Len() int { return len(r.Clients) + len(r.Dormant) }
 func (r Roster) with(state State, names ...string) Roster {
 	r.Dormant = slices.DeleteFunc(slices.Clone(r.Dormant), func(name string) bool { return slices.Contains(names, name) })
 	r.Clients = slices.DeleteFunc(slices.Clone(r.Clients), func(c Client) bool { return slices.Contains(names, c.Name) })
+	if !state.IsActive() {
+		r = r.withoutMappings(names...)
+	}
 	if state != "" {
 		for _, name := range names {
 			r.Clients = append(r.Clients, Client{name, state})
@@ -166,7 +171,8 @@ func (r Roster) apply(action Action, name string) (Roster, error) {
 		if r.Shared {
 			return r, errors.New("it is shared, so no client takes it from another: evict or admit a client instead")
 		}
-		return r.with(Evicted, r.Active()...).with(Writer, name), nil
+		others := slices.DeleteFunc(r.Active(), func(other string) bool { return other == name })
+		return r.with(Evicted, others...).with(Writer, name), nil
 	case Join:
 		return r.join(name)
 	case Evict:
@@ -207,6 +213,9 @@ func (r Roster) enter(name string) (Roster, error) {
 		return r, fmt.Errorf("client %s was replaced, and a guest there may know an older disk: stop that guest, then run `graven volume admit`", name)
 	case state != "":
 		return r, fmt.Errorf("client %s was %s: stop what has used the disk there, then run `graven volume admit`", name, state)
+	case !r.Shared && len(writers) > 0 && r.MappingOf(writers[0]).ID != "":
+		return r, fmt.Errorf("it is mapped to host %s, and it is not shared: stop using it there, then run "+
+			"`graven volume unmap`", writers[0])
 	case !r.Shared && len(writers) > 0:
 		return r, fmt.Errorf("client %s has it, and it is not shared: if that client is lost, run `graven volume takeover` for client %s", writers[0], name)
 	}

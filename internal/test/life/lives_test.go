@@ -39,7 +39,7 @@ func actions() []func(*life) {
 		(*life).reconfigure,
 		(*life).rollBackByRoute, (*life).restoreInPlace, (*life).salvage, (*life).serveBackup,
 		(*life).keepSnapshots, (*life).freezeGuest, (*life).verifyByPolicy, (*life).restoreSite, (*life).followSite,
-		(*life).deleteShare, (*life).compact,
+		(*life).deleteShare, (*life).compact, (*life).mapToHost,
 	}
 }
 

@@ -47,7 +47,8 @@ func Table() []Package {
 			"agent", "apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui",
 			"csi", "identity", "internal/fault", "internal/hosts/systemctl", "internal/kube", "internal/kube/shares",
 			"internal/labels", "internal/logopen", "internal/network/ports", "internal/notify",
-			"internal/published/agentside", "internal/subprocess", "internal/volumes/limits",
+			"internal/published/agentside", "internal/published/nvmetarget", "internal/settings",
+			"internal/subprocess", "internal/volumes/limits",
 			"internal/volumes/masterkey", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "server", "store",
 			"volume/format", "volume/kernel", "volume/manage", "volume/objects",
 		}},
@@ -74,6 +75,7 @@ func Table() []Package {
 			"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/backupcmd",
 			"cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "identity",
 			"internal/apicall", "internal/fault", "internal/freeze", "internal/kube", "internal/network/ports",
+			"internal/files/textfile", "internal/network/nvmewire",
 			"internal/settings", "internal/socket", "internal/volumes/claim", "internal/volumes/jobclient",
 			"internal/volumes/limits", "internal/volumes/schedule", "internal/volumes/spec",
 			"internal/volumes/volumeorder", "openapi", "openapi/manageops", "rdmaio/verbs", "replog", "volume",
@@ -149,7 +151,9 @@ func Table() []Package {
 			"internal/test/e2e", "internal/test/mutate", "internal/test/testcluster", "internal/test/testseed",
 			"internal/volumes/claim", "internal/volumes/masterkey", "internal/volumes/schedule",
 			"internal/volumes/targetfile", "openapi", "volume/manage", "volume/nbd",
-		}},
+		}, Tests: []string{"internal/network/nvmewire"}},
+		// Tests of mapped volumes under Linux's initiator.
+		{Path: "internal/test/nvmetest", Harness: true, Imports: []string{"openapi"}},
 		// A control plane and agents in a test's process.
 		{Path: "internal/test/testcluster", Harness: true, Imports: []string{
 			".", "agent", "identity", "internal/published/agentside", "internal/test/await",
@@ -297,17 +301,18 @@ func Table() []Package {
 		// An agent's routes to published volumes, and the gateways that it runs.
 		{Path: "internal/published/agentside", Imports: []string{
 			"apiclient", "identity", "internal/apicall", "internal/published/gatewayconn",
-			"internal/published/nbdproxy", "internal/published/roster", "openapi",
+			"internal/network/nvmewire", "internal/published/nbdproxy", "internal/published/nvmetarget",
+			"internal/published/roster", "openapi",
 		}},
 		// Admits the clients of a published volume, and discards their late writes.
 		{Path: "volume/internal/admission", Imports: []string{
 			"identity", "internal/published/gatewayconn", "internal/published/roster", "volume/internal/fastread",
 			"volume/nbd",
-		}},
+		}, Tests: []string{"internal/published/nbdproxy"}},
 		// Offers volumes by NVMe over TCP, as an NBD client of their gateways.
 		{Path: "internal/published/nvmetarget", Imports: []string{
 			"internal/network/nbdwire", "internal/network/nvmewire", "internal/network/rawsock",
-			"internal/published/nbdproxy",
+			"internal/published/nbdproxy", "internal/published/roster",
 		}, Tests: []string{"volume/nbd"}},
 		// Negotiates with NBD clients, and forwards each connection to its volume's gateway.
 		{Path: "internal/published/nbdproxy", Imports: []string{
@@ -496,7 +501,8 @@ func Table() []Package {
 		}},
 		// Assigns published volumes to agents, and keeps their routes and their clients.
 		{Path: "store/internal/publications", Imports: []string{
-			"identity", "internal/published/roster", "store/internal/copies", "store/internal/etcd",
+			"identity", "internal/network/nvmewire", "internal/published/roster", "store/placement",
+			"store/internal/copies", "store/internal/etcd",
 			"store/internal/jobs", "store/internal/records", "store/internal/refuse", "store/internal/restores",
 			"store/internal/rollback", "store/internal/schema", "store/internal/txn", "store/internal/view",
 			"volume/hostlist",
@@ -631,7 +637,7 @@ func Table() []Package {
 		// A host of NVMe over TCP, for the tests of the target.
 		{Path: "internal/test/nvmehost", Harness: true, Imports: []string{"internal/network/nvmewire"}},
 		// The numbers of NVMe over TCP, its framing and its authentication.
-		{Path: "internal/network/nvmewire", Imports: []string{"pmemlog/crc32c"}},
+		{Path: "internal/network/nvmewire"},
 		// The checksum, in Go assembly.
 		{Path: "pmemlog/crc32c", Pure: true},
 		// TLS between peers that know each other's keys.

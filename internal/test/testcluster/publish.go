@@ -34,6 +34,7 @@ func (c *Cluster) publish(ctx context.Context, daemonID string) error {
 	return agentside.Run(ctx, agentside.Options{
 		API: client.API(), DaemonID: daemonID, Listener: ln, Logger: slog.New(slog.DiscardHandler),
 		Announce: openapi.ProxyAnnouncement{Proxy: openapi.Proxy{Address: ln.Addr().String()}, Gateways: 16},
+		NVMe:     func() (agentside.NVMe, error) { return agentside.NVMe{Listen: anyPort}, nil },
 		Gateway: func(ctx context.Context, a agentside.Assignment) error {
 			ctx, end := context.WithCancel(ctx)
 			defer end()

@@ -1174,6 +1174,43 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/volumes/{volume}/mappings/{host}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+                /**
+                 * @description The name under which the volume lists the host as its client.
+                 * @example h7
+                 */
+                host: string;
+            };
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Give a host a volume by NVMe/TCP
+         * @description The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+         *     A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+         */
+        put: operations["mapVolume"];
+        post?: never;
+        /**
+         * End a host's mapping
+         * @description The request succeeds when the gateway has confirmed the change. No command of the host takes effect after that.
+         *     The volume stays published. It is no error if the volume is not mapped to the host.
+         */
+        delete: operations["unmapVolume"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/daemons/{daemon_id}/proxy": {
         parameters: {
             query?: never;
@@ -4856,6 +4893,93 @@ export interface components {
             name: components["schemas"]["HostName"];
             state: components["schemas"]["ClientState"] | string;
             connection?: components["schemas"]["ClientConnection"];
+            mapping?: components["schemas"]["Mapping"];
+        };
+        /**
+         * @description The NVMe Qualified Name of a host, which Linux has in /etc/nvme/hostnqn.
+         * @example nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55
+         */
+        HostNQN: string;
+        /**
+         * @example {
+         *       "host_nqn": "nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55"
+         *     }
+         */
+        MapRequest: {
+            host_nqn: components["schemas"]["HostNQN"];
+            /**
+             * @description The host's key for DH-HMAC-CHAP, as `nvme gen-dhchap-key` prints it. By default the mapping gets the key that
+             *     this NQN has for the caller's other volumes, or else a random key.
+             */
+            key?: string;
+            /** @description Any machine that names the NQN can use the volume. */
+            no_key?: boolean;
+        };
+        /** @description How a host has a volume by NVMe/TCP. */
+        Mapping: {
+            host_nqn: components["schemas"]["HostNQN"];
+            /** @description Each mapping has a subsystem of its own. */
+            subsystem_nqn: string;
+            /** @description The host needs a key. */
+            authenticates: boolean;
+            /** @description That key. Only mapVolume returns it. */
+            key?: string;
+            /** @description The agents that discovery names now, and all others to which the host is connected. */
+            paths: components["schemas"]["MappingPath"][];
+        };
+        /** @description A host's path through one agent. */
+        MappingPath: {
+            daemon_id: components["schemas"]["ID"];
+            /** @description IP address and port. */
+            address: string;
+            /**
+             * @description `active` carries the host's commands, and `standby` is ready to. `unavailable` has no connection to the gateway.
+             *     `disconnected` means that the host has no controller at this agent. Agents report a change within about a second.
+             */
+            state: string;
+        };
+        /** @description A mapping, as agents and gateways know it. */
+        AgentMapping: {
+            client: components["schemas"]["HostName"];
+            mapping_id: components["schemas"]["UUID"];
+            host_nqn: components["schemas"]["HostNQN"];
+            /** @description For DH-HMAC-CHAP. */
+            key?: string;
+            /**
+             * Format: int32
+             * @description Of the host's disk.
+             */
+            block_size_bytes: number;
+            /** @description The caller that has mapped the volume, unless that was an admin. */
+            user?: string;
+        };
+        /** @description An AgentMapping in a request. */
+        ReportedMapping: {
+            client: components["schemas"]["HostName"];
+            mapping_id: components["schemas"]["UUID"];
+            host_nqn: components["schemas"]["HostNQN"];
+            /** @description For DH-HMAC-CHAP. */
+            key?: string;
+            /**
+             * Format: int32
+             * @description Of the host's disk.
+             */
+            block_size_bytes: number;
+            /** @description The caller that has mapped the volume, unless that was an admin. */
+            user?: string;
+        };
+        /** @description An agent's listener for NVMe hosts. */
+        ReportedTarget: {
+            /** @description IP address and port. */
+            address: string;
+            /** @description The mappings whose hosts are connected. */
+            paths?: components["schemas"]["ReportedPath"][];
+        };
+        /** @description A MappingPath in a request. */
+        ReportedPath: {
+            mapping_id: components["schemas"]["UUID"];
+            /** @description As in a MappingPath. */
+            state: string;
         };
         /** @description A VolumeClient in a request. */
         ReportedClient: {
@@ -4950,6 +5074,8 @@ export interface components {
             clients?: components["schemas"]["ReportedClients"];
             /** @description The member of that name of `clients`. */
             dormant?: components["schemas"]["HostName"][];
+            /** @description Of `clients`. A restored etcd may lack them. */
+            mappings?: components["schemas"]["ReportedMapping"][];
             change?: components["schemas"]["ClientChange"];
             /** @description Replaces the action of `change`. `suspend` makes the client dormant; `claim` precedes a write that outdates the dormant clients. */
             refined?: string;
@@ -4969,6 +5095,8 @@ export interface components {
         };
         PublicationOrders: {
             clients: components["schemas"]["VolumeClients"];
+            /** @description Of `clients`. */
+            mappings?: components["schemas"]["AgentMapping"][];
             /** @description For the next report. */
             ticket: string;
             /** @description The volume is being unpublished. */
@@ -4985,6 +5113,7 @@ export interface components {
          */
         ProxyAnnouncement: {
             proxy: components["schemas"]["ReportedProxy"];
+            nvme?: components["schemas"]["ReportedTarget"];
             /**
              * Format: int32
              * @description How many gateways the agent runs at most. 0 moves its gateways to other agents.
@@ -5031,6 +5160,15 @@ export interface components {
             owner?: string;
             /** @description Whose members may use the volume. */
             groups?: string[];
+            /** @description Of the hosts that have the volume by NVMe. */
+            mappings?: components["schemas"]["AgentMapping"][];
+            /**
+             * Format: int64
+             * @description Of a volume with mappings.
+             */
+            size_bytes?: number;
+            /** @description The IP addresses and ports that discovery names for its mappings. */
+            portals?: string[];
         };
         /** @description Names a writer that was allowed to change a volume's disk. A gateway refuses its earlier clients if another writer has come between. */
         Tenure: {
@@ -10288,6 +10426,99 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
             /** @description The volume is not published, or its other clients do not allow the change (other-host). Or the change is recorded, but no gateway has confirmed it yet (gateway-silent); then repeat the request. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    mapVolume: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+                /**
+                 * @description The name under which the volume lists the host as its client.
+                 * @example h7
+                 */
+                host: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["MapRequest"];
+            };
+        };
+        responses: {
+            /** @description The host can connect. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Mapping"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /**
+             * @description No agent accepts NVMe hosts (conflict), the volume is in use (log-in-use, other-host), or a server or an agent is older than 0.12.0 (older-servers).
+             *     Or the mapping is recorded, but no gateway has confirmed it yet (gateway-silent); then repeat the request.
+             */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    unmapVolume: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+                /**
+                 * @description The name under which the volume lists the host as its client.
+                 * @example h7
+                 */
+                host: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The volume is not mapped to the host. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description The clients are not known yet (conflict). Or the change is recorded, but no gateway has confirmed it yet (gateway-silent). Repeat the request. */
             409: {
                 headers: {
                     [name: string]: unknown;

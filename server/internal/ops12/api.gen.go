@@ -17,8 +17,12 @@ import (
 )
 
 type DiskNumber = openapi.DiskNumber
+type HostNQN = openapi.HostNQN
 type ID = openapi.ID
 type KeyID = openapi.KeyID
+type MapRequest = openapi.MapRequest
+type Mapping = openapi.Mapping
+type MappingPath = openapi.MappingPath
 type OperatorID = openapi.OperatorID
 type Policy = openapi.Policy
 type PolicyName = openapi.PolicyName
@@ -38,11 +42,19 @@ type VolumeRef = openapi.VolumeRef
 
 type PlanRecoveryParams = openapi.PlanRecoveryParams
 
+type MapVolumeJSONRequestBody = openapi.MapVolumeJSONRequestBody
+
 // ServerInterface represents all server handlers.
 type ServerInterface interface {
 	// PlanRecovery Plan a restore, or a switch of sites
 	// (GET /v1/recovery-plan)
 	PlanRecovery(w http.ResponseWriter, r *http.Request, params PlanRecoveryParams)
+	// UnmapVolume End a host's mapping
+	// (DELETE /v1/volumes/{volume}/mappings/{host})
+	UnmapVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef, host string)
+	// MapVolume Give a host a volume by NVMe/TCP
+	// (PUT /v1/volumes/{volume}/mappings/{host})
+	MapVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef, host string)
 }
 
 // Unimplemented server implementation that returns http.StatusNotImplemented for each endpoint.
@@ -52,6 +64,18 @@ type Unimplemented struct{}
 // PlanRecovery Plan a restore, or a switch of sites
 // (GET /v1/recovery-plan)
 func (_ Unimplemented) PlanRecovery(w http.ResponseWriter, r *http.Request, params PlanRecoveryParams) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// UnmapVolume End a host's mapping
+// (DELETE /v1/volumes/{volume}/mappings/{host})
+func (_ Unimplemented) UnmapVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef, host string) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// MapVolume Give a host a volume by NVMe/TCP
+// (PUT /v1/volumes/{volume}/mappings/{host})
+func (_ Unimplemented) MapVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef, host string) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
@@ -279,6 +303,76 @@ func (siw *ServerInterfaceWrapper) PlanRecovery(w http.ResponseWriter, r *http.R
 	handler.ServeHTTP(w, r)
 }
 
+// UnmapVolume operation middleware
+func (siw *ServerInterfaceWrapper) UnmapVolume(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	// ------------- Path parameter "host" -------------
+	var host string
+
+	err = runtime.BindStyledParameterWithOptions("simple", "host", chi.URLParam(r, "host"), &host, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "host", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.UnmapVolume(w, r, volume, host)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// MapVolume operation middleware
+func (siw *ServerInterfaceWrapper) MapVolume(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	// ------------- Path parameter "host" -------------
+	var host string
+
+	err = runtime.BindStyledParameterWithOptions("simple", "host", chi.URLParam(r, "host"), &host, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "host", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.MapVolume(w, r, volume, host)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
 type UnescapedCookieParamError struct {
 	ParamName string
 	Err       error
@@ -395,6 +489,12 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/recovery-plan", wrapper.PlanRecovery)
 	})
+	r.Group(func(r chi.Router) {
+		r.Delete(options.BaseURL+"/v1/volumes/{volume}/mappings/{host}", wrapper.UnmapVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/mappings/{host}", wrapper.MapVolume)
+	})
 
 	return r
 }
@@ -421,11 +521,58 @@ func (response PlanRecovery200JSONResponse) VisitPlanRecoveryResponse(w http.Res
 	return err
 }
 
+type UnmapVolumeRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Host   string    `json:"host"`
+}
+
+type UnmapVolumeResponseObject interface {
+	VisitUnmapVolumeResponse(w http.ResponseWriter) error
+}
+
+type UnmapVolume204Response struct {
+}
+
+func (response UnmapVolume204Response) VisitUnmapVolumeResponse(w http.ResponseWriter) error {
+	w.WriteHeader(204)
+	return nil
+}
+
+type MapVolumeRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Host   string    `json:"host"`
+	Body   *MapVolumeJSONRequestBody
+}
+
+type MapVolumeResponseObject interface {
+	VisitMapVolumeResponse(w http.ResponseWriter) error
+}
+
+type MapVolume200JSONResponse Mapping
+
+func (response MapVolume200JSONResponse) VisitMapVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 // StrictServerInterface represents all server handlers.
 type StrictServerInterface interface {
 	// PlanRecovery Plan a restore, or a switch of sites
 	// (GET /v1/recovery-plan)
 	PlanRecovery(ctx context.Context, request PlanRecoveryRequestObject) (PlanRecoveryResponseObject, error)
+	// UnmapVolume End a host's mapping
+	// (DELETE /v1/volumes/{volume}/mappings/{host})
+	UnmapVolume(ctx context.Context, request UnmapVolumeRequestObject) (UnmapVolumeResponseObject, error)
+	// MapVolume Give a host a volume by NVMe/TCP
+	// (PUT /v1/volumes/{volume}/mappings/{host})
+	MapVolume(ctx context.Context, request MapVolumeRequestObject) (MapVolumeResponseObject, error)
 }
 
 type StrictHandlerFunc func(ctx context.Context, w http.ResponseWriter, r *http.Request, request any) (any, error)
@@ -486,6 +633,67 @@ func (sh *strictHandler) PlanRecovery(w http.ResponseWriter, r *http.Request, pa
 		sh.options.ResponseErrorHandlerFunc(w, r, err)
 	} else if validResponse, ok := response.(PlanRecoveryResponseObject); ok {
 		if err := validResponse.VisitPlanRecoveryResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// UnmapVolume operation middleware
+func (sh *strictHandler) UnmapVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef, host string) {
+	var request UnmapVolumeRequestObject
+
+	request.Volume = volume
+	request.Host = host
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.UnmapVolume(ctx, request.(UnmapVolumeRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "UnmapVolume")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(UnmapVolumeResponseObject); ok {
+		if err := validResponse.VisitUnmapVolumeResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// MapVolume operation middleware
+func (sh *strictHandler) MapVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef, host string) {
+	var request MapVolumeRequestObject
+
+	request.Volume = volume
+	request.Host = host
+
+	var body MapVolumeJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.MapVolume(ctx, request.(MapVolumeRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "MapVolume")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(MapVolumeResponseObject); ok {
+		if err := validResponse.VisitMapVolumeResponse(w); err != nil {
 			sh.options.ResponseErrorHandlerFunc(w, r, err)
 		}
 	} else if response != nil {

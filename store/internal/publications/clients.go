@@ -19,13 +19,18 @@ type Clients struct {
 	roster.Roster
 	Connections map[string]roster.Connection // by name
 	Restored    bool                         // the roster is from before a restore of etcd; set only by [Store.Clients]
+	VolumeID    string
+	Paths       map[string][]Path // of the clients with mappings, by name
 }
 
-func clientsIn(h *records.Hosts) *Clients {
+func (s *Service) clientsIn(h *records.Hosts) *Clients {
 	out := &Clients{Roster: h.Record.Roster, Restored: h.Record.Generation < h.Generation}
 	if p := h.Publication(); p != nil && h.Log.WriterRec != nil {
 		out.Connections = p.Connections
 	}
+	s.view.RLock()
+	defer s.view.RUnlock()
+	s.view.t.addPaths(h.ID, out)
 	return out
 }
 
@@ -40,7 +45,7 @@ func (s *Service) Clients(ctx context.Context, idOrName string) (*Clients, error
 	c := publicationChange{roster: h.Record.Roster, tx: txn.Unguarded()}
 	err = s.inheritClients(ctx, h, &c)
 	h.Record.Roster = c.roster
-	return clientsIn(h), err
+	return s.clientsIn(h), err
 }
 
 // ClientChange is an action on one client of a published volume.
@@ -107,8 +112,13 @@ func (s *Service) ChangeClient(
 		return nil, err
 	}
 	if h.Publication() == nil {
-		return clientsIn(h), nil
+		return s.clientsIn(h), nil
 	}
+	return s.awaitConfirmation(ctx, h, wait)
+}
+
+// awaitConfirmation returns the clients when the log's writer has put a volume's roster into effect.
+func (s *Service) awaitConfirmation(ctx context.Context, h *records.Hosts, wait <-chan struct{}) (*Clients, error) {
 	now, confirmed, err := s.awaitHosts(ctx, h.ID, wait, func(now *records.Hosts) bool {
 		p := now.Publication()
 		return p != nil && now.Generation == h.Generation && p.Confirmed >= h.Record.Roster.Number
@@ -120,5 +130,5 @@ func (s *Service) ChangeClient(
 		return nil, refuse.As(refuse.ErrGatewaySilent,
 			"the change is recorded, but no gateway of volume %s has confirmed it yet", h.Rec.Name)
 	}
-	return clientsIn(now), nil
+	return s.clientsIn(now), nil
 }

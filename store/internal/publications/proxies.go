@@ -3,9 +3,8 @@ package publications
 import (
 	"context"
 	"errors"
-	"maps"
 	"net"
-	"slices"
+	"net/netip"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -27,6 +26,9 @@ func (s *Service) AnnounceProxy(
 	if _, _, err := net.SplitHostPort(p.Address); err != nil || !roster.IsName(p.Address) {
 		return "", nil, refuse.Invalid("proxy.address", "must be HOST:PORT, not %q", refuse.Clip(p.Address))
 	}
+	if _, err := netip.ParseAddrPort(p.NVMe); p.NVMe != "" && err != nil {
+		return "", nil, refuse.Invalid("nvme.address", "must be an IP address and a port, not %q", refuse.Clip(p.NVMe))
+	}
 	if err := s.checkRegistered(ctx, daemonID); err != nil {
 		return "", nil, err
 	}
@@ -41,7 +43,7 @@ func (s *Service) AnnounceProxy(
 	}
 	s.view.AwaitChange(wait, allRoutes, func(_ *view.VolumeRow) bool {
 		if version = s.view.t.routesVersion(); version != known {
-			routes = slices.Collect(maps.Values(s.view.t.routes))
+			routes = s.view.t.withPortals()
 		}
 		row, _ := s.view.t.proxies.Get(daemonID)
 		return version != known || lease != 0 && row.lease != lease

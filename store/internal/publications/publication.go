@@ -240,6 +240,9 @@ func (s *Service) Unpublish(ctx context.Context, idOrName string, force bool, wa
 				return err
 			case c.Publication == nil && !force:
 				return checkPublicationSettled(h)
+			case len(c.roster.Mappings) > 0 && !force:
+				return refuse.As(refuse.ErrConflict, "volume %s has clients (%s): stop using it there, and end the "+
+					"mappings with `graven volume unmap`", h.Rec.Name, active)
 			case active != "" && !force:
 				return refuse.As(refuse.ErrConflict,
 					"volume %s has clients (%s): stop them, or evict them with --force",

@@ -72,16 +72,17 @@ func (s *Service) ReportPublication(
 	if err = cmp.Or(err, s.checkRegistered(ctx, r.DaemonID)); err != nil {
 		return nil, err
 	}
-	h, err := s.changePublication(ctx, idOrName, func(_ context.Context, h *records.Hosts, c *publicationChange) error {
+	take := func(ctx context.Context, h *records.Hosts, c *publicationChange) error {
 		if r.Unreachable {
 			c.takeComplaint(h, &r)
 			return nil
 		}
 		if h.Record.Generation < h.Generation && hmac.Equal([]byte(r.Ticket), []byte(r.ticket(id, h.ID))) {
-			return s.reinstate(h, c, &r)
+			return s.reinstate(ctx, h, c, &r)
 		}
 		return c.takeReport(h, &r)
-	})
+	}
+	h, err := s.changePublication(ctx, idOrName, take)
 	if err == nil && wait != nil {
 		h, _, err = s.awaitHosts(ctx, h.ID, wait, func(h *records.Hosts) bool {
 			p := h.Publication()
@@ -165,7 +166,7 @@ func stamped(reported, known map[string]roster.Connection) map[string]roster.Con
 }
 
 // reinstate records a gateway that has outlasted a restore of etcd, with its clients. The daemons must confirm that it is not fenced.
-func (s *Service) reinstate(h *records.Hosts, c *publicationChange, r *PublicationReport) error {
+func (s *Service) reinstate(ctx context.Context, h *records.Hosts, c *publicationChange, r *PublicationReport) error {
 	switch p := s.view.Promises(&h.Log.Rec, h.Generation); {
 	case r.Gateway.Epoch == 0, r.Gateway.Epoch < max(p.Epoch, h.Log.Rec.Epoch):
 		return errNotHosted(h.Rec.Name)
@@ -176,6 +177,11 @@ func (s *Service) reinstate(h *records.Hosts, c *publicationChange, r *Publicati
 	c.Publication = &schema.Publication{Since: time.Now().UTC(), DaemonID: r.DaemonID, EntryID: r.EntryID, Gateway: r.Gateway, Connections: stamped(r.Clients.Connections, nil)}
 	if r.Clients.Number >= c.roster.Number {
 		c.roster = r.Clients.Roster
+	}
+	if len(c.roster.Mappings) > 0 { // the hosts keep their disks even if the gate is refused
+		if err := s.allowMappings(ctx, c.tx); err != nil {
+			s.Log.Warn("a volume has mappings, which older servers would drop", "volume", h.Rec.Name, "error", err)
+		}
 	}
 	c.tx.If(h.Log.Entry.Unchanged())
 	c.detail = fmt.Sprintf("still published on agent %s, after etcd was restored", r.DaemonID)

@@ -12,6 +12,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -28,6 +29,11 @@ type Route struct {
 	Gateway           schema.HostedGateway
 	Owner             string
 	Groups            []string
+
+	// These are only for volumes with mappings. So other routes have the version that older servers give them.
+	Mappings []roster.Mapping `json:",omitempty"`
+	Size     int64            `json:",omitempty"`
+	Portals  []string         `json:",omitempty"` // set only by AnnounceProxy
 }
 
 // Publication says how a published volume is served.
@@ -92,7 +98,12 @@ func (v *View) Peers() []Peer {
 }
 
 func (t *Table) noteProxies() {
-	sum := sha256.Sum256([]byte(schema.Encode(t.peers())))
+	text := schema.Encode(t.peers())
+	t.proxies.Scan(func(_ string, row proxyRow) bool {
+		text += row.NVMe
+		return true
+	})
+	sum := sha256.Sum256([]byte(text))
 	copy(t.peersSum[:], sum[:])
 	t.Wake(allRoutes)
 }
@@ -120,6 +131,9 @@ func (t *Table) routeOf(id string) *Route {
 	}
 	p, l := v.Hosts.Publication, t.Logs[v.Rec.LogID].Rec
 	r := &Route{VolumeID: id, Volume: v.Rec.Name, Owner: l.Owner, Groups: l.Groups}
+	if all := v.Hosts.Roster.Mappings; len(all) > 0 {
+		r.Mappings, r.Size = all, v.Rec.SizeBytes
+	}
 	if v.Hosts.Generation >= t.Generation {
 		r.DaemonID, r.EntryID, r.Gateway = p.DaemonID, p.EntryID, p.Gateway
 	}
@@ -174,6 +188,7 @@ func (t *Table) ClientsOf(id string) *Clients {
 	if t.routes[id] != nil && t.isHosted(id) {
 		out.Connections = rec.Publication.Connections
 	}
+	t.addPaths(id, out)
 	return out
 }
 

@@ -71,4 +71,7 @@ type Proxy struct {
 	TLS      bool     `json:"tls,omitempty"`
 	Gateways int      `json:"gateways"`         // that it runs at most
 	Stores   []string `json:"stores,omitempty"` // the folders and buckets that they may use
+	// NVMe is the IP address and port for NVMe hosts, or "". Paths has the states of their paths, by mapping ID.
+	NVMe  string            `json:"nvme,omitempty"`
+	Paths map[string]string `json:"paths,omitempty"`
 }

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/volume/internal/fastread"
 	"github.com/gravenio/graven/volume/nbd"
@@ -36,6 +38,7 @@ type Volume interface {
 }
 
 // Propose has the control plane apply an action, if its roster still has the number known. It returns the present roster.
+// The action "" only asks for that roster.
 type Propose func(ctx context.Context, known int64, action roster.Action, client string) (roster.Roster, error)
 
 // Gate has the connections to a disk. Make it with New.
@@ -43,6 +46,7 @@ type Gate struct {
 	volume    Volume
 	propose   Propose
 	withdrawn atomic.Bool
+	lookUps   *rate.Limiter
 
 	mu      sync.Mutex
 	roster  roster.Roster
@@ -53,6 +57,7 @@ type Gate struct {
 // New returns a gate without connections.
 func New(v Volume, first roster.Roster, propose Propose) *Gate {
 	g := &Gate{volume: v, propose: propose, roster: first, clients: map[string]*client{}, changed: make(chan struct{})}
+	g.lookUps = rate.NewLimiter(lookUpsPerSecond, lookUpBurst)
 	for _, name := range first.Active() { // they may have been connected to the former gateway
 		g.clients[name] = &client{lost: true}
 	}
@@ -77,7 +82,7 @@ func (g *Gate) Obey(r roster.Roster) {
 		if c.session != nil {
 			c.session.restrict(r)
 		}
-		if state != c.leaves {
+		if state != c.leaves || r.MappingOf(name).ID != "" {
 			c.leaves = ""
 		}
 		if state == "" {

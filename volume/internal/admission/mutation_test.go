@@ -35,11 +35,29 @@ func oneClient() []mutate.Mutation {
 		without("a client with a lost connection stays dormant", "client.go", "case !c.lost:", "case true:"),
 		without("a writer that closes a connection may be a second program", "client.go", "c.ousted > s.ousted, 0", "false, 0"),
 		without("a new gateway counts all connections as lost", "gate.go", "former gateway\n\t\tg.clients[name] = &client{lost: true}", "former gateway\n\t\tg.clients[name] = &client{}"),
-		without("a refused guest gets errors", "session.go", "state.IsRefused() && s.visitor.Reconnects", "false"),
+		without("a refused guest gets errors", "session.go",
+			"(state.IsRefused() || mismatch != nil) && s.visitor.Reconnects", "false"),
 		without("a write outdates the dormant clients", "session.go", "before.MayWrite(s.name) && g.roster.MayWrite(s.name)", "true"),
 		without("a new connection outdates a leave", "session.go", "c.doubted == g.roster.Number", "false"),
 		without("a joining client's write is recorded first", "session.go", "!s.writes.Load(); {", "false; {"),
 	}
+}
+
+func mappings() []mutate.Mutation {
+	return []mutate.Mutation{
+		without("an ended mapping is refused", "session.go", "if s.mismatch(r) != nil {", "if false {"),
+		without("a handshake compares the mapping", "session.go", "case mismatch != nil:", "case false:"),
+		without("a mapped name takes no plain client", "mapping.go", "r.MappingOf(s.name).ID == s.mapping:",
+			`r.MappingOf(s.name).ID == s.mapping, s.mapping == "":`),
+		without("the end of a path ends no mapping", "session.go", `inOrder && s.mapping == ""`, "inOrder"),
+		without("an earlier leave ends no mapping", "gate.go", ` || r.MappingOf(name).ID != ""`, ""),
+		without("a lagging gate asks the control plane", "mapping.go", "g.Obey(now)", "_ = now"),
+		without("a fenced gateway names no size", "mapping.go", "g.volume.Confirm(ctx)", "ctx.Err()"),
+	}
+}
+
+func TestMutationOfMappings(t *testing.T) {
+	mutate.Scenarios{Args: []string{"-test.run", "^TestMapp"}}.Notice(t, "../../..", mappings())
 }
 
 func TestMutationOfLateWrites(t *testing.T) {
@@ -52,7 +70,7 @@ func TestMutationOfOneClient(t *testing.T) {
 
 func TestMutationsFit(t *testing.T) {
 	t.Parallel()
-	for _, m := range append(lateWrites(), oneClient()...) {
+	for _, m := range slices.Concat(lateWrites(), oneClient(), mappings()) {
 		mutate.Fit(t, "../../..", m)
 	}
 }

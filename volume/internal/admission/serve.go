@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -40,7 +41,7 @@ func (g *Gate) Serve(ctx context.Context, o nbd.Options, secret string, entrance
 				}
 				defer greetings.Release(1)
 				conn, hello, err := gatewayconn.Greet(raw, e.Cert, e.Revocations, secret)
-				if err != nil || !l.offer(&proxied{conn, g, hello, &o}) {
+				if err != nil || !l.offer(&proxied{Conn: conn, gate: g, hello: hello, o: &o}) {
 					_ = conn.Close()
 				}
 			})
@@ -84,12 +85,21 @@ type proxied struct {
 	gate  *Gate
 	hello gatewayconn.Hello
 	o     *nbd.Options
+
+	mapping string // its ID, or ""
+}
+
+// UseMapping keeps the ID even if it fails, so that no later Enter is that of a plain client.
+func (p *proxied) UseMapping(ctx context.Context, id string) (bool, error) {
+	m, err := p.gate.findMapping(ctx, id)
+	p.mapping, p.hello.Client = id, cmp.Or(m.Client, p.hello.Client)
+	return m.ID != "", err
 }
 
 func (p *proxied) Transport() net.Conn { return p.Conn }
 
 func (p *proxied) Enter(ctx context.Context, v nbd.Visitor) (nbd.Disk, func(inOrder bool), error) {
-	s, err := p.gate.enter(ctx, p.hello.Client, p.hello.Address, v)
+	s, err := p.gate.enter(ctx, p.hello.Client, p.hello.Address, p.mapping, v)
 	if err != nil {
 		p.o.Logger.Warn("an NBD client was refused", "client", p.hello.Client, "address", p.hello.Address, "why", err)
 		return nil, nil, fmt.Errorf("volume %s: %w", p.o.Name, err)

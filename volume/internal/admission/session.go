@@ -14,6 +14,7 @@ type session struct {
 	Volume
 	gate          *Gate
 	name, address string
+	mapping       string // its ID, or ""
 	visitor       nbd.Visitor
 
 	// These change under the gate's lock.
@@ -26,15 +27,19 @@ type session struct {
 	client    *client // nil if the session was refused from its beginning
 	ousted    int     // client.ousted before this session
 	displaced bool    // by a newer session
+	refusal   error   // of its handshake
 }
 
 // enter admits a connection. Unless it fails, the caller calls leave when the connection has ended.
-func (g *Gate) enter(ctx context.Context, name, address string, v nbd.Visitor) (*session, error) {
-	s := &session{Volume: g.volume, gate: g, name: name, address: address, visitor: v}
+func (g *Gate) enter(ctx context.Context, name, address, mapping string, v nbd.Visitor) (*session, error) {
+	s := &session{Volume: g.volume, gate: g, name: name, address: address, mapping: mapping, visitor: v}
 	recording, cancel := context.WithTimeout(ctx, recordTime)
 	defer cancel()
 	if err := g.achieve(recording, name, s.register); err != nil {
 		return nil, err
+	}
+	if s.refusal != nil {
+		return nil, s.refusal
 	}
 	err := s.Confirm(ctx)
 	if err == nil {
@@ -51,9 +56,12 @@ func (g *Gate) enter(ctx context.Context, name, address string, v nbd.Visitor) (
 func (s *session) register() roster.Action {
 	g := s.gate
 	c := cmp.Or(g.clients[s.name], &client{})
-	switch state := g.roster.StateOf(s.name); {
-	case state.IsRefused() && s.visitor.Reconnects:
+	switch state, mismatch := g.roster.StateOf(s.name), s.mismatch(g.roster); {
+	case (state.IsRefused() || mismatch != nil) && s.visitor.Reconnects:
 		s.restrict(g.roster)
+		return ""
+	case mismatch != nil:
+		s.refusal = mismatch
 		return ""
 	case !state.IsActive():
 		return roster.Enter
@@ -78,7 +86,7 @@ func (s *session) settle(ctx context.Context) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if before.StateOf(s.name) == roster.Writer && g.roster.StateOf(s.name) == roster.Writer {
+	if !s.refused && before.StateOf(s.name) == roster.Writer && g.roster.StateOf(s.name) == roster.Writer {
 		s.writes.Store(before.MayWrite(s.name) && g.roster.MayWrite(s.name))
 		s.alone.Store(!g.roster.Shared)
 	}
@@ -88,7 +96,10 @@ func (s *session) settle(ctx context.Context) error {
 // restrict takes away what the client's state does not allow. It needs the lock.
 func (s *session) restrict(r roster.Roster) {
 	state := r.StateOf(s.name)
-	if !r.MayWrite(s.name) {
+	if s.mismatch(r) != nil { // the name may be active again, by another mapping
+		state = ""
+	}
+	if state == "" || !r.MayWrite(s.name) {
 		s.writes.Store(false)
 	}
 	if state != roster.Writer || r.Shared {
@@ -105,7 +116,7 @@ func (s *session) leave(inOrder bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if s.client != nil {
-		s.client.left(s, inOrder, g.roster.StateOf(s.name))
+		s.client.left(s, inOrder && s.mapping == "", g.roster.StateOf(s.name))
 		g.notify()
 	}
 }
@@ -115,7 +126,7 @@ func (s *session) change(ctx context.Context, f func() error) error {
 	for g := s.gate; !s.writes.Load(); {
 		err := g.achieve(ctx, s.name, s.beforeWrite)
 		if err == nil {
-			err = s.settle(ctx)
+			err = cmp.Or(s.settle(ctx), ctx.Err()) // a refusal ends the context
 		}
 		if err != nil {
 			return err
@@ -128,7 +139,7 @@ func (s *session) change(ctx context.Context, f func() error) error {
 // beforeWrite returns the action that a write needs, or "". It needs the lock.
 func (s *session) beforeWrite() roster.Action {
 	switch r := s.gate.roster; {
-	case r.MayWrite(s.name):
+	case s.refused, r.MayWrite(s.name):
 		return ""
 	case r.StateOf(s.name) == roster.Writer:
 		return roster.Claim

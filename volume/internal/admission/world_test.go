@@ -101,7 +101,7 @@ func (w *world) change(action roster.Action, client string) (err error) {
 
 func (g *gateway) propose(ctx context.Context, known int64, action roster.Action, client string) (now roster.Roster, _ error) {
 	apply := func() {
-		if g.roster.Number == known {
+		if g.roster.Number == known && action != "" {
 			g.roster, _ = g.roster.Apply(action, client)
 		}
 	}

@@ -55,6 +55,7 @@ func (r *hostReporter) send(ctx context.Context, report openapi.PublicationRepor
 		r.end(errUnpublished)
 	}
 	now, _ = apicall.RosterOf(&orders.Clients)
+	now.Mappings = apicall.MappingsOf(orders.Mappings)
 	return now, orders.Ticket, nil
 }
 
@@ -78,6 +79,8 @@ func (r *hostReporter) awaitEnd(ctx context.Context) {
 func (r *hostReporter) propose(ctx context.Context, known int64, action roster.Action, client string) (roster.Roster, error) {
 	report := openapi.PublicationReport{Known: known, Change: &openapi.ClientChange{Action: openapi.ClientAction(action), Client: client}}
 	switch action { // a server of 0.9.0 keeps no dormant clients, and does the plain action
+	case "":
+		report.Change = nil
 	case roster.Suspend:
 		report.Change.Action, report.Refined = openapi.ClientLeave, string(action)
 	case roster.Claim:
@@ -113,6 +116,9 @@ func (r *hostReporter) followOnce(ctx context.Context, g *admission.Gate) (chang
 		report.Clients = apicall.ClientsOf(state.Roster, state.Connections)
 		if dormant := report.Clients.Dormant; len(dormant) > 0 {
 			report.Dormant, report.Clients.Dormant = &dormant, nil
+		}
+		if mappings := apicall.AgentMappings(state.Roster.Mappings); len(mappings) > 0 {
+			report.Mappings = &mappings
 		}
 	}
 	now, _, err := r.send(ctx, report)

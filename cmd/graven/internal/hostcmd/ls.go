@@ -1,6 +1,7 @@
 package hostcmd
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -95,19 +96,24 @@ func (a app) newSet() *cobra.Command {
 	var names []string
 	cmd := &cobra.Command{
 		Use:   "set",
-		Short: "Show or change the settings for members, certificates and backups",
+		Short: "Show or change the settings for members, certificates, backups and NVMe",
 		Long: `Change the settings whose flags are given, and show all of them. The hosts
 follow within seconds.`,
 		Example: `  graven cluster set --members 5
+  graven cluster set --nvme on
   graven cluster set --backup-every 1h --backup-target offsite
   graven cluster set --certificate-names 10.0.0.9,graven.example`,
 		Args: ui.Exactly(),
 	}
 	fl.register(cmd.Flags())
 	target := cmd.Flags().String("backup-target", "", "`TARGET` that gets a copy of etcd's backups, or none")
+	nvme := cmd.Flags().String("nvme", "", "`on` or off: whether the agents serve mapped volumes over NVMe/TCP")
 	cmd.Flags().StringSliceVar(&names, "certificate-names", nil, "all further `NAMES` and addresses in the certificates of API servers and proxies, such as a floating address; '' for none")
 	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, _ []string) error {
 		p, err := fl.policy(cmd.Flags())
+		if err == nil && cmd.Flags().Changed("nvme") {
+			p.NVMe, err = a.nvmeChange(cmd.Context(), h, *nvme)
+		}
 		if err != nil {
 			return err
 		}
@@ -117,7 +123,11 @@ follow within seconds.`,
 		if err != nil {
 			return err
 		}
-		if p, err = h.SetPolicy(cmd.Context(), p); err != nil {
+		turnsNVMeOn := p.NVMe == manager.On
+		if p, err = h.SetPolicy(cmd.Context(), p); err == nil && turnsNVMeOn {
+			err = a.awaitListeners(cmd.Context(), h)
+		}
+		if err != nil {
 			return err
 		}
 		if names, err = h.CertificateNames(cmd.Context()); err != nil {
@@ -136,6 +146,7 @@ follow within seconds.`,
 			t.Row("certificate names", strings.Join(names, ","))
 			t.Row("backup every", p.BackupEvery())
 			t.Row("backup target", *target)
+			t.Row("nvme", cmp.Or(string(p.NVMe), "off, unless a host's own settings have nvme-listen"))
 		})
 	})
 	return cmd

@@ -33,6 +33,7 @@ type podFlags struct {
 	network, targets, masterKeys, notifications string
 	poolSize                                    ui.Size
 	thin                                        bool
+	nvme                                        bool
 	keepFree                                    uint8
 }
 
@@ -60,6 +61,7 @@ when the cluster can do without its host. Problems become events of the pod.`,
 	f.StringVar(&fl.DisksBelow, "disks-below", "", "`FOLDER` below which the store disks are mounted (default none)")
 	f.Var(&fl.poolSize, "pool-size", "size of a new host's pool (default as for graven cluster init)")
 	f.BoolVar(&fl.thin, "thin", false, "make a new host's pool thin")
+	f.BoolVar(&fl.nvme, "nvme", false, "serve mapped volumes over NVMe/TCP, at port 4420")
 	f.Uint8Var(&fl.keepFree, "keep-free", 20, "`PERCENT` of kubelet's file system that copies of volumes leave free")
 	ui.DurationVar(f, &fl.ForgetAfter, "forget-after", 10*time.Minute,
 		"give up the host of a deleted node when it has been down for this time; 0 for never")
@@ -98,6 +100,11 @@ func (fl *podFlags) complete(a app) (err error) {
 	}
 	if m.SharesDiskWithKubelet() { // the commands and the services inherit the variable
 		if err := os.Setenv(machine.KeepFreeVariable, fmt.Sprint(fl.keepFree)); err != nil {
+			return err
+		}
+	}
+	if fl.nvme {
+		if err := os.Setenv(machine.NVMeVariable, "on"); err != nil {
 			return err
 		}
 	}

@@ -239,7 +239,9 @@ func (fl *AgentFlags) Options(a *ui.App) (agent.Options, error) {
 	if !fl.Sized {
 		o.PoolSize = 0 // the default is for new pools only
 	}
-	o.Publish, err = fl.publisher(a, log)
+	metrics := &NVMeMetrics{}
+	o.PublishMetrics = metrics
+	o.Publish, err = fl.publisher(a, log, metrics)
 	return o, cmp.Or(err, fl.secure(a, &o))
 }
 

@@ -27,6 +27,7 @@ const (
 // nbdFlags say how an agent serves published volumes.
 type nbdFlags struct {
 	listen, advertise, gatewayListen string
+	nvme                             string
 	gateways                         int32
 	noDeferral, noStaging            bool
 	memory                           ui.Size
@@ -37,6 +38,7 @@ func (fl *nbdFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&fl.advertise, "nbd-advertise", "", "`HOST` or HOST:PORT at which NBD clients connect (default that of --nbd-listen, or else the host of --advertise)")
 	f.Int32Var(&fl.gateways, "gateways", defaultGateways, "with --nbd-listen: how many gateways of published volumes to run at most, `N`; 0 to be only a proxy")
 	f.StringVar(&fl.gatewayListen, "gateway-listen", ":10810-11833", "`PORTS` at which other agents reach these gateways, as [ADDRESS]:PORT[-PORT]; without an address, the one by which this host reaches the daemons")
+	f.StringVar(&fl.nvme, nvmeSetting, "", nvmeHelp)
 	ui.NoDeferralFlag(f, &fl.noDeferral)
 	ui.NoStagingFlag(f, &fl.noStaging)
 	ui.MemoryBudgetFlag(f, &fl.memory)
@@ -87,12 +89,14 @@ func (fl *AgentFlags) checkNBD(a *ui.App) error {
 }
 
 // publisher returns the function with which an agent serves published volumes, or nil if it serves none.
-func (fl *AgentFlags) publisher(a *ui.App, log *slog.Logger) (func(context.Context, string) error, error) {
-	if fl.nbd.listen == "" {
-		return nil, nil //nolint:nilnil // no published volumes
+func (fl *AgentFlags) publisher(
+	a *ui.App, log *slog.Logger, metrics *NVMeMetrics,
+) (func(context.Context, string) error, error) {
+	if _, err := fl.parseNVMe(fl.nbd.nvme, a.Files.Cert != ""); err != nil || fl.nbd.listen == "" {
+		return nil, err
 	}
 	return func(ctx context.Context, daemonID string) (err error) {
-		o := agentside.Options{DaemonID: daemonID, Logger: log}
+		o := agentside.Options{DaemonID: daemonID, NVMe: fl.followNVMe(a), NVMeCounts: &metrics.counts, Logger: log}
 		if o.API, err = a.Client(); err != nil {
 			return err
 		}

@@ -30,3 +30,28 @@ func TestFlagsForNBD(t *testing.T) {
 		}
 	}
 }
+
+func TestFlagForNVMe(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{
+		"--nbd-listen 127.0.0.1:7 --nvme-listen On":                  "{127.0.0.1:4420 invalid IP}",
+		"--nbd-listen 127.0.0.1 --nvme-listen [::1]":                 "{[::1]:4420 invalid IP}",
+		"--nbd-listen 127.0.0.1 --nvme-listen :4421 --insecure":      "{:4421 127.0.0.1}",
+		"--nvme-listen off":                                          "{ invalid IP}",
+		"--nvme-listen 127.0.0.1":                                    "--nbd-listen is missing",
+		"--nbd-listen 127.0.0.1 --nvme-listen 4420":                  "must be an IP address",
+		"--nbd-listen 127.0.0.1 --nvme-listen localhost":             "must be an IP address",
+		"--nbd-listen 127.0.0.1 --nvme-listen 0.0.0.0":               "requires TLS",
+		"--nbd-listen localhost --nvme-listen 0.0.0.0:1 --insecure ": "name the one IP address",
+	} {
+		fl, set := NewAgentFlags(), pflag.NewFlagSet("", pflag.ContinueOnError)
+		fl.Register(set)
+		if err := set.Parse(strings.Fields(args)); err != nil {
+			t.Fatal(err)
+		}
+		at, err := fl.parseNVMe(fl.nbd.nvme, false)
+		if got := fmt.Sprint(at, err); !strings.Contains(got, want) || (err == nil) != (want[0] == '{') {
+			t.Errorf("%s: %s, want %q", args, got, want)
+		}
+	}
+}

@@ -44,6 +44,7 @@ func (d *dev) agentArgs(id string) []string {
 		"agent", "--id", id, "--dir", d.folder.pool(id), "--store-dir", d.folder.storeDisk(id), "--listen", "127.0.0.1:0", "--api", d.url,
 		"--label", "host=" + id, "--label", "zone=z" + n,
 		"--media", d.media, "--ttl", d.ttl.String(), "--nbd-listen", "127.0.0.1:0",
+		"--nvme-listen", "127.0.0.1:0",
 		"--targets", cmp.Or(d.targets, filepath.Join(d.folder.path, "targets")),
 	}
 	if d.daemons == 1 {

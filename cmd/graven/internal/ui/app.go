@@ -37,6 +37,7 @@ type App struct {
 	APIFile   string // has further endpoints, which may change
 	Output    string
 	Config    string
+	sources   settings.Sources
 	localTime bool
 	Given     map[string]settings.Value // settings from variables and the config file, for flags that the command line does not set
 	log       *logQueue                 // in front of Err, for server, agent and dev

@@ -62,7 +62,7 @@ func (a *App) ApplySettings(cmd *cobra.Command, environ []string) error {
 	if failed != nil {
 		return fault.Invalidf("%s", failed)
 	}
-	a.Given = given
+	a.Given, a.sources = given, from
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		if g, ok := given[f.Name]; ok && IsSetting(f) {
 			failed = cmp.Or(failed, ApplySetting(g, cmd.Flags(), f))
@@ -76,6 +76,18 @@ func (a *App) ApplySettings(cmd *cobra.Command, environ []string) error {
 		}
 	})
 	return failed
+}
+
+// PresentSetting returns a setting as the config file has it now, for a server that follows it without a restart. It
+// returns atStart, the value of its flag, if the command line or a variable has set that.
+func (a *App) PresentSetting(name, atStart string) (string, error) {
+	_, isVariable := a.sources.Variables[name]
+	_, isGiven := a.Given[name]
+	if a.sources.File == "" || isVariable || (!isGiven && atStart != "") {
+		return atStart, nil
+	}
+	all, err := settings.ReadFile(a.sources.File, nil)
+	return strings.Join(all[name].Texts, ","), err
 }
 
 // WordFlags take one of a few words, in capital letters too; read-only.

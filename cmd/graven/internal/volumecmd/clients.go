@@ -62,6 +62,8 @@ func clientsText(all *openapi.VolumeClients) string {
 		switch texts[i] = c.Name; {
 		case c.State != openapi.ClientWriter:
 			texts[i] += " (" + string(c.State) + ")"
+		case c.Mapping != nil: // an idle host has no connection to the gateway
+			texts[i] += " (NVMe)"
 		case c.Connection == nil:
 			texts[i] += " (not connected)"
 		}

@@ -136,4 +136,5 @@ func publicationRows(t *ui.Table, v *openapi.Volume) {
 	if v.Clients != nil {
 		t.Row("clients", clientsText(v.Clients))
 	}
+	mappingRows(t, v)
 }

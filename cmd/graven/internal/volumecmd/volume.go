@@ -18,7 +18,8 @@ func New(a *ui.App) *cobra.Command {
 	ui.AddTitled(cmd, "Manage volumes", newCreate(a), newLs(a), newShow(a), newSet(a), newRename(a), newResize(a),
 		newCompact(a), newRm(a))
 	ui.AddTitled(cmd, "Use a volume on this host", newServe(a), newAttach(a), newDetach(a))
-	ui.AddTitled(cmd, "Use a volume over the network", newPublish(a), newUnpublish(a), newClients(a), newEvict(a), newAdmit(a))
+	ui.AddTitled(cmd, "Use a volume over the network", newPublish(a), newUnpublish(a), newMap(a), newUnmap(a),
+		newClients(a), newEvict(a), newAdmit(a))
 	ui.AddTitled(cmd, "Snapshots, clones and backups", newSnapshot(a), newClone(a), newFlatten(a), newExport(a), newImport(a),
 		newClaims(a), ui.SameAs(newSnapshotRollback(a), "volume snapshot rollback"))
 	ui.AddTitled(cmd, "Change a volume's host or store", newTakeover(a), newJoin(a), newRelease(a), newMove(a), newCopy(a))

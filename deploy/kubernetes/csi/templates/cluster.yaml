@@ -48,6 +48,9 @@ spec:
             - --keep-free={{ $cluster.keepFree }}
             {{- end }}
             - --thin={{ $cluster.thin }}
+            {{- if $cluster.nvme }}
+            - --nvme
+            {{- end }}
             {{- with $cluster.poolSize }}
             - {{ print "--pool-size=" . | quote }}
             {{- end }}

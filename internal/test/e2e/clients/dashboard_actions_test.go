@@ -193,4 +193,12 @@ func TestDashboardActsOnAnIncident(t *testing.T) {
 	if p := o.Volume("web").Publication; p != nil {
 		t.Errorf("web is still published: %+v", p)
 	}
+
+	o.answer("map", "--dhchap-secret=DHHC-1:00:", o.open("volumes/db"), press("map"), fill("host", " kvm3 "),
+		fill("nqn", "nqn.<b>"))
+	o.answer("unmap", "Unmapped volume db from host kvm3", browser.Shows("#data", "NVMe path 127.0.0.1:"),
+		press("unmap"), fill("confirm", "db"))
+	if clients := o.Volume("db").Clients.Items; len(clients) != 1 || clients[0].Mapping != nil {
+		t.Errorf("db has the clients %+v, want only the evicted one", clients)
+	}
 }

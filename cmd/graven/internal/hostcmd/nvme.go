@@ -1,0 +1,80 @@
+package hostcmd
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/hosts/manager"
+	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+)
+
+// nvmeChange returns the policy's value for a text of --nvme. It refuses to take the paths from hosts that have disks.
+func (a app) nvmeChange(ctx context.Context, h *manager.Host, text string) (manager.Switch, error) {
+	switch on, err := settings.ParseBool(text); {
+	case err != nil:
+		return "", fault.Invalidf("--nvme is %.80q: must be on or off", text)
+	case on:
+		return manager.On, nil
+	}
+
+	api, err := a.api(h)
+	if err != nil {
+		return "", err
+	}
+	list, err := ui.AllItems[openapi.VolumeList](func(from *string, limit *int32) (openapi.Response, error) {
+		return api.ListVolumesWithResponse(ctx, &openapi.ListVolumesParams{Continue: from, Limit: limit})
+	})
+	if err != nil {
+		return "", err
+	}
+	var mapped []string
+	hasMapping := func(c openapi.VolumeClient) bool { return c.Mapping != nil }
+	for i := range list.Items {
+		if v := &list.Items[i]; v.Clients != nil && slices.ContainsFunc(v.Clients.Items, hasMapping) {
+			mapped = append(mapped, v.Name)
+		}
+	}
+	if len(mapped) > 0 {
+		return "", fault.WithHint(fmt.Errorf("hosts would lose their paths to %s", words.Clip(words.List(mapped), 200)),
+			"first end those mappings with `graven volume unmap`; `graven volume show` names the hosts")
+	}
+	return manager.Off, nil
+}
+
+// awaitListeners returns when the agents accept NVMe hosts, so that the next command finds all of them. It names those
+// that don't.
+func (a app) awaitListeners(ctx context.Context, h *manager.Host) error {
+	const patience, dialTime = 20 * time.Second, time.Second
+	c, err := h.List(ctx)
+	if err != nil {
+		return err
+	}
+	c.Hosts = slices.DeleteFunc(c.Hosts, func(l manager.Listed) bool { return l.State != manager.StateUp })
+	isReady := func(l manager.Listed) bool {
+		address := netip.AddrPortFrom(l.Address, h.Machine.Ports.NVMe).String()
+		conn, err := (&net.Dialer{Timeout: dialTime}).DialContext(ctx, "tcp", address)
+		return err == nil && conn.Close() == nil
+	}
+	for begun := time.Now(); time.Since(begun) < patience; {
+		if c.Hosts = slices.DeleteFunc(c.Hosts, isReady); len(c.Hosts) == 0 {
+			return nil
+		}
+		if err := wait.Sleep(ctx, wait.PollPause(begun)); err != nil {
+			return err
+		}
+	}
+	for _, l := range c.Hosts {
+		ui.Note(a.Err, "warning: host %s does not answer at port %d of %s; unless it has another nvme-listen, check "+
+			"that it is upgraded, its firewall, and its agent's log", l.Name, h.Machine.Ports.NVMe, l.Address)
+	}
+	return nil
+}

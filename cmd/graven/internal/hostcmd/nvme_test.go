@@ -1,0 +1,39 @@
+package hostcmd
+
+import (
+	"net/netip"
+	"testing"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/hosts/hosttest"
+	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/test/nvmehost"
+)
+
+// A mapping needs a gateway's process, so the walk of the pages on volumes tries --nvme off beside a mapping.
+func TestClusterTurnsNVMeOnAndOff(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits for the hosts to follow")
+	}
+	t.Parallel()
+	network := hosttest.NewNetwork()
+	h1, h2 := newHost(t, network, 1), newHost(t, network, 2)
+	listens := func(host int) bool {
+		_, err := nvmehost.Discover(netip.AddrPortFrom(network.Address(host), h1.Ports.NVMe).String(), "nqn.h7")
+		return err == nil
+	}
+	h1.cluster.Must(t, append([]string{"cluster", "init"}, h1.flags...)...)
+	h1.wantFailure(t, ui.ExitUsage, "must be on or off", "set", "--nvme", "maybe")
+	if listens(1) {
+		t.Error("the listener is on by default")
+	}
+	h1.cluster.Must(t, "cluster", "set", "--nvme", "On")
+	if !listens(1) {
+		t.Error("the command has not waited for the listener")
+	}
+
+	h2.cluster.Must(t, append([]string{"cluster", "join", h1.cluster.Must(t, "cluster", "add", "h2")}, h2.flags...)...)
+	await.Until(t, "a new host listens", func() bool { return listens(2) })
+	h2.cluster.Must(t, "cluster", "set", "--nvme", "off")
+	await.Until(t, "the listeners have ended", func() bool { return !listens(1) && !listens(2) })
+}

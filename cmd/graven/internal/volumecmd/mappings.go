@@ -1,0 +1,203 @@
+package volumecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/textfile"
+	"github.com/gravenio/graven/internal/network/nvmewire"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+// mappedHost is the API's rule for the name of a host with a mapping; read-only.
+var mappedHost = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._:-]{0,254}$`)
+
+func parseMappedHost(text string) (string, error) {
+	host := strings.TrimSpace(text)
+	if !mappedHost.MatchString(host) {
+		return "", fault.Invalidf("HOST is %.80q: must have only letters, digits, '.', '_' and '-', such as h7", text)
+	}
+	return host, nil
+}
+
+// mapFlags are the flags of `graven volume map`.
+type mapFlags struct {
+	nqn, keyFile string
+	noKey        bool
+}
+
+func (fl *mapFlags) request(stdin io.Reader) (r openapi.MapRequest, err error) {
+	r = openapi.MapRequest{HostNqn: strings.TrimSpace(fl.nqn), NoKey: fl.noKey}
+	switch {
+	case r.HostNqn == "":
+		return r, fault.Invalidf("--host-nqn is missing: `cat /etc/nvme/hostnqn` prints it on that host")
+	case fl.keyFile == "":
+		return r, nil
+	case fl.noKey:
+		return r, fault.Invalidf("--no-key contradicts --key-file: leave one of the two out")
+	}
+	if r.Key, err = readHostKey(fl.keyFile, stdin); err != nil {
+		return r, fault.Invalidf("--key-file is %q: %v", fl.keyFile, err)
+	}
+	return r, nil
+}
+
+func readHostKey(path string, from io.Reader) (string, error) {
+	const maxBytes = 4 << 10
+	if path != "-" {
+		f, err := os.Open(path)
+		if err != nil {
+			return "", err
+		}
+		defer f.Close()
+		from = f
+	}
+	text, err := io.ReadAll(io.LimitReader(from, maxBytes))
+	if err != nil {
+		return "", err
+	}
+	key, err := nvmewire.ParseKey(string(textfile.Decode(text)))
+	return key.Text(), err
+}
+
+func newMap(a *ui.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "map NAME HOST",
+		Short: "Give a Linux host a volume by NVMe/TCP",
+		Long: `Publish the volume, and make HOST its client. The command prints the lines that
+connect that host, now and at each boot; repeat it to see them again. The host
+needs only nvme-cli, and gets one disk with a path to each of three agents.
+
+The host proves itself with a key, which all of your mappings for that host
+share. The data travels in clear text, even that of an encrypted volume.`,
+		Example: `  graven volume map v1 h7 --host-nqn "$(ssh h7 cat /etc/nvme/hostnqn)"`,
+		Args:    ui.Exactly("NAME", "HOST"),
+	}
+	var fl mapFlags
+	f := cmd.Flags()
+	f.StringVar(&fl.nqn, "host-nqn", "", "`NQN` of the host, which it has in /etc/nvme/hostnqn")
+	f.StringVar(&fl.keyFile, "key-file", "",
+		"`FILE` with a key of nvme gen-dhchap-key, or - for standard input (default the host's key, or a new key)")
+	f.BoolVar(&fl.noKey, "no-key", false, "admit any machine that names the NQN, as Linux before 6.0 needs")
+	return withTimeout(a, cmd, func(ctx context.Context, m *manage.Manager, args []string) error {
+		host, err := parseMappedHost(args[1])
+		if err != nil {
+			return err
+		}
+		request, err := fl.request(cmd.InOrStdin())
+		if err != nil {
+			return err
+		}
+		r, err := m.Map(ctx, args[0], host, request)
+		if err != nil {
+			return err
+		}
+		if n := len(r.Mapping.Paths); n < 2 {
+			ui.Note(a.Err, "warning: host %s gets fewer than two paths, so it waits while an agent is down: "+
+				"give more agents the setting nvme-listen", host)
+		}
+		return a.ShowValue(map[string]any{"volume": r.Volume, "host": host, "mapping": r.Mapping}, func(t *ui.Table) {
+			t.Row(fmt.Sprintf("volume %s is mapped to host %s", r.Volume, host))
+			t.Row(connectText(&r.Mapping, r.VolumeID))
+		})
+	})
+}
+
+// connectText has the commands for a host. They name no NQN of the host, so they give no other machine the disk.
+func connectText(m *openapi.Mapping, volumeID string) string {
+	var portals []string
+	for _, p := range m.Paths {
+		ip, port, _ := net.SplitHostPort(p.Address) // the server has checked it
+		line := fmt.Sprintf("-t tcp -a %s -s %s --ctrl-loss-tmo=-1", ip, port)
+		if m.Key != "" {
+			line += " --dhchap-secret=" + m.Key
+		}
+		portals = append(portals, line)
+	}
+	if len(portals) == 0 {
+		return "No agent accepts NVMe hosts now."
+	}
+	return fmt.Sprintf(`
+On that host, as root, connect:
+  modprobe nvme-tcp
+  nvme connect-all %s
+The disk is /dev/disk/by-id/nvme-uuid.%s
+
+To connect at each boot, add these lines to /etc/nvme/discovery.conf, unless it has them:
+  %s
+Then run:
+  chmod 600 /etc/nvme/discovery.conf
+  echo nvme-tcp > /etc/modules-load.d/nvme-tcp.conf
+  systemctl enable nvmf-autoconnect.service`, portals[0], volumeID, strings.Join(portals, "\n  "))
+}
+
+func newUnmap(a *ui.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "unmap NAME HOST",
+		Short: "Take a mapped volume from a host",
+		Long: `End a host's mapping. First unmount the disk there, and disconnect it. When the
+command has succeeded, none of that host's writes takes effect any more; a host
+that is still connected gets I/O errors. The volume stays published.`,
+		Example: `  graven volume unmap v1 h7`,
+		Args:    ui.Exactly("NAME", "HOST"),
+	}
+	return withTimeout(a, cmd, func(ctx context.Context, m *manage.Manager, args []string) error {
+		host, err := parseMappedHost(args[1])
+		if err != nil {
+			return err
+		}
+		v, err := m.Find(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		if _, err := m.Unmap(ctx, v.VolumeID, host); err != nil {
+			return err
+		}
+		var others []string
+		text := fmt.Sprintf("volume %s is not mapped to host %s", v.Name, host)
+		for _, c := range mappedClients(v) {
+			if c.Name == host {
+				others = nil
+				text += "\nOn that host, remove the disk with:\n  nvme disconnect -n " + c.Mapping.SubsystemNqn
+				break
+			}
+			others = append(others, c.Name)
+		}
+		if len(others) > 0 {
+			ui.Note(a.Err, "warning: volume %s had no mapping for host %q, and stays mapped to %s", v.Name, host,
+				strings.Join(others, ", "))
+		}
+		return a.ShowValue(map[string]any{"volume": v.Name, "host": host}, func(t *ui.Table) { t.Row(text) })
+	})
+}
+
+func mappedClients(v *openapi.Volume) (all []openapi.VolumeClient) {
+	for _, c := range cmp.Or(v.Clients, &openapi.VolumeClients{}).Items {
+		if c.Mapping != nil {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+func mappingRows(t *ui.Table, v *openapi.Volume) {
+	for _, c := range mappedClients(v) {
+		var paths []string
+		for _, p := range c.Mapping.Paths {
+			paths = append(paths, fmt.Sprintf("%s %s (%s)", p.DaemonID, p.Address, p.State))
+		}
+		t.Row("paths of "+c.Name, cmp.Or(strings.Join(paths, ", "), "none: no agent accepts NVMe hosts"))
+		t.Row("subsystem of "+c.Name, c.Mapping.SubsystemNqn)
+	}
+}

@@ -1,0 +1,26 @@
+package machine
+
+import (
+	"net/netip"
+	"strings"
+
+	"github.com/gravenio/graven/internal/settings"
+)
+
+const nvmeSetting = "nvme-listen"
+
+// NVMeVariable has the agent's setting nvme-listen, and overrides the agent's file.
+const NVMeVariable = "GRAVEN_NVME_LISTEN"
+
+// SetNVMe turns the agent's listener for NVMe hosts on or off. The agent follows its file without a restart. An
+// address that an operator has written there stays while the listener is on.
+func (m *Machine) SetNVMe(address netip.Addr, on bool) error {
+	if !on {
+		return m.setYAML(AgentFile, ServiceUser, setting{nvmeSetting, ""})
+	}
+	given, _ := settings.ReadFile(m.Path(AgentFile), nil) // setYAML reports a broken file
+	if strings.Join(given[nvmeSetting].Texts, "") != "" {
+		return nil
+	}
+	return m.setYAML(AgentFile, ServiceUser, setting{nvmeSetting, scalar(at(address, m.Ports.NVMe))})
+}

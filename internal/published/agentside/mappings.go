@@ -1,0 +1,96 @@
+package agentside
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/network/nvmewire"
+	"github.com/gravenio/graven/internal/published/nbdproxy"
+	"github.com/gravenio/graven/internal/published/nvmetarget"
+	"github.com/gravenio/graven/openapi"
+)
+
+// mappings implements [nvmetarget.Mappings].
+type mappings struct{ *routes }
+
+// OfHost implements [nvmetarget.Mappings].
+func (m mappings) OfHost(nqn string) ([]nvmetarget.Mapping, <-chan struct{}) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.byHost[nqn], m.changed
+}
+
+// Dial implements [nvmetarget.Mappings]. The gateway finds the client by its mapping, which this agent may not know.
+// The mapping is the host's right: nobody's rights to a volume end while that is published.
+func (m mappings) Dial(ctx context.Context, n nvmetarget.Name, address string) (*nbdproxy.Upstream, string, error) {
+	volume, err := m.awaitName(ctx, n.Volume.String())
+	if err != nil {
+		return nil, "", err
+	}
+	host := nbdproxy.Client{Name: n.ID.String(), Address: address}
+	host.Principal.Via = identity.ViaNothing
+	u, err := m.routes.Dial(ctx, volume, host)
+	if err != nil {
+		return nil, "", err
+	}
+	if err := u.UseMapping(ctx, volume, n.ID.String()); err != nil {
+		u.End()
+		return nil, "", err
+	}
+	return u, volume, nil
+}
+
+func (m mappings) awaitName(ctx context.Context, volumeID string) (string, error) {
+	for patience := time.After(newsTime); ; {
+		m.mu.Lock()
+		name, changed := m.names[volumeID], m.changed
+		m.mu.Unlock()
+		if name != "" {
+			return name, nil
+		}
+		select {
+		case <-changed:
+		case <-patience:
+			return "", errors.New("the volume is not published, as far as this agent knows")
+		case <-ctx.Done():
+			return "", context.Cause(ctx)
+		}
+	}
+}
+
+// mappingsByHost returns what the target offers. It leaves out a mapping that it can't read: a host must not connect
+// without its key.
+func mappingsByHost(all []openapi.ProxyRoute) map[string][]nvmetarget.Mapping {
+	byHost := map[string][]nvmetarget.Mapping{}
+	for i := range all {
+		for _, m := range all[i].Mappings {
+			if offered, err := offer(&all[i], &m); err == nil {
+				byHost[m.HostNqn] = append(byHost[m.HostNqn], offered)
+			}
+		}
+	}
+	return byHost
+}
+
+func offer(route *openapi.ProxyRoute, m *openapi.AgentMapping) (out nvmetarget.Mapping, err error) {
+	out = nvmetarget.Mapping{Host: m.HostNqn, BlockSize: int(m.BlockSizeBytes), Size: uint64(route.SizeBytes)}
+	for _, address := range route.Portals {
+		if portal, err := netip.ParseAddrPort(address); err == nil {
+			out.Portals = append(out.Portals, portal)
+		}
+	}
+	if out.Volume, err = uuid.Parse(route.VolumeID); err != nil {
+		return out, err
+	}
+	if out.ID, err = uuid.Parse(m.MappingID); err != nil || m.Key == "" {
+		return out, err
+	}
+	key, err := nvmewire.ParseKey(m.Key)
+	out.Key = &key
+	return out, err
+}

@@ -1,0 +1,89 @@
+package roster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Mapping lets an active client use the disk by NVMe, and only by NVMe. It ends permanently when its client stops
+// being active, so no later permission of that machine admits the commands that it has queued.
+type Mapping struct {
+	Client string `json:"client"`
+	ID     string `json:"id"` // a random UUID
+	Host   string `json:"host_nqn"`
+	Key    string `json:"key,omitempty"` // "" if the host need not authenticate
+	// BlockSize is the volume's when the mapping began. All paths of a host must agree on it.
+	BlockSize int `json:"block_size_bytes"`
+	// User has mapped the volume, and knows the key. It is "" for an admin.
+	User string `json:"user,omitempty"`
+}
+
+// SubsystemPrefix begins the NQN of each mapping's subsystem.
+const SubsystemPrefix = "nqn.2026-01.io.graven:"
+
+// Subsystem returns the NQN of a mapping's subsystem.
+func Subsystem(volumeID, mappingID string) string {
+	return SubsystemPrefix + volumeID + ":" + mappingID
+}
+
+// The states of a host's path through one agent.
+const (
+	PathActive       = "active"
+	PathStandby      = "standby"
+	PathUnavailable  = "unavailable"
+	PathDisconnected = "disconnected"
+)
+
+// MappingOf returns a client's mapping, or the zero value.
+func (r Roster) MappingOf(name string) Mapping {
+	return r.findMapping(func(m Mapping) bool { return m.Client == name })
+}
+
+// MappingByID returns a mapping, or the zero value.
+func (r Roster) MappingByID(id string) Mapping {
+	return r.findMapping(func(m Mapping) bool { return m.ID == id })
+}
+
+func (r Roster) findMapping(matches func(Mapping) bool) Mapping {
+	if i := slices.IndexFunc(r.Mappings, matches); i >= 0 {
+		return r.Mappings[i]
+	}
+	return Mapping{}
+}
+
+func (r Roster) withoutMappings(names ...string) Roster {
+	isNamed := func(m Mapping) bool { return slices.Contains(names, m.Client) }
+	if r.Mappings = slices.DeleteFunc(slices.Clone(r.Mappings), isNamed); len(r.Mappings) == 0 {
+		r.Mappings = nil
+	}
+	return r
+}
+
+// Map is Enter for a client that gets a mapping. A repetition keeps the mapping's ID and block size, and must have
+// its NQN and its key.
+func (r Roster) Map(m Mapping) (Roster, error) {
+	former := r.MappingOf(m.Client)
+	twin := r.findMapping(func(other Mapping) bool { return other.Host == m.Host && other.Client != m.Client })
+	switch {
+	case twin.ID != "":
+		return r, fmt.Errorf("host %s has that NQN: map the volume under that name, or give each machine an NQN "+
+			"of its own with `nvme gen-hostnqn`", twin.Client)
+	case former.ID == "":
+	case former.Host != m.Host:
+		return r, fmt.Errorf("it is mapped to host %s as %s: to change the NQN, first unmap it", m.Client, former.Host)
+	case former.Key != m.Key:
+		return r, fmt.Errorf("it is mapped to host %s with another key: to change the key, first unmap it", m.Client)
+	default:
+		m.ID, m.BlockSize = former.ID, former.BlockSize
+	}
+
+	next, err := r.Apply(Enter, m.Client)
+	if err != nil {
+		return r, err
+	}
+	next = next.withoutMappings(m.Client)
+	next.Mappings = append(next.Mappings, m)
+	slices.SortFunc(next.Mappings, func(a, b Mapping) int { return strings.Compare(a.Client, b.Client) })
+	return next, nil
+}

@@ -1,0 +1,180 @@
+package publications
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/google/uuid"
+
+	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/network/nvmewire"
+	"github.com/gravenio/graven/internal/published/roster"
+	"github.com/gravenio/graven/store/internal/records"
+	"github.com/gravenio/graven/store/internal/refuse"
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/store/internal/view"
+)
+
+// MapRequest asks for a mapping.
+type MapRequest struct {
+	Client, HostNQN string
+	Key             string // "" for the host's present key, or a new one
+	NoKey           bool
+}
+
+// hostNQN allows the 223 bytes of the NVMe specification; read-only.
+var hostNQN = regexp.MustCompile(`^nqn\.[!-~]{1,219}$`)
+
+// clean returns the request as it is stored. Its errors never contain the key.
+func (r MapRequest) clean() (MapRequest, error) {
+	r.HostNQN = strings.TrimSpace(r.HostNQN)
+	switch {
+	case !roster.IsName(r.Client):
+		return r, refuse.Invalid("host", "must have 1 to %d bytes and no control characters", roster.MaxName)
+	case !hostNQN.MatchString(r.HostNQN):
+		return r, refuse.Invalid("host_nqn", "must be the text of /etc/nvme/hostnqn on that host, which begins with "+
+			"\"nqn.\" and has no spaces, not %q", refuse.Clip(r.HostNQN))
+	case r.Key == "":
+		return r, nil
+	case r.NoKey:
+		return r, refuse.Invalid("no_key", "contradicts the key: leave one of the two out")
+	}
+	key, err := nvmewire.ParseKey(r.Key)
+	if err != nil {
+		return r, refuse.Invalid("key", "is invalid: %v", err)
+	}
+	r.Key = key.Text()
+	return r, nil
+}
+
+// Map publishes a volume, and gives it to a host. It returns the clients when the log's writer has confirmed that.
+func (s *Service) Map(ctx context.Context, idOrName string, r MapRequest, wait <-chan struct{}) (*Clients, error) {
+	r, err := r.clean()
+	if err != nil {
+		return nil, err
+	}
+	s.awaitFirstProxy(wait)
+	h, err := s.changePublication(ctx, idOrName,
+		func(ctx context.Context, h *records.Hosts, c *publicationChange) error {
+			if err := cmp.Or(h.Log.MayOwn(ctx), checkPublicationSettled(h)); err != nil {
+				return err
+			}
+			return s.addMapping(ctx, h, c, r)
+		})
+	if err != nil {
+		return nil, err
+	}
+	all, err := s.awaitConfirmation(ctx, h, wait)
+	if err == nil && all.MappingOf(r.Client).ID != h.Record.Roster.MappingOf(r.Client).ID {
+		return nil, refuse.As(refuse.ErrConflict, "volume %s was unmapped meanwhile", h.Rec.Name)
+	}
+	return all, err
+}
+
+func (s *Service) addMapping(ctx context.Context, h *records.Hosts, c *publicationChange, r MapRequest) error {
+	if err := s.view.WaitRevision(ctx, h.Log.AsOf.Revision); err != nil {
+		return err
+	}
+	if err := s.allowMappings(ctx, c.tx); err != nil {
+		return err
+	}
+	isNew := c.roster.MappingOf(r.Client).ID == ""
+	switch {
+	case isNew && !s.view.hasTargets():
+		return refuse.As(refuse.ErrConflict, "no agent accepts NVMe hosts: run `graven cluster set --nvme on`, "+
+			"or give the agents the setting nvme-listen")
+	case isNew && h.Log.WriterRec != nil && c.roster.StateOf(r.Client).IsActive() &&
+		isConnected(c.Publication, r.Client):
+		return refuse.As(refuse.ErrOtherHost, "volume %s: client %s has it by NBD: first stop what uses it there",
+			h.Rec.Name, r.Client)
+	case c.Publication == nil:
+		if err := s.beginPublication(ctx, h, c); err != nil {
+			return err
+		}
+	default:
+		c.Missed = true
+	}
+
+	m, err := s.mappingFor(ctx, h, c.roster.MappingOf(r.Client), r)
+	if err != nil {
+		return err
+	}
+	if c.roster, err = c.roster.Map(m); err != nil {
+		return refuse.As(refuse.ErrOtherHost, "volume %s: %v", h.Rec.Name, err)
+	}
+	if isNew {
+		c.kind, c.detail = schema.JournalVolumeClient, fmt.Sprintf("map %s, whose NQN is %s", m.Client, m.Host)
+	}
+	return nil
+}
+
+// allowMappings stops the servers that would drop a roster's mappings.
+func (s *Service) allowMappings(ctx context.Context, tx *txn.Txn) error {
+	return s.view.UseRelease(ctx, s.DB, tx, view.Release12(), "a mapping for NVMe")
+}
+
+// mappingFor returns the mapping that a request asks for. former is the client's present one, or the zero value.
+//
+// A host's mappings share a key, since `nvme connect-all` takes only one. So a key opens more than this volume, and
+// passes from one user to no other.
+func (s *Service) mappingFor(
+	ctx context.Context, h *records.Hosts, former roster.Mapping, r MapRequest,
+) (m roster.Mapping, err error) {
+	m = roster.Mapping{Client: r.Client, ID: uuid.NewString(), Host: r.HostNQN, Key: r.Key}
+	switch p, known := caller.In(ctx); {
+	case !known, p.Is(caller.RoleAdmin):
+		m.User = former.User
+	case former.ID != "" && former.User != p.Name:
+		return m, refuse.As(refuse.ErrOtherHost, "volume %s: %s has mapped it to host %s: ask that user for the "+
+			"key, or first unmap it", h.Rec.Name, cmp.Or(former.User, "an admin"), r.Client)
+	default:
+		m.User = p.Name
+	}
+
+	switch {
+	case r.NoKey, r.Key != "":
+	case former.ID != "":
+		m.Key = former.Key
+	default:
+		m.Key = cmp.Or(s.view.keyOf(m.Host, m.User), nvmewire.NewKey().Text())
+	}
+	m.BlockSize, err = s.ReadBlockSize(ctx, h.ID)
+	return m, err
+}
+
+// keyOf returns a key that a user has given a host, or "".
+func (v *View) keyOf(nqn, user string) (key string) {
+	v.RLock()
+	defer v.RUnlock()
+	for _, route := range v.t.routes {
+		for _, m := range route.Mappings {
+			if m.Host == nqn && m.User == user {
+				key = max(key, m.Key) // always the same one
+			}
+		}
+	}
+	return key
+}
+
+// Unmap ends a client's mapping, and returns when the log's writer has confirmed that. A repetition waits, too.
+func (s *Service) Unmap(ctx context.Context, idOrName, client string, wait <-chan struct{}) error {
+	h, err := s.changePublication(ctx, idOrName,
+		func(ctx context.Context, h *records.Hosts, c *publicationChange) error {
+			if err := cmp.Or(h.Log.MayOwn(ctx), checkPublicationSettled(h)); err != nil {
+				return err
+			}
+			if c.Publication == nil || c.roster.MappingOf(client).ID == "" {
+				return nil
+			}
+			c.Missed = true
+			return c.apply(h.Rec.Name, ClientChange{roster.Release, client})
+		})
+	if err == nil && h.Publication() != nil {
+		_, err = s.awaitConfirmation(ctx, h, wait)
+	}
+	return err
+}

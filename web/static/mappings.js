@@ -1,0 +1,67 @@
+// The hosts that have a volume by NVMe/TCP: their paths, and the buttons that map and unmap.
+
+import { el } from "./dom.js";
+import { choice, confirmation, input } from "./fields.js";
+import { dim, own } from "./format.js";
+import { report } from "./reports.js";
+
+/** @param {Volume} v */
+const mappedClients = (v) => (v.clients?.items ?? []).filter((c) => c.mapping);
+
+/** @param {Schemas["Mapping"]} m */
+export const paths = (m) => (m.paths.length
+  ? m.paths.map((p) => dim(own(`NVMe path ${p.address} on ${p.daemon_id}: ${p.state}`)))
+  : [dim("No agent accepts NVMe hosts.")]);
+
+/** @param {Volume} v @param {string} host */
+const route = (v, host) => `v1/volumes/${v.volume_id}/mappings/${encodeURIComponent(host)}`;
+
+// showCommands stays on the page until it is dismissed, since no later answer has the key.
+/** @param {string} host @param {Schemas["Mapping"]} m */
+function showCommands(host, m) {
+  const key = m.key ? ` --dhchap-secret=${m.key}` : "";
+  const portals = m.paths.map(({ address }) => {
+    const [, ip, port] = address.match(/^\[?(.*?)\]?:(\d+)$/);
+    return `-t tcp -a ${ip} -s ${port} --ctrl-loss-tmo=-1${key}`;
+  });
+  const commands = (...lines) => el("code", { class: "commands" }, lines.join("\n"));
+  if (!portals.length) return report("warn", "No agent accepts NVMe hosts now.");
+  return report("calm", `On ${host}, run as root:`, commands("modprobe nvme-tcp", `nvme connect-all ${portals[0]}`),
+    "To connect at each boot, add these lines to /etc/nvme/discovery.conf, and run the commands below them:",
+    commands(...portals), commands("chmod 600 /etc/nvme/discovery.conf",
+      "echo nvme-tcp > /etc/modules-load.d/nvme-tcp.conf", "systemctl enable nvmf-autoconnect.service"));
+}
+
+/** @type {Forms} */
+export const mappingForms = {
+  map: ({ volumes: [v] }) => ({
+    title: `Map ${v.name} to a host`, submit: "Map",
+    text: [
+      `A Linux host gets the volume as a disk by NVMe/TCP, and needs only nvme-cli. The data travels in clear text. To see
+      a host's commands again, map the volume to it again.`,
+    ],
+    fields: {
+      host: input("host", "Host's name", {
+        pattern: "\\s*[A-Za-z0-9][A-Za-z0-9._:\\-]{0,254}\\s*", title: "letters, digits, dots, dashes and underscores",
+      }),
+      nqn: input("nqn", "Its NQN, from /etc/nvme/hostnqn", { placeholder: "nqn.2014-08.org.nvmexpress:uuid:…" }),
+      keyless: choice("keyless", "Authentication", [["", "By a key"], ["yes", "None, for Linux before 6.0"]]),
+    },
+    steps: ({ host, nqn, keyless }) => [{
+      names: [v.name], method: "PUT", path: route(v, host), body: { host_nqn: nqn, ...(keyless && { no_key: true }) },
+      answered: (mapping) => showCommands(host, mapping),
+    }],
+    done: (what, got) => `Mapped ${what} to host ${got.host}.`,
+  }),
+
+  unmap: ({ volumes: [v] }) => ({
+    title: `Unmap ${v.name}?`, submit: "Unmap", destroys: true,
+    text: ["First unmount and disconnect the disk on that host, or else it gets I/O errors. The data stays."],
+    fields: {
+      host: choice("host", "Host", mappedClients(v).map((c) => [c.name, c.name])),
+      confirm: confirmation([v]),
+    },
+    steps: ({ host }) => [{ names: [v.name], method: "DELETE", path: route(v, host) }],
+    done: (what, got) => `Unmapped ${what} from host ${got.host}.`,
+  }),
+};
