@@ -250,3 +250,24 @@ func TestJobOfAGroupDisplacesAllCompactions(t *testing.T) {
 		}
 	}
 }
+
+// Only an open volume ends the holds of its former clones, so its last report still calls the data held.
+func TestIdleVolumeIsConvertedWhenItsCloneIsGone(t *testing.T) {
+	t.Parallel()
+	for _, on := range []bool{true, false} {
+		f := newIdleVolumes(t)
+		v, r := f.volume(1 << 30)
+		held := Compression{Enabled: on, HeldBytes: 1 << 30, SavedBytes: 1 << 20}
+		last := VolumeReport{StoredBytes: 1 << 30, FormatVersion: 2, Compression: held}
+		check(t, f.s.ReportVolume(t.Context(), v.Name, r.Writer, last), f.s.CloseLog(t.Context(), r.Writer),
+			f.s.SetCompress(t.Context(), v.Name, on))
+		key := schema.CloneKey(v.VolumeID, uuid.NewString())
+		for jobs, state := range []schema.CloneState{schema.CloneHeld, schema.CloneDeleted} {
+			clone := view.NewCloneRecord(&VolumeOrigin{SnapshotID: uuid.NewString(), Snapshot: "s"}, "clone", state)
+			tx := f.s.db.Begin()
+			tx.Put(key, clone)
+			check(t, tx.Commit(t.Context()))
+			f.wantJobs("with a clone that is "+string(state), v, jobs)
+		}
+	}
+}

@@ -27,9 +27,11 @@ func (j *job) compact(ctx context.Context) (r *openapi.JobResult, err error) {
 		defer stopWatch()
 		o := gateway.Options{Mode: gateway.Background, Writer: "volume compact"}
 		err = c.Use(ctx, j.volume.VolumeID, o, func(g *gateway.Gateway) (err error) {
-			stop := g.RunTasks(ctx)
-			r, err = compact(ctx, c, g, j.request.Unhurried)
-			stop()
+			if err = g.Snapshots.Settle(ctx); err == nil { // former clones may still hold data
+				stop := g.RunTasks(ctx)
+				r, err = compact(ctx, c, g, j.request.Unhurried)
+				stop()
+			}
 			return errors.Join(err, g.Close(context.WithoutCancel(ctx)))
 		})
 		classify(ctx, &err)

@@ -155,3 +155,16 @@ func TestEncryptedVolumeRefusesCompression(t *testing.T) {
 		}
 	}
 }
+
+func TestCompactionFollowsTheLastClone(t *testing.T) {
+	t.Parallel()
+	c, data := newRestorable(t, t.TempDir()), halfRandom(1, 1<<20)
+	d := c.imported(data, nil)
+	d.snapshot("base")
+	clone := c.clone(d.at("base"))
+	d.setCompress(true)
+	clone.delete(manage.DeleteOptions{})
+	if left := c.compact(d).Compression; left.HeldBytes+left.WaitingBytes > 0 || left.SavedBytes == 0 {
+		t.Errorf("without clones: %+v", left)
+	}
+}

@@ -142,7 +142,12 @@ func needsConversion(v *view.VolumeRow) bool {
 	if v.Rec == nil || v.Report == nil || v.Rec.Compress == nil || v.Rec.Standby || !v.Rec.DeletingSince.IsZero() {
 		return false
 	}
-	switch last := &v.Report.Compression; {
+	last := v.Report.Compression
+	if task := v.CloneTask(true); task != nil && task.Kind == schema.SnapshotRelease {
+		// Only an open ends the hold of a former clone, and tells how much data that has freed.
+		last.WaitingBytes += last.HeldBytes
+	}
+	switch {
 	case !*v.Rec.Compress && last.Enabled:
 		return last.SavedBytes > 0
 	case !*v.Rec.Compress:
