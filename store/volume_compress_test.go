@@ -162,7 +162,7 @@ func newIdleVolumes(t *testing.T) *idleVolumes {
 	close(ended)
 	check(t, errorOnly(f.s.ClaimJob(t.Context(), ClaimJobRequest{
 		ClaimID: uuid.NewString(), Owner: "agent", DaemonID: f.disks[0].DaemonID,
-		Kinds: []string{"compact", "rollback"}, Busy: true,
+		Kinds: []string{"compact", "rollback", "snapshot"}, Busy: true,
 	}, ended)))
 	return &idleVolumes{f, f.s.jobs.NewCompactor(), time.Now()}
 }
@@ -270,4 +270,20 @@ func TestIdleVolumeIsConvertedWhenItsCloneIsGone(t *testing.T) {
 			f.wantJobs("with a clone that is "+string(state), v, jobs)
 		}
 	}
+}
+
+func TestCompactionDelaysNoDefaultPolicy(t *testing.T) {
+	t.Parallel()
+	f := newIdleVolumes(t)
+	s, ctx := f.s, t.Context()
+	control, busy := f.closed(0), f.closed(0)
+	usual := nightly("usual", "")
+	usual.Default = true
+	check(t, errorOnly(s.CreateJob(ctx, CreateJobRequest{Kind: "compact", Volumes: []string{busy.Name}, Yields: true})),
+		s.SetPolicy(ctx, usual), s.View().WaitRevision(ctx, etcdRevision(t, s)),
+		s.protection.NewScheduler().Round(ctx, time.Now().Add(time.Hour)),
+		s.View().WaitRevision(ctx, etcdRevision(t, s)))
+	n := &nights{s: s}
+	check(t, equal("policies without a job", n.policiesOf(control), "usual"),
+		equal("policies beside a compaction", n.policiesOf(busy), "usual"))
 }

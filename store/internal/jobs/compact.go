@@ -42,6 +42,14 @@ func admitCompact(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume
 	return nil
 }
 
+// IsSettled reports whether a volume has no unfinished job but a compaction, which changes neither its disk nor its
+// settings, and can take hours.
+func (t *Table) IsSettled(volumeID string) bool {
+	q := t.Queues[volumeID]
+	isOther := func(j schema.QueuedJobRecord) bool { return j.Kind != KindCompact }
+	return q == nil || !slices.ContainsFunc(q.Jobs, isOther)
+}
+
 // displaces reports whether a job that yields has caused an error, and cancels that job. It need not wait for the job's
 // owner, because any writer may take the volume over from it.
 func (s *Service) displaces(ctx context.Context, refusal error) (ended bool) {

@@ -66,7 +66,7 @@ func (v *View) unprotected(now time.Time) (policies, ids []string) {
 		if row.Rec == nil || !wantsDefault(row.Rec, t.volumes[id]) || t.VolumeLog(id) == nil {
 			continue
 		}
-		isSettled := t.jobs.QueueOf(id) == nil && row.UnfinishedImport() == nil && !t.Reconciliation(row).Due
+		isSettled := t.jobs.IsSettled(id) && row.UnfinishedImport() == nil && !t.Reconciliation(row).Due
 		if isSettled && now.Sub(row.Rec.CreatedAt).Abs() >= defaultDelay && len(ids) < perRound {
 			ids = append(ids, id)
 		}

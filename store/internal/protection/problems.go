@@ -57,7 +57,7 @@ func (v *View) Problems(now time.Time) (all []Problem) {
 		if one.Rec.Standby && !slices.ContainsFunc(v.t.policiesOf(one), func(p *policyRow) bool {
 			return p.Backup != ""
 		}) &&
-			v.t.jobs.QueueOf(one.id) == nil {
+			v.t.jobs.IsSettled(one.id) {
 			delays = append(delays, "the standby follows no target: give it a policy that has --backup")
 		}
 		add(split, one.Site.Split)
