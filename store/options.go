@@ -91,7 +91,8 @@ type Options struct {
 	// FullPercent is the usage above which a store disk is nearly full. Such a disk raises an
 	// alarm, and copies move to other disks. 1 to 100; [DefaultFullPercent] if zero.
 	FullPercent int
-	// CompressVolumes has new volumes compressed, unless they are encrypted or their request says otherwise.
+	// CompressVolumes has new volumes compressed, unless they are encrypted, their request says otherwise, or a server
+	// or an agent is too old.
 	CompressVolumes bool
 	// VolumeCopies is how many copies new volumes have on store disks: 2 or 3; 2 if zero.
 	VolumeCopies int

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
@@ -65,9 +66,23 @@ func (s *Store) addFirstCompression(ctx context.Context, tx *txn.Txn, v *volumeC
 	case rec.Keys != nil:
 		rec.Compress = nil
 	case rec.Compress == nil && v.adopt == nil && s.opts.CompressVolumes:
-		rec.Compress = new(true)
+		return s.compressByDefault(ctx, tx, rec)
 	}
 	return s.admitCompression(ctx, tx, &v.rec, 0)
+}
+
+// compressByDefault leaves the option unset while older programs rule it out. The request has not asked for it, and one
+// older agent, even one that is down, would stop all creations and restores.
+func (s *Store) compressByDefault(ctx context.Context, tx *txn.Txn, rec *schema.VolumeRecord) error {
+	next := *rec
+	next.Compress = new(true)
+	err := s.admitCompression(ctx, tx, &next, 0)
+	if errors.Is(err, ErrOlderServers) && !rec.Compressed {
+		s.log.Warn("a new volume is not compressed, despite --compress-volumes", "volume", rec.Name, "error", err)
+		return nil
+	}
+	*rec = next
+	return err
 }
 
 // admitCompression checks the option in a volume's next record, and marks that record. format is the last that the

@@ -287,3 +287,15 @@ func TestCompactionDelaysNoDefaultPolicy(t *testing.T) {
 	check(t, equal("policies without a job", n.policiesOf(control), "usual"),
 		equal("policies beside a compaction", n.policiesOf(busy), "usual"))
 }
+
+func TestClusterCreatesVolumesBeforeItCanCompress(t *testing.T) {
+	t.Parallel()
+	s := newFillingDisks(t, Options{CompressVolumes: true}, 100, 100).s // its agents are older
+	v, err := s.CreateVolume(t.Context(), onDisks(t, s))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if version := recordedCluster(t, s).V; v.Compress != nil || version >= schema.Release12Version {
+		t.Errorf("the volume has the option %v, and the cluster's record has the version %d", v.Compress, version)
+	}
+}
