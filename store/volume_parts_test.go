@@ -226,6 +226,13 @@ func TestJobGetsNoPartBeyondTheFillLimit(t *testing.T) {
 	if place() == nil {
 		t.Error("a flatten has got a part")
 	}
+	tables.jobs.Queues[id].Jobs[0].Kind = "compact"
+	for _, on := range []bool{true, false} {
+		tables.Volumes[id].Rec.Compress = &on
+		if err := place(); (err == nil) != on { // only compression frees more than it takes
+			t.Errorf("for a compaction with compress=%v: %v", on, err)
+		}
+	}
 	delete(tables.jobs.Queues, id)
 	if err := place(); err != nil {
 		t.Errorf("for a repair, which stores the writes of a guest: %v", err)

@@ -77,15 +77,17 @@ func (t *Table) PlacePart(
 	return nil, fmt.Errorf("fewer than %d failure domains have a disk with room", set.Wanted())
 }
 
-// isFilledByJob reports whether an import, or the job of a flatten or a move, writes a volume that no gateway serves.
+// isFilledByJob reports whether an import, or the job of a flatten, a move or an expansion, writes a volume that no
+// gateway serves.
 func (t *Table) isFilledByJob(volumeID string) bool {
 	if l := t.VolumeLog(volumeID); l == nil || l.Writer == nil || view.IsGateway(l.Writer.Rec) {
 		return false
 	}
-	q := t.neighbors.QueueOf(volumeID)
-	return t.Volumes[volumeID].UnfinishedImport() != nil ||
+	v, q := t.Volumes[volumeID], t.neighbors.QueueOf(volumeID)
+	expands := v.Rec.Compress != nil && !*v.Rec.Compress
+	return v.UnfinishedImport() != nil ||
 		q != nil && slices.ContainsFunc(q.Jobs, func(j schema.QueuedJobRecord) bool {
-			return j.Kind == view.KindFlatten || j.Kind == "move"
+			return j.Kind == view.KindFlatten || j.Kind == "move" || (j.Kind == view.KindCompact && expands)
 		})
 }
 

@@ -20,7 +20,7 @@ import (
 // user has asked for that job, so it must be in no user's way: it *yields* to each job that it would keep out.
 
 // KindCompact is the kind of the job that compresses or expands a volume's data.
-const KindCompact = "compact"
+const KindCompact = view.KindCompact
 
 const (
 	compactEvery = 5 * time.Second

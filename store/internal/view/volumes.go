@@ -100,6 +100,8 @@ func VolumeOfLogName(name string) string {
 const (
 	// KindFlatten is the kind of the job that flattens a clone.
 	KindFlatten = "flatten"
+	// KindCompact is the kind of the job that compresses or expands a volume's data.
+	KindCompact = "compact"
 	// FlattenName is the writer's name of a command or an agent that flattens an idle volume.
 	FlattenName = "volume flatten"
 )
