@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/description"
@@ -49,7 +50,7 @@ type Volume struct {
 	version    uint32
 	holds      []hold
 	keys       *openapi.WrappedKeys // nil unless it is encrypted
-	compressed bool                 // releases before 0.12.0 can't read its checkpoint
+	compressed bool                 // releases before 0.12.0 can't read its checkpoints
 	shares     string               // the ID of a volume whose objects it needs, or ""
 }
 
@@ -131,13 +132,29 @@ func (h *holding) survey(ctx context.Context) *Volume {
 	case err != nil:
 		v.Err = err
 	case top != nil:
-		v.compressed = top.HasForms()
+		v.compressed = top.HasForms() || h.hasCompressedSnapshot(ctx, v, top)
 		h.compare(v, top)
 		h.follow(v, top.LastSegment)
 	default:
 		v.Err = h.measure(ctx, v, h.follow(v, 0))
 	}
 	return v
+}
+
+// hasCompressedSnapshot reports whether the checkpoint of a snapshot needs release 0.12.0. Such a checkpoint outlasts
+// the expansion of the data. It reads nothing for a volume that has never had the option.
+func (h *holding) hasCompressedSnapshot(ctx context.Context, v *Volume, top *format.Checkpoint) bool {
+	if v.about.Specification().Compress == nil {
+		return false
+	}
+	reader := lookup.Reader{Volume: h.id, Object: h.checkpoint, Lost: lookup.Damaged}
+	return slices.ContainsFunc(top.Snapshots, func(s format.Snapshot) bool {
+		if s.MapOnly && !s.KeepsFull {
+			return false // a map has no table
+		}
+		kept, _, err := reader.Read(ctx, s.Full())
+		return err == nil && kept.HasForms()
+	})
 }
 
 // newest returns the newest full checkpoint that is intact, or nil if the volume has none at all.
