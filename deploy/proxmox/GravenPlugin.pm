@@ -945,6 +945,15 @@ sub rename_volume {
     return "$storeid:" . volname($disk->{base}, $new->{name});
 }
 
+# compress_template runs before the first linked clone, after which the data stays as it is. The template works without it.
+sub compress_template {
+    my ($volume) = @_;
+    my ($record, $problem) = try_graven($volume, ['volume', 'show', $volume]);
+    (undef, $problem) = try_graven($volume, ['volume', 'compact', $volume], timeout => 0) if $record && $record->{spec}{compress};
+    warn "volume $volume may not be compressed; run `graven volume compact $volume` before you clone it: $problem->{text}" if $problem;
+    return;
+}
+
 sub create_base {
     my ($class, $storeid, $scfg, $volname) = @_;
     my $disk = disk($scfg, $volname);
@@ -956,6 +965,7 @@ sub create_base {
             take_snapshot($disk, TEMPLATE_SNAPSHOT);
             return rename_to($disk, $template);
         });
+        compress_template($template->{volume});
     });
     return volname($disk->{base}, $template->{name});
 }

@@ -179,3 +179,21 @@ func TestProxmoxOptions(t *testing.T) {
 		}
 	}
 }
+
+// Data that a linked clone shares stays as it is, so a template must be compressed before its first clone.
+func TestProxmoxCompressesATemplate(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n := p.node("a", 15)
+	p.vms[100], p.vms[101] = "a", "a"
+	p.storages["gv"]["graven_options"] = "compress=on"
+	const disk = "gv:vm-100-disk-0"
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-0", 8192)
+	n.activate(disk)
+	n.io(n.path(disk, nil), "write -P 1 0 4M")
+	n.call("vdisk_create_base", disk)
+	n.ranUnlocked("compact")
+	n.call("vdisk_clone", "gv:base-100-disk-0", 101)
+	if left := p.Volume("base-100-disk-0").Report.Compression; left.HeldBytes > 0 || left.SavedBytes == 0 {
+		t.Errorf("the template has %+v", left)
+	}
+}
