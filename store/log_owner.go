@@ -29,7 +29,7 @@ func (s *Store) SetLogOwner(ctx context.Context, idOrName string, to Ownership, 
 	if err != nil {
 		return err
 	}
-	return s.db.Run(ctx, "change the owner of log "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
+	return s.runDisplacing(ctx, "change the owner of log "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		l, err := s.records.ReadLog(ctx, id)
 		if err != nil {
 			return err

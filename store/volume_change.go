@@ -16,7 +16,7 @@ import (
 func (s *Store) ChangeVolume(
 	ctx context.Context, idOrName string, ifMatch int64, change func(context.Context, *Volume) error,
 ) error {
-	return s.db.Run(ctx, "change volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
+	return s.runDisplacing(ctx, "change volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.records.ReadOwnVolume(ctx, idOrName)
 		if err != nil {
 			return err

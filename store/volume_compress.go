@@ -115,3 +115,8 @@ func (s *Store) noteCompressed(ctx context.Context, tx *txn.Txn, v *records.Volu
 	tx.If(v.Entry.Unchanged())
 	tx.Put(v.Entry.Key, rec)
 }
+
+// runDisplacing runs a transaction that the cluster's compaction of a volume could refuse.
+func (s *Store) runDisplacing(ctx context.Context, what string, attempt txn.Attempt) error {
+	return s.jobs.Displacing(ctx, func() error { return s.db.Run(ctx, what, attempt) })
+}

@@ -28,7 +28,7 @@ func (s *Store) DeleteVolume(ctx context.Context, idOrName string, ifMatch int64
 		return err
 	}
 	id := v.ID // only once: another volume may take the name before a retry
-	return s.db.Run(ctx, "delete volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
+	return s.runDisplacing(ctx, "delete volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.records.ReadVolume(ctx, id)
 		if err != nil {
 			return err

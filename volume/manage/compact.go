@@ -25,7 +25,7 @@ func (j *job) compact(ctx context.Context) (r *openapi.JobResult, err error) {
 	default:
 		ctx, stopWatch := untilDeleted(ctx, c, j.volume.VolumeID)
 		defer stopWatch()
-		o := gateway.Options{Mode: gateway.Background, Writer: "volume compact"}
+		o := gateway.Options{Mode: gateway.Background, Writer: gateway.CompactWriter}
 		err = c.Use(ctx, j.volume.VolumeID, o, func(g *gateway.Gateway) (err error) {
 			if err = g.Snapshots.Settle(ctx); err == nil { // former clones may still hold data
 				stop := g.RunTasks(ctx)

@@ -2,12 +2,15 @@ package manage_test
 
 import (
 	"bytes"
+	"context"
 	"strings"
 	"testing"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/volumes/jobclient"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -187,6 +190,61 @@ func TestAdoptedSnapshotRefusesOlderGateways(t *testing.T) {
 		_, err := apicall.Checked(c.api.OpenLogWithResponse(t.Context(), d.record().Log.LogID, nil, older))
 		if isRefused := err != nil && strings.Contains(err.Error(), "compressed data"); isRefused != on {
 			t.Errorf("an older gateway, if the volume had compress=%v: %v", on, err)
+		}
+	}
+}
+
+// slowly returns a manager that converts 1 MiB a second in the background, and 16 MiB in one step of a compaction.
+func (c *restorable) slowly() *manage.Manager {
+	client := get(c.Connect(""))(c.t)
+	c.t.Cleanup(client.Close)
+	o := manage.Options{API: client.API(), Daemons: client.Daemons, Hostname: "h1", CollectRate: 1 << 20}
+	return get(manage.New(o))(c.t)
+}
+
+// compactedByCluster returns a volume that a slow job, like the cluster's job, has open.
+func (c *restorable) compactedByCluster() *disk {
+	c.t.Helper()
+	d, slow := c.imported(halfRandom(1, 32<<20), nil), c.slowly()
+	get(d.Set(c.t.Context(), d.name, manage.SetOptions{Owner: &openapi.SetLogOwnerRequest{Owner: "ann"}}))(c.t)
+	d.setCompress(true)
+	r := openapi.JobRequest{Kind: openapi.JobCompact, Volume: d.name, Unhurried: true}
+	job := get(apiclient.NewJobs(c.api).Start(c.t.Context(), r, ""))(c.t)
+	c.t.Cleanup(wait.Background(c.t.Context(), func(ctx context.Context) {
+		_, _ = slow.RunJob(ctx, job.JobID) // the test ends it
+	}))
+	await.Until(c.t, "the job compresses", func() bool { return d.record().Report.Compression.Enabled })
+	return d
+}
+
+func TestCompactionOfTheClusterIsInNobodysWay(t *testing.T) {
+	long(t)
+	c := newRestorable(t, t.TempDir())
+	for name, change := range map[string]func(context.Context, *disk) error{
+		"move": func(ctx context.Context, d *disk) error { return errorOf(d.Move(ctx, d.name, t.TempDir())) },
+		"move without a job": func(ctx context.Context, d *disk) error {
+			return errorOf(managerAt(t, c.URL, "h1").Move(ctx, d.name, t.TempDir()))
+		},
+		"deletion": func(ctx context.Context, d *disk) error {
+			return errorOf(apicall.Checked(c.api.DeleteVolumeWithResponse(ctx, d.name, nil)))
+		},
+		"owner of the log": func(ctx context.Context, d *disk) error {
+			to := openapi.SetLogOwnerRequest{Owner: "bob"}
+			return errorOf(apicall.Checked(c.api.SetLogOwnerWithResponse(ctx, d.record().Log.LogID, nil, to)))
+		},
+		"owner of the volume": func(ctx context.Context, d *disk) error {
+			api, to := apiclient.ManageOps(c.api), openapi.UpdateVolumeRequest{Owner: "bob"}
+			return errorOf(apicall.Checked(api.UpdateVolumeWithResponse(ctx, d.name, nil, to)))
+		},
+	} {
+		d := c.compactedByCluster()
+		err := change(t.Context(), d)
+		if apicall.IsHeldByAgent(err) && len(get(jobclient.Unfinished(t.Context(), c.api, d.name))(t)) == 0 {
+			d.awaitClose() // on a busy machine, the job's owner needs longer than the server waits
+			err = change(t.Context(), d)
+		}
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

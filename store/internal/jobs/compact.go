@@ -17,7 +17,7 @@ import (
 )
 
 // A gateway compresses its volume by itself. An idle volume needs a job, which lends an agent the rights to open it. No
-// user has asked for that job, so it must be in no user's way: it *yields* to each job that it would keep out.
+// user has asked for that job, so it must be in no user's way: it *yields* to all that it would keep out.
 
 // KindCompact is the kind of the job that compresses or expands a volume's data.
 const KindCompact = view.KindCompact
@@ -32,6 +32,8 @@ const (
 	agentsPerCompaction = 3
 	// The pause between two jobs for a volume that still needs one doubles from the first value to the second.
 	firstCompactPause, maxCompactPause = time.Minute, 6 * time.Hour
+	// closePatience is how long a request waits for the owner of a displaced job to close the volume.
+	closePatience, closePoll = 3 * time.Second, 50 * time.Millisecond
 )
 
 func admitCompact(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
@@ -65,6 +67,48 @@ func (s *Service) displaces(ctx context.Context, refusal error) (ended bool) {
 		return s.endJob(ctx, tx, j, endCancelled())
 	})
 	return ended && err == nil
+}
+
+// Displacing makes a request that is no job. If a job that yields is in its way, Displacing cancels that job, and
+// repeats the request. In a batch, that is left to the batch's caller.
+func (s *Service) Displacing(ctx context.Context, request func() error) error {
+	err := request()
+	if err == nil || s.DB.InBatch(ctx) || (!s.displaces(ctx, err) && !s.displacesWriter(ctx, err)) {
+		return err
+	}
+	return request()
+}
+
+// displacesWriter is displaces for a request that needs the log closed. It waits a moment for the job's owner.
+func (s *Service) displacesWriter(ctx context.Context, refusal error) bool {
+	e, ok := errors.AsType[*refuse.InUseError](refusal)
+	if !ok || !e.Writer.Recovering || !s.displaces(ctx, &JobError{JobID: s.view.compactionOf(e.LogID)}) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, closePatience)
+	defer cancel()
+	for wait.Sleep(ctx, closePoll) == nil {
+		if l, err := s.ReadLog(ctx, e.LogID); err != nil || l.WriterRec == nil {
+			break
+		}
+	}
+	return true
+}
+
+// compactionOf returns the ID of the job that compacts a log's volume, or "".
+func (v *View) compactionOf(logID string) string {
+	v.RLock()
+	defer v.RUnlock()
+	l := v.t.Logs[logID]
+	if l == nil {
+		return ""
+	}
+	for _, j := range cmp.Or(v.t.Queues[view.VolumeOfLogName(l.Rec.Name)], &schema.JobQueueRecord{}).Jobs {
+		if j.Kind == KindCompact {
+			return j.JobID
+		}
+	}
+	return ""
 }
 
 // Compactor creates the jobs that compress or expand idle volumes. It remembers only what saves work.

@@ -23,6 +23,9 @@ func (tx *Txn) Batch(ctx context.Context) context.Context {
 	return context.WithValue(ctx, batchKey{}, tx)
 }
 
+// InBatch reports whether a context's transactions become part of a batch.
+func (db *DB) InBatch(ctx context.Context) bool { return db.batchIn(ctx) != nil }
+
 // batchIn returns the batch that a call belongs to, or nil. The answer to a rollback has another DB, and stays apart.
 func (db *DB) batchIn(ctx context.Context) *Txn {
 	if batch, _ := ctx.Value(batchKey{}).(*Txn); batch != nil && batch.db == db {

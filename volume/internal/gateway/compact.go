@@ -13,6 +13,9 @@ import (
 	"github.com/gravenio/graven/volume/internal/feedback"
 )
 
+// CompactWriter is the writer's name of a job that compacts an idle volume.
+const CompactWriter = "volume compact"
+
 // compressOption passes changes of the option compress to the volume that a server has open. It remembers the last
 // change, which may arrive after an open has read the volume's record.
 type compressOption struct {

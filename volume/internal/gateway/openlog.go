@@ -80,6 +80,8 @@ func (g *Gateway) openRequest() (writer string, r replog.OpenRequest) {
 		r.Recovering = true // any gateway takes the log over
 		if g.o.endRepair != nil {
 			r.Role = apicall.RoleRepair
+		} else if w := g.Record.Log.Writer; w != nil && w.Recovering && w.Name == CompactWriter {
+			r.TakeoverFrom = w.WriterID // its job was displaced, or continues later
 		}
 		return g.o.Writer, r
 	default:
