@@ -111,6 +111,8 @@ type CompactOptions struct {
 	// Unhurried has it take turns with other work on the store's disks, as a collection does. It then ends early
 	// where the conversion in the background would pause.
 	Unhurried bool
+	// Enough, unless 0, ends it with the checkpoint that has converted so many bytes in all.
+	Enough uint64
 }
 
 // Compact gives all data the form that [Options.Compress] asks for, without waiting for it to cool, and collects
@@ -147,7 +149,8 @@ func (v *Volume) Compact(ctx context.Context, o CompactOptions) (CompressionStat
 			if v.state.closed || v.state.layout.Merging() || !hasHeadRoom(v.log) {
 				return v.state.closed
 			}
-			if o.Unhurried && (degraded || (tight && !left.On)) {
+			isEnough := o.Enough > 0 && total >= left.Waiting+o.Enough
+			if isEnough || (o.Unhurried && (degraded || (tight && !left.On))) {
 				return true
 			}
 			if left.Waiting > 0 || (first && left.Stuck > 0) || v.state.layout.HasGarbage(upto) {

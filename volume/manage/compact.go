@@ -54,7 +54,7 @@ func compact(ctx context.Context, c *gateway.Cluster, g *gateway.Gateway, unhurr
 	for again := true; err == nil && again; { // whoever changes it meanwhile, and compacts, waits for this job
 		wanted := v.Spec.Compress
 		g.Volume.SetCompress(wanted)
-		if converted, left, err = g.Compact(ctx, unhurried, c.Feedback); err == nil {
+		if converted, left, err = g.Compact(ctx, volume.CompactOptions{Unhurried: unhurried}, c.Feedback); err == nil {
 			v, err = findCurrent(ctx, c, g.Record.VolumeID)
 		}
 		again = !reflect.DeepEqual(wanted, v.Spec.Compress)
@@ -92,7 +92,12 @@ func (i *importer) compressImported(ctx context.Context, g *gateway.Gateway) {
 	if !g.Volume.Stats().Compression.On || ctx.Value(urgentKey{}) != nil {
 		return
 	}
-	_, left, err := g.Compact(ctx, false, i.Feedback)
+	var o volume.CompactOptions
+	if i.image.Header().From != "" && i.from == 0 {
+		// A volume that has just got the option may need hours, for which a standby would not follow its primary.
+		o.Enough = 2*i.copied.Load() + BlockSize
+	}
+	_, left, err := g.Compact(ctx, o, i.Feedback)
 	if err == nil && left.StuckBytes > 0 {
 		err = fmt.Errorf("%s could not be read or stored again", words.Size(left.StuckBytes))
 	}

@@ -248,3 +248,26 @@ func TestCompactionOfTheClusterIsInNobodysWay(t *testing.T) {
 		}
 	}
 }
+
+// A standby imports each backup under a lock, and must not fall behind because it has just got the option.
+func TestIncrementCompressesOnlyAPartOfTheBacklog(t *testing.T) {
+	long(t)
+	c, data := newRestorable(t, t.TempDir()), halfRandom(1, 32<<20)
+	primary, copied := c.imported(data, nil), c.imported(make([]byte, len(data)), nil)
+	copied.Manager = c.slowly()
+	follow := func(from, to string) openapi.Compression {
+		primary.fill(to[0], 0, manage.BlockSize)
+		primary.snapshot(to)
+		get(copied.load(file(t, primary.export(to, manage.ExportOptions{From: from})), manage.ImportOptions{}))(t)
+		return copied.record().Report.Compression
+	}
+	follow("", "a")
+	copied.setCompress(true)
+	if left := follow("a", "b"); left.SavedBytes == 0 || left.WaitingBytes == 0 {
+		t.Errorf("after the first increment: %+v", left)
+	}
+	follow("b", "c")
+	if left := follow("c", "d"); left.WaitingBytes > 0 {
+		t.Errorf("after the third increment: %+v", left)
+	}
+}

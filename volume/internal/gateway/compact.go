@@ -43,9 +43,9 @@ func (c *compressOption) passTo(v *volume.Volume) {
 }
 
 // Compact compresses or expands the volume's data with feedback, and collects its garbage. It returns how many bytes it
-// has converted, and what is left.
+// has converted, and what is left. It sets the functions in o.
 func (g *Gateway) Compact(
-	ctx context.Context, unhurried bool, say *feedback.Sink,
+	ctx context.Context, o volume.CompactOptions, say *feedback.Sink,
 ) (converted int64, _ openapi.Compression, _ error) {
 	verb := "compacting "
 	if g.Volume.Stats().Compression.On {
@@ -59,12 +59,11 @@ func (g *Gateway) Compact(
 		}
 		return p
 	})()
-	left, err := g.Volume.Compact(ctx, volume.CompactOptions{
-		Record: g.Reporter.Record, Unhurried: unhurried,
-		Progress: func(n, of int64) {
-			total.Store(of)
-			done.Store(n)
-		},
-	})
+	o.Record = g.Reporter.Record
+	o.Progress = func(n, of int64) {
+		total.Store(of)
+		done.Store(n)
+	}
+	left, err := g.Volume.Compact(ctx, o)
 	return done.Load(), control.CompressionOf(left), err
 }
