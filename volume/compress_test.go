@@ -596,3 +596,32 @@ func TestBackgroundKeepsTheCollectRate(t *testing.T) {
 		wantShare(t, "at the end", store, size, 0, 0.1)
 	})
 }
+
+// What a later checkpoint drops is freed only when that checkpoint is registered, too.
+func TestCompactRegistersTheCheckpointsOfOthers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d, store := newSpace(t, 16<<20, func(o *Options) {
+			o.Compress, o.SegmentBlocks, o.Reports = new(true), squeezedRuns, true
+		})
+		v := d.open()
+		defer kill(v)
+		d.put(v, prose(1, squeezed), 0)
+		overwrite := sync.OnceFunc(func() {
+			d.put(v, prose(2, squeezed), 0)
+			time.Sleep(time.Minute) // a checkpoint collects the former data
+		})
+		record := func(context.Context) error {
+			v.Reported(v.Stats().Checkpoint)
+			overwrite()
+			return nil
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		_, err := v.Compact(ctx, CompactOptions{Record: record, Progress: func(int64, int64) {}})
+		d.must(err)
+		if s := v.Stats(); s.Freeing > 0 {
+			t.Errorf("%d of %d bytes are not freed", s.Freeing, store.size())
+		}
+	})
+}

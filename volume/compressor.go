@@ -20,6 +20,8 @@ const (
 	// the budget of each of its checkpoints: until that is registered, the store holds the objects in both forms.
 	compactSpeedup, compactTime = 16, time.Second
 	maxCollectRate              = 64 << 20 // that counts for this
+
+	recordEvery = 200 * time.Millisecond // see awaitFreed
 )
 
 // CompressionStats says how much of a volume is compressed, in bytes. They concern the volume's snapshots, too.
@@ -131,10 +133,7 @@ func (v *Volume) Compact(ctx context.Context, o CompactOptions) (CompressionStat
 	limiter := newPace(max(v.opts.CollectRate, compactSpeedup*min(v.opts.CollectRate, maxCollectRate)))
 	upto, total := v.state.lastSegment(), uint64(0)
 	for first := true; ; first = false {
-		if err := o.Record(ctx); err != nil {
-			return CompressionStats{}, err
-		}
-		if err := v.deleter.awaitIdle(ctx); err != nil { // the store need not hold more than one step in both forms
+		if err := v.awaitFreed(ctx, o.Record); err != nil { // the store need not hold more than one step in both forms
 			return CompressionStats{}, err
 		}
 		tight, degraded := v.checkpoints.noteFill(), v.checkpoints.gc.isDegraded()
@@ -180,6 +179,23 @@ func (v *Volume) Compact(ctx context.Context, o CompactOptions) (CompressionStat
 		}
 		if m.refusal != nil && m.converted == 0 && !m.HasFreed() {
 			return left, fmt.Errorf("%w: no space for the converted objects: %w", ErrFull, m.refusal)
+		}
+	}
+}
+
+// awaitFreed returns when the objects that checkpoints have dropped are deleted. It keeps registering the newest
+// checkpoint, because snapshots and the guest's writes cause further checkpoints meanwhile.
+func (v *Volume) awaitFreed(ctx context.Context, record func(context.Context) error) error {
+	for {
+		if err := record(ctx); err != nil {
+			return err
+		}
+		moment, cancel := context.WithTimeout(ctx, recordEvery)
+		err := v.deleter.awaitIdle(moment)
+		again := err != nil && moment.Err() != nil && ctx.Err() == nil
+		cancel()
+		if !again {
+			return err
 		}
 	}
 }
