@@ -202,7 +202,7 @@ func TestIdleVolumeIsNotExpandedOnATightDisk(t *testing.T) {
 	f.wantJobs("at 50%", v, 1)
 }
 
-func TestIdleVolumeIsNotConvertedWhileACopyIsAway(t *testing.T) {
+func TestIdleVolumeIsNotConvertedWhileACopyIsUnavailable(t *testing.T) {
 	t.Parallel()
 	f := newIdleVolumes(t)
 	v := f.closed(0)

@@ -527,29 +527,29 @@ func TestBackgroundExpandsNothingInATightStore(t *testing.T) {
 	})
 }
 
-// A copy that is away would miss the new objects, and so would no longer be complete.
-func TestBackgroundConvertsNothingWhileACopyIsAway(t *testing.T) {
+// An unavailable copy would miss the new objects, and so would no longer be complete.
+func TestBackgroundConvertsNothingWhileACopyIsUnavailable(t *testing.T) {
 	t.Parallel()
 	inBackground(t, func(t *testing.T, convert func(*disk, *Volume)) {
-		var away atomic.Bool
+		var unavailable atomic.Bool
 		d, store := newSpace(t, 16<<20, func(o *Options) {
-			o.Compress, o.SegmentBlocks, o.Degraded = new(true), squeezedRuns, away.Load
+			o.Compress, o.SegmentBlocks, o.Degraded = new(true), squeezedRuns, unavailable.Load
 		})
 		v := d.open()
 		defer kill(v)
 		d.put(v, prose(1, squeezed), 0)
-		away.Store(true)
+		unavailable.Store(true)
 		before := v.Stats().Checkpoint
 		convert(d, v)
 		if now := v.Stats().Checkpoint; now != before {
 			t.Errorf("checkpoint %s has followed %q", now, before)
 		}
-		wantShare(t, "away", store, squeezed, 1, 1.05)
-		away.Store(false)
+		wantShare(t, "unavailable", store, squeezed, 1, 1.05)
+		unavailable.Store(false)
 		convert(d, v)
 		wantShare(t, "back", store, squeezed, 0.3, 0.42)
 
-		away.Store(true)
+		unavailable.Store(true)
 		v.SetCompress(new(false))
 		d.compact(v)
 		wantShare(t, "at a user's request", store, squeezed, 1, 1.05)

@@ -55,7 +55,7 @@ func (gc *collector) convert(ctx context.Context, m *merger) error {
 	return nil
 }
 
-// isDegraded reports whether a conversion would cost redundancy: a copy that is away has all the old objects, and would
+// isDegraded reports whether a conversion would cost redundancy: an unavailable copy has all the old objects, and would
 // miss the new objects.
 func (gc *collector) isDegraded() bool { return gc.degraded != nil && gc.degraded() }
 

@@ -119,8 +119,8 @@ type Options struct {
 	// Tight reports whether the store is so full that garbage is collected as far as possible, at the cost of more
 	// writes. It is called every few seconds from any goroutine, and must not block. nil means never.
 	Tight func() bool
-	// Degraded reports whether a copy of the store is away or incomplete. Nothing is compressed or expanded in the
-	// background meanwhile. It is called like Tight, and nil means never.
+	// Degraded reports whether a copy of the store is unavailable or incomplete. Nothing is compressed or expanded in
+	// the background meanwhile. It is called like Tight, and nil means never.
 	Degraded func() bool
 
 	// SegmentBlocks is the maximum number of blocks in a segment; format.MaxBlocks if zero.

@@ -237,7 +237,7 @@ func (m *Merge) Converted(g *Group, number uint64, pages int) {
 	m.ReplaceCompressed(g, number, pages)
 }
 
-// Refuse leaves a group as it is for good: compressing it would save too little.
+// Refuse leaves a group as it is permanently: compressing it would save too little.
 func (m *Merge) Refuse(g *Group) {
 	for i := range g.n {
 		m.Top.Objects[g.at+i].Examined = true

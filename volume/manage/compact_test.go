@@ -15,7 +15,7 @@ import (
 	"github.com/gravenio/graven/volume/manage"
 )
 
-// These tests have clusters of their own, because the first compressed volume stops older servers for good.
+// These tests have clusters of their own, because the first compressed volume stops older servers permanently.
 
 // halfRandom returns data that compresses to half.
 func halfRandom(seed byte, size int) []byte {

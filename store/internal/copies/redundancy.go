@@ -94,8 +94,8 @@ func (t *Table) IndependentCopies(volumeID string) (least *int) {
 	return least
 }
 
-// AwaitsCopy reports whether a part of a volume has too few readable copies, and another copy that is away or being
-// filled.
+// AwaitsCopy reports whether a part of a volume has too few readable copies, and another copy that is unavailable or
+// being filled.
 func (t *Table) AwaitsCopy(volumeID string) bool {
 	return slices.ContainsFunc(t.SetsOf(volumeID), func(set *schema.CopySetRecord) bool {
 		return t.account(set).Readable.Len() < min(set.Wanted(), len(set.Copies))

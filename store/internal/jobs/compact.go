@@ -175,7 +175,8 @@ func (c *Compactor) plan(now time.Time) (due []string) {
 	return due[:max(0, min(len(due), room))]
 }
 
-// isAgentsCompaction reports whether a job compacts in an agent, or is about to. Any other job may wait for ever.
+// isAgentsCompaction reports whether a job compacts in an agent, or is about to. Any other job may be stuck
+// permanently.
 func (t *Table) isAgentsCompaction(j schema.QueuedJobRecord) bool {
 	if j.Kind != KindCompact {
 		return false

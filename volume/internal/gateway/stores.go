@@ -109,7 +109,7 @@ func (g *Gateway) isTight() bool {
 	return own != nil && own.IsTight()
 }
 
-// isDegraded reports whether one of the volume's copies on the store disks is away or being filled.
+// isDegraded reports whether one of the volume's copies on the store disks is unavailable or being filled.
 func (g *Gateway) isDegraded() bool {
 	own := g.own()
 	return own != nil && own.IsDegraded()

@@ -31,7 +31,8 @@ type Load struct {
 	Healthy bool // two copies are available, and no copy is unavailable
 	Local   bool // a copy is on this host
 	Tight   bool // the disk of an available copy is; see headroom.IsTight
-	// Degraded says that too few copies are complete and available, and that another copy is away or being filled.
+	// Degraded says that too few copies are complete and available, and that another copy is unavailable or being
+	// filled.
 	Degraded bool
 	// Free and Size are those of Fullest, the disk with the least room.
 	Fullest    format.ID
