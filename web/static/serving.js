@@ -103,7 +103,7 @@ export const servingForms = {
       ],
       fields: {
         iops: limit("iops", "IOPS, such as 2000 or 2k", now.iops && `${now.iops}`),
-        bandwidth: limit("bandwidth", "Bandwidth in a second, such as 100MiB", exactSize(now.bytes_per_second)),
+        bandwidth: limit("bandwidth", "Bytes (not bits) in a second, such as 100MiB", exactSize(now.bytes_per_second)),
         burst: limit("burst", "Burst, such as 10s", now.burst_seconds && `${now.burst_seconds}s`, "100ms"),
         lock: choice("lock", "Who may change them",
           [["", "As before"], ["yes", "Only admins"], ["no", "Owners and admins"]]),
