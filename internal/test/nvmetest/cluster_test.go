@@ -69,7 +69,7 @@ func (s *site) awaitAgents() {
 
 func newSite(t *testing.T) *site {
 	s := &site{Linux: nvmehost.NewLinux(t, 3, ""), t: t}
-	dir, err := os.MkdirTemp("/disk", "")
+	dir, err := os.MkdirTemp("", "") // in memory, since the emulated disk is slow
 	s.must(err)
 	s.Fleet = fleet.New(dir)
 	t.Cleanup(func() {
@@ -83,7 +83,7 @@ func newSite(t *testing.T) *site {
 	})
 	s.must(s.AddEtcd(1))
 	s.must(s.StartEtcd(t.Context()))
-	server, err := s.AddServer("--ttl", "15s") // the CPUs are slow
+	server, err := s.AddServer("--ttl", "30s") // the CPUs are slow
 	s.must(err)
 	s.must(server.Start())
 	s.must(server.Ready(t.Context()))

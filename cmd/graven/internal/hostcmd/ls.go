@@ -96,7 +96,7 @@ func (a app) newSet() *cobra.Command {
 	var names []string
 	cmd := &cobra.Command{
 		Use:   "set",
-		Short: "Show or change the settings for members, certificates, backups and NVMe",
+		Short: "Show or change the settings of the cluster",
 		Long: `Change the settings whose flags are given, and show all of them. The hosts
 follow within seconds.`,
 		Example: `  graven cluster set --members 5
