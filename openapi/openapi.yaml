@@ -7588,6 +7588,7 @@ components:
         (`stored_bytes` + `saved_bytes`) / `stored_bytes`.
       properties: &compression
         enabled: {type: boolean, description: The gateway compresses cold data.}
+        examined: {type: boolean, description: 'Some data is compressed, or was found not to compress. Programs before 0.12.0 can''t open the volume.'}
         saved_bytes: {type: integer, format: int64, minimum: 0, description: How much more the objects would take without compression.}
         waiting_bytes: {type: integer, format: int64, minimum: 0, description: 'Data that remains to be compressed, or to be expanded.'}
         held_bytes: {type: integer, format: int64, minimum: 0, description: 'Data that stays as it is, because it is not newer than a snapshot with clones.'}

@@ -2072,6 +2072,9 @@ type Compression struct {
 	// Enabled The gateway compresses cold data.
 	Enabled bool `json:"enabled,omitempty,omitzero"`
 
+	// Examined Some data is compressed, or was found not to compress. Programs before 0.12.0 can't open the volume.
+	Examined bool `json:"examined,omitempty,omitzero"`
+
 	// HeldBytes Data that stays as it is, because it is not newer than a snapshot with clones.
 	HeldBytes int64 `json:"held_bytes,omitempty,omitzero"`
 

@@ -79,13 +79,14 @@ func TestCompressedVolumeRefusesOlderPrograms(t *testing.T) {
 
 func TestReportMarksAVolumeThatEtcdTakesForPlain(t *testing.T) {
 	t.Parallel()
-	s := newCompressingDisks(t, Options{}).s
-	v, _ := firstOpen(t, s, asCompressing)
-	w := open(t, s, v.Log.LogID, asGateway, asCompressing)
-	found := VolumeReport{StoredBytes: 1 << 20, Compression: Compression{SavedBytes: 1 << 20}}
-	check(t, s.ReportVolume(t.Context(), v.Name, ref(w), found),
-		answered(s.View().CheckClientLevel(v.Name, schema.StagedLevel), ErrInvalid),
-		equal("version", recordedCluster(t, s).V, schema.Release12Version))
+	for _, found := range []Compression{{SavedBytes: 1 << 20}, {Examined: true}} {
+		s := newCompressingDisks(t, Options{}).s
+		v, _ := firstOpen(t, s, asCompressing)
+		w := open(t, s, v.Log.LogID, asGateway, asCompressing)
+		check(t, s.ReportVolume(t.Context(), v.Name, ref(w), VolumeReport{StoredBytes: 1 << 20, Compression: found}),
+			answered(s.View().CheckClientLevel(v.Name, schema.StagedLevel), ErrInvalid),
+			equal("version", recordedCluster(t, s).V, schema.Release12Version))
+	}
 }
 
 func TestClusterCompressesNewVolumes(t *testing.T) {

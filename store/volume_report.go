@@ -31,7 +31,8 @@ func (s *Store) ReportVolume(ctx context.Context, idOrName string, w WriterRef, 
 		if err != nil {
 			return err
 		}
-		if r.Compression.SavedBytes > 0 && !v.Rec.Compressed { // etcd was restored to a time before the option
+		hasForms := r.Compression.Examined || r.Compression.SavedBytes > 0
+		if hasForms && !v.Rec.Compressed { // etcd was restored to a time before the option
 			s.noteCompressed(ctx, tx, v)
 		}
 		tx.Put(key, schema.VolumeReportRecord{Header: schema.NewHeader(), VolumeReport: whole})

@@ -174,6 +174,9 @@ func TestSampleIsSmall(t *testing.T) {
 		if read := counted.bytes.Load(); read == 0 || read > n/32 {
 			t.Errorf("%d bytes of %d were read", read, n)
 		}
+		if s := v.Stats(); !s.Examined || s.Compression.Saved > 0 {
+			t.Errorf("examined: %v; %+v", s.Examined, s.Compression)
+		}
 	})
 }
 

@@ -50,6 +50,8 @@ type Stats struct {
 	ReadCache ReadCacheStats
 	// Compression says how much is compressed.
 	Compression CompressionStats
+	// Examined says that some data is compressed, or was found not to compress. Either needs release 0.12.0.
+	Examined bool
 }
 
 // Stats returns the current state of the volume.
@@ -64,6 +66,7 @@ func (v *Volume) Stats() Stats {
 	s.PartlyPlain = hasPlain(v.state.layout.Top())
 	head := v.state.layout.Head()
 	s.Compression = compressionOf(v.state.layout, head.LastSegment)
+	s.Examined = v.state.layout.Top().HasForms()
 	if head.Staged {
 		s.Version = format.Version3
 	}

@@ -249,6 +249,7 @@ func (r *Reporter) reportOf(s *volume.Stats) openapi.ReportVolumeRequest {
 	out.FreeingBytes, out.Checkpoint, out.FormatVersion = int64(min(s.Freeing, s.Stored)), s.Checkpoint, int32(s.Version)
 	out.LastSegment, out.GarbageBytes = s.Segment, int64(min(s.Garbage, s.Stored))
 	out.Compression = CompressionOf(s.Compression)
+	out.Compression.Examined = s.Examined
 	if s.Unstored > 0 {
 		out.UnstoredSeconds = seconds(s.UnstoredSince)
 	}

@@ -5500,6 +5500,8 @@ export interface components {
         Compression: {
             /** @description The gateway compresses cold data. */
             enabled?: boolean;
+            /** @description Some data is compressed, or was found not to compress. Programs before 0.12.0 can't open the volume. */
+            examined?: boolean;
             /**
              * Format: int64
              * @description How much more the objects would take without compression.
@@ -5530,6 +5532,8 @@ export interface components {
         ReportedCompression: {
             /** @description The gateway compresses cold data. */
             enabled?: boolean;
+            /** @description Some data is compressed, or was found not to compress. Programs before 0.12.0 can't open the volume. */
+            examined?: boolean;
             /**
              * Format: int64
              * @description How much more the objects would take without compression.

@@ -179,6 +179,7 @@ type VolumeReport struct {
 // Compression says how much of a volume is compressed. The contract explains the members.
 type Compression struct {
 	Enabled      bool  `json:"enabled,omitempty"`
+	Examined     bool  `json:"examined,omitempty"`
 	HeldBytes    int64 `json:"held_bytes,omitempty"`
 	SavedBytes   int64 `json:"saved_bytes,omitempty"`
 	SharedBytes  int64 `json:"shared_bytes,omitempty"`
