@@ -21,17 +21,23 @@ func (d *Destination) judge(answer *http.Response, body []byte) error {
 	switch status / 100 {
 	case 2:
 		if problem := d.problemIn(bytes.TrimSpace(body)); problem != "" {
-			return &failure{error: fmt.Errorf("%w, but %s", err, problem), retryAfter: retryAfter(answer.Header)}
+			err = fmt.Errorf("%w, but %s", err, problem)
+			return &failure{error: err, retryAfter: retryAfter(answer.Header), isSuspect: true}
 		}
 		return nil
 	case 3:
 		return fmt.Errorf("%w: use the URL to which it redirects", err)
 	}
-	return &failure{
-		error: err, retryAfter: retryAfter(answer.Header),
-		isRejected: status == http.StatusBadRequest || status == http.StatusRequestEntityTooLarge ||
-			status == http.StatusUnprocessableEntity,
+	f := &failure{error: err, retryAfter: retryAfter(answer.Header)}
+	switch status {
+	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
+		f.isRejected = true
+	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusServiceUnavailable,
+		http.StatusGatewayTimeout: // these ask for another attempt
+	default: // a firewall answers a text that it dislikes with 403, 406 or 502, and a script fails on it with 500
+		f.isSuspect = true
 	}
+	return f
 }
 
 // problemIn finds the failures that services report with the status of a success.

@@ -320,7 +320,10 @@ func TestOutboxDropsOnlyWhatWasRejectedTwice(t *testing.T) {
 	if b.dropRejected(time.Now()) {
 		t.Error("one rejection has lost a message")
 	}
-	if b.Rejections++; !b.dropRejected(time.Now()) || len(b.Waiting) != 1 || b.Error != "" {
+	if b.Rejections, b.Suspicions = 2, 10; b.dropRejected(time.Now()) {
+		t.Error("an outage has lost a message")
+	}
+	if b.Suspicions = 0; !b.dropRejected(time.Now()) || len(b.Waiting) != 1 || b.Error != "" {
 		t.Errorf("the outbox has %+v", b.delivery)
 	}
 }

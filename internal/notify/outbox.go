@@ -15,7 +15,7 @@ import (
 // A rejection does not say who is to blame, so the outbox tries each in turn. It may be one mailbox, so the mail goes
 // to each mailbox alone. It may be this server, or chance, so another server tries next. It may be the message, which
 // is dropped when the destination takes a later one in its place. A destination with wrong settings rejects all of
-// these attempts, and its messages wait.
+// these attempts, and its messages wait. An answer such as 403 or 500 counts as a rejection only if it persists.
 
 const (
 	// maxWaiting is how many messages wait for a destination that fails. Then the oldest are dropped.
@@ -25,6 +25,8 @@ const (
 	// deadMailboxPauses makes the pause longer for a mailbox that does not exist, and between two searches for such a
 	// mailbox: relays ban a client that insists.
 	deadMailboxPauses = 10
+	// maxSuspicions is how many suspect answers are taken for the destination's own trouble.
+	maxSuspicions = 8
 	// repeatEvery is how often Alertmanager gets the open alerts again, since it forgets them when it restarts.
 	repeatEvery = time.Minute
 )
@@ -43,6 +45,8 @@ type delivery struct {
 	// after the newest rejected one.
 	Rejections int `json:"rejections,omitempty"`
 	Rejected   int `json:"rejected,omitempty"`
+	// Suspicions counts the suspect answers since the last delivery.
+	Suspicions int `json:"suspicions,omitempty"`
 }
 
 // outbox has a tracker's messages until they are delivered, and says which is next. It does no I/O.
@@ -154,9 +158,9 @@ func (b *outbox) drop(n int) {
 }
 
 // dropRejected is for a destination that has taken a later message from another outbox. It reports whether it has
-// dropped any.
+// dropped any. After suspect answers it drops none: the destination may just have recovered.
 func (b *outbox) dropRejected(now time.Time) bool {
-	if b.Rejections < 2 || b.Rejected == 0 {
+	if b.Rejections < 2 || b.Rejected == 0 || b.Suspicions > 0 {
 		return false
 	}
 	b.drop(min(b.Rejected, len(b.Waiting)))
@@ -177,7 +181,7 @@ func (b *outbox) dropDelivered(d *Destination) bool {
 
 // endPauses lets the next attempt begin at once, because the destination has other settings.
 func (b *outbox) endPauses() {
-	b.pauses, b.NotBefore, b.Rejections, b.Rejected = pauses{}, time.Time{}, 0, 0
+	b.pauses, b.NotBefore, b.Rejections, b.Rejected, b.Suspicions = pauses{}, time.Time{}, 0, 0, 0
 	b.repeats, b.repeated = nil, time.Time{} // they may be those of another kind
 }
 
@@ -255,7 +259,11 @@ func (b *outbox) sent(d *Destination, a *attempt, err error, now time.Time) {
 		}
 		f.refused = map[string]refusal{a.to[0]: {text: "for " + a.to[0] + ", " + f.Error(), isPermanent: f.isRejected}}
 	}
-	if a.isRepeat && (err == nil || f.isRejected) && len(b.repeats) > 0 && b.repeats[0].ID == a.ID {
+	if f.isSuspect && !a.isRepeat && f.retryAfter <= 0 {
+		b.Suspicions++
+		f.isRejected = b.Suspicions > maxSuspicions
+	}
+	if a.isRepeat && (err == nil || f.isRejected || f.isSuspect) && len(b.repeats) > 0 && b.repeats[0].ID == a.ID {
 		b.repeats = b.repeats[1:]
 	}
 	if err == nil {
@@ -266,7 +274,7 @@ func (b *outbox) sent(d *Destination, a *attempt, err error, now time.Time) {
 	}
 
 	if err == nil || len(f.reached) > 0 {
-		b.Delivered, b.Rejections, b.Rejected = now.UTC(), 0, 0
+		b.Delivered, b.Rejections, b.Rejected, b.Suspicions = now.UTC(), 0, 0, 0
 	}
 	for _, receiver := range f.reached {
 		if b.Ahead == nil {

@@ -26,6 +26,8 @@ type failure struct {
 	retryAfter time.Duration
 	// isRejected says that the destination has refused this message, and may take others.
 	isRejected bool
+	// isSuspect says that the answer may be about this message, but more often is about the destination.
+	isSuspect bool
 	// isOfContent says that a mail server has answered the mail's content with an error, even a temporary one.
 	isOfContent bool
 	// refused has the mailboxes that the mail server has refused, and reached those that have the mail.

@@ -1,0 +1,59 @@
+package notify
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A firewall in front of a webhook takes a shell command for an attack, and a script fails on one text.
+func TestMessageThatAlwaysFailsStopsNoOther(t *testing.T) {
+	t.Parallel()
+	for _, answer := range []string{
+		"400 Bad Request\r\n\r\n", "403 Forbidden\r\n\r\n", "500 Error\r\n\r\n", "200 OK\r\n\r\n{\"ok\":false}",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newWebSite(t, map[string]Kind{"ops": Webhook})
+			s.setRule("policy-late", answer)
+			v := s.start("a", s.folder)
+			s.start("b", s.folder)
+			s.pass(2*time.Minute, "policy-late v")
+			s.pass(10*time.Minute, "policy-late v", "daemon-down d1")
+			s.want("ops", "begin daemon-down")
+			v.wantProblem("")
+		})
+	}
+}
+
+func TestFailureOfAllMessagesLosesNone(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		rule, answer string
+		lasts        time.Duration
+	}{
+		{"answer", "500 Error", 20 * time.Minute},
+		{"policy-late", "500 Error", 3 * time.Minute}, // by chance
+		{"policy-late", "503 Unavailable", 10 * time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newWebSite(t, map[string]Kind{"ops": Webhook})
+			s.setRule(c.rule, c.answer+"\r\n\r\n")
+			s.start("a", s.folder)
+			s.pass(time.Minute, "policy-late v")
+			s.pass(c.lasts, "policy-late v", "daemon-down d1")
+			s.setRule(c.rule, "")
+			s.pass(time.Minute, "policy-late v", "daemon-down d1")
+			s.want("ops", "begin policy-late, begin daemon-down")
+		})
+	}
+}
+
+func TestAlertThatFailsStopsNoRepeat(t *testing.T) {
+	t.Parallel()
+	d, now := &Destination{Kind: Alertmanager, Delay: time.Minute}, time.Now()
+	b := outbox{repeats: []message{{ID: "refused"}, {ID: "other"}}}
+	b.sent(d, b.next(d, now), &failure{error: errNoEtcd, isSuspect: true}, now)
+	if next := b.next(d, now.Add(retryEvery)); next.ID != "other" || !b.isStuck {
+		t.Errorf("the next alert is %q, and the destination is offered: %t", next.ID, b.isStuck)
+	}
+}
