@@ -116,6 +116,13 @@ func envelope(address string) string {
 	return (&netmail.Address{Address: parsed.Address}).String()
 }
 
+// isSameMailbox ignores the names, and the case of the addresses.
+func isSameMailbox(x, y string) bool {
+	a, errA := netmail.ParseAddress(x)
+	b, errB := netmail.ParseAddress(y)
+	return errA == nil && errB == nil && strings.EqualFold(a.Address, b.Address)
+}
+
 // nameMailboxes goes on after a mailbox that the server refuses. If that ends the session, the others get the mail
 // with the next attempt, while that mailbox pauses.
 func (d *Destination) nameMailboxes(session *smtp.Client) (accepted []string, refusals *failure) {

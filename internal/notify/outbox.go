@@ -171,12 +171,24 @@ func (b *outbox) dropRejected(now time.Time) bool {
 
 // dropDelivered removes the messages that all receivers have, and reports whether there were any.
 func (b *outbox) dropDelivered(d *Destination) bool {
+	b.followSpellings(d)
 	n := len(b.Waiting)
 	for _, receiver := range d.receivers() {
 		n = min(n, max(b.Ahead[receiver], 0))
 	}
 	b.drop(n)
 	return n > 0
+}
+
+// followSpellings keeps a mailbox's place in the queue if the destination's file now writes its address differently.
+func (b *outbox) followSpellings(d *Destination) {
+	for former, ahead := range b.Ahead {
+		i := slices.IndexFunc(d.To, func(mailbox string) bool { return isSameMailbox(mailbox, former) })
+		if i >= 0 && !slices.Contains(d.To, former) {
+			b.Ahead[d.To[i]] = max(ahead, b.Ahead[d.To[i]])
+			delete(b.Ahead, former)
+		}
+	}
 }
 
 // endPauses lets the next attempt begin at once, because the destination has other settings.

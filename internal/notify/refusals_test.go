@@ -57,3 +57,26 @@ func TestAlertThatFailsStopsNoRepeat(t *testing.T) {
 		t.Errorf("the next alert is %q, and the destination is offered: %t", next.ID, b.isStuck)
 	}
 }
+
+func TestRespelledMailboxGetsNoMailAgain(t *testing.T) {
+	t.Parallel()
+	for _, spelling := range []string{"a@example.com", "Ann <a@example.com>", "a@Example.COM"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newMailSite(t)
+			s.mailTo("a", "b")
+			s.setRule("b", "550 no such user")
+			s.start("v", s.folder)
+			s.pass(2*time.Minute, "daemon-down d1")
+			s.want("a", "begin")
+
+			d, _ := s.folder.Read("ops")
+			d.To = []string{spelling, "c@example.com"}
+			if err := s.folder.Write(d); err != nil {
+				t.Fatal(err)
+			}
+			s.pass(3 * time.Minute)
+			s.want("a", "end")
+			s.want("c", "begin, end")
+		})
+	}
+}
