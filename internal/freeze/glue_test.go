@@ -11,7 +11,12 @@ import (
 // glue runs a hook of the packages against a substitute for its hypervisor's tool.
 func (h *host) glue(file, args, output string, status int) {
 	h.Helper()
-	cmd := exec.Command("../../deploy/"+file+"/freeze", strings.Fields(args)...)
+	h.runs("../../deploy/"+file+"/freeze", args, output, status)
+}
+
+func (h *host) runs(program, args, output string, status int) {
+	h.Helper()
+	cmd := exec.Command(program, strings.Fields(args)...)
 	cmd.Env = append(os.Environ(), "PATH="+h.dir+":"+os.Getenv("PATH"))
 	h.put("calls", "")
 	got, _ := cmd.Output()
@@ -100,4 +105,32 @@ func TestGlueForProxmox(t *testing.T) {
 	h.glue("proxmox", "thaw 100", "", 1)
 	h.put("guest cmd 100 fsfreeze-status", "thawed\n")
 	h.glue("proxmox", "thaw 100", "lapsed", 0)
+}
+
+func TestHookOfTheManual(t *testing.T) {
+	h := newHost(t)
+	page, err := os.ReadFile("../../docs/volumes/freeze.md")
+	h.must(err)
+	_, example, _ := strings.Cut(string(page), "#!/bin/sh\n")
+	example, _, _ = strings.Cut(example, "```")
+	h.put("example", example)
+	h.link("testdata/tool", "fsfreeze")
+	h.link("testdata/tool", "mountpoint")
+	freeze, thaw := h.path("example")+" freeze db", h.path("example")+" thaw db"
+	h.put("--freeze db", "")
+	h.put("--unfreeze db", "")
+
+	h.runs("sh", freeze, "", untouched) // it is not mounted
+	h.runs("sh", thaw, "lapsed", 0)
+	h.called("-q db") // fsfreeze would thaw the file system around the folder
+
+	h.put("-q db", "")
+	h.runs("sh", freeze, "", 0)
+	h.runs("sh", thaw, "", 0)
+	h.put("--freeze db fails", "fsfreeze: db: freeze failed: Device or resource busy") // another program's freeze
+	h.runs("sh", freeze, "", untouched)
+	h.put("--unfreeze db fails", "fsfreeze: db: unfreeze failed: Invalid argument")
+	h.runs("sh", thaw, "lapsed", 0)
+	h.put("--unfreeze db fails", "fsfreeze: db: unfreeze failed: Input/output error")
+	h.runs("sh", thaw, "", 1)
 }
