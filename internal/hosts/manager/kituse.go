@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -71,11 +72,22 @@ func (h *Host) RestoreFromKit(ctx context.Context, r Restore, k *Kit) error {
 	if err := h.Restore(ctx, r); err != nil {
 		return err
 	}
-	revoked := access{Revoked: k.c.Access.Revoked}
-	if _, err := askAccess[*access](ctx, h, pathAccess, accessRequest{Own: &revoked}); err != nil {
+	if err := h.learnFrom(ctx, k); err != nil {
 		return err
 	}
 	return h.handOut(ctx, k, r.Warn)
+}
+
+// learnFrom gives a restored cluster the revocations of its kit. The kit of a rehearsal revokes the real cluster's
+// hosts, and has another authority for etcd.
+func (h *Host) learnFrom(ctx context.Context, k *Kit) error {
+	own, err := h.readAuthorities()
+	if err != nil || !bytes.Equal(own.Etcd.Cert, k.c.Authorities.Etcd.Cert) {
+		return err
+	}
+	known := access{Revoked: k.c.Access.Revoked}
+	_, err = askAccess[*access](ctx, h, pathAccess, accessRequest{Own: &known})
+	return err
 }
 
 // fetchBackup copies the newest backup of etcd that can be read to a folder, and returns its file.

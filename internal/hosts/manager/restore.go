@@ -99,6 +99,11 @@ func (h *Host) useAuthority(st *state, dir string) error {
 		return fault.WithHint(fmt.Errorf("%s is the authority of another cluster", cmp.Or(dir, machine.AuthorityDir)),
 			"name a copy of this cluster's authority; to restore that other cluster here, first run `graven cluster leave --force`")
 	}
+	// A cluster that began with a kit shares only Graven's authority with the kit's cluster. The other members would
+	// refuse a host with that cluster's authority for etcd.
+	if own, err := h.givenAuthorities(""); err == nil && h.isOwnAuthority(own) {
+		both = own
+	}
 	if err := h.installAuthorities(both); err != nil {
 		return err
 	}

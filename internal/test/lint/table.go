@@ -175,7 +175,7 @@ func Table() []Package {
 			"internal/hostreport", "internal/hosts/jointoken", "internal/hosts/machine", "internal/hosts/seats",
 			"internal/notify", "internal/revocation", "internal/volumes/masterkey", "internal/volumes/targetfile",
 			"volume/manage", "volume/objects",
-		}},
+		}, Tests: []string{"openapi"}},
 		// A host's settings files, disks, addresses and services.
 		{Path: "internal/hosts/machine", Imports: []string{
 			"internal/hosts/systemctl", "internal/fault", "internal/files/atomicfile", "internal/files/smallfile",

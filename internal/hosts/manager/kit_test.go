@@ -1,0 +1,81 @@
+package manager
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/gravenio/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/internal/volumes/targetfile"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+const far = Secret("target/far")
+
+// newKitSite has a cluster of one host, whose etcd has the target far.
+func newKitSite(t *testing.T) (*site, *testHost, *targetfile.File) {
+	if testing.Short() {
+		t.Skip("it starts etcd several times")
+	}
+	s := newSite(t)
+	h, file := s.cluster(1, Policy{})[0], newTarget(t)
+	h.give(far, file.Encode())
+	_, err := h.BackupTarget(t.Context(), new("far"))
+	must(t, err)
+	return s, h, file
+}
+
+func newTarget(t *testing.T) *targetfile.File {
+	folder := t.TempDir()
+	var unused struct{ manage.Daemons } // a new target needs no cluster
+	m, err := manage.New(manage.Options{API: &openapi.ClientWithResponses{}, Daemons: unused, Targets: folder})
+	must(t, err)
+	_, err = m.InitTarget(t.Context(), "far", t.TempDir())
+	must(t, err)
+	file, err := targetfile.Folder(folder).Read("far")
+	must(t, err)
+	return file
+}
+
+func (h *testHost) kit() *Kit {
+	h.t.Helper()
+	k, err := h.MakeKit(h.t.Context())
+	must(h.t, err)
+	must(h.t, h.RecordKit(h.t.Context(), k))
+	return k
+}
+
+func (h *testHost) initFrom(k *Kit) {
+	h.t.Helper()
+	must(h.t, h.InitFromKit(h.t.Context(), h.setup(), Policy{}, k, func(err error) { h.t.Log(err) }))
+}
+
+// restoreFrom returns the warnings.
+func (h *testHost) restoreFrom(ctx context.Context, k *Kit, file string) (said string, _ error) {
+	r := Restore{File: file, Setup: h.setup(), Confirm: func(Source) error { return nil }}
+	r.Warn = func(err error) { said += fmt.Sprintln(err) }
+	err := h.RestoreFromKit(ctx, r, k)
+	return said, err
+}
+
+// A cluster that began with a kit has the kit's authority for Graven, but its own for etcd.
+func TestKitOfTheFormerClusterLeavesEtcdsAuthority(t *testing.T) {
+	s, former, _ := newKitSite(t)
+	k := former.kit()
+	former.PowerOff()
+	h := s.machine("h2")
+	h.initFrom(k)
+	own := h.read(machine.EtcdCAFile)
+
+	_, err := h.restoreFrom(t.Context(), k, "")
+	if h.read(machine.EtcdCAFile) != own {
+		t.Fatalf("the host has got the former cluster's authority for etcd, and the restore has ended with %v", err)
+	}
+	wantError(t, err, "nothing to restore")
+	_, err = h.restoreFrom(t.Context(), k, h.saved().File)
+	must(t, err)
+	if h.read(machine.EtcdCAFile) != own {
+		t.Error("the restore has replaced the authority")
+	}
+}
