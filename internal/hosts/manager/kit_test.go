@@ -59,6 +59,14 @@ func (h *testHost) restoreFrom(ctx context.Context, k *Kit, file string) (said s
 	return said, err
 }
 
+func (h *testHost) wantSecret(s Secret, want []byte) {
+	h.t.Helper()
+	file, _ := s.File()
+	if got, _ := h.Machine.Read(file); string(got) != string(want) {
+		h.t.Errorf("%s has another file of %s, or none", h.name, s)
+	}
+}
+
 // A cluster that began with a kit has the kit's authority for Graven, but its own for etcd.
 func TestKitOfTheFormerClusterLeavesEtcdsAuthority(t *testing.T) {
 	s, former, _ := newKitSite(t)
@@ -77,5 +85,29 @@ func TestKitOfTheFormerClusterLeavesEtcdsAuthority(t *testing.T) {
 	must(t, err)
 	if h.read(machine.EtcdCAFile) != own {
 		t.Error("the restore has replaced the authority")
+	}
+}
+
+func TestRepeatedInitKeepsLaterChanges(t *testing.T) {
+	s, former, file := newKitSite(t)
+	file.AccessKeyID, file.SecretAccessKey = "id", "outdated"
+	former.give(far, file.Encode())
+	k := former.kit()
+	former.PowerOff()
+
+	h := s.machine("h2")
+	h.initFrom(k)
+	file.SecretAccessKey = "valid"
+	h.give(far, file.Encode())
+	h.give(Target.Named("near"), newTarget(t).Encode())
+	_, err := h.BackupTarget(t.Context(), new("near"))
+	must(t, err)
+	h.kit()
+	recorded := h.get(kitKey)
+
+	h.initFrom(k)
+	h.wantSecret(far, file.Encode())
+	if target := h.get(backupTargetKey); target != "near" || h.get(kitKey) != recorded {
+		t.Errorf("etcd's target is %s, or the new kit counts no longer", target)
 	}
 }

@@ -145,11 +145,16 @@ func (h *Host) leftOut(ctx context.Context, k *Kit) (names []string, _ error) {
 
 // RecordKit has status compare the cluster with a kit from now on.
 func (h *Host) RecordKit(ctx context.Context, k *Kit) error {
-	value, _ := json.Marshal(slices.Sorted(maps.Keys(k.c.marks()))) // strings
 	return h.onMember(ctx, func(ctx context.Context, etcd *registry) error {
-		_, err := etcd.Put(ctx, kitKey, string(value))
+		_, err := etcd.Put(ctx, kitKey, k.record())
 		return err
 	})
+}
+
+// record returns the value of kitKey.
+func (k *Kit) record() string {
+	value, _ := json.Marshal(slices.Sorted(maps.Keys(k.c.marks()))) // strings
+	return string(value)
 }
 
 // maxKitLacks keeps the report short.

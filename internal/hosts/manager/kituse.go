@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/hosts/machine"
 )
@@ -19,7 +21,7 @@ const kitDir = machine.ManagerDir + "/kit"
 
 // InitFromKit creates a new cluster with a kit's secrets and settings. Clients keep their certificates and tokens,
 // because the cluster has the kit's authority. The former hosts are revoked, and etcd gets a new authority, so a host
-// that has survived can't take part. It may be repeated.
+// that has survived can't take part. It may be repeated, and then undoes no later change.
 func (h *Host) InitFromKit(ctx context.Context, s Setup, p Policy, k *Kit, warn func(error)) error {
 	if !h.Machine.Has(machine.StateFile) {
 		p = k.c.Policy.with(p)
@@ -34,19 +36,36 @@ func (h *Host) InitFromKit(ctx context.Context, s Setup, p Policy, k *Kit, warn 
 	if err := h.handOut(ctx, k, warn); err != nil {
 		return err
 	}
-	if k.c.BackupTarget != "" && k.c.Files[Target.Named(k.c.BackupTarget)] != nil {
-		if _, err := h.BackupTarget(ctx, &k.c.BackupTarget); err != nil {
-			return err
+	return h.onMember(ctx, func(ctx context.Context, etcd *registry) error {
+		if target := k.c.BackupTarget; target != "" && k.c.Files[Target.Named(target)] != nil {
+			if err := etcd.putFirst(ctx, backupTargetKey, target); err != nil {
+				return err
+			}
 		}
-	}
-	return h.RecordKit(ctx, k)
+		return etcd.putFirst(ctx, kitKey, k.record())
+	})
 }
 
-// firstAccess returns the access with which a new cluster begins. It lists no secret before a member has the file.
+// putFirst leaves a key alone that exists.
+func (r *registry) putFirst(ctx context.Context, key, value string) error {
+	isNew := clientv3.Compare(clientv3.CreateRevision(key), "=", 0)
+	_, err := r.Txn(ctx).If(isNew).Then(clientv3.OpPut(key, value)).Commit()
+	return err
+}
+
+// firstAccess returns the access with which a new cluster begins. It lists no secret before a member has the file. The
+// counts of changes go on from the kit's, by which handOut knows a later change.
 func (k *Kit) firstAccess() *access {
 	a := k.c.Access
-	a.Secrets = maps.Clone(a.Secrets)
-	maps.DeleteFunc(a.Secrets, func(_ Secret, e edition) bool { return e.SHA256 != "" })
+	a.Secrets = editions{}
+	for secret, e := range k.c.Access.Secrets {
+		if e.SHA256 != "" {
+			e = edition{Changes: max(e.Changes, 1) - 1} // handOut makes the last change
+		}
+		if e.Changes > 0 {
+			a.Secrets[secret] = e
+		}
+	}
 	for _, one := range k.c.Hosts {
 		a = a.merge(revoking(one.revocations()...))
 	}
