@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
@@ -109,5 +110,30 @@ func TestRepeatedInitKeepsLaterChanges(t *testing.T) {
 	h.wantSecret(far, file.Encode())
 	if target := h.get(backupTargetKey); target != "near" || h.get(kitKey) != recorded {
 		t.Errorf("etcd's target is %s, or the new kit counts no longer", target)
+	}
+}
+
+// etcd is saved once a day, so a kit is often newer than the backup.
+func TestRestoreTakesWhatTheKitKnowsBeyondTheBackup(t *testing.T) {
+	s, lost, _ := newKitSite(t)
+	old := MasterKey.Named("old")
+	lost.give(old, masterkey.New())
+	backup := lost.saved().File
+	_, err := lost.TakeSecret(t.Context(), old)
+	must(t, err)
+	k := lost.kit()
+	lost.PowerOff()
+
+	h := s.machine("h2")
+	said, err := h.restoreFrom(t.Context(), k, backup)
+	must(t, err)
+	if said != "" {
+		t.Errorf("the restore warns: %s", said)
+	}
+	if _, err := h.MakeKit(t.Context()); err != nil {
+		t.Errorf("the cluster can't have a new kit: %v", err)
+	}
+	if h.get(kitKey) == "" {
+		t.Error("the cluster has forgotten its kit, so no alarm says when that is outdated")
 	}
 }

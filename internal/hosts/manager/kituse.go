@@ -97,16 +97,22 @@ func (h *Host) RestoreFromKit(ctx context.Context, r Restore, k *Kit) error {
 	return h.handOut(ctx, k, r.Warn)
 }
 
-// learnFrom gives a restored cluster the revocations of its kit. The kit of a rehearsal revokes the real cluster's
-// hosts, and has another authority for etcd.
+// learnFrom tells a restored cluster what its kit knows beyond the backup: the revocations, the removed secrets, and
+// that there is a kit. It ignores the kit of a rehearsal, which revokes the real cluster's hosts, and has another
+// authority for etcd.
 func (h *Host) learnFrom(ctx context.Context, k *Kit) error {
 	own, err := h.readAuthorities()
 	if err != nil || !bytes.Equal(own.Etcd.Cert, k.c.Authorities.Etcd.Cert) {
 		return err
 	}
-	known := access{Revoked: k.c.Access.Revoked}
-	_, err = askAccess[*access](ctx, h, pathAccess, accessRequest{Own: &known})
-	return err
+	known := access{Revoked: k.c.Access.Revoked, Secrets: maps.Clone(k.c.Access.Secrets)}
+	maps.DeleteFunc(known.Secrets, func(_ Secret, e edition) bool { return e.SHA256 != "" })
+	if _, err := askAccess[*access](ctx, h, pathAccess, accessRequest{Own: &known}); err != nil {
+		return err
+	}
+	return h.onMember(ctx, func(ctx context.Context, etcd *registry) error {
+		return etcd.putFirst(ctx, kitKey, k.record())
+	})
 }
 
 // fetchBackup copies the newest backup of etcd that can be read to a folder, and returns its file.
@@ -157,7 +163,8 @@ func (h *Host) handOut(ctx context.Context, k *Kit, warn func(error)) error {
 		delete(now.Secrets, secret)
 	}
 	for _, secret := range slices.Sorted(maps.Keys(now.Secrets)) {
-		if file, err := secret.File(); err == nil && h.hashOfFile(file) != now.Secrets[secret].SHA256 {
+		wanted := now.Secrets[secret].SHA256
+		if file, err := secret.File(); err == nil && wanted != "" && h.hashOfFile(file) != wanted {
 			warn(fmt.Errorf("the kit is outdated, and lacks the newest file of %s: unless another host has it, "+
 				"add it again from your own copy", secret))
 		}
