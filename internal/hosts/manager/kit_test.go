@@ -2,10 +2,12 @@ package manager
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 
 	"github.com/gravenio/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/openapi"
@@ -136,4 +138,32 @@ func TestRestoreTakesWhatTheKitKnowsBeyondTheBackup(t *testing.T) {
 	if h.get(kitKey) == "" {
 		t.Error("the cluster has forgotten its kit, so no alarm says when that is outdated")
 	}
+}
+
+func TestRepeatedRestoreHandsTheKitsSecretsOut(t *testing.T) {
+	s, lost, _ := newKitSite(t)
+	name, key := MasterKey.Named("k"), masterkey.New()
+	lost.give(name, key)
+	k := lost.kit()
+	must(t, lost.CopyBackup(t.Context(), lost.backUp(), "far"))
+	lost.PowerOff()
+
+	h := s.machine("h2")
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	h.Before = func() error {
+		if st, err := h.load(); err == nil && st.Phase != restoring { // etcd works again
+			interrupt()
+		}
+		return nil
+	}
+	if _, err := h.restoreFrom(ctx, k, ""); !errors.Is(err, context.Canceled) {
+		t.Fatalf("the interrupted restore has ended with %v", err)
+	}
+	await.Until(t, "etcd has a leader", func() bool { return h.hasMajority(t.Context(), h.state()) })
+	_, err := h.restoreFrom(t.Context(), k, "")
+	must(t, err)
+	h.wantSecret(name, key)
+	_, err = h.restoreFrom(t.Context(), k, "")
+	wantError(t, err, "nothing to restore")
 }

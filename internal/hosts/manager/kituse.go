@@ -16,8 +16,12 @@ import (
 	"github.com/gravenio/graven/internal/hosts/machine"
 )
 
-// kitDir has a kit's authority and a backup of etcd during a restore.
-const kitDir = machine.ManagerDir + "/kit"
+const (
+	// kitDir has a kit's authority and a backup of etcd during a restore.
+	kitDir = machine.ManagerDir + "/kit"
+	// kitOwedFile exists from the confirmation of a restore with a kit until the cluster has the kit's secrets.
+	kitOwedFile = machine.ManagerDir + "/kit-owed"
+)
 
 // InitFromKit creates a new cluster with a kit's secrets and settings. Clients keep their certificates and tokens,
 // because the cluster has the kit's authority. The former hosts are revoked, and etcd gets a new authority, so a host
@@ -73,7 +77,7 @@ func (k *Kit) firstAccess() *access {
 }
 
 // RestoreFromKit is Restore with a kit's authority. A host without a cluster and without a file takes the newest
-// backup of etcd in the kit's targets. Afterwards the hosts get the kit's secrets.
+// backup of etcd in the kit's targets. Afterwards the hosts get the kit's secrets. It may be repeated until then.
 func (h *Host) RestoreFromKit(ctx context.Context, r Restore, k *Kit) error {
 	m := h.Machine
 	if err := errors.Join(m.MakeDir(machine.ManagerDir, machine.OnlyRoot), m.Remove(kitDir)); err != nil {
@@ -88,13 +92,26 @@ func (h *Host) RestoreFromKit(ctx context.Context, r Restore, k *Kit) error {
 		return err
 	}
 	r.Authority = filepath.Join(m.Path(kitDir), filepath.Base(machine.AuthorityDir))
-	if err := h.Restore(ctx, r); err != nil {
+	confirm := r.Confirm
+	r.Confirm = func(s Source) error {
+		if err := confirm(s); err != nil {
+			return err
+		}
+		return m.Write(kitOwedFile, machine.OnlyRoot, nil)
+	}
+	if err = h.Restore(ctx, r); errors.Is(err, errHasMajority) && m.Has(kitOwedFile) {
+		err = h.complete(ctx)
+	}
+	if err == nil {
+		err = h.learnFrom(ctx, k)
+	}
+	if err == nil {
+		err = h.handOut(ctx, k, r.Warn)
+	}
+	if err != nil {
 		return err
 	}
-	if err := h.learnFrom(ctx, k); err != nil {
-		return err
-	}
-	return h.handOut(ctx, k, r.Warn)
+	return m.Remove(kitOwedFile)
 }
 
 // learnFrom tells a restored cluster what its kit knows beyond the backup: the revocations, the removed secrets, and

@@ -27,6 +27,8 @@ const (
 	restoreFile = machine.ManagerDir + "/restore.db"
 )
 
+var errHasMajority = errors.New("etcd has its majority, so there is nothing to restore")
+
 // Restore says what to restore.
 type Restore struct {
 	// File is a snapshot. Without one, the source is the newest backup on any host, or the data of
@@ -138,7 +140,7 @@ func (h *Host) hasMajority(ctx context.Context, st *state) bool {
 func (h *Host) beginRestore(ctx context.Context, c *client, st *state, r Restore) error {
 	found := c.findMembers(ctx, st)
 	if r.File == "" && !r.FromBackup && h.hasMajority(ctx, st) {
-		return fault.WithHint(errors.New("etcd has its majority, so there is nothing to restore"),
+		return fault.WithHint(errHasMajority,
 			"`graven cluster remove HOST --lost` gives up a lost host; to return to an earlier state, name a backup, or use --from-backup")
 	}
 	defer func() { _ = h.Machine.Remove(chosenFile) }() // the next restore replaces it anyway
