@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/test/await"
@@ -166,4 +169,27 @@ func TestRepeatedRestoreHandsTheKitsSecretsOut(t *testing.T) {
 	h.wantSecret(name, key)
 	_, err = h.restoreFrom(t.Context(), k, "")
 	wantError(t, err, "nothing to restore")
+}
+
+func TestKitTakesNoBackupFromTheFuture(t *testing.T) {
+	t.Parallel()
+	now, file := time.Now().UTC(), newTarget(t).Encode()
+	k := &Kit{c: kitContent{Files: map[Secret][]byte{far: file}}}
+	add := func(text string, age time.Duration) {
+		to := offsiteIn("far", file, k.c.Authorities)
+		must(t, to.Add(t.Context(), now.Add(-age).Format(backupName), strings.NewReader(text), keptBackups-1))
+	}
+	want := func(text string) {
+		t.Helper()
+		name, err := k.fetchBackup(t.Context(), t.TempDir(), now, func(err error) { t.Log(err) })
+		must(t, err)
+		if got, _ := os.ReadFile(name); string(got) != text {
+			t.Errorf("the restore takes the backup %q, want %q", got, text)
+		}
+	}
+	add("of a wrong clock", -365*24*time.Hour)
+	want("of a wrong clock") // this host's clock may be the wrong one
+	add("older", 48*time.Hour)
+	add("newest", time.Hour)
+	want("newest")
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -86,7 +87,7 @@ func (h *Host) RestoreFromKit(ctx context.Context, r Restore, k *Kit) error {
 	defer func() { _ = m.Remove(kitDir) }() // the next restore replaces it anyway
 	err := k.Extract(m.Path(kitDir))
 	if err == nil && r.File == "" && !m.Has(machine.StateFile) {
-		r.File, err = k.fetchBackup(ctx, m.Path(kitDir), r.Warn)
+		r.File, err = k.fetchBackup(ctx, m.Path(kitDir), h.now(), r.Warn)
 	}
 	if err != nil {
 		return err
@@ -133,7 +134,7 @@ func (h *Host) learnFrom(ctx context.Context, k *Kit) error {
 }
 
 // fetchBackup copies the newest backup of etcd that can be read to a folder, and returns its file.
-func (k *Kit) fetchBackup(ctx context.Context, dir string, warn func(error)) (string, error) {
+func (k *Kit) fetchBackup(ctx context.Context, dir string, now time.Time, warn func(error)) (string, error) {
 	from := map[string]offsite{} // by the backup's name
 	for secret, content := range k.c.Files {
 		if kind, name := secret.split(); kind == Target {
@@ -147,7 +148,7 @@ func (k *Kit) fetchBackup(ctx context.Context, dir string, warn func(error)) (st
 			}
 		}
 	}
-	for _, name := range slices.Backward(slices.Sorted(maps.Keys(from))) {
+	for _, name := range bestFirst(slices.Sorted(maps.Keys(from)), now, warn) {
 		f, err := os.OpenFile(filepath.Join(dir, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {
 			return "", err
@@ -159,6 +160,19 @@ func (k *Kit) fetchBackup(ctx context.Context, dir string, warn func(error)) (st
 	}
 	return "", fault.WithHint(errors.New("no target of the kit has a usable backup of this cluster's etcd"),
 		"name a backup's file; without any, begin with `graven cluster init --kit`")
+}
+
+// bestFirst reverses the sorted names of backups, but puts those from the future last. A target never deletes such a
+// backup of a wrong clock, and it would count as the newest.
+func bestFirst(names []string, now time.Time, warn func(error)) []string {
+	past, _ := slices.BinarySearch(names, now.UTC().Add(maxClockSkew).Format(backupName))
+	if past > 0 && past < len(names) {
+		warn(fmt.Errorf("the backup %s is from the future, so an earlier one is taken: check this host's clock",
+			names[len(names)-1]))
+	}
+	ordered := slices.Concat(names[past:], names[:past])
+	slices.Reverse(ordered)
+	return ordered
 }
 
 // handOut gives the cluster a kit's secrets, except those that the cluster has changed or removed since the kit.
