@@ -3,6 +3,7 @@ package manage
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/gravenio/graven/identity"
 	planner "github.com/gravenio/graven/internal/volumes/recovery"
@@ -119,12 +120,20 @@ func (j *job) ownSnapshot(ctx context.Context, m *Manager, prefix string) (*open
 }
 
 func (j *job) verify(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
-	read, err := t.verify(ctx, j.query(j.request.Volume, j.request.Snapshot))
-	if err == nil && j.Job.Policy != nil {
+	q := j.query(j.request.Volume, j.request.Snapshot)
+	if j.Job.Policy == nil {
+		return t.verify(ctx, q)
+	}
+
+	// A policy vouches for all backups of the volume, also for those of former owners. Only its result omits these.
+	read, err := t.verify(ctx, backup.Query{Volume: q.Volume})
+	if err == nil {
 		done := openapi.ReportProtectionRequest{Target: t.Name, Verified: true}
 		err = (&siteVolume{m: t.m, id: j.volume.VolumeID}).Report(ctx, done)
 	}
-	return read, err
+	return slices.DeleteFunc(read, func(b *backup.Backup) bool {
+		return q.Owns != nil && !q.Owns(b.Volume.Owner, b.Volume.Groups)
+	}), err
 }
 
 func (j *job) deleteBackup(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {

@@ -97,6 +97,37 @@ func (l *life) verifyByPolicy() {
 	l.delete(v)
 }
 
+func TestPolicyVerifiesTheBackupsOfAFormerOwner(t *testing.T) {
+	l := alone(t)
+	v := l.primary
+	b := l.backUp(v, l.main)
+	l.run(openapi.JobRequest{Kind: openapi.JobDeleteSnapshot, Volume: v.id, Snapshot: b.Snapshot})
+	l.owner = l.users[map[string]string{"ann": "bob", "bob": "ann"}[l.owner.name]]
+	l.setOwner(v, l.owner)
+	l.backUp(v, l.main) // it is full, so it shares no piece
+	l.rot(filepath.Join(l.main.dir, b.pieces[0]))
+
+	policy := l.newName()
+	l.snapshot(schedule.SnapshotName(policy, time.Now().Add(55*time.Second)), v) // so the policy takes none
+	settings := openapi.SetPolicyRequest{EverySeconds: 5, VerifySeconds: 5, KeepLast: 9, Backup: l.main.name}
+	l.givePolicy(v, policy, settings)
+	var verified openapi.Job
+	await.Until(l, "a verification", func() bool {
+		time.Sleep(pollPause)
+		settings.KeepLast = 17 - settings.KeepLast // without a change, the scheduler looks only once a minute
+		l.putPolicy(policy, settings)
+		api, own := apiclient.VolumeOps(l.owner.api), &openapi.ListJobsParams{Volume: v.id}
+		list := get(apicall.Answer[openapi.JobList](api.ListJobsWithResponse(l.Context(), own)))(l)
+		return slices.ContainsFunc(list.Items, func(job openapi.Job) bool {
+			verified = job
+			return job.Kind == openapi.JobVerify && job.State == openapi.JobDone
+		})
+	})
+	l.wantAlarm(openapi.AlarmBackupDamaged, v, true)
+	isFormer := func(listed openapi.Backup) bool { return listed.Snapshot == b.Snapshot }
+	l.want(!slices.ContainsFunc(verified.Result.Backups, isFormer), "the new owner sees a backup of the former one")
+}
+
 // guest gets the calls of a freezer's hook, and chooses their exit statuses.
 type guest struct {
 	*life
