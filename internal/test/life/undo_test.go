@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -49,6 +50,14 @@ func (l *life) inPlace() (openapi.JobRequest, stored) {
 // loseOwner begins a restore on the only host that has the target, and stops that host with half a disk. A host that
 // crashes can't give its job back.
 func (l *life) loseOwner(r openapi.JobRequest, crashes bool) *openapi.Job {
+	own := l.withholdTarget(r)
+	job := get(l.owner.volumes.Start(l.Context(), r))(l)
+	l.stopHalfway(job, own, crashes)
+	return job
+}
+
+// withholdTarget takes the file of a job's target from the agents, and returns a folder with that file.
+func (l *life) withholdTarget(r openapi.JobRequest) targetfile.Folder {
 	shared, own := targetfile.Folder(l.Targets()), targetfile.Folder(l.TempDir())
 	l.ok(nil, own.Write(get(shared.Read(r.Target))(l)))
 	l.ok(nil, os.Remove(shared.Path(r.Target)))
@@ -57,36 +66,47 @@ func (l *life) loseOwner(r openapi.JobRequest, crashes bool) *openapi.Job {
 		list := get(apicall.Answer[openapi.TargetList](api.ListTargetsWithResponse(l.Context())))(l)
 		return len(where(list.Items, func(t openapi.Target) bool { return t.Name == r.Target })) == 0
 	})
+	return own
+}
+
+// runElsewhere runs a job on another host until stop is called. The host's requests fail if isCut says so.
+func (l *life) runElsewhere(job *openapi.Job, own targetfile.Folder, isCut func(body string) bool) (stop func()) {
+	forward := httputil.NewSingleHostReverseProxy(get(url.Parse(l.URL))(l))
+	forward.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }
+	link := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if r.Body = io.NopCloser(bytes.NewReader(body)); isCut(string(body)) {
+			panic(http.ErrAbortHandler)
+		}
+		forward.ServeHTTP(w, r)
+	}))
+	c := get(graven.Connect(graven.Config{API: link.URL, Token: l.Token("ann"), Via: "tcp", NoEnvironment: true}))(l)
+
+	o := manage.Options{API: c.API(), Daemons: c.Daemons, Hostname: "h2", Targets: string(own)}
+	host := get(manage.New(o))(l)
+	end := wait.Background(l.Context(), func(ctx context.Context) { _, _ = host.RunJob(ctx, job.JobID) })
+	return func() {
+		end()
+		c.Close()
+		link.Close()
+	}
+}
+
+func (l *life) stopHalfway(job *openapi.Job, own targetfile.Folder, crashes bool) {
 	l.s3.suffer(func(_ *http.Request, object string) s3Error {
 		if strings.HasSuffix(object, "/000002") {
 			return away()
 		}
 		return s3Error{}
 	})
-
 	var isCut atomic.Bool
-	forward := httputil.NewSingleHostReverseProxy(get(url.Parse(l.URL))(l))
-	forward.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }
-	link := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isCut.Load() {
-			panic(http.ErrAbortHandler)
-		}
-		forward.ServeHTTP(w, r)
-	}))
-	defer link.Close()
-	c := get(graven.Connect(graven.Config{API: link.URL, Token: l.Token("ann"), Via: "tcp", NoEnvironment: true}))(l)
-	defer c.Close()
-
-	o := manage.Options{API: c.API(), Daemons: c.Daemons, Hostname: "h2", Targets: string(own)}
-	host, job := get(manage.New(o))(l), get(l.owner.volumes.Start(l.Context(), r))(l)
-	defer wait.Background(l.Context(), func(ctx context.Context) { _, _ = host.RunJob(ctx, job.JobID) })()
+	defer l.runElsewhere(job, own, func(string) bool { return isCut.Load() })()
 	await.Until(l, "the restore has changed the disk", func() bool {
-		v, err := l.admin.Find(l.Context(), r.Volume)
+		v, err := l.admin.Find(l.Context(), job.Volume)
 		now := get(apiclient.NewJobs(l.owner.api).Get(l.Context(), job.JobID))(l)
 		return err == nil && v.UnfinishedImport != nil && now.Progress != nil && now.Progress.Done > 0
 	})
 	isCut.Store(crashes)
-	return job
 }
 
 func (l *life) cancel(job *openapi.Job) {
@@ -118,11 +138,44 @@ func TestAnotherAgentDeletesHalfARestoredVolume(t *testing.T) {
 func TestAdviceAfterAnAbandonedRestoreKeepsAllWrites(t *testing.T) {
 	l := alone(t)
 	r, _ := l.inPlace()
-	job := get(apiclient.NewJobs(l.owner.api).Cancel(l.Context(), l.loseOwner(r, false).JobID, true))(t)
-	to := l.record(l.primary).UnfinishedImport.RollbackTo
+	l.abandonAndRollBack(l.loseOwner(r, false))
+}
+
+// abandonAndRollBack wants the former disk after the rollback that the job's error names.
+func (l *life) abandonAndRollBack(job *openapi.Job) {
+	advice := get(apiclient.NewJobs(l.owner.api).Cancel(l.Context(), job.JobID, true))(l).Problem.Detail
+	_, to, isNamed := strings.Cut(advice, "rollback "+l.primary.name+"@")
+	l.want(isNamed, "the job names no rollback: %s", advice)
+	to, _, _ = strings.Cut(to, "`")
 	l.run(openapi.JobRequest{Kind: openapi.JobRollback, Volume: l.primary.id, Snapshot: to})
 	l.open(l.primary)
-	l.want(strings.Contains(job.Problem.Detail, "@"+to), "the job does not name %s: %s", to, job.Problem.Detail)
+}
+
+// The first owner is lost just before its last report. So the second owner's import begins with the restored disk.
+func TestAdviceAfterARepeatedRestoreKeepsAllWrites(t *testing.T) {
+	t.Parallel()
+	for name, isRepeated := range map[string]bool{"once": false, "twice": true} {
+		t.Run(name, func(t *testing.T) {
+			l := alone(t)
+			r, _ := l.inPlace()
+			own := l.withholdTarget(r)
+			job := get(l.owner.volumes.Start(l.Context(), r))(l)
+			var isDone atomic.Bool
+			stop := l.runElsewhere(job, own, func(body string) bool {
+				isDone.CompareAndSwap(false, strings.Contains(body, `"state":"done"`))
+				return isDone.Load()
+			})
+			await.Until(l, "the restore is complete", isDone.Load)
+			stop()
+			if isRepeated {
+				await.Until(l, "the job has no owner", func() bool {
+					return get(apiclient.NewJobs(l.owner.api).Get(l.Context(), job.JobID))(l).State == openapi.JobWaiting
+				})
+				l.stopHalfway(job, own, false)
+			}
+			l.abandonAndRollBack(job)
+		})
+	}
 }
 
 func TestNextOwnerCompletesARestoreInPlace(t *testing.T) {

@@ -25,16 +25,12 @@ const (
 	Promoted = "promoted:"
 )
 
-// timeLayout is that of the times in the names of snapshots.
-const timeLayout = "20060102T150405Z"
-
 // BeforeRestore begins the name of the snapshot in which a restore in place keeps the former disk.
-const BeforeRestore = "before-restore:"
+const BeforeRestore = imported.BeforeRestore
 
-// SnapshotOfJob names a snapshot that a job takes for itself. The name follows from the job, so that a later owner
-// finds the snapshot, and so does the job's creator.
+// SnapshotOfJob names a snapshot that a job takes for itself.
 func SnapshotOfJob(prefix string, job *openapi.Job) string {
-	return prefix + job.CreatedAt.UTC().Format(timeLayout) + ":" + job.JobID[len(job.JobID)-4:]
+	return imported.OwnSnapshot(prefix, job.JobID, job.CreatedAt)
 }
 
 // SpareSnapshot returns the name for a standby's copy of a snapshot whose name the standby has already.

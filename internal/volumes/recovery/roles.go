@@ -265,7 +265,7 @@ func (s *series) pointOfSnapshot(snapshot Snapshot) *point {
 	if policy, taken := schedule.ParseSnapshot(spareSuffix.ReplaceAllString(snapshot.Name, "")); policy != "" {
 		at.time = taken
 	} else if parts := strings.Split(snapshot.Name, ":"); at.isSwitch {
-		taken, _ = time.Parse(timeLayout, parts[1]) // a user's snapshot may have no time there
+		taken, _ = time.Parse(imported.TimeLayout, parts[1]) // a user's snapshot may have no time there
 		at.time = cmp.Or(taken, at.time)
 	}
 	for _, b := range s.volume.Protection.Backups {

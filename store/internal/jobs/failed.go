@@ -1,7 +1,9 @@
 package jobs
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/imported"
@@ -59,7 +61,7 @@ func endOfUpload(rec *schema.JobRecord) *jobEnd {
 
 // detailOf returns why a job has not succeeded. If no owner has said what has become of the volume, it adds
 // which room the job's work still takes, and the command that frees that room.
-func (t *Table) detailOf(rec *schema.JobRecord) string {
+func (t *Table) detailOf(id string, rec *schema.JobRecord) string {
 	if rec.Problem == "" || rec.Problem != problemCancelled && rec.EndedBy != "" || len(rec.Volumes) != 1 ||
 		rec.Apart {
 		return rec.Detail
@@ -71,7 +73,24 @@ func (t *Table) detailOf(rec *schema.JobRecord) string {
 	case !exists, rec.Attempts == 0:
 		return rec.Detail
 	}
-	return rec.Detail + roomKeptBy(v, rec.Kind)
+	return rec.Detail + cmp.Or(formerDiskOf(v, id, rec), roomKeptBy(v, rec.Kind))
+}
+
+// formerDiskOf names the snapshot of a restore in place that was not undone. The mark of its import would not do: it
+// may have what an earlier owner has restored, or have given the former disk up for room, or be gone.
+func formerDiskOf(v *view.VolumeRow, id string, rec *schema.JobRecord) string {
+	former := imported.OwnSnapshot(imported.BeforeRestore, id, rec.CreatedAt)
+	if !slices.ContainsFunc(v.Snapshots, func(s schema.Snapshot) bool { return s.Name == former }) {
+		return ""
+	}
+	advice := fmt.Sprintf("`graven volume snapshot rollback %s@%s` puts the former disk back", v.Rec.Name, former)
+	switch {
+	case v.UnfinishedImport() != nil:
+		return "; the disk has only a part of the backup, and " + advice
+	case rec.Problem == problemUnknown:
+		return "; " + advice
+	}
+	return ""
 }
 
 func roomKeptBy(v *view.VolumeRow, kind string) string {
@@ -81,9 +100,6 @@ func roomKeptBy(v *view.VolumeRow, kind string) string {
 		return fmt.Sprintf("; the store keeps the received data until another upload replaces them, or `graven volume snapshot rollback %s@%s` frees them", name, upload.RollbackTo)
 	case kind == "import" && upload != nil:
 		return fmt.Sprintf("; the store keeps the received data until another upload replaces them, or `graven volume rm %s` frees them", name)
-	case jobkind.Of(kind).Undoes && upload != nil && upload.RollbackTo != "":
-		return fmt.Sprintf("; the disk has only a part of the backup, and `graven volume snapshot rollback %s@%s` "+
-			"puts the former disk back", name, upload.RollbackTo)
 	case jobkind.Of(kind).Undoes && upload != nil:
 		return fmt.Sprintf("; volume %s has only a part of the backup, and is not served", name)
 	case kind == view.KindFlatten && v.Rec.Origin != nil:

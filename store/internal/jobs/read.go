@@ -87,7 +87,7 @@ func (s *Service) jobAfter(id string, rec *schema.JobRecord, owned bool) *Job {
 	}
 	s.view.RLock()
 	defer s.view.RUnlock()
-	job.Detail = s.view.t.detailOf(rec)
+	job.Detail = s.view.t.detailOf(id, rec)
 	return &job
 }
 

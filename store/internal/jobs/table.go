@@ -158,7 +158,7 @@ func (t *Table) job(id string) (Job, bool) {
 		return Job{}, false
 	}
 	job := publicJob(id, row.Rec, t.claims[id] != "")
-	if job.Detail = t.detailOf(row.Rec); job.State == JobWaiting {
+	if job.Detail = t.detailOf(id, row.Rec); job.State == JobWaiting {
 		job.WaitsFor, job.NeedsOwner = t.waitsFor(id, row)
 	}
 	return job, true
