@@ -154,6 +154,7 @@ func (r *restoreOfMany) runJobs(ctx context.Context) error {
 		return fault.WithHint(context.Cause(ctx), "the jobs that have begun go on; %s", r.howToRepeat())
 	}
 	r.undoParts(ctx)
+	r.nameTornGuests(ctx, m)
 	return nil
 }
 

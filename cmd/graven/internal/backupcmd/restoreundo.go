@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -27,7 +26,8 @@ func (r *restoreOfMany) undoParts(ctx context.Context) {
 			continue
 		}
 		it.Lost = nil
-		it.fail(fmt.Errorf("it has its former disk again, because %s of its group can't be restored", failed[i].Volume))
+		it.fail(fmt.Errorf("it has the disk from before this run again, because %s of its group can't be restored",
+			failed[i].Volume))
 	}
 }
 
@@ -36,9 +36,8 @@ func (r *restoreOfMany) undo(ctx context.Context, it *item) error {
 	if err != nil {
 		return err
 	}
-	former := recovery.SnapshotOfJob(recovery.BeforeRestore, job)
 	_, err = (&call{App: r.App}).await(ctx, openapi.JobRequest{
-		Kind: openapi.JobRollback, Volume: it.Volume, Snapshot: former,
+		Kind: openapi.JobRollback, Volume: it.Volume, Snapshot: formerOf(job),
 	})
 	return err
 }

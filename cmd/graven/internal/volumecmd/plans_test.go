@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -183,9 +184,10 @@ func TestRestoreToATimeNamesTheVolumesThatItLeavesOut(t *testing.T) {
 	s.holds("data", "y")
 }
 
-func TestFailedRestoreInPlaceLeavesTheWholeGuestAsItWas(t *testing.T) {
+// newGuestWithBackups has two disks, which have changed since their backups. damage ruins the backup of data.
+func newGuestWithBackups(t *testing.T) (s *site, damage func()) {
 	t.Parallel()
-	s := newSite(t, nil)
+	s = newSite(t, nil)
 	s.create("system", "a", "--together vm")
 	s.create("data", "b", "--together vm")
 	for _, name := range []string{"system", "data"} {
@@ -195,11 +197,50 @@ func TestFailedRestoreInPlaceLeavesTheWholeGuestAsItWas(t *testing.T) {
 		s.write(name, "x")
 	}
 	pieces, _ := filepath.Glob(s.folder + "/pieces/" + s.find("data").VolumeID + "/*/*")
-	s.ok(nil, os.WriteFile(pieces[0], []byte("rot"), 0o600))
+	return s, func() { s.ok(nil, os.WriteFile(pieces[0], []byte("rot"), 0o600)) }
+}
 
-	s.restores("backup restore --of-group vm --in-place --at now", "[{data failed} {system failed}]")
+const restoreGuest = "backup restore --of-group vm --in-place --at now"
+
+func TestFailedRestoreInPlaceLeavesTheWholeGuestAsItWas(t *testing.T) {
+	s, damage := newGuestWithBackups(t)
+	damage()
+	s.restores(restoreGuest, "[{data failed} {system failed}]")
 	s.holds("system", "x")
 	s.holds("data", "x")
+}
+
+// wantFormerGuest runs the rollbacks that a failed restore names.
+func (s *site) wantFormerGuest(system, data string) {
+	s.t.Helper()
+	_, said, _ := s.try(restoreGuest)
+	rollback := regexp.MustCompile("`graven (volume snapshot rollback .*?)`")
+	for _, found := range rollback.FindAllStringSubmatch(said, -1) {
+		s.run(found[1] + " --yes")
+	}
+	s.holds("system", system)
+	s.holds("data", data)
+}
+
+func TestFailedRepetitionNamesTheDiskFromBeforeTheFirstRun(t *testing.T) {
+	s, damage := newGuestWithBackups(t)
+	for range 2 { // as interrupted runs do
+		s.run("backup restore system --in-place")
+	}
+	damage()
+	s.wantFormerGuest("x", "x")
+	s.write("system", "y")
+	s.wantFormerGuest("y", "x") // the advice was followed, so it is not repeated
+	s.run("backup restore system --in-place")
+	s.wantFormerGuest("y", "x") // the damage is known by now, so the run fails in its plan
+}
+
+func TestFailedRepetitionOfAWholeRunKeepsTheRestoredGuest(t *testing.T) {
+	s, damage := newGuestWithBackups(t)
+	s.run("backup restore system --in-place")
+	s.run(restoreGuest)
+	damage()
+	s.wantFormerGuest("a", "b")
 }
 
 func TestRestoreOfManyOutlastsAnOutage(t *testing.T) {
