@@ -45,9 +45,11 @@ func (j *job) undoIfEnded(ctx context.Context, failed error) error {
 }
 
 // dropPartial deletes the volume of a restore, unless its disk is complete. An owner that was lost right after the
-// volume's creation has left neither a mark nor the backup's snapshot.
-func (*job) dropPartial(ctx context.Context, c *target) error {
-	if c.volume.UnfinishedImport == nil {
+// volume's creation has left neither a mark nor the backup's snapshot. A standby is complete only with its role: until
+// then it is a second primary, with policies.
+func (j *job) dropPartial(ctx context.Context, c *target) error {
+	lacksRole := j.request.Standby && (c.volume.Protection == nil || !c.volume.Protection.Standby)
+	if c.volume.UnfinishedImport == nil && !lacksRole {
 		if has, err := c.listSnapshots(ctx); err != nil || len(has) > 0 {
 			return err
 		}

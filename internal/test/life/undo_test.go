@@ -158,18 +158,11 @@ func TestAdviceAfterARepeatedRestoreKeepsAllWrites(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := alone(t)
 			r, _ := l.inPlace()
-			own := l.withholdTarget(r)
-			job := get(l.owner.volumes.Start(l.Context(), r))(l)
-			var isDone atomic.Bool
-			stop := l.runElsewhere(job, own, func(body string) bool {
-				isDone.CompareAndSwap(false, strings.Contains(body, `"state":"done"`))
-				return isDone.Load()
-			})
-			await.Until(l, "the restore is complete", isDone.Load)
-			stop()
+			job, own := l.loseOwnerAt(r, `"state":"done"`)
 			if isRepeated {
+				jobs := apiclient.NewJobs(l.owner.api)
 				await.Until(l, "the job has no owner", func() bool {
-					return get(apiclient.NewJobs(l.owner.api).Get(l.Context(), job.JobID))(l).State == openapi.JobWaiting
+					return get(jobs.Get(l.Context(), job.JobID))(l).State == openapi.JobWaiting
 				})
 				l.stopHalfway(job, own, false)
 			}
@@ -226,4 +219,27 @@ func TestDemotionOutlastsAnOutage(t *testing.T) {
 	l := alone(t)
 	r := openapi.JobRequest{Kind: openapi.JobDemote, Volume: l.primary.id, Target: l.s3.name}
 	l.runThroughOutage(r, http.MethodPut, "pieces/")
+}
+
+// loseOwnerAt begins a job on another host, which is lost when it sends a text. The folder has the target's file.
+func (l *life) loseOwnerAt(r openapi.JobRequest, text string) (*openapi.Job, targetfile.Folder) {
+	own := l.withholdTarget(r)
+	job := get(l.owner.volumes.Start(l.Context(), r))(l)
+	var isLost atomic.Bool
+	defer l.runElsewhere(job, own, func(body string) bool {
+		isLost.CompareAndSwap(false, strings.Contains(body, text))
+		return isLost.Load()
+	})()
+	await.Until(l, "the owner sends "+text, isLost.Load)
+	return job, own
+}
+
+// Such a volume would be a second primary, and its policies would back it up under the first one's name.
+func TestCancelledStandbyLeavesNoPrimary(t *testing.T) {
+	l := alone(t)
+	r := l.restoring(l.backUp(l.primary, l.s3))
+	r.Standby = true
+	job, _ := l.loseOwnerAt(r, `"standby":true`)
+	l.cancel(job)
+	l.want(errors.Is(errorOf(l.owner.Find(l.Context(), r.Volume)), manage.ErrNotFound), "a volume is left")
 }
