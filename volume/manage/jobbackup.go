@@ -3,6 +3,7 @@ package manage
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/gravenio/graven/identity"
@@ -137,7 +138,13 @@ func (j *job) verify(ctx context.Context, t *openTarget) ([]*backup.Backup, erro
 }
 
 func (j *job) deleteBackup(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
-	deleted, err := t.delete(ctx, j.query(j.request.Volume, j.request.Snapshot))
+	q := j.query(j.request.Volume, j.request.Snapshot)
+	if j.again() { // once the named volume's backups are gone, the name finds a volume that has had it before
+		if err := t.WantNoFormerName(ctx, q); err != nil {
+			return nil, fmt.Errorf("an earlier owner of the job may have deleted what you meant, and %w", err)
+		}
+	}
+	deleted, err := t.delete(ctx, q)
 	if errors.Is(err, backup.ErrNoBackup) && j.again() {
 		return nil, nil
 	}

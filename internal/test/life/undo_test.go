@@ -243,3 +243,23 @@ func TestCancelledStandbyLeavesNoPrimary(t *testing.T) {
 	l.cancel(job)
 	l.want(errors.Is(errorOf(l.owner.Find(l.Context(), r.Volume)), manage.ErrNotFound), "a volume is left")
 }
+
+func TestRepeatedDeletionSparesAFormerBearerOfTheName(t *testing.T) {
+	l := alone(t)
+	kept, name := l.primary, l.primary.name
+	l.backUp(kept, l.s3)
+	kept.name = l.newName()
+	l.ok(l.owner.Rename(l.Context(), name, kept.name))
+	l.backUp(kept, l.s3)
+	gone := l.create()
+	l.ok(l.owner.Rename(l.Context(), gone.id, name))
+	l.backUp(gone, l.s3)
+	l.delete(gone)
+
+	r := openapi.JobRequest{Kind: openapi.JobDeleteBackup, Volume: name, All: true, Target: l.s3.name}
+	job, own := l.loseOwnerAt(r, `"state":"done"`)
+	l.want(len(backupsOf(gone, l.s3)) == 0 && len(backupsOf(kept, l.s3)) == 2, "the first owner has deleted others")
+	l.ok(nil, targetfile.Folder(l.Targets()).Write(get(own.Read(r.Target))(l)))
+	_, err := apiclient.NewJobs(l.owner.api).Wait(l.Context(), job.JobID, nil)
+	l.want(len(backupsOf(kept, l.s3)) == 2, "the renamed volume has lost backups, and the job has ended with %v", err)
+}

@@ -3,10 +3,13 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/recovery"
@@ -62,6 +65,24 @@ func (t *Target) ToDelete(ctx context.Context, q Query) ([]*Backup, error) {
 			len(writers), q, t.Name, strings.Join(writers, " or "))
 	}
 	return own, nil
+}
+
+// WantNoFormerName returns an error if ToDelete finds the backups of a volume that has had another name since.
+func (t *Target) WantNoFormerName(ctx context.Context, q Query) error {
+	found, err := t.ToDelete(ctx, q)
+	if errors.Is(err, ErrNoBackup) || uuid.Validate(q.Volume) == nil {
+		return nil
+	} else if err != nil {
+		return err
+	}
+
+	id := found[0].volumeID
+	all, err := t.List(ctx, Query{Volume: found[0].series, Owns: q.Owns})
+	if own := writtenBy(all, []string{id}); len(own) > 0 && own[len(own)-1].Volume.Name != q.Volume {
+		return fault.Invalidf("the remaining backups with the name %s are of the volume that was renamed to %s: "+
+			"to delete them, name %s", q.Volume, own[len(own)-1].Volume.Name, id)
+	}
+	return err
 }
 
 // WarnOfFormerSeries is for the deletion of all backups in a volume's own series. That series has the volume's ID, so
