@@ -94,6 +94,17 @@ func TestKitOfTheFormerClusterLeavesEtcdsAuthority(t *testing.T) {
 	}
 }
 
+func TestKitOfARehearsalRevokesNoRealHost(t *testing.T) {
+	s, h, _ := newKitSite(t)
+	spare := s.machine("h2")
+	spare.initFrom(h.kit())
+	_, err := h.restoreFrom(t.Context(), spare.kit(), h.saved().File)
+	must(t, err)
+	if len(h.ownRevoked().Entries()) > 0 {
+		t.Errorf("the cluster has revoked %v", h.ownRevoked().Entries())
+	}
+}
+
 func TestRepeatedInitKeepsLaterChanges(t *testing.T) {
 	s, former, file := newKitSite(t)
 	file.AccessKeyID, file.SecretAccessKey = "id", "outdated"
