@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"etcd": func() { etcdmain.Main(os.Args) }})
 }
 
-const firstPort = 4420
+const firstPort, store = 4420, "/disk/store"
 
 // site is a cluster of three agents, and the kernel as the host h7.
 type site struct {
@@ -81,6 +81,7 @@ func newSite(t *testing.T) *site {
 		}
 		s.must(s.Close())
 	})
+	s.must(os.MkdirAll(store, 0o700))
 	s.must(s.AddEtcd(1))
 	s.must(s.StartEtcd(t.Context()))
 	server, err := s.AddServer("--ttl", "30s") // the CPUs are slow
@@ -88,16 +89,14 @@ func newSite(t *testing.T) *site {
 	s.must(server.Start())
 	s.must(server.Ready(t.Context()))
 	for i := range 3 {
-		id := fmt.Sprint("d", i)
-		a, err := s.AddAgent(id, 160<<20, true, "--store-dir", dir+"/"+id+"/store", "--store-listen",
-			fmt.Sprint("127.0.0.1:", 7200+i), "--nbd-listen", fmt.Sprint("127.0.0.1:", 7400+i),
-			"--nvme-listen", fmt.Sprint("127.0.0.1:", firstPort+i))
+		a, err := s.AddAgent(fmt.Sprint("d", i), 96<<20, true, "--job-store", store,
+			"--nbd-listen", fmt.Sprint("127.0.0.1:", 7400+i), "--nvme-listen", fmt.Sprint("127.0.0.1:", firstPort+i))
 		s.must(err)
 		s.must(a.Start())
 	}
 	s.awaitAgents()
 	await.NoError(t, func() error {
-		_, err := s.try("volume create v1 --size 64MiB --capacity 64MiB")
+		_, err := s.try("volume create v1 --size 64MiB --capacity 64MiB --media volatile --store " + store)
 		return err
 	})
 	return s
