@@ -308,6 +308,9 @@ func (t *openTarget) delete(ctx context.Context, q backup.Query) ([]*backup.Back
 	if err == nil && q.Snapshot == "" {
 		err = t.wantNoNamesake(ctx, q.Volume, found[0].Public().VolumeID)
 	}
+	if err == nil && q.Snapshot == "" { // a repeated command would find the volume that had the name before
+		err = t.WantNoFormerName(ctx, q)
+	}
 	if err != nil {
 		return nil, err
 	}

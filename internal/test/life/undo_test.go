@@ -262,4 +262,6 @@ func TestRepeatedDeletionSparesAFormerBearerOfTheName(t *testing.T) {
 	l.ok(nil, targetfile.Folder(l.Targets()).Write(get(own.Read(r.Target))(l)))
 	_, err := apiclient.NewJobs(l.owner.api).Wait(l.Context(), job.JobID, nil)
 	l.want(len(backupsOf(kept, l.s3)) == 2, "the renamed volume has lost backups, and the job has ended with %v", err)
+	_, err = l.try(l.owner, r)
+	l.want(err != nil && len(backupsOf(kept, l.s3)) == 2, "a repeated request has ended with %v", err)
 }
