@@ -27,9 +27,12 @@ function showCommands(host, m) {
   const commands = (...lines) => el("code", { class: "commands" }, lines.join("\n"));
   if (!portals.length) return report("warn", "No agent accepts NVMe hosts now.");
   return report("calm", `On ${host}, run as root:`, commands("modprobe nvme-tcp", `nvme connect-all ${portals[0]}`),
-    "To connect at each boot, add these lines to /etc/nvme/discovery.conf, and run the commands below them:",
-    commands(...portals), commands("chmod 600 /etc/nvme/discovery.conf",
-      "echo nvme-tcp > /etc/modules-load.d/nvme-tcp.conf", "systemctl enable nvmf-autoconnect.service"));
+    "To connect at each boot, add these lines to /etc/nvme/graven.conf, unless it has them:", commands(...portals),
+    "For the host's first volume, also create /etc/systemd/system/graven-nvme.service:",
+    commands("[Unit]", "Wants=network-online.target", "After=network-online.target",
+      "[Service]", "ExecStartPre=modprobe nvme-tcp", "ExecStart=xargs -r -L1 -a /etc/nvme/graven.conf nvme connect-all",
+      "Restart=on-failure", "RestartSec=30", "[Install]", "WantedBy=multi-user.target"),
+    "Then run:", commands("chmod 600 /etc/nvme/graven.conf", "systemctl enable graven-nvme.service"));
 }
 
 /** @type {Forms} */

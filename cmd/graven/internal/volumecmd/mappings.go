@@ -115,6 +115,9 @@ share. The data travels in clear text, even that of an encrypted volume.`,
 }
 
 // connectText has the commands for a host. They name no NQN of the host, so they give no other machine the disk.
+//
+// The unit replaces nvmf-autoconnect.service, which tries only once, and ignores the keys in discovery.conf. The
+// dashboard shows the same text.
 func connectText(m *openapi.Mapping, volumeID string) string {
 	var portals []string
 	for _, p := range m.Paths {
@@ -134,12 +137,22 @@ On that host, as root, connect:
   nvme connect-all %s
 The disk is /dev/disk/by-id/nvme-uuid.%s
 
-To connect at each boot, add these lines to /etc/nvme/discovery.conf, unless it has them:
+To connect at each boot, add these lines to /etc/nvme/graven.conf, unless it has them:
   %s
+For the host's first volume, also create /etc/systemd/system/graven-nvme.service:
+  [Unit]
+  Wants=network-online.target
+  After=network-online.target
+  [Service]
+  ExecStartPre=modprobe nvme-tcp
+  ExecStart=xargs -r -L1 -a /etc/nvme/graven.conf nvme connect-all
+  Restart=on-failure
+  RestartSec=30
+  [Install]
+  WantedBy=multi-user.target
 Then run:
-  chmod 600 /etc/nvme/discovery.conf
-  echo nvme-tcp > /etc/modules-load.d/nvme-tcp.conf
-  systemctl enable nvmf-autoconnect.service`, portals[0], volumeID, strings.Join(portals, "\n  "))
+  chmod 600 /etc/nvme/graven.conf
+  systemctl enable graven-nvme.service`, portals[0], volumeID, strings.Join(portals, "\n  "))
 }
 
 func newUnmap(a *ui.App) *cobra.Command {

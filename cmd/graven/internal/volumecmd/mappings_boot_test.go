@@ -1,0 +1,46 @@
+package volumecmd
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/openapi"
+)
+
+// nvme-cli 2 takes a key only from its command line, and ignores one in discovery.conf. Linux never repeats a first
+// connect, so the unit has to fail, and run again, while an agent is down.
+func TestBootPassesTheKeyAndRetries(t *testing.T) {
+	t.Parallel()
+	m := openapi.Mapping{Key: "DHHC-1:02:a+b/c==:"}
+	m.Paths = []openapi.MappingPath{{Address: "127.0.0.1:1"}, {Address: "[::1]:2"}}
+	text, folder := connectText(&m, "id"), t.TempDir()
+	start := regexp.MustCompile(`ExecStart=(xargs .*)`).FindStringSubmatch(text)
+	if start == nil || !strings.Contains(text, "Restart=on-failure") {
+		t.Fatalf("no unit passes the key, and retries:\n%s", text)
+	}
+	disk.Tool(t, "xargs")
+	lines := regexp.MustCompile(`(?m)^ +-t tcp .*\n`).FindAllString(text, -1)
+	for name, content := range map[string]string{
+		"graven.conf": strings.Join(lines, ""),
+		"nvme":        `echo "$@"; [ "$5" = ::1 ]`, // the first agent is down
+	} {
+		if err := os.WriteFile(filepath.Join(folder, name), []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	line := strings.NewReplacer("/etc/nvme/", "", " nvme ", " sh nvme ").Replace(start[1])
+	cmd := exec.CommandContext(t.Context(), disk.Tool(t, "sh"), "-c", line)
+	cmd.Dir = folder
+	out, err := cmd.Output()
+	rest := " --ctrl-loss-tmo=-1 --dhchap-secret=" + m.Key + "\n"
+	want := "connect-all -t tcp -a 127.0.0.1 -s 1" + rest + "connect-all -t tcp -a ::1 -s 2" + rest
+	if string(out) != want || err == nil {
+		t.Errorf("the unit has run\n%swith the result %v, want\n%sand a failure", out, err, want)
+	}
+}
