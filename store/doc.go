@@ -152,7 +152,7 @@
 //	ReportVolume        log unchanged (and with it the writer)
 //	change hosts        hosts, volume and writer unchanged
 //	change publication  hosts unchanged; a new one: also volume, log, writer and queue of jobs; a gateway's
-//	                    report: also the log
+//	                    report or a new mapping: also the log
 //	RenameVolume        volume and writer unchanged, the new name absent
 //	SetBlockSize        volume and writer unchanged
 //	SetLimits           volume unchanged
@@ -162,7 +162,8 @@
 //	SetProtection       volume and its protection unchanged; each new policy not deleted
 //	DeletePolicy        the policy unchanged; a volume that gets it rewrites it
 //	ReserveGrowth       log (and with it the owners), the reserved growth and the quotas unchanged
-//	SetLogOwner         log and writer unchanged; a volume's: the volume, its reserved growth and the quotas
+//	SetLogOwner         log and writer unchanged; a volume's: the volume, its reserved growth and the quotas,
+//	                    and its hosts if a client loses rights
 //	                    of the new owner and groups unchanged
 //	MoveVolume          volume unchanged, no clone is newer than the view in which there was none; to the daemons'
 //	                    disks: as CreateLog for the copies

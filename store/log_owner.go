@@ -18,7 +18,8 @@ type Ownership = records.Ownership
 // admins may do that. ifMatch is the ModRevision that the log must have, or 0.
 //
 // Errors: ErrInvalid, ErrNotFound, ErrForeignLog, ErrPrecondition, ErrQuotaExceeded, ErrConflict, ErrUnavailable;
-// ErrLogInUse, as an InUseError, if a client would lose rights while a writer has the log open.
+// ErrLogInUse, as an InUseError, if a client would lose rights while a writer has the log open. Without a
+// writer, that is an ErrConflict while the volume is mapped to a host.
 func (s *Store) SetLogOwner(ctx context.Context, idOrName string, to Ownership, ifMatch int64) error {
 	if err := records.CheckOwnership(to); err != nil {
 		return err
@@ -70,6 +71,11 @@ func (s *Store) trySetLogOwner(ctx context.Context, tx *txn.Txn, l *records.Log,
 			return refuse.As(inUse, "%s", "rights can't be taken away while "+records.PublishedText(v.Rec.Name))
 		}
 		return inUse
+	}
+	if v != nil && !next.KeepsRightsOf(&l.Rec) {
+		if err := s.publications.CheckNotMapped(ctx, tx, v); err != nil {
+			return err
+		}
 	}
 	if err := s.chargeNewHolders(ctx, tx, v, &l.Rec, &next); err != nil {
 		return err

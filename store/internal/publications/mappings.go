@@ -107,8 +107,23 @@ func (s *Service) addMapping(ctx context.Context, h *records.Hosts, c *publicati
 		return refuse.As(refuse.ErrOtherHost, "volume %s: %v", h.Rec.Name, err)
 	}
 	if isNew {
+		c.tx.If(h.Log.Entry.Unchanged()) // it has the caller's rights
 		c.kind, c.detail = schema.JournalVolumeClient, fmt.Sprintf("map %s, whose NQN is %s", m.Client, m.Host)
 	}
+	return nil
+}
+
+// CheckNotMapped guards a change that takes rights away. A mapping is its host's right, whoever owns the volume.
+func (s *Service) CheckNotMapped(ctx context.Context, tx *txn.Txn, v *records.Volume) error {
+	hosts, err := txn.Get[schema.HostsRecord](ctx, s.DB, schema.PrefixHosts+v.ID)
+	if err != nil {
+		return err
+	}
+	if all := hosts.Rec.Roster.Mappings; len(all) > 0 {
+		return refuse.As(refuse.ErrConflict, "rights can't be taken away while volume %s is mapped to host %s: "+
+			"first run `graven volume unmap`", v.Rec.Name, all[0].Client)
+	}
+	tx.If(hosts.Unchanged())
 	return nil
 }
 
