@@ -152,7 +152,7 @@
 //	ReportVolume        log unchanged (and with it the writer)
 //	change hosts        hosts, volume and writer unchanged
 //	change publication  hosts unchanged; a new one: also volume, log, writer and queue of jobs; a gateway's
-//	                    report or a new mapping: also the log
+//	                    report or a new mapping: also the log; a host's first key: no hosts are newer than the view
 //	RenameVolume        volume and writer unchanged, the new name absent
 //	SetBlockSize        volume and writer unchanged
 //	SetLimits           volume unchanged

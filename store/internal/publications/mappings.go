@@ -99,7 +99,7 @@ func (s *Service) addMapping(ctx context.Context, h *records.Hosts, c *publicati
 		c.Missed = true
 	}
 
-	m, err := s.mappingFor(ctx, h, c.roster.MappingOf(r.Client), r)
+	m, err := s.mappingFor(ctx, h, c, r)
 	if err != nil {
 		return err
 	}
@@ -132,13 +132,14 @@ func (s *Service) allowMappings(ctx context.Context, tx *txn.Txn) error {
 	return s.view.UseRelease(ctx, s.DB, tx, view.Release12(), "a mapping for NVMe")
 }
 
-// mappingFor returns the mapping that a request asks for. former is the client's present one, or the zero value.
+// mappingFor returns the mapping that a request asks for.
 //
 // A host's mappings share a key, since `nvme connect-all` takes only one. So a key opens more than this volume, and
 // passes from one user to no other.
 func (s *Service) mappingFor(
-	ctx context.Context, h *records.Hosts, former roster.Mapping, r MapRequest,
+	ctx context.Context, h *records.Hosts, c *publicationChange, r MapRequest,
 ) (m roster.Mapping, err error) {
+	former := c.roster.MappingOf(r.Client)
 	m = roster.Mapping{Client: r.Client, ID: uuid.NewString(), Host: r.HostNQN, Key: r.Key}
 	switch p, known := caller.In(ctx); {
 	case !known, p.Is(caller.RoleAdmin):
@@ -155,14 +156,18 @@ func (s *Service) mappingFor(
 	case former.ID != "":
 		m.Key = former.Key
 	default:
-		m.Key = cmp.Or(s.view.keyOf(m.Host, m.User), nvmewire.NewKey().Text())
+		var seen int64
+		if m.Key, seen = s.view.keyOf(m.Host, m.User); m.Key == "" {
+			m.Key = nvmewire.NewKey().Text()
+			c.tx.If(txn.NothingNewer(schema.PrefixHosts, seen)) // another volume may be getting the host's first key
+		}
 	}
 	m.BlockSize, err = s.ReadBlockSize(ctx, h.ID)
 	return m, err
 }
 
-// keyOf returns a key that a user has given a host, or "".
-func (v *View) keyOf(nqn, user string) (key string) {
+// keyOf returns a key that a user has given a host, or "", and the view's revision.
+func (v *View) keyOf(nqn, user string) (key string, seen int64) {
 	v.RLock()
 	defer v.RUnlock()
 	for _, route := range v.t.routes {
@@ -172,7 +177,7 @@ func (v *View) keyOf(nqn, user string) (key string) {
 			}
 		}
 	}
-	return key
+	return key, v.At
 }
 
 // Unmap ends a client's mapping, and returns when the log's writer has confirmed that. A repetition waits, too.

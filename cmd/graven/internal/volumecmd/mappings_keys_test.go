@@ -1,0 +1,37 @@
+package volumecmd
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// `nvme connect-all` takes one key, and would leave the other volumes out.
+func TestVolumesThatAreMappedAtOnceShareAKey(t *testing.T) {
+	s := newMappedSite(t)
+	s.run("volume create w --size 16MiB --capacity 64MiB")
+	volumes := []string{"v", "w"}
+	for _, name := range volumes {
+		s.run("volume publish " + name + " --shared")
+	}
+	for round := range 10 {
+		host, keys := fmt.Sprint("h", round), make([]string, len(volumes))
+		var all sync.WaitGroup
+		for i, name := range volumes {
+			all.Go(func() {
+				r, err := s.m.Map(t.Context(), name, host, openapi.MapRequest{HostNqn: nqnOf(host)})
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				keys[i] = r.Mapping.Key
+			})
+		}
+		all.Wait()
+		if keys[0] != keys[1] {
+			t.Fatalf("host %s has two keys", host)
+		}
+	}
+}
