@@ -18,6 +18,12 @@ import (
 // mappings implements [nvmetarget.Mappings].
 type mappings struct{ *routes }
 
+// AreKnown implements [nvmetarget.Mappings].
+func (m mappings) AreKnown() bool {
+	all, _ := m.now()
+	return all != nil
+}
+
 // OfHost implements [nvmetarget.Mappings].
 func (m mappings) OfHost(nqn string) ([]nvmetarget.Mapping, <-chan struct{}) {
 	m.mu.Lock()

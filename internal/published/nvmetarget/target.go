@@ -32,6 +32,8 @@ type Mapping struct {
 
 // Mappings are what a target offers.
 type Mappings interface {
+	// AreKnown reports whether this agent has heard of the mappings since its start.
+	AreKnown() bool
 	// OfHost returns a host's mappings, as far as this agent knows, and a channel that is closed after any change.
 	OfHost(nqn string) (all []Mapping, changed <-chan struct{})
 	// Dial connects to a volume's gateway for a mapping, which this agent may not know. It waits for the gateway until

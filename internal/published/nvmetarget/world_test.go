@@ -160,6 +160,8 @@ func (w *world) replace(next *client) {
 	w.client = next
 }
 
+func (*world) AreKnown() bool { return true }
+
 func (w *world) OfHost(nqn string) ([]Mapping, <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
