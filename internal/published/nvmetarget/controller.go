@@ -50,6 +50,7 @@ type controller struct {
 	eventID       uint16 // of the held Asynchronous Event Request
 	configuration uint32
 	readsANA      bool   // the host has native multipath
+	isUsed        bool   // the I/O queue has had a command
 	isUnmapped    bool   // the gateway has refused the mapping
 	size          uint64 // of the disk, as the gateway has last named it
 	io            *queue // nil until the host has connected it
@@ -142,6 +143,7 @@ func (c *controller) await(signal <-chan struct{}) bool {
 // the command's status. Only the goroutine of the I/O queue calls it, so no further command is read meanwhile.
 func (c *controller) activate(needsEcho bool) (*link, nvmewire.Status) {
 	c.mu.Lock()
+	c.isUsed = c.isUsed || needsEcho
 	opens := !c.isUnmapped && c.path.beginOpen()
 	c.mu.Unlock()
 	if opens {
@@ -161,6 +163,8 @@ func (c *controller) activate(needsEcho bool) (*link, nvmewire.Status) {
 		return c.link, nvmewire.Success
 	case c.isUnmapped:
 		return nil, nvmewire.AccessDenied
+	case !c.readsANA:
+		c.hangUp()
 	}
 	return nil, nvmewire.Inaccessible
 }
@@ -219,14 +223,22 @@ func (c *controller) lose(l *link, why error) {
 		c.log.Info("a path of the host is unavailable", "why", why)
 		c.path.lose()
 		c.lost.Notify()
+	case l != nil && !c.isUsed: // its reconnect would displace the path that the host uses, again and again
+		c.log.Info("an unused path is unavailable, and its host has no multipath", "why", why)
+		c.path.lose()
 	default:
 		c.log.Warn("a controller has ended, and its host has no multipath, so it has to reconnect", "why", why)
 		c.path.lose()
-		c.end()
-		_ = c.io.conn.Close() // before any command fails
+		c.hangUp()
 	}
 	c.changed.Notify()
 	c.echoed.Notify()
+}
+
+// hangUp ends the controller before any command fails.
+func (c *controller) hangUp() {
+	c.end()
+	_ = c.io.conn.Close()
 }
 
 // keepPath returns the path to standby each time that it is unavailable, until the controller ends.

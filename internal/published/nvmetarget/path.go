@@ -18,7 +18,8 @@ import "github.com/gravenio/graven/internal/network/nvmewire"
 //     elsewhere, and returns to standby when the gateway answers.
 //
 // A host that has never read the ANA log has no multipath, and would take these failures for I/O errors. Its path opens
-// the disk before its I/O queue is ready, which proves as much as an echo. Its controller ends in place of rule 4.
+// the disk before its I/O queue is ready, which proves as much as an echo. Its controller ends in place of rule 4,
+// but not before its first command.
 
 type pathState int
 

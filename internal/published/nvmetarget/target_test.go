@@ -157,6 +157,26 @@ func TestHostWithoutMultipathLosesItsControllerInsteadOfACommand(t *testing.T) {
 	w.wantStatus("a new controller without a gateway", err, nvmewire.ControllerBusy)
 }
 
+// `nvme connect-all` makes all paths. If each reconnected when another has opened the disk, none would ever keep it.
+func TestUnusedPathWithoutMultipathStaysConnected(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	o := w.host()
+	o.NoMultipath = true
+	unused, used := w.connect(w.agent(), o), w.connect(w.agent(), o)
+	w.awaitLog("has no multipath")
+	if _, err := unused.Size(); err != nil {
+		t.Errorf("the unused path has ended, so it will reconnect and displace the other: %v", err)
+	}
+	w.must(startWrite(used, 0, fill(1, sector)).Wait())
+
+	if err := startWrite(unused, 0, fill(2, sector)).Wait(); err == nil || errors.As(err, new(nvmehost.StatusError)) {
+		t.Errorf("its first write has ended with %v, want the end of the connection", err)
+	}
+	_ = unused.Admin.Ended()
+	w.want(used, 0, fill(1, sector))
+}
+
 func TestUnmappedHostIsDenied(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
