@@ -158,7 +158,8 @@ func (a *adminQueue) logPage(c *nvmewire.Command) answer {
 		content = discoveryLog(all)
 	case id == nvmewire.LogANA:
 		a.mu.Lock()
-		a.readsANA, content = true, anaLog(&a.path, c.Dword(10)&onlyGroups != 0)
+		a.readsANA = a.readsANA || a.io == nil // a later reader may be a program on a host without multipath
+		content = anaLog(&a.path, c.Dword(10)&onlyGroups != 0)
 		a.mu.Unlock()
 	case id == nvmewire.LogNamespaces:
 		content = le.AppendUint32(nil, namespaceID)

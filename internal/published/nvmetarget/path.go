@@ -17,9 +17,9 @@ import "github.com/gravenio/graven/internal/network/nvmewire"
 //  4. A path that loses its connection, or can't activate, is unavailable. It fails its commands so that the host tries
 //     elsewhere, and returns to standby when the gateway answers.
 //
-// A host that has never read the ANA log has no multipath, and would take these failures for I/O errors. Its path opens
-// the disk before its I/O queue is ready, which proves as much as an echo. Its controller ends in place of rule 4,
-// but not before its first command.
+// A host that connects its I/O queue before it has read the ANA log has no multipath, and would take these failures for
+// I/O errors. Its path opens the disk before that queue is ready, which proves as much as an echo. Its controller ends
+// in place of rule 4, but not before its first command.
 
 type pathState int
 

@@ -146,13 +146,14 @@ func TestHostWithoutMultipathLosesItsControllerInsteadOfACommand(t *testing.T) {
 	o := w.host()
 	o.NoMultipath = true
 	c := w.connect(w.agent(), o)
+	w.awaitANA(c, nvmewire.ANAOptimized) // as `nvme ana-log` does; the kernel would have read it before the I/O queue
+	w.isDown.Store(true)
 	w.replace(nil)
 	if err := startWrite(c, 0, fill(1, sector)).Wait(); err == nil || errors.As(err, new(nvmehost.StatusError)) {
-		t.Errorf("the write has ended with %v, want the end of the connection", err)
+		t.Fatalf("the write has ended with %v, want the end of the connection", err)
 	}
 	_ = c.Admin.Ended()
 
-	w.isDown.Store(true)
 	_, err := nvmehost.Connect(w.agent(), o)
 	w.wantStatus("a new controller without a gateway", err, nvmewire.ControllerBusy)
 }
