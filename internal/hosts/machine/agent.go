@@ -37,6 +37,9 @@ func (m *Machine) InstallAgent(id string, address netip.Addr, a Agent) error {
 	if err := m.allowDisks(a); err != nil {
 		return err
 	}
+	if err := m.forgetNVMe(); err != nil {
+		return err
+	}
 	return m.setYAML(AgentFile, ServiceUser, slices.Concat(m.credentials(DaemonPair), m.diskSettings(a), []setting{
 		{"id", scalar(id)},
 		{"listen", scalar(at(address, m.Ports.Agent))},

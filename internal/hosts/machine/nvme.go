@@ -24,3 +24,15 @@ func (m *Machine) SetNVMe(address netip.Addr, on bool) error {
 	}
 	return m.setYAML(AgentFile, ServiceUser, setting{nvmeSetting, scalar(at(address, m.Ports.NVMe))})
 }
+
+// forgetNVMe removes the address that SetNVMe has given a former agent. The host may have another one now, which
+// SetNVMe would not write over it.
+func (m *Machine) forgetNVMe() error {
+	given, _ := settings.ReadFile(m.Path(AgentFile), nil) // the caller's setYAML reports a broken file
+	former := agentSettings(given)
+	host, _ := netip.ParseAddrPort(former.text("listen")) // an invalid address matches no setting
+	if former.text(nvmeSetting) != at(host.Addr(), m.Ports.NVMe) {
+		return nil
+	}
+	return m.SetNVMe(host.Addr(), false)
+}
