@@ -18,17 +18,22 @@ func volumesUsedOn(ctx context.Context, api *openapi.ClientWithResponses, c mana
 	if err != nil && !openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return nil, err
 	}
-	list, err := ui.AllItems[openapi.VolumeList](func(from *string, limit *int32) (openapi.Response, error) {
-		return api.ListVolumesWithResponse(ctx, &openapi.ListVolumesParams{Continue: from, Limit: limit})
-	})
+	volumes, err := allVolumes(ctx, api)
 	h, names := guestHost{Listed: target, cluster: c, label: d.Labels["host"]}, []string{}
-	for i := range list.Items {
-		if h.uses(&list.Items[i]) {
-			names = append(names, list.Items[i].Name)
+	for i := range volumes {
+		if h.uses(&volumes[i]) {
+			names = append(names, volumes[i].Name)
 		}
 	}
 	slices.Sort(names)
 	return names, err
+}
+
+func allVolumes(ctx context.Context, api *openapi.ClientWithResponses) ([]openapi.Volume, error) {
+	list, err := ui.AllItems[openapi.VolumeList](func(from *string, limit *int32) (openapi.Response, error) {
+		return api.ListVolumesWithResponse(ctx, &openapi.ListVolumesParams{Continue: from, Limit: limit})
+	})
+	return list.Items, err
 }
 
 func fetchDaemon(ctx context.Context, api *openapi.ClientWithResponses, id string) (openapi.Daemon, error) {

@@ -146,8 +146,12 @@ func (m *maintenance) obstacle(ctx context.Context, patience time.Duration) (str
 		if err != nil {
 			return "", err
 		}
-		if why := apicall.ObstacleIn(&s, m.target.Daemon); why == "" || time.Since(begun) >= patience {
-			return ui.Printable(why), nil
+		why := apicall.ObstacleIn(&s, m.target.Daemon)
+		if why == "" {
+			why, err = m.lastPaths(ctx)
+		}
+		if why == "" || time.Since(begun) >= patience {
+			return ui.Printable(why), err
 		}
 		if err := wait.Sleep(ctx, wait.PollPause(begun)); err != nil {
 			return "", err

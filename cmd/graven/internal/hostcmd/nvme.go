@@ -30,16 +30,13 @@ func (a app) nvmeChange(ctx context.Context, h *manager.Host, text string) (mana
 	if err != nil {
 		return "", err
 	}
-	list, err := ui.AllItems[openapi.VolumeList](func(from *string, limit *int32) (openapi.Response, error) {
-		return api.ListVolumesWithResponse(ctx, &openapi.ListVolumesParams{Continue: from, Limit: limit})
-	})
+	volumes, err := allVolumes(ctx, api)
 	if err != nil {
 		return "", err
 	}
 	var mapped []string
-	hasMapping := func(c openapi.VolumeClient) bool { return c.Mapping != nil }
-	for i := range list.Items {
-		if v := &list.Items[i]; v.Clients != nil && slices.ContainsFunc(v.Clients.Items, hasMapping) {
+	for i := range volumes {
+		if v := &volumes[i]; len(mappedClients(v)) > 0 {
 			mapped = append(mapped, v.Name)
 		}
 	}
@@ -48,6 +45,14 @@ func (a app) nvmeChange(ctx context.Context, h *manager.Host, text string) (mana
 			"first end those mappings with `graven volume unmap`; `graven volume show` names the hosts")
 	}
 	return manager.Off, nil
+}
+
+func mappedClients(v *openapi.Volume) []openapi.VolumeClient {
+	if v.Clients == nil {
+		return nil
+	}
+	isPlain := func(c openapi.VolumeClient) bool { return c.Mapping == nil }
+	return slices.DeleteFunc(slices.Clone(v.Clients.Items), isPlain)
 }
 
 // awaitListeners returns when the agents accept NVMe hosts, so that the next command finds all of them. It names those

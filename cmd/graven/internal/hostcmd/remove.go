@@ -154,6 +154,9 @@ func (r *removal) drain(ctx context.Context) error {
 		ui.Note(r.Err, "warning: only %s has %s, and no recovery kit gets it afterwards: keep a copy before you "+
 			"erase the host", r.target.Name, ui.Printable(fmt.Sprint(file)))
 	}
+	if err := r.checkPaths(ctx); err != nil {
+		return err
+	}
 	if err := r.checkNoGateway(ctx); err != nil {
 		return err
 	}
