@@ -192,7 +192,11 @@ func (c *volumeCollector) Collect(out chan<- prometheus.Metric) {
 func countClients(all *store.Clients) map[string]int {
 	counts := map[string]int{"connected": 0, "disconnected": 0, "refused": 0}
 	for _, c := range all.Clients {
-		switch _, connected := all.Connections[c.Name]; {
+		_, connected := all.Connections[c.Name]
+		for _, p := range all.Paths[c.Name] { // an idle path has no connection to the gateway
+			connected = connected || p.State != ""
+		}
+		switch {
 		case !c.State.IsActive():
 			counts["refused"]++
 		case connected:

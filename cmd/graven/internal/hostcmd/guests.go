@@ -69,11 +69,12 @@ func (h guestHost) isWriter(w *openapi.Writer) bool {
 }
 
 func (h guestHost) isClient(c openapi.VolumeClient) bool {
-	if c.Connection == nil {
+	hasPath := c.Mapping != nil && slices.ContainsFunc(c.Mapping.Paths, isConnected) // an idle path has no connection
+	if c.Connection == nil && !hasPath {
 		return false
 	}
 	for _, one := range h.cluster.Hosts {
-		if one.Address.String() == c.Connection.Address {
+		if c.Connection != nil && one.Address.String() == c.Connection.Address {
 			return one.Name == h.Name
 		}
 	}

@@ -24,6 +24,11 @@ func TestGuestsAreKnownWhateverTheHostIsCalled(t *testing.T) {
 		v.Publication, v.Clients = &openapi.Publication{}, &openapi.VolumeClients{Items: []openapi.VolumeClient{{Name: name, Connection: c}}}
 		return v
 	}
+	mapped := func(state string) openapi.Volume {
+		v := published("h1", nil)
+		v.Clients.Items[0].Mapping = &openapi.Mapping{Paths: []openapi.MappingPath{{State: state}}}
+		return v
+	}
 	for want, volumes := range map[bool]map[string]openapi.Volume{
 		true: {
 			"its gateway":               served("vm-h1", "h2"),
@@ -31,6 +36,7 @@ func TestGuestsAreKnownWhateverTheHostIsCalled(t *testing.T) {
 			"opened by an older server": served("", "H1.example.org"),
 			"a user's certificate":      served("alice", "renamed"),
 			"a migration's target":      {Hosts: []openapi.VolumeHost{{Host: "h2"}, {Host: "today"}}},
+			"its idle NVMe disk":        mapped("standby"),
 			"its client":                published("other", &openapi.ClientConnection{Address: "127.0.0.1"}),
 			"from its second address":   published("vm-h1", &openapi.ClientConnection{Address: "127.0.1.1"}),
 		},
@@ -40,6 +46,7 @@ func TestGuestsAreKnownWhateverTheHostIsCalled(t *testing.T) {
 			"a longer name":             served("", "h10"),
 			"its agent's job":           served("h1-2", "h1"),
 			"another host's client":     published("h1", &openapi.ClientConnection{Address: "127.0.0.2"}),
+			"a mapping without paths":   mapped("disconnected"),
 			"a former client":           published("h1", nil),
 		},
 	} {

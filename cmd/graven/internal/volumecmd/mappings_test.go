@@ -194,6 +194,10 @@ func TestMappedVolumeIsShownAndGrows(t *testing.T) {
 		t.Errorf("a repetition lacks %q with the first key:\n%s", want, text)
 	}
 	d := connectAll(t, m)
+	await.Until(t, "a host counts as connected before its first command", func() bool {
+		status, err := apicall.Answer[openapi.Status](s.api.GetStatusWithResponse(t.Context()))
+		return err == nil && status.Volumes.ConnectedClients == 1
+	})
 	s.run("volume takeover v --hostname h7") // it has the volume already
 	if err := d.try(1); err != nil {
 		t.Fatal(err)
