@@ -47,7 +47,7 @@ func (l *linux) resize(size uint64) {
 }
 
 func (l *linux) connectAll(flags string) {
-	l.world.t.Helper()
+	l.t.Helper()
 	m := l.mappings[0]
 	l.Sh(fmt.Sprintf("nvme connect-all -t tcp -a 127.0.0.1 -s %d --hostnqn %s --hostid %s "+
 		"--ctrl-loss-tmo=-1 --reconnect-delay=1 --dhchap-secret %s %s", m.Portals[0].Port(), m.Host, m.ID,

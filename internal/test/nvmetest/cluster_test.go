@@ -102,7 +102,7 @@ func newSite(t *testing.T) *site {
 	return s
 }
 
-// mapAndConnect runs the printed command, and returns the printed lines for discovery.conf.
+// mapAndConnect runs the printed command, and returns the printed lines for graven.conf.
 func (s *site) mapAndConnect() (lines []string) {
 	s.t.Helper()
 	printed := s.graven("volume map v1 h7 --host-nqn " + s.Sh("cat /etc/nvme/hostnqn"))
@@ -154,7 +154,7 @@ func TestLinuxUsesAMappedVolume(t *testing.T) {
 	}
 	s.UnderLoad(killPath, killGateway, freezePath, grow, limitAndSnapshot)
 
-	// A shutdown without the network ends, and the next boot finds the disk although an agent is down.
+	// A shutdown without the network ends, and the next boot finds the disk.
 	s.Sh("yes kept | head -c 4096 | dd bs=4096 oflag=direct of=" + s.Device)
 	for _, a := range s.Agents() {
 		s.must(a.Pause())
@@ -164,9 +164,9 @@ func TestLinuxUsesAMappedVolume(t *testing.T) {
 		s.must(a.Resume())
 	}
 	s.awaitAgents()
-	s.must(os.WriteFile("/etc/nvme/discovery.conf", []byte(strings.Join(forBoot, "\n")+"\n"), 0o600))
+	s.must(os.WriteFile("/etc/nvme/graven.conf", []byte(strings.Join(forBoot, "\n")+"\n"), 0o600))
 	await.Until(t, "the host has its paths", func() bool {
-		_, _ = s.Try("nvme connect-all")
+		_, _ = s.Try(`while read -r line; do nvme connect-all $line; done </etc/nvme/graven.conf`) // BusyBox has no xargs -L
 		return s.Sh("ls /sys/class/nvme | wc -l") == "3"
 	})
 	s.AwaitDevice()
