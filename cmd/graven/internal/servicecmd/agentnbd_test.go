@@ -43,6 +43,8 @@ func TestFlagForNVMe(t *testing.T) {
 		"--nbd-listen 127.0.0.1 --nvme-listen localhost":             "must be an IP address",
 		"--nbd-listen 127.0.0.1 --nvme-listen 0.0.0.0":               "requires TLS",
 		"--nbd-listen localhost --nvme-listen 0.0.0.0:1 --insecure ": "name the one IP address",
+
+		"--nbd-listen :7 --nvme-listen on --insecure --listen 10.0.0.1:7 --nbd-advertise 10.0.0.9": "{:4420 10.0.0.1}",
 	} {
 		fl, set := NewAgentFlags(), pflag.NewFlagSet("", pflag.ContinueOnError)
 		fl.Register(set)

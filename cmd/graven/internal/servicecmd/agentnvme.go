@@ -40,12 +40,22 @@ func (fl *AgentFlags) parseNVMe(text string, secured bool) (none agentside.NVMe,
 	}
 	at := agentside.NVMe{Listen: net.JoinHostPort(host, port)}
 	if host == "" || ip.IsUnspecified() {
-		if at.Advertise, notIP = netip.ParseAddr(fl.nbdHost()); notIP != nil {
-			return none, fault.Invalidf("--nvme-listen is %.80q: name the one IP address at which hosts connect, or "+
-				"give it as --nbd-advertise", text)
+		if at.Advertise, notIP = netip.ParseAddr(fl.ownHost()); notIP != nil {
+			return none, fault.Invalidf("--nvme-listen is %.80q: name the one IP address at which hosts connect", text)
 		}
 	}
 	return at, checkExposed("--"+nvmeSetting, at.Listen, secured, fl.insecure)
+}
+
+// ownHost prefers the agent's own addresses to that for NBD clients, which all agents may share.
+func (fl *AgentFlags) ownHost() string {
+	for _, address := range []string{fl.nbd.listen, fl.Advertise, fl.Listen} {
+		host, _ := splitAddress(address, "")
+		if ip := net.ParseIP(host); ip.IsGlobalUnicast() {
+			return host
+		}
+	}
+	return fl.nbdHost()
 }
 
 // followNVMe returns a function that reads the present value of --nvme-listen.
