@@ -166,7 +166,8 @@ func TestLinuxUsesAMappedVolume(t *testing.T) {
 	s.awaitAgents()
 	s.must(os.WriteFile("/etc/nvme/graven.conf", []byte(strings.Join(forBoot, "\n")+"\n"), 0o600))
 	await.Until(t, "the host has its paths", func() bool {
-		_, _ = s.Try(`while read -r line; do nvme connect-all $line; done </etc/nvme/graven.conf`) // BusyBox has no xargs -L
+		// The xargs of BusyBox lacks -L.
+		_, _ = s.Try(`while read -r line; do nvme connect-all $line; done </etc/nvme/graven.conf`)
 		return s.Sh("ls /sys/class/nvme | wc -l") == "3"
 	})
 	s.AwaitDevice()
