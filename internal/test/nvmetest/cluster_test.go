@@ -55,6 +55,15 @@ func (s *site) graven(line string) string {
 	return out
 }
 
+// insist repeats a command, as its hint says when the emulated machine has answered too late.
+func (s *site) insist(line string) {
+	s.t.Helper()
+	await.NoError(s.t, func() error {
+		_, err := s.try(line)
+		return err
+	})
+}
+
 func (s *site) volume() (v openapi.Volume) {
 	s.must(json.Unmarshal([]byte(s.graven("volume show v1 -o json")), &v))
 	return v
@@ -95,10 +104,7 @@ func newSite(t *testing.T) *site {
 		s.must(a.Start())
 	}
 	s.awaitAgents()
-	await.NoError(t, func() error {
-		_, err := s.try("volume create v1 --size 64MiB --capacity 64MiB --media volatile --store " + store)
-		return err
-	})
+	s.insist("volume create v1 --size 64MiB --capacity 64MiB --media volatile --store " + store)
 	return s
 }
 
@@ -142,7 +148,7 @@ func TestLinuxUsesAMappedVolume(t *testing.T) {
 		s.awaitAgents()
 	}
 	grow := func() {
-		s.graven("volume resize v1 96MiB")
+		s.insist("volume resize v1 96MiB")
 		s.AwaitSize(96 << 20)
 		s.Sh("resize2fs " + s.Device)
 	}
