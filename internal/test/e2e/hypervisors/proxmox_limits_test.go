@@ -70,6 +70,7 @@ func TestProxmoxUnderADefaultPolicy(t *testing.T) {
 	n := p.nodeWithDevices("a", 15)
 	p.vms[100], p.vms[101] = "a", "a"
 	p.storages["gv"]["graven_replicas"] = 1 // so that the pools have room for all
+	p.takesRisks = true
 	graven := func(line string) { e2e.Must(t, append(strings.Fields(line), "--api", p.API)...) }
 	protection := func(volume string) string {
 		got := cmp.Or(p.Volume(volume).Protection, &openapi.Protection{})

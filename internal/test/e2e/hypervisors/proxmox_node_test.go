@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -31,7 +32,12 @@ type proxmox struct {
 	folder   string
 	vms      map[int]string // the node that has each configuration
 	storages map[string]map[string]any
+
+	takesRisks bool // its storages make disks that one failed host would stop
 }
+
+// riskWarning is read-only.
+var riskWarning = regexp.MustCompile(`(?m)^warning: disk \S+: .*one failed host.*\n?`)
 
 func newProxmox(t *testing.T, lease time.Duration) *proxmox {
 	t.Helper()
@@ -44,7 +50,10 @@ func newProxmox(t *testing.T, lease time.Duration) *proxmox {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(folder) })
-	return &proxmox{e2e.VolumeCluster(t, lease), t, folder, map[int]string{}, map[string]map[string]any{"gv": {"type": "graven", "graven_log_size": 64}}}
+	return &proxmox{
+		Dev: e2e.VolumeCluster(t, lease), t: t, folder: folder, vms: map[int]string{},
+		storages: map[string]map[string]any{"gv": {"type": "graven", "graven_log_size": 64}},
+	}
 }
 
 func (p *proxmox) check(err error) {
@@ -207,6 +216,9 @@ func (n *proxmoxNode) try(function string, args ...any) (results []any, said str
 func (n *proxmoxNode) call(function string, args ...any) any {
 	n.t.Helper()
 	results, said := n.try(function, args...)
+	if n.takesRisks {
+		said = riskWarning.ReplaceAllString(said, "")
+	}
 	if results == nil || said != "" {
 		n.t.Fatalf("%s on %s with %v: %s", function, n.name, args, said)
 	}

@@ -251,7 +251,7 @@ func TestProxmoxStorage(t *testing.T) {
 	second["graven_prefix"], second["graven_store"], second["graven_replicas"] = "h", filepath.Join(t.TempDir(), "a; $store"), 2
 	p.check(os.Mkdir(second["graven_store"].(string), 0o700))
 	n.call("on_add_hook", "hv", second)
-	p.storages["hv"] = second
+	p.storages["hv"], p.takesRisks = second, true
 	if id := n.call("get_identity", second, "hv").(string); len(id) != 36 || !strings.Contains(e2e.Must(t, "status", "--api", p.API, "-o", "json"), id) {
 		t.Errorf("identity %q", id)
 	}
