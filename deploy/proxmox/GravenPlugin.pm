@@ -28,7 +28,7 @@ use constant {
     BLOCK => 4096,
     MIB => 1024 * 1024,
     SMALLEST_LOG_MIB => 64,
-    COPIES => 2,    # of a volume on the daemons' disks
+    COPIES => 2,    # of a volume on the daemons' disks, unless the storage or the servers name another number
     DETACH_TRIES => 10,    # each waits a second for swtpm to end, or for the kernel to complete an unmount
     # Proxmox allows no dot in a snapshot's name, so these can't be a user's.
     TEMPLATE_SNAPSHOT => 'proxmox.template',
@@ -786,8 +786,10 @@ sub status {
 
     my $daemons = graven(undef, ['daemon', 'ls'], timeout => STATUS_TIME)->{items};
     my @disks = map { $_->{store} // () } grep { $_->{state} ne 'down' } @$daemons;
-    my $total = int(sum0(map { number($_->{size_bytes}) } @disks) / COPIES);
-    my $free = int(sum0(map { number($_->{free_bytes}) } @disks) / COPIES);
+    my @named = ($scfg->{graven_options} // '') =~ /(?<!\S)copies=([23])(?!\S)/g;
+    my $copies = $named[-1] // (number($volumes->{default_copies}) || COPIES);
+    my $total = int(sum0(map { number($_->{size_bytes}) } @disks) / $copies);
+    my $free = int(sum0(map { number($_->{free_bytes}) } @disks) / $copies);
     return ($total, $free, $total - $free, 1);
 }
 

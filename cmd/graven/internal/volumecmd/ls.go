@@ -54,7 +54,11 @@ func newLs(a *ui.App) *cobra.Command {
 
 // volumeList is a list as the server has sent it, and decoded.
 type volumeList struct {
-	Items   []json.RawMessage `json:"items"`
+	Items []json.RawMessage `json:"items"`
+	// The plugin for Proxmox VE calculates its capacity from the servers' defaults.
+	DefaultStore  string `json:"default_store,omitempty"`
+	DefaultCopies int32  `json:"default_copies,omitempty"`
+
 	volumes []openapi.Volume
 	at      time.Time // by the server's clock
 }
@@ -70,6 +74,8 @@ func listVolumes(
 		p.Continue, p.Limit = from, limit
 		rsp, err := api.ListVolumesWithResponse(ctx, &p)
 		if err == nil {
+			page := cmp.Or(rsp.JSON200, &openapi.VolumeList{})
+			list.DefaultStore, list.DefaultCopies = page.DefaultStore, page.DefaultCopies
 			list.at = ui.ServerTime(rsp.HTTPResponse)
 		}
 		return rsp, err

@@ -1,0 +1,73 @@
+package hypervisors
+
+import (
+	"fmt"
+	"math"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"testing"
+
+	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/openapi"
+)
+
+// A third copy takes half as much space again.
+func TestProxmoxCapacityFollowsTheCopies(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n := p.node("a", 15)
+	total := func(options string) float64 {
+		t.Helper()
+		p.storages["gv"]["graven_options"] = options
+		space, said := n.try("status", "gv", p.storages["gv"])
+		if len(space) != 4 {
+			t.Fatalf("with %s: got %v and %q", options, space, said)
+		}
+		return space[0].(float64)
+	}
+	byDefault := total("locality=on")
+	for options, want := range map[string]float64{"copies=2": 1, "locality=on copies=3": 2.0 / 3, "min-copies=1": 1} {
+		if got := total(options) / byDefault; math.Abs(got-want) > 0.01 {
+			t.Errorf("with %s, the capacity is %.2f of the default, want %.2f", options, got, want)
+		}
+	}
+}
+
+// A storage without graven_store or copies gets the defaults of the API servers.
+func TestProxmoxCapacityFollowsTheServers(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n := p.node("a", 15)
+	total := func(store string, copies int) float64 {
+		t.Helper()
+		n.useAPI(withDefaults(t, p.API, store, copies))
+		return n.call("status", "gv", p.storages["gv"]).(float64)
+	}
+	if got := total("cluster://", 3) / total("cluster://", 2); math.Abs(got-2.0/3) > 0.01 {
+		t.Errorf("three copies have %.2f of the capacity of two, want 0.67", got)
+	}
+	if got := total("s3://volumes/", 2); got != 0 {
+		t.Errorf("a bucket has the capacity %.0f, want none", got)
+	}
+}
+
+// withDefaults returns a proxy that answers as a server with --volume-store and --volume-copies, which `graven dev`
+// lacks.
+func withDefaults(t *testing.T, api, store string, copies int) string {
+	t.Helper()
+	to, err := url.Parse(api)
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy := httputil.NewSingleHostReverseProxy(to)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/volumes" {
+			proxy.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"items": [], "default_store": %q, "default_copies": %d}`, store, copies)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
