@@ -678,10 +678,12 @@ sub deactivate_storage { return 1 }
 
 sub get_identity { return graven(undef, ['status'])->{cluster_id} =~ /\A([0-9a-f-]+)\z/ ? $1 : die "the cluster has no ID\n" }
 
+sub is_saved_ram { return $_[0]->{name} =~ /\Avm-[0-9]+-state-/ }
+
 # limit_flags returns the flags that give a disk the storage's limits, if its present limits differ. Saved RAM has none.
 sub limit_flags {
     my ($scfg, $disk, $present) = @_;
-    return if $disk->{name} =~ /\Avm-[0-9]+-state-/;
+    return if is_saved_ram($disk);
     return if $present && $present->{locked};
     my @limits = (['iops', 'iops', 1, ''], ['bandwidth', 'bytes_per_second', MIB, 'MiB']);
     push @limits, ['burst', 'burst_seconds', 1, 's'] if $scfg->{graven_iops} || $scfg->{graven_bandwidth};
@@ -831,7 +833,7 @@ sub volume_size_info {
 sub log_flags {
     my ($scfg, $disk, $bytes) = @_;
     my $mib = number($scfg->{graven_log_size} // 256);
-    $mib = SMALLEST_LOG_MIB if $bytes <= SMALLEST_LOG_MIB * MIB || $disk->{name} =~ /\Avm-[0-9]+-state-/;
+    $mib = SMALLEST_LOG_MIB if $bytes <= SMALLEST_LOG_MIB * MIB || is_saved_ram($disk);
     return ("--capacity=${mib}MiB", '--replicas=' . number($scfg->{graven_replicas} // 3));
 }
 
@@ -844,13 +846,20 @@ sub key_flags {
     return defined $scfg->{graven_encrypt} && !$is_clone ? '--encrypt=false' : ();
 }
 
+# option_flags returns the flags of graven_options that apply to a new disk.
 sub option_flags {
-    my ($scfg) = @_;
+    my ($scfg, $disk) = @_;
     my @flags = map { "--$_" } ($scfg->{graven_options} // '') =~ /([a-z][a-z-]*=\S+)/g;
     for my $flag (grep { /\A--(?:size|from|store|shared|no-wait|output)=/ } @flags) {
         die "graven_options has $flag, which the plugin chooses itself: remove it\n";
     }
-    return @flags;
+    @flags = grep { !/\A--(?:policy|together)=/ } @flags if is_temporary($disk);
+    return grep { !/\A--(?:iops|bandwidth|burst|lock-limits)=/ } @flags if is_saved_ram($disk);
+
+    # A burst or a lock is refused without a rate, so the storage's limits can't wait for the disk's activation.
+    my %named = map { (s/=.*//sr, 1) } @flags;
+    return @flags if !$named{'--burst'} && !$named{'--lock-limits'};
+    return (@flags, grep { !$named{ s/=.*//sr } } limit_flags($scfg, $disk));
 }
 
 # create_disk puts the risk of the storage's options into the task's log.
@@ -865,8 +874,7 @@ sub create_volume {
     my ($scfg, $disk, $bytes) = @_;
     my @store = map { "--store=$_" } ($scfg->{graven_store} // '') =~ /\A(.+)\z/;
     my $size = max(whole_blocks($bytes), BLOCK);
-    my @flags = (log_flags($scfg, $disk, $size), @store, key_flags($scfg, 0), option_flags($scfg));
-    @flags = grep { !/\A--(?:policy|together)=/ } @flags if is_temporary($disk);
+    my @flags = (log_flags($scfg, $disk, $size), @store, key_flags($scfg, 0), option_flags($scfg, $disk));
     create_disk($disk, "--size=$size", @flags);
     settle($scfg, $disk);
     return;
@@ -978,7 +986,7 @@ sub clone_image {
     die "a linked clone of $volname needs a template or a snapshot\n" if !defined snapshot_in_use($source, $snap);
     my $clone = disk($scfg, $class->find_free_diskname($storeid, $scfg, $vmid));
     my @log = log_flags($scfg, $clone, scalar $class->volume_size_info($scfg, $storeid, $volname));
-    create_disk($clone, '--from=' . export_of($source, $snap), @log, key_flags($scfg, 1), option_flags($scfg));
+    create_disk($clone, '--from=' . export_of($source, $snap), @log, key_flags($scfg, 1), option_flags($scfg, $clone));
     settle($scfg, $clone);
     return volname(length $snap ? undef : $source->{name}, $clone->{name});
 }

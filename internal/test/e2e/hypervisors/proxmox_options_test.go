@@ -71,3 +71,34 @@ func withDefaults(t *testing.T, api, store string, copies int) string {
 	t.Cleanup(server.Close)
 	return server.URL
 }
+
+// A lock and a burst need a rate, which the storage may have as an option of its own.
+func TestProxmoxJoinsOptionsAndLimits(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n := p.node("a", 15)
+	p.vms[100], p.vms[101] = "a", "a"
+	has := func(name string, want openapi.VolumeLimits) {
+		t.Helper()
+		if got := p.Volume(name).Limits; got != want {
+			t.Errorf("%s has the limits %+v, want %+v", name, got, want)
+		}
+	}
+
+	locked := openapi.VolumeLimits{IOPS: 500, Locked: true}
+	p.storages["gv"]["graven_options"] = "iops=500 lock-limits=on"
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-1", 1024)
+	has("vm-100-disk-1", locked)
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-state-a", 1024)
+	has("vm-100-state-a", openapi.VolumeLimits{})
+
+	p.storages["gv"]["graven_iops"], p.storages["gv"]["graven_options"] = 500, "lock-limits=on"
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-0", 1024)
+	has("vm-100-disk-0", locked)
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-state-b", 1024)
+
+	p.storages["gv"]["graven_options"] = "burst=10s"
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-2", 1024)
+	n.call("vdisk_create_base", "gv:vm-100-disk-2")
+	n.call("vdisk_clone", "gv:base-100-disk-2", 101)
+	has("vm-101-disk-0", openapi.VolumeLimits{IOPS: 500, BurstSeconds: 10})
+}
