@@ -6663,7 +6663,7 @@ components:
         no_locality: {type: boolean, description: No copy follows the volume's gateway to its host.}
         host_risk:
           type: string
-          description: Why one failed host would stop the volume, and what prevents that. Absent if the volume would go on.
+          description: Why one failed host would stop the volume, and what prevents that. Absent if its log and its copies would go on; it says nothing of a folder or a bucket.
         independent_copies:
           type: integer
           format: int32

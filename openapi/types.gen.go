@@ -6532,7 +6532,7 @@ type Volume struct {
 	// Host The host of the volume's gateway, also of a lost gateway; absent if there is none.
 	Host string `json:"host,omitempty,omitzero"`
 
-	// HostRisk Why one failed host would stop the volume, and what prevents that. Absent if the volume would go on.
+	// HostRisk Why one failed host would stop the volume, and what prevents that. Absent if its log and its copies would go on; it says nothing of a folder or a bucket.
 	HostRisk string `json:"host_risk,omitempty,omitzero"`
 
 	// Hosts The host that has the volume, and during a live migration the one to which it moves. Absent if there is none.

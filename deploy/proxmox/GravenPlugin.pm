@@ -157,17 +157,18 @@ sub this_host {
     return settings($volume)->{GRAVEN_HOSTNAME} || (POSIX::uname())[1];
 }
 
-# run returns a program's exit status, its output, and the last line of its errors.
+# run returns a program's exit status, its output, and the last line of its errors. The option notes collects all lines.
 sub run {
     my ($command, $environment, %options) = @_;
     my ($output, $error) = ('', '');
+    my $notes = delete $options{notes} // [];
     local %ENV = (%$environment, PATH => $PATH);
     my $status = PVE::Tools::run_command(
         [map { /\A(.*)\z/s } @$command],    # Perl taints even a constant that a tainted value has chosen; no shell reads these
         noerr => 1,
         timeout => COMMAND_TIME,
         outfunc => sub { $output .= "$_[0]\n" },
-        errfunc => sub { $error = $_[0] if length $_[0] },
+        errfunc => sub { push @$notes, $error = $_[0] if length $_[0] },
         %options,
     );
     return ($status, $output, $error);
@@ -862,11 +863,13 @@ sub option_flags {
     return (@flags, grep { !$named{ s/=.*//sr } } limit_flags($scfg, $disk));
 }
 
-# create_disk puts the risk of the storage's options into the task's log.
+# create_disk puts the risk of the storage's options into the task's log. The record lacks the risk of a folder, because
+# only the command sees what kind of file system that is.
 sub create_disk {
     my ($disk, @flags) = @_;
-    my $record = graven($disk->{volume}, ['volume', 'create', $disk->{volume}, @flags]);
-    warn "disk $disk->{name}: $record->{host_risk}\n" if $record->{host_risk};
+    my $record = graven($disk->{volume}, ['volume', 'create', $disk->{volume}, @flags], notes => \my @notes);
+    my @risks = map { /\AThe (store is .*(?:this host is lost|a restart of this host).*?)\.?\z/ ? "the $1" : () } @notes;
+    warn "disk $disk->{name}: $_\n" for $record->{host_risk} // (), @risks;
     return;
 }
 

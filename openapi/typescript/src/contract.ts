@@ -4681,7 +4681,7 @@ export interface components {
             state: components["schemas"]["VolumeState"] | string;
             /** @description No copy follows the volume's gateway to its host. */
             no_locality?: boolean;
-            /** @description Why one failed host would stop the volume, and what prevents that. Absent if the volume would go on. */
+            /** @description Why one failed host would stop the volume, and what prevents that. Absent if its log and its copies would go on; it says nothing of a folder or a bucket. */
             host_risk?: string;
             /**
              * Format: int32

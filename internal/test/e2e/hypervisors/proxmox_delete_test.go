@@ -16,7 +16,7 @@ func TestProxmoxDeletion(t *testing.T) {
 	a, b := p.node("a", 15), p.node("b", 11)
 	p.vms[100] = "a"
 	store := t.TempDir()
-	p.storages["gv"]["graven_store"] = store
+	p.storages["gv"]["graven_store"], p.takesRisks = store, true
 	const name, volid = "vm-100-fleece-0", "gv:vm-100-fleece-0"
 	create := func() (id string) {
 		t.Helper()

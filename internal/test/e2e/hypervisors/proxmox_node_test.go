@@ -37,7 +37,7 @@ type proxmox struct {
 }
 
 // riskWarning is read-only.
-var riskWarning = regexp.MustCompile(`(?m)^warning: disk \S+: .*one failed host.*\n?`)
+var riskWarning = regexp.MustCompile(`(?m)^warning: disk \S+: (the store is |.*one failed host).*\n?`)
 
 func newProxmox(t *testing.T, lease time.Duration) *proxmox {
 	t.Helper()

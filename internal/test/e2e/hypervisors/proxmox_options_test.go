@@ -102,3 +102,13 @@ func TestProxmoxJoinsOptionsAndLimits(t *testing.T) {
 	n.call("vdisk_clone", "gv:base-100-disk-2", 101)
 	has("vm-101-disk-0", openapi.VolumeLimits{IOPS: 500, BurstSeconds: 10})
 }
+
+// The record's host_risk lacks this risk, because no API server can tell what kind of folder a store is.
+func TestProxmoxWarnsOfALocalFolder(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n := p.node("a", 15)
+	p.vms[100] = "a"
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-0", 1024)
+	p.storages["gv"]["graven_store"] = t.TempDir()
+	n.warns("disk vm-100-disk-1: the store is ", "vdisk_alloc", "gv", 100, "raw", "vm-100-disk-1", 1024)
+}
