@@ -49,6 +49,9 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 	if err := cmp.Or(err, wrongPolicy); err != nil {
 		return nil, err
 	}
+	if asksForTheDefaultPolicy(r) {
+		protection.Policies = nil // an empty list would turn the default policy off
+	}
 	v, err := c.find(ctx, name)
 	if err == nil && v != nil && (v.State == openapi.VolumeDeleting || v.ClonedFrom != nil && !v.ClonedFrom.Held) { // an earlier call was cut off
 		v, err = nil, c.change().delete(ctx, v.VolumeID, false)

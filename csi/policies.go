@@ -53,6 +53,15 @@ func (c *Controller) protectionOf(
 	return r, nil
 }
 
+// asksForTheDefaultPolicy reports whether a StorageClass turns the default policy on, and names no other policy. A
+// VolumeAttributesClass with policies has precedence.
+func asksForTheDefaultPolicy(r *spec.CreateVolumeRequest) bool {
+	class := r.GetParameters()
+	_, isOverridden := r.GetMutableParameters()["policy"]
+	s, err := volumespec.Parse(volumespec.Texts{"policy": class["policy"], "default-policy": class["default-policy"]})
+	return err == nil && !isOverridden && len(s.Policies) == 0 && *s.DefaultPolicy
+}
+
 func (c *Controller) protect(ctx context.Context, v *openapi.Volume, r openapi.SetProtectionRequest) (err error) {
 	if r != (openapi.SetProtectionRequest{}) {
 		_, err = checked(apiclient.ManageOps(c.API).SetProtectionWithResponse(ctx, v.VolumeID, r))

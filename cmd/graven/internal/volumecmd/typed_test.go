@@ -286,3 +286,23 @@ func TestCloneTakesTheMinCopiesThatAreNamed(t *testing.T) {
 		}
 	}
 }
+
+// An empty list of policies turns the default policy off, unless the options ask for it.
+func TestDefaultPolicyBesideNoPolicy(t *testing.T) {
+	e := newEntrances(t)
+	create := e.byCommand("volume create %s --size 1MiB")
+	all := map[string]entrance{"create": create, "job": e.byJob, "class": e.byClass}
+	for way, enter := range all {
+		for name, texts := range map[string]spec.Texts{
+			"on":  {"capacity": "64MiB", "policy": "none", "default-policy": "on"},
+			"off": {"capacity": "64MiB", "policy": "none"},
+		} {
+			e.ok(enter(way+"-"+name, texts))
+			v, err := e.m.Find(t.Context(), way+"-"+name)
+			e.ok(nil, err)
+			if isOn := v.Spec.DefaultPolicy == nil || *v.Spec.DefaultPolicy; isOn != (name == "on") {
+				t.Errorf("%s with %v: the default policy is on: %t", way, texts, isOn)
+			}
+		}
+	}
+}
