@@ -3,6 +3,7 @@ package server
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/gravenio/graven/internal/volumes/damagetext"
 	"github.com/gravenio/graven/store"
 )
 
@@ -12,7 +13,7 @@ type protectionMetrics struct{ policy, backedUp, backup, verified, encrypted *pr
 func newProtectionMetrics(desc func(name, help string, labels ...string) *prometheus.Desc) *protectionMetrics {
 	return &protectionMetrics{
 		policy:   desc("policy", "1 for each policy of a volume.", "policy"),
-		backedUp: desc("backed_up", "1 if the volume has a backup in any target, else 0."),
+		backedUp: desc("backed_up", "1 if the volume has an undamaged backup in any target, else 0."),
 		backup: desc("backup_timestamp_seconds",
 			"When the snapshot of the newest backup in a target was taken, in seconds since 1970.", "target"),
 		verified: desc("backup_verified_timestamp_seconds",
@@ -35,7 +36,7 @@ func (m *protectionMetrics) collect(v *store.Volume, gauge func(*prometheus.Desc
 	}
 	for name, state := range p.Targets {
 		if !state.TakenAt.IsZero() {
-			hasBackup = true
+			hasBackup = hasBackup || !damagetext.SparesNoBackup(state.Damage)
 			gauge(m.backup, float64(state.TakenAt.Unix()), name)
 		}
 		if !state.VerifiedAt.IsZero() {

@@ -12,7 +12,8 @@ export const backupsOf = (/** @type {Volume} */ v) => v.protection?.backups ?? [
 /** @param {Volume} v */
 export function newestBackup(v) {
   const newest = backupsOf(v).map((b) => b.taken_at).filter(Boolean).sort().at(-1);
-  return newest ? ago(newest) : dim("none");
+  if (!newest) return dim("none");
+  return backupsOf(v).some((b) => b.damage) ? [ago(newest), " ", tag("damaged")] : ago(newest);
 }
 
 // protectionText has a volume's policies, and says whether it is encrypted.

@@ -77,7 +77,8 @@ func Table() []Package {
 			"internal/apicall", "internal/fault", "internal/freeze", "internal/kube", "internal/network/ports",
 			"internal/files/textfile", "internal/network/nvmewire",
 			"internal/settings", "internal/socket", "internal/volumes/claim", "internal/volumes/jobclient",
-			"internal/volumes/limits", "internal/volumes/schedule", "internal/volumes/spec",
+			"internal/volumes/damagetext", "internal/volumes/limits", "internal/volumes/schedule",
+			"internal/volumes/spec",
 			"internal/volumes/volumeorder", "openapi", "openapi/manageops", "rdmaio/verbs", "replog", "volume",
 			"volume/control", "volume/format", "volume/kernel", "volume/manage", "volume/mirror", "volume/objects",
 		}, Tests: []string{
@@ -262,7 +263,7 @@ func Table() []Package {
 		}},
 		// Backups in a bucket or a folder, and the standbys that follow them.
 		{Path: "volume/internal/backup", Imports: []string{
-			"identity", "internal/volumes/recovery",
+			"identity", "internal/volumes/damagetext", "internal/volumes/recovery",
 			"internal/fault", "internal/files/atomicfile", "internal/volumes/description", "internal/volumes/imported",
 			"internal/volumes/schedule", "internal/volumes/targetfile", "openapi", "volume/format",
 			"volume/internal/feedback", "volume/internal/image", "volume/objects", "volume/rbddiff",
@@ -495,7 +496,8 @@ func Table() []Package {
 		}},
 		// Policies for snapshots and backups, the jobs that they create, and standbys.
 		{Path: "store/internal/protection", Imports: []string{
-			"identity", "internal/volumes/claim", "internal/volumes/jobkind", "internal/volumes/schedule",
+			"identity", "internal/volumes/claim", "internal/volumes/damagetext", "internal/volumes/jobkind",
+			"internal/volumes/schedule",
 			"store/internal/etcd", "store/internal/jobs", "store/internal/records", "store/internal/refuse",
 			"store/internal/schema", "store/internal/txn", "store/internal/view",
 		}},
@@ -790,7 +792,7 @@ func Table() []Package {
 		{Path: "internal/files/aio"},
 		// Whether a file is one whole disk, and in which format.
 		{Path: "volume/internal/diskimage"},
-		// How a volume's report says that damage prevents the open.
+		// How a volume's report says that damage prevents the open, or has spared no backup.
 		{Path: "internal/volumes/damagetext"},
 		// How a volume remembers its claim in Kubernetes.
 		{Path: "internal/volumes/claim"},

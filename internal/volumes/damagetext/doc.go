@@ -1,4 +1,5 @@
-// Package damagetext writes and reads the text by which a volume's report says that damage prevents the open.
+// Package damagetext writes and reads the texts by which a volume's reports say that damage prevents the open, and how
+// many backups are damaged.
 //
 // # What it promises
 //
@@ -14,5 +15,5 @@
 //
 // # On the wire
 //
-// The text is the member damage of a report. Older servers refuse members that they don't know.
+// Each text is the member damage of a report. Older servers refuse members that they don't know.
 package damagetext

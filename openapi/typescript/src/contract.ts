@@ -9071,7 +9071,7 @@ export interface operations {
                 host?: string;
                 /** @description Only the volumes of this owner. */
                 owner?: string;
-                /** @description Only the volumes of which the cluster knows a backup, or with `false` only the others. */
+                /** @description Only the volumes of which the cluster knows an undamaged backup, or with `false` only the others. */
                 has_backup?: boolean;
                 /** @description Each volume also has `recent_iops`. */
                 recent?: boolean;

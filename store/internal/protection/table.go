@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/volumes/damagetext"
 	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/store/internal/etcd"
@@ -223,14 +224,14 @@ func (t *Table) Of(volumeID string, now time.Time) *Protection {
 	return out
 }
 
-// HasBackup reports whether the cluster knows a backup of a volume.
+// HasBackup reports whether the cluster knows a backup of a volume that is not known to be damaged.
 func (t *Table) HasBackup(volumeID string) bool {
 	v, ok := t.volume(volumeID)
 	if !ok {
 		return false
 	}
 	for name := range v.Targets {
-		if !v.Targets[name].TakenAt.IsZero() {
+		if !v.Targets[name].TakenAt.IsZero() && !damagetext.SparesNoBackup(v.Targets[name].Damage) {
 			return true
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gravenio/graven/internal/volumes/damagetext"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -105,6 +106,6 @@ func (t *Target) damageText(ctx context.Context, runs listing) (string, error) {
 	if len(affected) == 0 {
 		return "", nil
 	}
-	return fmt.Sprintf("%d of %s can't be restored, up to that of %s", len(affected),
-		words.Count(uint64(len(runs.backups())), "backup"), words.Time(affected.newest().time)), nil
+	all := words.Count(uint64(len(runs.backups())), "backup")
+	return damagetext.OfBackups(len(affected), all, words.Time(affected.newest().time)), nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/volumes/damagetext"
 	"github.com/gravenio/graven/internal/volumes/volumeorder"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -116,10 +117,10 @@ func (l *volumeList) keep(wanted func(*openapi.Volume) bool) {
 	l.volumes, l.Items = l.volumes[:n], l.Items[:n]
 }
 
-// newestBackup returns zero for a volume without a backup.
+// newestBackup returns zero for a volume without a backup. A target whose backups are all damaged does not count.
 func newestBackup(v *openapi.Volume) (newest time.Time) {
 	for _, b := range cmp.Or(v.Protection, &openapi.Protection{}).Backups {
-		if b.TakenAt != nil && b.TakenAt.After(newest) {
+		if b.TakenAt != nil && b.TakenAt.After(newest) && !damagetext.SparesNoBackup(b.Damage) {
 			newest = *b.TakenAt
 		}
 	}

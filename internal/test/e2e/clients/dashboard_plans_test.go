@@ -282,3 +282,38 @@ func TestDashboardRestoreOfAnOlderBackupGivesTheLastPolicy(t *testing.T) {
 		t.Errorf("the volume lacks its last policy: %+v", has)
 	}
 }
+
+// A volume whose backups are all damaged has nothing to restore.
+func TestDashboardCountsNoDamagedBackup(t *testing.T) {
+	o := restorer{newOperator(t)}
+	folder := t.TempDir()
+	e2e.Must(t, "target", "init", "offsite", folder, "--targets", filepath.Join(o.Data, "targets"))
+	o.look("target", o.open("backups"), browser.Shows("[data-target]", "3 agents"))
+	id := e2e.Decoded[openapi.Volume](t, o.do("volume create db --size 1MiB --capacity 64MiB -o json")).VolumeID
+	o.do("backup create db")
+	o.look("intact", browser.Shows("#volume-body", "Each volume has a backup"))
+	counts := func(want bool) {
+		t.Helper()
+		if isListed := strings.Contains(o.do("volume ls --no-backup -o json"), id); isListed == want {
+			t.Errorf("volume ls --no-backup lists the volume: %t", isListed)
+		}
+	}
+	counts(true)
+
+	manifests, _ := filepath.Glob(filepath.Join(folder, "runs", "*", "*.done"))
+	if len(manifests) != 1 {
+		t.Fatalf("the target has the backups %v, want one", manifests)
+	}
+	e2e.WriteFile(t, strings.TrimSuffix(manifests[0], ".done"), "garbage")
+	_, said, _ := e2e.Run(t, nil, "backup", "verify", "--target", "offsite", "--api", o.API)
+	if damage := o.Show().Volume("db").Protection.Backups[0].Damage; damage == "" {
+		t.Fatalf("the verification has found no damage: %s", said)
+	}
+	counts(false)
+	o.look("damaged", browser.Shows("#view", "without a backup (1)"),
+		browser.Shows("[data-volume=db] [data-title=Backup]", "damaged"))
+
+	o.do("backup create db")
+	counts(true)
+	o.look("one-of-two", browser.Shows("#volume-body", "Each volume has a backup"))
+}
