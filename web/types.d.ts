@@ -42,6 +42,8 @@ interface Step {
   body?: object;
   file?: File;
   etag?: string;
+  /** Whether its job is sent again while the cluster has no place for the volume. */
+  awaitsPlace?: boolean;
   /** Gets the answer of a request that is no job. */
   answered?(body: any): unknown;
   run?(): Promise<void>;
@@ -50,6 +52,7 @@ interface Step {
 /** A step that the server has accepted. */
 interface Accepted {
   names: string[];
+  step: Step;
   job?: Job;
 }
 

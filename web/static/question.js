@@ -74,7 +74,7 @@ export class Question {
     await inTurns(steps, async (step) => {
       const sent = accepted.length + errors.length;
       this.#setBusy(steps.length > 1 ? `Sent ${sent} of ${steps.length} …` : "Sending …");
-      await this.#send(step).then((job) => accepted.push({ names: step.names, job }),
+      await this.#send(step).then((job) => accepted.push({ names: step.names, step, job }),
         (e) => errors.push(all.length > 1 ? `${step.names.join(", ")}: ${explain(e)}` : explain(e)));
     }, steps[0]?.file && 1); // an upload fails if it waits long for a free agent
     window.removeEventListener("beforeunload", stay);

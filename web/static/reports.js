@@ -2,10 +2,11 @@
 
 import { byID, el } from "./dom.js";
 import { count, own } from "./format.js";
-import { ended, hasEnded, inTurns } from "./requests.js";
+import { ended, hasEnded, inTurns, randomID, send } from "./requests.js";
 
 const MAX_REPORTS = 3;
 const SUCCESS_MS = 15_000;
+const [PLACE_MS, PLACE_PAUSE_MS] = [90_000, 5000]; // as for `graven backup restore`
 
 /** @param {"good" | "warn" | "bad" | "calm"} tone @param {(string | Node)[]} lines */
 export function report(tone, ...lines) {
@@ -28,6 +29,31 @@ function failure(job) {
   return `The ${job.kind.replaceAll("_", " ")} job of volume ${job.volume} ${how}`;
 }
 
+// awaitPlaces repeats the jobs that have found no place, and puts the new jobs into the list. The restores of a group
+// can make a pool slow for a while, and such a pool gets no new log. It gives up when none has succeeded for PLACE_MS,
+// or when the user dismisses its notice.
+/** @param {Accepted[]} accepted @param {Job[]} jobs */
+async function awaitPlaces(accepted, jobs) {
+  const unplaced = () => [...jobs.keys()]
+    .filter((i) => accepted[i].step.awaitsPlace && jobs[i].problem?.type === "urn:graven:problem:no-placement");
+  if (!unplaced().length) return;
+  const notice = report("warn", `The cluster has no place for some volumes yet: ${jobs[unplaced()[0]].problem.detail}`,
+    "Keep this page open. It tries again for a while, unless you dismiss this notice.");
+
+  let deadline = Date.now() + PLACE_MS;
+  async function repeat(/** @type {number} */ i) {
+    if (!notice.isConnected) return;
+    const refused = (/** @type {Error} */ e) => ({ ...jobs[i], problem: { ...jobs[i].problem, type: e.type, detail: e.message } });
+    jobs[i] = await send(accepted[i].step, randomID()).then(ended).catch(refused);
+    if (jobs[i].state === "done") deadline = Date.now() + PLACE_MS;
+  }
+  while (unplaced().length && notice.isConnected && Date.now() < deadline) {
+    await new Promise((done) => { setTimeout(done, PLACE_PAUSE_MS); });
+    await inTurns(unplaced(), repeat);
+  }
+  notice.remove();
+}
+
 // reportEnds waits for the jobs of the steps that the server has accepted, and returns the names of what has succeeded.
 /** @param {Form} form @param {Values} values @param {Accepted[]} accepted */
 export async function reportEnds(form, values, accepted) {
@@ -36,6 +62,7 @@ export async function reportEnds(form, values, accepted) {
   const waiting = unfinished
     ? report("calm", el("a", { href: "#/jobs" }, `${form.submit}: waiting for ${count(unfinished, "job")} …`)) : null;
   const jobs = await inTurns(accepted, (one) => one.job && ended(one.job), 1).finally(() => waiting?.remove());
+  await awaitPlaces(accepted, jobs);
   for (const [i, job] of jobs.entries()) {
     if (job && job.state !== "done") failed.push(job);
     else names.push(...accepted[i].names);

@@ -53,11 +53,11 @@ export async function inTurns(items, work, atOnce = AT_ONCE) {
 
 // send sends a step's request, and returns the job if the request has one. The same key gets the same job.
 /** @param {Omit<Step, "names">} step @returns {Promise<Job | undefined>} */
-export async function send({ method, path, body, file, etag, answered }, key = "") {
+export async function send({ method, path, body, file, etag, answered, awaitsPlace }, key = "") {
   const isJob = path === "v1/jobs" || file !== undefined;
   const headers = {
     ...(body && { "Content-Type": "application/json" }), ...(etag && { "If-Match": etag }),
-    ...(isJob && { "Idempotency-Key": key, Prefer: "wait=1" }),
+    ...(isJob && { "Idempotency-Key": key, Prefer: awaitsPlace ? "respond-async" : "wait=1" }),
   };
   for (let tries = 1; ; tries++) {
     try {

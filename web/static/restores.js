@@ -324,10 +324,13 @@ export const restoreForms = {
       text: ["Each missing volume comes back under its name, and the disks of a guest get one moment. No existing disk changes."],
       fields: { of, at, except, plan: plan([of, at, except], load, caller) },
       prepare: (got) => addPolicies(got.plan.policies),
-      steps: (got) => got.plan.items.filter(isToDo).map((/** @type {Verdict} */ v) => job([v.volume], {
-        kind: "restore", volume: v.volume, target, backup: restoring(v.backup),
-        ...(v.without_group && { without: ["together"] }),
-        ...(v.policies && { policies: v.policies }),
+      steps: (got) => got.plan.items.filter(isToDo).map((/** @type {Verdict} */ v) => ({
+        ...job([v.volume], {
+          kind: "restore", volume: v.volume, target, backup: restoring(v.backup),
+          ...(v.without_group && { without: ["together"] }),
+          ...(v.policies && { policies: v.policies }),
+        }),
+        awaitsPlace: true,
       })),
       done: (what) => `Restored ${what}.`,
     };

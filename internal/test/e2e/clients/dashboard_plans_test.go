@@ -317,3 +317,14 @@ func TestDashboardCountsNoDamagedBackup(t *testing.T) {
 	counts(true)
 	o.look("one-of-two", browser.Shows("#volume-body", "Each volume has a backup"))
 }
+
+// The restores of a group can make a pool too slow for the next volume's log. A drain refuses that log alike.
+func TestDashboardRestoreWaitsForAPlace(t *testing.T) {
+	o := newRestorer(t)
+	o.lose("db", "")
+	o.look("plan", press("restore-many"), browser.Shows("#ask-plan", "1 planned"))
+	o.do("daemon drain d3")
+	o.look("waiting", browser.Press("#ask-submit"), browser.Shows("#reports, #ask-error", "cannot be placed"))
+	o.do("daemon undrain d3")
+	o.look("restored", reports("Restored volume db"), browser.Lacks("#reports .bad"))
+}
