@@ -1976,9 +1976,9 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: |
-            No agent accepts NVMe hosts (conflict), the volume is in use (log-in-use, other-host), or a server or an agent is older than 0.12.0 (older-servers).
+            The volume is in use (log-in-use, other-host). No agent accepts NVMe hosts, or a server or an agent is older than 0.12.0 (conflict).
             Or the mapping is recorded, but no gateway has confirmed it yet (gateway-silent); then repeat the request.
-          x-problem-types: [conflict, log-in-use, other-host, older-servers, gateway-silent]
+          x-problem-types: [conflict, log-in-use, other-host, gateway-silent]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}

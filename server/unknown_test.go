@@ -100,7 +100,7 @@ func TestNoOperationIsForUnknownCallers(t *testing.T) {
 		t.Fatalf("no operator is under way: %d %s", a.status, a.body)
 	}
 	fill := strings.NewReplacer("{daemon_id}", "d2", "{log}", "l1", "{volume}", "v1", "{snapshot}", "monday", "{entry_id}", storeID, "{job_id}", storeID,
-		"/silences/{kind}", "/silences/all",
+		"/silences/{kind}", "/silences/all", "{host}", "h1",
 		"{kind}", "owner", "{name}", "ann", "{policy}", "nightly", "{target}", "offsite", "{destination}", "ops",
 		"{number}", "1", "{operator_id}", operators.Items[0].OperatorID, "{key_id}", keys.Items[0].KeyID)
 	before := c.contents()

@@ -10478,7 +10478,7 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
             /**
-             * @description No agent accepts NVMe hosts (conflict), the volume is in use (log-in-use, other-host), or a server or an agent is older than 0.12.0 (older-servers).
+             * @description The volume is in use (log-in-use, other-host). No agent accepts NVMe hosts, or a server or an agent is older than 0.12.0 (conflict).
              *     Or the mapping is recorded, but no gateway has confirmed it yet (gateway-silent); then repeat the request.
              */
             409: {
