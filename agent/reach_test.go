@@ -47,9 +47,9 @@ func TestAnAddressThatNobodyCanDial(t *testing.T) {
 
 func portText(p int32) string { return (&net.TCPAddr{Port: int(p)}).String()[1:] }
 
-// An address that only its own host can't dial, such as behind a NAT, is found to work by other daemons.
+// An address that only its own host can't dial, such as behind a NAT, is found to work by other daemons. The test runs
+// alone: the tests share a control plane, so another test's daemon could dial the address before the first look.
 func TestAnAddressThatOthersCanDial(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t)
 	o := c.options("a")
 	o.DialTLS = func(string, string) (*tls.Config, error) { return nil, errors.New("no way back to this host") }
