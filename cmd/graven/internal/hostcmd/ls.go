@@ -123,9 +123,9 @@ follow within seconds.`,
 		if err != nil {
 			return err
 		}
-		turnsNVMeOn := p.NVMe == manager.On
-		if p, err = h.SetPolicy(cmd.Context(), p); err == nil && turnsNVMeOn {
-			err = a.awaitListeners(cmd.Context(), h)
+		nvmeChange := p.NVMe
+		if p, err = h.SetPolicy(cmd.Context(), p); err == nil && nvmeChange != "" {
+			err = a.awaitListeners(cmd.Context(), h, nvmeChange == manager.On)
 		}
 		if err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/wait"
@@ -55,9 +56,9 @@ func mappedClients(v *openapi.Volume) []openapi.VolumeClient {
 	return slices.DeleteFunc(slices.Clone(v.Clients.Items), isPlain)
 }
 
-// awaitListeners returns when the agents accept NVMe hosts, so that the next command finds all of them. It names those
-// that don't.
-func (a app) awaitListeners(ctx context.Context, h *manager.Host) error {
+// awaitListeners returns when the agents have followed --nvme, so that the next command finds that done. It names those
+// that have not.
+func (a app) awaitListeners(ctx context.Context, h *manager.Host, on bool) error {
 	const patience, dialTime = 20 * time.Second, time.Second
 	c, err := h.List(ctx)
 	if err != nil {
@@ -67,7 +68,8 @@ func (a app) awaitListeners(ctx context.Context, h *manager.Host) error {
 	isReady := func(l manager.Listed) bool {
 		address := netip.AddrPortFrom(l.Address, h.Machine.Ports.NVMe).String()
 		conn, err := (&net.Dialer{Timeout: dialTime}).DialContext(ctx, "tcp", address)
-		return err == nil && conn.Close() == nil
+		listens := err == nil && conn.Close() == nil
+		return listens == on
 	}
 	for begun := time.Now(); time.Since(begun) < patience; {
 		if c.Hosts = slices.DeleteFunc(c.Hosts, isReady); len(c.Hosts) == 0 {
@@ -77,9 +79,14 @@ func (a app) awaitListeners(ctx context.Context, h *manager.Host) error {
 			return err
 		}
 	}
+	warning := "warning: host %s does not answer at port %d of %s; unless it has another nvme-listen, check that it " +
+		"is upgraded, its firewall, and its agent's log"
+	if !on {
+		warning = "warning: host %s still answers at port %d of %s; the chart's value cluster.nvme and the " +
+			"variable " + machine.NVMeVariable + " override this command"
+	}
 	for _, l := range c.Hosts {
-		ui.Note(a.Err, "warning: host %s does not answer at port %d of %s; unless it has another nvme-listen, check "+
-			"that it is upgraded, its firewall, and its agent's log", l.Name, h.Machine.Ports.NVMe, l.Address)
+		ui.Note(a.Err, warning, l.Name, h.Machine.Ports.NVMe, l.Address)
 	}
 	return nil
 }

@@ -35,5 +35,7 @@ func TestClusterTurnsNVMeOnAndOff(t *testing.T) {
 	h2.cluster.Must(t, append([]string{"cluster", "join", h1.cluster.Must(t, "cluster", "add", "h2")}, h2.flags...)...)
 	await.Until(t, "a new host listens", func() bool { return listens(2) })
 	h2.cluster.Must(t, "cluster", "set", "--nvme", "off")
-	await.Until(t, "the listeners have ended", func() bool { return !listens(1) && !listens(2) })
+	if listens(1) || listens(2) {
+		t.Error("the command has not waited for the end of the listeners")
+	}
 }
