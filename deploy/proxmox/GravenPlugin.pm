@@ -849,12 +849,14 @@ sub key_flags {
 
 # option_flags returns the flags of graven_options that apply to a new disk.
 sub option_flags {
-    my ($scfg, $disk) = @_;
+    my ($scfg, $disk, $is_clone) = @_;
     my @flags = map { "--$_" } ($scfg->{graven_options} // '') =~ /([a-z][a-z-]*=\S+)/g;
     for my $flag (grep { /\A--(?:size|from|store|shared|no-wait|output)=/ } @flags) {
         die "graven_options has $flag, which the plugin chooses itself: remove it\n";
     }
     @flags = grep { !/\A--(?:policy|together)=/ } @flags if is_temporary($disk);
+    # A file system needs the block size that it was made with, and a clone of an encrypted disk is encrypted.
+    @flags = grep { !/\A--(?:block-size=|encrypt=(?i:off|no?|f|false|0)\z)/ } @flags if $is_clone;
     return grep { !/\A--(?:iops|bandwidth|burst|lock-limits)=/ } @flags if is_saved_ram($disk);
 
     # A burst or a lock is refused without a rate, so the storage's limits can't wait for the disk's activation.
@@ -863,13 +865,12 @@ sub option_flags {
     return (@flags, grep { !$named{ s/=.*//sr } } limit_flags($scfg, $disk));
 }
 
-# create_disk puts the risk of the storage's options into the task's log. The record lacks the risk of a folder, because
-# only the command sees what kind of file system that is.
+# create_disk puts the command's warnings into the task's log, and the risk of a folder, which is only a note.
 sub create_disk {
     my ($disk, @flags) = @_;
-    my $record = graven($disk->{volume}, ['volume', 'create', $disk->{volume}, @flags], notes => \my @notes);
+    graven($disk->{volume}, ['volume', 'create', $disk->{volume}, @flags], notes => \my @notes);
     my @risks = map { /\AThe (store is .*(?:this host is lost|a restart of this host).*?)\.?\z/ ? "the $1" : () } @notes;
-    warn "disk $disk->{name}: $_\n" for $record->{host_risk} // (), @risks;
+    warn "disk $disk->{name}: $_\n" for map({ /\Awarning: (.+)/ } @notes), @risks;
     return;
 }
 
@@ -989,7 +990,7 @@ sub clone_image {
     die "a linked clone of $volname needs a template or a snapshot\n" if !defined snapshot_in_use($source, $snap);
     my $clone = disk($scfg, $class->find_free_diskname($storeid, $scfg, $vmid));
     my @log = log_flags($scfg, $clone, scalar $class->volume_size_info($scfg, $storeid, $volname));
-    create_disk($clone, '--from=' . export_of($source, $snap), @log, key_flags($scfg, 1), option_flags($scfg, $clone));
+    create_disk($clone, '--from=' . export_of($source, $snap), @log, key_flags($scfg, 1), option_flags($scfg, $clone, 1));
     settle($scfg, $clone);
     return volname(length $snap ? undef : $source->{name}, $clone->{name});
 }

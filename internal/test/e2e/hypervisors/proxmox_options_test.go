@@ -112,3 +112,18 @@ func TestProxmoxWarnsOfALocalFolder(t *testing.T) {
 	p.storages["gv"]["graven_store"] = t.TempDir()
 	n.warns("disk vm-100-disk-1: the store is ", "vdisk_alloc", "gv", 100, "raw", "vm-100-disk-1", 1024)
 }
+
+func TestProxmoxCloneKeepsWhatItsDataNeeds(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n := p.node("a", 15)
+	p.vms[100], p.vms[101] = "a", "a"
+	p.storages["gv"]["graven_options"] = "encrypt=on block-size=512"
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-0", 1024)
+	n.call("vdisk_create_base", "gv:vm-100-disk-0")
+
+	p.storages["gv"]["graven_options"] = "encrypt=Off block-size=4096"
+	n.call("vdisk_clone", "gv:base-100-disk-0", 101)
+	if v := p.Volume("vm-101-disk-0"); v.Encryption == nil || v.BlockSizeBytes != 512 {
+		t.Errorf("the clone has the encryption %v and blocks of %d bytes", v.Encryption, v.BlockSizeBytes)
+	}
+}
