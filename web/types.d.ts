@@ -44,6 +44,8 @@ interface Step {
   etag?: string;
   /** Whether its job is sent again while the cluster has no place for the volume. */
   awaitsPlace?: boolean;
+  /** Fails while the backup target of its job is unavailable. The job is sent again after such an outage. */
+  readTarget?(): Promise<unknown>;
   /** Gets the answer of a request that is no job. */
   answered?(body: any): unknown;
   run?(): Promise<void>;

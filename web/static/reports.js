@@ -6,7 +6,7 @@ import { ended, hasEnded, inTurns, randomID, send } from "./requests.js";
 
 const MAX_REPORTS = 3;
 const SUCCESS_MS = 15_000;
-const [PLACE_MS, PLACE_PAUSE_MS] = [90_000, 5000]; // as for `graven backup restore`
+const [PLACE_MS, PAUSE_MS] = [90_000, 5000]; // as for `graven backup restore`
 
 /** @param {"good" | "warn" | "bad" | "calm"} tone @param {(string | Node)[]} lines */
 export function report(tone, ...lines) {
@@ -29,27 +29,56 @@ function failure(job) {
   return `The ${job.kind.replaceAll("_", " ")} job of volume ${job.volume} ${how}`;
 }
 
+const KEEP_OPEN = "Keep this page open. It tries again for a while, unless you dismiss this notice.";
+
+const pause = () => new Promise((done) => { setTimeout(done, PAUSE_MS); });
+const isUnplaced = (/** @type {Job} */ job) => job.problem?.type === "urn:graven:problem:no-placement";
+
+// repeat sends a step again, and returns its new job after the end.
+/** @param {Step} step @param {Job} former @returns {Promise<Job>} */
+function repeat(step, former) {
+  const refused = (/** @type {Error} */ e) => ({ ...former, problem: { ...former.problem, type: e.type, detail: e.message } });
+  return send(step, randomID()).then(ended).catch(refused);
+}
+
+// awaitTarget repeats the restores that an outage of their target may have ended, and puts the new jobs into the list.
+// A job waits for its target only once it has begun. A short outage can end before this looks, so a job that has copied
+// nothing is always repeated once. It gives up when the user dismisses its notice.
+/** @param {Accepted[]} accepted @param {Job[]} jobs */
+async function awaitTarget(accepted, jobs) {
+  const failed = () => [...jobs.keys()].filter((i) => accepted[i].step.readTarget && jobs[i].state === "failed"
+    && !isUnplaced(jobs[i]) && !jobs[i].progress?.done);
+  const outage = () => accepted[failed()[0]].step.readTarget().then(() => "", (e) => e.message);
+  for (let isFirst = true; failed().length; isFirst = false) {
+    const cause = await outage();
+    if (cause) {
+      const notice = report("warn", `The target is unavailable: ${cause}`, KEEP_OPEN);
+      while (notice.isConnected && await outage()) await pause();
+      if (!notice.isConnected) return;
+      notice.remove();
+    } else if (!isFirst) return;
+    await inTurns(failed(), async (i) => { jobs[i] = await repeat(accepted[i].step, jobs[i]); });
+  }
+}
+
 // awaitPlaces repeats the jobs that have found no place, and puts the new jobs into the list. The restores of a group
 // can make a pool slow for a while, and such a pool gets no new log. It gives up when none has succeeded for PLACE_MS,
 // or when the user dismisses its notice.
 /** @param {Accepted[]} accepted @param {Job[]} jobs */
 async function awaitPlaces(accepted, jobs) {
-  const unplaced = () => [...jobs.keys()]
-    .filter((i) => accepted[i].step.awaitsPlace && jobs[i].problem?.type === "urn:graven:problem:no-placement");
+  const unplaced = () => [...jobs.keys()].filter((i) => accepted[i].step.awaitsPlace && isUnplaced(jobs[i]));
   if (!unplaced().length) return;
-  const notice = report("warn", `The cluster has no place for some volumes yet: ${jobs[unplaced()[0]].problem.detail}`,
-    "Keep this page open. It tries again for a while, unless you dismiss this notice.");
+  const cause = jobs[unplaced()[0]].problem.detail;
+  const notice = report("warn", `The cluster has no place for some volumes yet: ${cause}`, KEEP_OPEN);
 
   let deadline = Date.now() + PLACE_MS;
-  async function repeat(/** @type {number} */ i) {
-    if (!notice.isConnected) return;
-    const refused = (/** @type {Error} */ e) => ({ ...jobs[i], problem: { ...jobs[i].problem, type: e.type, detail: e.message } });
-    jobs[i] = await send(accepted[i].step, randomID()).then(ended).catch(refused);
-    if (jobs[i].state === "done") deadline = Date.now() + PLACE_MS;
-  }
   while (unplaced().length && notice.isConnected && Date.now() < deadline) {
-    await new Promise((done) => { setTimeout(done, PLACE_PAUSE_MS); });
-    await inTurns(unplaced(), repeat);
+    await pause();
+    await inTurns(unplaced(), async (i) => {
+      if (!notice.isConnected) return;
+      jobs[i] = await repeat(accepted[i].step, jobs[i]);
+      if (jobs[i].state === "done") deadline = Date.now() + PLACE_MS;
+    });
   }
   notice.remove();
 }
@@ -62,6 +91,7 @@ export async function reportEnds(form, values, accepted) {
   const waiting = unfinished
     ? report("calm", el("a", { href: "#/jobs" }, `${form.submit}: waiting for ${count(unfinished, "job")} …`)) : null;
   const jobs = await inTurns(accepted, (one) => one.job && ended(one.job), 1).finally(() => waiting?.remove());
+  await awaitTarget(accepted, jobs);
   await awaitPlaces(accepted, jobs);
   for (const [i, job] of jobs.entries()) {
     if (job && job.state !== "done") failed.push(job);

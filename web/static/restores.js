@@ -331,6 +331,7 @@ export const restoreForms = {
           ...(v.policies && { policies: v.policies }),
         }),
         awaitsPlace: true,
+        readTarget: () => backupsIn(target, v.backup.series),
       })),
       done: (what) => `Restored ${what}.`,
     };

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -326,5 +327,22 @@ func TestDashboardRestoreWaitsForAPlace(t *testing.T) {
 	o.do("daemon drain d3")
 	o.look("waiting", browser.Press("#ask-submit"), browser.Shows("#reports, #ask-error", "cannot be placed"))
 	o.do("daemon undrain d3")
+	o.look("restored", reports("Restored volume db"), browser.Lacks("#reports .bad"))
+}
+
+func TestDashboardRestoreWaitsForItsTarget(t *testing.T) {
+	o := restorer{newOperator(t)}
+	folder := filepath.Join(t.TempDir(), "target")
+	e2e.Must(t, "target", "init", "offsite", folder, "--targets", filepath.Join(o.Data, "targets"))
+	o.look("target", o.open("backups"), browser.Shows("[data-target]", "3 agents"))
+	o.lose("db", "")
+	o.look("plan", press("restore-many"), browser.Shows("#ask-plan", "1 planned"))
+	if err := os.Rename(folder, folder+".away"); err != nil {
+		t.Fatal(err)
+	}
+	o.look("waiting", browser.Press("#ask-submit"), browser.Shows("#reports, #ask-error", "tries again"))
+	if err := os.Rename(folder+".away", folder); err != nil {
+		t.Fatal(err)
+	}
 	o.look("restored", reports("Restored volume db"), browser.Lacks("#reports .bad"))
 }
