@@ -1900,7 +1900,7 @@ paths:
       - $ref: '#/components/parameters/VolumeRef'
     get:
       operationId: getVolumeClients
-      x-roles: [viewer, client]
+      x-roles: [viewer, client, daemon]
       tags: [volumes]
       summary: List the clients of a published volume
       description: |
@@ -6949,6 +6949,11 @@ components:
         subsystem_nqn: {type: string, description: Each mapping has a subsystem of its own.}
         authenticates: {type: boolean, description: The host needs a key.}
         key: {type: string, description: That key. Only mapVolume returns it.}
+        unconfirmed:
+          type: boolean
+          description: |
+            The mapping is from a backup of etcd, and may have ended since. The host's I/O waits until mapVolume is
+            repeated, or until unmapVolume.
         paths:
           type: array
           description: The agents that discovery names now, and all others to which the host is connected.
@@ -6964,6 +6969,7 @@ components:
           type: string
           description: |
             `active` carries the host's commands, and `standby` is ready to. `unavailable` has no connection to the gateway.
+            `single` is a device of its own, on a host without multipath.
             `disconnected` means that the host has no controller at this agent. Agents report a change within about a second.
     AgentMapping:
       type: object
@@ -6976,6 +6982,8 @@ components:
         key: {type: string, maxLength: 128, description: For DH-HMAC-CHAP.}
         block_size_bytes: {type: integer, format: int32, minimum: 512, maximum: 4096, description: Of the host's disk.}
         user: {type: string, maxLength: 1024, description: 'The caller that has mapped the volume, unless that was an admin.'}
+        since: {type: integer, format: int64, minimum: 0, description: The number of the first list of clients that had it.}
+        unconfirmed: {type: boolean, description: As in a Mapping.}
     ReportedMapping:
       type: object
       description: An AgentMapping in a request.
@@ -9565,8 +9573,8 @@ components:
         promised_bytes: {type: integer, format: int64, description: The sum of all volumes' sizes.}
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, backup-target, retention-stopped, volume-split, master-key, key-token, destination, guest-freeze, guest-frozen, kit-outdated]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmBackupTarget, AlarmRetentionStopped, AlarmVolumeSplit, AlarmMasterKey, AlarmKeyToken, AlarmDestination, AlarmGuestFreeze, AlarmGuestFrozen, AlarmKitOutdated]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down, credential-file, no-spare-room, host-manager, volume-undeleted, policy-late, backup-damaged, backup-target, retention-stopped, volume-split, master-key, key-token, destination, guest-freeze, guest-frozen, kit-outdated, mapping-unconfirmed, mapping-paths]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown, AlarmCredentialFile, AlarmNoSpareRoom, AlarmHostManager, AlarmVolumeUndeleted, AlarmPolicyLate, AlarmBackupDamaged, AlarmBackupTarget, AlarmRetentionStopped, AlarmVolumeSplit, AlarmMasterKey, AlarmKeyToken, AlarmDestination, AlarmGuestFreeze, AlarmGuestFrozen, AlarmKitOutdated, AlarmMappingUnconfirmed, AlarmMappingPaths]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.

@@ -31,6 +31,8 @@ const (
 	AlarmKitOutdated        AlarmKind = "kit-outdated"
 	AlarmLogDegraded        AlarmKind = "log-degraded"
 	AlarmLogUnavailable     AlarmKind = "log-unavailable"
+	AlarmMappingPaths       AlarmKind = "mapping-paths"
+	AlarmMappingUnconfirmed AlarmKind = "mapping-unconfirmed"
 	AlarmMasterKey          AlarmKind = "master-key"
 	AlarmNoSpareRoom        AlarmKind = "no-spare-room"
 	AlarmNotReady           AlarmKind = "not-ready"
@@ -104,6 +106,10 @@ func (e AlarmKind) Valid() bool {
 	case AlarmLogDegraded:
 		return true
 	case AlarmLogUnavailable:
+		return true
+	case AlarmMappingPaths:
+		return true
+	case AlarmMappingUnconfirmed:
 		return true
 	case AlarmMasterKey:
 		return true
@@ -1625,6 +1631,12 @@ type AgentMapping struct {
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	MappingID UUID `json:"mapping_id"`
+
+	// Since The number of the first list of clients that had it.
+	Since int64 `json:"since,omitempty,omitzero"`
+
+	// Unconfirmed As in a Mapping.
+	Unconfirmed bool `json:"unconfirmed,omitempty,omitzero"`
 
 	// User The caller that has mapped the volume, unless that was an admin.
 	User string `json:"user,omitempty,omitzero"`
@@ -3890,6 +3902,10 @@ type Mapping struct {
 
 	// SubsystemNqn Each mapping has a subsystem of its own.
 	SubsystemNqn string `json:"subsystem_nqn"`
+
+	// Unconfirmed The mapping is from a backup of etcd, and may have ended since. The host's I/O waits until mapVolume is
+	// repeated, or until unmapVolume.
+	Unconfirmed bool `json:"unconfirmed,omitempty,omitzero"`
 }
 
 // MappingPath A host's path through one agent.
@@ -3903,6 +3919,7 @@ type MappingPath struct {
 	DaemonID ID `json:"daemon_id"`
 
 	// State `active` carries the host's commands, and `standby` is ready to. `unavailable` has no connection to the gateway.
+	// `single` is a device of its own, on a host without multipath.
 	// `disconnected` means that the host has no controller at this agent. Agents report a change within about a second.
 	State string `json:"state"`
 }

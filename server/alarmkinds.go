@@ -91,6 +91,21 @@ var alarmKinds = []alarmRules{
 		steps: steps{do("graven volume clients {volume}", "shows their addresses in turn: stop all but one, and give each machine its own certificate")},
 	},
 	{
+		kind: openapi.AlarmMappingUnconfirmed, severity: critical,
+		one:  "NVMe host {place} has been waiting for volume {volume}, because etcd was restored",
+		many: "the hosts of {n} mappings have been waiting, because etcd was restored",
+		steps: steps{
+			do("graven volume map {volume} {place}", "if that mapping has not ended since the backup of etcd"),
+			do("graven volume unmap {volume} {place}", "otherwise"),
+		},
+	},
+	{
+		kind: openapi.AlarmMappingPaths, severity: warning, follows: alarmKindList{openapi.AlarmPublicationDown},
+		one:   "NVMe host {place} has had fewer than two paths to volume {volume}",
+		many:  "the hosts of {n} mappings have had fewer than two paths",
+		steps: steps{do("graven volume map {volume} {place}", "prints the line that connects all paths on that host")},
+	},
+	{
 		kind: openapi.AlarmVolumeWritesFail, severity: critical, effect: failing,
 		one: "the store is full", many: "the store is full",
 		steps: steps{do("graven volume snapshot ls {volume}", "shows what deleting snapshots frees; or add space to the store")},

@@ -44,7 +44,7 @@ func mapping(all *store.Clients, client string) *openapi.Mapping {
 	}
 	out := &openapi.Mapping{
 		HostNqn: m.Host, SubsystemNqn: roster.Subsystem(all.VolumeID, m.ID), Authenticates: m.Key != "",
-		Paths: []openapi.MappingPath{},
+		Unconfirmed: m.Unconfirmed, Paths: []openapi.MappingPath{},
 	}
 	for _, p := range all.Paths[client] {
 		state := cmp.Or(p.State, roster.PathDisconnected)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/internal/volumes/damagetext"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
@@ -113,5 +114,34 @@ func publicationAlarms(v *store.Volume) (out []alarm) {
 			out = append(out, a)
 		}
 	}
+	for _, m := range v.Clients.Mappings {
+		out = append(out, mappingAlarm(v, m)...)
+	}
 	return out
+}
+
+// mappingAlarm returns an alarm if an NVMe host waits, or would wait after the loss of one agent. A host that is off
+// needs no path, and a host without multipath can use only one.
+func mappingAlarm(v *store.Volume, m roster.Mapping) []alarm {
+	var connected []string
+	for _, p := range v.Clients.Paths[m.Client] {
+		if p.State != "" {
+			connected = append(connected, p.State)
+		}
+	}
+
+	var a alarm
+	switch {
+	case m.Unconfirmed:
+		a = volumeAlarm(openapi.AlarmMappingUnconfirmed, v, "NVMe host %s waits, because etcd was restored, and its "+
+			"mapping may have ended since the backup", m.Client)
+	case len(v.Clients.Paths[m.Client]) == 0:
+		a = volumeAlarm(openapi.AlarmMappingPaths, v, "NVMe host %s has no path: no agent accepts NVMe hosts", m.Client)
+	case len(connected) == 1 && connected[0] != roster.PathSingle:
+		a = volumeAlarm(openapi.AlarmMappingPaths, v, "NVMe host %s is connected to only one agent", m.Client)
+	default:
+		return nil
+	}
+	a.place = m.Client
+	return []alarm{a}
 }

@@ -21,6 +21,7 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 		return view.Load(e, func(rec *schema.DaemonRecord) {
 			d := t.row(id)
 			d.Rec, d.RecMod = rec, e.ModRevision
+			t.publications.NoteDaemon(id)
 			t.refresh(id)
 			t.logsChanged(id)
 		})
@@ -183,6 +184,7 @@ func (t *tables) remove(key string, now time.Time) {
 	switch table {
 	case schema.TableDaemons:
 		t.row(id).Rec = nil
+		t.publications.NoteDaemon(id)
 		t.logsChanged(id)
 		t.refresh(id)
 	case schema.TableLive:

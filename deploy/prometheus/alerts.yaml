@@ -95,6 +95,20 @@ groups:
           summary: Several machines use a volume under one name
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#client-contested
+      - alert: GravenMappingUnconfirmed
+        expr: max by (job, kind, severity) (graven_alarms{kind="mapping-unconfirmed"}) > 0
+        for: 1m
+        annotations:
+          summary: NVMe hosts wait after a restore of etcd
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#mapping-unconfirmed
+      - alert: GravenMappingPaths
+        expr: max by (job, kind, severity) (graven_alarms{kind="mapping-paths"}) > 0
+        for: 5m
+        annotations:
+          summary: NVMe hosts have fewer than two paths
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#mapping-paths
       - alert: GravenVolumeStore
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-store"}) > 0
         for: 1m

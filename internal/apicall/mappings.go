@@ -10,7 +10,7 @@ func MappingsOf(list []openapi.AgentMapping) (all []roster.Mapping) {
 	for _, m := range list {
 		all = append(all, roster.Mapping{
 			Client: m.Client, ID: m.MappingID, Host: m.HostNqn, Key: m.Key, BlockSize: int(m.BlockSizeBytes),
-			User: m.User,
+			User: m.User, Since: m.Since, Unconfirmed: m.Unconfirmed,
 		})
 	}
 	return all
@@ -21,7 +21,7 @@ func AgentMappings(all []roster.Mapping) (list []openapi.AgentMapping) {
 	for _, m := range all {
 		list = append(list, openapi.AgentMapping{
 			Client: m.Client, MappingID: m.ID, HostNqn: m.Host, Key: m.Key, BlockSizeBytes: int32(m.BlockSize),
-			User: m.User,
+			User: m.User, Since: m.Since, Unconfirmed: m.Unconfirmed,
 		})
 	}
 	return list

@@ -9,9 +9,11 @@ import { report } from "./reports.js";
 const mappedClients = (v) => (v.clients?.items ?? []).filter((c) => c.mapping);
 
 /** @param {Schemas["Mapping"]} m */
-export const paths = (m) => (m.paths.length
-  ? m.paths.map((p) => dim(own(`NVMe path ${p.address} on ${p.daemon_id}: ${p.state}`)))
-  : [dim("No agent accepts NVMe hosts.")]);
+export const paths = (m) => [
+  ...(m.unconfirmed ? [dim("The host waits, because etcd was restored. Map the volume to it again, or unmap it.")] : []),
+  ...m.paths.map((p) => dim(own(`NVMe path ${p.address} on ${p.daemon_id}: ${p.state}`))),
+  ...(m.paths.length ? [] : [dim("No agent accepts NVMe hosts.")]),
+];
 
 /** @param {Volume} v @param {string} host */
 const route = (v, host) => `v1/volumes/${v.volume_id}/mappings/${encodeURIComponent(host)}`;

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/network/nvmewire"
 	"github.com/gravenio/graven/internal/published/nbdproxy"
 	"github.com/gravenio/graven/internal/published/nvmetarget"
@@ -16,7 +19,10 @@ import (
 )
 
 // mappings implements [nvmetarget.Mappings].
-type mappings struct{ *routes }
+type mappings struct {
+	*routes
+	api *openapi.ClientWithResponses
+}
 
 // AreKnown implements [nvmetarget.Mappings].
 func (m mappings) AreKnown() bool {
@@ -49,6 +55,15 @@ func (m mappings) Dial(ctx context.Context, n nvmetarget.Name, address string) (
 		return nil, "", err
 	}
 	return u, volume, nil
+}
+
+// HasEnded implements [nvmetarget.Mappings]. An etcd that was restored to before the mapping lacks it, too, although
+// its gateway may be about to report it again. Such an etcd has an older list of clients, or lacks the volume.
+func (m mappings) HasEnded(ctx context.Context, mapping *nvmetarget.Mapping) bool {
+	now, err := apicall.Answer[openapi.VolumeClients](
+		apiclient.VolumeOps(m.api).GetVolumeClientsWithResponse(ctx, mapping.Volume.String()))
+	hasIt := func(c openapi.VolumeClient) bool { return c.Mapping != nil && c.Mapping.SubsystemNqn == mapping.NQN() }
+	return err == nil && now.Number > mapping.Since && !slices.ContainsFunc(now.Items, hasIt)
 }
 
 func (m mappings) awaitName(ctx context.Context, volumeID string) (string, error) {
@@ -84,7 +99,9 @@ func mappingsByHost(all []openapi.ProxyRoute) map[string][]nvmetarget.Mapping {
 }
 
 func offer(route *openapi.ProxyRoute, m *openapi.AgentMapping) (out nvmetarget.Mapping, err error) {
-	out = nvmetarget.Mapping{Host: m.HostNqn, BlockSize: int(m.BlockSizeBytes), Size: uint64(route.SizeBytes)}
+	out = nvmetarget.Mapping{
+		Host: m.HostNqn, Since: m.Since, BlockSize: int(m.BlockSizeBytes), Size: uint64(route.SizeBytes),
+	}
 	for _, address := range route.Portals {
 		if portal, err := netip.ParseAddrPort(address); err == nil {
 			out.Portals = append(out.Portals, portal)

@@ -38,7 +38,7 @@ type portal struct {
 }
 
 func newPortal(o *Options, r *routes) *portal {
-	target := nvmetarget.New(nvmetarget.Options{Mappings: mappings{r}, Logger: o.Logger, Counts: o.NVMeCounts})
+	target := nvmetarget.New(nvmetarget.Options{Mappings: mappings{r, o.API}, Logger: o.Logger, Counts: o.NVMeCounts})
 	return &portal{Options: o, target: target, changed: make(chan struct{})}
 }
 

@@ -43,6 +43,7 @@ func (c *controller) serveAdmin() error {
 	if c.mapping != nil {
 		c.running.Go(c.keepPath)
 		c.running.Go(c.followSize)
+		c.running.Go(c.awaitUnmapping)
 	}
 	for {
 		c.admin.allow(a.timeout())
@@ -155,7 +156,7 @@ func (a *adminQueue) logPage(c *nvmewire.Command) answer {
 		return failure(nvmewire.InvalidLength)
 	case id == nvmewire.LogDiscovery:
 		all, _ := a.admin.Mappings.OfHost(a.admin.connect.Host)
-		content = discoveryLog(all)
+		return page(c, discoveryLog(all, c.Qword(12), uint64(c.Length())), 0)
 	case id == nvmewire.LogANA:
 		a.mu.Lock()
 		a.readsANA = a.readsANA || a.io == nil // a later reader may be a program on a host without multipath

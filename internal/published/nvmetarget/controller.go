@@ -51,7 +51,7 @@ type controller struct {
 	configuration uint32
 	readsANA      bool   // the host has native multipath
 	isUsed        bool   // the I/O queue has had a command
-	isUnmapped    bool   // the gateway has refused the mapping
+	isUnmapped    bool   // the gateway or the control plane has confirmed the end of the mapping
 	size          uint64 // of the disk, as the gateway has last named it
 	io            *queue // nil until the host has connected it
 	link          *link  // nil unless the disk is open
@@ -215,7 +215,7 @@ func (c *controller) lose(l *link, why error) {
 	}
 	c.link = nil
 	switch {
-	case errors.Is(why, nbdproxy.ErrUnmapped):
+	case c.isUnmapped, errors.Is(why, nbdproxy.ErrUnmapped):
 		c.log.Warn("the host's requests fail", "why", why)
 		c.isUnmapped = true
 		c.path.become(standby) // the host would wait indefinitely for a path that is unavailable
@@ -260,6 +260,13 @@ func (c *controller) keepPath() {
 // askSize returns the disk's present size. Each path asks the gateway, because a host shrinks its disk if any path
 // reports an old size.
 func (c *controller) askSize() (uint64, error) {
+	c.mu.Lock()
+	isUnmapped := c.isUnmapped
+	c.mu.Unlock()
+	if isUnmapped {
+		return 0, nbdproxy.ErrUnmapped
+	}
+
 	size, err := c.admin.sizeOf(c.ctx, c.mapping.Name)
 	if err != nil {
 		return 0, fmt.Errorf("ask the gateway for the disk's size: %w", err)
@@ -288,5 +295,29 @@ func (c *controller) followSize() {
 		if !c.await(changed) {
 			return
 		}
+	}
+}
+
+// awaitUnmapping learns the end of the mapping from the control plane. The gateway tells only a path that asks it, and
+// the volume may have no gateway any more when the host's next command arrives.
+func (c *controller) awaitUnmapping() {
+	const longestPause = time.Minute
+	for pause := c.admin.firstPause; ; {
+		_, isKnown, changed := c.admin.find(c.mapping.Host, c.mapping.Name)
+		if isKnown {
+			if pause = c.admin.firstPause; !c.await(changed) {
+				return
+			}
+			continue
+		}
+		if c.admin.Mappings.HasEnded(c.ctx, c.mapping) {
+			c.log.Warn("the host's requests fail", "why", nbdproxy.ErrUnmapped)
+			c.change(func(*path) { c.isUnmapped = true })
+			return
+		}
+		if wait.Sleep(c.ctx, pause) != nil {
+			return
+		}
+		pause = min(2*pause, longestPause)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // pathStates are the states that operators see, from the best to the worst; read-only.
-var pathStates = []string{roster.PathActive, roster.PathStandby, roster.PathUnavailable}
+var pathStates = []string{roster.PathActive, roster.PathSingle, roster.PathStandby, roster.PathUnavailable}
 
 // Paths returns the state of each path by the ID of its mapping. Of two controllers for a mapping, the better counts.
 func (t *Target) Paths() map[string]string {
@@ -37,10 +37,12 @@ func (c *controller) state() string {
 	switch {
 	case c.io == nil:
 		return ""
-	case c.path.mayForward():
-		return roster.PathActive
 	case c.path.state == unavailable, c.isUnmapped:
 		return roster.PathUnavailable
+	case !c.readsANA:
+		return roster.PathSingle
+	case c.path.mayForward():
+		return roster.PathActive
 	}
 	return roster.PathStandby
 }

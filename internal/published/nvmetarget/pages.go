@@ -130,29 +130,52 @@ func effectsLog() []byte {
 	return b
 }
 
-// discoveryLog lists each mapping at each of its portals. Its generation is a hash, so it needs no memory.
-func discoveryLog(all []Mapping) []byte {
-	const entrySize, tcp, ipv4, ipv6, subsystem = 1024, 3, 1, 2, 2
-	b := make([]byte, entrySize)
-	for _, m := range all {
-		for i, portal := range m.Portals {
-			e := make([]byte, entrySize)
-			// TREQ stays "not specified": nvme-cli 2.4 takes "TLS is not required" for a reason to try TLS.
-			if e[0], e[1], e[2] = tcp, ipv4, subsystem; !portal.Addr().Is4() {
-				e[1] = ipv6
-			}
-			le.PutUint16(e[4:], uint16(i+1))                    // PORTID
-			le.PutUint16(e[6:], nvmewire.AnyController)         // CNTLID
-			le.PutUint16(e[8:], queueSize)                      // ASQSZ
-			putText(e[32:64], strconv.Itoa(int(portal.Port()))) // TRSVCID
-			copy(e[256:], m.NQN())
-			putText(e[512:768], portal.Addr().String()) // TRADDR
-			b = append(b, e...)
+// discoveryEntrySize is also the size of the log's header.
+const discoveryEntrySize = 1024
+
+// discoveryLog returns a part of the log, which lists each mapping at each of its portals. It builds only that part,
+// because any machine may ask. The log's generation is a hash, so it needs no memory.
+func discoveryLog(all []Mapping, offset, length uint64) []byte {
+	part := make([]byte, length)
+	put := func(at uint64, entry func() []byte) {
+		if at >= offset && at-offset < length {
+			copy(part[at-offset:], entry())
+		} else if at < offset && offset-at < discoveryEntrySize {
+			copy(part, entry()[offset-at:])
 		}
 	}
-	generation := fnv.New64a()
-	generation.Write(b)
-	le.PutUint64(b, generation.Sum64())
-	le.PutUint64(b[8:], uint64(len(b)/entrySize-1))
-	return b
+
+	var entries uint64
+	generation, identity := fnv.New64a(), make([]byte, 0, 64)
+	for i := range all {
+		for port, portal := range all[i].Portals {
+			entries++
+			put(entries*discoveryEntrySize, func() []byte { return discoveryEntry(&all[i], port) })
+			identity = portal.AppendTo(append(identity[:0], all[i].ID[:]...))
+			generation.Write(identity)
+		}
+	}
+	put(0, func() []byte {
+		header := make([]byte, discoveryEntrySize)
+		le.PutUint64(header, generation.Sum64())
+		le.PutUint64(header[8:], entries)
+		return header
+	})
+	return part
+}
+
+func discoveryEntry(m *Mapping, port int) []byte {
+	const tcp, ipv4, ipv6, subsystem = 3, 1, 2, 2
+	e, portal := make([]byte, discoveryEntrySize), m.Portals[port]
+	// TREQ stays "not specified": nvme-cli 2.4 takes "TLS is not required" for a reason to try TLS.
+	if e[0], e[1], e[2] = tcp, ipv4, subsystem; !portal.Addr().Is4() {
+		e[1] = ipv6
+	}
+	le.PutUint16(e[4:], uint16(port+1))                 // PORTID
+	le.PutUint16(e[6:], nvmewire.AnyController)         // CNTLID
+	le.PutUint16(e[8:], queueSize)                      // ASQSZ
+	putText(e[32:64], strconv.Itoa(int(portal.Port()))) // TRSVCID
+	copy(e[256:], m.NQN())
+	putText(e[512:768], portal.Addr().String()) // TRADDR
+	return e
 }

@@ -25,6 +25,7 @@ type Mapping struct {
 	Host string        // its NQN
 	Key  *nvmewire.Key // nil if the host need not authenticate
 
+	Since     int64 // as in a [roster.Mapping]
 	BlockSize int
 	Size      uint64           // a change tells the controllers to ask the gateway
 	Portals   []netip.AddrPort // of the agents that discovery names
@@ -39,6 +40,8 @@ type Mappings interface {
 	// Dial connects to a volume's gateway for a mapping, which this agent may not know. It waits for the gateway until
 	// ctx ends. It returns the volume's name as an export. An error may be nbdproxy.ErrUnmapped.
 	Dial(ctx context.Context, n Name, address string) (_ *nbdproxy.Upstream, export string, _ error)
+	// HasEnded reports whether the control plane confirms the end of a mapping. In doubt, it returns false.
+	HasEnded(ctx context.Context, m *Mapping) bool
 }
 
 // Name identifies a mapping. It is a part of the subsystem's NQN, so that no path of a later mapping joins the device

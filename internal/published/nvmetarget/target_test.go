@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/network/nvmewire"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/internal/test/nvmehost"
 )
@@ -197,6 +198,50 @@ func TestUnmappedHostIsDenied(t *testing.T) {
 	w.isUnmapped.Store(false)
 	_, err = nvmehost.Connect(agent, o)
 	w.wantStatus("an agent that is out of date", err, nvmewire.ControllerBusy)
+}
+
+func TestUnmappedHostIsDeniedWithoutAGateway(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	active, standby := w.connect(w.agent(), w.host()), w.connect(w.agent(), w.host())
+	w.must(startWrite(active, 0, fill(1, sector)).Wait())
+	w.isDown.Store(true)
+	w.replace(nil)
+	w.edit(func(all *[]Mapping) { *all = nil })
+	w.awaitANA(active, nvmewire.ANAInaccessible)
+	w.wantStatus("in doubt", startWrite(active, 0, fill(2, sector)).Wait(), nvmewire.Inaccessible)
+
+	w.hasEnded.Store(true)
+	for _, c := range []*nvmehost.Controller{active, standby} {
+		await.Until(t, "the write is denied", func() bool {
+			return errors.Is(startWrite(c, 0, fill(2, sector)).Wait(), nvmehost.StatusError(nvmewire.AccessDenied))
+		})
+		w.awaitANA(c, nvmewire.ANANonOptimized) // or else Linux would send no command
+	}
+}
+
+func TestDiscoveryLogIsBuiltInParts(t *testing.T) {
+	portals := []netip.AddrPort{netip.MustParseAddrPort("127.0.0.1:4420"), netip.MustParseAddrPort("[::1]:4420")}
+	all := make([]Mapping, 4096)
+	for i := range all {
+		all[i] = Mapping{Name: Name{uuid.New(), uuid.New()}, Portals: portals}
+	}
+	const size = (1 + 2*4096) * discoveryEntrySize
+	whole := discoveryLog(all, 0, size+maxAdminData)
+	for _, offset := range []uint64{0, 4, 1024, 5000, size - 8} {
+		if !bytes.Equal(discoveryLog(all, offset, 2052), whole[offset:][:2052]) {
+			t.Errorf("the part at %d differs from the whole log", offset)
+		}
+	}
+	if !bytes.Equal(discoveryLog(all, 1<<64-4, 8), make([]byte, 8)) {
+		t.Error("the log has data beyond its end")
+	}
+	if n := testing.AllocsPerRun(1, func() { discoveryLog(all, 0, maxAdminData) }); n > 100 {
+		t.Errorf("one request makes %v allocations", n)
+	}
+	if all[9].Portals = []netip.AddrPort{portals[1], portals[0]}; bytes.Equal(discoveryLog(all, 0, 8), whole[:8]) {
+		t.Error("another log has the same generation")
+	}
 }
 
 func TestGrowthReachesEveryPath(t *testing.T) {

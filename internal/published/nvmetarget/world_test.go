@@ -77,7 +77,7 @@ type world struct {
 	gateway string
 	timing  timing
 
-	isDown, isUnmapped atomic.Bool
+	isDown, isUnmapped, hasEnded atomic.Bool
 
 	admitting sync.Mutex
 	client    *client // or nil
@@ -190,6 +190,8 @@ func (w *world) Dial(ctx context.Context, _ Name, _ string) (*nbdproxy.Upstream,
 	u, err := nbdproxy.Greet(ctx, conn)
 	return u, "v", err
 }
+
+func (w *world) HasEnded(context.Context, *Mapping) bool { return w.hasEnded.Load() }
 
 // Write takes the agents' logs.
 func (w *world) Write(p []byte) (int, error) {

@@ -17,6 +17,10 @@ type Mapping struct {
 	BlockSize int `json:"block_size_bytes"`
 	// User has mapped the volume, and knows the key. It is "" for an admin.
 	User string `json:"user,omitempty"`
+	// Since is the number of the first roster that had the mapping. Only a later roster can show that it has ended.
+	Since int64 `json:"since,omitempty"`
+	// Unconfirmed makes the host's commands wait; see [Roster.DoubtMappings].
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 }
 
 // SubsystemPrefix begins the NQN of each mapping's subsystem.
@@ -31,6 +35,7 @@ func Subsystem(volumeID, mappingID string) string {
 const (
 	PathActive       = "active"
 	PathStandby      = "standby"
+	PathSingle       = "single" // the host has no multipath
 	PathUnavailable  = "unavailable"
 	PathDisconnected = "disconnected"
 )
@@ -60,8 +65,8 @@ func (r Roster) withoutMappings(names ...string) Roster {
 	return r
 }
 
-// Map is Enter for a client that gets a mapping. A repetition keeps the mapping's ID and block size, and must have
-// its NQN and its key.
+// Map is Enter for a client that gets a mapping. A repetition keeps the mapping's ID and block size, must have its
+// NQN and its key, and confirms it.
 func (r Roster) Map(m Mapping) (Roster, error) {
 	former := r.MappingOf(m.Client)
 	twin := r.findMapping(func(other Mapping) bool { return other.Host == m.Host && other.Client != m.Client })
@@ -70,12 +75,13 @@ func (r Roster) Map(m Mapping) (Roster, error) {
 		return r, fmt.Errorf("host %s has that NQN: map the volume under that name, or give each machine an NQN "+
 			"of its own with `nvme gen-hostnqn`", twin.Client)
 	case former.ID == "":
+		m.Since = r.Number + 1
 	case former.Host != m.Host:
 		return r, fmt.Errorf("it is mapped to host %s as %s: to change the NQN, first unmap it", m.Client, former.Host)
 	case former.Key != m.Key:
 		return r, fmt.Errorf("it is mapped to host %s with another key: to change the key, first unmap it", m.Client)
 	default:
-		m.ID, m.BlockSize = former.ID, former.BlockSize
+		m.ID, m.BlockSize, m.Since = former.ID, former.BlockSize, former.Since
 	}
 
 	next, err := r.Apply(Enter, m.Client)
@@ -86,4 +92,18 @@ func (r Roster) Map(m Mapping) (Roster, error) {
 	next.Mappings = append(next.Mappings, m)
 	slices.SortFunc(next.Mappings, func(a, b Mapping) int { return strings.Compare(a.Client, b.Client) })
 	return next, nil
+}
+
+// DoubtMappings is for a roster from a backup of etcd. Any of its mappings may have ended since, while its host still
+// has writes in its queue. Only an operator can tell, so the hosts wait until [Roster.Map] is repeated.
+func (r Roster) DoubtMappings() Roster {
+	if len(r.Mappings) == 0 {
+		return r
+	}
+	r.Mappings = slices.Clone(r.Mappings)
+	for i := range r.Mappings {
+		r.Mappings[i].Unconfirmed = true
+	}
+	r.Number++
+	return r
 }

@@ -63,9 +63,17 @@ func (c *Cluster) Backup(t *testing.T) string {
 // running. Restore does not wait until they have noticed.
 func (c *Cluster) Restore(t *testing.T, backup string) {
 	t.Helper()
+	c.RestoreWithout(t, backup, "")
+}
+
+// RestoreWithout is Restore during which the gateway of a published volume ends.
+func (c *Cluster) RestoreWithout(t *testing.T, backup, volumeID string) {
+	t.Helper()
 	const peer = "http://127.0.0.1:0"
 	dir := t.TempDir()
-	err := errors.Join(c.plane.Close(), snapshot.NewV3(zap.NewNop()).Restore(snapshot.RestoreConfig{
+	err := c.plane.Close()
+	c.EndGateway(volumeID)
+	err = errors.Join(err, snapshot.NewV3(zap.NewNop()).Restore(snapshot.RestoreConfig{
 		SnapshotPath: backup, OutputDataDir: filepath.Join(dir, "data"), Name: "graven", PeerURLs: []string{peer}, InitialCluster: "graven=" + peer, InitialClusterToken: dir,
 	}))
 	if err == nil {

@@ -4924,6 +4924,11 @@ export interface components {
             authenticates: boolean;
             /** @description That key. Only mapVolume returns it. */
             key?: string;
+            /**
+             * @description The mapping is from a backup of etcd, and may have ended since. The host's I/O waits until mapVolume is
+             *     repeated, or until unmapVolume.
+             */
+            unconfirmed?: boolean;
             /** @description The agents that discovery names now, and all others to which the host is connected. */
             paths: components["schemas"]["MappingPath"][];
         };
@@ -4934,6 +4939,7 @@ export interface components {
             address: string;
             /**
              * @description `active` carries the host's commands, and `standby` is ready to. `unavailable` has no connection to the gateway.
+             *     `single` is a device of its own, on a host without multipath.
              *     `disconnected` means that the host has no controller at this agent. Agents report a change within about a second.
              */
             state: string;
@@ -4952,6 +4958,13 @@ export interface components {
             block_size_bytes: number;
             /** @description The caller that has mapped the volume, unless that was an admin. */
             user?: string;
+            /**
+             * Format: int64
+             * @description The number of the first list of clients that had it.
+             */
+            since?: number;
+            /** @description As in a Mapping. */
+            unconfirmed?: boolean;
         };
         /** @description An AgentMapping in a request. */
         ReportedMapping: {
@@ -4967,6 +4980,13 @@ export interface components {
             block_size_bytes: number;
             /** @description The caller that has mapped the volume, unless that was an admin. */
             user?: string;
+            /**
+             * Format: int64
+             * @description The number of the first list of clients that had it.
+             */
+            since?: number;
+            /** @description As in a Mapping. */
+            unconfirmed?: boolean;
         };
         /** @description An agent's listener for NVMe hosts. */
         ReportedTarget: {
@@ -7453,7 +7473,7 @@ export interface components {
             promised_bytes: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "backup-target" | "retention-stopped" | "volume-split" | "master-key" | "key-token" | "destination" | "guest-freeze" | "guest-frozen" | "kit-outdated";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down" | "credential-file" | "no-spare-room" | "host-manager" | "volume-undeleted" | "policy-late" | "backup-damaged" | "backup-target" | "retention-stopped" | "volume-split" | "master-key" | "key-token" | "destination" | "guest-freeze" | "guest-frozen" | "kit-outdated" | "mapping-unconfirmed" | "mapping-paths";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */

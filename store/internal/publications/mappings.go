@@ -82,7 +82,8 @@ func (s *Service) addMapping(ctx context.Context, h *records.Hosts, c *publicati
 	if err := s.allowMappings(ctx, c.tx); err != nil {
 		return err
 	}
-	isNew := c.roster.MappingOf(r.Client).ID == ""
+	former := c.roster.MappingOf(r.Client)
+	isNew := former.ID == ""
 	switch {
 	case isNew && !s.view.hasTargets():
 		return refuse.As(refuse.ErrConflict, "no agent accepts NVMe hosts: run `graven cluster set --nvme on`, "+
@@ -106,7 +107,7 @@ func (s *Service) addMapping(ctx context.Context, h *records.Hosts, c *publicati
 	if c.roster, err = c.roster.Map(m); err != nil {
 		return refuse.As(refuse.ErrOtherHost, "volume %s: %v", h.Rec.Name, err)
 	}
-	if isNew {
+	if isNew || former.Unconfirmed {
 		c.tx.If(h.Log.Entry.Unchanged()) // it has the caller's rights
 		c.kind, c.detail = schema.JournalVolumeClient, fmt.Sprintf("map %s, whose NQN is %s", m.Client, m.Host)
 	}

@@ -229,6 +229,9 @@ func (s *Service) moveGateway(ctx context.Context, id string, m *GatewayMove) er
 		if m.cause == moveCutOff {
 			c.Failed = withFailed(p.Failed, p.DaemonID)
 		}
+		if m.cause == moveRestored {
+			c.roster = c.roster.DoubtMappings()
+		}
 		c.detail = fmt.Sprintf("agent %s runs the gateway, because %s", m.To, m.why)
 		return nil
 	})

@@ -21,12 +21,13 @@ type Path struct {
 type portal struct {
 	daemonID, address string
 	domains           [3]string // its zone, rack and host
+	isDraining        bool
 }
 
 func (t *Table) targets() (all []portal) {
 	t.proxies.Scan(func(daemonID string, row proxyRow) bool {
 		if d := t.Daemons[daemonID]; row.NVMe != "" && d != nil && d.Rec != nil {
-			p := portal{daemonID: daemonID, address: row.NVMe}
+			p := portal{daemonID: daemonID, address: row.NVMe, isDraining: d.Rec.Draining}
 			for i, domain := range []placement.FailureDomain{placement.Zone, placement.Rack, placement.Host} {
 				p.domains[i] = d.Rec.Labels[string(domain)]
 			}
@@ -45,7 +46,7 @@ func (v *View) hasTargets() bool {
 
 // choosePortals spreads a volume's portals over zones, then racks, then hosts. A hash decides among equal agents. So
 // all servers choose alike, the volumes spread over the agents, and a volume's other portals mostly stay when an agent
-// joins or leaves.
+// joins or leaves. A draining agent comes last, since a host keeps its paths after that agent's removal.
 func choosePortals(volumeID string, all []portal) (chosen []portal) {
 	rank := func(p portal) uint64 {
 		h := fnv.New64a()
@@ -53,6 +54,9 @@ func choosePortals(volumeID string, all []portal) (chosen []portal) {
 		return h.Sum64()
 	}
 	shared := func(p portal) (n int) {
+		if p.isDraining {
+			n = 1
+		}
 		for i, domain := range p.domains {
 			n *= portalsOfVolume
 			for _, other := range chosen {

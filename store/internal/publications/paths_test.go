@@ -2,6 +2,7 @@ package publications
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/google/uuid"
@@ -31,6 +32,10 @@ func TestPortalsAreSpread(t *testing.T) {
 		if fair := volumes * 3 / len(all); uses[p.daemonID] < fair/2 || uses[p.daemonID] > 2*fair {
 			t.Errorf("agent %s is the portal of %d volumes, want about %d", p.daemonID, uses[p.daemonID], fair)
 		}
+	}
+	all[0].isDraining = true // although it is alone in its zone
+	if got := choosePortals("v", append(all[:1:1], all[13:]...)); slices.Contains(got, all[0]) {
+		t.Errorf("a draining agent is among the portals %v", got)
 	}
 	if got := choosePortals("v", all[:2]); len(got) != 2 {
 		t.Errorf("two agents on one host give the portals %v", got)

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -99,13 +100,19 @@ func (v *View) Peers() []Peer {
 
 func (t *Table) noteProxies() {
 	text := schema.Encode(t.peers())
-	t.proxies.Scan(func(_ string, row proxyRow) bool {
-		text += row.NVMe
-		return true
-	})
+	for _, p := range t.targets() {
+		text += fmt.Sprint(p)
+	}
 	sum := sha256.Sum256([]byte(text))
 	copy(t.peersSum[:], sum[:])
 	t.Wake(allRoutes)
+}
+
+// NoteDaemon updates the portals after a change of a daemon's record.
+func (t *Table) NoteDaemon(id string) {
+	if row, _ := t.proxies.Get(id); row.NVMe != "" {
+		t.noteProxies()
+	}
 }
 
 // routesVersion changes with the routes, and with the peers if there is a route.

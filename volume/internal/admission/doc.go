@@ -13,8 +13,9 @@
 //     requests, and repeat them once its machine is admitted.
 //  5. A disconnect in order removes a client from the roster only if no guest can be left on its machine; see [client.left].
 //  6. Before a client's first write, the roster refuses the dormant clients.
-//  7. A client with a mapping is admitted only with that mapping's ID, and only while the roster has that ID. Its
-//     connections never change who is listed: the end of one path says nothing about the host's mounts.
+//  7. A client with a mapping is admitted only with that mapping's ID, and only while the roster has that ID. It waits
+//     while the mapping is unconfirmed. Its connections never change who is listed: the end of one path says nothing
+//     about the host's mounts.
 //
 // A client that the roster lists reconnects without the control plane.
 //

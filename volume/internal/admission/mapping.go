@@ -19,8 +19,8 @@ func (g *Gate) findMapping(ctx context.Context, id string) (none roster.Mapping,
 	if err := g.volume.Confirm(ctx); err != nil { // a fenced gateway would name an old size, and shrink the host's disk
 		return none, err
 	}
-	if m := g.mapping(id); m.ID != "" {
-		return m, nil
+	if m, err := g.awaitMapping(ctx, id); m.ID != "" || err != nil {
+		return m, err
 	}
 
 	if !g.lookUps.Allow() {
@@ -31,13 +31,25 @@ func (g *Gate) findMapping(ctx context.Context, id string) (none roster.Mapping,
 		return none, fmt.Errorf("an unknown mapping needs the control plane: %w", err)
 	}
 	g.Obey(now)
-	return g.mapping(id), nil
+	return g.awaitMapping(ctx, id)
 }
 
-func (g *Gate) mapping(id string) roster.Mapping {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.roster.MappingByID(id)
+// awaitMapping returns the zero value if the gate's roster lacks a mapping. It waits while the mapping is unconfirmed,
+// so the host sees what it sees without a gateway.
+func (g *Gate) awaitMapping(ctx context.Context, id string) (none roster.Mapping, _ error) {
+	for {
+		g.mu.Lock()
+		m, changed := g.roster.MappingByID(id), g.changed
+		g.mu.Unlock()
+		if !m.Unconfirmed {
+			return m, nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return none, errors.New("etcd was restored, and no operator has confirmed the mapping since")
+		}
+	}
 }
 
 // mismatch returns why a roster rules out the way in which the session has connected, or nil.

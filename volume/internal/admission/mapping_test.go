@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"testing"
@@ -124,4 +125,21 @@ func TestMappingIsNotRefusedInDoubt(t *testing.T) {
 	if _, err := former.name("m"); err == nil || errors.Is(err, nbdproxy.ErrUnmapped) {
 		t.Errorf("a mapping at a fenced gateway: %v", err)
 	}
+}
+
+func TestUnconfirmedMappingWaits(t *testing.T) {
+	w := newWorld(t, false)
+	confirmed := w.remap("m")
+	gate, doubted := w.newest().gate, confirmed.DoubtMappings()
+	gate.Obey(doubted)
+	impatient, cancel := context.WithCancel(t.Context())
+	cancel()
+	if m, err := gate.awaitMapping(impatient, "m"); err == nil {
+		t.Errorf("an unconfirmed mapping gives %+v", m)
+	}
+
+	repeated, err := doubted.Map(confirmed.MappingOf("a"))
+	w.ok(err)
+	go gate.Obey(repeated)
+	w.ok(w.path("m").Put(0, 1))
 }

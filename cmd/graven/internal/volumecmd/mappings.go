@@ -40,8 +40,6 @@ type mapFlags struct {
 func (fl *mapFlags) request(stdin io.Reader) (r openapi.MapRequest, err error) {
 	r = openapi.MapRequest{HostNqn: strings.TrimSpace(fl.nqn), NoKey: fl.noKey}
 	switch {
-	case r.HostNqn == "":
-		return r, fault.Invalidf("--host-nqn is missing: `cat /etc/nvme/hostnqn` prints it on that host")
 	case fl.keyFile == "":
 		return r, nil
 	case fl.noKey:
@@ -51,6 +49,20 @@ func (fl *mapFlags) request(stdin io.Reader) (r openapi.MapRequest, err error) {
 		return r, fault.Invalidf("--key-file is %q: %v", fl.keyFile, err)
 	}
 	return r, nil
+}
+
+// mappedNQN returns the NQN with which a volume is mapped to a host.
+func mappedNQN(ctx context.Context, m *manage.Manager, volume, host string) (string, error) {
+	v, err := m.Find(ctx, volume)
+	if err != nil {
+		return "", err
+	}
+	for _, c := range mappedClients(v) {
+		if c.Name == host {
+			return c.Mapping.HostNqn, nil
+		}
+	}
+	return "", fault.Invalidf("--host-nqn is missing: `cat /etc/nvme/hostnqn` prints it on that host")
 }
 
 func readHostKey(path string, from io.Reader) (string, error) {
@@ -86,7 +98,7 @@ share. The data travels in clear text, even that of an encrypted volume.`,
 	}
 	var fl mapFlags
 	f := cmd.Flags()
-	f.StringVar(&fl.nqn, "host-nqn", "", "`NQN` of the host, which it has in /etc/nvme/hostnqn")
+	f.StringVar(&fl.nqn, "host-nqn", "", "`NQN` of the host, which it has in /etc/nvme/hostnqn; only for a new mapping")
 	f.StringVar(&fl.keyFile, "key-file", "",
 		"`FILE` with a key of nvme gen-dhchap-key, or - for standard input (default the host's key, or a new key)")
 	f.BoolVar(&fl.noKey, "no-key", false, "admit any machine that names the NQN, as Linux before 6.0 needs")
@@ -96,6 +108,9 @@ share. The data travels in clear text, even that of an encrypted volume.`,
 			return err
 		}
 		request, err := fl.request(cmd.InOrStdin())
+		if err == nil && request.HostNqn == "" {
+			request.HostNqn, err = mappedNQN(ctx, m, args[0], host)
+		}
 		if err != nil {
 			return err
 		}
@@ -211,6 +226,9 @@ func mappingRows(t *ui.Table, v *openapi.Volume) {
 			paths = append(paths, fmt.Sprintf("%s %s (%s)", p.DaemonID, p.Address, p.State))
 		}
 		t.Row("paths of "+c.Name, cmp.Or(strings.Join(paths, ", "), "none: no agent accepts NVMe hosts"))
+		if c.Mapping.Unconfirmed {
+			t.Row("mapping of "+c.Name, "unconfirmed since etcd was restored: repeat `graven volume map`, or unmap it")
+		}
 		t.Row("subsystem of "+c.Name, c.Mapping.SubsystemNqn)
 	}
 }

@@ -188,7 +188,7 @@ func TestNoWriteOfAnEndedMappingTakesEffect(t *testing.T) {
 func TestMappedVolumeIsShownAndGrows(t *testing.T) {
 	s := newMappedSite(t)
 	m := s.mapTo("v", "h7", "")
-	text, _, _ := s.try("volume map v h7 --host-nqn " + nqnOf("h7"))
+	text, _, _ := s.try("volume map v h7")
 	want := strings.Replace("nvme connect-all -t tcp -a "+m.Paths[0].Address, ":", " -s ", 1)
 	if !strings.Contains(text, want+" --ctrl-loss-tmo=-1 --dhchap-secret="+m.Key+"\n") {
 		t.Errorf("a repetition lacks %q with the first key:\n%s", want, text)
@@ -314,7 +314,7 @@ func TestMapRefusesWrongInput(t *testing.T) {
 	}
 	h7 := "volume map v h7 --host-nqn " + nqnOf("h7")
 	for line, text := range map[string]string{
-		"volume map v h7":                           "--host-nqn is missing",
+		"volume map v h9":                           "--host-nqn is missing",
 		"volume map v h7 --host-nqn h7":             "/etc/nvme/hostnqn",
 		"volume map v h/7 --host-nqn nqn.x":         "HOST is",
 		"volume map v h7 --host-nqn nqn.x":          "to change the NQN",

@@ -1,0 +1,101 @@
+package volumecmd
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/network/nvmewire"
+	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/test/nvmehost"
+	"github.com/gravenio/graven/openapi"
+)
+
+func (s *site) awaitAlarm(kind openapi.AlarmKind, want bool) {
+	s.t.Helper()
+	await.Until(s.t, "the alarm "+string(kind)+" has begun or ended", func() bool {
+		status, err := apicall.Answer[openapi.Status](s.api.GetStatusWithResponse(s.t.Context()))
+		isIt := func(a openapi.Alarm) bool { return a.Kind == kind }
+		return err == nil && slices.ContainsFunc(status.Alarms, isIt) == want
+	})
+}
+
+// writeOnce does not try another path.
+func (d mappedDisk) writeOnce(path int) error {
+	return d.Path(path).IO.Start(nvmehost.Blocks(nvmewire.OpWrite, 0, 1), make([]byte, 512)).Wait()
+}
+
+func TestMappingsOfABackupWaitForAnOperator(t *testing.T) {
+	s := newMappedSite(t)
+	s.run("volume publish v --shared")
+	former, kept := connectAll(t, s.mapTo("v", "h7", "")), connectAll(t, s.mapTo("v", "h8", ""))
+	id, backup := s.find("v").VolumeID, s.Backup(t)
+	former.Close() // as if its link had failed, with a write in its queue
+	s.run("volume unmap v h7")
+	kept.works(2)
+
+	s.RestoreWithout(t, backup, id)
+	s.awaitAlarm(openapi.AlarmMappingUnconfirmed, true)
+	s.awaitAlarm(openapi.AlarmPublicationDown, false)
+	former = connectAll(t, former.Mapping)
+	if err := former.writeOnce(0); !errors.Is(err, nvmehost.StatusError(nvmewire.Inaccessible)) {
+		t.Fatalf("a write of a mapping that has ended since the backup: %v, want that it waits", err)
+	}
+
+	s.run("volume map v h8")
+	kept.holds(2)
+	s.run("volume unmap v h7")
+	former.isRefused()
+	s.awaitAlarm(openapi.AlarmMappingUnconfirmed, false)
+}
+
+// The restored etcd knows neither the publication nor the mapping, until the gateway reports them.
+func TestMappingNewerThanABackupStays(t *testing.T) {
+	s := newMappedSite(t)
+	s.run("volume unpublish v")
+	backup := s.Backup(t)
+	d := connectAll(t, s.mapTo("v", "h7", ""))
+	d.works(1)
+	s.Restore(t, backup)
+	for value := range uint64(3) {
+		d.works(value)
+	}
+}
+
+func TestHostOfAnUnpublishedVolumeGetsErrors(t *testing.T) {
+	s := newMappedSite(t)
+	d := connectAll(t, s.mapTo("v", "h7", ""))
+	d.works(1)
+	s.run("volume unpublish v --force")
+	for path := range 3 {
+		await.Until(t, "the write is denied", func() bool {
+			return errors.Is(d.writeOnce(path), nvmehost.StatusError(nvmewire.AccessDenied))
+		})
+	}
+}
+
+func TestHostWithOnePathRaisesAnAlarm(t *testing.T) {
+	s := newMappedSite(t)
+	m := s.mapTo("v", "h7", "--no-key")
+	connectAll(t, m).Close()
+	connect := func(path int, o nvmehost.Options) *nvmehost.Controller {
+		o.Host, o.Subsystem = m.HostNqn, m.SubsystemNqn
+		c, err := nvmehost.Connect(m.Paths[path].Address, o)
+		s.ok(nil, err)
+		t.Cleanup(c.Close)
+		return c
+	}
+	hasStates := func(want ...string) {
+		await.Until(t, "the paths have their states", func() bool { return slices.Equal(s.pathStates("v"), want) })
+	}
+
+	single := connect(0, nvmehost.Options{NoMultipath: true})
+	hasStates("disconnected", "disconnected", "single")
+	s.awaitAlarm(openapi.AlarmMappingPaths, false)
+	single.Close()
+	connect(0, nvmehost.Options{})
+	s.awaitAlarm(openapi.AlarmMappingPaths, true)
+	connect(1, nvmehost.Options{})
+	s.awaitAlarm(openapi.AlarmMappingPaths, false)
+}
