@@ -870,7 +870,7 @@ sub create_disk {
     my ($disk, @flags) = @_;
     graven($disk->{volume}, ['volume', 'create', $disk->{volume}, @flags], notes => \my @notes);
     my @risks = map { /\AThe (store is .*(?:this host is lost|a restart of this host).*?)\.?\z/ ? "the $1" : () } @notes;
-    warn "disk $disk->{name}: $_\n" for map({ /\Awarning: (.+)/ } @notes), @risks;
+    warn "disk $disk->{name}: $_\n" for map({ /\Awarning: (?:volume \S+: )?(.+)/ } @notes), @risks;
     return;
 }
 
