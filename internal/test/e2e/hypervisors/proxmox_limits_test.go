@@ -90,13 +90,16 @@ func TestProxmoxUnderADefaultPolicy(t *testing.T) {
 	volid := n.format(100)
 	n.call("volume_snapshot", volid, "vzdump")
 	view := n.mount(volid, "vzdump")
-	has("vm-100-disk-0", "[]pve-100")
+	if got := protection("vm-100-disk-0"); !strings.HasSuffix(got, "]pve-100") { // the policy comes after a while
+		t.Errorf("the new disk has %s, want its guest's group", got)
+	}
 
 	t.Log("an earlier plugin has left disks of a stopped guest, and the youngest volume gets the default last")
 	for _, rest := range []string{"state-old --policy nightly", "disk-7 --together mine", "disk-8"} {
 		graven("volume create --size 1MiB --capacity 64MiB --replicas 1 vm-101-" + rest)
 	}
 	await.Until(t, "the default policy", func() bool { return protection("vm-101-disk-8") == "[nightly]" })
+	has("vm-100-disk-0", "[nightly]pve-100")
 	n.poll()
 	has("vm-101-disk-8", "[nightly]pve-101")
 	has("vm-101-disk-7", "[nightly]mine")
