@@ -332,7 +332,7 @@ func TestDashboardRestoreWaitsForAPlace(t *testing.T) {
 
 func TestDashboardRestoreWaitsForItsTarget(t *testing.T) {
 	o := restorer{newOperator(t)}
-	folder := filepath.Join(t.TempDir(), "target")
+	folder := t.TempDir()
 	e2e.Must(t, "target", "init", "offsite", folder, "--targets", filepath.Join(o.Data, "targets"))
 	o.look("target", o.open("backups"), browser.Shows("[data-target]", "3 agents"))
 	o.lose("db", "")
