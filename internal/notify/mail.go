@@ -159,9 +159,10 @@ func (d *Destination) handOver(w io.WriteCloser, letter *mail.Msg, sent func()) 
 	}
 	sent()
 	if err := w.Close(); err != nil {
+		code := replyCode(err)
 		return &failure{
 			error:      fmt.Errorf("%s has not taken the mail: %w", d.Host(), err),
-			isRejected: replyCode(err)/100 == 5, isOfContent: replyCode(err) != 0,
+			isRejected: code/100 == 5, isSuspect: code/100 == 4 && code != 421, isOfContent: code != 0,
 		}
 	}
 	return nil

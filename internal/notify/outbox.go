@@ -15,7 +15,8 @@ import (
 // A rejection does not say who is to blame, so the outbox tries each in turn. It may be one mailbox, so the mail goes
 // to each mailbox alone. It may be this server, or chance, so another server tries next. It may be the message, which
 // is dropped when the destination takes a later one in its place. A destination with wrong settings rejects all of
-// these attempts, and its messages wait. An answer such as 403 or 500 counts as a rejection only if it persists.
+// these attempts, and its messages wait. An answer such as 403 or 500, or 451 after a mail's content, counts as a
+// rejection only if it persists.
 
 const (
 	// maxWaiting is how many messages wait for a destination that fails. Then the oldest are dropped.
@@ -27,6 +28,8 @@ const (
 	deadMailboxPauses = 10
 	// maxSuspicions is how many suspect answers are taken for the destination's own trouble.
 	maxSuspicions = 8
+	// deferTime is how long a mail server may defer a mail's content. It outlasts greylisting, which takes 5 minutes.
+	deferTime = 20 * time.Minute
 	// repeatEvery is how often Alertmanager gets the open alerts again, since it forgets them when it restarts.
 	repeatEvery = time.Minute
 )
@@ -78,6 +81,7 @@ type pauses struct {
 
 type filteredMailbox struct {
 	rejections int
+	deferrals  int
 	untried    int // the number of the oldest message that it has not rejected
 }
 
@@ -97,6 +101,14 @@ type attempt struct {
 
 // retryPause is the time between two attempts that fail.
 func (d *Destination) retryPause() time.Duration { return min(d.Delay, retryEvery) }
+
+// patience returns how many suspect answers are no rejection.
+func (d *Destination) patience() int {
+	if d.Kind == Mail {
+		return int(deferTime / d.retryPause())
+	}
+	return maxSuspicions
+}
 
 // receivers returns the mailboxes. Any other kind of destination has one receiver, without a name.
 func (d *Destination) receivers() []string {
@@ -266,14 +278,11 @@ func (b *outbox) sent(d *Destination, a *attempt, err error, now time.Time) {
 	f, alone := failureOf(err), b.alone
 	b.failed, b.isStuck, b.alone, b.mayOvertake, b.NotBefore = time.Time{}, false, nil, false, time.Time{}
 	if b.overtaker = ""; a.isLate && f.isOfContent { // the same mail has arrived elsewhere
-		if f.isRejected {
-			b.noteFiltered(a)
-		}
+		b.noteFiltered(d, a, f)
 		f.refused = map[string]refusal{a.to[0]: {text: "for " + a.to[0] + ", " + f.Error(), isPermanent: f.isRejected}}
-	}
-	if f.isSuspect && !a.isRepeat && f.retryAfter <= 0 {
+	} else if f.isSuspect && !a.isRepeat && f.retryAfter <= 0 {
 		b.Suspicions++
-		f.isRejected = b.Suspicions > maxSuspicions
+		f.isRejected = b.Suspicions > d.patience()
 	}
 	if a.isRepeat && (err == nil || f.isRejected || f.isSuspect) && len(b.repeats) > 0 && b.repeats[0].ID == a.ID {
 		b.repeats = b.repeats[1:]
@@ -302,13 +311,19 @@ func (b *outbox) sent(d *Destination, a *attempt, err error, now time.Time) {
 
 // noteFiltered takes a mailbox's rejection of a message. If the mailbox rejects its oldest message again, and then
 // takes a later one, its filter is against that message, which it never gets.
-func (b *outbox) noteFiltered(a *attempt) {
+func (b *outbox) noteFiltered(d *Destination, a *attempt, f failure) {
 	if b.filtered == nil {
 		b.filtered = map[string]filteredMailbox{}
 	}
 	box := b.filtered[a.to[0]]
-	box.rejections, box.untried = box.rejections+1, max(box.untried, a.number+1)
-	if b.filtered[a.to[0]] = box; !a.overtakes && box.rejections > 1 {
+	if f.isSuspect {
+		box.deferrals++
+	}
+	isRejected := f.isRejected || box.deferrals > d.patience()
+	if isRejected {
+		box.rejections, box.untried = box.rejections+1, max(box.untried, a.number+1)
+	}
+	if b.filtered[a.to[0]] = box; isRejected && !a.overtakes && box.rejections > 1 {
 		b.overtaker = a.to[0]
 	}
 }

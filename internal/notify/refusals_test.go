@@ -80,3 +80,52 @@ func TestRespelledMailboxGetsNoMailAgain(t *testing.T) {
 		})
 	}
 }
+
+// A filter that fails on one text, or that greylists it without end, answers 451 each time.
+func TestMailThatIsAlwaysDeferredStopsNoOther(t *testing.T) {
+	t.Parallel()
+	for rule, others := range map[string]string{"content begin v": "end", "content begin b": "begin, end"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newMailSite(t)
+			s.setRule(rule, "451 4.7.1 try again later")
+			v := s.start("v", s.folder)
+			s.pass(10*time.Minute, "daemon-down d1")
+			s.pass(50 * time.Minute)
+			s.want("a", others)
+			s.want("b", "end")
+			v.wantProblem("")
+		})
+	}
+}
+
+func TestDeferredMailIsNotLost(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		rules []string
+		lasts time.Duration
+	}{
+		{[]string{"content begin b"}, 10 * time.Minute}, // greylisting
+		{[]string{"content begin a", "content begin b", "content begin c"}, 10 * time.Minute},
+		{[]string{"content b"}, 3 * time.Hour},
+		{[]string{"content a", "content b", "content c"}, 3 * time.Hour},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newMailSite(t)
+			answer := func(text string) {
+				for _, rule := range c.rules {
+					s.setRule(rule, text)
+				}
+			}
+			answer("451 4.7.1 try again later")
+			for _, name := range []string{"first", "second", "third"} {
+				s.start(name, s.folder)
+			}
+			s.pass(2*time.Minute, "daemon-down d1")
+			s.pass(c.lasts)
+			answer("")
+			s.pass(10 * time.Minute)
+			s.want("a", "begin, end")
+			s.want("b", "begin, end")
+		})
+	}
+}
