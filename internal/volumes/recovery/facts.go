@@ -84,6 +84,8 @@ type Volume struct {
 	Protection      openapi.Protection
 	// IsInUse says that the volume has a gateway, and IsUnfinished that an import has changed only a part of it.
 	IsInUse, IsUnfinished bool
+	// RollbackTo is the snapshot that undoes such an import, or "" if the volume has no former disk.
+	RollbackTo string
 	// WantsNoPolicy says that the volume was given the policy none.
 	WantsNoPolicy bool
 	// IsWritten says that the disk equals none of the snapshots that both sites have. Only a job can know that.
@@ -99,6 +101,7 @@ func VolumeOf(v *openapi.Volume) Volume {
 		Protection:   *cmp.Or(v.Protection, &openapi.Protection{}),
 		IsInUse:      (v.State == openapi.VolumeServed && !isOfJob) || v.Publication != nil,
 		IsUnfinished: v.UnfinishedImport != nil,
+		RollbackTo:   cmp.Or(v.UnfinishedImport, &openapi.UnfinishedImport{}).RollbackTo,
 	}
 	out.WantsNoPolicy = v.Spec.DefaultPolicy != nil && !*v.Spec.DefaultPolicy && len(out.Protection.Policies) == 0
 	return out

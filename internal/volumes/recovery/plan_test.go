@@ -735,3 +735,29 @@ func BenchmarkPlan(b *testing.B) {
 		})
 	}
 }
+
+func TestAdviceFitsTheUnfinishedImport(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		id, rollbackTo string
+		inPlace        bool
+		want           string
+	}{
+		{"a", "unfinished-import", true, "rollback a@unfinished-import`"},
+		{"a", "monday", true, "rollback a@monday`"}, // an increment
+		{"a", "", true, "repeat the command that was cut off"},
+		{"x", "", false, "remove that"},                         // the remains of a restore
+		{"x", "unfinished-import", false, "rename that volume"}, // it has data of its own
+	} {
+		half := &openapi.UnfinishedImport{RollbackTo: c.rollbackTo}
+		s := history("a s 0").has(VolumeOf(&openapi.Volume{VolumeID: c.id, Name: "a", UnfinishedImport: half}))
+		r := Request{Action: openapi.RecoveryRestore, Target: "t", Of: "all", InPlace: c.inPlace, At: night(2)}
+		plan, err := Plan(&r, &s.Facts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if v := plan.Items[0]; v.State != openapi.VerdictFailed || !strings.Contains(v.Detail, c.want) {
+			t.Errorf("%+v: it is %s: %s", c, v.State, v.Detail)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
@@ -240,7 +241,7 @@ func (p *planner) meetCluster(s *series) {
 	case v == nil:
 	case !isOwn && p.Action == openapi.RecoveryFollow && p.byName[SpareName(s.name, s.id)] == nil:
 		s.name = s.spareName()
-	case v.IsUnfinished && v != s.volume:
+	case v.IsUnfinished && v.RollbackTo == "" && v != s.volume:
 		s.fail(unfinished, "a volume with an unfinished import has its name: remove that with `graven volume rm`")
 	case !isOwn:
 		s.fail(nameTaken, "another volume has its name: rename that volume")
@@ -251,8 +252,7 @@ func (p *planner) meetCluster(s *series) {
 	case v.IsInUse:
 		s.fail(inUse, "it is in use: stop its guest and its gateway")
 	case v.IsUnfinished:
-		s.fail(unfinished, "it has half a disk: first run `graven volume snapshot rollback %s@unfinished-import`",
-			v.Name)
+		s.fail(unfinished, "it has half a disk: %s", apicall.ImportAdvice(v.Name, v.RollbackTo))
 	default:
 		s.verdict.InPlace = true
 		p.refuseLocked(s)
