@@ -761,3 +761,32 @@ func TestAdviceFitsTheUnfinishedImport(t *testing.T) {
 		}
 	}
 }
+
+// Both sites have a guest vm, and mirror it to each other, where its group gets a suffix.
+func TestGroupOfTwoSitesMeansOneGuest(t *testing.T) {
+	t.Parallel()
+	theirs := standby("theirs", "vm-aaaa", "ann", 9)
+	theirs.Protection.Primary = &openapi.FollowedPrimary{Together: "vm", ClusterID: "aaaa"}
+	switched := &openapi.FollowedPrimary{Together: "vm-cccc", ClusterID: "aaaa"}
+	for name, c := range map[string]struct {
+		action    openapi.RecoveryAction
+		isStandby bool
+		primary   *openapi.FollowedPrimary
+		want      string
+	}{
+		"a failover":          {openapi.RecoveryPromote, false, nil, "ours:present theirs@"},
+		"a failback":          {openapi.RecoveryPromote, true, switched, "ours@ theirs:not-chosen"},
+		"a repeated failback": {openapi.RecoveryPromote, false, switched, "ours:present theirs:not-chosen"},
+		"a switch called off": {openapi.RecoveryPromote, true, nil, "ours@ theirs:not-chosen"},
+		"a demotion":          {openapi.RecoveryDemote, false, nil, "ours@ theirs:not-chosen"},
+	} {
+		ours := standby("ours", "vm", "ann", 9)
+		has := &ours.Protection
+		has.Standby, has.Primary, has.Backups = c.isStandby, c.primary, make([]openapi.NewestBackup, 1)
+		has.Backups[0].Snapshot = "s"
+		f := &Facts{Policies: []openapi.Policy{nightly()}, Volumes: []Volume{ours, theirs}}
+		if got := summary(t, Request{Action: c.action, Of: "group:vm"}, f); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}

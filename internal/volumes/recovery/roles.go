@@ -75,10 +75,24 @@ func (p *planner) isChosenForRole(s *series) bool {
 	if len(p.Request.Volumes) > 0 {
 		return slices.Contains(p.Request.Volumes, v.Name) || slices.Contains(p.Request.Volumes, v.ID)
 	}
-	if primary := v.Protection.Primary; v.Protection.Standby && primary != nil && !p.isOfSeveralSites(primary) {
+	primary := v.Protection.Primary
+	if v.Protection.Standby && primary != nil && !p.isOfSeveralSites(primary) && !p.meansOwnGuest(v) {
 		return p.choosesVolume(v, primary.Together)
 	}
 	return p.choosesVolume(v)
+}
+
+// meansOwnGuest reports whether a standby's group has a suffix because of a guest of this cluster that the request can
+// mean. That holds for a promotion if this guest is a standby, too, or has been one: the command may be a repetition.
+func (p *planner) meansOwnGuest(v *Volume) bool {
+	primary := v.Protection.Primary
+	if v.Protection.Together != SpareName(primary.Together, primary.ClusterID) {
+		return false
+	}
+	return slices.ContainsFunc(p.byGroup[primary.Together], func(o *Volume) bool {
+		switches := p.Action == openapi.RecoveryDemote || o.Protection.Standby || o.Protection.Primary != nil
+		return switches && p.choosesVolume(o)
+	})
 }
 
 // isOfSeveralSites reports whether the request names a group that a second site has, too. Then only the groups' names
