@@ -7,8 +7,10 @@ import (
 	"fmt"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
@@ -24,7 +26,8 @@ func (r *restoreOfMany) checkRoom(ctx context.Context) error {
 		return err
 	}
 	var replicas int32
-	var logs, data int64
+	// How well a volume compresses is unknown. But it is compressed only when it is whole, so the largest one counts.
+	var logs, data, plain, largest int64
 	for _, it := range r.planned.items {
 		if !it.isPlanned() || it.InPlace || it.JobID != "" {
 			continue
@@ -34,6 +37,11 @@ func (r *restoreOfMany) checkRoom(ctx context.Context) error {
 		size := cmp.Or(r.request.LogCapacityBytes, min(cmp.Or(former.LogCapacityBytes, usualLog), usualLog))
 		logs += size * int64(min(int(n), status.Daemons.Up))
 		replicas, data = max(replicas, n), data+it.Backup.DataBytes
+		if r.compresses(former) {
+			largest = max(largest, it.Backup.DataBytes)
+		} else {
+			plain += it.Backup.DataBytes
+		}
 	}
 	hosts, quorum := status.Daemons.Up+status.Daemons.Down, cmp.Or(r.request.AckQuorum, replicas/2+1)
 
@@ -62,8 +70,21 @@ func (r *restoreOfMany) checkRoom(ctx context.Context) error {
 		return fault.WithHint(errors.New("the cluster has no store for the volumes: store disks need two hosts"),
 			"add a host with a store disk, or name a folder or a bucket with --store; nothing was changed")
 	case store == apicall.ClusterStore && data > space.UsableBytes && status.Daemons.Down == 0:
-		return fault.WithHint(fmt.Errorf("the volumes have %s of data, and the store disks have room for %s",
-			words.Size(data), words.Size(space.UsableBytes)), "add disks, name another --store, "+fewer)
+		lack := fmt.Errorf("the volumes have %s of data, and the store disks have room for %s", words.Size(data),
+			words.Size(space.UsableBytes))
+		if max(plain, largest) > space.UsableBytes {
+			return fault.WithHint(lack, "add disks, name another --store, "+fewer)
+		}
+		ui.Note(r.Err, "warning: %v, so they fit only if they compress well enough; each is compressed when it is "+
+			"whole, so repeat the command if one finds no room", lack)
 	}
 	return nil
+}
+
+// compresses reports whether a volume with these former options is restored with compression.
+func (r *restoreOfMany) compresses(former *openapi.VolumeSpec) bool {
+	given := spec.Of(&r.request)
+	inherited := spec.Without(spec.Inheritable(*former, given), r.request.Without...)
+	isEncrypted := given.MasterKey != "" || *cmp.Or(given.Encrypt, former.Encrypt, new(false))
+	return !isEncrypted && *cmp.Or(given.Compress, inherited.Compress, new(false))
 }

@@ -1,0 +1,86 @@
+package backupcmd
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/openapi"
+)
+
+// restoreAll runs the command on an empty cluster with room for 100 GiB. other has further answers, by their routes.
+func restoreAll(t *testing.T, backups []openapi.Backup, other map[string]any, flags ...string) (string, int) {
+	t.Helper()
+	var status openapi.Status
+	status.ClusterID, status.Daemons.Up, status.Bytes.Free = "cccc", 3, 1<<40
+	answers := map[string]any{
+		"GET /v1/status":            status,
+		"GET /v1/space":             openapi.Space{UsableBytes: 100 << 30},
+		"GET /v1/policies":          openapi.PolicyList{},
+		"GET /v1/jobs":              openapi.JobList{Items: []openapi.Job{}},
+		"GET /v1/volumes":           openapi.VolumeList{Items: []openapi.Volume{}, DefaultStore: apicall.ClusterStore},
+		"GET /v1/targets":           map[string]any{"items": []any{map[string]any{"name": "t", "daemons": []string{"d"}}}},
+		"GET /v1/targets/t/backups": openapi.BackupList{Items: backups},
+	}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		route := r.Method + " " + r.URL.Path
+		switch answer := other[route].(type) {
+		case openapi.Problem:
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(int(answer.Status))
+			_ = json.NewEncoder(w).Encode(answer)
+		case nil:
+			if answers[route] == nil {
+				t.Logf("no answer to %s", route)
+			}
+			cmdtest.AnswerJSON(w, http.StatusOK, answers[route])
+		default:
+			cmdtest.AnswerJSON(w, http.StatusOK, answer)
+		}
+	}))
+	t.Cleanup(s.Close)
+	args := append([]string{"restore", "--all", "--targets", t.TempDir(), "--api", s.URL}, flags...)
+	_, errs, exit := cmdtest.Command(newRestore).Output(t, args...)
+	return errs, exit
+}
+
+func backupOf(name string, gib int64, compress bool) openapi.Backup {
+	return openapi.Backup{
+		Series: name, VolumeID: name, Volume: name, BackupID: "2", Snapshot: "s", TakenAt: time.Now(),
+		DataBytes: gib << 30, Spec: &openapi.VolumeSpec{Compress: &compress},
+	}
+}
+
+// A site with compressed volumes has more data than its disks have room.
+func TestCompressedSiteFitsItsOwnDisks(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		gib      int64
+		compress bool
+		flag     string
+		fits     bool
+	}{
+		{30, false, "--dry-run", true},
+		{40, false, "--dry-run", false},
+		{40, true, "--dry-run", true},
+		{40, false, "--compress", true},
+		{40, true, "--compress=off", false},
+		{40, true, "--encrypt", false},
+		{101, true, "--dry-run", false}, // a volume is compressed only when it is whole
+	} {
+		var all []openapi.Backup
+		for _, name := range []string{"a", "b", "c"} {
+			all = append(all, backupOf(name, c.gib, c.compress))
+		}
+		errs, exit := restoreAll(t, all, nil, "--dry-run", c.flag)
+		if (exit == ui.ExitOK) != c.fits || (c.gib > 30 && !strings.Contains(errs, "have room for 100 GiB")) {
+			t.Errorf("%+v: exit status %d: %s", c, exit, errs)
+		}
+	}
+}
