@@ -84,3 +84,28 @@ func TestCompressedSiteFitsItsOwnDisks(t *testing.T) {
 		}
 	}
 }
+
+// A volume may wait for its turn for hours after the plan, and another command may begin to restore it meanwhile.
+func TestRestoreTakesNoJobOfAnotherBackup(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		backup           string
+		isStandby, takes bool
+		flag             string
+	}{
+		{"a@2", false, true, "--all"},
+		{"a@1", false, false, "--all"},
+		{"a@2", true, false, "--all"},
+		{"a@2", false, false, "--standby"},
+		{"a@1", true, true, "--standby"}, // a standby goes on to the newest backup
+	} {
+		request := openapi.JobRequest{Kind: openapi.JobRestore, Backup: c.backup, Standby: c.isStandby}
+		errs, exit := restoreAll(t, []openapi.Backup{backupOf("a", 1, false)}, map[string]any{
+			"POST /v1/jobs":  openapi.Problem{Status: http.StatusConflict, Type: openapi.ProblemJobConflict, JobID: "j"},
+			"GET /v1/jobs/j": openapi.Job{JobID: "j", Kind: request.Kind, State: openapi.JobDone, Request: request},
+		}, c.flag)
+		if (exit == ui.ExitOK) != c.takes {
+			t.Errorf("%+v: exit status %d: %s", c, exit, errs)
+		}
+	}
+}

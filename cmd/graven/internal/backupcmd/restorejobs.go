@@ -233,7 +233,7 @@ func (r *restoreOfMany) startRestore(ctx context.Context, it *item) error {
 	job, err := r.start(withOptional(ctx), request)
 	if p, ok := errors.AsType[*openapi.ProblemError](err); ok && p.Problem.Type == openapi.ProblemJobConflict {
 		other, _ := apiclient.NewJobs(r.api).Get(ctx, p.Problem.JobID) // or else the conflict is the error
-		if other != nil && other.Kind == request.Kind && strings.HasPrefix(other.Request.Backup, it.Backup.Series) {
+		if other != nil && doesTheSame(other, &request) {
 			job = other
 		}
 	}
@@ -242,4 +242,11 @@ func (r *restoreOfMany) startRestore(ctx context.Context, it *item) error {
 	}
 	it.JobID = job.JobID
 	return nil
+}
+
+// doesTheSame accepts any backup of the series for a standby, which goes on to the newest by itself.
+func doesTheSame(job *openapi.Job, r *openapi.JobRequest) bool {
+	series, _, _ := strings.Cut(r.Backup, "@")
+	isSameDisk := job.Request.Backup == r.Backup || (r.Standby && strings.HasPrefix(job.Request.Backup, series))
+	return job.Kind == r.Kind && job.Request.Standby == r.Standby && isSameDisk
 }
