@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"bytes"
 	"errors"
 	"path/filepath"
 
@@ -70,6 +71,11 @@ func (h *Host) installAuthorities(a authorities) error {
 	m := h.Machine
 	if err := errors.Join(m.MakeDir(gravenAuthority, machine.OnlyRoot), m.MakeDir(etcdAuthority, machine.OnlyRoot), m.MakeDir(machine.EtcdDir, machine.EtcdUser)); err != nil {
 		return err
+	}
+	if former, err := m.Read(machine.EtcdCAFile); err == nil && !bytes.Equal(former, a.Etcd.Cert) {
+		if err := m.Remove(machine.EtcdClientPair+".crt", machine.MemberPair+".crt"); err != nil { // renewOwn follows
+			return err
+		}
 	}
 	for _, f := range []struct {
 		name    string

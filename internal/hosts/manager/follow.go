@@ -83,7 +83,9 @@ func (h *Host) askForPlan(ctx context.Context, c *client, st *state, found surve
 	if err != nil {
 		return plan{}, err
 	}
-	r := planRequest{Self: st.Self, Generation: st.Generation, Keys: keys, Seat: st.Seat.ID, WantAuthority: !h.hasAuthority()}
+	r := planRequest{Self: st.Self, Generation: st.Generation, Keys: keys, Seat: st.Seat.ID}
+	// A restore with an earlier cluster's kit gives etcd another authority than a former member has.
+	r.WantAuthority = !h.hasAuthority() || st.Seat.ID == 0
 	members := found.members(st)
 	if st.Seat.Started && !h.Machine.HasUsableEtcdData() {
 		r.Seat, members = 0, slices.DeleteFunc(members, func(a netip.Addr) bool { return a == st.Self.Address })

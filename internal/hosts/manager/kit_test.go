@@ -204,3 +204,39 @@ func TestKitTakesNoBackupFromTheFuture(t *testing.T) {
 	add("newest", time.Hour)
 	want("newest")
 }
+
+// newSuccessor returns a cluster that began with a kit, of a member and another host; and that kit.
+func newSuccessor(t *testing.T) (s *site, member, other *testHost, former *Kit) {
+	s, lost, _ := newKitSite(t)
+	former = lost.kit()
+	lost.PowerOff()
+	member = s.machine("h2")
+	member.initFrom(former)
+	return s, member, s.add(member, "h3"), former
+}
+
+// With the former cluster's authority for etcd, a host can't see that etcd works.
+func TestKitOfTheFormerClusterStopsNoWorkingEtcd(t *testing.T) {
+	s, member, other, former := newSuccessor(t)
+	backup, own := member.saved().File, member.kit()
+	_, err := other.restoreFrom(t.Context(), former, "")
+	wantError(t, err, "h2 has another authority for etcd")
+	_, err = other.restoreFrom(t.Context(), own, "")
+	wantError(t, err, "nothing to restore")
+
+	fresh := s.machine("h4")
+	_, err = fresh.restoreFrom(t.Context(), former, backup)
+	wantError(t, err, "h2 has another authority for etcd")
+	_, err = fresh.restoreFrom(t.Context(), own, backup)
+	wantError(t, err, "cluster works")
+}
+
+func TestMemberReturnsAfterARestoreWithTheFormerKit(t *testing.T) {
+	s, member, other, former := newSuccessor(t)
+	backup := member.saved().File
+	member.PowerOff()
+	_, err := other.restoreFrom(t.Context(), former, backup)
+	must(t, err)
+	member.PowerOn()
+	other.awaitVoters(member, other, s.add(other, "h4"))
+}

@@ -52,6 +52,8 @@ type hello struct {
 	Expires      time.Time    `json:"certificate_expires"`
 	LastBackup   time.Time    `json:"last_backup,omitzero"`
 	Problem      string       `json:"problem,omitempty"` // of the background work
+	// EtcdAuthority is the hash of that certificate, if the host is a member.
+	EtcdAuthority string `json:"etcd_authority,omitempty"`
 	// Unshared are the host's secret files that are not the cluster's.
 	Unshared []hostreport.Unshared `json:"unshared,omitempty"`
 	// PodStays and Node are from [machine.PodFile].

@@ -131,6 +131,10 @@ func (h *Host) checkClusterIsLost(ctx context.Context, st *state, r Restore) (su
 	c := h.newClient(h.ownTrust(), st.Self.Address, false)
 	defer c.close()
 	found := c.findMembers(ctx, st)
+	both, err := h.readAuthorities()
+	if err := cmp.Or(err, found.wantEtcdAuthority(both)); err != nil {
+		return nil, err
+	}
 	if h.hasMajority(ctx, &state{Peers: slices.Concat(st.Peers, found.members(st))}) {
 		return nil, fault.WithHint(errors.New("the backup's cluster works, so there is nothing to restore"),
 			"run `graven cluster add %s --replace` on one of its hosts, and join with that token", st.Self.Name)

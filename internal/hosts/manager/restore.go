@@ -73,7 +73,7 @@ func (h *Host) Restore(ctx context.Context, r Restore) error {
 		if err := cmp.Or(checkRepeated(st, r.Setup), h.checkAddress(st)); err != nil {
 			return err
 		}
-		if err := h.useAuthority(st, r.Authority); err != nil {
+		if err := h.useAuthority(ctx, st, r.Authority); err != nil {
 			return err
 		}
 		c := h.newClient(h.ownTrust(), st.Self.Address, false)
@@ -92,7 +92,7 @@ func (h *Host) Restore(ctx context.Context, r Restore) error {
 }
 
 // useAuthority also prepares a host for which an operator has a copy of the authorities' folder.
-func (h *Host) useAuthority(st *state, dir string) error {
+func (h *Host) useAuthority(ctx context.Context, st *state, dir string) error {
 	both, err := h.givenAuthorities(dir)
 	if err != nil {
 		return err
@@ -105,11 +105,29 @@ func (h *Host) useAuthority(st *state, dir string) error {
 	// refuse a host with that cluster's authority for etcd.
 	if own, err := h.givenAuthorities(""); err == nil && h.isOwnAuthority(own) {
 		both = own
+	} else if st.Phase != restoring {
+		c := h.newClient(h.ownTrust(), st.Self.Address, false)
+		defer c.close()
+		if err := c.findMembers(ctx, st).wantEtcdAuthority(both); err != nil {
+			return err
+		}
 	}
 	if err := h.installAuthorities(both); err != nil {
 		return err
 	}
 	return h.renewOwn(st)
+}
+
+// wantEtcdAuthority refuses authorities with which a host could not ask the members whether etcd works.
+func (s survey) wantEtcdAuthority(given authorities) error {
+	for _, answer := range s {
+		if answer.EtcdAuthority != "" && answer.EtcdAuthority != hashOf(given.Etcd.Cert) {
+			return fault.WithHint(fmt.Errorf("the member on %s has another authority for etcd, so the kit or the "+
+				"copy is that of an earlier cluster, or of a rehearsal", answer.Name),
+				"run the command on %s, or use a kit of its cluster", answer.Name)
+		}
+	}
+	return nil
 }
 
 // isOwnAuthority compares an authority with that of the host, or on a new host with that of the chosen backup.

@@ -235,6 +235,9 @@ func (s *service) hello(r *http.Request, g greeting) (hello, error) {
 	if own, err := s.readCertificate(machine.AdminPair + ".crt"); err == nil {
 		answer.Expires = own.NotAfter
 	}
+	if ca, err := s.Machine.Read(machine.EtcdCAFile); err == nil && st.Seat.Serving {
+		answer.EtcdAuthority = hashOf(ca)
+	}
 	if saved := s.backups(); len(saved) > 0 {
 		answer.LastBackup = saved[0].Time
 	}
