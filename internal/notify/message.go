@@ -42,6 +42,8 @@ type message struct {
 	// An update has the kind and the severity of the message before it.
 	FormerKind     openapi.AlarmKind `json:"former_kind,omitempty"`
 	FormerSeverity openapi.Severity  `json:"former_severity,omitempty"`
+	// Update counts the incident's updates. Two of them may differ in nothing else, and so would have one Message-ID.
+	Update int `json:"update,omitempty"`
 }
 
 // Origin says who sends a message.

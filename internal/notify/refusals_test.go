@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -128,4 +129,22 @@ func TestDeferredMailIsNotLost(t *testing.T) {
 			s.want("b", "begin, end")
 		})
 	}
+}
+
+// Mail systems drop a mail whose Message-ID they have seen.
+func TestUpdatesWithTheSameTextAreDifferentMails(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newMailSite(t)
+		s.start("v", s.folder)
+		for range 3 {
+			s.pass(5*time.Minute, "daemon-down! d1")
+			s.pass(time.Hour, "daemon-down d1")
+		}
+		s.change(func() {
+			if ids := s.got["ids"]; len(slices.Compact(slices.Clone(ids))) != 3 {
+				t.Errorf("three outages have mails with the IDs %q", ids)
+			}
+		})
+	})
 }

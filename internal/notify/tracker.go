@@ -280,6 +280,7 @@ func (n *notice) tell(in *Incident, now time.Time) message {
 	}
 	if was := n.Told; was != nil {
 		m.Event, m.ID, m.Began, m.FormerKind, m.FormerSeverity = updated, was.ID, was.Began, was.Kind, was.Severity
+		m.Update = was.Update + 1
 	}
 	for _, key := range in.Own {
 		if n.has(key) {
