@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -192,7 +193,7 @@ func TestKitTakesNoBackupFromTheFuture(t *testing.T) {
 	}
 	want := func(text string) {
 		t.Helper()
-		name, err := k.fetchBackup(t.Context(), t.TempDir(), now, func(err error) { t.Log(err) })
+		name, err := k.fetchBackup(t.Context(), t.TempDir(), "far", now, func(err error) { t.Log(err) })
 		must(t, err)
 		if got, _ := os.ReadFile(name); string(got) != text {
 			t.Errorf("the restore takes the backup %q, want %q", got, text)
@@ -239,4 +240,58 @@ func TestMemberReturnsAfterARestoreWithTheFormerKit(t *testing.T) {
 	must(t, err)
 	member.PowerOn()
 	other.awaitVoters(member, other, s.add(other, "h4"))
+}
+
+func TestSurvivingHostTakesTheBackupOfItsKit(t *testing.T) {
+	_, member, other, _ := newSuccessor(t)
+	await.Until(t, "the other host has a backup", func() bool { return len(other.backups()) > 0 })
+	k := member.kit()
+	member.put("k", "saved")
+	member.ahead.Store(int64(2 * time.Second)) // the names of backups have whole seconds
+	newest := member.backUp()
+	must(t, member.CopyBackup(t.Context(), newest, "far"))
+	member.PowerOff()
+
+	_, err := other.restoreFrom(t.Context(), k, "")
+	must(t, err)
+	if got := other.get("k"); got != "saved" {
+		t.Errorf("etcd has %q, which is not the newest backup", got)
+	}
+}
+
+// A rehearsal's host finds the real cluster's backups with the real cluster's kit.
+func TestSurvivingHostTakesNoBackupOfAnotherCluster(t *testing.T) {
+	s, first, _ := newKitSite(t)
+	k, spare := first.kit(), s.machine("h2")
+	spare.initFrom(k)
+	other := s.add(spare, "h3")
+	spare.put("k", "own")
+	await.NoError(t, func() error { _, err := other.SaveBackup(t.Context()); return err })
+	first.ahead.Store(int64(2 * time.Second))
+	must(t, first.CopyBackup(t.Context(), first.backUp(), "far"))
+	first.PowerOff()
+	spare.PowerOff()
+
+	_, err := other.restoreFrom(t.Context(), k, "")
+	must(t, err)
+	if got := other.get("k"); got != "own" {
+		t.Errorf("etcd has %q, so it is that of the other cluster", got)
+	}
+}
+
+// A new host has not mounted the folder yet, and a former target still has the backups of last year.
+func TestKitTakesNoOldBackupWhileItsTargetFails(t *testing.T) {
+	s, lost, file := newKitSite(t)
+	lost.give(Target.Named("former"), newTarget(t).Encode())
+	must(t, lost.CopyBackup(t.Context(), lost.backUp(), "former"))
+	k := lost.kit()
+	lost.PowerOff()
+	folder := strings.TrimPrefix(file.URL, "file://")
+	must(t, os.Rename(folder, filepath.Join(t.TempDir(), "away")))
+
+	h := s.machine("h2")
+	_, err := h.restoreFrom(t.Context(), k, "")
+	wantError(t, err, "can't look for backups of etcd")
+	r := Restore{FromBackup: true, Setup: h.setup(), Confirm: func(Source) error { return nil }, Warn: func(error) {}}
+	must(t, h.RestoreFromKit(t.Context(), r, k))
 }

@@ -77,8 +77,8 @@ func (k *Kit) firstAccess() *access {
 	return &a
 }
 
-// RestoreFromKit is Restore with a kit's authority. A host without a cluster and without a file takes the newest
-// backup of etcd in the kit's targets. Afterwards the hosts get the kit's secrets. It may be repeated until then.
+// RestoreFromKit is Restore with a kit's authority. Without a file, a host that is no member also looks for backups of
+// etcd in the kit's targets. Afterwards the hosts get the kit's secrets. It may be repeated until then.
 func (h *Host) RestoreFromKit(ctx context.Context, r Restore, k *Kit) error {
 	m := h.Machine
 	if err := errors.Join(m.MakeDir(machine.ManagerDir, machine.OnlyRoot), m.Remove(kitDir)); err != nil {
@@ -86,8 +86,14 @@ func (h *Host) RestoreFromKit(ctx context.Context, r Restore, k *Kit) error {
 	}
 	defer func() { _ = m.Remove(kitDir) }() // the next restore replaces it anyway
 	err := k.Extract(m.Path(kitDir))
-	if err == nil && r.File == "" && !m.Has(machine.StateFile) {
-		r.File, err = k.fetchBackup(ctx, m.Path(kitDir), h.now(), r.Warn)
+	switch {
+	case err != nil, r.File != "":
+	case m.Has(machine.StateFile):
+		r.offsite = h.fetchOwnBackup(ctx, k, r.Warn)
+	case r.FromBackup:
+		r.File, err = k.fetchBackup(ctx, m.Path(kitDir), "", h.now(), r.Warn)
+	default:
+		r.File, err = k.fetchBackup(ctx, m.Path(kitDir), k.c.BackupTarget, h.now(), r.Warn)
 	}
 	if err != nil {
 		return err
@@ -133,14 +139,52 @@ func (h *Host) learnFrom(ctx context.Context, k *Kit) error {
 	})
 }
 
-// fetchBackup copies the newest backup of etcd that can be read to a folder, and returns its file.
-func (k *Kit) fetchBackup(ctx context.Context, dir string, now time.Time, warn func(error)) (string, error) {
+// fetchOwnBackup returns the file of the newest backup in a kit's targets, or "". It is for a host that has survived
+// the members, and has old backups or none. The kit may be that of an earlier cluster, so the backup must know the host.
+func (h *Host) fetchOwnBackup(ctx context.Context, k *Kit, warn func(error)) string {
+	st, err := h.loadJoined()
+	if err != nil || st.Seat.Serving || k.c.BackupTarget == "" {
+		return ""
+	}
+	file, err := k.fetchBackup(ctx, h.Machine.Path(kitDir), "", h.now(), warn)
+	if err == nil {
+		err = h.wantOwnRecord(st, file)
+	}
+	if err != nil {
+		warn(fmt.Errorf("only the hosts' backups count: %w", err))
+		return ""
+	}
+	return file
+}
+
+// wantOwnRecord returns an error unless a snapshot has this host with its key.
+func (h *Host) wantOwnRecord(st *state, file string) error {
+	marker, noMarker := h.clusterKey()
+	key, noKey := h.publicKey(adminCertificate)
+	if err := errors.Join(noMarker, noKey); err != nil {
+		return err
+	}
+	saved, err := inspect(file, marker)
+	if err == nil && !bytes.Equal(saved.byName[st.Self.Name].Key, key) {
+		err = fmt.Errorf("the kit's backup %s does not know this host, so only a new host takes it",
+			filepath.Base(file))
+	}
+	return err
+}
+
+// fetchBackup copies the newest backup of etcd that can be read to a folder, and returns its file. It fails if it can't
+// list the needed target, which may be "": the backups in a former target can be years old.
+func (k *Kit) fetchBackup(ctx context.Context, dir, needed string, now time.Time, warn func(error)) (string, error) {
 	from := map[string]offsite{} // by the backup's name
 	for secret, content := range k.c.Files {
 		if kind, name := secret.split(); kind == Target {
 			o := offsiteIn(name, content, k.c.Authorities)
 			names, err := o.List(ctx)
-			if err != nil {
+			if err != nil && name == needed {
+				return "", fault.WithHint(fmt.Errorf("can't look for backups of etcd: %w", err),
+					"make target %s available, such as by mounting its folder; if it is lost, name a backup's file, "+
+						"or add --from-backup for an older backup in another target", name)
+			} else if err != nil {
 				warn(fmt.Errorf("can't look for backups of etcd: %w", err))
 			}
 			for _, name := range names {

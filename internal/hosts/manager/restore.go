@@ -43,6 +43,8 @@ type Restore struct {
 	Confirm func(Source) error
 	// Warn is told of backups that can't be used.
 	Warn func(error)
+
+	offsite string // the file of a backup from a target, which counts beside those on the hosts
 }
 
 // confirm refuses after an interruption, which makes hosts that work look lost.

@@ -187,6 +187,9 @@ func (h *Host) candidates(c *client, st *state, found survey, r Restore) (all []
 		}
 		return []candidate{file(b)}
 	}
+	if r.offsite != "" {
+		all = h.candidates(c, st, found, Restore{File: r.offsite})
+	}
 	for _, b := range h.backups() {
 		all = append(all, file(b))
 	}
