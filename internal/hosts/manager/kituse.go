@@ -140,7 +140,7 @@ func (h *Host) learnFrom(ctx context.Context, k *Kit) error {
 }
 
 // fetchOwnBackup returns the file of the newest backup in a kit's targets, or "". It is for a host that has survived
-// the members, and has old backups or none. The kit may be that of an earlier cluster, so the backup must know the host.
+// the members, and has old backups or none. The kit may be another cluster's, so the backup must know the host.
 func (h *Host) fetchOwnBackup(ctx context.Context, k *Kit, warn func(error)) string {
 	st, err := h.loadJoined()
 	if err != nil || st.Seat.Serving || k.c.BackupTarget == "" {

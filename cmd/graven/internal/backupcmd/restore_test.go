@@ -25,7 +25,7 @@ func restoreAll(t *testing.T, backups []openapi.Backup, other map[string]any, fl
 		"GET /v1/policies":          openapi.PolicyList{},
 		"GET /v1/jobs":              openapi.JobList{Items: []openapi.Job{}},
 		"GET /v1/volumes":           openapi.VolumeList{Items: []openapi.Volume{}, DefaultStore: apicall.ClusterStore},
-		"GET /v1/targets":           map[string]any{"items": []any{map[string]any{"name": "t", "daemons": []string{"d"}}}},
+		"GET /v1/targets":           json.RawMessage(`{"items": [{"name": "t", "daemons": ["d"]}]}`),
 		"GET /v1/targets/t/backups": openapi.BackupList{Items: backups},
 	}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -88,6 +88,7 @@ func TestCompressedSiteFitsItsOwnDisks(t *testing.T) {
 // A volume may wait for its turn for hours after the plan, and another command may begin to restore it meanwhile.
 func TestRestoreTakesNoJobOfAnotherBackup(t *testing.T) {
 	t.Parallel()
+	conflict := openapi.Problem{Status: http.StatusConflict, Type: openapi.ProblemJobConflict, JobID: "j"}
 	for _, c := range []struct {
 		backup           string
 		isStandby, takes bool
@@ -101,7 +102,7 @@ func TestRestoreTakesNoJobOfAnotherBackup(t *testing.T) {
 	} {
 		request := openapi.JobRequest{Kind: openapi.JobRestore, Backup: c.backup, Standby: c.isStandby}
 		errs, exit := restoreAll(t, []openapi.Backup{backupOf("a", 1, false)}, map[string]any{
-			"POST /v1/jobs":  openapi.Problem{Status: http.StatusConflict, Type: openapi.ProblemJobConflict, JobID: "j"},
+			"POST /v1/jobs":  conflict,
 			"GET /v1/jobs/j": openapi.Job{JobID: "j", Kind: request.Kind, State: openapi.JobDone, Request: request},
 		}, c.flag)
 		if (exit == ui.ExitOK) != c.takes {
