@@ -67,35 +67,43 @@ function policyNote(p, caller) {
 // A restore that can't give a volume its former log gives it one with these defaults.
 const [USUAL_REPLICAS, USUAL_LOG] = [3, 256 * UNITS.MiB];
 
-// lackOfRoom says why the cluster is certain to be too small for a plan, or returns "". The rules are those of
+// lackOfRoom says why the cluster is too small for a plan: certainly, or perhaps. The rules are those of
 // `graven backup restore`. Without them, the jobs would restore some disks of a guest, and fail for the others.
-/** @param {Verdict[]} items */
+/** @param {Verdict[]} items @returns {Promise<{ refusal?: string, warning?: string }>} */
 async function lackOfRoom(items) {
   const backups = items.filter(isToDo).map((v) => v.backup);
-  if (!backups.length) return "";
+  if (!backups.length) return {};
   const [{ daemons, bytes }, space, volumes] =
     await Promise.all([get("v1/status"), get("v1/space"), get("v1/volumes", { limit: 1 })]);
-  let [needed, logs, data] = [0, 0, 0];
+  let [needed, logs, data, plain, largest] = [0, 0, 0, 0, 0];
   for (const { spec, data_bytes: held } of backups) {
     const replicas = Math.min(spec?.replicas ?? USUAL_REPLICAS, USUAL_REPLICAS);
     needed = Math.max(needed, replicas);
     logs += Math.min(replicas, daemons.up) * Math.min(spec?.log_capacity_bytes ?? USUAL_LOG, USUAL_LOG);
     data += held;
+    if (spec?.compress) largest = Math.max(largest, held); // it is compressed only when it is whole
+    else plain += held;
   }
 
   const [hosts, quorum] = [daemons.up + daemons.down, Math.floor(needed / 2) + 1];
   if (needed > hosts) {
-    return `The volumes need ${needed} hosts, and the cluster has ${hosts}. Add hosts, or use graven backup restore --replicas.`;
+    return { refusal: `The volumes need ${needed} hosts, and the cluster has ${hosts}. Add hosts, or use graven backup restore --replicas.` };
   }
-  if (quorum > daemons.up) return `The volumes need ${quorum} hosts that are up, and ${daemons.down} of ${hosts} are down. Start them.`;
+  if (quorum > daemons.up) {
+    return { refusal: `The volumes need ${quorum} hosts that are up, and ${daemons.down} of ${hosts} are down. Start them.` };
+  }
   if (!volumes.default_store) {
-    return "The cluster has no store for the volumes. Add a host with a store disk, or use graven backup restore --store.";
+    return { refusal: "The cluster has no store for the volumes. Add a host with a store disk, or use graven backup restore --store." };
   }
 
   const remedy = "Add room, or leave some volumes out.";
-  if (logs > bytes.free) return `The volumes' logs need ${size(logs)}, and the pools have room for ${size(bytes.free)}. ${remedy}`;
-  return volumes.default_store === "cluster://" && !daemons.down && data > space.usable_bytes
-    ? `The volumes have ${size(data)} of data, and the store disks have room for ${size(space.usable_bytes)}. ${remedy}` : "";
+  if (logs > bytes.free) {
+    return { refusal: `The volumes' logs need ${size(logs)}, and the pools have room for ${size(bytes.free)}. ${remedy}` };
+  }
+  if (volumes.default_store !== "cluster://" || daemons.down || data <= space.usable_bytes) return {};
+  const lack = `The volumes have ${size(data)} of data, and the store disks have room for ${size(space.usable_bytes)}.`;
+  return Math.max(plain, largest) > space.usable_bytes ? { refusal: `${lack} ${remedy}` }
+    : { warning: `${lack} They fit only if they compress well enough. Repeat the restore if one finds no room.` };
 }
 
 // plan shows what the other fields lead to, and has that plan as its value. So a form can send only the plan that
@@ -126,9 +134,10 @@ function plan(inputs, load, caller) {
       return;
     }
     shown = { ...got, items: got.items.filter((v) => v.reason !== "not-chosen") };
-    why = objection(shown.items) || got.lack;
+    why = objection(shown.items) || (got.lack.refusal ?? "");
+    const lack = got.lack.refusal ?? got.lack.warning ?? "";
     row.replaceChildren(...(shown.items.length ? planTable(shown.items) : [dim(why)]),
-      got.lack && el("p", { class: "notice warn" }, got.lack), ...(got.policies ?? []).map((p) => policyNote(p, caller)));
+      lack && el("p", { class: "notice warn" }, lack), ...(got.policies ?? []).map((p) => policyNote(p, caller)));
   }
   for (const f of inputs) f.field.addEventListener("change", update);
   update();

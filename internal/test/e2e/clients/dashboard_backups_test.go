@@ -277,3 +277,19 @@ func TestDashboardPlanNeedsRoom(t *testing.T) {
 	o.answer("room", "Restored volume b", browser.Holds(`window.fetch = trueFetch, true`), fill("except", "a"), changed,
 		browser.Shows("#ask-plan", "1 planned"))
 }
+
+func TestDashboardRestoresWhatFitsOnlyCompressed(t *testing.T) {
+	o := restorer{newOperator(t)}
+	e2e.Must(t, "target", "init", "offsite", t.TempDir(), "--targets", filepath.Join(o.Data, "targets"))
+	o.look("target", o.open("backups"), browser.Shows("[data-target]", "3 agents"))
+	image := filepath.Join(o.files, "disk.raw")
+	if err := os.WriteFile(image, []byte(strings.Repeat("text", 1<<18)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	o.lose("a", "--compress --from "+image)
+	o.lose("b", "--compress --from "+image)
+	o.answer("warned", "Restored 2 volumes",
+		browser.Holds(`window.trueFetch = fetch, window.fetch = (url, init) => (String(url).endsWith("v1/space")
+			? Promise.resolve(Response.json({ usable_bytes: 3 << 19 })) : trueFetch(url, init)), true`),
+		press("restore-many"), browser.Shows("#ask-plan", "only if they compress well enough"))
+}
