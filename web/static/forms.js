@@ -10,7 +10,8 @@ const MOST_TOGETHER = 16; // volumes in one job
 // ofOrigin describes the default of an option that a volume's clones inherit.
 /** @param {Volume} v @param {string} name */
 function ofOrigin(v, name) {
-  if (["copies", "min-copies", "block-size", "compress"].includes(name)) return "as its origin";
+  if (["copies", "min-copies", "block-size"].includes(name)) return "as its origin";
+  if (name === "compress" && v.spec?.compress !== undefined) return "as its origin";
   const isLimit = ["iops", "bandwidth", "burst", "lock-limits"].includes(name);
   return isLimit && v.limits?.locked ? "as its origin; see above" : "";
 }

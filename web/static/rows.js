@@ -171,7 +171,9 @@ function masterKey({ encryption, plaintext, next_master_keys: next }) {
 
 /** @param {Volume} v */
 function compression(v) {
-  const c = v.report?.compression ?? {};
+  const last = v.report?.compression ?? {};
+  const isOutdated = !v.spec?.compress !== !last.enabled; // the report is older than the option
+  const c = isOutdated ? { saved_bytes: last.saved_bytes } : last;
   const stays = (/** @type {number | undefined} */ bytes, /** @type {string} */ why) =>
     (bytes ? dim(`${size(bytes)} stay as they are: ${why}`) : "");
   return [v.spec?.compress ? "on" : "off",

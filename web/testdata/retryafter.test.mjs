@@ -1,4 +1,4 @@
-// The Go test TestRetryAfter runs this file.
+// The Go test TestScripts runs this file.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

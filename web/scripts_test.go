@@ -7,9 +7,10 @@ import (
 	"github.com/gravenio/graven/internal/test/disk"
 )
 
-func TestRetryAfter(t *testing.T) {
+func TestScripts(t *testing.T) {
 	t.Parallel()
-	node := exec.CommandContext(t.Context(), disk.Tool(t, "node"), "--test", "testdata/retryafter.test.mjs")
+	node := exec.CommandContext(t.Context(), disk.Tool(t, "node"), "--test",
+		"testdata/retryafter.test.mjs", "testdata/compression.test.mjs")
 	if out, err := node.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
