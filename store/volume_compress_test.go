@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -298,5 +299,21 @@ func TestClusterCreatesVolumesBeforeItCanCompress(t *testing.T) {
 	}
 	if version := recordedCluster(t, s).V; v.Compress != nil || version >= schema.Release12Version {
 		t.Errorf("the volume has the option %v, and the cluster's record has the version %d", v.Compress, version)
+	}
+}
+
+// A job that has met an outage of the store leaves the data stuck.
+func TestIdleVolumeGetsAnotherJobAfterAFailure(t *testing.T) {
+	t.Parallel()
+	for _, on := range []bool{true, false} {
+		for jobs, stuck := range []int64{0, 1 << 30} {
+			f := newIdleVolumes(t)
+			v, r := f.volume(1 << 30)
+			last := VolumeReport{StoredBytes: 1 << 30, FormatVersion: 2}
+			last.Compression = Compression{Enabled: on, StuckBytes: stuck, SavedBytes: stuck / 2}
+			check(t, f.s.ReportVolume(t.Context(), v.Name, r.Writer, last), f.s.CloseLog(t.Context(), r.Writer),
+				f.s.SetCompress(t.Context(), v.Name, on))
+			f.wantJobs(fmt.Sprintf("for %+v", last.Compression), v, jobs)
+		}
 	}
 }

@@ -628,3 +628,39 @@ func TestCompactRegistersTheCheckpointsOfOthers(t *testing.T) {
 		}
 	})
 }
+
+// unreachable fails the reads of data while it is down.
+type unreachable struct {
+	*memory
+	down atomic.Bool
+}
+
+func (u *unreachable) Get(ctx context.Context, name string, off int64, p []byte) error {
+	if n, _ := format.ParseName(name); u.down.Load() && (n.Kind == format.KindSegment || n.Kind == format.KindMerged) {
+		return errors.New("connection refused")
+	}
+	return u.memory.Get(ctx, name, off, p)
+}
+
+// The guest writes nothing, so no other checkpoint ends the pause of the objects that have failed.
+func TestConversionContinuesAfterAnOutage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		u := &unreachable{}
+		_, store, v := compressing(t, prose(1, squeezed), func(m *memory) objects.Store { u.memory = m; return u })
+		for _, to := range []struct {
+			on          bool
+			least, most float64
+		}{{true, 0.3, 0.42}, {false, 1, 1.05}} {
+			u.down.Store(true)
+			v.SetCompress(&to.on)
+			time.Sleep(coldEnough)
+			u.down.Store(false)
+			if left := v.Stats().Compression; to.on && left.Saved > 0 {
+				t.Fatalf("during the outage: %+v", left)
+			}
+			time.Sleep(2 * time.Hour)
+			wantShare(t, fmt.Sprintf("compress=%v, %+v", to.on, v.Stats().Compression), store, squeezed, to.least, to.most)
+		}
+	})
+}

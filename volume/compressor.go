@@ -15,6 +15,9 @@ const (
 	busySegments = 10
 	// stalledPause is the pause after a checkpoint that has converted nothing, for example in a full store.
 	stalledPause = 5 * time.Minute
+	// stuckPause is how long after the last conversion the stuck objects are tried again. The store may only have been
+	// down, and a guest that writes nothing causes no other checkpoint that would end their pause.
+	stuckPause = time.Hour
 
 	// compactSpeedup is how many times faster than a collection [Volume.Compact] may convert objects. compactTime sets
 	// the budget of each of its checkpoints: until that is registered, the store holds the objects in both forms.
@@ -61,6 +64,7 @@ type compressor struct {
 	state       *state
 	checkpoints *checkpointer
 	period      time.Duration // see Options.CompressAfter
+	last        time.Time     // when its last checkpoint ended
 }
 
 func (c *compressor) run() {
@@ -91,12 +95,13 @@ func (c *compressor) convertSome(look time.Duration) (again time.Duration) {
 	m := &merger{collectTime: idleCollectTime, unhurried: true, optional: true}
 	c.state.mu.Lock()
 	if !c.state.closed {
-		m.Merge = c.state.layout.ColdMerge()
+		m.Merge = c.state.layout.ColdMerge(time.Since(c.last) >= stuckPause)
 	}
 	c.state.mu.Unlock()
 	if m.Merge == nil || c.checkpoints.buildAndAwait(c.life.ctx, m) != nil {
 		return look
 	}
+	c.last = time.Now()
 	if m.refusal != nil && m.converted == 0 {
 		return min(stalledPause, c.period)
 	}

@@ -146,13 +146,18 @@ type convert struct {
 }
 
 // ColdMerge returns a checkpoint that converts cold objects, or nil if that does not pay, or one is being made. A tight
-// store can't wait for objects to cool, and has no room to expand them.
-func (l *Layout) ColdMerge() *Merge {
+// store can't wait for objects to cool, and has no room to expand them. With retry, it also takes the objects that are
+// stuck.
+func (l *Layout) ColdMerge(retry bool) *Merge {
 	upto := l.cold
 	if l.tight {
 		upto = l.head.LastSegment
 	}
-	waiting := l.Unconverted(upto).Waiting
+	left := l.Unconverted(upto)
+	waiting := left.Waiting
+	if retry {
+		waiting += left.Stuck
+	}
 	pays := waiting > 0 && !l.tight
 	if l.Compresses() {
 		pays = waiting >= l.checkpointCost()
@@ -160,7 +165,7 @@ func (l *Layout) ColdMerge() *Merge {
 	if !pays {
 		return nil
 	}
-	return l.ConvertMerge(upto, false)
+	return l.ConvertMerge(upto, retry)
 }
 
 // ConvertMerge returns a checkpoint that converts the segments up to a number, or nil while one is being made. With

@@ -196,6 +196,7 @@ func needsConversion(v *view.VolumeRow) bool {
 		return false
 	}
 	last := v.Report.Compression
+	last.WaitingBytes += last.StuckBytes // the store may only have been down
 	if task := v.CloneTask(true); task != nil && task.Kind == schema.SnapshotRelease {
 		// Only an open ends the hold of a former clone, and tells how much data that has freed.
 		last.WaitingBytes += last.HeldBytes
@@ -204,7 +205,7 @@ func needsConversion(v *view.VolumeRow) bool {
 	case !*v.Rec.Compress && last.Enabled:
 		return last.SavedBytes > 0
 	case !*v.Rec.Compress:
-		return last.WaitingBytes > 0 || (last.SavedBytes > 0 && last.HeldBytes+last.StuckBytes == 0)
+		return last.WaitingBytes > 0 || (last.SavedBytes > 0 && last.HeldBytes == 0)
 	case last.Enabled:
 		return last.WaitingBytes >= minWaiting
 	}
