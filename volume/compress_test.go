@@ -664,3 +664,48 @@ func TestConversionContinuesAfterAnOutage(t *testing.T) {
 		}
 	})
 }
+
+// deep holds each short read of data until a whole queue of them has arrived, and notes the size of its buffer.
+type deep struct {
+	*memory
+	queue   atomic.Pointer[sync.WaitGroup]
+	buffers atomic.Int64
+}
+
+func (d *deep) Get(ctx context.Context, name string, off int64, p []byte) error {
+	if queue := d.queue.Load(); queue != nil {
+		d.buffers.Add(int64(cap(p)))
+		queue.Done()
+		queue.Wait()
+	}
+	return d.memory.Get(ctx, name, off, p)
+}
+
+// Each read of compressed data has a second buffer, which the budget of memory does not count.
+func TestShortReadsHoldNoLongBuffers(t *testing.T) {
+	t.Parallel()
+	const depth, long = 32, squeezedRuns * block
+	s, data := &deep{}, prose(1, squeezed)
+	d, _, v := compressing(t, data, func(m *memory) objects.Store { s.memory = m; return s })
+	d.compact(v)
+	d.want(v, 0, data[:block])  // the checksums are cached
+	v.ahead.failed = time.Now() // nothing is read ahead
+	for _, between := range []int{block, long} {
+		var held int64
+		for range 10 * depth {
+			var queue, reads sync.WaitGroup
+			queue.Add(depth)
+			s.queue.Store(&queue)
+			for i := range uint64(depth) {
+				reads.Go(func() { d.want(v, 3*i*block, data[3*i*block:][:block]) })
+			}
+			reads.Wait()
+			s.queue.Store(nil)
+			held = s.buffers.Swap(0)
+			d.want(v, long, data[long:][:between])
+		}
+		if held > 3*long {
+			t.Errorf("between reads of %d bytes, %d reads of a block hold %d bytes", between, depth, held)
+		}
+	}
+}

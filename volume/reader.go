@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -43,7 +44,7 @@ type reader struct {
 	pageCache *lru.Cache[format.Ref, *format.Page]
 	fronts    frontCache                                    // the checksums of objects
 	trees     *lru.Cache[format.Number, *format.Checkpoint] // the maps of snapshots
-	buffers   sync.Pool
+	buffers   [32]sync.Pool                                 // by the bits in their size; see buffer
 
 	resizing sync.Mutex
 	fitted   atomic.Uint64 // the size of the disk for which fitCaches has sized the caches, or 0
@@ -373,9 +374,10 @@ func (rd *reader) endOf(ctx context.Context, o layout.Object, end int64) int64 {
 	return o.Offset(lacks)
 }
 
-// buffer returns a buffer for stored blocks, which the caller puts back.
+// buffer returns a buffer for stored blocks, which the caller puts back. It is less than twice as large as needed:
+// from a single pool, each of many short reads would soon hold the buffer of a long read.
 func (rd *reader) buffer(n int) *[]byte {
-	b, _ := rd.buffers.Get().(*[]byte)
+	b, _ := rd.poolFor(n).Get().(*[]byte)
 	if b == nil || cap(*b) < n {
 		fresh := make([]byte, n)
 		return &fresh
@@ -383,6 +385,8 @@ func (rd *reader) buffer(n int) *[]byte {
 	*b = (*b)[:n]
 	return b
 }
+
+func (rd *reader) poolFor(size int) *sync.Pool { return &rd.buffers[bits.Len(uint(size))] }
 
 // retryRead is storeClient.retry for a read of an object. If the caller gives up while the store is
 // failing, the prober takes over.

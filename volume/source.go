@@ -40,7 +40,7 @@ func (rd *reader) sourceOf(o *layout.Object, f *format.Front, index, n int, own 
 // release ends the use of a source, which no store may fill any more.
 func (rd *reader) release(s *source) {
 	if s.pooled != nil {
-		rd.buffers.Put(s.pooled)
+		rd.poolFor(cap(*s.pooled)).Put(s.pooled)
 	}
 }
 
