@@ -41,6 +41,9 @@ func (d *Disk) put(c *volumeCopy, name format.Name, size int64, body io.Reader, 
 		}
 		return d.mayReplace(u, path.Join(c.dir(), name.String()), name, size)
 	})
+	if err == nil && !d.noDirect && name.Kind == format.KindMerged { // the check reads a compressed object back
+		d.folder.DropCache(path.Join(c.dir(), name.String()))
+	}
 	return ignore(err, errHasStage)
 }
 

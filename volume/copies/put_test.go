@@ -55,3 +55,29 @@ func TestObjectThatLacksItsBlocksIsRefused(t *testing.T) {
 		t.Errorf("the disk keeps %v", left)
 	}
 }
+
+// The agent reads a compressed object back to check it.
+func TestCompressedObjectLeavesThePageCache(t *testing.T) {
+	t.Parallel()
+	name := format.Name{Volume: volumeID(), Kind: format.KindMerged, Number: format.Number{Number: 1}}
+	for _, pageCache := range []bool{false, true} {
+		for version, length := range map[uint32]int{format.Version2: block, format.CompressedVersion: block - 1} {
+			b, stored := format.NewBuilder(format.Trailer{Name: name, Version: version}, nil), make([]byte, length)
+			for i := range 512 {
+				ref := format.SegmentRef(1, i)
+				b.MoveStored(uint64(i), ref, stored, format.SumOfStored(stored, ref))
+			}
+			content, _ := b.Finish()
+			d := opened(t, formatted(t, aiotest.Dir(t)), Options{PageCache: pageCache})
+			if err := d.Create(copyID, ownerID); err != nil {
+				t.Fatal(err)
+			}
+			if err := serve(t, d, Handler(d)).Put(t.Context(), name.String(), content); err != nil {
+				t.Fatal(err)
+			}
+			if got := aiotest.IsCached(t, onDisk(d, name.String()), 1<<20); got != pageCache {
+				t.Errorf("version %d, with PageCache %v: the object is in the cache: %v", version, pageCache, got)
+			}
+		}
+	}
+}
