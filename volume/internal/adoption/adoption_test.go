@@ -1,6 +1,8 @@
 package adoption
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -180,4 +182,59 @@ func TestPlan(t *testing.T) {
 func (s *shelf) snapshotMap(kind format.Kind) {
 	top := format.Checkpoint{Version: format.Version2, Size: 1 << 20, Pages: make([]format.Ref, 1)}
 	s.put(nameOf(1, kind, 3, 2).String(), top.Map().Encode(format.Trailer{Name: nameOf(1, format.KindCheckpoint, 3, 2)}))
+}
+
+// failingStore fails the reads of a checkpoint's two objects.
+type failingStore struct {
+	objects.Store
+	at  format.Number
+	err error
+}
+
+func (s failingStore) Tail(ctx context.Context, name string, most int64) ([]byte, error) {
+	if n, _ := format.ParseName(name); s.err != nil && n.Number == s.at && n.Kind != format.KindSegment {
+		return nil, s.err
+	}
+	return s.Store.Tail(ctx, name, most)
+}
+
+// Only the checkpoint of a snapshot says that the volume was once compressed.
+func TestSnapshotThatMayBeCompressed(t *testing.T) {
+	t.Parallel()
+	outage := errors.New("connection reset")
+	for what, one := range map[string]struct {
+		described  bool
+		read, err  error
+		compressed bool
+	}{
+		"it is read":                   {true, nil, nil, true},
+		"the description is lost":      {false, nil, nil, true},
+		"the store fails for a moment": {true, outage, outage, false},
+		"no program can read it":       {true, objects.ErrUnreadable, nil, false},
+	} {
+		s := newShelf(t)
+		s.segment(1, 1, 1)
+		old, now := nameOf(1, format.KindCheckpoint, 2, 2), nameOf(1, format.KindCheckpoint, 3, 2)
+		top := format.Checkpoint{
+			Version: format.Version2, Size: 1 << 20, Pages: make([]format.Ref, 1), LastSegment: 1,
+			Authors: []format.Author{{Volume: idOf(1), Term: format.Term{Epoch: 1}}},
+			Objects: []format.Object{{First: format.SegmentRef(1, 0), Number: 1, Blocks: 1, Version: format.Version2}},
+			Snapshots: []format.Snapshot{
+				{ID: idOf(1), Name: "s", At: 1, Size: 1 << 20, Checkpoint: old.Number, LastSegment: 1},
+			},
+		}
+		s.put(now.String(), top.Encode(format.Trailer{Name: now}))
+		top.Objects[0].Examined = true
+		s.put(old.String(), top.Encode(format.Trailer{Name: old}))
+		if one.described {
+			d := description.Description{VolumeID: idOf(1).String(), Name: "db", SizeBytes: 4096}
+			d.Spec.Compress = new(false)
+			s.put(description.Object(d.VolumeID), d.Encode())
+		}
+
+		s.store = failingStore{s.store, old.Number, one.read}
+		if v := s.catalog().Volumes()[0]; v.compressed != one.compressed || !errors.Is(v.Err, one.err) {
+			t.Errorf("%s: compressed: %v; error: %v", what, v.compressed, v.Err)
+		}
+	}
 }

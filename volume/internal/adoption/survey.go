@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/description"
@@ -132,7 +131,7 @@ func (h *holding) survey(ctx context.Context) *Volume {
 	case err != nil:
 		v.Err = err
 	case top != nil:
-		v.compressed = top.HasForms() || h.hasCompressedSnapshot(ctx, v, top)
+		v.compressed, v.Err = h.isCompressed(ctx, top)
 		h.compare(v, top)
 		h.follow(v, top.LastSegment)
 	default:
@@ -141,20 +140,26 @@ func (h *holding) survey(ctx context.Context) *Volume {
 	return v
 }
 
-// hasCompressedSnapshot reports whether the checkpoint of a snapshot needs release 0.12.0. Such a checkpoint outlasts
-// the expansion of the data. It reads nothing for a volume that has never had the option.
-func (h *holding) hasCompressedSnapshot(ctx context.Context, v *Volume, top *format.Checkpoint) bool {
-	if v.about.Specification().Compress == nil {
-		return false
+// isCompressed reports whether a checkpoint needs release 0.12.0, or that of a snapshot, which outlasts the expansion
+// of the data. It reads nothing for a volume whose description says that it has never had the option.
+func (h *holding) isCompressed(ctx context.Context, top *format.Checkpoint) (bool, error) {
+	if top.HasForms() || (h.about != nil && h.about.Specification().Compress == nil) {
+		return top.HasForms(), nil
 	}
 	reader := lookup.Reader{Volume: h.id, Object: h.checkpoint, Lost: lookup.Damaged}
-	return slices.ContainsFunc(top.Snapshots, func(s format.Snapshot) bool {
+	for _, s := range top.Snapshots {
 		if s.MapOnly && !s.KeepsFull {
-			return false // a map has no table
+			continue // a map has no table
 		}
-		kept, _, err := reader.Read(ctx, s.Full())
-		return err == nil && kept.HasForms()
-	})
+		switch kept, _, err := reader.Read(ctx, s.Full()); {
+		case lookup.IsLost(err, reader.Lost): // no release can read it
+		case err != nil:
+			return false, fmt.Errorf("snapshot %s: %w", s.Name, err)
+		case kept.HasForms():
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // newest returns the newest full checkpoint that is intact, or nil if the volume has none at all.
