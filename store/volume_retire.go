@@ -112,7 +112,7 @@ func (s *Store) keepForClones(ctx context.Context, tx *txn.Txn, end *volumeDelet
 	if len(rec.Clones) == 0 {
 		return nil, fmt.Errorf("volume %s has no clones that need it: delete it: %w", v.Rec.Name, ErrConflict)
 	}
-	rec.Checkpoint = report.Rec.Checkpoint
+	rec.Checkpoint, rec.Saving = report.Rec.Checkpoint, schema.SavingOf(&report.Rec.VolumeReport)
 	if err := s.publications.LeaveName(ctx, tx, v); err != nil {
 		return nil, err
 	}

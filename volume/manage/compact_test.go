@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -270,4 +271,26 @@ func TestIncrementCompressesOnlyAPartOfTheBacklog(t *testing.T) {
 	if left := follow("c", "d"); left.WaitingBytes > 0 {
 		t.Errorf("after the third increment: %+v", left)
 	}
+}
+
+func TestDeletedTemplateCountsForTheSavedSpace(t *testing.T) {
+	t.Parallel()
+	c, data := newRestorable(t, apicall.ClusterStore), halfRandom(1, 4<<20)
+	d := c.imported(data, new(true))
+	d.snapshot("base")
+	c.clone(d.at("base")).wantContents(data)
+	wantRatio := func(when string) {
+		t.Helper()
+		var s *openapi.Space
+		await.Until(t, "the agents have reported the copies", func() bool {
+			s = get(apicall.Checked(apiclient.VolumeOps(c.api).GetSpaceWithResponse(t.Context())))(t).JSON200
+			return s.StoredBytes >= int64(len(data))/2 && s.StoredBytes < int64(len(data))*6/10
+		})
+		if ratio := words.Ratio(s.StoredBytes, s.SavedBytes); ratio < 1.8 || ratio > 2 {
+			t.Errorf("%s: %s", when, words.Compression(s.StoredBytes, s.SavedBytes))
+		}
+	}
+	wantRatio("with the template")
+	d.delete(manage.DeleteOptions{Snapshots: true})
+	wantRatio("without the template")
 }

@@ -91,13 +91,11 @@ func (t *Table) addVolume(s *Space, volumeID string) {
 	if l := t.LogOfVolume(volumeID); l != nil && l.Writer != nil && t.Volumes[volumeID].Report != nil {
 		copying = *t.Volumes[volumeID].Report
 	}
-	if v := t.Volumes[volumeID]; v != nil && v.Report != nil {
-		s.SavedBytes += v.Report.Compression.SavedBytes
-	}
 	var counted []*Backlog
+	var stored int64
 	for _, set := range t.SetsOf(volumeID) {
 		size := t.largest(set)
-		s.StoredBytes += size
+		stored += size
 		b, lacking, begun := t.backlogOf(s, set)
 		if lacking <= 0 || size == 0 {
 			continue
@@ -110,6 +108,12 @@ func (t *Table) addVolume(s *Space, volumeID string) {
 		if !slices.Contains(counted, b) {
 			counted = append(counted, b)
 		}
+	}
+	s.StoredBytes += stored
+	if retired := t.Retired[volumeID]; retired != nil {
+		s.SavedBytes += retired.Saving.In(stored)
+	} else if v := t.Volumes[volumeID]; v != nil && v.Report != nil {
+		s.SavedBytes += v.Report.Compression.SavedBytes
 	}
 	for _, b := range counted {
 		if b.Volumes++; copying.UncopiedSeconds > 0 {

@@ -47,6 +47,35 @@ type RetiredRecord struct {
 	// AllClones says that Clones has always been complete. It is false for an adopted volume, whose
 	// clones are adopted one at a time.
 	AllClones bool `json:"all_clones,omitempty"`
+	// Saving is zero unless the volume had compressed objects, which need Release12Version.
+	Saving Saving `json:"saving,omitzero"`
+}
+
+// Saving is what compression saved in a volume at its last report.
+type Saving struct {
+	StoredBytes int64 `json:"stored_bytes"`
+	SavedBytes  int64 `json:"saved_bytes"`
+	// PlainBytes is the part of StoredBytes that had to stay uncompressed for the clones.
+	PlainBytes int64 `json:"plain_bytes,omitempty"`
+}
+
+// SavingOf returns the saving of a report.
+func SavingOf(r *VolumeReport) (s Saving) {
+	if r.Compression.SavedBytes > 0 {
+		s.StoredBytes, s.SavedBytes = r.StoredBytes, r.Compression.SavedBytes
+		if r.Compression.Enabled {
+			s.PlainBytes = r.Compression.HeldBytes
+		}
+	}
+	return s
+}
+
+// In estimates the saved bytes after the volume has shrunk to what its clones need. No gateway counts them any more.
+func (s Saving) In(stored int64) int64 {
+	if min(stored, s.StoredBytes) <= s.PlainBytes {
+		return 0
+	}
+	return int64(float64(s.SavedBytes) * min(1, float64(stored-s.PlainBytes)/float64(s.StoredBytes-s.PlainBytes)))
 }
 
 // RetiredVolume describes a volume that was deleted while it had clones. The objects that the
