@@ -24,9 +24,9 @@ func (s *Store) SetLogOwner(ctx context.Context, idOrName string, to Ownership, 
 	if err := records.CheckOwnership(to); err != nil {
 		return err
 	}
-	ctx, cancel := s.db.Deadline(ctx)
+	call, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	id, err := s.records.Resolve(ctx, idOrName) // only once: another log may take the name before a retry
+	id, err := s.records.Resolve(call, idOrName) // only once: another log may take the name before a retry
 	if err != nil {
 		return err
 	}

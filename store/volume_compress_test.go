@@ -317,3 +317,36 @@ func TestIdleVolumeGetsAnotherJobAfterAFailure(t *testing.T) {
 		}
 	}
 }
+
+// The owner of a displaced job learns that with its next report, and then needs time to close the volume.
+func TestRequestWaitsForTheOwnerOfADisplacedCompaction(t *testing.T) {
+	t.Parallel()
+	for what, one := range map[string]struct {
+		cancelled bool // by an earlier request
+		closes    time.Duration
+	}{
+		"a quick owner":      {false, 300 * time.Millisecond},
+		"a repeated request": {true, 300 * time.Millisecond},
+		"a slow owner":       {false, 5500 * time.Millisecond},
+	} {
+		t.Run(what, func(t *testing.T) {
+			t.Parallel()
+			if testing.Short() && one.closes > time.Second {
+				t.Skip("takes several seconds")
+			}
+			f := newIdleVolumes(t)
+			s, ctx, v := f.s, t.Context(), f.closed(0)
+			check(t, s.SetLogOwner(ctx, v.Log.LogID, Ownership{Owner: "ann"}, 0))
+			if !one.cancelled {
+				job := CreateJobRequest{Kind: "compact", Volumes: []string{v.Name}, Yields: true}
+				check(t, errorOnly(s.CreateJob(ctx, job)), s.View().WaitRevision(ctx, etcdRevision(t, s)))
+			}
+			w := open(t, s, v.Log.LogID, asGateway, func(r *OpenLogRequest) {
+				r.Name, r.Recovering = view.CompactName, true
+			})
+			closed := make(chan error)
+			time.AfterFunc(one.closes, func() { closed <- s.CloseLog(ctx, ref(w)) })
+			check(t, s.SetLogOwner(ctx, v.Log.LogID, Ownership{Owner: "bob"}, 0), <-closed)
+		})
+	}
+}

@@ -21,9 +21,9 @@ import (
 // being migrated, and for emptied if the deletion has not begun, or if it is the last clone of a
 // deleted volume, whose objects have to be removed, too (see [Store.DropOrigin]).
 func (s *Store) DeleteVolume(ctx context.Context, idOrName string, ifMatch int64, emptied bool) error {
-	ctx, cancel := s.db.Deadline(ctx)
+	call, cancel := s.db.Deadline(ctx)
 	defer cancel()
-	v, err := s.records.ReadVolume(ctx, idOrName)
+	v, err := s.records.ReadVolume(call, idOrName)
 	if err != nil {
 		return err
 	}

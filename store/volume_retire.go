@@ -27,20 +27,20 @@ type RetiredVolume = schema.RetiredVolume
 // Errors: those of DeleteLog; ErrConflict if the volume has no clones, or its gateway does not yet
 // hold the snapshot of some clone; ErrOlderServers.
 func (s *Store) RetireVolume(ctx context.Context, idOrName string, ifMatch int64) (*RetiredVolume, error) {
-	ctx, cancel := s.db.Deadline(ctx)
+	call, cancel := s.db.Deadline(ctx)
 	defer cancel()
 	if refuse.IsUUID(idOrName) {
-		if rec, _, err := s.records.ReadRetired(ctx, idOrName); err != nil || rec != nil {
+		if rec, _, err := s.records.ReadRetired(call, idOrName); err != nil || rec != nil {
 			return retiredOf(rec), err
 		}
 	}
-	v, err := s.records.ReadVolume(ctx, idOrName)
+	v, err := s.records.ReadVolume(call, idOrName)
 	if err != nil {
 		return nil, err
 	}
 	id := v.ID // only once: another volume may take the name before a retry
 	var rec *schema.RetiredRecord
-	err = s.db.Run(ctx, "delete volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
+	err = s.runDisplacing(ctx, "delete volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.records.ReadVolume(ctx, id)
 		if err != nil {
 			return err

@@ -9,7 +9,6 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -204,9 +203,15 @@ func (c *restorable) slowly() *manage.Manager {
 }
 
 // compactedByCluster returns a volume that a slow job, like the cluster's job, has open.
-func (c *restorable) compactedByCluster() *disk {
+func (c *restorable) compactedByCluster(cloned bool) *disk {
 	c.t.Helper()
-	d, slow := c.imported(halfRandom(1, 32<<20), nil), c.slowly()
+	data := halfRandom(1, 32<<20)
+	d, slow := c.imported(data, nil), c.slowly()
+	if cloned { // the job converts what is newer than the snapshot
+		d.snapshot("base")
+		c.clone(d.at("base"))
+		get(d.load(file(c.t, halfRandom(2, len(data))), manage.ImportOptions{Replace: true}))(c.t)
+	}
 	get(d.Set(c.t.Context(), d.name, manage.SetOptions{Owner: &openapi.SetLogOwnerRequest{Owner: "ann"}}))(c.t)
 	d.setCompress(true)
 	r := openapi.JobRequest{Kind: openapi.JobCompact, Volume: d.name, Unhurried: true}
@@ -229,6 +234,9 @@ func TestCompactionOfTheClusterIsInNobodysWay(t *testing.T) {
 		"deletion": func(ctx context.Context, d *disk) error {
 			return errorOf(apicall.Checked(c.api.DeleteVolumeWithResponse(ctx, d.name, nil)))
 		},
+		"deletion beside a clone": func(ctx context.Context, d *disk) error {
+			return errorOf(apicall.Checked(c.api.RetireVolumeWithResponse(ctx, d.name, nil)))
+		},
 		"owner of the log": func(ctx context.Context, d *disk) error {
 			to := openapi.SetLogOwnerRequest{Owner: "bob"}
 			return errorOf(apicall.Checked(c.api.SetLogOwnerWithResponse(ctx, d.record().Log.LogID, nil, to)))
@@ -238,13 +246,7 @@ func TestCompactionOfTheClusterIsInNobodysWay(t *testing.T) {
 			return errorOf(apicall.Checked(api.UpdateVolumeWithResponse(ctx, d.name, nil, to)))
 		},
 	} {
-		d := c.compactedByCluster()
-		err := change(t.Context(), d)
-		if apicall.IsHeldByAgent(err) && len(get(jobclient.Unfinished(t.Context(), c.api, d.name))(t)) == 0 {
-			d.awaitClose() // on a busy machine, the job's owner needs longer than the server waits
-			err = change(t.Context(), d)
-		}
-		if err != nil {
+		if err := change(t.Context(), c.compactedByCluster(strings.HasSuffix(name, "clone"))); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

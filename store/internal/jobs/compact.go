@@ -32,8 +32,9 @@ const (
 	agentsPerCompaction = 3
 	// The pause between two jobs for a volume that still needs one doubles from the first value to the second.
 	firstCompactPause, maxCompactPause = time.Minute, 6 * time.Hour
-	// closePatience is how long a request waits for the owner of a displaced job to close the volume.
-	closePatience, closePoll = 3 * time.Second, 50 * time.Millisecond
+	// closePatience is how long a request waits for the owner of a displaced job to close the volume. The owner
+	// learns of the job's end within 2 s, and clients wait for 10 s.
+	closePatience, closePoll = 7 * time.Second, 50 * time.Millisecond
 )
 
 func admitCompact(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
@@ -70,25 +71,35 @@ func (s *Service) displaces(ctx context.Context, refusal error) (ended bool) {
 }
 
 // Displacing makes a request that is no job. If a job that yields is in its way, Displacing cancels that job, and
-// repeats the request. In a batch, that is left to the batch's caller.
+// repeats the request. In a batch, that is left to the batch's caller. ctx must outlast the deadline of a call.
 func (s *Service) Displacing(ctx context.Context, request func() error) error {
 	err := request()
-	if err == nil || s.DB.InBatch(ctx) || (!s.displaces(ctx, err) && !s.displacesWriter(ctx, err)) {
+	if err == nil || s.DB.InBatch(ctx) {
 		return err
 	}
-	return request()
+	if s.displaces(ctx, err) {
+		err = request()
+	}
+	if s.displacesWriter(ctx, err) {
+		err = request()
+	}
+	return err
 }
 
-// displacesWriter is displaces for a request that needs the log closed. It waits a moment for the job's owner.
+// displacesWriter is displaces for a request that needs the log closed. It waits for the job's owner, also if an
+// earlier request has ended the job.
 func (s *Service) displacesWriter(ctx context.Context, refusal error) bool {
 	e, ok := errors.AsType[*refuse.InUseError](refusal)
-	if !ok || !e.Writer.Recovering || !s.displaces(ctx, &JobError{JobID: s.view.compactionOf(e.LogID)}) {
+	if !ok || !e.Writer.Recovering || e.Writer.Name != view.CompactName {
+		return false
+	}
+	if id := s.view.compactionOf(e.LogID); id != "" && !s.displaces(ctx, &JobError{JobID: id}) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, closePatience)
 	defer cancel()
 	for wait.Sleep(ctx, closePoll) == nil {
-		if l, err := s.ReadLog(ctx, e.LogID); err != nil || l.WriterRec == nil {
+		if l, err := s.ReadLog(ctx, e.LogID); err != nil || l.WriterRec == nil || !l.WriterRec.Recovering {
 			break
 		}
 	}

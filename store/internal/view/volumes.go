@@ -102,6 +102,8 @@ const (
 	KindFlatten = "flatten"
 	// KindCompact is the kind of the job that compresses or expands a volume's data.
 	KindCompact = "compact"
+	// CompactName is the writer's name of a job that compacts an idle volume.
+	CompactName = "volume compact"
 	// FlattenName is the writer's name of a command or an agent that flattens an idle volume.
 	FlattenName = "volume flatten"
 )
