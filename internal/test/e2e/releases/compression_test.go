@@ -1,6 +1,9 @@
 package releases
 
 import (
+	"bytes"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -51,4 +54,48 @@ func TestCompressionBeside0110(t *testing.T) {
 	h.KillGateway()
 	h.Serve()
 	h.CompareStored()
+}
+
+// Programs of 0.11.0 use the plain clones of a volume that is compressed later. If the cluster compresses new volumes,
+// they can create and delete these, but not open them.
+func TestClientsOf0110BesideCompressedVolumes(t *testing.T) {
+	e2e.Long(t)
+	old, h := e2e.ReleasedProgram(t, "0.11.0"), e2e.NewIdleSite(t, e2e.LongLease)
+	image := filepath.Join(t.TempDir(), "image")
+	h.OK(os.WriteFile(image, bytes.Repeat([]byte{1}, 32<<20), 0o600))
+	run := func(args ...string) {
+		t.Helper()
+		p := e2e.StartProgram(t, nil, old, append(append([]string{"volume"}, args...), "--api", h.API)...)
+		if status := p.Exit(t); status != 0 {
+			t.Errorf("%s of 0.11.0 has ended with %d: %s", args, status, p.Stderr())
+		}
+	}
+
+	h.Written("origin", 1<<20)
+	h.Graven("volume", "snapshot", "create", "origin@s")
+	for _, clone := range []string{"c1", "c2"} {
+		h.Graven("volume", "clone", "origin@s", clone, "--capacity", "64MiB")
+	}
+	run("snapshot", "create", "c1@s")
+	h.Graven("volume", "set", "origin", "--compress")
+	h.Graven("volume", "import", "origin", image, "--yes")
+	run("snapshot", "create", "c1@t")
+	run("snapshot", "create", "c2@s")
+	run("check", "c1")
+	h.Graven("volume", "rm", "origin", "--snapshots", "--yes")
+	run("snapshot", "create", "c1@u")
+	run("flatten", "c2")
+	run("rm", "c2", "--snapshots", "--yes")
+	run("rm", "c1", "--snapshots", "--yes")
+
+	for _, server := range h.Servers() {
+		server.AddArgs("--compress-volumes")
+		h.Serves(server, "graven")
+	}
+	run("create", "v1", "--size", "32MiB", "--capacity", "64MiB", "--store", "cluster://")
+	p := e2e.StartProgram(t, nil, old, "volume", "import", "v1", image, "--yes", "--api", h.API)
+	if p.Exit(t) == 0 || !strings.Contains(p.Stderr(), "upgrade it to 0.12.0") {
+		t.Errorf("import of 0.11.0: %s", p.Stderr())
+	}
+	run("rm", "v1", "--yes")
 }
