@@ -63,8 +63,7 @@ func BenchmarkCompression(b *testing.B) {
 	}
 }
 
-// cacheCopies puts all objects into the page cache, or removes them. Without it, only the compressed ones would be
-// there, because an agent has read them to check them.
+// cacheCopies puts all objects into the page cache, or removes them.
 func (c cluster) cacheCopies(isCached bool) {
 	for _, root := range c.copyFolders() {
 		must(c.b, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
