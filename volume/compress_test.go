@@ -660,7 +660,8 @@ func TestConversionContinuesAfterAnOutage(t *testing.T) {
 				t.Fatalf("during the outage: %+v", left)
 			}
 			time.Sleep(2 * time.Hour)
-			wantShare(t, fmt.Sprintf("compress=%v, %+v", to.on, v.Stats().Compression), store, squeezed, to.least, to.most)
+			when := fmt.Sprintf("compress=%v, %+v", to.on, v.Stats().Compression)
+			wantShare(t, when, store, squeezed, to.least, to.most)
 		}
 	})
 }
@@ -684,6 +685,10 @@ func (d *deep) Get(ctx context.Context, name string, off int64, p []byte) error 
 // Each read of compressed data has a second buffer, which the budget of memory does not count.
 func TestShortReadsHoldNoLongBuffers(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, shortReadsHoldNoLongBuffers) // the pause of the read-ahead must not end
+}
+
+func shortReadsHoldNoLongBuffers(t *testing.T) {
 	const depth, long = 32, squeezedRuns * block
 	s, data := &deep{}, prose(1, squeezed)
 	d, _, v := compressing(t, data, func(m *memory) objects.Store { s.memory = m; return s })
