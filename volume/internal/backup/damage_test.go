@@ -87,6 +87,28 @@ func TestDamagedManifest(t *testing.T) {
 	w.wantNoGarbage()
 }
 
+// A standby makes no backup that could end the alarms from its time as the primary.
+func TestFormerPrimaryRenewsItsAlarms(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.volume()
+	w.must(a.write(0).backup(nil))
+	all := w.backups()
+	w.stored.Store(all[0].object(), w.content(all[1].object()))
+	w.wantVerified("swapped", true, false)
+	w.clock = w.clock.Add(schedule.Day)
+	w.must(a.write(1).backup(nil))
+	b := a.standby()
+	w.must(cmp.Or(a.demote(nil), b.promote(nil)))
+	w.want(a.damage != "" && a.unfreed != "", "the former primary reports %q and %q", a.damage, a.unfreed)
+
+	w.must(cmp.Or(b.write(2).backup(nil), a.follow(nil)))
+	w.want(a.damage != "" && a.damage == b.damage, "the standby reports %q, and its primary %q", a.damage, b.damage)
+
+	w.must(cmp.Or(w.rm(nil, w.backups()[0]), a.follow(nil)))
+	w.want(a.damage+a.unfreed == "", "without the damaged backup, the standby reports %q and %q", a.damage, a.unfreed)
+}
+
 func exampleManifest(regions int32) *manifest {
 	id := uuid.Nil.String()
 	r, _ := parseRun(id, "0000000001_"+id+"_0123456789abcdef_20270101T000000Z_a_b.done_0123456789abcdef")

@@ -96,6 +96,7 @@ type fakeVolume struct {
 	snapshots        history
 	record           openapi.Protection
 	newest, damage   string
+	unfreed          string // why retention has stopped
 	claim            error
 	fullImports      int
 	policy           *schedule.Schedule
@@ -137,8 +138,9 @@ func (v *fakeVolume) Report(_ context.Context, r openapi.ReportProtectionRequest
 	}
 	v.record.Source = cmp.Or(r.Source, v.record.Source)
 	v.record.Primary = cmp.Or(r.Primary, v.record.Primary)
-	if r.RetentionError != nil {
-		v.record.Backups = []openapi.NewestBackup{{Target: r.Target, RetentionError: *r.RetentionError}}
+	if r.RetentionError != nil || r.Damage != nil {
+		update(&v.unfreed, r.RetentionError)
+		v.record.Backups = []openapi.NewestBackup{{Target: r.Target, Damage: v.damage, RetentionError: v.unfreed}}
 	}
 	return nil
 }

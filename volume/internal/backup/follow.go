@@ -68,6 +68,10 @@ func (s *Site) Follow(ctx context.Context) (*Backup, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := s.renewAlarms(ctx, runs); err != nil { // the import matters more, and the next one tries again
+		s.Feedback.Notef("the alarms about the backups of standby %s may be out of date: %v", s.Description.Name, err)
+	}
+
 	to, isGivenUp, err := s.next(ctx, runs, local.anchor())
 	if err != nil || to == nil || s.isOwn(to) {
 		return nil, err
@@ -107,6 +111,22 @@ func (s *Site) Follow(ctx context.Context) (*Backup, error) {
 		return nil, err
 	}
 	return &Backup{run: to, header: m.header}, s.report(ctx, r)
+}
+
+// renewAlarms updates what a standby has reported about the target as a primary. Only a primary's backups would do that
+// otherwise. A standby deletes no backups, so the retention is now the other site's concern.
+func (s *Site) renewAlarms(ctx context.Context, runs listing) error {
+	hasAlarm := slices.ContainsFunc(s.Record.Backups, func(b openapi.NewestBackup) bool {
+		return b.Target == s.Name && b.Damage+b.RetentionError != ""
+	})
+	if !hasAlarm {
+		return nil
+	}
+	damage, err := s.damageText(ctx, runs)
+	if err != nil {
+		return err
+	}
+	return s.report(ctx, openapi.ReportProtectionRequest{Damage: &damage, RetentionError: new("")})
 }
 
 // hasFollowed reports whether the record has a backup already, and with it the standby's rights.
