@@ -847,16 +847,17 @@ sub key_flags {
     return defined $scfg->{graven_encrypt} && !$is_clone ? '--encrypt=false' : ();
 }
 
-# option_flags returns the flags of graven_options that apply to a new disk.
+# option_flags returns the flags of graven_options that apply to a new disk. A clone has the record of its origin.
 sub option_flags {
-    my ($scfg, $disk, $is_clone) = @_;
+    my ($scfg, $disk, $origin) = @_;
     my @flags = map { "--$_" } ($scfg->{graven_options} // '') =~ /([a-z][a-z-]*=\S+)/g;
     for my $flag (grep { /\A--(?:size|from|store|shared|no-wait|output)=/ } @flags) {
         die "graven_options has $flag, which the plugin chooses itself: remove it\n";
     }
     @flags = grep { !/\A--(?:policy|together)=/ } @flags if is_temporary($disk);
-    # A file system needs the block size that it was made with, and a clone of an encrypted disk is encrypted.
-    @flags = grep { !/\A--(?:block-size=|encrypt=(?i:off|no?|f|false|0)\z)/ } @flags if $is_clone;
+    # A file system needs the block size that it was made with. A clone of an encrypted disk is encrypted, and so can't be compressed.
+    @flags = grep { !/\A--block-size=/ } @flags if $origin;
+    @flags = grep { !/\A--(?:encrypt|compress)=/ } @flags if $origin && $origin->{encryption};
     return grep { !/\A--(?:iops|bandwidth|burst|lock-limits)=/ } @flags if is_saved_ram($disk);
 
     # A burst or a lock is refused without a rate, so the storage's limits can't wait for the disk's activation.
@@ -989,8 +990,9 @@ sub clone_image {
     my $source = disk($scfg, $volname);
     die "a linked clone of $volname needs a template or a snapshot\n" if !defined snapshot_in_use($source, $snap);
     my $clone = disk($scfg, $class->find_free_diskname($storeid, $scfg, $vmid));
-    my @log = log_flags($scfg, $clone, scalar $class->volume_size_info($scfg, $storeid, $volname));
-    create_disk($clone, '--from=' . export_of($source, $snap), @log, key_flags($scfg, 1), option_flags($scfg, $clone, 1));
+    my $origin = graven($source->{volume}, ['volume', 'show', $source->{volume}]);
+    my @flags = (log_flags($scfg, $clone, number($origin->{size_bytes})), key_flags($scfg, 1), option_flags($scfg, $clone, $origin));
+    create_disk($clone, '--from=' . export_of($source, $snap), @flags);
     settle($scfg, $clone);
     return volname(length $snap ? undef : $source->{name}, $clone->{name});
 }

@@ -14,10 +14,10 @@ import (
 )
 
 // VolumeCluster is a cluster whose pools have room for the logs of some volumes.
-func VolumeCluster(t *testing.T, lease time.Duration) *Dev {
+func VolumeCluster(t *testing.T, lease time.Duration, flags ...string) *Dev {
 	t.Helper()
 	disk.Tool(t, "qemu-io")
-	return StartDev(t, t.TempDir(), "--pool-size", "512MiB", "--ttl", lease.String())
+	return StartDev(t, t.TempDir(), append([]string{"--pool-size", "512MiB", "--ttl", lease.String()}, flags...)...)
 }
 
 // Gateway is a volume with its gateway.

@@ -39,7 +39,7 @@ type proxmox struct {
 // riskWarning is read-only.
 var riskWarning = regexp.MustCompile(`(?m)^warning: disk \S+: (the store is |.*one failed host).*\n?`)
 
-func newProxmox(t *testing.T, lease time.Duration) *proxmox {
+func newProxmox(t *testing.T, lease time.Duration, flags ...string) *proxmox {
 	t.Helper()
 	e2e.Long(t)
 	for _, tool := range []string{"perl", "qemu-img", "qemu-system-x86_64"} {
@@ -51,7 +51,7 @@ func newProxmox(t *testing.T, lease time.Duration) *proxmox {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(folder) })
 	return &proxmox{
-		Dev: e2e.VolumeCluster(t, lease), t: t, folder: folder, vms: map[int]string{},
+		Dev: e2e.VolumeCluster(t, lease, flags...), t: t, folder: folder, vms: map[int]string{},
 		storages: map[string]map[string]any{"gv": {"type": "graven", "graven_log_size": 64}},
 	}
 }

@@ -127,3 +127,32 @@ func TestProxmoxCloneKeepsWhatItsDataNeeds(t *testing.T) {
 		t.Errorf("the clone has the encryption %v and blocks of %d bytes", v.Encryption, v.BlockSizeBytes)
 	}
 }
+
+// Only the template's own encryption rules an option out.
+func TestProxmoxCloneGetsTheOptionsThatItsTemplateAllows(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease, "--encrypt-volumes", "--pool-size", "1GiB")
+	n := p.node("a", 15)
+	for _, c := range []struct {
+		vm              int
+		template, clone string
+		isEncrypted     bool
+	}{
+		{100, "locality=on", "locality=on", true},
+		{110, "encrypt=off", "encrypt=off", false},
+		{120, "encrypt=off", "encrypt=off compress=on", false},
+		{130, "encrypt=on", "encrypt=off compress=on", true},
+	} {
+		p.vms[c.vm], p.vms[c.vm+1] = "a", "a"
+		p.storages["gv"]["graven_options"] = c.template
+		n.call("vdisk_alloc", "gv", c.vm, "raw", fmt.Sprintf("vm-%d-disk-0", c.vm), 1024)
+		n.call("vdisk_create_base", fmt.Sprintf("gv:vm-%d-disk-0", c.vm))
+
+		p.storages["gv"]["graven_options"] = c.clone
+		made, said := n.try("vdisk_clone", fmt.Sprintf("gv:base-%d-disk-0", c.vm), c.vm+1)
+		if len(made) == 0 {
+			t.Errorf("%+v: the clone was refused: %s", c, said)
+		} else if v := p.Volume(fmt.Sprintf("vm-%d-disk-0", c.vm+1)); (v.Encryption != nil) != c.isEncrypted {
+			t.Errorf("%+v: the clone has the encryption %v", c, v.Encryption)
+		}
+	}
+}
