@@ -75,7 +75,7 @@ async function lackOfRoom(items) {
   if (!backups.length) return {};
   const [{ daemons, bytes }, space, volumes] =
     await Promise.all([get("v1/status"), get("v1/space"), get("v1/volumes", { limit: 1 })]);
-  let [needed, logs, data, plain, largest] = [0, 0, 0, 0, 0];
+  let [needed, logs, data, plain, largest, onDisks, room] = [0, 0, 0, 0, 0, 0, space.usable_bytes];
   for (const { spec, data_bytes: held } of backups) {
     const replicas = Math.min(spec?.replicas ?? USUAL_REPLICAS, USUAL_REPLICAS);
     needed = Math.max(needed, replicas);
@@ -83,6 +83,9 @@ async function lackOfRoom(items) {
     data += held;
     if (spec?.compress) largest = Math.max(largest, held); // it is compressed only when it is whole
     else plain += held;
+    const copies = spec?.copies ?? space.copies;
+    onDisks += held * copies;
+    if (copies < space.copies) room = Math.max(room, space.free_bytes / copies); // at most
   }
 
   const [hosts, quorum] = [daemons.up + daemons.down, Math.floor(needed / 2) + 1];
@@ -100,10 +103,12 @@ async function lackOfRoom(items) {
   if (logs > bytes.free) {
     return { refusal: `The volumes' logs need ${size(logs)}, and the pools have room for ${size(bytes.free)}. ${remedy}` };
   }
-  if (volumes.default_store !== "cluster://" || daemons.down || data <= space.usable_bytes) return {};
-  const lack = `The volumes have ${size(data)} of data, and the store disks have room for ${size(space.usable_bytes)}.`;
-  return Math.max(plain, largest) > space.usable_bytes ? { refusal: `${lack} ${remedy}` }
-    : { warning: `${lack} They fit only if they compress well enough. Repeat the restore if one finds no room.` };
+  if (volumes.default_store !== "cluster://" || daemons.down) return {};
+  const lack = `The volumes have ${size(data)} of data, and the store disks have room for ${size(room)}.`;
+  if (Math.max(plain, largest) > room) return { refusal: `${lack} ${remedy}` };
+  if (data > room) return { warning: `${lack} They fit only if they compress well enough. Repeat the restore if one finds no room.` };
+  return onDisks > room * space.copies
+    ? { warning: `${lack} They may fit only with fewer copies than they had: use graven backup restore --copies ${space.copies}.` } : {};
 }
 
 // plan shows what the other fields lead to, and has that plan as its value. So a form can send only the plan that

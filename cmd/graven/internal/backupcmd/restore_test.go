@@ -85,6 +85,41 @@ func TestCompressedSiteFitsItsOwnDisks(t *testing.T) {
 	}
 }
 
+// The usable space assumes the cluster's default number of copies, and a restored volume keeps its own number.
+func TestRoomFollowsTheCopies(t *testing.T) {
+	t.Parallel()
+	const fits, warns, refuses = "", "only with fewer copies", "error: the volumes have"
+	ofTwo := openapi.Space{FreeBytes: 300 << 30, UsableBytes: 150 << 30, Copies: 2}
+	ofThree := openapi.Space{FreeBytes: 300 << 30, UsableBytes: 100 << 30, Copies: 3}
+	for _, c := range []struct {
+		space      openapi.Space
+		gib        int64
+		copies     int32
+		flag, want string
+	}{
+		{ofTwo, 120, 2, "--all", fits},
+		{ofTwo, 90, 3, "--all", fits},
+		{ofTwo, 120, 3, "--all", warns}, // a cluster with store disks on two hosts gives it two
+		{ofTwo, 120, 3, "--copies=2", fits},
+		{ofTwo, 160, 3, "--all", refuses},
+		{ofThree, 120, 3, "--all", refuses},
+		{ofThree, 120, 0, "--all", refuses},
+		{ofThree, 120, 2, "--all", fits},
+		{ofThree, 120, 3, "--copies=2", fits},
+		{ofThree, 160, 2, "--all", refuses},
+	} {
+		b := backupOf("a", c.gib, false)
+		b.Spec.Copies = c.copies
+		errs, exit := restoreAll(t, []openapi.Backup{b}, map[string]any{"GET /v1/space": c.space}, "--dry-run", c.flag)
+		mentionsRoom := strings.Contains(errs, "have room for")
+		if (exit == ui.ExitOK) == (c.want == refuses) || mentionsRoom == (c.want == fits) ||
+			!strings.Contains(errs, c.want) {
+			t.Errorf("%d GiB with %d copies and %s, where the default is %d: exit status %d and %q, want %q",
+				c.gib, c.copies, c.flag, c.space.Copies, exit, errs, c.want)
+		}
+	}
+}
+
 // A volume may wait for its turn for hours after the plan, and another command may begin to restore it meanwhile.
 func TestRestoreTakesNoJobOfAnotherBackup(t *testing.T) {
 	t.Parallel()

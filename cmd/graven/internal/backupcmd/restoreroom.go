@@ -25,9 +25,13 @@ func (r *restoreOfMany) checkRoom(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	space, err := apicall.Answer[openapi.Space](apiclient.VolumeOps(r.api).GetSpaceWithResponse(ctx))
+	if err != nil {
+		return err
+	}
 	var replicas int32
-	// How well a volume compresses is unknown. But it is compressed only when it is whole, so the largest one counts.
-	var logs, data, plain, largest int64
+	var logs int64
+	data := dataToRestore{space: space, room: space.UsableBytes}
 	for _, it := range r.planned.items {
 		if !it.isPlanned() || it.InPlace || it.JobID != "" {
 			continue
@@ -36,19 +40,11 @@ func (r *restoreOfMany) checkRoom(ctx context.Context) error {
 		n := cmp.Or(r.request.Replicas, min(cmp.Or(former.Replicas, usualReplicas), usualReplicas))
 		size := cmp.Or(r.request.LogCapacityBytes, min(cmp.Or(former.LogCapacityBytes, usualLog), usualLog))
 		logs += size * int64(min(int(n), status.Daemons.Up))
-		replicas, data = max(replicas, n), data+it.Backup.DataBytes
-		if r.compresses(former) {
-			largest = max(largest, it.Backup.DataBytes)
-		} else {
-			plain += it.Backup.DataBytes
-		}
+		replicas = max(replicas, n)
+		data.add(it.Backup.DataBytes, int(cmp.Or(r.request.Copies, former.Copies)), r.compresses(former))
 	}
 	hosts, quorum := status.Daemons.Up+status.Daemons.Down, cmp.Or(r.request.AckQuorum, replicas/2+1)
 
-	space, err := apicall.Answer[openapi.Space](apiclient.VolumeOps(r.api).GetSpaceWithResponse(ctx))
-	if err != nil {
-		return err
-	}
 	first := &openapi.ListVolumesParams{Limit: new(int32(1))}
 	list, err := apicall.Answer[openapi.VolumeList](r.api.ListVolumesWithResponse(ctx, first))
 	if err != nil {
@@ -69,14 +65,52 @@ func (r *restoreOfMany) checkRoom(ctx context.Context) error {
 	case store == "":
 		return fault.WithHint(errors.New("the cluster has no store for the volumes: store disks need two hosts"),
 			"add a host with a store disk, or name a folder or a bucket with --store; nothing was changed")
-	case store == apicall.ClusterStore && data > space.UsableBytes && status.Daemons.Down == 0:
-		lack := fmt.Errorf("the volumes have %s of data, and the store disks have room for %s", words.Size(data),
-			words.Size(space.UsableBytes))
-		if max(plain, largest) > space.UsableBytes {
-			return fault.WithHint(lack, "add disks, name another --store, "+fewer)
-		}
-		ui.Note(r.Err, "warning: %v, so they fit only if they compress well enough; each is compressed when it is "+
+	case store == apicall.ClusterStore && status.Daemons.Down == 0:
+		return fault.WithHint(data.check(r.App), "add disks, name another --store, "+fewer)
+	}
+	return nil
+}
+
+// dataToRestore compares the volumes' data with the store disks.
+type dataToRestore struct {
+	space openapi.Space
+	// room is the most that can fit. The usable space assumes the cluster's default number of copies.
+	room int64
+	// How well a volume compresses is unknown. But it is compressed only when it is whole, so the largest one counts.
+	all, plain, largest int64
+	withCopies          int64
+}
+
+// add counts a volume. Its copies are 0 for the cluster's default.
+func (d *dataToRestore) add(bytes int64, copies int, isCompressed bool) {
+	d.all += bytes
+	if isCompressed {
+		d.largest = max(d.largest, bytes)
+	} else {
+		d.plain += bytes
+	}
+
+	copies = cmp.Or(copies, d.space.Copies)
+	d.withCopies += bytes * int64(copies)
+	if copies < d.space.Copies {
+		d.room = max(d.room, d.space.FreeBytes/int64(copies))
+	}
+}
+
+// check fails if the data can't fit, and warns if it may not. A volume that had more copies than the cluster has hosts
+// with store disks gets fewer, so these copies are no certain lack.
+func (d *dataToRestore) check(a *ui.App) error {
+	lack := fmt.Errorf("the volumes have %s of data, and the store disks have room for %s", words.Size(d.all),
+		words.Size(d.room))
+	switch {
+	case max(d.plain, d.largest) > d.room:
+		return lack
+	case d.all > d.room:
+		ui.Note(a.Err, "warning: %v, so they fit only if they compress well enough; each is compressed when it is "+
 			"whole, so repeat the command if one finds no room", lack)
+	case d.withCopies > d.room*int64(d.space.Copies):
+		ui.Note(a.Err, "warning: %v with %d copies, so they may fit only with fewer copies than planned: restore "+
+			"them with --copies %[2]d", lack, d.space.Copies)
 	}
 	return nil
 }

@@ -293,3 +293,31 @@ func TestDashboardRestoresWhatFitsOnlyCompressed(t *testing.T) {
 			? Promise.resolve(Response.json({ usable_bytes: 3 << 19 })) : trueFetch(url, init)), true`),
 		press("restore-many"), browser.Shows("#ask-plan", "only if they compress well enough"))
 }
+
+// The usable space assumes the cluster's default number of copies, and a restored volume keeps its own number.
+func TestDashboardPlanCountsTheCopies(t *testing.T) {
+	o := newRestorer(t)
+	image := filepath.Join(o.files, "disk.raw")
+	if err := os.WriteFile(image, e2e.RandomBytes(1, 1<<20), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	o.lose("two", "--from "+image)
+	o.lose("three", "--copies 3 --from "+image)
+	withSpace := func(space string) step {
+		return browser.Holds(`window.trueFetch ??= fetch,
+			window.fetch = (url, init) => (String(url).endsWith("v1/space")
+			? Promise.resolve(Response.json({ free_bytes: 5 << 19, ` + space + ` })) : trueFetch(url, init)), true`)
+	}
+	plans := func(name, except string, more ...step) {
+		t.Helper()
+		o.look(name, press("restore-many"), browser.Shows("#ask[open] #ask-plan", "2 planned"),
+			enter("except", except), browser.Shows("#ask-plan", "1 planned"))
+		o.look(name, append(more, browser.Press("#ask-cancel"))...)
+	}
+
+	o.look("default-three", withSpace("copies: 3, usable_bytes: 800 << 10"))
+	plans("as-the-default", "two", browser.Shows("#ask-plan .notice", "Add room"))
+	plans("fewer", "three", browser.Lacks("#ask-plan .notice"))
+	o.look("default-two", withSpace("copies: 2, usable_bytes: 5 << 18"))
+	plans("more", "two", browser.Shows("#ask-plan .notice", "only with fewer copies"))
+}
