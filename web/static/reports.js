@@ -34,18 +34,28 @@ const KEEP_OPEN = "Keep this page open. It tries again for a while, unless you d
 const pause = () => new Promise((done) => { setTimeout(done, PAUSE_MS); });
 const isUnplaced = (/** @type {Job} */ job) => job.problem?.type === "urn:graven:problem:no-placement";
 
-// repeat sends a step again, and returns its new job after the end.
+// repeat sends a step again, and returns what follow makes of its new job. After an error, the former job has that cause.
 /** @param {Step} step @param {Job} former @returns {Promise<Job>} */
-function repeat(step, former) {
+function repeat(step, former, follow = async (/** @type {Job} */ job) => job) {
   const refused = (/** @type {Error} */ e) => ({ ...former, problem: { ...former.problem, type: e.type, detail: e.message } });
-  return send(step, randomID()).then(ended).catch(refused);
+  return send(step, randomID()).then(follow).catch(refused);
+}
+
+// awaitEnds returns the jobs after their ends, and has a notice meanwhile. A step without a job has undefined.
+/** @param {Form} form @param {Job[]} jobs */
+function awaitEnds(form, jobs) {
+  const unfinished = jobs.filter((job) => job && !hasEnded(job)).length;
+  const waiting = unfinished
+    ? report("calm", el("a", { href: "#/jobs" }, `${form.submit}: waiting for ${count(unfinished, "job")} …`)) : null;
+  return inTurns(jobs, async (job) => job && ended(job), 1).finally(() => waiting?.remove());
 }
 
 // awaitTarget repeats the restores that an outage of their target may have ended, and puts the new jobs into the list.
 // A job waits for its target only once it has begun. A short outage can end before this looks, so a job that has copied
-// nothing is always repeated once. It gives up when the user dismisses its notice.
-/** @param {Accepted[]} accepted @param {Job[]} jobs */
-async function awaitTarget(accepted, jobs) {
+// nothing is always repeated once. It gives up when the user dismisses its notice. It sends all requests before it waits
+// for any job, because the user may close the page from then on.
+/** @param {Form} form @param {Accepted[]} accepted @param {Job[]} jobs */
+async function awaitTarget(form, accepted, jobs) {
   const failed = () => [...jobs.keys()].filter((i) => accepted[i].step.readTarget && jobs[i].state === "failed"
     && !isUnplaced(jobs[i]) && !jobs[i].progress?.done);
   const outage = () => accepted[failed()[0]].step.readTarget().then(() => "", (e) => e.message);
@@ -58,6 +68,7 @@ async function awaitTarget(accepted, jobs) {
       notice.remove();
     } else if (!isFirst) return;
     await inTurns(failed(), async (i) => { jobs[i] = await repeat(accepted[i].step, jobs[i]); });
+    Object.assign(jobs, await awaitEnds(form, jobs));
   }
 }
 
@@ -76,7 +87,7 @@ async function awaitPlaces(accepted, jobs) {
     await pause();
     await inTurns(unplaced(), async (i) => {
       if (!notice.isConnected) return;
-      jobs[i] = await repeat(accepted[i].step, jobs[i]);
+      jobs[i] = await repeat(accepted[i].step, jobs[i], ended);
       if (jobs[i].state === "done") deadline = Date.now() + PLACE_MS;
     });
   }
@@ -87,11 +98,8 @@ async function awaitPlaces(accepted, jobs) {
 /** @param {Form} form @param {Values} values @param {Accepted[]} accepted */
 export async function reportEnds(form, values, accepted) {
   const [names, warnings, failed] = [[], [], []];
-  const unfinished = accepted.filter((one) => one.job && !hasEnded(one.job)).length;
-  const waiting = unfinished
-    ? report("calm", el("a", { href: "#/jobs" }, `${form.submit}: waiting for ${count(unfinished, "job")} …`)) : null;
-  const jobs = await inTurns(accepted, (one) => one.job && ended(one.job), 1).finally(() => waiting?.remove());
-  await awaitTarget(accepted, jobs);
+  const jobs = await awaitEnds(form, accepted.map((one) => one.job));
+  await awaitTarget(form, accepted, jobs);
   await awaitPlaces(accepted, jobs);
   for (const [i, job] of jobs.entries()) {
     if (job && job.state !== "done") failed.push(job);

@@ -346,3 +346,25 @@ func TestDashboardRestoreWaitsForItsTarget(t *testing.T) {
 	}
 	o.look("restored", reports("Restored volume db"), browser.Lacks("#reports .bad"))
 }
+
+// The restores can take hours, and the user may close the page when it no longer asks to stay open.
+func TestDashboardSendsAllRestoresWhenTheirTargetReturns(t *testing.T) {
+	o := restorer{newOperator(t)}
+	folder := t.TempDir()
+	e2e.Must(t, "target", "init", "offsite", folder, "--targets", filepath.Join(o.Data, "targets"))
+	o.look("target", o.open("backups"), browser.Shows("[data-target]", "3 agents"))
+	for _, name := range []string{"a", "b", "c", "d"} {
+		o.lose(name, "")
+	}
+	o.look("plan", press("restore-many"), browser.Shows("#ask-plan", "4 planned"))
+	if err := os.Rename(folder, folder+".away"); err != nil {
+		t.Fatal(err)
+	}
+	o.look("waiting", browser.Press("#ask-submit"), browser.Shows("#reports", "tries again"),
+		browser.Holds(`window.trueFetch = fetch, window.fetch = (url, init) => (String(url).includes("v1/jobs/")
+			? Promise.resolve(Response.json({ job_id: "long", state: "running" })) : trueFetch(url, init)), true`))
+	if err := os.Rename(folder+".away", folder); err != nil {
+		t.Fatal(err)
+	}
+	o.look("running", o.open("volumes"), browser.Shows("#view", "Volumes (4)"), reports("waiting for 4 jobs"))
+}
