@@ -116,7 +116,8 @@ export const policyForms = {
     const allHave = (name) => volumes.every((v) => v.protection?.policies?.includes(name));
     return {
       title: `Policies of ${named(volumes)}`, submit: "Set policies",
-      text: ["The ticked policies replace the present ones. The volumes of one group are taken at one moment."],
+      text: [`The ticked policies replace the present ones. A volume that loses its last policy here gets no default policy
+        either. The volumes of one group are taken at one moment.`],
       fields: {
         policies: ticks("policies", "Policies", names, names.filter(allHave)),
         together: input("together", "Group", groups.length > 1
@@ -124,7 +125,10 @@ export const policyForms = {
       },
       steps: ({ policies, together }) => volumes.map((v) => ({
         names: [v.name], method: "PATCH", path: `v1/volumes/${v.volume_id}`,
-        body: { policies, ...((together || groups.length === 1) && { options: { together } }) },
+        body: {
+          ...((policies.length || v.protection?.policies) && { policies }), // an empty list also keeps default policies away
+          ...((together || groups.length === 1) && { options: { together } }),
+        },
       })),
       done: (what) => `Set the policies of ${what}.`,
     };

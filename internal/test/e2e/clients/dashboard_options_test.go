@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
@@ -65,4 +66,22 @@ func TestDashboardSaysWhatReplacesLockedLimits(t *testing.T) {
 
 	do("volume", "set", "db", "--lock-limits=no")
 	o.look("unlocked", press("clone"), browser.Has(`#ask[open] #ask-spec-iops[placeholder="Default: no limit"]`))
+}
+
+// `graven volume set --together` exempts no volume from a later default policy.
+func TestDashboardGroupKeepsTheDefaultPolicy(t *testing.T) {
+	o := restorer{newOperator(t)}
+	o.do("policy set nightly --every daily --keep-last 2")
+	o.do("volume create plain --size 1MiB --capacity 64MiB")
+	o.do("volume create exempt --size 1MiB --capacity 64MiB --policy nightly")
+	getsDefault := func(name string) bool {
+		return *cmp.Or(o.Show().Volume(name).Spec.DefaultPolicy, new(true))
+	}
+
+	o.answer("group", "Set the policies", o.open("volumes/plain"), press("policies"), fill("together", "vm1"))
+	o.answer("untick", "Set the policies", o.open("volumes/exempt"), browser.Shows("#detail h2", "exempt"),
+		press("policies"), browser.Press("#ask[open] #ask-policies input"))
+	if plain, exempt := getsDefault("plain"), getsDefault("exempt"); !plain || exempt {
+		t.Errorf("a default policy is for plain: %t, and for exempt: %t; want only plain", plain, exempt)
+	}
 }
