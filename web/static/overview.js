@@ -15,10 +15,11 @@ const BUSIEST = 6;
 const EVENTS = 12;
 // The journal also records each open of a log, each scheduled snapshot and each step of a repair. These would displace
 // what an operator has to know.
-const NOTABLE = `daemon-down daemon-up daemon-restarted daemon-refused daemon-registered daemon-draining daemon-deleted
-  daemon-lost quorum-lost quorum-back gateway-lost gateway-back store-failing store-back data-loss-accepted etcd-restored
-  maintenance-begun maintenance-ended operators-paused operators-resumed replacement-done volume-created volume-deleted
-  volume-resized volume-renamed volume-rolled-back volume-taken-over volume-log-replaced log-taken-over`.split(/\s+/);
+const NOTABLE = `daemon-down daemon-up daemon-restarted daemon-refused daemon-registered daemon-draining daemon-undrained
+  daemon-deleted daemon-lost quorum-lost quorum-back gateway-lost gateway-back store-failing store-back data-loss-accepted
+  etcd-restored maintenance-begun maintenance-ended operators-paused operators-resumed replacement-done volume-created
+  volume-deleted volume-resized volume-renamed volume-rolled-back volume-taken-over volume-log-replaced
+  log-taken-over`.split(/\s+/);
 
 /** @param {string} id @param {string} title @param {string} href @param {string} more @param {HTMLElement} body */
 const panel = (id, title, href, more, body) =>

@@ -97,3 +97,12 @@ func TestDashboardShowsClientsAndParts(t *testing.T) {
 	onBothScreens(ctx, t, "published", chromedp.Navigate(c.API+"/#/volumes/db"), browser.Shows("#detail", "shared, 1 client"),
 		browser.Shows("#detail", "<b>h2</b> evicted"), browser.Shows("#detail", uri), browser.Shows("#detail", "parts on"))
 }
+
+// Without the end, the newest event would say that the daemon gets no replicas.
+func TestDashboardOverviewShowsTheEndOfADrain(t *testing.T) {
+	o := restorer{newOperator(t)}
+	o.do("daemon drain d3")
+	o.look("drained", o.open(""), browser.Shows("#recent li:first-child", "daemon-draining"))
+	o.do("daemon undrain d3")
+	o.look("undrained", browser.Shows("#recent li:first-child", "daemon-undrained"))
+}
