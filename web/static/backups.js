@@ -11,9 +11,9 @@ export const backupsOf = (/** @type {Volume} */ v) => v.protection?.backups ?? [
 
 /** @param {Volume} v */
 export function newestBackup(v) {
-  const newest = backupsOf(v).map((b) => b.taken_at).filter(Boolean).sort().at(-1);
+  const newest = backupsOf(v).filter((b) => b.taken_at).sort((a, b) => Date.parse(a.taken_at) - Date.parse(b.taken_at)).at(-1);
   if (!newest) return dim("none");
-  return backupsOf(v).some((b) => b.damage) ? [ago(newest), " ", tag("damaged")] : ago(newest);
+  return newest.damage ? [ago(newest.taken_at), " ", tag("damaged")] : ago(newest.taken_at);
 }
 
 // protectionText has a volume's policies, and says whether it is encrypted.
