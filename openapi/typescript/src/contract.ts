@@ -7044,6 +7044,8 @@ export interface components {
          *     | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
          *     | `volume-limits-changed` | a volume has other limits on IOPS and bandwidth |
          *     | `volume-compression-changed` | a volume's compression was turned on or off |
+         *     | `volume-protection-changed` | a volume has other policies, another group or another claim, or has become a standby or a primary |
+         *     | `policy-changed` | a policy was set or removed |
          *     | `quota-changed` | the quota of an owner or a group was set or removed |
          *     | `volume-renamed` | a volume has another name; `detail` has both |
          *     | `volume-hosts-changed` | a host was added to a volume's empty host list, has joined the list for a live migration, or has left the list |
