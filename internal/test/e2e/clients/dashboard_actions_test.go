@@ -79,8 +79,9 @@ func (o *operator) saved(name string) (data []byte) {
 
 func pick(volume string) step { return browser.Press("[data-volume=" + volume + "] input") }
 
+// ofSnapshot names its snapshot, because the page may still list the temporary one of an upload or a download.
 func ofSnapshot(action string) step {
-	return browser.Press("[data-snapshot] [data-action=" + action + "]")
+	return browser.Press("[data-snapshot=monday] [data-action=" + action + "]")
 }
 
 // The buttons that move data, with a token. Each result is downloaded and compared.
@@ -113,8 +114,7 @@ func TestDashboardMovesData(t *testing.T) {
 	e2e.Compare(t, o.saved("db.raw"), db)
 
 	overwrite()
-	o.answer("clone", "Cloned volume copy", browser.Lacks(`[data-snapshot^="download:"]`), ofSnapshot("clone"),
-		fill("name", "copy"))
+	o.answer("clone", "Cloned volume copy", ofSnapshot("clone"), fill("name", "copy"))
 	o.answer("rollback-two", "Rolled back 2 volumes to monday", o.open("volumes"), pick("db"), pick("b-my-wal"),
 		press("rollback"), fill("confirm", "2 volumes"))
 	o.answer("download-two", "downloading 2 volumes", press("download"))
