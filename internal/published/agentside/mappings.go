@@ -24,10 +24,12 @@ type mappings struct {
 	api *openapi.ClientWithResponses
 }
 
-// AreKnown implements [nvmetarget.Mappings].
+// AreKnown implements [nvmetarget.Mappings]. An agent gets routes before it has its lease, and these name only the
+// agents that have theirs. While a cluster starts, that may be no agent.
 func (m mappings) AreKnown() bool {
-	all, _ := m.now()
-	return all != nil
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.byName != nil && (m.isListed || len(m.byHost) == 0)
 }
 
 // OfHost implements [nvmetarget.Mappings].

@@ -31,6 +31,7 @@ type NVMe struct {
 type portal struct {
 	*Options
 	target *nvmetarget.Target
+	begun  chan struct{} // closed when run has followed the setting once
 
 	mu      sync.Mutex
 	report  *openapi.ReportedTarget // nil without a listener; never changed
@@ -39,7 +40,7 @@ type portal struct {
 
 func newPortal(o *Options, r *routes) *portal {
 	target := nvmetarget.New(nvmetarget.Options{Mappings: mappings{r, o.API}, Logger: o.Logger, Counts: o.NVMeCounts})
-	return &portal{Options: o, target: target, changed: make(chan struct{})}
+	return &portal{Options: o, target: target, begun: make(chan struct{}), changed: make(chan struct{})}
 }
 
 // run works until ctx ends. A wrong setting leaves the listener as it is, and a listener that fails is tried again:
@@ -49,6 +50,8 @@ func (p *portal) run(ctx context.Context) {
 	var address, said string
 	stop := func() {}
 	defer func() { stop() }()
+	begin := sync.OnceFunc(func() { close(p.begun) })
+	defer begin()
 	for isFirst := true; p.NVMe != nil; isFirst = false {
 		wanted, err := p.NVMe()
 		isSteady := isFirst || wanted == before // an editor may have emptied the file for a moment
@@ -64,6 +67,7 @@ func (p *portal) run(ctx context.Context) {
 		}
 		said = fmt.Sprint(err)
 		p.update(address)
+		begin()
 		if wait.Sleep(ctx, settingPause) != nil {
 			return
 		}

@@ -77,6 +77,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	defer wait.Background(ctx, func(ctx context.Context) { r.meetPeer(ctx, o.Logger) })()
 	p := newPortal(&o, r)
 	defer wait.Background(serving, p.run)()
+	<-p.begun // so the first routes name this agent as a portal
 	o.follow(ctx, r.expiring, p, func(now *openapi.ProxyRoutes) {
 		r.set(now.Items, now.Peers)
 		g.start(serving, now.Items)

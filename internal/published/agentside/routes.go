@@ -31,6 +31,8 @@ type routes struct {
 	peers   []openapi.ProxyPeer             // without this agent; never changed
 	changed chan struct{}                   // closed and replaced
 	links   map[*link]bool
+
+	isListed bool // the control plane has named this agent among the peers
 }
 
 // link is a connection to a gateway, from before it is dialed. Its route has no gateway if it leads through a peer.
@@ -67,6 +69,7 @@ func (r *routes) set(all []openapi.ProxyRoute, peers []openapi.ProxyPeer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.peers = slices.DeleteFunc(peers, func(p openapi.ProxyPeer) bool { return p.DaemonID == r.daemonID })
+	r.isListed = len(r.peers) < len(peers)
 	r.byName = make(map[string]openapi.ProxyRoute, len(all))
 	r.names, r.byHost = make(map[string]string, len(all)), mappingsByHost(all)
 	for _, route := range all {

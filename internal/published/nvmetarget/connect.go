@@ -41,7 +41,7 @@ func (q *queue) joinAsAdmin(ctx context.Context, id uint16, known func()) error 
 		}
 		m = &found
 	} else if !q.Mappings.AreKnown() { // a host would take an empty list for the answer
-		return q.postpone(id, errors.New("this agent has not reached the control plane since its start"))
+		return q.postpone(id, errors.New("this agent is not registered with the control plane"))
 	}
 	c := newController(ctx, q, m)
 	defer c.close()

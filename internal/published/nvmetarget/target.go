@@ -33,7 +33,7 @@ type Mapping struct {
 
 // Mappings are what a target offers.
 type Mappings interface {
-	// AreKnown reports whether this agent has heard of the mappings since its start.
+	// AreKnown reports whether this agent has heard of the mappings, and counts among their possible portals.
 	AreKnown() bool
 	// OfHost returns a host's mappings, as far as this agent knows, and a channel that is closed after any change.
 	OfHost(nqn string) (all []Mapping, changed <-chan struct{})

@@ -294,3 +294,23 @@ func TestMappedVolumeInAClusterWithCertificates(t *testing.T) {
 		t.Error("a host has connected without its key")
 	}
 }
+
+// A host that boots with the cluster asks each agent once, so an answer has to name at least that agent.
+func TestDiscoveryOfAStartingAgentNamesThatAgent(t *testing.T) {
+	h := withNVMe(e2e.NewPublishedSite(t, e2e.LongLease))
+	h.mapped().Close()
+	for _, a := range h.Agents()[1:] {
+		h.OK(a.Stop())
+	}
+	for i, a := range h.Agents()[1:] {
+		h.OK(a.Start())
+		var named []nvmehost.Portal
+		await.NoError(t, func() (err error) {
+			named, err = nvmehost.Discover(h.portal(i+1), hostNQN)
+			return err
+		})
+		if !slices.ContainsFunc(named, func(p nvmehost.Portal) bool { return p.Address == h.portal(i+1) }) {
+			t.Errorf("the first answer of agent %s names %v", a.ID, named)
+		}
+	}
+}
