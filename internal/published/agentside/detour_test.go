@@ -10,6 +10,9 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/published/nbdproxy"
+	"github.com/gravenio/graven/internal/published/roster"
+	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/test/nvmehost"
 	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
@@ -50,5 +53,36 @@ func TestWhoIsAtFault(t *testing.T) {
 		if err == nil || complained.Load() != c.complains || errors.Is(err, nbdproxy.ErrIsolated) != c.isolated {
 			t.Errorf("%s: complained: %v; %v", name, complained.Load(), err)
 		}
+	}
+}
+
+// Without a complaint, the control plane leaves a frozen gateway alone for half a minute.
+func TestWaitingHostHasASilentGatewayReported(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("waits for the timeouts of a dial")
+	}
+	for name, hasMultipath := range map[string]bool{"with multipath": true, "without": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			route := mappedRoute()
+			silent := listening(t, func(ctx context.Context, ln net.Listener) { <-ctx.Done(); _ = ln.Close() })
+			route.DaemonID, route.Gateway = "host", &openapi.HostedGateway{Epoch: 1, Address: silent}
+			peer, own := newRoutes("peer", ""), newRoutes("own", "")
+			peer.set([]openapi.ProxyRoute{route}, nil)
+			proxy := listening(t, func(ctx context.Context, ln net.Listener) {
+				nbdproxy.Serve(ctx, ln, nbdproxy.Options{Volumes: peer, Logger: slog.New(slog.DiscardHandler)})
+			})
+			var isReported atomic.Bool
+			own.complain = func(context.Context, *openapi.ProxyRoute, bool) { isReported.Store(true) }
+			own.set([]openapi.ProxyRoute{route}, []openapi.ProxyPeer{{DaemonID: "peer", Address: proxy}})
+
+			o := nvmehost.Options{Host: "nqn.h7", NoMultipath: !hasMultipath}
+			o.Subsystem = roster.Subsystem(route.VolumeID, route.Mappings[0].MappingID)
+			d := nvmehost.NewDisk(o, portalOf(t, own))
+			defer d.Close()
+			defer wait.Background(t.Context(), func(ctx context.Context) { _ = d.Put(ctx, 0, 1) })()
+			await.Until(t, "the agent has complained", isReported.Load)
+		})
 	}
 }

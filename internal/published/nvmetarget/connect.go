@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/gravenio/graven/internal/network/nvmewire"
 	"github.com/gravenio/graven/internal/published/nbdproxy"
@@ -74,7 +75,7 @@ func (q *queue) lookUp(ctx context.Context, id uint16) (Mapping, error) {
 	if m, ok, _ := q.find(q.connect.Host, name); ok {
 		return m, nil
 	}
-	_, err := q.sizeOf(ctx, name)
+	_, err := q.sizeOf(ctx, name, q.activationTime)
 	if errors.Is(err, nbdproxy.ErrUnmapped) {
 		q.complete(id, failure(nvmewire.InvalidHost), true)
 		return Mapping{}, err
@@ -84,8 +85,8 @@ func (q *queue) lookUp(ctx context.Context, id uint16) (Mapping, error) {
 }
 
 // sizeOf asks a mapping's gateway for the disk's size.
-func (q *queue) sizeOf(ctx context.Context, n Name) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, q.activationTime)
+func (q *queue) sizeOf(ctx context.Context, n Name, patience time.Duration) (uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	u, export, err := q.Mappings.Dial(ctx, n, q.address)
 	if err != nil {
@@ -104,6 +105,7 @@ func (q *queue) joinForIO(id uint16, known func()) error {
 		return q.postpone(id, err)
 	}
 	if !c.hasMultipath() { // attach will need the gateway, and comes too late for an answer
+		q.allow(q.searchTime + q.setupTime)
 		if _, err := c.askSize(); err != nil {
 			return q.postpone(id, err)
 		}

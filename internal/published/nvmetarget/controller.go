@@ -19,6 +19,9 @@ type timing struct {
 	setupTime      time.Duration // for a connection to authenticate
 	stallTime      time.Duration // for the rest of a PDU, or for the answer to an R2T
 	activationTime time.Duration // for the open and the echo together
+	// searchTime is for a question to the gateway. It outlasts a dial with its detours, after which the agent reports a
+	// silent gateway. The control plane would otherwise take its time to move that gateway.
+	searchTime time.Duration
 	// A path that is unavailable pauses before it asks the gateway. The pause doubles while the path keeps losing the
 	// disk, so that the paths of a host with round-robin stop displacing each other.
 	firstPause, maxPause time.Duration
@@ -27,7 +30,7 @@ type timing struct {
 func usualTiming() timing {
 	return timing{
 		setupTime: 10 * time.Second, stallTime: 30 * time.Second, activationTime: 5 * time.Second,
-		firstPause: time.Second / 2, maxPause: 8 * time.Second,
+		searchTime: 10 * time.Second, firstPause: time.Second / 2, maxPause: 8 * time.Second,
 	}
 }
 
@@ -267,7 +270,7 @@ func (c *controller) askSize() (uint64, error) {
 		return 0, nbdproxy.ErrUnmapped
 	}
 
-	size, err := c.admin.sizeOf(c.ctx, c.mapping.Name)
+	size, err := c.admin.sizeOf(c.ctx, c.mapping.Name, c.admin.searchTime)
 	if err != nil {
 		return 0, fmt.Errorf("ask the gateway for the disk's size: %w", err)
 	}

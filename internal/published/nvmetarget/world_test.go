@@ -97,7 +97,7 @@ func newWorld(t testing.TB) *world {
 	w := &world{t: t, disk: &memory{b: make([]byte, diskSize)}, timing: usualTiming(), changed: make(chan struct{})}
 	w.disk.size.Store(diskSize)
 	w.timing.firstPause, w.timing.maxPause = 5*time.Millisecond, 20*time.Millisecond
-	w.timing.activationTime = time.Minute
+	w.timing.activationTime, w.timing.searchTime = time.Minute, time.Minute
 	w.mappings = []Mapping{{
 		Name: Name{uuid.New(), uuid.New()}, Host: hostNQN, Key: new(nvmewire.NewKey()),
 		BlockSize: sector, Size: diskSize,
