@@ -99,7 +99,11 @@ func (s *Service) ChangeClient(
 			if c.Publication != nil {
 				c.Missed = true
 			}
-			switch {
+			switch isLeaving := change.Action == roster.Release || change.Action == roster.Leave; {
+			case isLeaving && c.roster.MappingOf(change.Client).ID != "":
+				// programs send these by themselves when a guest has stopped, which says nothing about the mounts
+				return refuse.As(refuse.ErrOtherHost, "volume %s is mapped to host %s: stop using it there, then run "+
+					"`graven volume unmap`", h.Rec.Name, change.Client)
 			case c.Publication == nil && c.roster.StateOf(change.Client) == "" && !c.roster.IsDormant(change.Client):
 				return nil
 			case change.Action == roster.Release && h.Log.WriterRec != nil && isConnected(c.Publication, change.Client):

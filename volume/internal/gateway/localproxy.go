@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -95,22 +94,12 @@ func (b *LocalProxy) Run(ctx context.Context) (err error) {
 	if b.stopped && err == nil && !b.at.lock.Last(b.Record.VolumeID).HasClients() { // Linux disconnects without a word to the gateway
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), proxyLeaveTime)
 		defer cancel()
-		if err := b.release(ctx); err != nil {
+		_, err := b.c.ChangeClient(ctx, b.Record.VolumeID, openapi.ClientRelease, b.c.Hostname)
+		if err != nil && !openapi.IsProblem(err, openapi.ProblemOtherHost) { // or else this host has a mapping by now
 			b.c.Logger.Warn("this host may still be listed as the volume's client; `graven volume release` removes it", "err", err)
 		}
 	}
 	return errors.Join(err, b.at.leave(!b.attached))
-}
-
-// release leaves this host listed if it has a mapping by now, which a release would end under its mounts.
-func (b *LocalProxy) release(ctx context.Context) error {
-	v, err := b.c.Find(ctx, b.Record.VolumeID)
-	isMapped := func(c openapi.VolumeClient) bool { return c.Name == b.c.Hostname && c.Mapping != nil }
-	if err != nil || (v.Clients != nil && slices.ContainsFunc(v.Clients.Items, isMapped)) {
-		return err
-	}
-	_, err = b.c.ChangeClient(ctx, v.VolumeID, openapi.ClientRelease, b.c.Hostname)
-	return err
 }
 
 // refresh keeps the known proxies while the control plane is unavailable.

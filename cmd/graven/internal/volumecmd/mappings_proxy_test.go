@@ -8,6 +8,7 @@ import (
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/nbdload"
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
 
@@ -33,4 +34,18 @@ func TestEndOfALocalProxyLeavesAMappingAlone(t *testing.T) {
 	stop()
 	s.ok(nil, <-ready)
 	d.works(2)
+}
+
+// A `volume serve` of 0.11.0, or a hypervisor's hook, releases its host without a look at the mappings.
+func TestReleaseEndsNoMapping(t *testing.T) {
+	s := newMappedSite(t)
+	s.run("volume takeover v --hostname h1")
+	s.run("volume release v --hostname h1")
+
+	d := connectAll(t, s.mapTo("v", "h1", ""))
+	s.fails("volume release v --hostname h1", "graven volume unmap")
+	if _, err := s.m.ChangeClient(t.Context(), "v", openapi.ClientLeave, "h1"); err == nil {
+		t.Error("the action leave has ended a mapping")
+	}
+	d.works(1)
 }
