@@ -177,6 +177,8 @@ func (s *Service) reinstate(ctx context.Context, h *records.Hosts, c *publicatio
 	c.Publication = &schema.Publication{Since: time.Now().UTC(), DaemonID: r.DaemonID, EntryID: r.EntryID, Gateway: r.Gateway, Connections: stamped(r.Clients.Connections, nil)}
 	if r.Clients.Number >= c.roster.Number {
 		c.roster = r.Clients.Roster
+	} else { // the gateway may stem from the restore of an older backup
+		c.roster = c.roster.DoubtMappings()
 	}
 	if len(c.roster.Mappings) > 0 { // the hosts keep their disks even if the gate is refused
 		if err := s.allowMappings(ctx, c.tx); err != nil {

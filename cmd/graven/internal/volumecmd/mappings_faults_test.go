@@ -50,6 +50,34 @@ func TestMappingsOfABackupWaitForAnOperator(t *testing.T) {
 	s.awaitAlarm(openapi.AlarmMappingUnconfirmed, false)
 }
 
+// An operator restores a backup that is too old, and then the newer one. The gateway of the first restore outlasts the
+// second, and knows nothing about that backup's mappings.
+func TestMappingsWaitAfterASecondRestore(t *testing.T) {
+	s := newMappedSite(t)
+	id, older := s.find("v").VolumeID, s.Backup(t)
+	m := s.mapTo("v", "h7", "")
+	newer := s.Backup(t)
+	s.run("volume unmap v h7")
+
+	epoch := s.find("v").Log.Epoch
+	awaitGateway := func() {
+		await.Until(t, "a gateway has reported", func() bool {
+			v, err := s.m.Find(t.Context(), "v")
+			return err == nil && v.Publication.State == openapi.PublicationServing && v.Log.Epoch > epoch
+		})
+	}
+	s.RestoreWithout(t, older, id)
+	awaitGateway()
+	s.Restore(t, newer)
+	awaitGateway()
+	former := connectAll(t, m)
+	if err := former.writeOnce(0); !errors.Is(err, nvmehost.StatusError(nvmewire.Inaccessible)) {
+		t.Fatalf("a write of a mapping that has ended since the backup: %v, want that it waits", err)
+	}
+	s.run("volume map v h7")
+	former.works(1)
+}
+
 // The restored etcd knows neither the publication nor the mapping, until the gateway reports them.
 func TestMappingNewerThanABackupStays(t *testing.T) {
 	s := newMappedSite(t)
