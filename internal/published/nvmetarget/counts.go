@@ -37,10 +37,10 @@ func (c *controller) state() string {
 	switch {
 	case c.io == nil:
 		return ""
+	case !c.readsANA && !c.isUnmapped: // also without a link: its next command makes the host reconnect
+		return roster.PathSingle
 	case c.path.state == unavailable, c.isUnmapped:
 		return roster.PathUnavailable
-	case !c.readsANA:
-		return roster.PathSingle
 	case c.path.mayForward():
 		return roster.PathActive
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/network/nvmewire"
+	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/internal/test/nvmehost"
@@ -165,12 +166,16 @@ func TestUnusedPathWithoutMultipathStaysConnected(t *testing.T) {
 	w := newWorld(t)
 	o := w.host()
 	o.NoMultipath = true
-	unused, used := w.connect(w.agent(), o), w.connect(w.agent(), o)
+	var counts Counts
+	unused, used := w.connect(w.agentWith(&counts), o), w.connect(w.agent(), o)
 	w.awaitLog("has no multipath")
 	if _, err := unused.Size(); err != nil {
 		t.Errorf("the unused path has ended, so it will reconnect and displace the other: %v", err)
 	}
 	w.must(startWrite(used, 0, fill(1, sector)).Wait())
+	if paths := counts.Paths(); paths[roster.PathSingle] != 1 { // the host may have mounted that device
+		t.Errorf("the agent of the unused path reports %v", paths)
+	}
 
 	if err := startWrite(unused, 0, fill(2, sector)).Wait(); err == nil || errors.As(err, new(nvmehost.StatusError)) {
 		t.Errorf("its first write has ended with %v, want the end of the connection", err)

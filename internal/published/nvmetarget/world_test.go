@@ -210,8 +210,10 @@ func (w *world) awaitLog(text string) {
 }
 
 // agent starts a target, and returns its address.
-func (w *world) agent() string {
-	ln, t := w.listen(), New(Options{Mappings: w, Logger: slog.New(slog.NewTextHandler(w, nil))})
+func (w *world) agent() string { return w.agentWith(nil) }
+
+func (w *world) agentWith(counts *Counts) string {
+	ln, t := w.listen(), New(Options{Mappings: w, Logger: slog.New(slog.NewTextHandler(w, nil)), Counts: counts})
 	t.timing = w.timing
 	w.t.Cleanup(wait.Background(context.Background(), func(ctx context.Context) { t.Serve(ctx, ln) }))
 	return ln.Addr().String()

@@ -13,21 +13,24 @@ import (
 
 // An NVMe host never looks for new paths by itself. It has fewer than three after each removal of one of its agents.
 
-const morePaths = "repeat `graven volume map`, and run its `nvme connect-all` on that host"
+const morePaths = "repeat `graven volume map`, and run its `nvme connect-all` on that host; without multipath, " +
+	"unmount the disk there, and connect it through another agent"
 
 func isConnected(p openapi.MappingPath) bool { return p.State != "disconnected" }
 
 // pathsThrough names the NVMe hosts that are connected to an agent, and those among them that have no other path.
+// Without multipath, each path is a device of its own, which no other path can replace.
 func pathsThrough(ctx context.Context, api *openapi.ClientWithResponses, daemon string) (all, last []string, _ error) {
 	volumes, err := allVolumes(ctx, api)
 	for i := range volumes {
 		for _, c := range mappedClients(&volumes[i]) {
 			paths := slices.DeleteFunc(c.Mapping.Paths, func(p openapi.MappingPath) bool { return !isConnected(p) })
-			if !slices.ContainsFunc(paths, func(p openapi.MappingPath) bool { return p.DaemonID == daemon }) {
+			own := slices.IndexFunc(paths, func(p openapi.MappingPath) bool { return p.DaemonID == daemon })
+			if own < 0 {
 				continue
 			}
 			name := fmt.Sprintf("%s (volume %s)", c.Name, volumes[i].Name)
-			if all = append(all, name); len(paths) == 1 {
+			if all = append(all, name); len(paths) == 1 || paths[own].State == "single" {
 				last = append(last, name)
 			}
 		}

@@ -47,6 +47,8 @@ func TestHostWithALastPathStays(t *testing.T) {
 	for states, want := range map[string]struct{ isRefused, isWarned bool }{
 		"active disconnected disconnected": {true, false},
 		"standby":                          {true, false},
+		"single unavailable unavailable":   {true, false},
+		"single single":                    {true, false},
 		"active disconnected standby":      {false, true},
 		"disconnected active":              {false, false},
 		"disconnected disconnected":        {false, false},
