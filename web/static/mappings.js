@@ -19,8 +19,8 @@ export const paths = (m) => [
 const route = (v, host) => `v1/volumes/${v.volume_id}/mappings/${encodeURIComponent(host)}`;
 
 // showCommands stays on the page until it is dismissed, since no later answer has the key.
-/** @param {string} host @param {Schemas["Mapping"]} m */
-function showCommands(host, m) {
+/** @param {Volume} v @param {string} host @param {Schemas["Mapping"]} m */
+function showCommands(v, host, m) {
   const key = m.key ? ` --dhchap-secret=${m.key}` : "";
   const portals = m.paths.map(({ address }) => {
     const [, ip, port] = address.match(/^\[?(.*?)\]?:(\d+)$/);
@@ -29,6 +29,7 @@ function showCommands(host, m) {
   const commands = (...lines) => el("code", { class: "commands" }, lines.join("\n"));
   if (!portals.length) return report("warn", "No agent accepts NVMe hosts now.");
   return report("calm", `On ${host}, run as root:`, commands("modprobe nvme-tcp", `nvme connect-all ${portals[0]}`),
+    `The disk is /dev/disk/by-id/nvme-uuid.${v.volume_id}`,
     "To connect at each boot, add these lines to /etc/nvme/graven.conf, unless it has them:", commands(...portals),
     "For the host's first volume, also create /etc/systemd/system/graven-nvme.service:",
     commands("[Unit]", "Wants=network-online.target", "After=network-online.target",
@@ -54,7 +55,7 @@ export const mappingForms = {
     },
     steps: ({ host, nqn, keyless }) => [{
       names: [v.name], method: "PUT", path: route(v, host), body: { host_nqn: nqn, ...(keyless && { no_key: true }) },
-      answered: (mapping) => showCommands(host, mapping),
+      answered: (mapping) => showCommands(v, host, mapping),
     }],
     done: (what, got) => `Mapped ${what} to host ${got.host}.`,
   }),

@@ -44,3 +44,19 @@ func TestBootPassesTheKeyAndRetries(t *testing.T) {
 		t.Errorf("the unit has run\n%swith the result %v, want\n%sand a failure", out, err, want)
 	}
 }
+
+func TestDashboardHasTheSameCommands(t *testing.T) {
+	t.Parallel()
+	script, err := os.ReadFile("../../../../web/static/mappings.js")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := openapi.Mapping{Key: "${m.key}", Paths: []openapi.MappingPath{{Address: "${ip}:${port}"}}}
+	text := strings.ReplaceAll(connectText(&m, "${v.volume_id}"), " --dhchap-secret=${m.key}", "")
+	for line := range strings.Lines(text) {
+		line = strings.TrimPrefix(strings.TrimSpace(line), "nvme connect-all ")
+		if !strings.HasPrefix(line, "On that host") && !strings.Contains(string(script), line) {
+			t.Errorf("mappings.js lacks %q", line)
+		}
+	}
+}
