@@ -388,3 +388,38 @@ func TestKeyOfAMappingStaysWithItsUser(t *testing.T) {
 		t.Errorf("the audit log lacks the NQN, or has a key:\n%s", text)
 	}
 }
+
+// The host has the disk mounted, so nothing may replace the disk's contents, and a standby takes no writes.
+func TestMappedVolumeAndItsBackups(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, nil)
+	s.run("volume create v --size 16MiB --capacity 64MiB --block-size 4096")
+	s.awaitPortals("v")
+	connect := func(volume string) mappedDisk {
+		d := connectAll(t, s.mapTo(volume, "h7", ""))
+		d.BlockSize = 4096
+		return d
+	}
+	d := connect("v")
+	d.works(1)
+	identity := d.identity(0)
+	s.run("backup create v")
+	d.works(2)
+	s.fails("backup restore v --in-place", "published")
+	s.fails("volume demote v --target offsite", "published")
+	s.run("backup restore v --to standby --standby")
+	s.fails("volume map standby h7 --host-nqn "+nqnOf("h7"), "promote")
+	d.holds(2)
+
+	s.run("volume unmap v h7")
+	s.run("volume unpublish v")
+	s.run("backup restore v --in-place")
+	restored := connect("v")
+	restored.holds(1)
+	if restored.identity(0) != identity {
+		t.Error("a restore in place has changed the disk's identity")
+	}
+	d.isRefused()
+	s.run("volume promote standby --force")
+	connect("standby").holds(1)
+}
