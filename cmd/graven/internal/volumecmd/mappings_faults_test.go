@@ -10,6 +10,7 @@ import (
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/nvmehost"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
 )
 
 func (s *site) awaitAlarm(kind openapi.AlarmKind, want bool) {
@@ -126,4 +127,32 @@ func TestHostWithOnePathRaisesAnAlarm(t *testing.T) {
 	s.awaitAlarm(openapi.AlarmMappingPaths, true)
 	connect(1, nvmehost.Options{})
 	s.awaitAlarm(openapi.AlarmMappingPaths, false)
+}
+
+// The volume is newer than the backup of etcd, so its mapping is lost. The host's old paths must not get the disk.
+func TestMappingAfterAnAdoption(t *testing.T) {
+	s := newMappedSite(t)
+	backup := s.Backup(t)
+	s.run("volume create new --size 16MiB --capacity 64MiB")
+	former := connectAll(t, s.mapTo("new", "h7", ""))
+	former.works(1)
+	identity := former.identity(0)
+	s.run("volume unpublish new --force")
+	s.ok(s.m.Set(t.Context(), "new", manage.SetOptions{})) // waits for the description
+	former.Close()
+
+	s.Restore(t, backup)
+	await.Until(t, "the adoption", func() bool {
+		r, err := s.m.Adopt(t.Context(), apicall.ClusterStore, manage.AdoptOptions{All: true})
+		return err == nil && len(r.Adopted) == 1
+	})
+	s.awaitPortals("new")
+	d := connectAll(t, s.mapTo("new", "h7", ""))
+	d.holds(1)
+	if d.identity(0) != identity {
+		t.Error("the adoption has changed the disk's identity")
+	}
+	if err := former.try(2); !errors.Is(err, nvmehost.StatusError(nvmewire.InvalidHost)) {
+		t.Errorf("a write of the former mapping: %v, want that its connect is refused", err)
+	}
 }
