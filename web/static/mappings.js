@@ -30,6 +30,7 @@ function showCommands(v, host, m) {
   if (!portals.length) return report("warn", "No agent accepts NVMe hosts now.");
   return report("calm", `On ${host}, run as root:`, commands("modprobe nvme-tcp", `nvme connect-all ${portals[0]}`),
     `The disk is /dev/disk/by-id/nvme-uuid.${v.volume_id}`,
+    "These lines need the kernel's native multipath; without it, see docs/volumes/nvme.md.",
     "To connect at each boot, add these lines to /etc/nvme/graven.conf, unless it has them:", commands(...portals),
     "For the host's first volume, also create /etc/systemd/system/graven-nvme.service:",
     commands("[Unit]", "Wants=network-online.target", "After=network-online.target",

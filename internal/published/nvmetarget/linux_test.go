@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/network/nvmewire"
 	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/internal/test/nvmehost"
 )
@@ -46,12 +47,16 @@ func (l *linux) resize(size uint64) {
 	l.edit(func(all *[]Mapping) { (*all)[0].Size = size })
 }
 
+// options are those of `nvme connect` and `connect-all` for the first portal.
+func (l *linux) options() string {
+	m := l.mappings[0]
+	return fmt.Sprintf("-t tcp -a 127.0.0.1 -s %d --hostnqn %s --hostid %s --ctrl-loss-tmo=-1 --reconnect-delay=1 "+
+		"--dhchap-secret %s", m.Portals[0].Port(), m.Host, m.ID, m.Key.Text())
+}
+
 func (l *linux) connectAll(flags string) {
 	l.t.Helper()
-	m := l.mappings[0]
-	l.Sh(fmt.Sprintf("nvme connect-all -t tcp -a 127.0.0.1 -s %d --hostnqn %s --hostid %s "+
-		"--ctrl-loss-tmo=-1 --reconnect-delay=1 --dhchap-secret %s %s", m.Portals[0].Port(), m.Host, m.ID,
-		m.Key.Text(), flags))
+	l.Sh("nvme connect-all " + l.options() + " " + flags)
 	l.AwaitDevice()
 }
 
@@ -98,10 +103,40 @@ func TestLinuxOutlivesFaults(t *testing.T) {
 	}
 }
 
+// The host follows the manual. Its key has a hash, unlike those that Graven makes.
 func TestLinuxWithoutMultipath(t *testing.T) {
-	l := newLinux(t, 1, "multipath=N")
-	l.connectAll("")
+	l := newLinux(t, 1, "multipath=N io_timeout=86400")
+	key, err := nvmewire.ParseKey(l.Sh("nvme gen-dhchap-key --hmac 3 --nqn " + hostNQN))
+	l.must(err)
+	l.edit(func(all *[]Mapping) { (*all)[0].Key = &key })
+	connect := "nvme connect -n " + l.mappings[0].NQN() + " " + l.options()
+	l.isDown.Store(true)
+	if _, err := l.Try(connect); err == nil {
+		t.Fatal("the connect has succeeded without a gateway, so no unit would repeat it")
+	}
+	l.isDown.Store(false)
+	l.Sh(connect)
+	l.AwaitDevice()
 	l.UnderLoad(l.paths[0].Cut, l.moveGateway, l.grow)
+}
+
+// Without multipath, Linux counts a command's timeouts. That is why the manual raises the timeout for such a host.
+func TestLinuxAtAFullStore(t *testing.T) {
+	for parameters, waits := range map[string]bool{
+		"io_timeout=2": true, "multipath=N io_timeout=2": false, "multipath=N io_timeout=86400": true,
+	} {
+		t.Run(parameters, func(t *testing.T) {
+			l := newLinux(t, 1, parameters)
+			l.connectAll("")
+			l.disk.isFull.Store(true)
+			if waits {
+				defer time.AfterFunc(30*time.Second, func() { l.disk.isFull.Store(false) }).Stop()
+			}
+			if out, err := l.Try("dd if=/dev/zero bs=4096 count=1 oflag=direct of=" + l.Device); (err == nil) != waits {
+				t.Errorf("the write has ended with %v: %s", err, out)
+			}
+		})
+	}
 }
 
 // The host gives the path up because of the write's timeout, so the target still has the controller.

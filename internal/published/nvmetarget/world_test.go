@@ -35,6 +35,7 @@ const (
 // memory is a disk that holds only its first bytes.
 type memory struct {
 	size, writes atomic.Uint64
+	isFull       atomic.Bool // writes wait
 
 	mu        sync.Mutex
 	b         []byte
@@ -51,7 +52,12 @@ func (m *memory) Read(_ context.Context, p []byte, off uint64) error {
 	return nil
 }
 
-func (m *memory) Write(_ context.Context, p []byte, off uint64) error {
+func (m *memory) Write(ctx context.Context, p []byte, off uint64) error {
+	for m.isFull.Load() {
+		if err := wait.Sleep(ctx, 10*time.Millisecond); err != nil {
+			return err
+		}
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	copy(m.b[min(off, uint64(len(m.b))):], p)

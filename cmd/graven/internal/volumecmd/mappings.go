@@ -151,6 +151,7 @@ On that host, as root, connect:
   modprobe nvme-tcp
   nvme connect-all %s
 The disk is /dev/disk/by-id/nvme-uuid.%s
+These lines need the kernel's native multipath; without it, see docs/volumes/nvme.md.
 
 To connect at each boot, add these lines to /etc/nvme/graven.conf, unless it has them:
   %s
