@@ -9,6 +9,7 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
+	testdisk "github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -295,4 +296,26 @@ func TestDeletedTemplateCountsForTheSavedSpace(t *testing.T) {
 	wantRatio("with the template")
 	d.delete(manage.DeleteOptions{Snapshots: true})
 	wantRatio("without the template")
+}
+
+// An import may count on the room of the data that it replaces, but compressed or shared data frees less.
+func TestImportCountsOnlyTheRoomThatTheOldDataTakes(t *testing.T) {
+	long(t)
+	data, image := filled(1, 64<<20), randomBytes(2, 112<<20)
+	for name, prepare := range map[string]func(*restorable) *disk{
+		"plain":      func(c *restorable) *disk { return c.imported(data, nil) },
+		"compressed": func(c *restorable) *disk { return c.imported(data, new(true)) },
+		"clone of a compressed volume": func(c *restorable) *disk {
+			origin := c.imported(data, new(true))
+			origin.snapshot("base")
+			return c.clone(origin.at("base"))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := prepare(newRestorable(t, testdisk.Tmpfs(t, 112<<20)))
+			err := errorOf(d.load(file(t, image), manage.ImportOptions{Replace: true}))
+			wantKind(t, "the import", err, manage.ErrFull)
+			d.wantContents(data)
+		})
+	}
 }

@@ -100,7 +100,10 @@ func (i *importer) withinRoom(ctx context.Context, g *gateway.Gateway) (*image.B
 			kept += s.Alone
 		}
 	}
-	stored := max(stats.Stored, stats.Used)
+	stored := stats.Stored
+	if g.Record.ClonedFrom == nil { // a clone's data may be in its origin's objects
+		stored = max(stored, leastRoomOf(&stats))
+	}
 	if r := g.Record.Report; r != nil && stats.Stored == 0 { // it is being counted
 		stored = max(stored, uint64(r.StoredBytes))
 	}
@@ -123,6 +126,9 @@ func (i *importer) withinRoom(ctx context.Context, g *gateway.Gateway) (*image.B
 	return to, i.image.WantFit(ctx, room.most, room.place)
 }
 
+// leastRoomOf returns the least that a disk's data takes in the store.
+func leastRoomOf(s *volume.Stats) uint64 { return s.Used - min(s.Used, s.Compression.Saved) }
+
 // keepFormer protects the disk's former data from a stream, which may be refused only at its end.
 // They are given up only if the stream needs their room, and is certain to fit then.
 func (i *importer) keepFormer(g *gateway.Gateway, to *image.BoundedDisk, room storeRoom) {
@@ -133,7 +139,7 @@ func (i *importer) keepFormer(g *gateway.Gateway, to *image.BoundedDisk, room st
 	stats, shared := v.Stats(), hasSnapshots(v) // which may keep the former data
 	spare := room.free + stats.Freeing
 	if left != nil && !shared {
-		spare += stats.Used // the data of the unfinished import
+		spare += leastRoomOf(&stats) // the data of the unfinished import
 	}
 	to.MakeRoom = nil
 	switch most := cmp.Or(i.image.Data, i.image.Size); {
