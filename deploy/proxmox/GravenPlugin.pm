@@ -962,10 +962,10 @@ sub rename_volume {
 
 # compress_template runs before the first linked clone, after which the data stays as it is. The template works without it.
 sub compress_template {
-    my ($volume) = @_;
+    my ($volume, $template) = @_;
     my ($record, $problem) = try_graven($volume, ['volume', 'show', $volume]);
     (undef, $problem) = try_graven($volume, ['volume', 'compact', $volume], timeout => 0) if $record && $record->{spec}{compress};
-    warn "volume $volume may not be compressed; run `graven volume compact $volume` before you clone it: $problem->{text}" if $problem;
+    warn "volume $template may not be compressed; run `graven volume compact $template` before you clone it: $problem->{text}" if $problem;
     return;
 }
 
@@ -977,10 +977,10 @@ sub create_base {
     after_lock(sub {    # the disk keeps its number
         without_gateway($disk, sub {
             remove_snapshot($disk, TEMPLATE_SNAPSHOT);    # of an attempt that has failed
+            compress_template($disk->{volume}, $template->{volume});    # before the rename, since a user may stop a long task
             take_snapshot($disk, TEMPLATE_SNAPSHOT);
             return rename_to($disk, $template);
         });
-        compress_template($template->{volume});
     });
     return volname($disk->{base}, $template->{name});
 }

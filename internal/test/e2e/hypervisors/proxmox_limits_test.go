@@ -3,6 +3,7 @@ package hypervisors
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -200,4 +201,25 @@ func TestProxmoxCompressesATemplate(t *testing.T) {
 	if left := p.Volume("base-100-disk-0").Report.Compression; left.HeldBytes > 0 || left.SavedBytes == 0 {
 		t.Errorf("the template has %+v", left)
 	}
+}
+
+// The compression can take minutes, and Proxmox writes the disk's new name to the VM's configuration only afterwards.
+func TestProxmoxTaskIsStoppedWhileItCompresses(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n := p.node("a", 15)
+	p.vms[100] = "a"
+	p.storages["gv"]["graven_options"] = "compress=on"
+	const disk = "gv:vm-100-disk-0"
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-0", 8192)
+
+	program := filepath.Join(n.root, "bin/real/graven")
+	p.check(os.Rename(program, program+".real"))
+	const stopsTask = "#!/bin/sh\n[ \"$4\" = compact ] && kill $PPID && exit 1\nexec \"$0.real\" \"$@\"\n"
+	p.check(os.WriteFile(program, []byte(stopsTask), 0o700))
+	if results, said := n.try("vdisk_create_base", disk); results != nil {
+		t.Fatalf("the task was not stopped: %s", said)
+	}
+	p.check(os.Rename(program+".real", program))
+	n.hasDisks("gv", 100, disk)
+	n.returns("gv:base-100-disk-0", "vdisk_create_base", disk)
 }
