@@ -174,3 +174,28 @@ func FuzzCompressedFront(f *testing.F) {
 		}
 	})
 }
+
+// The ends and the checksums of a thousand blocks share a page.
+func TestMendTakesEntriesThatShareAPageOfTheFront(t *testing.T) {
+	t.Parallel()
+	name, whole := someCompressed(someLengths)
+	sum := func(i int) int { return i * sumSize }
+	ref := func(i int) int { return len(someLengths)*sumSize + i*refSize }
+	end := func(i int) int { return len(someLengths)*(sumSize+refSize) + i*endSize }
+	for what, wrong := range map[string][2][]int{
+		"a block and an end":  {{BlockSize}, {end(4)}},
+		"two ends":            {{end(1)}, {end(4)}},
+		"two checksums":       {{sum(1)}, {sum(4)}},
+		"ends and references": {{end(1), ref(3) + 7}, {end(4), ref(1) + 7}},
+	} {
+		copies := [][]byte{slices.Clone(whole), slices.Clone(whole)}
+		for i, offsets := range wrong {
+			for _, at := range offsets {
+				copies[i][at] ^= 0x41
+			}
+		}
+		if mended, lost := Mend(copies, name); lost != 0 || !bytes.Equal(mended, whole) {
+			t.Errorf("%s: Mend has lost %d blocks that a copy has intact", what, lost)
+		}
+	}
+}

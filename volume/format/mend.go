@@ -60,18 +60,52 @@ func patch(b, other []byte, name Name) []byte {
 	return b
 }
 
-// patchBlocks takes from another copy of an object each block that only this copy has intact. Pages don't suffice for a
-// compressed object, whose blocks share pages and cross their borders.
+// patchBlocks takes from another copy of an object each block that only this copy has intact, with its entries in the
+// front. Pages don't suffice: entries share pages, and so do the blocks of a compressed object.
 func patchBlocks(b, other []byte, name Name) {
 	o, err := Parse(b, name)
 	if err != nil {
 		return
 	}
-	for block := range o.All() {
-		begin, end := o.rangeOf(block)
-		if end <= int64(len(other)) && !o.isWhole(b[begin:end], block) && o.isWhole(other[begin:end], block) {
-			copy(b[begin:end], other[begin:end])
+	views := []Parsed{o}
+	if o.front != nil && len(other) >= FrontSize(o.Version, o.Kind, int(o.Blocks)) {
+		theirs := o // its own directory may be damaged
+		theirs.front = DecodeFrontOf(other, o.Version, o.Kind, int(o.Blocks))
+		views = append(views, theirs)
+	}
+	for _, view := range views {
+		view.restoreRefs()
+		for block := range o.All() {
+			begin, end := view.rangeOf(block)
+			if o.Stored(b, block) == nil && end <= int64(len(other)) && view.isWhole(other[begin:end], block) {
+				copy(b[begin:end], other[begin:end])
+				o.front.take(view.front, block.Index)
+			}
 		}
+	}
+	if o.front != nil {
+		o.front.encode(b)
+	}
+}
+
+// restoreRefs replaces the front's references by those of the directory, which has a checksum.
+func (o *Parsed) restoreRefs() {
+	if o.front == nil || o.front.Refs == nil {
+		return
+	}
+	for block := range o.All() {
+		o.front.Refs[block.Index] = block.Ref
+	}
+}
+
+// take copies a block's checksum and both of its ends from another front. Version 1 has no front.
+func (f *Front) take(from *Front, index int) {
+	if f == nil {
+		return
+	}
+	f.Sums[index] = from.Sums[index]
+	if first := max(0, index-1); f.Ends != nil {
+		copy(f.Ends[first:], from.Ends[first:index+1])
 	}
 }
 
@@ -93,11 +127,7 @@ func giveUp(b []byte, name Name) (lost int) {
 	if err != nil {
 		return 0
 	}
-	for block := range o.All() {
-		if o.front != nil && o.front.Refs != nil { // the directory has them, too, with a checksum
-			o.front.Refs[block.Index] = block.Ref
-		}
-	}
+	o.restoreRefs()
 	var damaged []Block
 	for block := range o.All() {
 		if !o.isWhole(o.bytesOf(b, block), block) {
