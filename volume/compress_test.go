@@ -714,3 +714,39 @@ func shortReadsHoldNoLongBuffers(t *testing.T) {
 		}
 	}
 }
+
+// The compressor looks more often while it works, and must still notice a guest that begins to write fast.
+func TestGuestThatGetsBusyPausesTheConversion(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const cold = 48 << 20
+		d, _ := newSpace(t, 64<<20, func(o *Options) {
+			o.Compress, o.SegmentBlocks, o.CollectRate = new(true), squeezedRuns, 128<<10
+		})
+		v := d.open()
+		d.put(v, prose(1, cold), 0)
+		d.must(v.Close(t.Context()))
+		v = d.open()
+		defer kill(v)
+		for v.Stats().Compression.Saved == 0 {
+			time.Sleep(time.Second)
+		}
+
+		hot := noise(2, squeezedRuns*block)
+		write := func(looks int) uint64 {
+			for range looks * 2 * busySegments {
+				d.put(v, hot, cold)
+				time.Sleep(idleAfter / (2 * busySegments))
+			}
+			return v.Stats().Compression.Saved
+		}
+		if first, later := write(2), write(4); later != first {
+			t.Errorf("under a busy guest, the saved bytes have grown from %d to %d", first, later)
+		}
+		before := v.Stats().Compression.Saved
+		time.Sleep(time.Minute)
+		if now := v.Stats().Compression.Saved; now == before {
+			t.Errorf("under an idle guest, the saved bytes have stayed at %d", now)
+		}
+	})
+}

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// busySegments is how many new segments between two looks show a guest that writes fast: 8 MiB a second. Such a
-	// guest keeps the disks and the CPU for itself.
+	// busySegments is how many new segments in idleAfter show a guest that writes fast: 8 MiB a second. Such a guest
+	// keeps the disks and the CPU for itself.
 	busySegments = 10
 	// stalledPause is the pause after a checkpoint that has converted nothing, for example in a full store.
 	stalledPause = 5 * time.Minute
@@ -77,8 +77,8 @@ func (c *compressor) run() {
 			c.state.layout.Cool()
 			c.state.mu.Unlock()
 		}
+		isBusy := time.Duration(c.state.lastSegment()-segment)*look >= busySegments*pause // pauses differ in length
 		pause = look
-		isBusy := c.state.lastSegment()-segment >= busySegments
 		if gc := &c.checkpoints.gc; !isBusy && gc.compacting.Load() == 0 && !gc.isDegraded() {
 			pause = c.convertSome(look)
 		}
