@@ -750,3 +750,45 @@ func TestGuestThatGetsBusyPausesTheConversion(t *testing.T) {
 		}
 	})
 }
+
+// undeleting is a bucket whose keys have lost the right to delete.
+type undeleting struct {
+	*memory
+	refuses atomic.Bool
+}
+
+func (u *undeleting) Delete(ctx context.Context, name string) error {
+	if u.refuses.Load() {
+		return errors.New("access denied")
+	}
+	return u.memory.Delete(ctx, name)
+}
+
+// Each converted object would only add to what the store holds.
+func TestNothingIsConvertedWhileTheStoreRefusesDeletions(t *testing.T) {
+	t.Parallel()
+	for _, byCommand := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			const size = 16 << 20
+			d, store := newSpace(t, size, func(o *Options) {
+				o.Compress, o.SegmentBlocks, o.CollectRate = new(true), squeezedRuns, 64<<10
+			})
+			u := &undeleting{memory: store}
+			v := d.in(u).open()
+			defer kill(v)
+			d.put(v, prose(1, size), 0)
+
+			u.refuses.Store(true)
+			if !byCommand {
+				time.Sleep(2 * coldEnough)
+			} else if _, err := tryCompact(t.Context(), v); !strings.Contains(fmt.Sprint(err), "access denied") {
+				t.Errorf("Compact returns %v", err)
+			}
+			wantShare(t, "without deletions", store, size, 1, 1.1)
+
+			u.refuses.Store(false)
+			time.Sleep(2 * coldEnough)
+			wantShare(t, "with deletions", store, size, 0.3, 0.42)
+		})
+	}
+}

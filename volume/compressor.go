@@ -92,6 +92,9 @@ func (c *compressor) convertSome(look time.Duration) (again time.Duration) {
 	if isFreeing || !hasHeadRoom(c.checkpoints.log) { // new objects would take the room that is about to be freed
 		return look
 	}
+	if c.checkpoints.deleter.lastRefusal() != nil { // the store would keep the data in both forms
+		return look
+	}
 	m := &merger{collectTime: idleCollectTime, unhurried: true, optional: true}
 	c.state.mu.Lock()
 	if !c.state.closed {
@@ -141,6 +144,9 @@ func (v *Volume) Compact(ctx context.Context, o CompactOptions) (CompressionStat
 		if err := v.awaitFreed(ctx, o.Record); err != nil { // the store need not hold more than one step in both forms
 			return CompressionStats{}, err
 		}
+		if err := v.checkDeletions(upto); err != nil {
+			return CompressionStats{}, err
+		}
 		tight, degraded := v.checkpoints.noteFill(), v.checkpoints.gc.isDegraded()
 
 		var left CompressionStats
@@ -186,6 +192,17 @@ func (v *Volume) Compact(ctx context.Context, o CompactOptions) (CompressionStat
 			return left, fmt.Errorf("%w: no space for the converted objects: %w", ErrFull, m.refusal)
 		}
 	}
+}
+
+// checkDeletions returns an error if a conversion would only fill the store, because that keeps the former objects.
+func (v *Volume) checkDeletions(upto uint64) error {
+	v.state.mu.Lock()
+	waiting := v.state.layout.Unconverted(upto).Waiting
+	v.state.mu.Unlock()
+	if err := v.deleter.lastRefusal(); err != nil && waiting > 0 {
+		return fmt.Errorf("volume: the store does not delete objects, so it would keep the data in both forms: %w", err)
+	}
+	return nil
 }
 
 // awaitFreed returns when the objects that checkpoints have dropped are deleted. It keeps registering the newest

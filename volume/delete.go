@@ -40,7 +40,7 @@ type deleter struct {
 	reported   string     // the name in the last report, which may precede the sweep's result
 	bytes      uint64     // the size of the objects that are not deleted yet
 	producers  int        // goroutines that may still enqueue objects
-	refused    bool       // the store has refused a deletion in the last batch
+	refusal    error      // why the store has refused a deletion in the last batch, or nil
 }
 
 func newDeleter(life lifetime, store *storeClient, awaitsReports bool, onDeleted func(bytes int64)) *deleter {
@@ -129,7 +129,14 @@ func (d *deleter) pendingBytes() uint64 {
 func (d *deleter) isIdle() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.producers == 0 && (d.bytes == 0 || d.refused)
+	return d.producers == 0 && (d.bytes == 0 || d.refusal != nil)
+}
+
+// lastRefusal returns why the store keeps objects that the deleter has tried to delete, or nil.
+func (d *deleter) lastRefusal() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.refusal
 }
 
 // awaitIdle returns when isIdle is true.
@@ -188,9 +195,9 @@ func (d *deleter) run() {
 			return
 		}
 		for some := d.next(); len(some) > 0; some = d.next() {
-			left := d.deleteSome(some)
+			left, why := d.deleteSome(some)
 			d.mu.Lock()
-			if d.refused = len(left) > 0; d.refused {
+			if d.refusal = why; len(left) > 0 {
 				d.queue = append([]garbage{{format.Number{}, left}}, d.queue...)
 			}
 			d.mu.Unlock()
@@ -203,10 +210,9 @@ func (d *deleter) run() {
 	}
 }
 
-// deleteSome deletes objects, and returns the objects whose deletion has failed.
-func (d *deleter) deleteSome(some []layout.Dropped) (left []layout.Dropped) {
+// deleteSome deletes objects, and returns the objects whose deletion has failed, with one of the errors.
+func (d *deleter) deleteSome(some []layout.Dropped) (left []layout.Dropped, why error) {
 	var mu sync.Mutex
-	var first error
 	var g errgroup.Group
 	g.SetLimit(deletes)
 	for _, o := range some {
@@ -222,7 +228,7 @@ func (d *deleter) deleteSome(some []layout.Dropped) (left []layout.Dropped) {
 				err = nil
 			}
 			if err != nil {
-				left, first = append(left, o), err
+				left, why = append(left, o), err
 				return nil
 			}
 			d.onDeleted(o.Size)
@@ -236,8 +242,9 @@ func (d *deleter) deleteSome(some []layout.Dropped) (left []layout.Dropped) {
 	_ = g.Wait() // no function fails
 	if len(left) > 0 && d.life.ctx.Err() == nil {
 		d.refusedWarning.Do(func() {
-			d.store.logger.Warn("the store does not delete what the volume no longer needs; retrying", "objects", len(left), "err", first)
+			d.store.logger.Warn("the store does not delete what the volume no longer needs; retrying",
+				"objects", len(left), "err", why)
 		})
 	}
-	return left
+	return left, why
 }

@@ -303,7 +303,7 @@ func (w *world) compact(v *volume.Volume) {
 	w.pause(w.life)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
 	defer cancel()
-	_, _ = v.Compact(ctx, volume.CompactOptions{ // it fails only when the gateway ends
+	_, _ = v.Compact(ctx, volume.CompactOptions{ // it fails if the gateway ends, or deletions fail
 		Record:   func(context.Context) error { return nil }, // report does that
 		Progress: func(int64, int64) {},
 	})
