@@ -8,7 +8,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/openapi"
 )
 
 // A server, an agent or a gateway of 0.11.0 prevents compression. Afterwards, that release is refused before it fences
@@ -98,4 +100,37 @@ func TestClientsOf0110BesideCompressedVolumes(t *testing.T) {
 		t.Errorf("import of 0.11.0: %s", p.Stderr())
 	}
 	run("rm", "v1", "--yes")
+}
+
+// A job leaves a clone's disk to its first gateway, which makes it from the origin's newest checkpoint.
+func TestClientOf0110OpensACloneFirst(t *testing.T) {
+	e2e.Long(t)
+	old, h := e2e.ReleasedProgram(t, "0.11.0"), e2e.NewIdleSite(t, e2e.LongLease)
+	image := filepath.Join(t.TempDir(), "image")
+	h.OK(os.WriteFile(image, make([]byte, 32<<20), 0o600))
+	opens := func(clone string) (bool, string) {
+		p := e2e.StartProgram(t, nil, old, "volume", "import", clone, image, "--yes", "--api", h.API)
+		return p.Exit(t) == 0, p.Stderr()
+	}
+	want := h.Written("origin", 1<<20)
+	h.Graven("volume", "snapshot", "create", "origin@s")
+	for _, clone := range []string{"c1", "c2"} {
+		out := h.Graven("volume", "clone", "origin@s", clone, "--capacity", "64MiB", "--no-wait", "-o", "json")
+		job, err := apicall.Decoded[openapi.Job]([]byte(out))
+		h.OK(err)
+		h.Graven("job", "wait", job.JobID)
+	}
+	if ok, said := opens("c1"); !ok {
+		t.Errorf("before the compression: %s", said)
+	}
+
+	h.Graven("volume", "set", "origin", "--compress")
+	h.Overwrite("origin", 2<<20)
+	if ok, said := opens("c2"); ok || !strings.Contains(said, "written by a newer version") {
+		t.Errorf("after the compression: %s", said)
+	}
+	h.Has("c2", want)
+	if ok, said := opens("c2"); !ok {
+		t.Errorf("after the clone's first open: %s", said)
+	}
 }
