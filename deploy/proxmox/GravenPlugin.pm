@@ -960,12 +960,19 @@ sub rename_volume {
     return "$storeid:" . volname($disk->{base}, $new->{name});
 }
 
-# compress_template runs before the first linked clone, after which the data stays as it is. The template works without it.
-sub compress_template {
-    my ($volume, $template) = @_;
-    my ($record, $problem) = try_graven($volume, ['volume', 'show', $volume]);
-    (undef, $problem) = try_graven($volume, ['volume', 'compact', $volume], timeout => 0) if $record && $record->{spec}{compress};
-    warn "volume $template may not be compressed; run `graven volume compact $template` before you clone it: $problem->{text}" if $problem;
+# compress_guest runs before the first linked clone, after which the data stays as it is. A template works without it.
+# A user may stop the long task, and Proxmox records a container's new names only after its last disk. So all of the
+# guest's disks are compressed before the first one is renamed.
+sub compress_guest {
+    my ($scfg, $vmid) = @_;
+    for my $record (grep { $_->{spec}{compress} } @{ graven(undef, ['volume', 'ls'])->{items} }) {
+        my ($name) = (disk_name($scfg, $record->{name}) // '') =~ /\A(vm-$vmid-.+)/ or next;
+        my $disk = disk($scfg, $name);
+        next if is_temporary($disk);
+        my (undef, $problem) = try_graven($disk->{volume}, ['volume', 'compact', $disk->{volume}], timeout => 0);
+        my $template = volume_name($scfg, $name =~ s/\Avm-/base-/r);
+        warn "volume $template may not be compressed; run `graven volume compact $template` before you clone it: $problem->{text}" if $problem;
+    }
     return;
 }
 
@@ -977,7 +984,7 @@ sub create_base {
     after_lock(sub {    # the disk keeps its number
         without_gateway($disk, sub {
             remove_snapshot($disk, TEMPLATE_SNAPSHOT);    # of an attempt that has failed
-            compress_template($disk->{volume}, $template->{volume});    # before the rename, since a user may stop a long task
+            compress_guest($scfg, $disk->{vmid});
             take_snapshot($disk, TEMPLATE_SNAPSHOT);
             return rename_to($disk, $template);
         });

@@ -203,7 +203,8 @@ func TestProxmoxCompressesATemplate(t *testing.T) {
 	}
 }
 
-// The compression can take minutes, and Proxmox writes the disk's new name to the VM's configuration only afterwards.
+// The compression can take minutes, and Proxmox writes the disk's new name to the VM's configuration only afterwards:
+// for a container, after all of its disks. The task is stopped at the second disk's compression.
 func TestProxmoxTaskIsStoppedWhileItCompresses(t *testing.T) {
 	p := newProxmox(t, e2e.LongLease)
 	n := p.node("a", 15)
@@ -211,15 +212,17 @@ func TestProxmoxTaskIsStoppedWhileItCompresses(t *testing.T) {
 	p.storages["gv"]["graven_options"] = "compress=on"
 	const disk = "gv:vm-100-disk-0"
 	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-0", 8192)
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-1", 8192)
 
 	program := filepath.Join(n.root, "bin/real/graven")
 	p.check(os.Rename(program, program+".real"))
-	const stopsTask = "#!/bin/sh\n[ \"$4\" = compact ] && kill $PPID && exit 1\nexec \"$0.real\" \"$@\"\n"
+	const stopsTask = "#!/bin/sh\n[ \"$4 $5\" = 'compact vm-100-disk-1' ] && kill $PPID && exit 1\n" +
+		"exec \"$0.real\" \"$@\"\n"
 	p.check(os.WriteFile(program, []byte(stopsTask), 0o700))
 	if results, said := n.try("vdisk_create_base", disk); results != nil {
 		t.Fatalf("the task was not stopped: %s", said)
 	}
 	p.check(os.Rename(program+".real", program))
-	n.hasDisks("gv", 100, disk)
+	n.hasDisks("gv", 100, disk, "gv:vm-100-disk-1")
 	n.returns("gv:base-100-disk-0", "vdisk_create_base", disk)
 }
