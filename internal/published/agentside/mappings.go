@@ -32,6 +32,13 @@ func (m mappings) AreKnown() bool {
 	return m.byName != nil && (m.isListed || len(m.byHost) == 0)
 }
 
+// AreCurrent implements [nvmetarget.Mappings].
+func (m mappings) AreCurrent() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return !m.lacksAPI
+}
+
 // OfHost implements [nvmetarget.Mappings].
 func (m mappings) OfHost(nqn string) ([]nvmetarget.Mapping, <-chan struct{}) {
 	m.mu.Lock()

@@ -3,8 +3,12 @@ package agentside
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 
 	"github.com/google/uuid"
@@ -34,6 +38,36 @@ func portalOf(t *testing.T, r *routes) string {
 func mappedRoute() openapi.ProxyRoute {
 	m := openapi.AgentMapping{MappingID: uuid.NewString(), HostNqn: "nqn.h7", BlockSizeBytes: 512}
 	return openapi.ProxyRoute{Volume: "v1", VolumeID: uuid.NewString(), Mappings: []openapi.AgentMapping{m}}
+}
+
+func TestMappingsAreOutdatedWhileTheAPIFails(t *testing.T) {
+	t.Parallel()
+	var fails atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		if fails.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		_, _ = io.WriteString(w, "{}")
+	}))
+	defer server.Close()
+	api, err := openapi.NewClientWithResponses(server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, r := &Options{API: api, DaemonID: "d1", Logger: slog.New(slog.DiscardHandler)}, newRoutes("d1", "")
+	follow := func(ctx context.Context) { o.follow(ctx, r, newPortal(o, r), func(*openapi.ProxyRoutes) {}) }
+	defer wait.Background(t.Context(), follow)()
+
+	m := mappings{routes: r}
+	for _, want := range []bool{false, true} {
+		_, changed := m.OfHost("nqn.h7")
+		fails.Store(!want)
+		<-changed
+		if m.AreCurrent() != want {
+			t.Errorf("the mappings are current: %v, want %v", !want, want)
+		}
+	}
 }
 
 // After an empty list, `nvme connect-all` succeeds without a disk, and nothing repeats it.

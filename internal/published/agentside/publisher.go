@@ -78,7 +78,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	p := newPortal(&o, r)
 	defer wait.Background(serving, p.run)()
 	<-p.begun // so the first routes name this agent as a portal
-	o.follow(ctx, r.expiring, p, func(now *openapi.ProxyRoutes) {
+	o.follow(ctx, r, p, func(now *openapi.ProxyRoutes) {
 		r.set(now.Items, now.Peers)
 		g.start(serving, now.Items)
 	})
@@ -128,16 +128,15 @@ func (o *Options) announceUntil(
 }
 
 // follow calls changed with each new version of the routes, until ctx ends.
-func (o *Options) follow(
-	ctx context.Context, expiring func() []openapi.ExpiringClient, p *portal, changed func(*openapi.ProxyRoutes),
-) {
+func (o *Options) follow(ctx context.Context, r *routes, p *portal, changed func(*openapi.ProxyRoutes)) {
 	a, warnings := o.Announce, rate.Sometimes{Interval: 10 * time.Minute}
 	for pause := retryPause; ctx.Err() == nil; {
 		begun := time.Now()
-		a.Expiring = expiring()
+		a.Expiring = r.expiring()
 		var outdated <-chan struct{}
 		a.Nvme, outdated = p.now()
 		now, err := o.announceUntil(ctx, a, outdated)
+		r.noteAnswer(err)
 		if err == nil && now.Version != a.Known {
 			a.Known, pause = now.Version, retryPause
 			changed(&now)

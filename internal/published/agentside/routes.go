@@ -33,6 +33,7 @@ type routes struct {
 	links   map[*link]bool
 
 	isListed bool // the control plane has named this agent among the peers
+	lacksAPI bool // the newest request for the routes has failed
 }
 
 // link is a connection to a gateway, from before it is dialed. Its route has no gateway if it leads through a peer.
@@ -81,6 +82,21 @@ func (r *routes) set(all []openapi.ProxyRoute, peers []openapi.ProxyPeer) {
 			l.cut()
 		}
 	}
+	r.tell()
+}
+
+// noteAnswer records how a request for the routes has ended.
+func (r *routes) noteAnswer(err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if lacksAPI := err != nil; lacksAPI != r.lacksAPI {
+		r.lacksAPI = lacksAPI
+		r.tell()
+	}
+}
+
+// tell needs the mutex.
+func (r *routes) tell() {
 	close(r.changed)
 	r.changed = make(chan struct{})
 }

@@ -25,12 +25,15 @@ type timing struct {
 	// A path that is unavailable pauses before it asks the gateway. The pause doubles while the path keeps losing the
 	// disk, so that the paths of a host with round-robin stop displacing each other.
 	firstPause, maxPause time.Duration
+	// sizePause lies between two questions for the disk's size, which only an agent without the control plane asks.
+	sizePause time.Duration
 }
 
 func usualTiming() timing {
 	return timing{
 		setupTime: 10 * time.Second, stallTime: 30 * time.Second, activationTime: 5 * time.Second,
 		searchTime: 10 * time.Second, firstPause: time.Second / 2, maxPause: 8 * time.Second,
+		sizePause: 20 * time.Second,
 	}
 }
 
@@ -282,21 +285,33 @@ func (c *controller) askSize() (uint64, error) {
 
 // followSize tells the host when the disk has grown, until the controller ends. It first waits for the gateway to name
 // that size, because the host asks only once.
+//
+// Once any path has reported the growth, Linux uses no path that has not. So an agent that lacks the control plane
+// keeps asking the gateway.
 func (c *controller) followSize() {
-	for known := c.mapping.Size; ; {
-		now, ok, changed := c.admin.find(c.mapping.Host, c.mapping.Name)
-		if ok && now.Size > known {
-			if size, _ := c.askSize(); size < now.Size {
-				if wait.Sleep(c.ctx, c.admin.firstPause) != nil {
-					return
-				}
-				continue
-			}
-			known = now.Size
-			c.change(func(p *path) { p.hasResized = true })
+	t := c.admin.timing
+	for known := c.mapping.Size; c.ctx.Err() == nil; {
+		now, _, changed := c.admin.find(c.mapping.Host, c.mapping.Name)
+		var pause time.Duration
+		switch {
+		case now.Size > known:
+			pause = t.firstPause
+		case !c.admin.Mappings.AreCurrent():
+			pause = t.sizePause + rand.N(t.sizePause/2)
+		default:
+			c.await(changed)
+			continue
 		}
-		if !c.await(changed) {
-			return
+
+		if size, _ := c.askSize(); size > known {
+			known = size
+			c.change(func(p *path) { p.hasResized = true })
+			continue
+		}
+		select {
+		case <-time.After(pause):
+		case <-changed:
+		case <-c.ctx.Done():
 		}
 	}
 }

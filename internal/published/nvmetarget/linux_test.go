@@ -103,6 +103,22 @@ func TestLinuxOutlivesFaults(t *testing.T) {
 	}
 }
 
+// Only one path reports the growth at first, and then fails. Linux uses no path that still has the former size.
+func TestLinuxGrowsWithoutTheAPI(t *testing.T) {
+	l := newLinux(t, 2, "")
+	l.connectAll("")
+	write := "dd if=/dev/zero bs=4096 count=1 oflag=direct of=" + l.Device
+	l.Sh(write)
+	first := l.active()
+	l.edit(func(*[]Mapping) { l.lacksAPI.Store(true) })
+	l.disk.size.Store(96 << 20)
+	l.Sh("nvme ns-rescan /dev/$(grep -lx optimized /sys/class/nvme/*/nvme*/ana_state | cut -d/ -f5)")
+	l.AwaitSize(96 << 20)
+	first.Hold(true)
+	defer first.Hold(false)
+	l.Sh(write + " seek=20000")
+}
+
 // The host follows the manual. Its key has a hash, unlike those that Graven makes.
 func TestLinuxWithoutMultipath(t *testing.T) {
 	l := newLinux(t, 1, "multipath=N io_timeout=86400")

@@ -35,6 +35,8 @@ type Mapping struct {
 type Mappings interface {
 	// AreKnown reports whether this agent has heard of the mappings, and counts among their possible portals.
 	AreKnown() bool
+	// AreCurrent reports whether the control plane answers this agent. OfHost's channel also tells of this changing.
+	AreCurrent() bool
 	// OfHost returns a host's mappings, as far as this agent knows, and a channel that is closed after any change.
 	OfHost(nqn string) (all []Mapping, changed <-chan struct{})
 	// Dial connects to a volume's gateway for a mapping, which this agent may not know. It waits for the gateway until

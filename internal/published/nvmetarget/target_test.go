@@ -269,6 +269,18 @@ func TestGrowthReachesEveryPath(t *testing.T) {
 	}
 }
 
+func TestGrowthReachesAPathWhoseAgentLacksTheAPI(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	standby := w.connect(w.agent(), w.host())
+	w.edit(func(*[]Mapping) { w.lacksAPI.Store(true) })
+	for _, size := range []uint64{2 * diskSize, 3 * diskSize} {
+		w.disk.size.Store(size)
+		for <-standby.Events != nvmewire.EventNamespace {
+		}
+	}
+}
+
 func TestPathsAgreeOnTheDisk(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

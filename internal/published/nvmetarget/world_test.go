@@ -83,7 +83,7 @@ type world struct {
 	gateway string
 	timing  timing
 
-	isDown, isUnmapped, hasEnded atomic.Bool
+	isDown, isUnmapped, hasEnded, lacksAPI atomic.Bool
 
 	admitting sync.Mutex
 	client    *client // or nil
@@ -103,6 +103,7 @@ func newWorld(t testing.TB) *world {
 	w := &world{t: t, disk: &memory{b: make([]byte, diskSize)}, timing: usualTiming(), changed: make(chan struct{})}
 	w.disk.size.Store(diskSize)
 	w.timing.firstPause, w.timing.maxPause = 5*time.Millisecond, 20*time.Millisecond
+	w.timing.sizePause = 5 * time.Millisecond
 	w.timing.activationTime, w.timing.searchTime = time.Minute, time.Minute
 	w.mappings = []Mapping{{
 		Name: Name{uuid.New(), uuid.New()}, Host: hostNQN, Key: new(nvmewire.NewKey()),
@@ -167,6 +168,8 @@ func (w *world) replace(next *client) {
 }
 
 func (*world) AreKnown() bool { return true }
+
+func (w *world) AreCurrent() bool { return !w.lacksAPI.Load() }
 
 func (w *world) OfHost(nqn string) ([]Mapping, <-chan struct{}) {
 	w.mu.Lock()
