@@ -110,6 +110,9 @@ func TestDeferredMailIsNotLost(t *testing.T) {
 		{[]string{"content b"}, 3 * time.Hour},
 		{[]string{"content a", "content b", "content c"}, 3 * time.Hour},
 	} {
+		if testing.Short() && c.lasts > time.Hour {
+			continue
+		}
 		synctest.Test(t, func(t *testing.T) {
 			s := newMailSite(t)
 			answer := func(text string) {

@@ -31,7 +31,7 @@ func TestSim(t *testing.T) {
 	t.Parallel()
 	worlds, seen := 2000, map[string]int{}
 	if testing.Short() {
-		worlds = 100
+		worlds = 30
 	}
 	for seed := range mutate.Seeds(testseed.New(t), worlds) {
 		if why := play(t, seed, seen, slog.DiscardHandler); why != "" {
