@@ -16,10 +16,8 @@ export function report(tone, ...lines) {
   dismiss.addEventListener("click", () => item.remove());
   if (tone === "good") setTimeout(() => item.remove(), SUCCESS_MS);
   all.append(item);
-  // A success gives way first, so that no failure goes unseen.
-  if (all.children.length > MAX_REPORTS) {
-    (all.querySelector(":is(.good, .calm):not(:last-child)") ?? all.firstChild).remove();
-  }
+  // Only the user removes a failure or a warning. Otherwise it would go unseen, or a waiting restore would give up.
+  if (all.children.length > MAX_REPORTS) all.querySelector(":is(.good, .calm):not(:last-child)")?.remove();
   return item;
 }
 

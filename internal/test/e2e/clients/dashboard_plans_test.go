@@ -330,20 +330,39 @@ func TestDashboardRestoreWaitsForAPlace(t *testing.T) {
 	o.look("restored", reports("Restored volume db"), browser.Lacks("#reports .bad"))
 }
 
-func TestDashboardRestoreWaitsForItsTarget(t *testing.T) {
-	o := restorer{newOperator(t)}
+// planOneRestore opens the plan for the lost volume db. Its functions begin and end an outage of the target.
+func planOneRestore(t *testing.T) (o restorer, stop, start func()) {
+	t.Helper()
+	o = restorer{newOperator(t)}
 	folder := t.TempDir()
 	e2e.Must(t, "target", "init", "offsite", folder, "--targets", filepath.Join(o.Data, "targets"))
 	o.look("target", o.open("backups"), browser.Shows("[data-target]", "3 agents"))
 	o.lose("db", "")
 	o.look("plan", press("restore-many"), browser.Shows("#ask-plan", "1 planned"))
-	if err := os.Rename(folder, folder+".away"); err != nil {
-		t.Fatal(err)
+	rename := func(from, to string) func() {
+		return func() {
+			if err := os.Rename(from, to); err != nil {
+				t.Fatal(err)
+			}
+		}
 	}
+	return o, rename(folder, folder+".away"), rename(folder+".away", folder)
+}
+
+// wantNotice fails at once unless a notice has the text.
+func (o restorer) wantNotice(text string) {
+	o.t.Helper()
+	shown, err := chromedp.Run(o.ctx, chromedp.Evaluate[string](`document.getElementById("reports").textContent`))
+	if err != nil || !strings.Contains(shown, text) {
+		o.t.Fatalf("the notices are %q, %v; want %q", shown, err, text)
+	}
+}
+
+func TestDashboardRestoreWaitsForItsTarget(t *testing.T) {
+	o, stop, start := planOneRestore(t)
+	stop()
 	o.look("waiting", browser.Press("#ask-submit"), browser.Shows("#reports, #ask-error", "tries again"))
-	if err := os.Rename(folder+".away", folder); err != nil {
-		t.Fatal(err)
-	}
+	start()
 	o.look("restored", reports("Restored volume db"), browser.Lacks("#reports .bad"))
 }
 
@@ -367,4 +386,20 @@ func TestDashboardSendsAllRestoresWhenTheirTargetReturns(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.look("running", o.open("volumes"), browser.Shows("#view", "Volumes (4)"), reports("waiting for 4 jobs"))
+}
+
+// Only the user dismisses a failure, or the notice on which the repetitions of a restore depend.
+func TestDashboardKeepsTheNoticeOfAWaitingRestore(t *testing.T) {
+	o, stop, start := planOneRestore(t)
+	failures := func(n int) step {
+		return browser.Holds(fmt.Sprintf(`document.querySelectorAll("#reports .bad").length === %d`, n))
+	}
+	stop()
+	o.look("waiting", browser.Press("#ask-submit"), reports("tries again"))
+	for i := range 3 {
+		o.look("another", press("restore"), failures(i+1))
+	}
+	o.wantNotice("tries again")
+	start()
+	o.look("restored", reports("Restored volume db"), failures(3))
 }
