@@ -28,6 +28,7 @@ function failure(job) {
 }
 
 const KEEP_OPEN = "Keep this page open. It tries again for a while, unless you dismiss this notice.";
+const REPEATS_LATER = "Keep this page open. When these jobs have ended, it repeats those that could not begin.";
 
 const pause = () => new Promise((done) => { setTimeout(done, PAUSE_MS); });
 const isUnplaced = (/** @type {Job} */ job) => job.problem?.type === "urn:graven:problem:no-placement";
@@ -40,11 +41,13 @@ function repeat(step, former, follow = async (/** @type {Job} */ job) => job) {
 }
 
 // awaitEnds returns the jobs after their ends, and has a notice meanwhile. A step without a job has undefined.
-/** @param {Form} form @param {Job[]} jobs */
-function awaitEnds(form, jobs) {
+/** @param {Form} form @param {Accepted[]} accepted @param {Job[]} jobs */
+function awaitEnds(form, accepted, jobs) {
   const unfinished = jobs.filter((job) => job && !hasEnded(job)).length;
-  const waiting = unfinished
-    ? report("calm", el("a", { href: "#/jobs" }, `${form.submit}: waiting for ${count(unfinished, "job")} …`)) : null;
+  const link = el("a", { href: "#/jobs" }, `${form.submit}: waiting for ${count(unfinished, "job")} …`);
+  const repeats = accepted.some(({ step }) => step.awaitsPlace || step.readTarget);
+  const notify = () => (repeats ? report("warn", link, REPEATS_LATER) : report("calm", link));
+  const waiting = unfinished ? notify() : null;
   return inTurns(jobs, async (job) => job && ended(job), 1).finally(() => waiting?.remove());
 }
 
@@ -66,7 +69,7 @@ async function awaitTarget(form, accepted, jobs) {
       notice.remove();
     } else if (!isFirst) return;
     await inTurns(failed(), async (i) => { jobs[i] = await repeat(accepted[i].step, jobs[i]); });
-    Object.assign(jobs, await awaitEnds(form, jobs));
+    Object.assign(jobs, await awaitEnds(form, accepted, jobs));
   }
 }
 
@@ -96,7 +99,7 @@ async function awaitPlaces(accepted, jobs) {
 /** @param {Form} form @param {Values} values @param {Accepted[]} accepted */
 export async function reportEnds(form, values, accepted) {
   const [names, warnings, failed] = [[], [], []];
-  const jobs = await awaitEnds(form, accepted.map((one) => one.job));
+  const jobs = await awaitEnds(form, accepted, accepted.map((one) => one.job));
   await awaitTarget(form, accepted, jobs);
   await awaitPlaces(accepted, jobs);
   for (const [i, job] of jobs.entries()) {

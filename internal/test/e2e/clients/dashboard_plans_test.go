@@ -366,7 +366,13 @@ func TestDashboardRestoreWaitsForItsTarget(t *testing.T) {
 	o.look("restored", reports("Restored volume db"), browser.Lacks("#reports .bad"))
 }
 
-// The restores can take hours, and the user may close the page when it no longer asks to stay open.
+// endlessJobs makes the page see each job as running.
+func endlessJobs() step {
+	return browser.Holds(`window.trueFetch = fetch, window.fetch = (url, init) => (String(url).includes("v1/jobs/")
+		? Promise.resolve(Response.json({ job_id: "long", state: "running" })) : trueFetch(url, init)), true`)
+}
+
+// The restores can take hours, and the user may close the page meanwhile.
 func TestDashboardSendsAllRestoresWhenTheirTargetReturns(t *testing.T) {
 	o := restorer{newOperator(t)}
 	folder := t.TempDir()
@@ -379,9 +385,7 @@ func TestDashboardSendsAllRestoresWhenTheirTargetReturns(t *testing.T) {
 	if err := os.Rename(folder, folder+".away"); err != nil {
 		t.Fatal(err)
 	}
-	o.look("waiting", browser.Press("#ask-submit"), browser.Shows("#reports", "tries again"),
-		browser.Holds(`window.trueFetch = fetch, window.fetch = (url, init) => (String(url).includes("v1/jobs/")
-			? Promise.resolve(Response.json({ job_id: "long", state: "running" })) : trueFetch(url, init)), true`))
+	o.look("waiting", browser.Press("#ask-submit"), browser.Shows("#reports", "tries again"), endlessJobs())
 	if err := os.Rename(folder+".away", folder); err != nil {
 		t.Fatal(err)
 	}
@@ -402,4 +406,11 @@ func TestDashboardKeepsTheNoticeOfAWaitingRestore(t *testing.T) {
 	o.wantNotice("tries again")
 	start()
 	o.look("restored", reports("Restored volume db"), failures(3))
+}
+
+// The page repeats a restore that could not begin only after all others have ended, which can take hours.
+func TestDashboardAsksToStayOpenWhileRestoresRun(t *testing.T) {
+	o, _, _ := planOneRestore(t)
+	o.look("running", endlessJobs(), browser.Press("#ask-submit"), reports("waiting for 1 job"))
+	o.wantNotice("Keep this page open")
 }
