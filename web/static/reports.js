@@ -75,12 +75,13 @@ async function awaitTarget(form, accepted, jobs) {
 
 // awaitPlaces repeats the jobs that have found no place, and puts the new jobs into the list. The restores of a group
 // can make a pool slow for a while, and such a pool gets no new log. It gives up when none has succeeded for PLACE_MS,
-// or when the user dismisses its notice.
+// or when the user dismisses its notice. It reports whether a repeated job has failed for another reason.
 /** @param {Accepted[]} accepted @param {Job[]} jobs */
 async function awaitPlaces(accepted, jobs) {
   const unplaced = () => [...jobs.keys()].filter((i) => accepted[i].step.awaitsPlace && isUnplaced(jobs[i]));
-  if (!unplaced().length) return;
-  const cause = jobs[unplaced()[0]].problem.detail;
+  const repeated = unplaced();
+  if (!repeated.length) return false;
+  const cause = jobs[repeated[0]].problem.detail;
   const notice = report("warn", `The cluster has no place for some volumes yet: ${cause}`, KEEP_OPEN);
 
   let deadline = Date.now() + PLACE_MS;
@@ -92,7 +93,9 @@ async function awaitPlaces(accepted, jobs) {
       if (jobs[i].state === "done") deadline = Date.now() + PLACE_MS;
     });
   }
+  const isWanted = notice.isConnected;
   notice.remove();
+  return isWanted && repeated.some((i) => jobs[i].state === "failed" && !isUnplaced(jobs[i]));
 }
 
 // reportEnds waits for the jobs of the steps that the server has accepted, and returns the names of what has succeeded.
@@ -100,8 +103,8 @@ async function awaitPlaces(accepted, jobs) {
 export async function reportEnds(form, values, accepted) {
   const [names, warnings, failed] = [[], [], []];
   const jobs = await awaitEnds(form, accepted, accepted.map((one) => one.job));
-  await awaitTarget(form, accepted, jobs);
-  await awaitPlaces(accepted, jobs);
+  do await awaitTarget(form, accepted, jobs);
+  while (await awaitPlaces(accepted, jobs)); // the target may have failed meanwhile
   for (const [i, job] of jobs.entries()) {
     if (job && job.state !== "done") failed.push(job);
     else names.push(...accepted[i].names);

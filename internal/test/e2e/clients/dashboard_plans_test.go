@@ -414,3 +414,17 @@ func TestDashboardAsksToStayOpenWhileRestoresRun(t *testing.T) {
 	o.look("running", endlessJobs(), browser.Press("#ask-submit"), reports("waiting for 1 job"))
 	o.wantNotice("Keep this page open")
 }
+
+func TestDashboardRestoreWaitsForItsTargetAfterAPlace(t *testing.T) {
+	o, stop, start := planOneRestore(t)
+	o.do("daemon drain d3")
+	o.look("no-place", browser.Press("#ask-submit"), reports("no place for some volumes"))
+	stop()
+	o.look("no-target", browser.Holds(`/target is unavailable|has failed/.test(
+		document.getElementById("reports").textContent)`))
+	o.wantNotice("The target is unavailable")
+	start()
+	o.look("still-no-place", reports("no place for some volumes"))
+	o.do("daemon undrain d3")
+	o.look("restored", reports("Restored volume db"), browser.Lacks("#reports .bad"))
+}
