@@ -81,13 +81,18 @@ export function encryption() {
   return { field, row: labelled("Encryption", field, key.field), value };
 }
 
-// ticks asks for any of some names.
-/** @param {string} id @param {string} label @param {string[]} names @param {string[]} chosen @returns {Field} */
-export function ticks(id, label, names, chosen) {
+// ticks asks for any of some names. A mixed name has a dash until the user clicks it, and undecided returns such names.
+/**
+ * @param {string} id @param {string} label @param {string[]} names @param {string[]} chosen @param {string[]} mixed
+ * @returns {Field & { undecided: () => string[] }}
+ */
+export function ticks(id, label, names, chosen, mixed = []) {
   const boxes = names.map((value) => el("input", { type: "checkbox", value, checked: chosen.includes(value) }));
+  for (const box of boxes) box.indeterminate = mixed.includes(box.value);
   const row = el("fieldset", { id: `ask-${id}` }, el("legend", {}, label),
     ...boxes.map((box) => el("label", {}, box, box.value)));
-  return { field: boxes[0], row, value: () => boxes.filter((box) => box.checked).map((box) => box.value) };
+  const namesThatAre = (state) => () => boxes.filter((box) => box[state]).map((box) => box.value);
+  return { field: boxes[0], row, value: namesThatAre("checked"), undecided: namesThatAre("indeterminate") };
 }
 
 /** @param {string} label @param {boolean} multiple @returns {Field} */

@@ -113,20 +113,29 @@ export const policyForms = {
     const names = (await get("v1/policies")).items.map((p) => p.name);
     if (!names.length) throw new Error("There is no policy yet. An admin creates one on the page Policies.");
     const groups = [...new Set(volumes.map((v) => v.protection?.together ?? ""))];
-    const allHave = (name) => volumes.every((v) => v.protection?.policies?.includes(name));
+    const has = (/** @type {Volume} */ v, name) => v.protection?.policies?.includes(name);
+    const common = names.filter((name) => volumes.every((v) => has(v, name)));
+    const mixed = names.filter((name) => !common.includes(name) && volumes.some((v) => has(v, name)));
+    const boxes = ticks("policies", "Policies", names, common, mixed);
+    /** @param {Volume} v @param {string[]} ticked */
+    function policiesOf(v, ticked) {
+      const policies = [...ticked, ...boxes.undecided().filter((name) => has(v, name))];
+      return (policies.length || v.protection?.policies) && { policies }; // an empty list also keeps default policies away
+    }
     return {
       title: `Policies of ${named(volumes)}`, submit: "Set policies",
       text: [`The ticked policies replace the present ones. A volume that loses its last policy here gets no default policy
-        either. The volumes of one group are taken at one moment.`],
+        either. The volumes of one group are taken at one moment.`,
+      mixed.length && "Only some of the volumes have a policy with a dash. That stays so, unless you click it."],
       fields: {
-        policies: ticks("policies", "Policies", names, names.filter(allHave)),
+        policies: boxes,
         together: input("together", "Group", groups.length > 1
           ? { required: false, placeholder: "unchanged" } : { required: false, placeholder: "none", value: groups[0] }),
       },
       steps: ({ policies, together }) => volumes.map((v) => ({
         names: [v.name], method: "PATCH", path: `v1/volumes/${v.volume_id}`,
         body: {
-          ...((policies.length || v.protection?.policies) && { policies }), // an empty list also keeps default policies away
+          ...policiesOf(v, policies),
           ...((together || groups.length === 1) && { options: { together } }),
         },
       })),

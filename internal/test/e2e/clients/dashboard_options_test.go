@@ -3,6 +3,7 @@ package clients
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/browser"
@@ -83,5 +84,31 @@ func TestDashboardGroupKeepsTheDefaultPolicy(t *testing.T) {
 		press("policies"), browser.Press("#ask[open] #ask-policies input"))
 	if plain, exempt := getsDefault("plain"), getsDefault("exempt"); !plain || exempt {
 		t.Errorf("a default policy is for plain: %t, and for exempt: %t; want only plain", plain, exempt)
+	}
+}
+
+// The disks of a guest are selected to give them a group, and only one of them has the policy nightly.
+func TestDashboardKeepsAPolicyThatOnlySomeVolumesHave(t *testing.T) {
+	o := restorer{newOperator(t)}
+	o.do("policy set hourly --every hourly --keep-last 2")
+	o.do("policy set nightly --every daily --keep-last 2")
+	o.do("volume create data --size 1MiB --capacity 64MiB --policy nightly")
+	o.do("volume create root --size 1MiB --capacity 64MiB")
+	o.look("both", pick("data"), pick("root"))
+	click := func(name string) step { return browser.Press("#ask[open] #ask-policies [value=" + name + "]") }
+
+	for _, c := range []struct {
+		steps      []step
+		data, root string
+	}{
+		{[]step{fill("together", "vm1")}, "nightly", ""},
+		{[]step{click("hourly")}, "hourly,nightly", "hourly"},
+		{[]step{click("nightly"), click("nightly")}, "hourly", "hourly"},
+	} {
+		o.answer("set", "Set the policies", append([]step{press("policies"), asks("Policies of")}, c.steps...)...)
+		has := func(name string) string { return strings.Join(o.Show().Volume(name).Spec.Policies, ",") }
+		if data, root := has("data"), has("root"); data != c.data || root != c.root {
+			t.Fatalf("the volumes have %q and %q, want %q and %q", data, root, c.data, c.root)
+		}
 	}
 }
