@@ -838,13 +838,13 @@ sub log_flags {
     return ("--capacity=${mib}MiB", '--replicas=' . number($scfg->{graven_replicas} // 3));
 }
 
-# key_flags has no --encrypt=false for a clone, whose origin may be encrypted.
+# key_flags has no --encrypt=false for a clone of an encrypted disk. A clone has the record of its origin.
 sub key_flags {
-    my ($scfg, $is_clone) = @_;
+    my ($scfg, $origin) = @_;
     my ($key) = ($scfg->{graven_master_key} // '') =~ /\A(.+)\z/s;
     return "--master-key=$key" if defined $key;
     return '--encrypt' if $scfg->{graven_encrypt};
-    return defined $scfg->{graven_encrypt} && !$is_clone ? '--encrypt=false' : ();
+    return defined $scfg->{graven_encrypt} && !($origin && $origin->{encryption}) ? '--encrypt=false' : ();
 }
 
 # option_flags returns the flags of graven_options that apply to a new disk. A clone has the record of its origin.
@@ -879,7 +879,7 @@ sub create_volume {
     my ($scfg, $disk, $bytes) = @_;
     my @store = map { "--store=$_" } ($scfg->{graven_store} // '') =~ /\A(.+)\z/;
     my $size = max(whole_blocks($bytes), BLOCK);
-    my @flags = (log_flags($scfg, $disk, $size), @store, key_flags($scfg, 0), option_flags($scfg, $disk));
+    my @flags = (log_flags($scfg, $disk, $size), @store, key_flags($scfg), option_flags($scfg, $disk));
     create_disk($disk, "--size=$size", @flags);
     settle($scfg, $disk);
     return;
@@ -998,7 +998,7 @@ sub clone_image {
     die "a linked clone of $volname needs a template or a snapshot\n" if !defined snapshot_in_use($source, $snap);
     my $clone = disk($scfg, $class->find_free_diskname($storeid, $scfg, $vmid));
     my $origin = graven($source->{volume}, ['volume', 'show', $source->{volume}]);
-    my @flags = (log_flags($scfg, $clone, number($origin->{size_bytes})), key_flags($scfg, 1), option_flags($scfg, $clone, $origin));
+    my @flags = (log_flags($scfg, $clone, number($origin->{size_bytes})), key_flags($scfg, $origin), option_flags($scfg, $clone, $origin));
     create_disk($clone, '--from=' . export_of($source, $snap), @flags);
     settle($scfg, $clone);
     return volname(length $snap ? undef : $source->{name}, $clone->{name});

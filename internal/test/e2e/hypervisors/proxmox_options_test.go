@@ -156,3 +156,21 @@ func TestProxmoxCloneGetsTheOptionsThatItsTemplateAllows(t *testing.T) {
 		}
 	}
 }
+
+// graven_encrypt=0 means what encrypt=off means in graven_options.
+func TestProxmoxCloneOfAPlainTemplateStaysPlain(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease, "--encrypt-volumes")
+	n := p.node("a", 15)
+	for vm, isEncrypted := range map[int]bool{100: false, 110: true} {
+		p.vms[vm], p.vms[vm+1] = "a", "a"
+		p.storages["gv"]["graven_encrypt"] = map[bool]int{true: 1}[isEncrypted]
+		n.call("vdisk_alloc", "gv", vm, "raw", fmt.Sprintf("vm-%d-disk-0", vm), 1024)
+		n.call("vdisk_create_base", fmt.Sprintf("gv:vm-%d-disk-0", vm))
+
+		p.storages["gv"]["graven_encrypt"] = 0
+		n.call("vdisk_clone", fmt.Sprintf("gv:base-%d-disk-0", vm), vm+1)
+		if got := p.Volume(fmt.Sprintf("vm-%d-disk-0", vm+1)).Encryption != nil; got != isEncrypted {
+			t.Errorf("the clone is encrypted: %t; want %t, as its template", got, isEncrypted)
+		}
+	}
+}
