@@ -72,7 +72,8 @@ export async function send({ method, path, body, file, etag, answered, awaitsPla
   }
 }
 
-// ended returns a job after its end. The job outlives the server, so the page waits for the server.
+// ended returns a job after its end. The job outlives the server, so the page waits for the server. It also
+// outlives the user's token, so the page waits for the next sign-in.
 /** @param {Job} job */
 export async function ended(job) {
   while (!hasEnded(job)) {
@@ -80,7 +81,7 @@ export async function ended(job) {
     try {
       job = await get(`v1/jobs/${job.job_id}`); // a request that waits would block one of the browser's connections
     } catch (e) {
-      if (isRefusal(e) && e.status !== 429) throw e;
+      if (isRefusal(e) && e.status !== 429 && e.status !== 401) throw e;
     }
     if (!hasEnded(job)) await paused;
   }

@@ -428,3 +428,13 @@ func TestDashboardRestoreWaitsForItsTargetAfterAPlace(t *testing.T) {
 	o.do("daemon undrain d3")
 	o.look("restored", reports("Restored volume db"), browser.Lacks("#reports .bad"))
 }
+
+func TestDashboardFollowsARestoreAfterItsTokenHasExpired(t *testing.T) {
+	o, _, _ := planOneRestore(t)
+	expire := browser.Holds(`window.trueFetch = fetch, window.fetch = (url, init) => (String(url).includes("v1/jobs/")
+		? (window.refused = true, Promise.resolve(Response.json({ title: "expired" }, { status: 401 })))
+		: trueFetch(url, init)), true`)
+	o.look("expired", expire, browser.Press("#ask-submit"), browser.Holds(`window.refused === true`))
+	signIn := browser.Holds(`window.fetch = trueFetch, true`)
+	o.look("restored", signIn, reports("Restored volume db"), browser.Lacks("#reports .bad"))
+}
