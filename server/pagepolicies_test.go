@@ -21,9 +21,14 @@ func TestPageOfPolicies(t *testing.T) {
 	browser.Look(ctx, t, "policy-created", browser.Fill("#ask-zone", "Europe/Berlin"), send,
 		browser.Shows("[data-policy]", "1dfrom 02:00 Europe/Berlin7 daily, 4 weekly"), closed)
 	browser.Accessible(ctx, t, "..", "policies")
-	browser.Look(ctx, t, "policy-changed", browser.Press("td [data-action=policy]"),
-		browser.Fill("#ask-every", "12 h"), send,
-		browser.Shows("[data-policy]", "12hfrom 02:00 Europe/Berlin7 daily, 4 weekly"), closed)
+	browser.Look(ctx, t, "interval-refused", browser.Press("td [data-action=policy]"), browser.Has("#ask[open]"),
+		browser.Fill("#ask-every", "1 month"), send, browser.Shows("#ask-error", "1 month is no interval"),
+		browser.Fill("#ask-every", "1d"), send, closed)
+	for typed, shown := range map[string]string{"12 h": "12h", "1w": "7d", "Hourly": "1h", "15 minutes": "15m"} {
+		browser.Look(ctx, t, "policy-changed", browser.Press("td [data-action=policy]"), browser.Has("#ask[open]"),
+			browser.Fill("#ask-every", typed), send,
+			browser.Shows("[data-policy]", shown+"from 02:00 Europe/Berlin7 daily, 4 weekly"), closed)
+	}
 
 	browser.Look(ctx, t, "policy-ticked", c.page("volumes/"+v.Name), browser.Press("[data-action=policies]"),
 		browser.Press("#ask [value=nightly]"), browser.Fill("#ask-together", "vm1"))

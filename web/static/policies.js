@@ -6,6 +6,8 @@ import { count, dim, named, number, own } from "./format.js";
 import { get } from "./requests.js";
 
 const SECONDS = { s: 1, m: 60, h: 3600, d: 86400 };
+const INTERVAL = /^(\d{1,8})\s*(s|sec|seconds?|m|min|minutes?|h|hours?|d|days?|w|weeks?)$/;
+const NAMED = { hourly: "1h", daily: "1d", nightly: "1d", weekly: "1w" }; // as in `graven policy set`
 const COUNTS = ["last", "hourly", "daily", "weekly", "monthly"];
 const NO_POLICY = ["none", "off", "unlimited"]; // as in limits.IsNone
 const SWITCHES = { default: "Give it to volumes without a policy", freeze: "Freeze the guests" };
@@ -16,21 +18,31 @@ function intervalText(seconds) {
   return `${seconds / length}${unit}`;
 }
 
-const INTERVAL = { pattern: "\\s*\\d{1,8}\\s*[smhd]\\s*", title: "an interval such as 15m, 1h or 7d" };
-const secondsIn = (/** @type {string} */ text) => parseInt(text, 10) * SECONDS[text.at(-1)];
+// secondsIn returns NaN unless the text is an interval.
+/** @param {string} text */
+function secondsIn(text) {
+  const lower = text.toLowerCase();
+  const [, n, unit] = INTERVAL.exec(Object.hasOwn(NAMED, lower) ? NAMED[lower] : text) ?? [];
+  return Number(n) * { ...SECONDS, w: 7 * SECONDS.d }[unit?.[0]];
+}
+
+/** @param {Field} typed */
+const intervalRefusal = (typed) => () => (typed.value() && Number.isNaN(secondsIn(typed.value()))
+  ? `${typed.value()} is no interval. Write a whole number with a unit, such as 15m, 1h, 7d or 1w.` : "");
 
 /** @param {number} seconds @returns {Field} */
 function interval(seconds) {
-  const typed = input("every", "Every", { value: intervalText(seconds), ...INTERVAL });
-  return { ...typed, value: () => secondsIn(typed.value()) };
+  const typed = input("every", "Every", { value: intervalText(seconds) });
+  return { ...typed, refusal: intervalRefusal(typed), value: () => secondsIn(typed.value()) };
 }
 
 /** @param {number} [seconds] @returns {Field} */
 function verification(seconds) {
   const typed = input("verify", "With a target, verify all backups every", {
-    required: false, placeholder: "never", value: seconds ? intervalText(seconds) : "", ...INTERVAL,
+    required: false, placeholder: "never", value: seconds ? intervalText(seconds) : "",
   });
-  return { ...typed, value: () => (typed.value() ? secondsIn(typed.value()) : undefined) };
+  const value = () => (typed.value() ? secondsIn(typed.value()) : undefined);
+  return { ...typed, refusal: intervalRefusal(typed), value };
 }
 
 /** @param {Caller} caller */
