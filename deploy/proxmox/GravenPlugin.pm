@@ -701,6 +701,9 @@ sub limit_flags {
 # Saved RAM, a backup's fleecing image and the cloud-init drive are no part of a guest's data.
 sub is_temporary { return $_[0]->{name} =~ /\Avm-[0-9]+-(?:state-|fleece-[0-9]+\z|cloudinit\z)/ }
 
+# means_none has the words that Graven's commands take for no policy.
+sub means_none { return scalar($_[0] =~ /\A(?:none|off|unlimited)\z/) }
+
 # group_flags makes the disks of one guest a group, whichever policy they get. A group that an operator has chosen
 # stays, unless the storage sets the policies.
 sub group_flags {
@@ -709,7 +712,7 @@ sub group_flags {
     my $policies = $scfg->{graven_policy} // '';
     return if !length $policies && (!$record || $present !~ /\A(?:pve-[0-9]+(?:\.[a-z0-9]+)?)?\z/);
     my $group = join '.', "pve-$disk->{vmid}", ($scfg->{graven_cluster} // '') =~ /\A([a-z0-9]+)\z/;
-    my $wanted = is_temporary($disk) || $policies eq 'none' ? '' : $group;
+    my $wanted = is_temporary($disk) || means_none($policies) ? '' : $group;
     return $record && $present eq $wanted ? () : "--together=$wanted";
 }
 
@@ -719,7 +722,7 @@ sub policy_flags {
     return if $disk->{is_template};
     my $option = is_temporary($disk) ? 'none' : $scfg->{graven_policy} // '';
     my ($policies) = $option =~ /\A([a-z0-9._,-]+)\z/ or return;
-    my $wanted = join(',', sort { $a cmp $b } uniq grep { length && $_ ne 'none' } split /,/, $policies);
+    my $wanted = join(',', sort { $a cmp $b } uniq grep { length && !means_none($_) } split /,/, $policies);
     my $present = $record && $record->{protection};
     return '--policy=' if $present && $wanted eq '' && $record->{spec} && ($record->{spec}{default_policy} // 1);
     return $present && join(',', @{ $present->{policies} // [] }) eq $wanted ? () : "--policy=$wanted";

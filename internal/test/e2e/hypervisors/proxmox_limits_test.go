@@ -55,9 +55,11 @@ func TestProxmoxPolicy(t *testing.T) {
 		n.activate("gv:" + name)
 		has(name, want)
 	}
-	storage["graven_policy"] = "none"
-	n.poll()
-	has("vm-100-disk-0", "[]")
+	for _, text := range []string{"off", "nightly", "none"} {
+		storage["graven_policy"] = text
+		n.poll()
+		has("vm-100-disk-0", map[string]string{"off": "[]", "nightly": "[nightly]pve-100", "none": "[]"}[text])
+	}
 
 	e2e.Must(t, "--api", p.API, "volume", "create", "vm-100-disk-1", "--size=1MiB", "--together=pve-100")
 	n.poll()
