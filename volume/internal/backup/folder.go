@@ -81,6 +81,9 @@ func (f folder) do(ctx context.Context, request func() error) error {
 
 func (f folder) Put(ctx context.Context, name string, b []byte) error {
 	return f.do(ctx, func() error {
+		if name == markerFile {
+			return rewriteMarker(f.path, b)
+		}
 		defer handOver(f.path, name)
 		return f.Folder.Put(ctx, name, b)
 	})

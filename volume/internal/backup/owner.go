@@ -1,6 +1,9 @@
 package backup
 
 import (
+	"bytes"
+	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/user"
@@ -11,6 +14,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/volume/objects"
 )
 
 // Root runs the commands, another user runs the agents, and both need all files in a target's folder. So root gives its
@@ -124,4 +129,22 @@ func handOver(dir, name string) {
 		_ = root.Lchown(name, -1, int(marker.Gid))
 		_ = root.Chmod(name, mode)
 	}
+}
+
+// rewriteMarker writes the marker's own bytes over it. A new file would have another mode and owner, and so would lock
+// the folder's other users out.
+func rewriteMarker(dir string, content []byte) error {
+	file, err := os.OpenFile(filepath.Join(dir, markerFile), os.O_RDWR|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return err
+	}
+	present := make([]byte, len(content))
+	n, err := file.Read(present)
+	if err == nil && !bytes.Equal(bytes.TrimSpace(present[:n]), bytes.TrimSpace(content)) {
+		err = fmt.Errorf("%w: %s has another %s now", objects.ErrForeign, dir, markerFile)
+	}
+	if err == nil {
+		_, err = file.WriteAt(present[:n], 0)
+	}
+	return errors.Join(err, file.Sync(), file.Close())
 }

@@ -10,13 +10,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	tools "github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 )
 
 // useShare is the part of TestSquashedRoot that runs in a process of its own. It initializes the target, reads and
-// deletes what the process before it has written, and writes an object.
+// deletes what the process before it has written, renews what each restore needs, and writes an object.
 func useShare(t *testing.T, dir string) {
 	w, ctx, files := newWorld(t), t.Context(), targetfile.Folder(dir+"/targets")
 	f, err := Init(ctx, files, "t", dir+"/share")
@@ -33,6 +34,7 @@ func useShare(t *testing.T, dir string) {
 		w.must(target.store.Get(ctx, name, 0, make([]byte, 1)))
 		w.must(target.store.Delete(ctx, name))
 	}
+	w.must(target.renew(ctx, time.Nanosecond))
 	w.must(target.store.Put(ctx, fmt.Sprint(piecesFolder, "series/", os.Getpid(), "/1"), []byte("x")))
 }
 

@@ -91,3 +91,19 @@ func TestInitRepairsBothObjectsAtOnce(t *testing.T) {
 	w.must(err)
 	w.must(target.Restore(t.Context(), all[0], w.emptyVolume().Import))
 }
+
+// The marker's mode says which users share a folder.
+func TestRenewalKeepsAFolderShared(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []os.FileMode{0o600, 0o660, 0o666} {
+		w := newWorld(t)
+		s, _, dir := w.inFolder(w.emptyVolume())
+		w.must(os.Chmod(filepath.Join(dir, markerFile), mode))
+		w.want(w.renews(dir, func() error { return s.renew(t.Context(), 0) }), "the objects are not renewed")
+		for _, name := range []string{markerFile, keyCheck} {
+			info, err := os.Stat(filepath.Join(dir, name))
+			w.must(err)
+			w.want(info.Mode() == mode, "%s has the mode %v, want %v", name, info.Mode(), mode)
+		}
+	}
+}
