@@ -107,3 +107,15 @@ func TestRenewalKeepsAFolderShared(t *testing.T) {
 		}
 	}
 }
+
+func TestRefreshSendsWhatAWrongClockHasDated(t *testing.T) {
+	t.Parallel()
+	for _, years := range []int{0, 5} {
+		w := newWorld(t)
+		w.clock = w.clock.AddDate(years, 0, 0)
+		v := w.volume()
+		w.clock = w.clock.AddDate(-years, 0, 0)
+		b := v.write().backupWhole()
+		w.want(b.Added == b.Data, "after a clock %d years ahead, %d of %d bytes are sent again", years, b.Added, b.Data)
+	}
+}

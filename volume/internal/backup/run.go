@@ -199,7 +199,8 @@ func (w *writer) staleness() func(int32, []string) bool {
 	damaged := w.runs.damaged()
 	return func(region int32, runs []string) bool {
 		if w.refresh > 0 {
-			if first, _ := parseRun("", runs[0]); w.now().Sub(first.time) >= w.refresh {
+			// A wrong clock may have dated the run in the future.
+			if first, _ := parseRun("", runs[0]); w.now().Sub(first.time).Abs() >= w.refresh {
 				return true
 			}
 		}
