@@ -136,7 +136,7 @@ func (s *Site) ReportState(ctx context.Context) error {
 		return err
 	}
 	var r openapi.ReportProtectionRequest
-	switch newest := runs.backups().where(s.isOwn).newest(); {
+	switch newest := s.newestBackup(runs, local); {
 	case s.Record.Standby && (newest == nil || newest.identity != local.lastOfRoles().identity()):
 	case newest == nil:
 		r.Snapshot, r.RetentionError = new(""), new("")
@@ -152,6 +152,17 @@ func (s *Site) ReportState(ctx context.Context) error {
 		return err
 	}
 	return s.report(ctx, r)
+}
+
+// newestBackup returns the volume's newest backup, or nil. From a forced promotion until the volume's next backup, that
+// is the backup which it has imported last.
+func (s *Site) newestBackup(runs listing, local history) *run {
+	own, at := runs.backups().where(s.isOwn).newest(), local.anchor()
+	copied := runs.backups().where(history{at}.has).newest()
+	if s.Record.Standby || !at.isImported() || copied == nil || (own != nil && !copied.time.After(own.time)) {
+		return own
+	}
+	return copied
 }
 
 func newestIs(r *run, name string, local Snapshot) openapi.ReportProtectionRequest {

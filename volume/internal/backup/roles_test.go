@@ -275,3 +275,23 @@ func TestForceKeepsWritesThatNoSnapshotHas(t *testing.T) {
 	w.must(w.force(dataCopy, walCopy))
 	w.want(walCopy.disk.equals(written), "a volume's own writes were rolled back")
 }
+
+// Within minutes, a policy looks at the newest backup again, which is still that of the former primary.
+func TestForcedPromotionKeepsItsNewestBackup(t *testing.T) {
+	t.Parallel()
+	for _, wasPrimary := range []bool{false, true} {
+		w := newWorld(t)
+		a, b := w.pair()
+		if wasPrimary {
+			w.must(cmp.Or(a.demote(nil), b.promote(nil)))
+			a, b = b, a
+		}
+		w.must(cmp.Or(a.write(0).backup(nil), b.follow(nil), w.force(b)))
+		followed := b.snapshots.anchor()
+		w.must(errorOf(b.site(nil).Backup(t.Context(), followed.ID.String(), nil)))
+		w.want(b.newest == followed.Name, "the newest backup is %q, want %q", b.newest, followed.Name)
+
+		w.must(b.write(1).backup(nil))
+		w.want(b.newest == w.newestBackup().Snapshot, "after its own backup, the newest is %q", b.newest)
+	}
+}
