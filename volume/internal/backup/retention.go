@@ -142,10 +142,11 @@ func (r *Retention) kept(runs listing, now time.Time) (kept listing) {
 	return kept
 }
 
-// keptForGroup returns the newest backup whose moment all partners have, and the later backups whose moments a slow
-// partner may still reach. The control plane keeps the snapshots of those moments in all volumes of the group.
+// keptForGroup applies the counts to the moments that all partners have: a slow partner skips moments, so each
+// volume's newest backup of a period may fit no other disk. It adds the later backups whose moments such a partner may
+// still reach. The control plane keeps the snapshots of those moments in all volumes of the group.
 func (w *writer) keptForGroup(ctx context.Context, rule *Retention, good listing) (listing, error) {
-	common := good
+	common, whole := good, good // whole does without a partner before its first backup, since it may have joined later
 	for _, series := range rule.Partners {
 		theirs, err := w.list(ctx, series)
 		if err == nil {
@@ -155,10 +156,17 @@ func (w *writer) keptForGroup(ctx context.Context, rule *Retention, good listing
 			return nil, err
 		}
 		common = common.where(func(r *run) bool { return slices.ContainsFunc(theirs, r.sharesMoment) })
+		whole = whole.where(func(r *run) bool {
+			return slices.ContainsFunc(theirs, r.sharesMoment) || !slices.ContainsFunc(theirs, r.follows)
+		})
 	}
-	newest := cmp.Or(common.newest(), &run{})
-	return good.where(func(r *run) bool { return r == newest || (r.name > newest.name && w.local.has(r)) }), nil
+	newest, kept := cmp.Or(common.newest(), &run{}), rule.kept(whole, w.now())
+	return good.where(func(r *run) bool {
+		return slices.Contains(kept, r) || (r.name > newest.name && w.local.has(r))
+	}), nil
 }
+
+func (r *run) follows(o *run) bool { return o.policy == r.policy && o.time.Before(r.time) }
 
 func (r *run) sharesMoment(o *run) bool { return o.policy == r.policy && o.time.Equal(r.time) }
 

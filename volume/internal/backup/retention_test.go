@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -150,4 +151,45 @@ func TestRemainsOfAFirstBackupCanBeFound(t *testing.T) {
 		w.want(err == nil && cleared == want, "%s: cleared is %v: %v", name, cleared, err)
 	}
 	w.wantNoGarbage()
+}
+
+// Of each day, the fast disk's newest backup is from a moment that the slow disk has skipped.
+func TestGroupKeepsACommonMomentOfEachPeriod(t *testing.T) {
+	t.Parallel()
+	const days = 4
+	daily := schedule.Policy{Name: "p", EverySeconds: 3600, KeepDaily: days}
+	for _, c := range []struct {
+		skips, grows bool
+		most         int
+	}{{false, false, 2*days + 1}, {true, false, 3 * days}, {true, true, 3*days + 3}} {
+		w := newWorld(t)
+		fast, slow, added := w.emptyVolume(), w.emptyVolume(), w.emptyVolume()
+		fast.partners, slow.partners = []string{slow.id}, []string{fast.id}
+		guest := []*fakeVolume{fast, slow}
+		for day := 1; day <= days+1; day++ {
+			if c.grows && day == days+1 {
+				fast.partners, slow.partners = append(fast.partners, added.id), append(slow.partners, added.id)
+				guest, added.partners = append(guest, added), []string{fast.id, slow.id}
+			}
+			for _, hour := range []int{22, 23} {
+				for _, v := range guest {
+					w.clock = time.Date(2027, 1, day, hour, 0, 0, 0, time.UTC)
+					v.write()
+					if v != slow || hour == 22 || !c.skips {
+						w.must(v.backupBy(daily, nil))
+					}
+				}
+			}
+		}
+
+		all, common := w.backups(), map[int]bool{}
+		for _, b := range writtenBy(all, []string{slow.id}) {
+			isSame := func(o *Backup) bool { return o.Snapshot == b.Snapshot }
+			if slices.ContainsFunc(writtenBy(all, []string{fast.id}), isSame) {
+				common[b.time.Day()] = true
+			}
+		}
+		w.want(len(common) == days && len(all) <= c.most, "%+v: %d backups, with common moments on the days %v",
+			c, len(all), common)
+	}
 }
