@@ -127,6 +127,7 @@ func (j *job) verify(ctx context.Context, t *openTarget) ([]*backup.Backup, erro
 	}
 
 	// A policy vouches for all backups of the volume, also for those of former owners. Only its result omits these.
+	t.MustRecord = true // only the markers raise the alarm
 	read, err := t.verify(ctx, backup.Query{Volume: q.Volume})
 	if err == nil {
 		done := openapi.ReportProtectionRequest{Target: t.Name, Verified: true}

@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/objects"
 	"github.com/gravenio/graven/volume/rbddiff"
 )
 
@@ -195,4 +196,42 @@ func TestNameOfOnlyDamagedManifests(t *testing.T) {
 	w.stored.Store(w.backups()[0].object(), []byte("junk"))
 	_, err = w.target(nil).Find(t.Context(), Query{Volume: "v1"})
 	w.want(errors.Is(err, ErrNoBackup) && strings.Contains(err.Error(), v.id), "got %v, want the ID %s", err, v.id)
+}
+
+// Keys that may only add objects can't remove the marker of an object that was put back.
+func TestVerifyMarksDamageAfterAMarkerThatStays(t *testing.T) {
+	t.Parallel()
+	for _, hasMarker := range []bool{false, true} {
+		w := newWorld(t)
+		v := w.volume()
+		if hasMarker {
+			w.stored.Store(w.newestBackup().object()+damageSuffix+theManifest, []byte{})
+		}
+		w.must(v.write(0).backup(nil))
+		w.rot(w.newestBackup(), 0)
+		addsOnly := w.target(refusing("delete", "", objects.ErrDenied))
+		w.must(errorOf(addsOnly.Verify(t.Context(), w.backups(), &feedback.Sink{})))
+		w.want(w.newestBackup().damaged, "with a marker %v: the damage was not recorded", hasMarker)
+	}
+}
+
+// Nobody reads the result of a policy's verification, so only the markers raise the alarm.
+func TestUnattendedVerifyFailsUnlessItRecords(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.volume()
+	w.rot(w.newestBackup(), 0)
+	verify := func(isUnattended bool, h hook) error {
+		target := w.target(h)
+		target.MustRecord = isUnattended
+		return errorOf(target.Verify(t.Context(), w.backups(), &feedback.Sink{}))
+	}
+	w.must(verify(false, refusing("put", "", objects.ErrFull)))
+	w.want(verify(true, refusing("put", runsFolder, objects.ErrFull)) != nil, "lost damage counts as verified")
+	w.want(verify(true, func(r request) error {
+		w.want(!strings.HasPrefix(r.name, piecesFolder), "each retry would download %s", r.name)
+		return refusing("put", "", objects.ErrDenied)(r)
+	}) != nil, "a target that is read-only counts as verified")
+	w.must(verify(true, nil))
+	w.want(w.newestBackup().damaged, "the damage was not recorded")
 }

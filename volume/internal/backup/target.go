@@ -44,6 +44,8 @@ type Target struct {
 	Outlast time.Duration
 	// Owns is that of the client's [Query]. A salvage takes data only from older backups that it permits.
 	Owns func(owner string, groups []string) bool
+	// MustRecord makes a verification fail unless it can mark the damage that it finds.
+	MustRecord bool
 
 	store   objects.Store
 	storeID string // the content of the store's marker; "" for a store without a marker

@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -21,14 +23,20 @@ type verifier struct {
 	series       string
 	marked, read pieceSet
 
-	mu         sync.Mutex
-	damaged    pieceSet
-	unrecorded error
+	mu      sync.Mutex
+	damaged pieceSet
+	// After an error, the verifier tries to add or to remove no further markers. Some keys may only add objects.
+	unrecorded, unremoved error
 }
 
 // Verify reads all that the backups need, marks what is damaged, and unmarks what was put back. It returns the
 // backups that still exist, with their present state.
 func (t *Target) Verify(ctx context.Context, backups []*Backup, notes *feedback.Sink) (left []*Backup, _ error) {
+	if t.MustRecord { // before hours of reading, which each retry would repeat
+		if err := t.ProbeWrite(ctx); err != nil {
+			return nil, fmt.Errorf("the verification could not record damage: %w", err)
+		}
+	}
 	bySeries, total := map[string][]*Backup{}, int64(0)
 	for _, b := range backups {
 		if bySeries[b.series] = append(bySeries[b.series], b); len(bySeries[b.series]) == 1 {
@@ -55,8 +63,11 @@ func (v *verifier) verify(ctx context.Context, backups []*Backup) ([]*Backup, er
 	for i := 0; err == nil && i < len(backups); i++ {
 		backups[i].damaged, err = v.isDamagedBeyond(ctx, backups[i].run, &manifest{})
 	}
-	if v.unrecorded != nil {
-		v.notes.Warnf("later backups don't learn of this result, because it was not recorded: %v", v.unrecorded)
+	if v.MustRecord && v.unrecorded != nil {
+		return nil, fmt.Errorf("a backup is damaged, and that was not recorded: %w", v.unrecorded)
+	}
+	if failure := cmp.Or(v.unrecorded, v.unremoved); failure != nil {
+		v.notes.Warnf("later backups don't learn of this result, because it was not recorded: %v", failure)
 	}
 	if err == nil {
 		runs, err = v.list(ctx, v.series)
@@ -117,10 +128,9 @@ func (v *verifier) record(ctx context.Context, marker string, exists bool, damag
 		v.notes.Detailf("%v", damage)
 	}
 	switch {
-	case v.unrecorded != nil:
-	case damage != nil && !exists:
+	case damage != nil && !exists && v.unrecorded == nil:
 		v.unrecorded = v.put(ctx, marker, nil)
-	case damage == nil && exists:
-		v.unrecorded = v.remove(ctx, marker)
+	case damage == nil && exists && v.unremoved == nil:
+		v.unremoved = v.remove(ctx, marker)
 	}
 }
