@@ -79,3 +79,24 @@ func TestPolicyVerifiesBackupsOrIsLate(t *testing.T) {
 		t.Errorf("verified at %v", at)
 	}
 }
+
+func TestTargetThatFailsStopsNoVerificationInAnother(t *testing.T) {
+	t.Parallel()
+	for target, want := range map[string]int{"": 1, "lost": 1, "offsite": 0} {
+		p := nightly("a", "offsite")
+		p.VerifySeconds = 4 * 86400
+		n := newNights(t, p, nightly("b", target))
+		d := daemon(t, n.s, func(r *RegisterRequest) { r.LeaseTTL = MaxLeaseTTL })
+		agent := ClaimJobRequest{DaemonID: d.DaemonID, Stores: []string{"/"}, Targets: []string{"lost"}}
+		wantClaim(t, n.s, "an agent", agent, nil)
+		n.volume("a", "b")
+		n.pass(1)
+		if target == "offsite" { // a verification would delay the next attempt
+			n.failing = "backup"
+		}
+		n.stalled = "verify"
+		n.pass(4)
+		jobs, _ := n.s.View().Jobs("", MaxJobs, JobFilter{Unfinished: true})
+		check(t, equal("verifications beside a policy with the target "+target, len(jobs), want))
+	}
+}

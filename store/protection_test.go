@@ -98,6 +98,10 @@ func (n *nights) do(j *Job) {
 		case "delete_snapshot":
 			n.report(v.VolumeID, slices.DeleteFunc(all, func(s Snapshot) bool { return s.SnapshotID == v.SnapshotID }))
 		case "backup":
+			if strings.Contains(string(j.Request), `"target":"lost"`) {
+				end.State, end.Detail = JobFailed, "the target does not answer"
+				break
+			}
 			n.backups[v.Snapshot]++
 			newest := &TargetState{SnapshotID: v.SnapshotID, Snapshot: v.Snapshot, TakenAt: at}
 			check(n.t, n.s.ReportProtection(ctx, v.VolumeID, ProtectionReport{Target: "offsite", Newest: newest}))

@@ -77,10 +77,7 @@ func (t *Table) ordersFor(v volume, group []volume, now time.Time) (all []order)
 		return all
 	}
 	all = append(all, t.backups(v, group, now)...)
-	if slices.ContainsFunc(all, func(o order) bool { return o.kind == "snapshot" || o.kind == jobs.KindBackup }) {
-		return all // a verification would delay that backup by hours
-	}
-	return append(all, t.verifications(v, now)...)
+	return append(all, t.verifications(v, all, now)...)
 }
 
 // backups returns one order for each target that lacks a policy's newest snapshot, or a frontier of the group.

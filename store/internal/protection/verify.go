@@ -1,6 +1,7 @@
 package protection
 
 import (
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -24,9 +25,13 @@ func (v volume) unverifiedFor(p *policyRow, now time.Time) time.Duration {
 func (p *policyRow) verifyEvery() time.Duration { return time.Duration(p.VerifySeconds) * time.Second }
 
 // verifications returns the orders to read a volume's backups. The next backup or recheck heals what they find.
-func (t *Table) verifications(v volume, now time.Time) (all []order) {
+// A verification would delay a backup to its own target by hours, so it waits for the other orders that lead to one.
+func (t *Table) verifications(v volume, others []order, now time.Time) (all []order) {
 	for _, p := range t.policiesOf(v) {
-		if v.unverifiedFor(p, now) >= 0 {
+		leadsToBackup := func(o order) bool {
+			return (o.kind == "snapshot" || o.kind == jobs.KindBackup) && o.policy.Backup == p.Backup
+		}
+		if v.unverifiedFor(p, now) >= 0 && !slices.ContainsFunc(others, leadsToBackup) {
 			o := v.order(jobs.KindVerify, p, "")
 			o.target = p.Backup
 			all = append(all, o)
