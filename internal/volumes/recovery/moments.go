@@ -46,6 +46,9 @@ func (p *planner) momentOf(first *point) []*point {
 	}
 	for i := 0; i < len(found); i++ {
 		at := found[i]
+		if at.of.hasMissedGuest {
+			return nil
+		}
 		for _, key := range at.members {
 			o := p.byKey[key]
 			isFound := slices.ContainsFunc(found, func(f *point) bool { return f.of == o })

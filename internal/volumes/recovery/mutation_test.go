@@ -19,6 +19,7 @@ func mutations() []mutate.Mutation {
 		one("a deleted disk holds no standby back", "roles.go", "return ours.Members == nil ||", "return true ||"),
 		never("a group waits for its slowest disk", "moments.go", "slices.Contains(at.partners, key)"),
 		never("a former disk pulls no group back", "moments.go", "o.moment != nil && o.moment != theirs"),
+		never("a repeated failover takes no refused disk", "moments.go", "at.of.hasMissedGuest"),
 		one("a large step back needs consent", "moments.go", "s.stepBack() <= p.limitOf(s)", "true"),
 		one("a volume without so old a backup fails", "restore.go", "s.fail(tooYoung", "s.skip(tooYoung"),
 		one("a volume without any backup fails", "restore.go", "!p.InPlace || !isLocal", "true || !isLocal"),

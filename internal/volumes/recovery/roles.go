@@ -409,12 +409,44 @@ func (p *planner) planForce(guests [][]*series) {
 			s.points = nil
 		}
 	}
+	for _, s := range p.open() {
+		s.hasMissedGuest = p.hasMissedItsGuest(s)
+	}
 	p.chooseMoments()
 	p.refuseMoments()
 	for _, s := range p.open() {
 		s.checkSites()
 	}
 	p.planMoments("snapshot")
+}
+
+// hasMissedItsGuest reports whether a member of a standby's group has been promoted with another moment. A repeated
+// command must not take a disk that its first run has refused. A user who names the volumes takes them alone.
+func (p *planner) hasMissedItsGuest(s *series) bool {
+	if len(p.Request.Volumes) > 0 || s.newest() == nil {
+		return false
+	}
+	return slices.ContainsFunc(p.membersOf(s), func(o *series) bool {
+		primary := o.volume.Protection.Primary
+		if o.volume.Protection.Standby || primary == nil || o.wasPromotedWith(s.newest()) {
+			return false
+		}
+		isEarlier := o.pointOfSnapshot(Snapshot{Name: primary.Snapshot}).time.Before(s.newest().time)
+		return isEarlier || primary.Members == nil || slices.Contains(*primary.Members, s.id) // or else s has left
+	})
+}
+
+// wasPromotedWith reports whether a primary has begun with its own snapshot of a standby's moment. A promotion that
+// has stepped back has not taken the snapshot that the volume has followed last.
+func (s *series) wasPromotedWith(theirs *point) bool {
+	has := &s.volume.Protection
+	name := has.Primary.Snapshot
+	for _, snapshot := range s.volume.Snapshots {
+		if identityOf(snapshot) == has.Followed {
+			name = snapshot.Name
+		}
+	}
+	return shortName(originalName(name)) == shortName(theirs.snapshot) || (theirs.isSwitch && isOfSwitch(name))
 }
 
 // checkSites is for a guest whose standbys follow different sites, because only some of its disks have switched or

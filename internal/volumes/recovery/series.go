@@ -27,7 +27,9 @@ type series struct {
 	members []string
 	// isIgnored says that the series holds no group back.
 	isIgnored bool
-	stored    // only for restores
+	// hasMissedGuest says that no point of a standby fits the disks that were promoted before it.
+	hasMissedGuest bool
+	stored         // only for restores
 
 	// moment is nil if the group has no moment for the series.
 	moment  *point

@@ -312,6 +312,7 @@ func (c *checker) failOver() {
 	}
 
 	planned := c.verdicts
+	c.repeatFailOver(f)
 	for _, names := range jobs {
 		c.request = &Request{
 			Action: openapi.RecoveryPromote, Force: true, Volumes: names,
@@ -326,5 +327,34 @@ func (c *checker) failOver() {
 			c.want(v.State == openapi.VerdictPlanned && v.Snapshot == planned[name].Snapshot, &disk{id: name},
 				"a job follows the plan "+planned[name].Snapshot)
 		}
+	}
+}
+
+// repeatFailOver plans again after some or all jobs of a failover.
+func (c *checker) repeatFailOver(f *Facts) {
+	first, isDone := c.verdicts, map[string]bool{}
+	after := &Facts{Policies: f.Policies, Volumes: slices.Clone(f.Volumes)}
+	for i := range after.Volumes {
+		v := &after.Volumes[i]
+		was := first[v.Protection.Series]
+		if _, isDrawn := isDone[was.Group]; !isDrawn {
+			isDone[was.Group] = c.IntN(4) > 0
+		}
+		if was.State == openapi.VerdictPlanned && isDone[was.Group] {
+			at := slices.IndexFunc(v.Snapshots, func(s Snapshot) bool { return s.Name == was.Snapshot })
+			v.Protection.Standby, v.Protection.Followed = false, identityOf(v.Snapshots[at])
+			v.Protection.Backups = []openapi.NewestBackup{{Snapshot: v.Protection.Primary.Snapshot}}
+			v.Snapshots = append(slices.Clone(v.Snapshots), Snapshot{Name: Promoted + "x", Time: night(41)})
+		}
+	}
+	c.plan(after)
+
+	for _, d := range c.where(func(d *disk) bool { return d.cluster == "aaaa" && len(d.backedUp) > 0 }) {
+		was, is := first[d.id], c.verdicts[d.id]
+		isAsPlanned := is.State == was.State && (is.State != openapi.VerdictPlanned || is.Snapshot == was.Snapshot)
+		isPromoted := was.State == openapi.VerdictPlanned && isDone[was.Group]
+		hasLeft := d.isDeleted || d.group != d.groups[slices.Max(d.backedUp)] // so it need not fit its former guest
+		c.want(isAsPlanned || isPromoted || (was.State == openapi.VerdictFailed && hasLeft), d,
+			fmt.Sprintf("a repetition follows the first plan: %s %s %s", was.State, was.Reason, was.Snapshot))
 	}
 }
