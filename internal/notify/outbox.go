@@ -50,6 +50,8 @@ type delivery struct {
 	Rejected   int `json:"rejected,omitempty"`
 	// Suspicions counts the suspect answers since the last delivery.
 	Suspicions int `json:"suspicions,omitempty"`
+	// Ends are those that Alertmanager gets again. While it restarts, another server may become the sender.
+	Ends []repeatedEnd `json:"ends,omitempty"`
 }
 
 // outbox has a tracker's messages until they are delivered, and says which is next. It does no I/O.
@@ -120,6 +122,9 @@ func (d *Destination) receivers() []string {
 
 // fill adds the messages that are due, and reports whether the record must have them.
 func (b *outbox) fill(d *Destination, o *outlook) (changed bool) {
+	if d.Kind != Alertmanager {
+		b.Ends = nil // the destination may have had that kind
+	}
 	if d.Kind == Heartbeat {
 		b.notices = nil // the destination may have had another kind
 		b.drop(len(b.Waiting))
@@ -133,24 +138,21 @@ func (b *outbox) fill(d *Destination, o *outlook) (changed bool) {
 	}
 
 	due := b.see(o)
+	if d.Kind == Alertmanager {
+		b.noteEnds(due)
+	}
 	b.Waiting = append(b.Waiting, due...)
 	b.drop(max(0, len(b.Waiting)-maxWaiting))
 	if len(b.Waiting) > 0 {
 		b.repeats, b.repeated = nil, o.now // a repeat must not overtake its end
 	} else if d.Kind == Alertmanager {
-		var open []message
-		for _, n := range told(b.notices) {
-			m := *n.Told
-			m.Event = begun
-			open = append(open, m)
-		}
-		b.repeat(o.now, repeatEvery, open)
+		b.repeat(o.now, repeatEvery, b.alerts())
 	}
 	return changed || len(due) > 0
 }
 
 // isEmpty reports whether no message waits, and none is owed.
-func (b *outbox) isEmpty() bool { return len(b.Waiting) == 0 && len(told(b.notices)) == 0 }
+func (b *outbox) isEmpty() bool { return len(b.Waiting)+len(told(b.notices))+len(b.Ends) == 0 }
 
 func (b *outbox) repeat(now time.Time, every time.Duration, all []message) {
 	if now.Sub(b.repeated) >= every {
@@ -286,6 +288,7 @@ func (b *outbox) sent(d *Destination, a *attempt, err error, now time.Time) {
 	}
 	if a.isRepeat && (err == nil || f.isRejected || f.isSuspect) && len(b.repeats) > 0 && b.repeats[0].ID == a.ID {
 		b.repeats = b.repeats[1:]
+		b.countEnd(&a.message)
 	}
 	if err == nil {
 		f.reached = a.to

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -149,5 +150,53 @@ func TestUpdatesWithTheSameTextAreDifferentMails(t *testing.T) {
 				t.Errorf("three outages have mails with the IDs %q", ids)
 			}
 		})
+	})
+}
+
+// Alertmanager passes an end on only after its group_interval, and forgets the end if it restarts before.
+func TestAlertmanagerGetsEndsAgain(t *testing.T) {
+	t.Parallel()
+	for _, restarts := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newWebSite(t, map[string]Kind{"am": Alertmanager})
+			servers := []*server{s.start("a", s.folder), s.start("b", s.folder)}
+			s.pass(5*time.Minute, "daemon-down d1")
+			end := "-" + s.got["am"][0][1:]
+			for !slices.Contains(s.got["am"], end) {
+				s.pass(time.Second)
+			}
+			s.change(func() { delete(s.got, "am") })
+
+			for _, isAway := range []bool{restarts, false} { // the servers take turns meanwhile
+				for _, v := range servers {
+					v.walled.Store(isAway)
+				}
+				s.pass(10 * time.Minute)
+			}
+			s.want("am", strings.Join(slices.Repeat([]string{end}, endRepeats), ", "))
+			servers[0].wantProblem("")
+		})
+	}
+}
+
+func TestRepeatedEndResolvesNoOpenAlert(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newWebSite(t, map[string]Kind{"am": Alertmanager})
+		s.start("a", s.folder)
+		s.pass(5*time.Minute, "daemon-down d1")
+		s.pass(2 * time.Minute)
+		s.pass(10*time.Minute, "daemon-down d1")
+		open := s.got["am"][0]
+		if got := slices.Compact(s.got["am"]); !slices.Equal(got, []string{open, "-" + open[1:], open}) {
+			t.Errorf("Alertmanager has got %q, want an alert, its end, and the alert", got)
+		}
+
+		s.change(func() { delete(s.got, "am") })
+		s.pass(10*time.Minute, "daemon-down! d1")
+		ends := slices.DeleteFunc(s.got["am"], func(alert string) bool { return alert[0] == '+' })
+		if want := slices.Repeat([]string{"-" + open[1:]}, 1+endRepeats); !slices.Equal(ends, want) {
+			t.Errorf("after the incident has become critical, the ends are %q, want %q", ends, want)
+		}
 	})
 }

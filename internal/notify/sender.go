@@ -52,9 +52,10 @@ type sender struct {
 }
 
 // isAboutEtcd reports whether an incident keeps the servers from agreeing on a sender.
-func isAboutEtcd(in *Incident) bool {
-	return in.Kind == openapi.AlarmNotReady || in.Kind == openapi.AlarmEtcdNoSpace ||
-		in.Kind == openapi.AlarmEtcdCorrupt
+func isAboutEtcd(in *Incident) bool { return isKindOfEtcd(in.Kind) }
+
+func isKindOfEtcd(kind openapi.AlarmKind) bool {
+	return kind == openapi.AlarmNotReady || kind == openapi.AlarmEtcdNoSpace || kind == openapi.AlarmEtcdCorrupt
 }
 
 func (s *sender) run(ctx context.Context) {
