@@ -17,6 +17,14 @@ import (
 // restoreAll runs the command on an empty cluster with room for 100 GiB. other has further answers, by their routes.
 func restoreAll(t *testing.T, backups []openapi.Backup, other map[string]any, flags ...string) (string, int) {
 	t.Helper()
+	_, errs, exit := outputOfRestore(t, backups, other, flags...)
+	return errs, exit
+}
+
+func outputOfRestore(
+	t *testing.T, backups []openapi.Backup, other map[string]any, flags ...string,
+) (out, errs string, exit int) {
+	t.Helper()
 	var status openapi.Status
 	status.ClusterID, status.Daemons.Up, status.Bytes.Free = "cccc", 3, 1<<40
 	answers := map[string]any{
@@ -46,8 +54,7 @@ func restoreAll(t *testing.T, backups []openapi.Backup, other map[string]any, fl
 	}))
 	t.Cleanup(s.Close)
 	args := append([]string{"restore", "--all", "--targets", t.TempDir(), "--api", s.URL}, flags...)
-	_, errs, exit := cmdtest.Command(newRestore).Output(t, args...)
-	return errs, exit
+	return cmdtest.Command(newRestore).Output(t, args...)
 }
 
 func backupOf(name string, gib int64, compress bool) openapi.Backup {
@@ -142,6 +149,19 @@ func TestRestoreTakesNoJobOfAnotherBackup(t *testing.T) {
 		}, c.flag)
 		if (exit == ui.ExitOK) != c.takes {
 			t.Errorf("%+v: exit status %d: %s", c, exit, errs)
+		}
+	}
+}
+
+// The plan has the sizes by which the user chooses what to leave out.
+func TestDryRunPrintsAPlanThatDoesNotFit(t *testing.T) {
+	t.Parallel()
+	for gib, want := range map[int64]int{1: ui.ExitOK, 101: ui.ExitFailed} {
+		backups := []openapi.Backup{backupOf("a", gib, false)}
+		out, errs, exit := outputOfRestore(t, backups, nil, "--dry-run", "-o", "json")
+		var plan struct{ Items []item }
+		if err := json.Unmarshal([]byte(out), &plan); err != nil || len(plan.Items) != 1 || exit != want {
+			t.Errorf("with %d GiB: exit status %d, and the plan %q: %s", gib, exit, out, errs)
 		}
 	}
 }

@@ -51,16 +51,17 @@ func (r *restoreOfMany) run(ctx context.Context) (err error) {
 				"--together, and --of-owner that of --owner or --group", r.target)
 	}
 
-	if err := r.checkRoom(ctx); err != nil {
-		return err
-	}
+	lack := r.checkRoom(ctx) // a dry run still prints the plan, which shows what to leave out
 	if !r.dryRun {
+		if lack != nil {
+			return lack
+		}
 		if err := r.follow(ctx); err != nil {
 			return err
 		}
 	}
 	shown := map[string]any{"items": r.planned.items, "skipped": r.planned.skipped}
-	return cmp.Or(r.ShowValue(shown, r.planned.table), r.outcome())
+	return cmp.Or(r.ShowValue(shown, r.planned.table), lack, r.outcome())
 }
 
 // follow does what the plan says.
