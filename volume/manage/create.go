@@ -300,7 +300,8 @@ func warnUnmet(c *gateway.Cluster, v *openapi.Volume, inherited *spec.Spec) {
 	}
 	if unmet := spec.Unmet(wanted, spec.OfVolume(v)); len(unmet) > 0 {
 		c.Feedback.Warnf("volume %s does not have its former %s, because this cluster lacks the hosts or the "+
-			"policies, or you lack the rights or the quota; see `graven volume set`", v.Name, strings.Join(unmet, " "))
+			"policies, has a host with an older release, or you lack the rights or the quota; see `graven volume set`",
+			v.Name, strings.Join(unmet, " "))
 	}
 }
 

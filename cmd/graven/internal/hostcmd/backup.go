@@ -60,7 +60,8 @@ host can't reach. Repeat the command if it was interrupted.`,
   graven cluster restore etcd.db --authority ./authority --keep-data`,
 		Args: ui.Exactly("[FILE]"),
 	}
-	cmd.Flags().BoolVar(&r.FromBackup, "from-backup", false, "take the newest backup, even if this host's member has newer data or etcd works")
+	cmd.Flags().BoolVar(&r.FromBackup, "from-backup", false,
+		"take the newest backup, even if this host's member has newer data, etcd works, or a kit's target is lost")
 	cmd.Flags().StringVar(&r.Authority, "authority", "", "`FOLDER` with a copy of "+machine.AuthorityDir+", for a host that was not a member")
 	openKit := a.kitFlags(cmd.Flags(), "take the authority, the keys and a backup by this recovery kit's `FILE`")
 	host.register(cmd.Flags())
