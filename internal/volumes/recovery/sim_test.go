@@ -103,11 +103,16 @@ func (c *checker) counted(d *disk, n int) []*disk {
 }
 
 // best returns the last night in which a disk and its whole guest have backups, or 0. A standby knows only the guest
-// of its last night, so that guest needs the backups, too.
+// of its last night, so that guest needs the backups, too. The same holds for a member that has gone to another guest.
 func (c *checker) best(d *disk) int {
 	for _, n := range slices.Backward(c.permitted(d)) {
 		guest := c.counted(d, n)
 		if c.request.Force {
+			for _, o := range c.counted(d, n) {
+				if last := slices.Max(o.backedUp); o.groups[last] != o.groups[n] {
+					guest = append(guest, c.counted(o, last)...)
+				}
+			}
 			guest = append(guest, c.counted(d, slices.Max(d.backedUp))...)
 		}
 		if !slices.ContainsFunc(guest, func(o *disk) bool { return !slices.Contains(o.backedUp, n) }) {
