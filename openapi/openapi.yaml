@@ -1020,7 +1020,7 @@ paths:
         - name: has_backup
           in: query
           x-go-type-skip-optional-pointer: false
-          description: Only the volumes of which the cluster knows an undamaged backup, or with `false` only the others.
+          description: With `true`, only the volumes that have an undamaged backup. With `false`, only those without one.
           schema: {type: boolean}
         - name: recent
           in: query

@@ -7641,7 +7641,7 @@ type ListVolumesParams struct {
 	// Owner Only the volumes of this owner.
 	Owner *string `form:"owner,omitempty" json:"owner,omitempty"`
 
-	// HasBackup Only the volumes of which the cluster knows an undamaged backup, or with `false` only the others.
+	// HasBackup With `true`, only the volumes that have an undamaged backup. With `false`, only those without one.
 	HasBackup *bool `form:"has_backup,omitempty" json:"has_backup,omitempty"`
 
 	// Recent Each volume also has `recent_iops`.

@@ -9093,7 +9093,7 @@ export interface operations {
                 host?: string;
                 /** @description Only the volumes of this owner. */
                 owner?: string;
-                /** @description Only the volumes of which the cluster knows an undamaged backup, or with `false` only the others. */
+                /** @description With `true`, only the volumes that have an undamaged backup. With `false`, only those without one. */
                 has_backup?: boolean;
                 /** @description Each volume also has `recent_iops`. */
                 recent?: boolean;
