@@ -116,3 +116,25 @@ func TestPageShowsJobs(t *testing.T) {
 		browser.Holds(`new Set([...document.querySelector("[data-job]").cells].map(c => c.offsetWidth)).size === 1`))
 	browser.Accessible(ctx, t, "..", "jobs-dark")
 }
+
+// The cluster forgets finished jobs, and a restore of etcd forgets the newest ones.
+func TestPageFollowsTheOtherJobsIfOneIsGone(t *testing.T) {
+	ctx := browser.Start(t)
+	c := start(t, setup{})
+	c.createVolumes(2)
+	forgetOne := browser.Holds(`(real => { self.fetch = (url, init) => (String(url).includes("v1/jobs/") &&
+		!init.method && (window.gone ??= String(url)) === String(url)
+		? Promise.resolve(Response.json({ detail: "no such job" }, { status: 404 }))
+		: real(url, init)) })(fetch), true`)
+	browser.Look(ctx, t, "sent", c.page("volumes"), browser.Press("#select-all"), forgetOne,
+		browser.Press("#view [data-action=snapshot]"), browser.Press("#ask-submit"), browser.Holds("window.gone"))
+	for _, job := range get[openapi.JobList](c, "/v1/jobs?unfinished=true").Items {
+		c.do(http.MethodDelete, "/v1/jobs/"+job.JobID, "")
+	}
+
+	browser.Look(ctx, t, "ended", browser.Shows("#reports", "no such job"))
+	got, err := chromedp.Run(ctx, chromedp.Evaluate[string](`document.getElementById("reports").textContent`))
+	if err != nil || !strings.Contains(got, "was cancelled") || !strings.Contains(got, "has an unknown outcome") {
+		t.Errorf("the notices are %q, %v; want the ends of both jobs", got, err)
+	}
+}

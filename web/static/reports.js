@@ -23,7 +23,8 @@ export function report(tone, ...lines) {
 
 /** @param {Job} job */
 function failure(job) {
-  const how = job.state === "failed" ? `has failed: ${job.problem?.detail}` : "was cancelled.";
+  const how = { failed: `has failed: ${job.problem?.detail}`, cancelled: "was cancelled." }[job.state]
+    ?? `has an unknown outcome, so look at the volume: ${job.problem?.detail}`;
   return `The ${job.kind.replaceAll("_", " ")} job of volume ${job.volume} ${how}`;
 }
 

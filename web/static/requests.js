@@ -73,15 +73,18 @@ export async function send({ method, path, body, file, etag, answered, awaitsPla
 }
 
 // ended returns a job after its end. The job outlives the server, so the page waits for the server. It also
-// outlives the user's token, so the page waits for the next sign-in.
-/** @param {Job} job */
+// outlives the user's token, so the page waits for the next sign-in. If the cluster has forgotten the job, the result
+// has not ended, and has that answer as its problem.
+/** @param {Job} job @returns {Promise<Job>} */
 export async function ended(job) {
   while (!hasEnded(job)) {
     const paused = pause();
     try {
       job = await get(`v1/jobs/${job.job_id}`); // a request that waits would block one of the browser's connections
     } catch (e) {
-      if (isRefusal(e) && e.status !== 429 && e.status !== 401) throw e;
+      if (isRefusal(e) && e.status !== 429 && e.status !== 401) {
+        return { ...job, problem: { ...job.problem, detail: e.message } };
+      }
     }
     if (!hasEnded(job)) await paused;
   }
