@@ -7743,6 +7743,8 @@ components:
         copies: {type: integer, description: "The number of copies on different hosts that `usable_bytes` assumes."}
         promised_bytes: {type: integer, format: int64, description: "The sum of the volumes' sizes."}
         saved_bytes: {type: integer, format: int64, description: "How much more `stored_bytes` would be without compression."}
+        nearly_full_percent: {type: integer, description: "The fill above which a disk is nearly full. Servers before 0.12.0 leave it out."}
+        max_fill_percent: {type: integer, description: "The fill at which rebuilds, moves and jobs stop writing to a disk. Servers before 0.12.0 leave it out."}
         host_loss: {$ref: '#/components/schemas/HostLoss'}
         rebuild: {$ref: '#/components/schemas/Backlog'}
         balance: {$ref: '#/components/schemas/Backlog'}

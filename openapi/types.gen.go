@@ -5917,6 +5917,12 @@ type Space struct {
 	// HostLoss Whether the other hosts could take the copies of any one host. They could if both counts are 0.
 	HostLoss HostLoss `json:"host_loss"`
 
+	// MaxFillPercent The fill at which rebuilds, moves and jobs stop writing to a disk. Servers before 0.12.0 leave it out.
+	MaxFillPercent int `json:"max_fill_percent,omitempty,omitzero"`
+
+	// NearlyFullPercent The fill above which a disk is nearly full. Servers before 0.12.0 leave it out.
+	NearlyFullPercent int `json:"nearly_full_percent,omitempty,omitzero"`
+
 	// PromisedBytes The sum of the volumes' sizes.
 	PromisedBytes int64 `json:"promised_bytes"`
 

@@ -38,9 +38,9 @@ func (s volumeOps) GetSpace(context.Context, volumeops.GetSpaceRequestObject) (v
 	return volumeops.GetSpace200JSONResponse{
 		SizeBytes: p.SizeBytes, UsedBytes: p.UsedBytes, FreeBytes: p.FreeBytes,
 		StoredBytes: p.StoredBytes, UsableBytes: p.UsableBytes, Copies: p.Copies, PromisedBytes: p.PromisedBytes,
-		SavedBytes: p.SavedBytes,
-		HostLoss:   openapi.HostLoss{Host: loss.Host, NoDomainCount: loss.NoDomain, NoRoomCount: loss.NoRoom, NoRoomBytes: loss.NoRoomBytes},
-		Rebuild:    backlog(&p.Rebuild), Balance: backlog(&p.Balance),
+		SavedBytes: p.SavedBytes, NearlyFullPercent: p.FullPercent, MaxFillPercent: p.MaxFillPercent,
+		HostLoss: openapi.HostLoss{Host: loss.Host, NoDomainCount: loss.NoDomain, NoRoomCount: loss.NoRoom, NoRoomBytes: loss.NoRoomBytes},
+		Rebuild:  backlog(&p.Rebuild), Balance: backlog(&p.Balance),
 	}, nil
 }
 

@@ -77,10 +77,12 @@ function jobsTile({ items, continue: more }) {
 // gauge shows how full the store disks are. Its colours change where a disk is nearly full, and at the fill limit.
 // Unequal disks can have much free space, and none for a second copy, so it also warns if little is usable.
 /** @param {Space} sums */
-function gauge({ used_bytes: used, free_bytes: free, usable_bytes: usable, stored_bytes: stored }) {
+function gauge({ used_bytes: used, free_bytes: free, usable_bytes: usable, stored_bytes: stored, ...sums }) {
+  const limit = (sums.max_fill_percent ?? 90) / 100; // servers before 0.12.0 name neither
+  const nearlyFull = Math.min((sums.nearly_full_percent ?? 80) / 100, limit);
   const share = used / Math.max(1, used + free);
   const text = `${Math.floor(100 * share)}% of ${size(used + free)} on the disks is used`;
-  const [low, high] = [usable < stored / 8 ? 1e-6 : 0.8, stored && !usable ? 2e-6 : 0.9]; // both lie above the optimum
+  const [low, high] = [usable < stored / 8 ? 1e-6 : nearlyFull, stored && !usable ? 2e-6 : limit]; // both lie above the optimum
   return el("div", {}, el("meter", { value: share, low, high, optimum: 0, "aria-label": text }), text);
 }
 

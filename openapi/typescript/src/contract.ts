@@ -5769,6 +5769,10 @@ export interface components {
              * @description How much more `stored_bytes` would be without compression.
              */
             saved_bytes?: number;
+            /** @description The fill above which a disk is nearly full. Servers before 0.12.0 leave it out. */
+            nearly_full_percent?: number;
+            /** @description The fill at which rebuilds, moves and jobs stop writing to a disk. Servers before 0.12.0 leave it out. */
+            max_fill_percent?: number;
             host_loss: components["schemas"]["HostLoss"];
             rebuild: components["schemas"]["Backlog"];
             balance: components["schemas"]["Backlog"];

@@ -23,6 +23,9 @@ func capacityOf(d *schema.Disk) int64 { return d.UsedBytes + d.FreeBytes }
 // guestsRoom returns how many more bytes guests can write to a disk.
 func guestsRoom(d *schema.Disk) int64 { return d.FreeBytes - diskReserve(d) }
 
+// fullPercent returns the fill above which a disk is nearly full.
+func (t *Table) fullPercent() int { return cmp.Or(t.FullPercent, DefaultFullPercent) }
+
 // maxFillPercent returns the fill at which background work stops; see [headroom.ForGuests].
 func (t *Table) maxFillPercent() int {
 	return cmp.Or(t.Planner.Limits.MaxFillPercent, headroom.DefaultMaxFill)
@@ -31,7 +34,7 @@ func (t *Table) maxFillPercent() int {
 // fullThreshold is the free space below which a disk is nearly full. On a small disk, writes fail
 // before the percentage is reached.
 func (t *Table) fullThreshold(d *schema.Disk) int64 {
-	return max(capacityOf(d)*int64(100-cmp.Or(t.FullPercent, DefaultFullPercent))/100, diskReserve(d)*3/2)
+	return max(capacityOf(d)*int64(100-t.fullPercent())/100, diskReserve(d)*3/2)
 }
 
 // IsNearlyFull reports whether a disk has passed the threshold at which copies leave it.

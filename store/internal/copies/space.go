@@ -25,7 +25,9 @@ type Space struct {
 	SavedBytes int64
 	// PromisedBytes is the sum of the volumes' sizes.
 	PromisedBytes int64
-	HostLoss      HostLoss
+	// FullPercent is the fill above which a disk is nearly full. At MaxFillPercent, background work stops.
+	FullPercent, MaxFillPercent int
+	HostLoss                    HostLoss
 	// Rebuild is what degraded volumes lack, and Balance what has to move between disks.
 	Rebuild, Balance Backlog
 }
@@ -56,6 +58,7 @@ func (s *Service) Space() Space {
 // Space adds up the store disks, for volumes with a number of copies.
 func (t *Table) Space(copies int) Space {
 	out, rooms := Space{Copies: copies, HostLoss: t.hostLoss()}, map[string]int64{}
+	out.FullPercent, out.MaxFillPercent = t.fullPercent(), t.maxFillPercent()
 	for id, row := range t.Disks {
 		d := &row.Rec.Disk
 		if !t.Offers(id) || d.Error != "" {
