@@ -59,6 +59,9 @@ const nameFor = (/** @type {File} */ file) => file.name.toLowerCase().replace(/\
 
 const UPLOAD_TEXT = "Upload a raw image, or a diff of graven volume export. Keep this page open until the upload ends.";
 
+// A guest can write any bytes to the beginning of its disk, from which the server detects the format.
+const uploadFormat = () => choice("format", "Format", [["", "Detect it"], ["raw", "Raw image, whatever it contains"]]);
+
 /** @type {Forms} */
 export const transferForms = {
   "upload-new"() {
@@ -67,10 +70,10 @@ export const transferForms = {
       ? "Several volumes are named after their files: leave the name empty." : "");
     return {
       title: "Create volumes from files", submit: "Upload", text: [UPLOAD_TEXT],
-      fields: { files: chosen, name, spec: specification() },
+      fields: { files: chosen, format: uploadFormat(), name, spec: specification() },
       steps: (got) => got.files.map((/** @type {File} */ file) => {
         const volume = got.name || nameFor(file);
-        const query = new URLSearchParams({ create: "true" });
+        const query = new URLSearchParams({ create: "true", ...(got.format && { format: got.format }) });
         if (Object.keys(got.spec).length) query.set("options", JSON.stringify(got.spec));
         return { names: [volume], method: "PUT", path: `v1/volumes/${volume}/content?${query}`, file };
       }),
@@ -81,10 +84,11 @@ export const transferForms = {
   upload: ({ volumes: [v] }) => ({
     title: `Replace the data of ${v.name}?`, submit: "Upload and replace", destroys: true,
     text: ["The volume's present data is overwritten permanently. Its snapshots stay.", UPLOAD_TEXT],
-    fields: { files: files("File", false), confirm: confirmation([v]) },
-    steps: ({ files: [file] }) => [
-      { names: [v.name], method: "PUT", path: `v1/volumes/${v.volume_id}/content?replace=true`, file },
-    ],
+    fields: { files: files("File", false), format: uploadFormat(), confirm: confirmation([v]) },
+    steps: ({ files: [file], format }) => [{
+      names: [v.name], method: "PUT", file,
+      path: `v1/volumes/${v.volume_id}/content?replace=true${format && `&format=${format}`}`,
+    }],
     done: (what) => `Replaced the data of ${what}.`,
   }),
 

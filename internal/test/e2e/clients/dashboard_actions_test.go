@@ -137,6 +137,20 @@ func TestDashboardMovesData(t *testing.T) {
 	e2e.Compare(t, o.saved("back.raw"), db)
 }
 
+// A guest can write anything to the beginning of its disk, such as an archive.
+func TestDashboardUploadsARawImageThatLooksLikeAnotherFormat(t *testing.T) {
+	o := newOperator(t)
+	image := func(seed uint64) []byte {
+		return append([]byte("QFI\xfb\x00\x00\x00\x03"), e2e.RandomBytes(seed, 1<<20-8)...)
+	}
+	o.refused("detected", "format=raw", press("upload-new"), o.choose(map[string][]byte{"db.raw": image(1)}))
+	o.answer("new", "Uploaded volume db", fill("format", "raw"))
+	o.answer("replaced", "Replaced the data of volume db", o.open("volumes/db"), press("upload"),
+		o.choose(map[string][]byte{"other.raw": image(2)}), fill("format", "raw"), fill("confirm", "db"))
+	o.answer("download", "downloading volume db", press("download"))
+	e2e.Compare(t, o.saved("db.raw"), image(2))
+}
+
 // A host loses its power, and the operator moves its volumes. The other buttons for serving follow.
 func TestDashboardActsOnAnIncident(t *testing.T) {
 	disk.Tool(t, "qemu-io")
