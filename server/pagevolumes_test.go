@@ -153,3 +153,21 @@ func TestPageOfQuotas(t *testing.T) {
 	browser.Look(ctx, t, "quota-markup", browser.Press("[data-action=quota]"), browser.Fill("#ask-name", "<b>a #?"),
 		browser.Fill("#ask-volumes", "1"), send, browser.Shows("#ask-error", "<b>a #?"), browser.Lacks("main b"))
 }
+
+// A user may mean bits, or two thousand, and would otherwise not learn of the mistake.
+func TestPageSaysHowLimitsWereRead(t *testing.T) {
+	ctx := browser.Start(t)
+	c := start(t, setup{})
+	c.createVolumes(1)
+	for _, step := range [][2]string{
+		{"2.000MiB", "Set the limits of volume v0000: 2 MiB/s."}, {"none", "Removed the limits of volume v0000."},
+	} {
+		browser.Look(ctx, t, "sent", c.page("volumes/v0000"), browser.Press("[data-action=limits]"),
+			browser.Fill("#ask-bandwidth", step[0]), browser.Press("#ask-submit"), browser.Has("#reports .good"))
+		got, err := chromedp.Run(ctx, chromedp.Evaluate[string](`document.querySelector("#reports p").textContent`))
+		if err != nil || got != step[1] {
+			t.Errorf("%s: the notice is %q, %v; want %q", step[0], got, err, step[1])
+		}
+		browser.Look(ctx, t, "dismissed", browser.Holds(`document.getElementById("reports").replaceChildren(), true`))
+	}
+}

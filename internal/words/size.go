@@ -83,17 +83,21 @@ func wholeBytes(n *big.Rat, power int) *big.Int {
 	return steps.Mul(steps, step)
 }
 
-var bitRate = regexp.MustCompile(`^\s*(.*[KMGTkmgt]i?b)(?:/s)?\s*$`)
+var (
+	bitUnit   = regexp.MustCompile(`[KMGTkmgt]i?b$`)
+	thousands = regexp.MustCompile(`^[1-9][0-9]{0,2}\.[0-9]{3}[^0-9]`)
+)
 
-// RateNote says how a rate such as 1Gb/s is read, since its unit looks like bits. It returns "" for other texts.
+// RateNote says how a rate is read whose unit looks like bits, as in 1Gb/s, or whose dot may separate thousands, as in
+// 2.000MiB. It returns "" for other texts.
 func RateNote(text string) string {
-	m := bitRate.FindStringSubmatch(text)
-	if m == nil {
-		return ""
+	size := strings.TrimSuffix(strings.TrimSpace(text), "/s")
+	switch n, err := ParseSize(size); {
+	case err != nil:
+	case bitUnit.MatchString(size):
+		return fmt.Sprintf("%s is read as %s/s, in bytes; if you mean bits, write %s", text, Size(n), FlagSize(n/8))
+	case thousands.MatchString(size):
+		return fmt.Sprintf("%s is read as %s/s; if the dot separates thousands, leave it out", text, Size(n))
 	}
-	n, err := ParseSize(m[1])
-	if err != nil {
-		return ""
-	}
-	return fmt.Sprintf("%s is read as %s/s, in bytes; if you mean bits, write %s", text, Size(n), FlagSize(n/8))
+	return ""
 }

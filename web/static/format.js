@@ -77,3 +77,9 @@ export const link = (kind, name, text = name) => el("a", { href: `#/${kind}/${en
 /** @param {number} stored @param {number} saved */
 export const compressed = (stored, saved) =>
   `${size(stored + saved)} stored in ${size(stored)}, ratio ${((stored + saved) / stored).toFixed(2)}`;
+
+/** @param {Volume} v */
+export const limitsText = ({ limits: l = {} }) => [
+  l.iops && `${number(l.iops)} IOPS`, l.bytes_per_second && rate(l.bytes_per_second),
+  l.burst_seconds && `bursts of ${duration(l.burst_seconds)}`,
+].filter(Boolean).join(", ");

@@ -4,7 +4,7 @@
 import { protectionFacts } from "./backups.js";
 import { el } from "./dom.js";
 import {
-  ago, clock, compressed, count, dim, duration, hostOf, inUnits, link, number, own, rate, size, tag,
+  ago, clock, compressed, count, dim, duration, hostOf, inUnits, limitsText, link, own, size, tag,
 } from "./format.js";
 import { jobs } from "./jobs.js";
 import { paths } from "./mappings.js";
@@ -122,12 +122,6 @@ function volumeState(v) {
   const since = v.lost_gateway ? v.lost_gateway.since : v.report.waiting_since;
   return [tag(trouble(v)), since ? dim("since ", clock(since)) : ""];
 }
-
-/** @param {Volume} v */
-export const limitsText = ({ limits: l = {} }) => [
-  l.iops && `${number(l.iops)} IOPS`, l.bytes_per_second && rate(l.bytes_per_second),
-  l.burst_seconds && `bursts of ${duration(l.burst_seconds)}`,
-].filter(Boolean).join(", ");
 
 // hosts says where a volume is, unless its gateway says the same.
 function hosts(v) {

@@ -1,7 +1,7 @@
 // What the buttons ask that change where and how fast volumes are served, and their requests.
 
 import { UNITS, choice, confirmation, input, proposing } from "./fields.js";
-import { count, hostOf, named } from "./format.js";
+import { count, hostOf, limitsText, named } from "./format.js";
 import { get, randomID } from "./requests.js";
 
 // A takeover names the level of the new host's gateway. The server checks it again when that gateway opens the volume.
@@ -95,6 +95,7 @@ export const servingForms = {
   limits({ volumes }) {
     const same = new Set(volumes.map((v) => JSON.stringify(v.limits ?? {}))).size === 1;
     const now = (same && volumes[0].limits) || {};
+    let read = ""; // by the server, because 1Gb/s and 2.000MiB may not be what the user has meant
     return {
       title: `Limit ${named(volumes)}`, submit: "Set limits",
       text: [
@@ -108,9 +109,11 @@ export const servingForms = {
         lock: choice("lock", "Who may change them",
           [["", "As before"], ["yes", "Only admins"], ["no", "Owners and admins"]]),
       },
-      steps: (got) => volumes.map((v) =>
-        ({ names: [v.name], method: "PATCH", path: `v1/volumes/${v.volume_id}`, body: { options: limitOptions(got) } })),
-      done: (what, got) => `${got.iops || got.bandwidth ? "Set" : "Removed"} the limits of ${what}.`,
+      steps: (got) => volumes.map((v) => ({
+        names: [v.name], method: "PATCH", path: `v1/volumes/${v.volume_id}`, body: { options: limitOptions(got) },
+        answered: (changed) => { read = limitsText(changed); },
+      })),
+      done: (what) => (read ? `Set the limits of ${what}: ${read}.` : `Removed the limits of ${what}.`),
     };
   },
 

@@ -3,9 +3,9 @@
 import { newestBackup, protectionText } from "./backups.js";
 import { mayChange, mayCreate } from "./buttons.js";
 import { el } from "./dom.js";
-import { UNKNOWN, duration, link, number, own, rate, size, tag } from "./format.js";
+import { UNKNOWN, duration, limitsText, link, number, own, rate, size, tag } from "./format.js";
 import { get, orElse } from "./requests.js";
-import { limitsText, trouble } from "./rows.js";
+import { trouble } from "./rows.js";
 import { selectAllBox, selectBox, selectionBar } from "./selection.js";
 import { PAGE, address, pageLinks, section, whyEmpty } from "./tables.js";
 

@@ -19,3 +19,18 @@ func TestBitRatesAreExplained(t *testing.T) {
 		}
 	}
 }
+
+func TestRatesWithADotAsSeparatorAreExplained(t *testing.T) {
+	t.Parallel()
+	const note = "is read as 2 MiB/s; if the dot separates thousands, leave it out"
+	for value, want := range map[string]string{
+		"2.000MiB": "note: --bandwidth 2.000MiB " + note, "2.000M/s": "note: --bandwidth 2.000M/s " + note,
+		"2.5MiB": "", "0.125GiB": "", "2000MiB": "", "2.000": "",
+	} {
+		var out strings.Builder
+		noteBitRates(&out, []string{"--bandwidth", value})
+		if got := strings.Join(strings.Fields(out.String()), " "); got != want {
+			t.Errorf("%s: %q, want %q", value, got, want)
+		}
+	}
+}

@@ -26,7 +26,7 @@ func (s *Size) Set(text string) error {
 // Type is what help calls the value.
 func (s *Size) Type() string { return "SIZE" }
 
-// noteBitRates says how the rates in a command line are read, if their units look like bits.
+// noteBitRates says how the rates in a command line are read, if they may be meant otherwise.
 func noteBitRates(w io.Writer, args []string) {
 	for i, arg := range args {
 		name, value, joined := strings.Cut(arg, "=")
