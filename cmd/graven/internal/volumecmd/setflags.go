@@ -2,11 +2,13 @@ package volumecmd
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/volume/manage"
 )
 
@@ -31,6 +33,8 @@ func groupFlags(f *pflag.FlagSet) func() (*manage.GroupsChange, error) {
 	f.StringSliceVar(&change.Add, "add-group", nil, "`GROUP` that gets the owner's rights, too; repeatable")
 	f.StringSliceVar(&change.Remove, "remove-group", nil, "`GROUP` that loses these rights; repeatable")
 	return func() (*manage.GroupsChange, error) {
+		change.Add = schedule.Names(strings.Join(change.Add, ",")) // as --group reads its list
+		change.Remove = schedule.Names(strings.Join(change.Remove, ","))
 		both := slices.IndexFunc(change.Add, func(name string) bool { return slices.Contains(change.Remove, name) })
 		switch {
 		case !f.Changed("add-group") && !f.Changed("remove-group"):

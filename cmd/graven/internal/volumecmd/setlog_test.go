@@ -10,6 +10,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
 )
 
 func TestSetRemovesTheRulesThatItNames(t *testing.T) {
@@ -57,5 +58,20 @@ func TestSetShowsTheRules(t *testing.T) {
 	got := strings.Join(strings.Fields(out.String()), " ")
 	if want := "failure domain zone label tier=fast"; err != nil || !strings.Contains(got, want) {
 		t.Errorf("got %q, %v; want %q in it", got, err, want)
+	}
+}
+
+func TestGroupsAreAddedAndRemovedAsTheyAreSet(t *testing.T) {
+	t.Parallel()
+	for _, list := range []string{"a,b", "a b", "a, b"} {
+		f := pflag.NewFlagSet("set", pflag.ContinueOnError)
+		read := groupFlags(f)
+		if err := f.Parse([]string{"--add-group", strings.ToUpper(list), "--remove-group", list}); err != nil {
+			t.Fatal(err)
+		}
+		want := &manage.GroupsChange{Add: []string{"A", "B"}, Remove: []string{"a", "b"}}
+		if got, err := read(); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%q: got %q, %v; want %q", list, got, err, want)
+		}
 	}
 }
