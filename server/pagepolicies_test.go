@@ -24,9 +24,11 @@ func TestPageOfPolicies(t *testing.T) {
 	browser.Look(ctx, t, "interval-refused", browser.Press("td [data-action=policy]"), browser.Has("#ask[open]"),
 		browser.Fill("#ask-every", "1 month"), send, browser.Shows("#ask-error", "1 month is no interval"),
 		browser.Fill("#ask-every", "1d"), send, closed)
-	for typed, shown := range map[string]string{"12 h": "12h", "1w": "7d", "Hourly": "1h", "15 minutes": "15m"} {
+	for typed, shown := range map[string]string{
+		"12 h": "12h", "1w": "7d", "Hourly": "1h", "15 minutes": "15m", "1h30m": "90m", "2.5h": "150m",
+	} {
 		browser.Look(ctx, t, "policy-changed", browser.Press("td [data-action=policy]"), browser.Has("#ask[open]"),
-			browser.Fill("#ask-every", typed), send,
+			browser.Fill("#ask-every", typed), browser.Fill("#ask-verify", "none"), send,
 			browser.Shows("[data-policy]", shown+"from 02:00 Europe/Berlin7 daily, 4 weekly"), closed)
 	}
 

@@ -6,8 +6,10 @@ import { count, dim, named, number, own } from "./format.js";
 import { get } from "./requests.js";
 
 const SECONDS = { s: 1, m: 60, h: 3600, d: 86400 };
-const INTERVAL = /^(\d{1,8})\s*(s|sec|seconds?|m|min|minutes?|h|hours?|d|days?|w|weeks?)$/;
-const NAMED = { hourly: "1h", daily: "1d", nightly: "1d", weekly: "1w" }; // as in `graven policy set`
+// The intervals are those of `graven policy set`.
+const PART = /(\d+\.?\d*|\.\d+)\s*(seconds?|sec|s|minutes?|min|m|hours?|h|days?|d|weeks?|w)\s*/gy;
+const NAMED = { hourly: "1h", daily: "1d", nightly: "1d", weekly: "1w" };
+const NAMED_CHECKS = { ...NAMED, monthly: "30d", none: "0s", off: "0s", unlimited: "0s" };
 const COUNTS = ["last", "hourly", "daily", "weekly", "monthly"];
 const NO_POLICY = ["none", "off", "unlimited"]; // as in limits.IsNone
 const SWITCHES = { default: "Give it to volumes without a policy", freeze: "Freeze the guests" };
@@ -18,32 +20,29 @@ function intervalText(seconds) {
   return `${seconds / length}${unit}`;
 }
 
-// secondsIn returns NaN unless the text is an interval.
-/** @param {string} text */
-function secondsIn(text) {
-  const lower = text.toLowerCase();
-  const [, n, unit] = INTERVAL.exec(Object.hasOwn(NAMED, lower) ? NAMED[lower] : text) ?? [];
-  return Number(n) * { ...SECONDS, w: 7 * SECONDS.d }[unit?.[0]];
+// secondsIn returns NaN unless the text is an interval of whole seconds, and 0 for an empty text.
+/** @param {string} text @param {Record<string, string>} names */
+function secondsIn(text, names) {
+  const spelled = Object.hasOwn(names, text.toLowerCase()) ? names[text.toLowerCase()] : text;
+  const lengths = { ...SECONDS, w: 7 * SECONDS.d };
+  const ms = [...spelled.matchAll(PART)].reduce((sum, [, n, unit]) => sum + Math.round(1000 * +n * lengths[unit[0]]), 0);
+  return spelled.replace(PART, "") || ms % 1000 ? NaN : ms / 1000;
 }
 
-/** @param {Field} typed */
-const intervalRefusal = (typed) => () => (typed.value() && Number.isNaN(secondsIn(typed.value()))
-  ? `${typed.value()} is no interval. Write a whole number with a unit, such as 15m, 1h, 7d or 1w.` : "");
+/** @param {Field} typed @param {Record<string, string>} names @returns {Field} */
+const asInterval = (typed, names) => ({
+  ...typed, value: () => secondsIn(typed.value(), names) || undefined,
+  refusal: () => (Number.isNaN(secondsIn(typed.value(), names))
+    ? `${typed.value()} is no interval. Write a number with a unit, such as 15m, 1h30m, 7d or 1w.` : ""),
+});
 
-/** @param {number} seconds @returns {Field} */
-function interval(seconds) {
-  const typed = input("every", "Every", { value: intervalText(seconds) });
-  return { ...typed, refusal: intervalRefusal(typed), value: () => secondsIn(typed.value()) };
-}
+const interval = (/** @type {number} */ seconds) =>
+  asInterval(input("every", "Every", { value: intervalText(seconds) }), NAMED);
 
-/** @param {number} [seconds] @returns {Field} */
-function verification(seconds) {
-  const typed = input("verify", "With a target, verify all backups every", {
-    required: false, placeholder: "never", value: seconds ? intervalText(seconds) : "",
-  });
-  const value = () => (typed.value() ? secondsIn(typed.value()) : undefined);
-  return { ...typed, refusal: intervalRefusal(typed), value };
-}
+/** @param {number} [seconds] */
+const verification = (seconds) => asInterval(input("verify", "With a target, verify all backups every", {
+  required: false, placeholder: "never", value: seconds ? intervalText(seconds) : "",
+}), NAMED_CHECKS);
 
 /** @param {Caller} caller */
 export const policiesFor = (caller) => ({
