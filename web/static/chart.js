@@ -43,11 +43,21 @@ export const sparkline = (/** @type {number[]} */ values) =>
   el("div", { class: "spark" }, drawing([values], Math.max(1, ...values)));
 
 // explore calls show with the index of the point that the pointer or the arrow keys choose, and with -1 afterwards.
-/** @param {HTMLElement} figure @param {number} n @param {(i: number) => void} show */
-function explore(figure, n, show) {
-  const svg = figure.querySelector("svg");
+// A redraw replaces the figure, so the new figure takes the chosen moment over from the one that has the focus.
+/** @param {HTMLElement} figure @param {Point[]} points @param {(i: number) => void} show */
+function explore(figure, points, show) {
+  const [svg, n] = [figure.querySelector("svg"), points.length];
   let at = n;
-  const go = (i) => show(at = Math.max(0, Math.min(n - 1, i)));
+  function go(i) {
+    at = Math.max(0, Math.min(n - 1, i));
+    figure.dataset.at = points[at].at;
+    show(at);
+  }
+  const former = /** @type {HTMLElement} */ (document.activeElement);
+  if (former?.id === figure.id && former.dataset.at) {
+    go(points.findLastIndex((p) => Date.parse(p.at) <= Date.parse(former.dataset.at)));
+  }
+
   svg.onpointermove = (e) => {
     const box = svg.getBoundingClientRect();
     go(Math.floor((e.clientX - box.left) / box.width * n));
@@ -56,7 +66,10 @@ function explore(figure, n, show) {
     const step = { ArrowLeft: -1, ArrowRight: 1 }[e.key];
     if (step) go(at + step);
   };
-  svg.onpointerleave = figure.onblur = () => show(-1);
+  svg.onpointerleave = figure.onblur = () => {
+    delete figure.dataset.at;
+    show(-1);
+  };
 }
 
 // chart draws one or two series. Its legend has their newest values.
@@ -82,6 +95,6 @@ export function chart(title, points, { format, base = 1000, least }, of) {
     el("div", { class: "scale" }, ...[format(top), format(top / 2), "0"].map((text) => el("span", {}, text))),
     el("div", { class: "plot" }, svg),
     el("div", { class: "axis" }, ...times, points.length ? "" : "The first figures come within a minute."));
-  if (points.length) explore(figure, points.length, show);
+  if (points.length) explore(figure, points, show);
   return figure;
 }
