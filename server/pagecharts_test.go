@@ -32,3 +32,17 @@ func TestPageKeepsTheChosenPointOfAChart(t *testing.T) {
 		t.Errorf("after a redraw, the point before 107 is %s, %v", got, err)
 	}
 }
+
+func TestPageLabelsAnAxisExactly(t *testing.T) {
+	ctx := browser.Start(t)
+	c := start(t, setup{})
+	browser.Look(ctx, t, "module", c.page(""),
+		browser.Holds(`import("./ui/history.js").then((m) => { window.charts = m.logCharts; }), window.charts`))
+	for lag, want := range map[string]string{"25": "30 s, 15 s, 0", "90": "100 s, 50 s, 0", "190": "200 s, 100 s, 0"} {
+		scale := `charts([{ store_lag_seconds: ` + lag + ` }]).at(-1).querySelector(".scale")`
+		labels := `[...` + scale + `.children].map((label) => label.textContent).join(", ")`
+		if got, err := chromedp.Run(ctx, chromedp.Evaluate[string](labels)); err != nil || got != want {
+			t.Errorf("a lag of %s s has the axis %q, %v; want %q", lag, got, err, want)
+		}
+	}
+}

@@ -8,7 +8,7 @@ const scales = {
   count: { format: number, least: 10 },
   rate: { format: rate, base: 1024, least: 2048 },
   size: { format: size, base: 1024, least: 2 ** 21 },
-  time: { format: duration, least: 0.0002 },
+  time: { format: (s) => (s >= 60 ? `${number(s)} s` : duration(s)), least: 0.0002 }, // duration has only whole minutes
 };
 
 // guestCharts shows what the guests of a volume or of the cluster do.
