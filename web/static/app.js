@@ -73,6 +73,7 @@ async function refresh(urgent = false) {
 
 // forget leaves nothing of what the user has seen.
 function forget() {
+  session.signOuts++;
   byID("data").hidden = true;
   for (const id of ["state", "view", "reports", "about"]) byID(id).replaceChildren();
   deselect();

@@ -10,7 +10,7 @@ const RETRY_MS = 1000;
 const AT_ONCE = 3; // of the browser's six connections
 const SILENT_TRIES = 10;
 
-export const session = { token: "" };
+export const session = { token: "", signOuts: 0 };
 
 // randomID returns a UUID, also on pages without HTTPS, which lack crypto.randomUUID.
 export const randomID = () => "xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx"
@@ -73,10 +73,12 @@ export async function send({ method, path, body, file, etag, answered, awaitsPla
 }
 
 // ended returns a job after its end. The job outlives the server, so the page waits for the server. It also
-// outlives the user's token, so the page waits for the next sign-in. If the cluster has forgotten the job, the result
-// has not ended, and has that answer as its problem.
+// outlives the user's token, so the page waits for the next sign-in. After a sign-out it never returns, so that the next
+// user neither sees nor repeats the job. If the cluster has forgotten the job, the result has not ended, and has that
+// answer as its problem.
 /** @param {Job} job @returns {Promise<Job>} */
 export async function ended(job) {
+  const { signOuts } = session;
   while (!hasEnded(job)) {
     const paused = pause();
     try {
@@ -87,6 +89,7 @@ export async function ended(job) {
       }
     }
     if (!hasEnded(job)) await paused;
+    if (session.signOuts !== signOuts) await new Promise(() => {});
   }
   return job;
 }

@@ -125,3 +125,33 @@ func TestDashboardCreatesEncryptedVolume(t *testing.T) {
 	browser.Look(ctx, t, "encrypted", fill("master-key", "blue"), send, reports("Created volume db"),
 		chromedp.Navigate(c.API+"/#/volumes/db"), browser.Shows("main", "master key blue"))
 }
+
+// The next user must neither see the job's end, nor have the page repeat the job with their token.
+func TestDashboardFollowsNoJobAfterASignOut(t *testing.T) {
+	e2e.Long(t)
+	ctx := browser.Start(t, chromedp.IgnoreCertErrors)
+	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "2GiB")
+	out := e2e.Must(t, "token", "new", "alice", "--role", "client", "--file", filepath.Join(c.Data, "tls", "tokens"))
+	browser.Look(ctx, t, "signed-in", chromedp.Navigate(c.API), browser.Shows("#link", "not signed in"),
+		signInWith(regexp.MustCompile(`graven_\S+`).FindString(out)), browser.Shows("#user", "alice"))
+
+	// The former job ends at the first poll of the later job, and that job two polls afterwards.
+	stub := browser.Holds(`window.polls = 0, window.ends = [], window.trueFetch = fetch,
+		window.fetch = (url, init) => (String(url).includes("v1/jobs/")
+			? Promise.resolve(Response.json({
+				job_id: String(url).split("/").pop(),
+				state: (String(url).endsWith("later") ? ++polls >= 3 : polls > 0) ? "done" : "running",
+			})) : trueFetch(url, init)), true`)
+	follow := func(id string) step {
+		return browser.Holds(`(id => (window[id] ??= import("./ui/requests.js").then((m) => {
+			m.ended({ job_id: id, state: "running" }).then(() => ends.push(id));
+			window.follows = id;
+		}), window.follows === id))("` + id + `")`)
+	}
+	browser.Look(ctx, t, "signed-out", stub, follow("former"), chromedp.Click("#sign-out"),
+		browser.Shows("#link", "not signed in"), follow("later"), browser.Holds(`ends.includes("later")`))
+	ends, err := chromedp.Run(ctx, chromedp.Evaluate[string](`ends.join()`))
+	if err != nil || ends != "later" {
+		t.Errorf("the page has seen the ends of %q, %v; want none of the former job", ends, err)
+	}
+}
