@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/gravenio/graven/internal/network/nvmewire"
@@ -43,6 +44,8 @@ func (q *queue) joinAsAdmin(ctx context.Context, id uint16, known func()) error 
 		m = &found
 	} else if !q.Mappings.AreKnown() { // a host would take an empty list for the answer
 		return q.postpone(id, errors.New("this agent is not registered with the control plane"))
+	} else if all, _ := q.Mappings.OfHost(q.connect.Host); len(all) == 0 { // `nvme connect-all` says nothing then
+		q.warn("discovery has no volume for an NVMe host: check the host's NQN")
 	}
 	c := newController(ctx, q, m)
 	defer c.close()
@@ -119,6 +122,8 @@ func (q *queue) joinForIO(id uint16, known func()) error {
 	return c.serveIO()
 }
 
+var errNoKey = errors.New("the host has not authenticated: connect with --dhchap-secret")
+
 // admit answers a Connect, and authenticates the host if its mapping has a key. It calls prepare when the host has
 // proven itself, and before the host learns that the queue is ready.
 func (q *queue) admit(id uint16, c *controller, prepare func() error) error {
@@ -132,6 +137,9 @@ func (q *queue) admit(id uint16, c *controller, prepare func() error) error {
 	q.complete(id, answer{result: uint64(c.id) | nvmewire.ConnectAuthenticate}, true)
 
 	negotiate, err := q.receiveAuth()
+	if errors.Is(err, io.EOF) { // Linux hangs up if it has no key
+		return errNoKey
+	}
 	if err != nil {
 		return err
 	}
@@ -175,7 +183,7 @@ func (q *queue) nextAuth(step byte) (nvmewire.Command, []byte, error) {
 	c, data, err := q.next(nil)
 	if err == nil && (c.Opcode() != nvmewire.OpFabrics || c.FabricsType() != step) {
 		q.complete(c.ID(), failure(nvmewire.AuthRequired), true)
-		err = errors.New("the host has not authenticated: connect with --dhchap-secret")
+		err = errNoKey
 	}
 	return c, data, err
 }

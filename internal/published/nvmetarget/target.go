@@ -108,11 +108,15 @@ func (t *Target) Serve(ctx context.Context, ln net.Listener) {
 			return
 		}
 		t.Counts.Failures.Add(1)
-		if t.warnings.Allow() {
-			t.Logger.Warn("an NVMe connection has ended", "host", q.connect.Host, "address", q.address,
-				"queue", q.connect.Queue, "why", err)
-		}
+		q.warn("an NVMe connection has ended", "queue", q.connect.Queue, "why", err)
 	})
+}
+
+// warn logs at a limited rate, and names the host.
+func (q *queue) warn(text string, args ...any) {
+	if q.warnings.Allow() {
+		q.Logger.With("host", q.connect.Host, "address", q.address).Warn(text, args...)
+	}
 }
 
 // register gives a controller its ID. The ID is random, because a host refuses two controllers of one subsystem with

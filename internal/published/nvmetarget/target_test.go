@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -329,6 +330,38 @@ func TestStrangersAreRefused(t *testing.T) {
 		}
 		w.awaitLog(says)
 	}
+}
+
+// `nvme connect-all` succeeds in both cases, so the agent's log has to say why the host has no disk.
+func TestHostThatGivesUpByItselfIsLogged(t *testing.T) {
+	t.Parallel()
+	t.Run("without a key", func(t *testing.T) {
+		t.Parallel()
+		w := newWorld(t)
+		o := w.host()
+		o.Key = nil
+		admin, err := nvmehost.DialQueue(w.agent(), &o)
+		w.must(err)
+		_, err = admin.Connect(0, nvmewire.AnyController)
+		admin.Close() // as Linux does when it is asked to authenticate
+		w.must(err)
+		w.awaitLog("has not authenticated")
+	})
+	t.Run("with an unknown NQN", func(t *testing.T) {
+		t.Parallel()
+		w := newWorld(t)
+		agent := w.agent()
+		for _, host := range []string{hostNQN, "nqn.other"} {
+			_, err := nvmehost.Discover(agent, host)
+			w.must(err)
+		}
+		w.awaitLog("host=nqn.other")
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if text := w.logged.String(); strings.Contains(text, hostNQN) {
+			t.Errorf("the log names a host that has a volume:\n%s", text)
+		}
+	})
 }
 
 // Whoever lacks the key can neither join a controller nor end it.
