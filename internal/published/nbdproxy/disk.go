@@ -62,7 +62,7 @@ func (u *Upstream) describe(ctx context.Context, option uint32, volume string) (
 }
 
 // Disk is a connection on which a client in this process sends requests, and gets simple replies. It has the watch that
-// a proxy has for its clients. One goroutine may read while another writes.
+// a proxy has for clients that reconnect. One goroutine may read while another writes.
 type Disk struct {
 	io.ReadWriter
 	Size uint64
@@ -80,6 +80,7 @@ func (u *Upstream) Open(ctx context.Context, volume string, log *slog.Logger) (*
 		return nil, err
 	}
 	d := &Disk{ReadWriter: rawsock.Of(u.Conn), Size: size, server: u, traffic: newTraffic(false)}
+	d.traffic.reconnects = true
 	d.unwatch = wait.Background(context.WithoutCancel(ctx), watch{u, d.traffic, log}.run)
 	return d, nil
 }

@@ -12,6 +12,7 @@ import (
 // Bytes that are no messages only falsify that knowledge: the server ends such a connection.
 type traffic struct {
 	structured        bool
+	reconnects        bool // the client gets no error when its connection ends
 	requests, replies stream
 	disconnected      bool // the client has sent DISC; owned by the caller of sent
 
@@ -23,7 +24,7 @@ type traffic struct {
 }
 
 func newTraffic(structured bool) *traffic {
-	return &traffic{structured: structured, asked: wait.NewSignal()}
+	return &traffic{structured: structured, reconnects: structured, asked: wait.NewSignal()}
 }
 
 func (t *traffic) expect(n int64) {

@@ -59,8 +59,9 @@ func (w watch) awaitBetterWay(ctx context.Context, silent func(pause time.Durati
 		if failure = err; err == nil || w.server.Elsewhere == nil || !silent(0) {
 			continue
 		}
-		// Linux gets errors when its connection ends. So it waits at an isolated proxy, whose peers may just be down.
-		if err = try(ctx, w.server.Elsewhere, searchTime); err == nil || errors.Is(err, ErrIsolated) && w.traffic.structured {
+		// Linux's NBD gets errors when its connection ends. So it waits at an isolated proxy, whose peers may be down.
+		err = try(ctx, w.server.Elsewhere, searchTime)
+		if err == nil || (errors.Is(err, ErrIsolated) && w.traffic.reconnects) {
 			return failure
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -128,6 +129,37 @@ func TestWhichSilentConnectionsEnd(t *testing.T) {
 					t.Errorf("closed: %v", conn.closed.Load())
 				}
 			})
+		})
+	}
+}
+
+// An NVMe host has other paths, and would use them only after its command has timed out.
+func TestDiskOfAnIsolatedAgentEnds(t *testing.T) {
+	t.Parallel()
+	for elsewhere, ends := range map[error]bool{ErrIsolated: true, ErrUnreached: false} {
+		synctest.Test(t, func(t *testing.T) {
+			conn, gateway := net.Pipe()
+			go func() { // it answers the handshake, and nothing else
+				question, _ := readOption(gateway)
+				info := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(make([]byte, 2), 4096), 0)
+				_, _ = gateway.Write(message{question.option, nbdwire.RepInfo, info}.asReply())
+				_, _ = gateway.Write(message{question.option, nbdwire.RepAck, nil}.asReply())
+			}()
+			u := &Upstream{
+				Conn:      conn,
+				Again:     func(context.Context) (*Upstream, error) { return nil, ErrUnreached },
+				Elsewhere: func(context.Context) (*Upstream, error) { return nil, elsewhere },
+			}
+			d, err := u.Open(t.Context(), "v", slog.New(slog.DiscardHandler))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer d.Close()
+			d.Asked()
+			_ = conn.SetDeadline(time.Now().Add(time.Hour))
+			if _, err := d.Read(make([]byte, 1)); errors.Is(err, io.ErrClosedPipe) != ends {
+				t.Errorf("when other ways fail with %q, the wait for a reply ends with %q", elsewhere, err)
+			}
 		})
 	}
 }
