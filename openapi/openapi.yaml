@@ -1976,7 +1976,8 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: |
-            The volume is in use (log-in-use, other-host). No agent accepts NVMe hosts, or a server or an agent is older than 0.12.0 (conflict).
+            The volume is in use (log-in-use, other-host). No agent accepts NVMe hosts, a server or an agent is older than 0.12.0,
+            or the mapping needs `confirm` (conflict).
             Or the mapping is recorded, but no gateway has confirmed it yet (gateway-silent); then repeat the request.
           x-problem-types: [conflict, log-in-use, other-host, gateway-silent]
           content: *problem
@@ -6938,6 +6939,11 @@ components:
             The host's key for DH-HMAC-CHAP, as `nvme gen-dhchap-key` prints it. By default the mapping gets the key that
             this NQN has for the caller's other volumes, or else a random key.
         no_key: {type: boolean, description: Any machine that names the NQN can use the volume.}
+        confirm:
+          type: boolean
+          description: |
+            The mapping has not ended since the backup from which etcd was restored. An `unconfirmed` mapping needs this.
+            If it has ended, the writes that its host has queued land on newer data.
       example: {host_nqn: 'nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55'}
     Mapping:
       type: object
@@ -6953,7 +6959,7 @@ components:
           type: boolean
           description: |
             The mapping is from a backup of etcd, and may have ended since. The host's I/O waits until mapVolume is
-            repeated, or until unmapVolume.
+            repeated with `confirm`, or until unmapVolume.
         paths:
           type: array
           description: The agents that discovery names now, and all others to which the host is connected.

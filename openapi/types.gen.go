@@ -3873,6 +3873,10 @@ type MaintenanceRequest struct {
 
 // MapRequest Example: {"host_nqn":"nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55"}
 type MapRequest struct {
+	// Confirm The mapping has not ended since the backup from which etcd was restored. An `unconfirmed` mapping needs this.
+	// If it has ended, the writes that its host has queued land on newer data.
+	Confirm bool `json:"confirm,omitempty,omitzero"`
+
 	// HostNqn The NVMe Qualified Name of a host, which Linux has in /etc/nvme/hostnqn.
 	//
 	// Example: nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55
@@ -3906,7 +3910,7 @@ type Mapping struct {
 	SubsystemNqn string `json:"subsystem_nqn"`
 
 	// Unconfirmed The mapping is from a backup of etcd, and may have ended since. The host's I/O waits until mapVolume is
-	// repeated, or until unmapVolume.
+	// repeated with `confirm`, or until unmapVolume.
 	Unconfirmed bool `json:"unconfirmed,omitempty,omitzero"`
 }
 

@@ -95,7 +95,7 @@ var alarmKinds = []alarmRules{
 		one:  "NVMe host {place} has been waiting for volume {volume}, because etcd was restored",
 		many: "the hosts of {n} mappings have been waiting, because etcd was restored",
 		steps: steps{
-			do("graven volume map {volume} {place}", "if that mapping has not ended since the backup of etcd"),
+			do("graven volume map {volume} {place} --confirm", "if that mapping has not ended since etcd's backup"),
 			do("graven volume unmap {volume} {place}", "otherwise"),
 		},
 	},

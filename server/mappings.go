@@ -14,7 +14,9 @@ import (
 func (s api12) MapVolume(ctx context.Context, r ops12.MapVolumeRequestObject) (ops12.MapVolumeResponseObject, error) {
 	wait, cancel := s.held(ctx, gatewayWait)
 	defer cancel()
-	request := store.MapRequest{Client: r.Host, HostNQN: r.Body.HostNqn, Key: r.Body.Key, NoKey: r.Body.NoKey}
+	request := store.MapRequest{
+		Client: r.Host, HostNQN: r.Body.HostNqn, Key: r.Body.Key, NoKey: r.Body.NoKey, Confirm: r.Body.Confirm,
+	}
 	all, err := s.store.MapVolume(ctx, r.Volume, request, wait.Done())
 	if err != nil {
 		return nil, err

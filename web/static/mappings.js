@@ -10,7 +10,7 @@ const mappedClients = (v) => (v.clients?.items ?? []).filter((c) => c.mapping);
 
 /** @param {Schemas["Mapping"]} m */
 export const paths = (m) => [
-  ...(m.unconfirmed ? [dim("The host waits, because etcd was restored. Map the volume to it again, or unmap it.")] : []),
+  ...(m.unconfirmed ? [dim("The host waits, because etcd was restored. Confirm it by Map to host, or unmap it.")] : []),
   ...m.paths.map((p) => dim(own(`NVMe path ${p.address} on ${p.daemon_id}: ${p.state}`))),
   ...(m.paths.length ? [] : [dim("No agent accepts NVMe hosts.")]),
 ];
@@ -53,9 +53,15 @@ export const mappingForms = {
       }),
       nqn: input("nqn", "Its NQN, from /etc/nvme/hostnqn", { placeholder: "nqn.2014-08.org.nvmexpress:uuid:…" }),
       keyless: choice("keyless", "Authentication", [["", "By a key"], ["yes", "None, for Linux before 6.0"]]),
+      ...(mappedClients(v).some((c) => c.mapping.unconfirmed) && {
+        kept: choice("kept", "Since the backup of etcd", [
+          ["", "I don't know"], ["yes", "This host has had the volume all the time"],
+        ]),
+      }),
     },
-    steps: ({ host, nqn, keyless }) => [{
-      names: [v.name], method: "PUT", path: route(v, host), body: { host_nqn: nqn, ...(keyless && { no_key: true }) },
+    steps: ({ host, nqn, keyless, kept }) => [{
+      names: [v.name], method: "PUT", path: route(v, host),
+      body: { host_nqn: nqn, ...(keyless && { no_key: true }), ...(kept && { confirm: true }) },
       answered: (mapping) => showCommands(v, host, mapping),
     }],
     done: (what, got) => `Mapped ${what} to host ${got.host}.`,

@@ -4914,6 +4914,11 @@ export interface components {
             key?: string;
             /** @description Any machine that names the NQN can use the volume. */
             no_key?: boolean;
+            /**
+             * @description The mapping has not ended since the backup from which etcd was restored. An `unconfirmed` mapping needs this.
+             *     If it has ended, the writes that its host has queued land on newer data.
+             */
+            confirm?: boolean;
         };
         /** @description How a host has a volume by NVMe/TCP. */
         Mapping: {
@@ -4926,7 +4931,7 @@ export interface components {
             key?: string;
             /**
              * @description The mapping is from a backup of etcd, and may have ended since. The host's I/O waits until mapVolume is
-             *     repeated, or until unmapVolume.
+             *     repeated with `confirm`, or until unmapVolume.
              */
             unconfirmed?: boolean;
             /** @description The agents that discovery names now, and all others to which the host is connected. */
@@ -10504,7 +10509,8 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
             /**
-             * @description The volume is in use (log-in-use, other-host). No agent accepts NVMe hosts, or a server or an agent is older than 0.12.0 (conflict).
+             * @description The volume is in use (log-in-use, other-host). No agent accepts NVMe hosts, a server or an agent is older than 0.12.0,
+             *     or the mapping needs `confirm` (conflict).
              *     Or the mapping is recorded, but no gateway has confirmed it yet (gateway-silent); then repeat the request.
              */
             409: {

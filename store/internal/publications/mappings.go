@@ -24,6 +24,7 @@ type MapRequest struct {
 	Client, HostNQN string
 	Key             string // "" for the host's present key, or a new one
 	NoKey           bool
+	Confirm         bool // an unconfirmed mapping has not ended since the backup of etcd
 }
 
 // hostNQN allows the 223 bytes of the NVMe specification; read-only.
@@ -106,6 +107,11 @@ func (s *Service) addMapping(ctx context.Context, h *records.Hosts, c *publicati
 	}
 	if c.roster, err = c.roster.Map(m); err != nil {
 		return refuse.As(refuse.ErrOtherHost, "volume %s: %v", h.Rec.Name, err)
+	}
+	if former.Unconfirmed && !r.Confirm { // a request is also repeated just to get the key
+		return refuse.As(refuse.ErrConflict, "volume %s: etcd was restored, and the mapping of host %s may have "+
+			"ended since the backup: if that host has had the volume all the time, confirm that with `graven volume "+
+			"map --confirm`; otherwise first run `graven volume unmap`", h.Rec.Name, r.Client)
 	}
 	if isNew || former.Unconfirmed {
 		c.tx.If(h.Log.Entry.Unchanged()) // it has the caller's rights

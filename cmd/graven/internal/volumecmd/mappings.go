@@ -33,12 +33,12 @@ func parseMappedHost(text string) (string, error) {
 
 // mapFlags are the flags of `graven volume map`.
 type mapFlags struct {
-	nqn, keyFile string
-	noKey        bool
+	nqn, keyFile   string
+	noKey, confirm bool
 }
 
 func (fl *mapFlags) request(stdin io.Reader) (r openapi.MapRequest, err error) {
-	r = openapi.MapRequest{HostNqn: strings.TrimSpace(fl.nqn), NoKey: fl.noKey}
+	r = openapi.MapRequest{HostNqn: strings.TrimSpace(fl.nqn), NoKey: fl.noKey, Confirm: fl.confirm}
 	switch {
 	case fl.keyFile == "":
 		return r, nil
@@ -102,6 +102,8 @@ share. The data travels in clear text, even that of an encrypted volume.`,
 	f.StringVar(&fl.keyFile, "key-file", "",
 		"`FILE` with a key of nvme gen-dhchap-key, or - for standard input (default the host's key, or a new key)")
 	f.BoolVar(&fl.noKey, "no-key", false, "admit any machine that names the NQN, as Linux before 6.0 needs")
+	f.BoolVar(&fl.confirm, "confirm", false,
+		"after a restore of etcd: the mapping has not ended since the backup, so the host's queued writes may land")
 	return withTimeout(a, cmd, func(ctx context.Context, m *manage.Manager, args []string) error {
 		host, err := parseMappedHost(args[1])
 		if err != nil {
@@ -228,7 +230,7 @@ func mappingRows(t *ui.Table, v *openapi.Volume) {
 		}
 		t.Row("paths of "+c.Name, cmp.Or(strings.Join(paths, ", "), "none: no agent accepts NVMe hosts"))
 		if c.Mapping.Unconfirmed {
-			t.Row("mapping of "+c.Name, "unconfirmed since etcd was restored: repeat `graven volume map`, or unmap it")
+			t.Row("mapping of "+c.Name, "unconfirmed since etcd was restored: map with --confirm, or unmap it")
 		}
 		t.Row("subsystem of "+c.Name, c.Mapping.SubsystemNqn)
 	}

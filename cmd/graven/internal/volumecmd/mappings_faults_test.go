@@ -40,12 +40,16 @@ func TestMappingsOfABackupWaitForAnOperator(t *testing.T) {
 	s.awaitAlarm(openapi.AlarmMappingUnconfirmed, true)
 	s.awaitAlarm(openapi.AlarmPublicationDown, false)
 	former = connectAll(t, former.Mapping)
+	for _, line := range []string{"volume map v h7", "volume map v h7 --host-nqn " + nqnOf("h7")} {
+		s.fails(line, "--confirm") // an operator wants to see the lines, or a script maps at each run
+	}
 	if err := former.writeOnce(0); !errors.Is(err, nvmehost.StatusError(nvmewire.Inaccessible)) {
 		t.Fatalf("a write of a mapping that has ended since the backup: %v, want that it waits", err)
 	}
 
-	s.run("volume map v h8")
+	s.run("volume map v h8 --confirm")
 	kept.holds(2)
+	s.run("volume map v h8")
 	s.run("volume unmap v h7")
 	former.isRefused()
 	s.awaitAlarm(openapi.AlarmMappingUnconfirmed, false)
@@ -75,7 +79,7 @@ func TestMappingsWaitAfterASecondRestore(t *testing.T) {
 	if err := former.writeOnce(0); !errors.Is(err, nvmehost.StatusError(nvmewire.Inaccessible)) {
 		t.Fatalf("a write of a mapping that has ended since the backup: %v, want that it waits", err)
 	}
-	s.run("volume map v h7")
+	s.run("volume map v h7 --confirm")
 	former.works(1)
 }
 
