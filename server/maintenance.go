@@ -58,5 +58,9 @@ func maintenanceOf(found []alarm, etcd *openapi.EtcdStatus, neededHost string) *
 	if etcd == nil || etcd.Tolerates == 0 {
 		return &openapi.Maintenance{Reason: "the control plane stops while a member of etcd is down"}
 	}
-	return &openapi.Maintenance{Safe: neededHost == "", Reason: neededHost}
+	why := neededHost
+	for i := range found {
+		why = cmp.Or(why, found[i].obstacle)
+	}
+	return &openapi.Maintenance{Safe: why == "", Reason: why}
 }

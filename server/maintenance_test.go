@@ -1,12 +1,14 @@
 package server
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -56,6 +58,28 @@ func TestNeededHostForbidsMaintenance(t *testing.T) {
 	t.Parallel()
 	if m := maintenanceOf(nil, etcdStatus(membersIn("up up up"), true), "why"); m.Safe || m.Reason != "why" {
 		t.Errorf("%+v", m)
+	}
+}
+
+// Kubernetes replaces one node after the other while a host may go down, and an NVMe host finds no new path by itself.
+func TestLastPathForbidsMaintenance(t *testing.T) {
+	t.Parallel()
+	for states, isSafe := range map[string]bool{
+		"active,,":        false,
+		"active,standby,": true,
+		",,":              true, // the host is off
+		"single,,":        true, // it can't have another path
+		"active":          true, // the other agents may need a restart to get their listeners
+	} {
+		v := &store.Volume{Name: "v", Clients: &store.Clients{}}
+		paths := `{"h7": [{"State": "` + strings.ReplaceAll(states, ",", `"}, {"State": "`) + `"}]}`
+		if err := json.Unmarshal([]byte(paths), &v.Clients.Paths); err != nil { // their type is internal to the store
+			t.Fatal(err)
+		}
+		found := mappingAlarm(v, roster.Mapping{Client: "h7"})
+		if m := maintenanceOf(found, etcdStatus(membersIn("up up up"), true), ""); m.Safe != isSafe {
+			t.Errorf("with the paths %q: %+v", states, m)
+		}
 	}
 }
 

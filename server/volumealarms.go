@@ -139,6 +139,9 @@ func mappingAlarm(v *store.Volume, m roster.Mapping) []alarm {
 		a = volumeAlarm(openapi.AlarmMappingPaths, v, "NVMe host %s has no path: no agent accepts NVMe hosts", m.Client)
 	case len(connected) == 1 && connected[0] != roster.PathSingle:
 		a = volumeAlarm(openapi.AlarmMappingPaths, v, "NVMe host %s is connected to only one agent", m.Client)
+		if len(v.Clients.Paths[m.Client]) > 1 { // or else the other agents may have to restart to get their listeners
+			a.obstacle = a.Detail + ": repeat `graven volume map`, and run its `nvme connect-all` on that host"
+		}
 	default:
 		return nil
 	}
