@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/rdmaio/tcp"
 )
 
@@ -196,5 +197,5 @@ func (a *Agent) publish(ctx context.Context) error {
 	if a.opts.Publish == nil {
 		return nil
 	}
-	return a.opts.Publish(ctx, a.id)
+	return a.opts.Publish(apicall.WithWatermark(ctx, a.watermarks.highest), a.id)
 }

@@ -7093,13 +7093,14 @@ components:
       type: object
       description: |
         `gateway` is absent until the log is open. With `clients`, the gateway confirms that list, and names its connections.
-        A `change` is made only if the list still has the number `known`.
+        A `change` is made only if the list still has the number `known`. A gateway that starts sends its agent's `etcd_mark`.
       required: [daemon_id, entry_id]
       additionalProperties: false
       properties:
         daemon_id: {$ref: '#/components/schemas/ID'}
         entry_id: {$ref: '#/components/schemas/UUID'}
         ticket: {type: string, maxLength: 64, description: From the last answer. It proves the assignment to a restored etcd.}
+        etcd_mark: {$ref: '#/components/schemas/ReportedEtcdMark'}
         gateway: {$ref: '#/components/schemas/ReportedGateway'}
         clients: {$ref: '#/components/schemas/ReportedClients'}
         dormant:

@@ -4794,7 +4794,7 @@ type PublicationOrders struct {
 }
 
 // PublicationReport `gateway` is absent until the log is open. With `clients`, the gateway confirms that list, and names its connections.
-// A `change` is made only if the list still has the number `known`.
+// A `change` is made only if the list still has the number `known`. A gateway that starts sends its agent's `etcd_mark`.
 //
 // Example: {"daemon_id":"d1","entry_id":"7c9e6679-7425-40de-944b-e07fc1f90ae7"}
 type PublicationReport struct {
@@ -4819,6 +4819,9 @@ type PublicationReport struct {
 
 	// Error Why the gateway keeps failing on this agent; without `exited`, which replicas it can't reach.
 	Error string `json:"error,omitempty,omitzero"`
+
+	// EtcdMark An `EtcdMark` in a request, which takes no other members.
+	EtcdMark ReportedEtcdMark `json:"etcd_mark,omitempty,omitzero"`
 
 	// Exited The gateway's process has ended.
 	Exited bool `json:"exited,omitempty,omitzero"`

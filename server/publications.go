@@ -67,6 +67,7 @@ func (s volumeOps) ChangeVolumeClient(ctx context.Context, r volumeops.ChangeVol
 func (s volumeOps) ReportPublication(ctx context.Context, r volumeops.ReportPublicationRequestObject) (volumeops.ReportPublicationResponseObject, error) {
 	b := r.Body
 	report := store.PublicationReport{DaemonID: b.DaemonID, EntryID: b.EntryID, Ticket: b.Ticket, Known: b.Known, Exited: b.Exited, Error: b.Error, Unreachable: b.Unreachable}
+	report.Mark = storeMark(b.EtcdMark)
 	if g := b.Gateway; g != nil {
 		report.Gateway = store.HostedGateway{Epoch: uint64(g.Epoch), Address: g.Address, Key: g.Key, Secret: g.Secret}
 	}

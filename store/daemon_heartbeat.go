@@ -230,25 +230,32 @@ func (v *View) stillMissing(daemonID string, missing []string, reported []Replic
 	})
 }
 
-// checkWatermark checks the watermark in a heartbeat. It reads etcd only if the watermark is above
-// what this server knows. When a new generation starts, the daemon has to register again, like all
-// others.
+// checkWatermark checks the watermark in a heartbeat. When a new generation starts, the daemon has
+// to register again, like all others.
 func (s *Store) checkWatermark(ctx context.Context, daemonID string, incarnation uint64, m EtcdMark) error {
-	id := s.rollback.Known()
-	if id == nil || m == (EtcdMark{}) || !id.Precedes(&m, id.HighestRevision.Load()) || !id.Verifies(&m) {
-		return nil
-	}
-	at, err := s.db.Load(ctx) // another server may have been ahead, rather than etcd
-	if err != nil {
-		return err
-	}
-	if id, err = s.rollback.Require(); err != nil {
-		return err
-	}
-	proved, err := s.rollback.DetectRollback(ctx, daemonID, m, id, at.Revision)
+	proved, err := s.provesRollback(ctx, daemonID, m)
 	if !proved || err != nil {
 		return err
 	}
 	_, err = s.records.ReadLive(ctx, daemonID, incarnation)
 	return err
+}
+
+// provesRollback starts a new generation if it returns true. It reads etcd only if the watermark is
+// above what this server knows.
+func (s *Store) provesRollback(ctx context.Context, daemonID string, m EtcdMark) (bool, error) {
+	id := s.rollback.Known()
+	if id == nil || m == (EtcdMark{}) || !id.Precedes(&m, id.HighestRevision.Load()) || !id.Verifies(&m) {
+		return false, nil
+	}
+	ctx, cancel := s.db.Deadline(ctx)
+	defer cancel()
+	at, err := s.db.Load(ctx) // another server may have been ahead, rather than etcd
+	if err != nil {
+		return false, err
+	}
+	if id, err = s.rollback.Require(); err != nil {
+		return false, err
+	}
+	return s.rollback.DetectRollback(ctx, daemonID, m, id, at.Revision)
 }

@@ -375,7 +375,8 @@
 //   - a daemon sends a revision watermark above etcd's revision. This works even if all servers
 //     were restarted. Each answer to a daemon has a watermark: generation and revision, with an
 //     HMAC that only servers can create. The daemon sends the highest one back when it registers
-//     and with its heartbeats. A watermark can end only its own generation.
+//     and with its heartbeats, and so does each gateway that it starts. A watermark can end only its
+//     own generation.
 //
 // Every read and write of this package checks the first two, and so does a check once a second.
 // If none detects the rollback, the replicas still do: the epochs that they know arrive as

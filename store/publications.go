@@ -87,6 +87,9 @@ type PublicationOrders = publications.PublicationOrders
 //
 // Errors: ErrInvalid; ErrNotFound; ErrForeignDaemon; ErrOtherHost if the gateway has to exit; ErrConflict; ErrUnavailable.
 func (s *Store) ReportPublication(ctx context.Context, idOrName string, r PublicationReport, wait <-chan struct{}) (*PublicationOrders, error) {
+	if _, err := s.provesRollback(ctx, r.DaemonID, r.Mark); err != nil {
+		return nil, err
+	}
 	return s.publications.ReportPublication(ctx, idOrName, r, wait)
 }
 

@@ -119,6 +119,7 @@ type ReplicaSummary = openapi.ReplicaSummary
 type ReportedClient = openapi.ReportedClient
 type ReportedClients = openapi.ReportedClients
 type ReportedConnection = openapi.ReportedConnection
+type ReportedEtcdMark = openapi.ReportedEtcdMark
 type ReportedGateway = openapi.ReportedGateway
 type ReportedMapping = openapi.ReportedMapping
 type ReportedPath = openapi.ReportedPath

@@ -10,6 +10,7 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/network/ports"
 	"github.com/gravenio/graven/internal/volumes/limits"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/gateway"
 )
 
@@ -28,6 +29,9 @@ type HostOptions struct {
 	// PageCache, NoStaging and MemoryBudget are those of [GatewayOptions].
 	PageCache, NoStaging bool
 	MemoryBudget         int64
+	// Watermark is the agent's highest one. Without it, the gateway may take its clients from an etcd whose rollback no
+	// agent has shown yet.
+	Watermark openapi.EtcdMark
 }
 
 // Host runs the gateway of a published volume for an agent, until ctx ends, the volume is unpublished, or another agent has it.
@@ -44,6 +48,7 @@ func (m *Manager) Host(ctx context.Context, o HostOptions) (err error) {
 	if err := errors.Join(h.Proxies.Set(o.Listen), transfers.Set(cmp.Or(o.Agent.TransferListen, transfers.String()))); err != nil {
 		return fault.Invalidf("the gateway's ports: %s", err)
 	}
+	h.Watermark = o.Watermark
 	hosted := *m
 	c := &hosted.cluster
 	c.API, c.Hostname = apicall.WithHeader(c.API, apicall.PublicationHeader, o.VolumeID+"."+o.EntryID), "agent "+h.DaemonID

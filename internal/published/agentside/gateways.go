@@ -52,11 +52,13 @@ func (g *gateways) isStillAssigned(route *openapi.ProxyRoute) bool {
 }
 
 func (g *gateways) keep(ctx context.Context, route *openapi.ProxyRoute) {
-	a, log := Assignment{route.VolumeID, route.EntryID, g.routes.socketOf(route.EntryID)}, g.Logger.With("volume", route.Volume)
+	a := Assignment{VolumeID: route.VolumeID, EntryID: route.EntryID, Socket: g.routes.socketOf(route.EntryID)}
+	log := g.Logger.With("volume", route.Volume)
 	defer func() { _, _ = os.Remove(a.Socket), os.Remove(a.Socket+".lock") }() // a killed gateway leaves them
 	for failures := 0; ctx.Err() == nil && g.isStillAssigned(route); {
 		log.Info("starting the gateway of a published volume")
 		begun := time.Now()
+		a.Watermark = apicall.WatermarkIn(ctx)
 		err := g.Gateway(ctx, a)
 		if ctx.Err() != nil {
 			return

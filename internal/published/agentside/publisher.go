@@ -34,6 +34,7 @@ const (
 type Assignment struct {
 	VolumeID, EntryID string
 	Socket            string // on which the gateway listens for this agent's proxy
+	Watermark         openapi.EtcdMark
 }
 
 // Options configure [Run].

@@ -40,6 +40,7 @@ type Cluster struct {
 	repairs bool              // the agents repair idle volumes, and have the default lease
 	tokens  map[string]string // by name; nil without tenants
 	zones   map[string]string // by daemon ID
+	ways    []*wayToAPI       // of the agents, if they repair
 
 	takers   sync.Map // the function that interrupts an agent's jobs, by daemon ID
 	gateways sync.Map // the function that ends the newest gateway of a published volume, by its ID
@@ -164,6 +165,9 @@ func (c *Cluster) startAgent(id, url string) error {
 		o.Labels["zone"] = zone
 	}
 	if c.repairs {
+		way := &wayToAPI{}
+		o.API.Transport, c.ways = way, append(c.ways, way)
+		c.ends = append(c.ends, func() error { way.CloseIdleConnections(); return nil })
 		o.LeaseTTL, o.Tend = 0, func(ctx context.Context, volumeID string) error {
 			return c.asAgent(id, func(m *manage.Manager) error { return m.RepairCopies(ctx, volumeID, "agent "+id) })
 		}

@@ -41,7 +41,10 @@ func (c *Cluster) publish(ctx context.Context, daemonID string) error {
 			c.gateways.Store(a.VolumeID, end)
 			return c.asAgent(daemonID, func(m *manage.Manager) error {
 				agent := manage.AgentOptions{DaemonID: daemonID, TransferListen: anyPort}
-				return m.Host(ctx, manage.HostOptions{Agent: agent, VolumeID: a.VolumeID, EntryID: a.EntryID, Socket: a.Socket, Listen: anyPort})
+				return m.Host(ctx, manage.HostOptions{
+					Agent: agent, VolumeID: a.VolumeID, EntryID: a.EntryID, Socket: a.Socket, Listen: anyPort,
+					Watermark: a.Watermark,
+				})
 			})
 		},
 	})

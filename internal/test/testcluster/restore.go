@@ -76,10 +76,5 @@ func (c *Cluster) RestoreWithout(t *testing.T, backup, volumeID string) {
 	err = errors.Join(err, snapshot.NewV3(zap.NewNop()).Restore(snapshot.RestoreConfig{
 		SnapshotPath: backup, OutputDataDir: filepath.Join(dir, "data"), Name: "graven", PeerURLs: []string{peer}, InitialCluster: "graven=" + peer, InitialClusterToken: dir,
 	}))
-	if err == nil {
-		c.plane, err = controlplane.Open(t.Context(), dir, c.options)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	c.reopen(t, dir, err)
 }

@@ -5084,7 +5084,7 @@ export interface components {
         };
         /**
          * @description `gateway` is absent until the log is open. With `clients`, the gateway confirms that list, and names its connections.
-         *     A `change` is made only if the list still has the number `known`.
+         *     A `change` is made only if the list still has the number `known`. A gateway that starts sends its agent's `etcd_mark`.
          * @example {
          *       "daemon_id": "d1",
          *       "entry_id": "7c9e6679-7425-40de-944b-e07fc1f90ae7"
@@ -5095,6 +5095,7 @@ export interface components {
             entry_id: components["schemas"]["UUID"];
             /** @description From the last answer. It proves the assignment to a restored etcd. */
             ticket?: string;
+            etcd_mark?: components["schemas"]["ReportedEtcdMark"];
             gateway?: components["schemas"]["ReportedGateway"];
             clients?: components["schemas"]["ReportedClients"];
             /** @description The member of that name of `clients`. */

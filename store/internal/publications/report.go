@@ -23,6 +23,7 @@ import (
 type PublicationReport struct {
 	DaemonID, EntryID string
 	Ticket            string
+	Mark              rollback.EtcdMark    // of the agent, while the gateway starts
 	Gateway           schema.HostedGateway // zero until it has opened the log
 	Clients           *Clients             // unless nil, the gateway has put these into effect
 	Known             int64                // the number of the gateway's newest roster

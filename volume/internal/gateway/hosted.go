@@ -25,6 +25,7 @@ type Hosting struct {
 	Proxies                     ports.Range // where the proxies of other agents connect
 	TLS                         bool
 	Revocations                 *identity.TLS // may be nil
+	Watermark                   openapi.EtcdMark
 }
 
 // Host serves a published volume until ctx ends, the volume is unpublished, or another agent has it.

@@ -60,9 +60,13 @@ func (r *hostReporter) send(ctx context.Context, report openapi.PublicationRepor
 }
 
 // insist repeats a report until it is answered. No other report may be running.
+//
+// The report has the agent's watermark, since it may reach a rolled back etcd before any heartbeat. The gateway would
+// take outdated clients from there, and later report them as those of a gateway that has outlasted the rollback.
 func (r *hostReporter) insist(ctx context.Context) (roster.Roster, error) {
+	ctx = apiclient.Optional(ctx, "etcd_mark")
 	for r.ticket = ""; ; { // without clients, the gateway has nothing to tell a restored etcd
-		now, ticket, err := r.send(ctx, openapi.PublicationReport{})
+		now, ticket, err := r.send(ctx, openapi.PublicationReport{EtcdMark: r.Watermark})
 		if r.ticket = ticket; err == nil || wait.Sleep(ctx, reportPause) != nil {
 			return now, cmp.Or(context.Cause(ctx), err)
 		}

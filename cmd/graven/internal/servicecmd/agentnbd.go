@@ -116,6 +116,7 @@ func (fl *AgentFlags) publisher(
 			return runHosted(ctx, a, hostedOrder{Level: fl.level, Spin: fl.spin, NoDeferral: fl.nbd.noDeferral, Options: manage.HostOptions{
 				Agent: agent, VolumeID: as.VolumeID, EntryID: as.EntryID, Socket: as.Socket, Listen: fl.nbd.gatewayListen, TLS: o.TLS != nil,
 				PageCache: fl.Store.pageCache, NoStaging: fl.nbd.noStaging, MemoryBudget: int64(fl.nbd.memory),
+				Watermark: as.Watermark,
 			}})
 		}
 		log.Info("serving published volumes over NBD", "addr", o.Announce.Proxy.Address)

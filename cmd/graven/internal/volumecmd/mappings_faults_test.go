@@ -83,6 +83,26 @@ func TestMappingsWaitAfterASecondRestore(t *testing.T) {
 	former.works(1)
 }
 
+// A gateway that starts asks the API more often than an agent that has had no answer for some time.
+func TestMappingsWaitAfterARollbackThatNoHeartbeatHasShown(t *testing.T) {
+	s := newMappedSite(t)
+	former := connectAll(t, s.mapTo("v", "h7", ""))
+	former.Close() // as if its link had failed, with a write in its queue
+	before, backup := s.find("v"), s.CopyEtcd(t)
+	s.run("volume unmap v h7")
+	connectAll(t, s.mapTo("v", "h8", "")).works(1)
+
+	s.RollBackWithout(t, backup, before.VolumeID)
+	await.Until(t, "a gateway has started, or has shown the rollback", func() bool {
+		v, err := s.m.Find(t.Context(), "v")
+		if err == nil && v.Publication.State == openapi.PublicationServing && v.Log.Epoch > before.Log.Epoch {
+			t.Fatalf("a gateway has taken the clients of the copy; a write of the ended mapping gets the error %v",
+				connectAll(t, former.Mapping).writeOnce(0))
+		}
+		return err == nil && v.Unreconciled
+	})
+}
+
 // The restored etcd knows neither the publication nor the mapping, until the gateway reports them.
 func TestMappingNewerThanABackupStays(t *testing.T) {
 	s := newMappedSite(t)
