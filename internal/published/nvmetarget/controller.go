@@ -232,6 +232,7 @@ func (c *controller) lose(l *link, why error) {
 	case l != nil && !c.isUsed: // its reconnect would displace the path that the host uses, again and again
 		c.log.Info("an unused path is unavailable, and its host has no multipath", "why", why)
 		c.path.lose()
+		c.path.neverRecovers = true
 	default:
 		c.log.Warn("a controller has ended, and its host has no multipath, so it has to reconnect", "why", why)
 		c.path.lose()

@@ -39,6 +39,7 @@ type path struct {
 
 	isHeld                 bool // the host has an outstanding Asynchronous Event Request
 	anaChanged, hasResized bool // what the host has yet to be told
+	neverRecovers          bool // so no event waits for that
 }
 
 // ana returns the state that the host sees.
@@ -109,7 +110,7 @@ func (p *path) nextEvent() (nvmewire.Event, bool) {
 		return 0, false
 	case p.anaChanged:
 		p.anaChanged = false
-	case p.hasResized && p.state != unavailable:
+	case p.hasResized && (p.state != unavailable || p.neverRecovers):
 		event, p.hasResized = nvmewire.EventNamespace, false
 	default:
 		return 0, false

@@ -282,6 +282,24 @@ func TestGrowthReachesAPathWhoseAgentLacksTheAPI(t *testing.T) {
 	}
 }
 
+// The host has reconnected after the loss of one gateway, and is still idle when the next one ends.
+func TestGrowthReachesAnIdleHostWithoutMultipath(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	o := w.host()
+	o.NoMultipath = true
+	c := w.connect(w.agent(), o)
+	w.replace(nil)
+	w.awaitLog("an unused path is unavailable")
+	w.disk.size.Store(2 * diskSize)
+	w.edit(func(all *[]Mapping) { (*all)[0].Size = 2 * diskSize })
+	for <-c.Events != nvmewire.EventNamespace {
+	}
+	if size, err := c.Size(); size != 2*diskSize {
+		t.Errorf("the path names the size %d: %v", size, err)
+	}
+}
+
 func TestPathsAgreeOnTheDisk(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
