@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -220,4 +221,41 @@ func lostOfPublications() []lostAnswer {
 			return hasHosts(t, s, v, publications.HostOfAgent(v.Log.Replicas[0].DaemonID))
 		}
 	}}}
+}
+
+// An agent stays with a server that answers. It would miss each growth, so Linux would not use its paths any more.
+func TestServerWithoutEtcdConfirmsNoRoutes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits until the view is too old")
+	}
+	t.Parallel()
+	e := own(t, t.TempDir())
+	x, err := Dial(t.Context(), []string{e.Endpoint()}, DialOptions{Logger: quiet()})
+	check(t, err)
+	t.Cleanup(func() { x.Close() })
+	s, err := New(x.Client, Options{Lease: x.Lease, MaxLag: 3 * time.Second, Logger: quiet()})
+	check(t, err)
+	t.Cleanup(runOnly(t, s.Run))
+	await.Until(t, "the store is ready", func() bool { return s.Ready() == nil })
+	id := daemon(t, s).DaemonID
+	ended, end := context.WithCancel(t.Context())
+	end()
+	announce := func(known string) (string, error) {
+		version, _, err := s.AnnounceProxy(t.Context(), ended, id, Proxy{Address: "127.0.0.1:10809"}, known)
+		return version, err
+	}
+	await.Until(t, "the proxy is recorded", func() bool {
+		_, err := announce("")
+		return err == nil && s.View().Proxies() == 1
+	})
+
+	check(t, e.Close())
+	await.Until(t, "the view is too old", func() bool { return s.Ready() != nil })
+	version, err := announce("")
+	if err != nil {
+		t.Errorf("an agent without any routes gets none: %v", err)
+	}
+	if _, err := announce(version); !errors.Is(err, ErrUnavailable) {
+		t.Errorf("an agent with these routes gets %v, want that it has to ask another server", err)
+	}
 }

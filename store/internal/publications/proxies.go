@@ -32,6 +32,9 @@ func (s *Service) AnnounceProxy(
 	if err := s.checkRegistered(ctx, daemonID); err != nil {
 		return "", nil, err
 	}
+	if err := s.view.Fresh(); err != nil && known != "" { // the agent would take its routes for current, and stay here
+		return "", nil, err
+	}
 	lease, err := s.recordProxy(ctx, daemonID, p)
 	if err != nil {
 		return "", nil, err
