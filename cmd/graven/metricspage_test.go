@@ -68,6 +68,7 @@ func metricsTable(t *testing.T, collectors ...prometheus.Collector) string {
 		}
 	}
 	slices.Sort(rows)
+	rows = slices.Compact(rows) // a collector may describe a metric once for each series
 	return "| Metric | Labels | Description |\n| --- | --- | --- |\n" + strings.Join(rows, "")
 }
 
