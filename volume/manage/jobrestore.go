@@ -10,6 +10,7 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/imported"
+	planner "github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/backup"
@@ -154,7 +155,9 @@ func (j *job) inheritedFrom(ctx context.Context, b *backup.Backup) (spec.Spec, e
 		if former.Owner != original.Log.Owner {
 			former.Owner = ""
 		}
-		former.Together, former.Claim = "", ""
+		if known := planner.VolumeOf(original); !known.IsDeleted() {
+			former.Together, former.Claim = "", ""
+		}
 		if original.Limits.Locked || former.Limits.Locked { // an admin's present decision counts
 			former.Limits = openapi.SetVolumeLimitsRequest(original.Limits)
 		}

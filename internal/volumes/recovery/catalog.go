@@ -41,8 +41,8 @@ func (p *planner) readTarget() (err error) {
 	for i := range p.Facts.Volumes {
 		v := &p.Facts.Volumes[i]
 		clusterOf[v.ID] = p.ClusterID
-		if strings.HasPrefix(v.Name, schedule.DeletedClaimPrefix) {
-			continue // it has only the snapshots, and the claim comes back like any deleted volume
+		if v.IsDeleted() {
+			continue
 		}
 		if other := local[v.series()]; other == nil || other.Protection.Standby {
 			local[v.series()] = v

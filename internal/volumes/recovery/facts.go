@@ -84,6 +84,8 @@ type Volume struct {
 	Protection      openapi.Protection
 	// IsInUse says that the volume has a gateway, and IsUnfinished that an import has changed only a part of it.
 	IsInUse, IsUnfinished bool
+	// IsDeleting says that its deletion has begun, which can't be undone.
+	IsDeleting bool
 	// RollbackTo is the snapshot that undoes such an import, or "" if the volume has no former disk.
 	RollbackTo string
 	// WantsNoPolicy says that the volume was given the policy none.
@@ -101,10 +103,17 @@ func VolumeOf(v *openapi.Volume) Volume {
 		Protection:   *cmp.Or(v.Protection, &openapi.Protection{}),
 		IsInUse:      (v.State == openapi.VolumeServed && !isOfJob) || v.Publication != nil,
 		IsUnfinished: v.UnfinishedImport != nil,
+		IsDeleting:   v.State == openapi.VolumeDeleting,
 		RollbackTo:   cmp.Or(v.UnfinishedImport, &openapi.UnfinishedImport{}).RollbackTo,
 	}
 	out.WantsNoPolicy = v.Spec.DefaultPolicy != nil && !*v.Spec.DefaultPolicy && len(out.Protection.Policies) == 0
 	return out
+}
+
+// IsDeleted reports whether only the remains of a volume exist: its deletion is unfinished, or it keeps the snapshots
+// of a deleted claim. A restore brings it back like any deleted volume.
+func (v *Volume) IsDeleted() bool {
+	return v.IsDeleting || strings.HasPrefix(v.Name, schedule.DeletedClaimPrefix)
 }
 
 func (v *Volume) series() string { return cmp.Or(v.Protection.Series, v.ID) }

@@ -195,6 +195,17 @@ func TestRestorePlans(t *testing.T) {
 		"a deleted claim whose snapshots are kept": {
 			history("a s 0").has(Volume{ID: "a", Name: schedule.DeletedClaimPrefix + "a"}), Request{}, "a@s",
 		},
+		"a volume whose deletion is unfinished": {
+			history("a s 0").has(Volume{ID: "a", Name: "a", IsDeleting: true}), Request{}, "a:unfinished",
+		},
+		"such a volume under another name": {
+			history("a s 0").has(Volume{ID: "a", Name: "deleted.a", IsDeleting: true}), Request{}, "a@s",
+		},
+		"such a volume in a guest": {
+			history("a s 0").has(grouped("a", false), Volume{
+				ID: "b", Name: "b", IsDeleting: true, Protection: openapi.Protection{Together: "vm"},
+			}), inPlace, "a@s",
+		},
 		"a disk that was taken out of its guest": {
 			history("a s 0 partners=b", "a t 5 members=", "b s 0 partners=a").has(grouped("a", false), local("b")),
 			Request{InPlace: true, At: inPlace.At, Of: "group:vm"},

@@ -147,7 +147,9 @@ func (p *planner) addMissing(target string) {
 		taken[s.name] = true
 	}
 	for i := range p.Facts.Volumes {
-		local[p.Facts.Volumes[i].series()] = &p.Facts.Volumes[i]
+		if v := &p.Facts.Volumes[i]; !v.IsDeleted() {
+			local[v.series()] = v
+		}
 	}
 	add := func(id string, isChosen bool) *series {
 		s := p.add(id, &series{id: id, volume: local[id]})
@@ -175,7 +177,7 @@ func (p *planner) addMissing(target string) {
 	isLocal := p.cluster == "" || p.cluster == p.ClusterID
 	for i := range p.Facts.Volumes {
 		v := &p.Facts.Volumes[i]
-		if !p.InPlace || !isLocal || taken[v.Name] || p.byKey[v.series()] != nil {
+		if !p.InPlace || !isLocal || v.IsDeleting || taken[v.Name] || p.byKey[v.series()] != nil {
 			continue
 		}
 		switch s := add(v.series(), p.choosesVolume(v)); {
@@ -239,6 +241,9 @@ func (p *planner) meetCluster(s *series) {
 	case job != nil:
 		p.joinJob(s, job)
 	case v == nil:
+	case v.IsDeleting:
+		s.fail(unfinished, "a volume that is being deleted has its name: finish that with `graven volume rm %s`",
+			v.Name)
 	case !isOwn && p.Action == openapi.RecoveryFollow && p.byName[SpareName(s.name, s.id)] == nil:
 		s.name = s.spareName()
 	case v.IsUnfinished && v.RollbackTo == "" && v != s.volume:

@@ -72,7 +72,9 @@ func newPlanner(r *Request, f *Facts) *planner {
 	p.byGroup = map[string][]*Volume{}
 	for i := range f.Volumes {
 		v := &f.Volumes[i]
-		p.byName[v.Name], p.byGroup[v.Protection.Together] = v, append(p.byGroup[v.Protection.Together], v)
+		if p.byName[v.Name] = v; !v.IsDeleted() {
+			p.byGroup[v.Protection.Together] = append(p.byGroup[v.Protection.Together], v)
+		}
 	}
 	return p
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -445,6 +446,32 @@ func TestRestoreOfOneGuestFirstNamesTheDefaultPolicy(t *testing.T) {
 	for _, choice := range []string{"--of-together urgent", "--all"} {
 		if _, said, status := second.try("backup restore " + choice); status != 0 || !strings.Contains(said, remedy) {
 			t.Errorf("%s: exit status %d: %s", choice, status, said)
+		}
+	}
+}
+
+// A deletion can stop halfway, and the CSI driver keeps a deleted claim's volume for its snapshots.
+func TestRestoreBesideTheRemainsOfADeletedVolume(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, nil)
+	for _, name := range []string{"gone", "stopped", "renamed", "claim"} {
+		s.create(name, "a", "--together "+name+" --claim shop/"+name)
+		s.run("backup create " + name)
+	}
+	s.run("volume rm gone --yes --snapshots")
+	s.run("volume rename claim " + schedule.DeletedClaimPrefix + "claim")
+	s.run("volume rename renamed deleted.1") // as the plugin for Proxmox VE does
+	for _, name := range []string{"stopped", "deleted.1"} {
+		s.ok(apicall.Checked(s.api.DeleteVolumeWithResponse(t.Context(), name, nil)))
+	}
+
+	s.restores("backup restore --all", "[{claim restored} {gone restored} {renamed restored} {stopped failed}]")
+	s.run("volume rm stopped --yes")
+	s.restores("backup restore --all", "[{claim exists} {gone exists} {renamed exists} {stopped restored}]")
+	for _, name := range []string{"gone", "stopped", "renamed", "claim"} {
+		s.holds(name, "a")
+		if got := s.find(name).Spec; got.Together != name || !strings.HasPrefix(got.Claim, "shop/"+name) {
+			t.Errorf("%s has the group %q and the claim %q", name, got.Together, got.Claim)
 		}
 	}
 }
