@@ -171,6 +171,10 @@ func (r *restoreOfMany) restore(ctx context.Context, m *manage.Manager, it *item
 		it.JobID = ""
 		job, err = r.runJob(ctx, m, it, o)
 	}
+	goesOn := it.JobID != "" && (job == nil || !apiclient.JobEnded(job))
+	if err != nil && goesOn && it.InPlace && ctx.Err() == nil {
+		return r.giveUp(ctx, it, err)
+	}
 	if err != nil {
 		return withoutJob(err, job)
 	}

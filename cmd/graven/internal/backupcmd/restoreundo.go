@@ -31,6 +31,16 @@ func (r *restoreOfMany) undoParts(ctx context.Context) {
 	}
 }
 
+// giveUp cancels a restore in place that the command can't follow to its end. Otherwise that job would replace its disk
+// after undoParts has put the guest's other disks back.
+func (r *restoreOfMany) giveUp(ctx context.Context, it *item, cause error) error {
+	if _, err := apiclient.NewJobs(r.api).Cancel(ctx, it.JobID, false); err != nil {
+		return fmt.Errorf("%w; job %s may still replace the disk, or have done so, because it was not cancelled: %w",
+			cause, it.JobID, err)
+	}
+	return cause
+}
+
 func (r *restoreOfMany) undo(ctx context.Context, it *item) error {
 	job, err := apiclient.NewJobs(r.api).Get(ctx, it.JobID)
 	if err != nil {

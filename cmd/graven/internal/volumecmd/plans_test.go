@@ -1,11 +1,16 @@
 package volumecmd
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,11 +21,13 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/backupcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -207,6 +214,47 @@ func TestFailedRestoreInPlaceLeavesTheWholeGuestAsItWas(t *testing.T) {
 	s, damage := newGuestWithBackups(t)
 	damage()
 	s.restores(restoreGuest, "[{data failed} {system failed}]")
+	s.holds("system", "x")
+	s.holds("data", "x")
+}
+
+// The command has no file of the target, and no agent has one when the second disk's job begins.
+func TestFailedRestoreInPlaceLeavesNoJobThatTearsTheGuest(t *testing.T) {
+	s, _ := newGuestWithBackups(t)
+	api, err := url.Parse(s.URL)
+	s.ok(nil, err)
+	proxy, agentsAreGone := httputil.NewSingleHostReverseProxy(api), make(chan struct{})
+	ofData := []byte(`"backup":"` + s.find("data").VolumeID)
+	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body) // or else the request fails
+		if r.Body = io.NopCloser(bytes.NewReader(body)); bytes.Contains(body, ofData) {
+			select {
+			case <-agentsAreGone:
+			case <-t.Context().Done():
+			}
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	t.Cleanup(slow.Close)
+	ended := make(chan string, 1)
+	go func() {
+		args := strings.Fields(restoreGuest + " --api " + slow.URL)
+		_, said, _ := cmdtest.Command(backupcmd.New).Output(t, args...)
+		ended <- said
+	}()
+
+	await.Until(t, "the first disk", func() bool { return len(s.snapshots("system")) > 0 && s.isIdle("system") })
+	file := targetfile.Folder(s.Targets()).Path("offsite")
+	s.ok(nil, os.Rename(file, file+".away"))
+	await.Until(t, "no agent has the target", func() bool {
+		list, err := apicall.Answer[openapi.TargetList](apiclient.ManageOps(s.api).ListTargetsWithResponse(t.Context()))
+		return err == nil && (len(list.Items) == 0 || len(list.Items[0].Daemons) == 0)
+	})
+	close(agentsAreGone)
+	t.Log(<-ended)
+
+	s.ok(nil, os.Rename(file+".away", file))
+	await.Until(t, "the end of the second disk's job", func() bool { return s.isIdle("data") })
 	s.holds("system", "x")
 	s.holds("data", "x")
 }
