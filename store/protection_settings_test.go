@@ -100,3 +100,24 @@ func TestTargetThatFailsStopsNoVerificationInAnother(t *testing.T) {
 		check(t, equal("verifications beside a policy with the target "+target, len(jobs), want))
 	}
 }
+
+// A verification waits for its target until it is cancelled.
+func TestStalledVerificationsStopNoneInAnotherTarget(t *testing.T) {
+	t.Parallel()
+	lost, intact := nightly("a", "lost"), nightly("b", "offsite")
+	lost.VerifySeconds, intact.VerifySeconds = 4*86400, 8*86400
+	n := newNights(t, lost, intact)
+	n.stalled, n.hasLost = "verify", true
+	d := daemon(t, n.s, func(r *RegisterRequest) { r.LeaseTTL = MaxLeaseTTL })
+	agent := ClaimJobRequest{DaemonID: d.DaemonID, Stores: []string{"/"}, Targets: []string{"lost"}}
+	wantClaim(t, n.s, "an agent", agent, nil)
+	for _, policy := range []string{"a", "a", "a", "b"} {
+		n.volume(policy)
+	}
+	for _, want := range []int{2, 3} {
+		n.pass(4)
+		n.pass(0)
+		jobs, _ := n.s.View().Jobs("", MaxJobs, JobFilter{Unfinished: true})
+		check(t, equal("verifications", len(jobs), want))
+	}
+}

@@ -28,6 +28,7 @@ type nights struct {
 	stalled string          // the kind of the jobs that are left waiting
 	failing string          // the kind of the jobs that fail
 	slow    map[string]bool // the IDs of the volumes whose backups are left waiting
+	hasLost bool            // the target "lost" still takes backups
 	done    map[string]int
 	backups map[string]int // by the snapshot's name
 }
@@ -98,13 +99,17 @@ func (n *nights) do(j *Job) {
 		case "delete_snapshot":
 			n.report(v.VolumeID, slices.DeleteFunc(all, func(s Snapshot) bool { return s.SnapshotID == v.SnapshotID }))
 		case "backup":
+			target := "offsite"
 			if strings.Contains(string(j.Request), `"target":"lost"`) {
+				target = "lost"
+			}
+			if target == "lost" && !n.hasLost {
 				end.State, end.Detail = JobFailed, "the target does not answer"
 				break
 			}
 			n.backups[v.Snapshot]++
 			newest := &TargetState{SnapshotID: v.SnapshotID, Snapshot: v.Snapshot, TakenAt: at}
-			check(n.t, n.s.ReportProtection(ctx, v.VolumeID, ProtectionReport{Target: "offsite", Newest: newest}))
+			check(n.t, n.s.ReportProtection(ctx, v.VolumeID, ProtectionReport{Target: target, Newest: newest}))
 		}
 	}
 	n.done[j.Kind]++

@@ -62,13 +62,15 @@ type Table struct {
 func NewTable(shared *view.Tables, copies *copies.Table) *Table {
 	return &Table{
 		Tables: shared, copies: copies,
-		claims:     make(map[string]string),
-		claimed:    make(map[string]string),
-		deadlines:  make(map[string]bool),
-		Queues:     make(map[string]*schema.JobQueueRecord),
-		agents:     make(map[string]agentRow),
-		readers:    make(map[string]int),
-		ofPolicies: policyJobs{newest: map[policyWork]*JobRow{}, superseded: map[string]bool{}},
-		creators:   make(map[string]int),
+		claims:    make(map[string]string),
+		claimed:   make(map[string]string),
+		deadlines: make(map[string]bool),
+		Queues:    make(map[string]*schema.JobQueueRecord),
+		agents:    make(map[string]agentRow),
+		readers:   make(map[string]int),
+		ofPolicies: policyJobs{
+			verifies: map[string]int{}, newest: map[policyWork]*JobRow{}, superseded: map[string]bool{},
+		},
+		creators: make(map[string]int),
 	}
 }

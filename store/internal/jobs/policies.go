@@ -19,15 +19,17 @@ import (
 const (
 	// maxPolicyBackups and maxPolicyOthers limit the policies' unfinished jobs. A stalled target stops no snapshot.
 	maxPolicyBackups, maxPolicyOthers = MaxJobs / 8, 256
-	// maxPolicyVerifies is low, because each reads for hours in a slot that a backup could use.
+	// maxPolicyVerifies is low, because each reads for hours in a slot that a backup could use. Like those slots, it
+	// counts for each target: a verification waits for its target until it is cancelled.
 	maxPolicyVerifies = 2
 )
 
 // policyJobs indexes the jobs that policies have created.
 type policyJobs struct {
-	backups, verifies, others int                    // unfinished
-	newest                    map[policyWork]*JobRow // finished
-	superseded                map[string]bool        // the IDs of the other finished jobs
+	backups, others int                    // unfinished
+	verifies        map[string]int         // unfinished, by target
+	newest          map[policyWork]*JobRow // finished
+	superseded      map[string]bool        // the IDs of the other finished jobs
 }
 
 // policyWork is what the jobs that supersede each other have in common.
@@ -43,7 +45,9 @@ func (p *policyJobs) count(rec *schema.JobRecord, n int) {
 	case KindBackup:
 		p.backups += n
 	case KindVerify:
-		p.verifies += n
+		if p.verifies[rec.Target] += n; p.verifies[rec.Target] == 0 {
+			delete(p.verifies, rec.Target)
+		}
 	default:
 		p.others += n
 	}
@@ -66,13 +70,13 @@ func (p *policyJobs) forget(row *JobRow) {
 	}
 }
 
-// HasRoomFor reports whether the policies may create another job of a kind.
-func (t *Table) HasRoomFor(kind string) bool {
+// HasRoomFor reports whether the policies may create another job of a kind. target may be "".
+func (t *Table) HasRoomFor(kind, target string) bool {
 	switch kind {
 	case KindBackup:
 		return t.ofPolicies.backups < maxPolicyBackups
 	case KindVerify:
-		return t.ofPolicies.verifies < maxPolicyVerifies
+		return t.ofPolicies.verifies[target] < maxPolicyVerifies
 	}
 	return t.ofPolicies.others < maxPolicyOthers
 }

@@ -120,7 +120,7 @@ func (c *Scheduler) plan(now time.Time) (due []order) {
 			queues = []string{schema.TargetQueue(o.target, o.volumes[0])}
 		}
 		isBusy := func(id string) bool { return taken[id] || t.jobs.IsBusy(id, o.kind) }
-		if len(due) == perRound || now.Before(last.next) || !t.jobs.HasRoomFor(o.kind) || t.givesWay(&o) ||
+		if len(due) == perRound || now.Before(last.next) || !t.jobs.HasRoomFor(o.kind, o.target) || t.givesWay(&o) ||
 			slices.ContainsFunc(queues, isBusy) || (verifies && o.kind == jobs.KindVerify) {
 			continue
 		}
