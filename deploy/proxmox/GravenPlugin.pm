@@ -219,6 +219,17 @@ sub take_snapshot {
     return graven($disk->{volume}, ['volume', 'snapshot', 'create', snapshot_of($disk, $snap)]);
 }
 
+# A template that was restored from a backup lacks its snapshot. Proxmox can't have changed the disk since.
+sub complete_template {
+    my ($disk) = @_;
+    return if !$disk->{is_template} || find_snapshot($disk, TEMPLATE_SNAPSHOT);
+    warn "disk $disk->{name} lacks its snapshot " . TEMPLATE_SNAPSHOT . ", as after a restore, and gets it again\n";
+    eval { take_snapshot($disk, TEMPLATE_SNAPSHOT) } and return;
+    my $error = $@;
+    die $error if !find_snapshot($disk, TEMPLATE_SNAPSHOT);    # another task may have been faster
+    return;
+}
+
 sub remove_snapshot {
     my ($disk, $snap) = @_;
     graven($disk->{volume}, ['volume', 'snapshot', 'rm', snapshot_of($disk, $snap)]) if find_snapshot($disk, $snap);
@@ -999,6 +1010,7 @@ sub clone_image {
     my ($class, $scfg, $storeid, $volname, $vmid, $snap) = @_;
     my $source = disk($scfg, $volname);
     die "a linked clone of $volname needs a template or a snapshot\n" if !defined snapshot_in_use($source, $snap);
+    complete_template($source);
     my $clone = disk($scfg, $class->find_free_diskname($storeid, $scfg, $vmid));
     my $origin = graven($source->{volume}, ['volume', 'show', $source->{volume}]);
     my @flags = (log_flags($scfg, $clone, number($origin->{size_bytes})), key_flags($scfg, $origin), option_flags($scfg, $clone, $origin));
@@ -1038,6 +1050,7 @@ sub activate_volume {
     my ($class, $storeid, $scfg, $volname) = @_;
     my $disk = disk($scfg, $volname);
     serve($disk);
+    eval { complete_template($disk); 1 } or warn $@;    # a disk that is served here needs no control plane
     eval { pass_settings($scfg, $disk, undef, 1); 1 } or warn "disk $disk->{name} gets its limits and policies later: $@";
     return 1;
 }
@@ -1077,6 +1090,7 @@ sub map_volume {
     my $disk = disk($scfg, $volname);
     my $volume = $disk->{volume};
     $snap = snapshot_in_use($disk, $snap);
+    complete_template($disk);
     return attach_view($scfg, $disk, $snap) if defined $snap;
     # The target of a migration must not join twice.
     serve($disk) if read_file(state_file($volume)) ne 'active' || !gateway_runs($volume);
@@ -1155,6 +1169,7 @@ sub volume_export {
     $snap = snapshot_in_use($disk, $snap) // EXPORT_SNAPSHOT;
     serve($disk);
     eval {
+        complete_template($disk);
         if ($snap eq EXPORT_SNAPSHOT) {
             remove_snapshot($disk, $snap);    # of an export that was killed
             take_snapshot($disk, $snap);

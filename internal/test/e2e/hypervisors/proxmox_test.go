@@ -306,3 +306,34 @@ func TestProxmoxStorage(t *testing.T) {
 	n.hasDisks("gv", nil, "gv:base-100-disk-0", "gv:"+long+"Bb", "gv:"+long+"bB", "gv:vm-100-cloudinit")
 	n.hasDisks("hv", nil, "hv:vm-100-disk-0", "hv:vm-100-disk-1")
 }
+
+// A restored volume has only the snapshot of its backup.
+func TestProxmoxRestoredTemplate(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n := p.node("a", 15)
+	const disk, base = "gv:vm-100-disk-0", "gv:base-100-disk-0"
+	p.vms[100], p.vms[101] = "a", "a"
+	n.call("vdisk_alloc", "gv", 100, "raw", nil, 8192)
+	n.activate(disk)
+	n.io(n.path(disk, nil), "write -P 1 0 1M")
+	n.call("vdisk_create_base", disk)
+
+	targets := t.TempDir()
+	e2e.Must(t, "target", "init", "offsite", t.TempDir(), "--targets", targets)
+	e2e.Must(t, "backup", "create", "base-100-disk-0", "--api", p.API, "--targets", targets)
+	restore := func() {
+		n.call("vdisk_free", base)
+		e2e.Must(t, "backup", "restore", "--all", "--api", p.API, "--targets", targets)
+	}
+	restore()
+	n.warns("lacks its snapshot", "activate_volumes", []string{base}) // as for a full clone
+	n.io(n.path(base, nil), "read -P 1 0 1M")
+	n.deactivate(base)
+
+	restore()
+	n.warns("lacks its snapshot", "vdisk_clone", base, 101)
+	const linked = base + "/vm-101-disk-0"
+	n.activate(linked)
+	n.io(n.path(linked, nil), "read -P 1 0 1M")
+	n.deactivate(linked)
+}
