@@ -295,3 +295,25 @@ func TestKitTakesNoOldBackupWhileItsTargetFails(t *testing.T) {
 	r := Restore{FromBackup: true, Setup: h.setup(), Confirm: func(Source) error { return nil }, Warn: func(error) {}}
 	must(t, h.RestoreFromKit(t.Context(), r, k))
 }
+
+// Beside three members, a host has only the backups from the time of its join.
+func TestSurvivingHostTakesNoOldBackupWhileItsTargetFails(t *testing.T) {
+	s, member, file := newKitSite(t)
+	other := s.add(member, "h2")
+	await.Until(t, "the other host has a backup", func() bool { return len(other.backups()) > 0 })
+	k := member.kit()
+	member.PowerOff()
+	folder := strings.TrimPrefix(file.URL, "file://")
+	must(t, os.Rename(folder, filepath.Join(t.TempDir(), "away")))
+
+	declined := errors.New("declined")
+	r := Restore{Confirm: func(Source) error { return declined }, Warn: func(error) {}}
+	if err := other.RestoreFromKit(t.Context(), r, k); !errors.Is(err, declined) {
+		t.Errorf("a recent backup is not offered: %v", err)
+	}
+	other.ahead.Store(int64(3 * other.state().Policy.BackupEvery()))
+	_, err := other.restoreFrom(t.Context(), k, "")
+	wantError(t, err, "can't look for backups of etcd")
+	r.FromBackup, r.Confirm = true, func(Source) error { return nil }
+	must(t, other.RestoreFromKit(t.Context(), r, k))
+}

@@ -85,15 +85,17 @@ func (h *Host) RestoreFromKit(ctx context.Context, r Restore, k *Kit) error {
 		return err
 	}
 	defer func() { _ = m.Remove(kitDir) }() // the next restore replaces it anyway
+	needed := k.c.BackupTarget
+	if r.FromBackup {
+		needed = ""
+	}
 	err := k.Extract(m.Path(kitDir))
 	switch {
 	case err != nil, r.File != "":
 	case m.Has(machine.StateFile):
-		r.offsite = h.fetchOwnBackup(ctx, k, r.Warn)
-	case r.FromBackup:
-		r.File, err = k.fetchBackup(ctx, m.Path(kitDir), "", h.now(), r.Warn)
+		h.addOwnBackup(ctx, &r, k, needed)
 	default:
-		r.File, err = k.fetchBackup(ctx, m.Path(kitDir), k.c.BackupTarget, h.now(), r.Warn)
+		r.File, err = k.fetchBackup(ctx, m.Path(kitDir), needed, h.now(), r.Warn)
 	}
 	if err != nil {
 		return err
@@ -139,22 +141,31 @@ func (h *Host) learnFrom(ctx context.Context, k *Kit) error {
 	})
 }
 
-// fetchOwnBackup returns the file of the newest backup in a kit's targets, or "". It is for a host that has survived
-// the members, and has old backups or none. The kit may be another cluster's, so the backup must know the host.
-func (h *Host) fetchOwnBackup(ctx context.Context, k *Kit, warn func(error)) string {
+// addOwnBackup gives a restore the newest backup in a kit's targets. It is for a host that has survived the members,
+// and has old backups or none. The kit may be another cluster's, so the backup must know the host. If the needed
+// target can't be listed, the restore takes only a recent backup of the hosts.
+func (h *Host) addOwnBackup(ctx context.Context, r *Restore, k *Kit, needed string) {
 	st, err := h.loadJoined()
 	if err != nil || st.Seat.Serving || k.c.BackupTarget == "" {
-		return ""
+		return
 	}
-	file, err := k.fetchBackup(ctx, h.Machine.Path(kitDir), "", h.now(), warn)
+	file, err := k.fetchBackup(ctx, h.Machine.Path(kitDir), needed, h.now(), r.Warn)
 	if err == nil {
 		err = h.wantOwnRecord(st, file)
 	}
-	if err != nil {
-		warn(fmt.Errorf("only the hosts' backups count: %w", err))
-		return ""
+	if err == nil {
+		r.offsite = file
+		return
 	}
-	return file
+
+	r.Warn(fmt.Errorf("only the hosts' backups count: %w", err))
+	confirm := r.Confirm
+	r.Confirm = func(s Source) error {
+		if errors.Is(err, errUnlisted) && h.now().Sub(s.Time) > 2*st.Policy.BackupEvery() {
+			return err
+		}
+		return confirm(s)
+	}
 }
 
 // wantOwnRecord returns an error unless a snapshot has this host with its key.
@@ -172,6 +183,8 @@ func (h *Host) wantOwnRecord(st *state, file string) error {
 	return err
 }
 
+var errUnlisted = errors.New("can't look for backups of etcd")
+
 // fetchBackup copies the newest backup of etcd that can be read to a folder, and returns its file. It fails if it can't
 // list the needed target, which may be "": the backups in a former target can be years old.
 func (k *Kit) fetchBackup(ctx context.Context, dir, needed string, now time.Time, warn func(error)) (string, error) {
@@ -181,11 +194,11 @@ func (k *Kit) fetchBackup(ctx context.Context, dir, needed string, now time.Time
 			o := offsiteIn(name, content, k.c.Authorities)
 			names, err := o.List(ctx)
 			if err != nil && name == needed {
-				return "", fault.WithHint(fmt.Errorf("can't look for backups of etcd: %w", err),
+				return "", fault.WithHint(fmt.Errorf("%w: %w", errUnlisted, err),
 					"make target %s available, such as by mounting its folder; if it is lost, name a backup's file, "+
-						"or add --from-backup for an older backup in another target", name)
+						"or add --from-backup for an older backup", name)
 			} else if err != nil {
-				warn(fmt.Errorf("can't look for backups of etcd: %w", err))
+				warn(fmt.Errorf("%w: %w", errUnlisted, err))
 			}
 			for _, name := range names {
 				from[name] = o
