@@ -1,8 +1,8 @@
 // Tells the user how requests have ended. The reports are outside the part of the page that is redrawn.
 
 import { byID, el } from "./dom.js";
-import { count, own } from "./format.js";
-import { ended, hasEnded, inTurns, randomID, send } from "./requests.js";
+import { count, limitsText, own } from "./format.js";
+import { ended, get, hasEnded, inTurns, randomID, send } from "./requests.js";
 
 const MAX_REPORTS = 3;
 const SUCCESS_MS = 15_000;
@@ -99,6 +99,14 @@ async function awaitPlaces(accepted, jobs) {
   return isWanted && repeated.some((i) => jobs[i].state === "failed" && !isUnplaced(jobs[i]));
 }
 
+// limitsAsRead says how the server has read a new volume's bandwidth, because 1Gb/s and 2.000MiB may be meant otherwise.
+/** @param {Values} values @param {string | undefined} name @returns {Promise<string[]>} */
+async function limitsAsRead(values, name) {
+  if (!name || !values.spec?.bandwidth) return [];
+  const text = await get(`v1/volumes/${name}`).then(limitsText, () => ""); // the volume's page has them, too
+  return text ? [`Limits: ${text}.`] : [];
+}
+
 // reportEnds waits for the jobs of the steps that the server has accepted, and returns the names of what has succeeded.
 /** @param {Form} form @param {Values} values @param {Accepted[]} accepted */
 export async function reportEnds(form, values, accepted) {
@@ -113,7 +121,8 @@ export async function reportEnds(form, values, accepted) {
   }
   const noun = form.noun ?? "volume";
   const what = names.length > 1 ? count(names.length, noun) : `${noun} ${names[0]}`;
-  if (names.length) report(warnings.length ? "warn" : "good", form.done(what, values), ...warnings);
+  const limits = await limitsAsRead(values, names[0]);
+  if (names.length) report(warnings.length ? "warn" : "good", form.done(what, values), ...limits, ...warnings);
   if (failed.length) report(failed.some((job) => job.state === "failed") ? "bad" : "warn", ...failed.map(failure));
   return names;
 }

@@ -51,6 +51,13 @@ func TestDashboardShowsWhatACloneInherits(t *testing.T) {
 	}
 }
 
+// A user may mean two thousand, and would otherwise not learn of the mistake.
+func TestDashboardSaysHowANewVolumesBandwidthWasRead(t *testing.T) {
+	o := newOperator(t)
+	o.answer("created", "Limits: 2 MiB/s.", press("create"), fill("name", "db"),
+		browser.Holds(`document.querySelector("#ask details").open = true`), fill("spec-bandwidth", "2.000MiB"))
+}
+
 // A clone inherits locked limits only as a whole.
 func TestDashboardSaysWhatReplacesLockedLimits(t *testing.T) {
 	o := newOperator(t)
