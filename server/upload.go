@@ -178,7 +178,7 @@ func (s *Server) uploadRequest(r *http.Request) (b openapi.JobRequest, _ error) 
 		return b, invalid("body", "must be the image itself, and no form: use curl -T FILE")
 	}
 	if r.ContentLength == 0 {
-		return b, invalid("body", "is required")
+		return b, invalid("body", "is required, and the file is empty or missing: send a disk image")
 	}
 	q := r.URL.Query()
 	number := func(name string) int64 {
