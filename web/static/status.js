@@ -107,6 +107,6 @@ export function tiles(s, jobs, sums) {
       listed({ unavailable: l.unavailable, degraded: l.degraded, recovering: l.recovering, open: l.open, closed: l.closed })),
     tile("Space", store ? "#/space" : "#/daemons", "", store && sums ? `${size(sums.usable_bytes)} usable` : `${size((store ?? b).free)} free`,
       store ? (sums ? `by volumes with ${sums.copies} copies` : `of ${size(store.size)} for volumes`) : (thin && `to promise; ${thin}`) || `of ${size(b.capacity)} for logs`,
-      store && sums && gauge(sums), store ? thin || `${size(b.free)} of ${size(b.capacity)} for logs` : ""),
+      store && sums && gauge(sums), store ? thin || `${size(b.free)} free for logs` : ""),
     jobsTile(jobs));
 }
