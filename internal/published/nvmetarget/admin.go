@@ -183,7 +183,9 @@ func (a *adminQueue) identify(c *nvmewire.Command) (_ answer, isDone bool) {
 		return failure(nvmewire.InvalidField), true
 	case what == nvmewire.IdentifyNamespaces && c.Namespace() < namespaceID:
 		content = le.AppendUint32(nil, namespaceID)
-	case what == nvmewire.IdentifyNamespaces, what == nvmewire.IdentifyCommandSet: // no further namespace, and no limit
+	case what == nvmewire.IdentifyNamespaces: // no further namespace
+	case what == nvmewire.IdentifyCommandSet:
+		content = commandLimits(a.mapping)
 	case what != nvmewire.IdentifyNamespace && what != nvmewire.IdentifyDescriptors:
 		return failure(nvmewire.InvalidField), true
 	case c.Namespace() != namespaceID:

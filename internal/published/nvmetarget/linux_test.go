@@ -1,14 +1,20 @@
 package nvmetarget
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+	"golang.org/x/time/rate"
+
 	"github.com/gravenio/graven/internal/network/nvmewire"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/internal/test/nvmehost"
 )
@@ -153,6 +159,33 @@ func TestLinuxAtAFullStore(t *testing.T) {
 			}
 		})
 	}
+}
+
+// XFS discards many ranges at once, and each counts for a limit. A full queue of writes would not time out at this one.
+func TestLinuxDiscardsUnderALimit(t *testing.T) {
+	const hole, holes = 4096, 1000
+	l := newLinux(t, 1, "io_timeout=10")
+	l.disk.b, l.disk.limit = make([]byte, 320<<20), rate.NewLimiter(50, 1)
+	l.resize(320 << 20)
+	l.connectAll("")
+	l.Sh(fmt.Sprintf("mkfs.xfs -qK %[1]s && mount -t xfs -o discard %[1]s /mnt", l.Device))
+	f, err := os.Create("/mnt/f")
+	l.must(err)
+	_, err = f.Write(make([]byte, 2*hole*holes))
+	l.must(errors.Join(err, f.Sync()))
+	for i := range int64(holes) {
+		l.must(unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, 2*hole*i, hole))
+	}
+	l.must(errors.Join(f.Sync(), f.Close()))
+	await.Until(t, "the discards have ended, or have timed out", func() bool {
+		if said, _ := l.Try("dmesg | grep -m 3 timeout"); said != "" {
+			t.Errorf("the host has given its path up:\n%s", said)
+			l.disk.limit.SetLimit(rate.Inf)
+		}
+		l.disk.mu.Lock()
+		defer l.disk.mu.Unlock()
+		return t.Failed() || len(l.disk.discarded) >= holes
+	})
 }
 
 // The host gives the path up because of the write's timeout, so the target still has the controller.

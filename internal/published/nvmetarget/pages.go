@@ -68,6 +68,17 @@ func identifyController(id uint16, m *Mapping) []byte {
 	return b
 }
 
+// commandLimits keeps discards short. Each range and each further maxDiscard is a request for the volume's limit, so a
+// queue of long discards would outlast the host's timeout, and begin again.
+func commandLimits(m *Mapping) []byte {
+	const ranges = 2 // with 1, Linux before 6.3 fails the discards that it has merged
+	b, blocks := make([]byte, 16), uint32(maxDiscard/m.BlockSize)
+	b[3] = ranges                       // DMRL
+	le.PutUint32(b[4:], blocks)         // DMRSL
+	le.PutUint64(b[8:], uint64(blocks)) // DMSL
+	return b
+}
+
 func identifyNamespace(m *Mapping, size uint64) []byte {
 	b, blocks := make([]byte, nvmewire.IdentifySize), size/uint64(m.BlockSize)
 	for _, at := range []int{0, 8, 16} { // NSZE, NCAP, NUSE

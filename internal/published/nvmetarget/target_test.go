@@ -68,6 +68,16 @@ func TestDiscardIsCutIntoPieces(t *testing.T) {
 	}
 }
 
+func TestHostIsAskedForShortDiscards(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	limits, err := w.connect(w.agent(), w.host()).Identify(nvmewire.IdentifyCommandSet, 0)
+	w.must(err)
+	if ranges, size := limits[3], le.Uint32(limits[4:])*sector; ranges != 2 || size != maxDiscard {
+		t.Errorf("a discard may have %d ranges of %d bytes", ranges, size)
+	}
+}
+
 func TestWrongCommandsFailAlone(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/uuid"
 	"go.uber.org/goleak"
+	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/internal/network/nvmewire"
 	"github.com/gravenio/graven/internal/published/nbdproxy"
@@ -35,7 +36,8 @@ const (
 // memory is a disk that holds only its first bytes.
 type memory struct {
 	size, writes atomic.Uint64
-	isFull       atomic.Bool // writes wait
+	isFull       atomic.Bool   // writes wait
+	limit        *rate.Limiter // of the discards; may be nil
 
 	mu        sync.Mutex
 	b         []byte
@@ -69,7 +71,12 @@ func (m *memory) Zero(ctx context.Context, off, n uint64) error {
 	return m.Write(ctx, make([]byte, n), off)
 }
 
-func (m *memory) Discard(_ context.Context, off, n uint64) error {
+func (m *memory) Discard(ctx context.Context, off, n uint64) error {
+	if m.limit != nil {
+		if err := m.limit.Wait(ctx); err != nil {
+			return err
+		}
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.discarded = append(m.discarded, extent{off, n})
