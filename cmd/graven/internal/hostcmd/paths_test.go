@@ -2,6 +2,7 @@ package hostcmd
 
 import (
 	"encoding/json"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -23,11 +24,13 @@ func mappedVolume(states ...string) openapi.Volume {
 }
 
 // apiWith is the API of a healthy cluster with one volume.
-func apiWith(t *testing.T, v openapi.Volume) *openapi.ClientWithResponses {
+func apiWith(t *testing.T, v openapi.Volume, draining ...openapi.Daemon) *openapi.ClientWithResponses {
 	t.Helper()
 	answers := map[string]any{
-		"/v1/status":  map[string]any{"maintenance": struct{}{}},
-		"/v1/volumes": openapi.VolumeList{Items: []openapi.Volume{v}},
+		"/v1/daemons":    openapi.DaemonList{Items: draining},
+		"/v1/daemons/d1": openapi.Daemon{State: openapi.DaemonDraining},
+		"/v1/status":     map[string]any{"maintenance": struct{}{}},
+		"/v1/volumes":    openapi.VolumeList{Items: []openapi.Volume{v}},
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -61,13 +64,33 @@ func TestHostWithALastPathStays(t *testing.T) {
 
 		var said strings.Builder
 		r := removal{app: app{App: &ui.App{Streams: ui.Streams{Err: &said}}}, client: api, target: target}
-		check := r.checkPaths
+		check := r.announcePaths
 		if want.isRefused { // before it needs a host
 			check = r.drain
 		}
 		err = check(t.Context())
 		if (err != nil) != want.isRefused || strings.Contains(said.String(), "h7") != want.isWarned {
 			t.Errorf("a removal with the paths %s: %v; it says %q", states, err, &said)
+		}
+	}
+}
+
+// An operator replaces all hardware, and removes the former hosts at the same time.
+func TestPathsOfOtherLeavingHostsDontCount(t *testing.T) {
+	t.Parallel()
+	for draining, isRefused := range map[string]bool{"d1": false, "d1 d2": false, "d2 d3": true, "d1 d2 d3": true} {
+		var daemons []openapi.Daemon
+		for id := range strings.FieldsSeq(draining) {
+			daemons = append(daemons, openapi.Daemon{DaemonID: id})
+		}
+		r := removal{
+			app:    app{App: &ui.App{Streams: ui.Streams{Err: io.Discard}}},
+			client: apiWith(t, mappedVolume("active", "standby", "standby"), daemons...),
+			target: manager.Listed{Name: "h1", Daemon: "d1"},
+		}
+		before, after := r.announcePaths(t.Context()), r.drainAgent(t.Context())
+		if (before != nil) != isRefused || (after != nil) != isRefused {
+			t.Errorf("a removal of d1 while %s are draining: %v before its drain, %v after it", draining, before, after)
 		}
 	}
 }

@@ -154,16 +154,13 @@ func (r *removal) drain(ctx context.Context) error {
 		ui.Note(r.Err, "warning: only %s has %s, and no recovery kit gets it afterwards: keep a copy before you "+
 			"erase the host", r.target.Name, ui.Printable(fmt.Sprint(file)))
 	}
-	if err := r.checkPaths(ctx); err != nil {
+	if err := r.announcePaths(ctx); err != nil {
 		return err
 	}
 	if err := r.checkNoGateway(ctx); err != nil {
 		return err
 	}
-	if err := clustercmd.Drain(ctx, r.App, r.client, r.target.Daemon); !openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return err
-	}
-	return nil
+	return r.drainAgent(ctx)
 }
 
 // retire removes a host that works.
