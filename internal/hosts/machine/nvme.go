@@ -2,7 +2,6 @@ package machine
 
 import (
 	"net/netip"
-	"strings"
 
 	"github.com/gravenio/graven/internal/settings"
 )
@@ -13,14 +12,15 @@ const nvmeSetting = "nvme-listen"
 const NVMeVariable = "GRAVEN_NVME_LISTEN"
 
 // SetNVMe turns the agent's listener for NVMe hosts on or off. The agent follows its file without a restart. An
-// address that an operator has written there stays while the listener is on.
+// address that an operator has written there stays while the listener is on. An agent without nbd-listen gets no
+// listener, with which it would refuse to start.
 func (m *Machine) SetNVMe(address netip.Addr, on bool) error {
 	if !on {
 		return m.setYAML(AgentFile, ServiceUser, setting{nvmeSetting, ""})
 	}
-	given, _ := settings.ReadFile(m.Path(AgentFile), nil) // setYAML reports a broken file
-	if strings.Join(given[nvmeSetting].Texts, "") != "" {
-		return nil
+	given, err := settings.ReadFile(m.Path(AgentFile), nil)
+	if s := agentSettings(given); err != nil || s.text(nvmeSetting) != "" || s.text("nbd-listen") == "" {
+		return err
 	}
 	return m.setYAML(AgentFile, ServiceUser, setting{nvmeSetting, scalar(at(address, m.Ports.NVMe))})
 }

@@ -24,3 +24,17 @@ func TestListenerForNVMeFollowsANewAddress(t *testing.T) {
 		}
 	}
 }
+
+// The agent would refuse to start with nvme-listen alone, and each round of the manager would write that line again.
+func TestAgentWithoutNBDGetsNoListenerForNVMe(t *testing.T) {
+	t.Parallel()
+	m, address := newMachine(t), netip.MustParseAddr("127.0.0.1")
+	err := cmp.Or(
+		m.InstallAgent("h1", address, Agent{NoStore: true}),
+		m.setYAML(AgentFile, ServiceUser, setting{"nbd-listen", ""}), m.SetNVMe(address, true),
+	)
+	given, failed := m.readAgentSettings()
+	if got := given.text(nvmeSetting); got != "" || cmp.Or(err, failed) != nil {
+		t.Errorf("the agent's file has the listener %q: %v, %v", got, err, failed)
+	}
+}
