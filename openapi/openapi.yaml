@@ -5804,6 +5804,7 @@ components:
         tcp_port: {$ref: '#/components/schemas/Port'}
         rnic_addr: {$ref: '#/components/schemas/RNICAddr'}
         rnic_port: {$ref: '#/components/schemas/RNICPort'}
+        nvme_address: {type: string, description: The IP address and port at which the agent accepts NVMe hosts now.}
         media: {x-go-type: Media, anyOf: [{$ref: '#/components/schemas/Media'}, {type: string}]}
         transports:
           type: array

@@ -2363,6 +2363,9 @@ type Daemon struct {
 	// Missing Replicas that should be in the pool, but that the daemon did not find.
 	Missing []UUID `json:"missing"`
 
+	// NvmeAddress The IP address and port at which the agent accepts NVMe hosts now.
+	NvmeAddress string `json:"nvme_address,omitempty,omitzero"`
+
 	// PoolID A UUID in lower-case hexadecimal with dashes.
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11

@@ -84,6 +84,7 @@ func daemon(d *store.Daemon) openapi.Daemon {
 		Quarantined: convert[string](d.Quarantined), Missing: convert[string](d.Missing),
 		Identity: d.Identity, RegisteredAt: d.RegisteredAt.UTC(), LastSeen: d.LastSeen.UTC(), DownSince: instant(d.DownSince),
 		Store: daemonStore(d.Disk), Disks: daemonStores(d.Disks), MaintenanceUntil: instant(d.MaintenanceUntil),
+		NvmeAddress: d.NVMeAddress,
 	}
 }
 

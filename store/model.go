@@ -65,6 +65,8 @@ type Daemon struct {
 	Draining bool `json:"draining"`
 	// MaintenanceUntil is when the daemon's maintenance ends; zero unless it is in maintenance.
 	MaintenanceUntil time.Time `json:"maintenance_until,omitzero"`
+	// NVMeAddress is where the daemon's agent accepts NVMe hosts now, or "".
+	NVMeAddress string `json:"nvme_address,omitempty"`
 	Addresses
 	CapacityBytes int64 `json:"capacity_bytes"`
 	ThinBytes     int64 `json:"thin_bytes,omitempty"` // the real size of a thin pool, for display

@@ -156,6 +156,7 @@ func (t *tables) setInformational(table, id string, e etcd.Entry, now time.Time)
 		_ = view.Load(e, func(rec *schema.TransferRecord) { t.setTransfer(id, rec, e.CreateRevision) })
 	case schema.TableProxies:
 		_ = view.Load(e, func(rec *schema.ProxyRecord) { t.publications.SetProxy(id, rec, e.Lease) })
+		t.daemonChanged(id)
 	case schema.TableActivity:
 		_ = view.Load(e, func(rec *schema.ActivityRecord) { t.addActivity(rec, now) })
 	}
@@ -261,6 +262,7 @@ func (t *tables) remove(key string, now time.Time) {
 		t.removeTransfer(id)
 	case schema.TableProxies:
 		t.publications.SetProxy(id, nil, 0)
+		t.daemonChanged(id)
 	}
 }
 

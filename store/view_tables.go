@@ -97,7 +97,7 @@ func (t *tables) daemon(id string, d *view.DaemonRow) Daemon {
 		ModRevision: max(d.RecMod, d.SpaceMod),
 	}
 	out.Disk, out.Disks = t.copies.DaemonDisks(id)
-	out.MaintenanceUntil = t.Maintenance[id].Until
+	out.MaintenanceUntil, out.NVMeAddress = t.Maintenance[id].Until, t.publications.PortalOf(id)
 	for _, c := range d.Condemned {
 		out.CondemnedBytes += c.Bytes
 	}

@@ -3880,6 +3880,8 @@ export interface components {
             tcp_port: components["schemas"]["Port"];
             rnic_addr?: components["schemas"]["RNICAddr"];
             rnic_port?: components["schemas"]["RNICPort"];
+            /** @description The IP address and port at which the agent accepts NVMe hosts now. */
+            nvme_address?: string;
             media: components["schemas"]["Media"] | string;
             transports: (components["schemas"]["Transport"] | string)[];
             flush_modes: (components["schemas"]["FlushMode"] | string)[];

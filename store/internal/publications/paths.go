@@ -38,6 +38,12 @@ func (t *Table) targets() (all []portal) {
 	return all
 }
 
+// PortalOf returns where an agent accepts NVMe hosts, or "".
+func (t *Table) PortalOf(daemonID string) string {
+	row, _ := t.proxies.Get(daemonID)
+	return row.NVMe
+}
+
 func (v *View) hasTargets() bool {
 	v.RLock()
 	defer v.RUnlock()

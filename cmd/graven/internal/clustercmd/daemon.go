@@ -157,6 +157,9 @@ func DaemonDetails(t *ui.Table, d *openapi.Daemon) {
 	t.Row("last seen", t.Stamp(d.LastSeen))
 	t.Row("health", strings.TrimSpace(string(d.Health.State)+" "+d.Health.Reason))
 	t.Row("address", DaemonAddress(d))
+	if d.NvmeAddress != "" {
+		t.Row("address for NVMe", d.NvmeAddress)
+	}
 	t.Row("transports", transportText(d))
 	t.Row("pool", d.PoolID)
 	t.Row("media", d.Media)

@@ -2,9 +2,9 @@ package hostcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -59,17 +59,20 @@ func mappedClients(v *openapi.Volume) []openapi.VolumeClient {
 // awaitListeners returns when the agents have followed --nvme, so that the next command finds that done. It names those
 // that have not.
 func (a app) awaitListeners(ctx context.Context, h *manager.Host, on bool) error {
-	const patience, dialTime = 20 * time.Second, time.Second
+	const patience = 20 * time.Second
 	c, err := h.List(ctx)
 	if err != nil {
 		return err
 	}
+	api, err := a.api(h)
+	if err != nil {
+		return err
+	}
 	c.Hosts = slices.DeleteFunc(c.Hosts, func(l manager.Listed) bool { return l.State != manager.StateUp })
+	problems := map[string]error{}
 	isReady := func(l manager.Listed) bool {
-		address := netip.AddrPortFrom(l.Address, h.Machine.Ports.NVMe).String()
-		conn, err := (&net.Dialer{Timeout: dialTime}).DialContext(ctx, "tcp", address)
-		listens := err == nil && conn.Close() == nil
-		return listens == on
+		problems[l.Name] = checkListener(ctx, api, l.Daemon, on)
+		return problems[l.Name] == nil
 	}
 	for begun := time.Now(); time.Since(begun) < patience; {
 		if c.Hosts = slices.DeleteFunc(c.Hosts, isReady); len(c.Hosts) == 0 {
@@ -79,14 +82,29 @@ func (a app) awaitListeners(ctx context.Context, h *manager.Host, on bool) error
 			return err
 		}
 	}
-	warning := "warning: host %s does not answer at port %d of %s; unless it has another nvme-listen, check that it " +
-		"is upgraded, its firewall, and its agent's log"
-	if !on {
-		warning = "warning: host %s still answers at port %d of %s; the chart's value cluster.nvme and the " +
-			"variable " + machine.NVMeVariable + " override this command"
-	}
 	for _, l := range c.Hosts {
-		ui.Note(a.Err, warning, l.Name, h.Machine.Ports.NVMe, l.Address)
+		ui.Note(a.Err, "warning: host %s: %v", l.Name, problems[l.Name])
 	}
 	return nil
+}
+
+// checkListener asks the API first, because another NVMe target may have the port, and would answer a dial.
+func checkListener(ctx context.Context, api *openapi.ClientWithResponses, daemon string, on bool) error {
+	const dialTime = time.Second
+	d, err := fetchDaemon(ctx, api, daemon)
+	switch {
+	case err != nil, !on && d.NvmeAddress == "":
+		return err
+	case !on:
+		return fmt.Errorf("it still accepts NVMe hosts at %s; the chart's value cluster.nvme and the variable %s "+
+			"override this command", d.NvmeAddress, machine.NVMeVariable)
+	case d.NvmeAddress == "":
+		return errors.New("its agent accepts no NVMe hosts; check that it is upgraded and has nbd-listen, and its log")
+	}
+	conn, err := (&net.Dialer{Timeout: dialTime}).DialContext(ctx, "tcp", d.NvmeAddress)
+	if err != nil {
+		return fmt.Errorf("it does not answer this host at %s; check that its firewall admits the NVMe hosts",
+			d.NvmeAddress)
+	}
+	return conn.Close()
 }

@@ -1,7 +1,9 @@
 package hostcmd
 
 import (
+	"net"
 	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
@@ -37,5 +39,26 @@ func TestClusterTurnsNVMeOnAndOff(t *testing.T) {
 	h2.cluster.Must(t, "cluster", "set", "--nvme", "off")
 	if listens(1) || listens(2) {
 		t.Error("the command has not waited for the end of the listeners")
+	}
+}
+
+func TestSetNamesAHostWhosePortAnotherTargetHas(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits until the command gives up")
+	}
+	t.Parallel()
+	network := hosttest.NewNetwork()
+	h1 := newHost(t, network, 1)
+	other, err := net.Listen("tcp", netip.AddrPortFrom(network.Address(1), h1.Ports.NVMe).String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close()
+	h1.cluster.Must(t, append([]string{"cluster", "init"}, h1.flags...)...)
+	for value, warns := range map[string]bool{"on": true, "off": false} {
+		_, said, status := h1.cluster.Output(t, "cluster", "set", "--nvme", value)
+		if status != 0 || strings.Contains(said, "warning: host h1") != warns {
+			t.Errorf("--nvme %s: exit status %d: %q", value, status, said)
+		}
 	}
 }
