@@ -6930,7 +6930,7 @@ components:
       example: nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55
     MapRequest:
       type: object
-      required: [host_nqn]
+      description: Without `host_nqn`, the request returns or confirms a mapping, and never begins one.
       additionalProperties: false
       properties:
         host_nqn: {$ref: '#/components/schemas/HostNQN'}

@@ -3874,7 +3874,9 @@ type MaintenanceRequest struct {
 	Seconds int64 `json:"seconds"`
 }
 
-// MapRequest Example: {"host_nqn":"nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55"}
+// MapRequest Without `host_nqn`, the request returns or confirms a mapping, and never begins one.
+//
+// Example: {"host_nqn":"nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55"}
 type MapRequest struct {
 	// Confirm The mapping has not ended since the backup from which etcd was restored. An `unconfirmed` mapping needs this.
 	// If it has ended, the writes that its host has queued land on newer data.
@@ -3883,7 +3885,7 @@ type MapRequest struct {
 	// HostNqn The NVMe Qualified Name of a host, which Linux has in /etc/nvme/hostnqn.
 	//
 	// Example: nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55
-	HostNqn HostNQN `json:"host_nqn"`
+	HostNqn HostNQN `json:"host_nqn,omitempty,omitzero"`
 
 	// Key The host's key for DH-HMAC-CHAP, as `nvme gen-dhchap-key` prints it. By default the mapping gets the key that
 	// this NQN has for the caller's other volumes, or else a random key.

@@ -4903,12 +4903,13 @@ export interface components {
          */
         HostNQN: string;
         /**
+         * @description Without `host_nqn`, the request returns or confirms a mapping, and never begins one.
          * @example {
          *       "host_nqn": "nqn.2014-08.org.nvmexpress:uuid:0b7a3c52-6f0e-4c1d-8a43-2f6d9e1b7c55"
          *     }
          */
         MapRequest: {
-            host_nqn: components["schemas"]["HostNQN"];
+            host_nqn?: components["schemas"]["HostNQN"];
             /**
              * @description The host's key for DH-HMAC-CHAP, as `nvme gen-dhchap-key` prints it. By default the mapping gets the key that
              *     this NQN has for the caller's other volumes, or else a random key.

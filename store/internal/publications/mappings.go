@@ -21,10 +21,11 @@ import (
 
 // MapRequest asks for a mapping.
 type MapRequest struct {
-	Client, HostNQN string
-	Key             string // "" for the host's present key, or a new one
-	NoKey           bool
-	Confirm         bool // an unconfirmed mapping has not ended since the backup of etcd
+	Client  string
+	HostNQN string // "" for that of the client's present mapping
+	Key     string // "" for the host's present key, or a new one
+	NoKey   bool
+	Confirm bool // an unconfirmed mapping has not ended since the backup of etcd
 }
 
 // hostNQN allows the 223 bytes of the NVMe specification; read-only.
@@ -36,7 +37,7 @@ func (r MapRequest) clean() (MapRequest, error) {
 	switch {
 	case !roster.IsName(r.Client):
 		return r, refuse.Invalid("host", "must have 1 to %d bytes and no control characters", roster.MaxName)
-	case !hostNQN.MatchString(r.HostNQN):
+	case r.HostNQN != "" && !hostNQN.MatchString(r.HostNQN):
 		return r, refuse.Invalid("host_nqn", "must be the text of /etc/nvme/hostnqn on that host, which begins with "+
 			"\"nqn.\" and has no spaces, not %q", refuse.Clip(r.HostNQN))
 	case r.Key == "":
@@ -86,6 +87,9 @@ func (s *Service) addMapping(ctx context.Context, h *records.Hosts, c *publicati
 	former := c.roster.MappingOf(r.Client)
 	isNew := former.ID == ""
 	switch {
+	case isNew && r.HostNQN == "":
+		return refuse.Invalid("host_nqn", "is missing, and volume %s is not mapped to host %s: "+
+			"`cat /etc/nvme/hostnqn` prints the value for --host-nqn on that host", h.Rec.Name, r.Client)
 	case isNew && !s.view.hasTargets():
 		return refuse.As(refuse.ErrConflict, "no agent accepts NVMe hosts: run `graven cluster set --nvme on`, "+
 			"or give the agents the setting nvme-listen")
@@ -147,7 +151,7 @@ func (s *Service) mappingFor(
 	ctx context.Context, h *records.Hosts, c *publicationChange, r MapRequest,
 ) (m roster.Mapping, err error) {
 	former := c.roster.MappingOf(r.Client)
-	m = roster.Mapping{Client: r.Client, ID: uuid.NewString(), Host: r.HostNQN, Key: r.Key}
+	m = roster.Mapping{Client: r.Client, ID: uuid.NewString(), Host: cmp.Or(r.HostNQN, former.Host), Key: r.Key}
 	switch p, known := caller.In(ctx); {
 	case !known, p.Is(caller.RoleAdmin):
 		m.User = former.User

@@ -51,20 +51,6 @@ func (fl *mapFlags) request(stdin io.Reader) (r openapi.MapRequest, err error) {
 	return r, nil
 }
 
-// mappedNQN returns the NQN with which a volume is mapped to a host.
-func mappedNQN(ctx context.Context, m *manage.Manager, volume, host string) (string, error) {
-	v, err := m.Find(ctx, volume)
-	if err != nil {
-		return "", err
-	}
-	for _, c := range mappedClients(v) {
-		if c.Name == host {
-			return c.Mapping.HostNqn, nil
-		}
-	}
-	return "", fault.Invalidf("--host-nqn is missing: `cat /etc/nvme/hostnqn` prints it on that host")
-}
-
 func readHostKey(path string, from io.Reader) (string, error) {
 	const maxBytes = 4 << 10
 	if path != "-" {
@@ -110,9 +96,6 @@ share. The data travels in clear text, even that of an encrypted volume.`,
 			return err
 		}
 		request, err := fl.request(cmd.InOrStdin())
-		if err == nil && request.HostNqn == "" {
-			request.HostNqn, err = mappedNQN(ctx, m, args[0], host)
-		}
 		if err != nil {
 			return err
 		}
@@ -123,6 +106,10 @@ share. The data travels in clear text, even that of an encrypted volume.`,
 		if n := len(r.Mapping.Paths); n < 2 {
 			ui.Note(a.Err, "warning: host %s gets fewer than two paths, so it waits while an agent is down: "+
 				"give more agents the setting nvme-listen", host)
+		}
+		if !r.Mapping.Authenticates && !fl.noKey {
+			ui.Note(a.Err, "warning: the mapping has no key, so any machine that names the NQN can use the volume: "+
+				"to get a key, first unmap it")
 		}
 		return a.ShowValue(map[string]any{"volume": r.Volume, "host": host, "mapping": r.Mapping}, func(t *ui.Table) {
 			t.Row(fmt.Sprintf("volume %s is mapped to host %s", r.Volume, host))
@@ -196,11 +183,13 @@ that is still connected gets I/O errors. The volume stays published.`,
 			return err
 		}
 		var others []string
-		text := fmt.Sprintf("volume %s is not mapped to host %s", v.Name, host)
+		// An earlier unmap or an eviction has taken the subsystem's name with it, which has the volume's ID.
+		advice := "If that host still has the disk, remove it there with:\n  grep -h " + v.VolumeID +
+			" /sys/class/nvme/*/subsysnqn | sort -u | xargs -rn1 nvme disconnect -n"
 		for _, c := range mappedClients(v) {
 			if c.Name == host {
 				others = nil
-				text += "\nOn that host, remove the disk with:\n  nvme disconnect -n " + c.Mapping.SubsystemNqn
+				advice = "On that host, remove the disk with:\n  nvme disconnect -n " + c.Mapping.SubsystemNqn
 				break
 			}
 			others = append(others, c.Name)
@@ -209,6 +198,7 @@ that is still connected gets I/O errors. The volume stays published.`,
 			ui.Note(a.Err, "warning: volume %s had no mapping for host %q, and stays mapped to %s", v.Name, host,
 				strings.Join(others, ", "))
 		}
+		text := fmt.Sprintf("volume %s is not mapped to host %s\n%s", v.Name, host, advice)
 		return a.ShowValue(map[string]any{"volume": v.Name, "host": host}, func(t *ui.Table) { t.Row(text) })
 	})
 }

@@ -314,7 +314,7 @@ func TestMapRefusesWrongInput(t *testing.T) {
 	}
 	h7 := "volume map v h7 --host-nqn " + nqnOf("h7")
 	for line, text := range map[string]string{
-		"volume map v h9":                           "--host-nqn is missing",
+		"volume map v h9":                           "--host-nqn",
 		"volume map v h7 --host-nqn h7":             "/etc/nvme/hostnqn",
 		"volume map v h/7 --host-nqn nqn.x":         "HOST is",
 		"volume map v h7 --host-nqn nqn.x":          "to change the NQN",
