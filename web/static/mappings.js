@@ -18,6 +18,8 @@ export const paths = (m) => [
 /** @param {Volume} v @param {string} host */
 const route = (v, host) => `v1/volumes/${v.volume_id}/mappings/${encodeURIComponent(host)}`;
 
+const commands = (/** @type {string[]} */ ...lines) => el("code", { class: "commands" }, lines.join("\n"));
+
 // showCommands stays on the page until it is dismissed, since no later answer has the key.
 /** @param {Volume} v @param {string} host @param {Schemas["Mapping"]} m */
 function showCommands(v, host, m) {
@@ -26,7 +28,6 @@ function showCommands(v, host, m) {
     const [, ip, port] = address.match(/^\[?(.*?)\]?:(\d+)$/);
     return `-t tcp -a ${ip} -s ${port} --ctrl-loss-tmo=-1${key}`;
   });
-  const commands = (...lines) => el("code", { class: "commands" }, lines.join("\n"));
   if (!portals.length) return report("warn", "No agent accepts NVMe hosts now.");
   return report("calm", `On ${host}, run as root:`, commands("modprobe nvme-tcp", `nvme connect-all ${portals[0]}`),
     `The disk is /dev/disk/by-id/nvme-uuid.${v.volume_id}`,
@@ -38,6 +39,13 @@ function showCommands(v, host, m) {
       "Restart=on-failure", "RestartSec=30", "[Install]", "WantedBy=multi-user.target"),
     "Then run:", commands("chmod 600 /etc/nvme/graven.conf", "systemctl enable graven-nvme.service"));
 }
+
+/** @param {Volume} v @param {string} host */
+const showDisconnect = (v, host) => report("calm", `On ${host}, remove the disk with:`,
+  commands(`nvme disconnect -n ${mappedClients(v).find((c) => c.name === host).mapping.subsystem_nqn}`));
+
+const STILL_KEYLESS = "The mapping has no key, so any machine that names the NQN can use the volume. " +
+  "To get a key, first unmap it.";
 
 /** @type {Forms} */
 export const mappingForms = {
@@ -51,7 +59,8 @@ export const mappingForms = {
       host: input("host", "Host's name", {
         pattern: "\\s*[A-Za-z0-9][A-Za-z0-9._:\\-]{0,254}\\s*", title: "letters, digits, dots, dashes and underscores",
       }),
-      nqn: input("nqn", "Its NQN, from /etc/nvme/hostnqn", { placeholder: "nqn.2014-08.org.nvmexpress:uuid:…" }),
+      nqn: input("nqn", "Its NQN, from /etc/nvme/hostnqn", mappedClients(v).length
+        ? { required: false, placeholder: "only for a new host" } : { placeholder: "nqn.2014-08.org.nvmexpress:uuid:…" }),
       keyless: choice("keyless", "Authentication", [["", "By a key"], ["yes", "None, for Linux before 6.0"]]),
       ...(mappedClients(v).some((c) => c.mapping.unconfirmed) && {
         kept: choice("kept", "Since the backup of etcd", [
@@ -62,7 +71,10 @@ export const mappingForms = {
     steps: ({ host, nqn, keyless, kept }) => [{
       names: [v.name], method: "PUT", path: route(v, host),
       body: { host_nqn: nqn, ...(keyless && { no_key: true }), ...(kept && { confirm: true }) },
-      answered: (mapping) => showCommands(v, host, mapping),
+      answered(mapping) {
+        if (!mapping.authenticates && !keyless) report("warn", STILL_KEYLESS);
+        showCommands(v, host, mapping);
+      },
     }],
     done: (what, got) => `Mapped ${what} to host ${got.host}.`,
   }),
@@ -74,7 +86,9 @@ export const mappingForms = {
       host: choice("host", "Host", mappedClients(v).map((c) => [c.name, c.name])),
       confirm: confirmation([v]),
     },
-    steps: ({ host }) => [{ names: [v.name], method: "DELETE", path: route(v, host) }],
+    steps: ({ host }) => [{
+      names: [v.name], method: "DELETE", path: route(v, host), answered: () => showDisconnect(v, host),
+    }],
     done: (what, got) => `Unmapped ${what} from host ${got.host}.`,
   }),
 };

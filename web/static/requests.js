@@ -63,7 +63,7 @@ export async function send({ method, path, body, file, etag, answered, awaitsPla
     try {
       const signal = file ? undefined : AbortSignal.timeout(CHANGE_MS);
       const r = await api(path, session.token, { method, headers, signal, body: file ?? JSON.stringify(body) });
-      if (answered) answered(await r.json());
+      if (answered) answered(r.status === 204 ? undefined : await r.json());
       return isJob ? await r.json() : undefined;
     } catch (e) {
       if (e.type !== "urn:graven:problem:gateway-silent" || tries === SILENT_TRIES) throw e;
