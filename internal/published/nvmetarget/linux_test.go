@@ -139,6 +139,10 @@ func TestLinuxWithoutMultipath(t *testing.T) {
 	l.isDown.Store(false)
 	l.Sh(connect)
 	l.AwaitDevice()
+	if _, err := l.Try(connect); err == nil {
+		t.Error("a second connect succeeds, so the manual's unit need not look for the subsystem")
+	}
+	l.Sh("grep -qsx " + l.mappings[0].NQN() + " /sys/class/nvme/*/subsysnqn")
 	l.UnderLoad(l.paths[0].Cut, l.moveGateway, l.grow)
 }
 

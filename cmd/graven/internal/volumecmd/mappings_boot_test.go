@@ -60,3 +60,32 @@ func TestDashboardHasTheSameCommands(t *testing.T) {
 		}
 	}
 }
+
+// `nvme connect` fails if the host has the path already. A unit with two volumes would never succeed once it has
+// connected only one, and would reconnect each disk that an operator disconnects.
+func TestUnitWithoutMultipathSkipsConnectedVolumes(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../../../docs/volumes/nvme.md")
+	start := regexp.MustCompile(`ExecStart=(xargs .*)`).FindSubmatch(page)
+	if start == nil {
+		t.Fatalf("the manual has no unit for a host without multipath: %v", err)
+	}
+	disk.Tool(t, "xargs")
+	folder := t.TempDir()
+	for name, content := range map[string]string{
+		"graven.conf": "-n nqn.a -t tcp\n-n nqn.b -t tcp\n",
+		"subsysnqn":   "nqn.a\n",
+		"nvme":        `echo "$@"; ! grep -qx "$3" subsysnqn`,
+	} {
+		if err := os.WriteFile(filepath.Join(folder, name), []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	local := strings.NewReplacer("/etc/nvme/", "", "/sys/class/nvme/*/", "", " nvme ", " sh nvme ", "$$", "$")
+	cmd := exec.CommandContext(t.Context(), disk.Tool(t, "sh"), "-c", local.Replace(string(start[1])))
+	cmd.Dir = folder
+	if out, err := cmd.Output(); string(out) != "connect -n nqn.b -t tcp\n" || err != nil {
+		t.Errorf("the unit has run\n%swith the result %v", out, err)
+	}
+}
