@@ -245,7 +245,7 @@ func (s *Store) checkWatermark(ctx context.Context, daemonID string, incarnation
 // above what this server knows.
 func (s *Store) provesRollback(ctx context.Context, daemonID string, m EtcdMark) (bool, error) {
 	id := s.rollback.Known()
-	if id == nil || m == (EtcdMark{}) || !id.Precedes(&m, id.HighestRevision.Load()) || !id.Verifies(&m) {
+	if id == nil || m == (EtcdMark{}) || !s.rollback.IsAhead(id, &m) {
 		return false, nil
 	}
 	ctx, cancel := s.db.Deadline(ctx)

@@ -376,7 +376,8 @@
 //     were restarted. Each answer to a daemon has a watermark: generation and revision, with an
 //     HMAC that only servers can create. The daemon sends the highest one back when it registers
 //     and with its heartbeats, and so does each gateway that it starts. A watermark can end only its
-//     own generation.
+//     own generation. It also names the last change of a published volume's clients, which etcd
+//     must have even if it has passed the revision.
 //
 // Every read and write of this package checks the first two, and so does a check once a second.
 // If none detects the rollback, the replicas still do: the epochs that they know arrive as

@@ -17,7 +17,7 @@ import (
 // marked is a mark that a server of this store's cluster has made.
 func marked(s *Store, life uint64, revision int64) EtcdMark {
 	m := EtcdMark{Life: life, Revision: revision}
-	m.Proof = fmt.Sprintf("%x", s.rollback.Known().Proof(&m))
+	m.Proof = fmt.Sprintf("%x", s.rollback.Known().Proof(&m, 0))
 	return m
 }
 
@@ -142,7 +142,7 @@ func TestMarksThatProveNothing(t *testing.T) {
 		"with another life's proof": func() EtcdMark { m := marked(s, 0, ahead); m.Life = 1; return m },
 		"of another cluster": func() EtcdMark {
 			m := EtcdMark{Life: 1, Revision: ahead}
-			m.Proof = fmt.Sprintf("%x", other.Proof(&m))
+			m.Proof = fmt.Sprintf("%x", other.Proof(&m, 0))
 			return m
 		},
 	} {

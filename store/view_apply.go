@@ -63,6 +63,8 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 		})
 	case schema.TableLastRestore:
 		t.RestoredAt = e.ModRevision
+	case schema.TableLastRoster:
+		t.RosterAt = e.ModRevision
 	case schema.TableReconciled:
 		return view.Load(e, func(rec *schema.ReconciledRecord) { t.volumeRow(id).Reconciled = rec })
 	case schema.TableBlockSizes:

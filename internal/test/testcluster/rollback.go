@@ -18,11 +18,6 @@ func (c *Cluster) CopyEtcd(t *testing.T) string {
 	t.Helper()
 	dir, own := t.TempDir(), filepath.Join(c.dir, "etcd")
 	c.reopen(t, own, errors.Join(c.plane.Close(), os.CopyFS(dir, os.DirFS(own))))
-	for range 100 { // so that the copy does not reach the agents' watermarks right after its start
-		if _, err := c.plane.Etcd.Client.Put(t.Context(), "/test", ""); err != nil {
-			t.Fatal(err)
-		}
-	}
 	return dir
 }
 

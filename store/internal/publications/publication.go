@@ -103,6 +103,9 @@ func (s *Service) commitPublication(ctx context.Context, tx *txn.Txn, h *records
 	next := HostsRecord(h.Generation, list, c.Publication, c.roster)
 	tx.If(h.HostsEntry.Unchanged())
 	tx.Put(h.HostsEntry.Key, next)
+	if c.roster.Number != h.Record.Roster.Number { // so that a watermark can prove that etcd has lost this change
+		tx.Put(schema.KeyLastRoster, schema.NewHeader())
+	}
 	if h.Record.Publication == nil {
 		tx.If(h.Entry.Unchanged())
 		tx.Put(h.Entry.Key, h.Rec)

@@ -5,12 +5,14 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"regexp"
 
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
 )
 
@@ -22,6 +24,12 @@ import (
 // Watermarks are signed with a secret of the servers. Otherwise a faulty daemon could start one
 // cluster generation after the other until none is left. A valid watermark starts one at most, as
 // it says nothing about later generations.
+//
+// The revision alone proves nothing once the rolled back etcd has passed it, and in a quiet cluster the start of the
+// servers can suffice for that. The replicas still protect a log then, but only etcd knows which clients have lost a
+// published volume. So a watermark also has the *roster revision*: that of the last change of any volume's clients.
+// Only another such change raises it. It takes the last bytes of the proof, which daemons of all releases return
+// unchanged.
 
 // EtcdMark is a revision watermark: a revision that etcd had reached in a cluster generation. The
 // zero value is none.
@@ -37,8 +45,10 @@ type EtcdMark struct {
 // MaxLife is the last cluster generation that has epochs of its own.
 const MaxLife = view.MaxEpoch >> view.GenerationShift
 
-// markKeyBytes is the length of the secret.
-const markKeyBytes = 32
+const (
+	markKeyBytes = 32              // the length of the secret
+	rosterOffset = sha256.Size - 8 // of the roster revision in a proof
+)
 
 func freshMarkKey() schema.WatermarkKeyRecord {
 	secret := make([]byte, markKeyBytes)
@@ -75,27 +85,68 @@ func (s *Detector) Watermark() EtcdMark {
 	if m.Revision < 1 {
 		return EtcdMark{}
 	}
-	m.Proof = hex.EncodeToString(id.Proof(&m))
+	m.Proof = hex.EncodeToString(id.Proof(&m, s.rosterRevision(id)))
 	return m
 }
 
-// Proof returns the signature of a watermark.
-func (i *Identity) Proof(m *EtcdMark) []byte {
-	h := hmac.New(sha256.New, i.WatermarkKey)
-	fmt.Fprintf(h, "graven etcd mark\n%s\n%d\n%d\n", i.ClusterID, m.Life, m.Revision)
-	return h.Sum(nil)
+// rosterRevision returns the view's roster revision. It returns 0 while the view still shows a lost history, and while
+// an older server runs, which would take the proof for a forgery.
+func (s *Detector) rosterRevision(id *Identity) int64 {
+	s.view.RLock()
+	defer s.view.RUnlock()
+	t := s.view.Tables
+	if t.Generation != id.Generation || s.view.Downgrade || t.LowestLevel() < view.Release12().Level {
+		return 0
+	}
+	return t.RosterAt
 }
 
-// Precedes says whether a watermark is above etcd's generation and revision. The revision must have
+// Proof returns the signature of a watermark with a roster revision, which may be 0.
+func (i *Identity) Proof(m *EtcdMark, roster int64) []byte {
+	h := hmac.New(sha256.New, i.WatermarkKey)
+	fmt.Fprintf(h, "graven etcd mark\n%s\n%d\n%d\n", i.ClusterID, m.Life, m.Revision)
+	if roster == 0 {
+		return h.Sum(nil)
+	}
+	fmt.Fprintf(h, "%d\n", roster)
+	return binary.BigEndian.AppendUint64(h.Sum(nil)[:rosterOffset], uint64(roster))
+}
+
+// precedes says whether a watermark is above etcd's generation and revision. The revision must have
 // been read after the watermark was received.
-func (i *Identity) Precedes(m *EtcdMark, revision int64) bool {
+func (i *Identity) precedes(m *EtcdMark, revision int64) bool {
 	return m.Life > i.Generation || m.Life == i.Generation && m.Revision > revision
 }
 
 // Verifies says whether the watermark's signature is valid.
 func (i *Identity) Verifies(m *EtcdMark) bool {
+	_, isValid := i.open(m)
+	return isValid
+}
+
+// open returns the roster revision of a watermark, or 0 if it has none or its signature is invalid.
+func (i *Identity) open(m *EtcdMark) (roster int64, isValid bool) {
 	proof, err := hex.DecodeString(m.Proof)
-	return err == nil && hmac.Equal(proof, i.Proof(m))
+	if err != nil || len(proof) != sha256.Size {
+		return 0, false
+	}
+	for _, roster := range []int64{0, int64(binary.BigEndian.Uint64(proof[rosterOffset:]))} {
+		if hmac.Equal(proof, i.Proof(m, roster)) {
+			return roster, true
+		}
+	}
+	return 0, false
+}
+
+// IsAhead reports whether a valid watermark is above what this server knows. Only then can it prove a rollback.
+func (s *Detector) IsAhead(id *Identity, m *EtcdMark) bool {
+	roster, isValid := id.open(m)
+	return isValid && (id.precedes(m, id.HighestRevision.Load()) || s.lacksRoster(id, m.Life, roster))
+}
+
+// lacksRoster reports whether a roster revision of the present generation is above the view's.
+func (s *Detector) lacksRoster(id *Identity, generation uint64, roster int64) bool {
+	return generation == id.Generation && roster > s.rosterRevision(id)
 }
 
 // DetectRollback reports whether a daemon's watermark proves that etcd was rolled back, and starts
@@ -104,16 +155,36 @@ func (i *Identity) Verifies(m *EtcdMark) bool {
 func (s *Detector) DetectRollback(
 	ctx context.Context, daemonID string, m EtcdMark, id *Identity, revision int64,
 ) (bool, error) {
-	switch {
-	case !id.Precedes(&m, revision):
-		return false, nil
-	case !id.Verifies(&m):
+	how, err := s.evidence(ctx, daemonID, m, id, revision)
+	if how == "" {
+		return false, err
+	}
+	_, err = s.ReloadIdentity(ctx, NewGeneration{Least: m.Life + 1, daemonID: daemonID, proof: how})
+	return err == nil, err
+}
+
+// evidence says how a watermark proves a rollback, or returns "".
+func (s *Detector) evidence(
+	ctx context.Context, daemonID string, m EtcdMark, id *Identity, revision int64,
+) (string, error) {
+	roster, isValid := id.open(&m)
+	switch isAbove := id.precedes(&m, revision); {
+	case isAbove && !isValid:
 		s.log.Warn("ignoring a revision watermark with an invalid signature",
 			"daemon", daemonID, "generation", m.Life, "revision", m.Revision)
-		return false, nil
+		return "", nil
+	case isAbove:
+		return fmt.Sprintf("daemon %s has a watermark of etcd %s at revision %d in generation %d, "+
+			"but etcd is at %d in generation %d: it was rolled back",
+			daemonID, EtcdName(id.EtcdID), m.Revision, m.Life, revision, id.Generation), nil
+	case !s.lacksRoster(id, m.Life, roster):
+		return "", nil
 	}
-	how := fmt.Sprintf("daemon %s has a watermark of etcd %s at revision %d in generation %d, but etcd is at %d in generation %d: it was rolled back",
-		daemonID, EtcdName(id.EtcdID), m.Revision, m.Life, revision, id.Generation)
-	_, err := s.ReloadIdentity(ctx, NewGeneration{Least: m.Life + 1, daemonID: daemonID, proof: how})
-	return err == nil, err
+
+	last := txn.Raw(schema.KeyLastRoster) // the view may only lag
+	if _, err := s.db.Load(ctx, last); err != nil || last.ModRevision >= roster {
+		return "", err
+	}
+	return fmt.Sprintf("daemon %s has a watermark with a change of a volume's clients at revision %d, which etcd %s "+
+		"lacks: it was rolled back", daemonID, roster, EtcdName(id.EtcdID)), nil
 }

@@ -86,6 +86,7 @@
 //	jobagents/<daemon>             JobAgentRecord         the daemon's lease
 //	restored                       Header                 one minute from the start of a cluster generation
 //	lastrestore                    Header                 permanent; keys of lower revisions are from a backup
+//	lastroster                     Header                 permanent; rewritten with each change of a volume's clients
 //	reconciled/<volume>            ReconciledRecord       the volume's
 //
 //	operators/<task>               TaskRecord             at least OperatorTTL after the task ends

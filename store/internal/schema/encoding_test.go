@@ -72,6 +72,7 @@ func TestStoredBytes(t *testing.T) {
 		sample[JobAgentRecord](t, PrefixJobAgents),
 		sample[Header](t, KeyRestored),
 		sample[Header](t, KeyLastRestore),
+		sample[Header](t, KeyLastRoster),
 		sample[ReconciledRecord](t, PrefixReconciled),
 	}, "\n"))
 }

@@ -48,6 +48,7 @@ const (
 	TableJobAgents       = "jobagents"
 	TableRestored        = "restored"
 	TableLastRestore     = "lastrestore"
+	TableLastRoster      = "lastroster"
 	TableReconciled      = "reconciled"
 )
 
@@ -100,6 +101,7 @@ const (
 	PrefixJobAgents       = Prefix + TableJobAgents + "/"
 	KeyRestored           = Prefix + TableRestored
 	KeyLastRestore        = Prefix + TableLastRestore
+	KeyLastRoster         = Prefix + TableLastRoster
 	PrefixReconciled      = Prefix + TableReconciled + "/"
 )
 

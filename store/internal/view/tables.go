@@ -23,6 +23,7 @@ type Tables struct {
 	Made        time.Time                        // leases that expired earlier are not known
 	Generation  uint64                           // the cluster generation
 	RestoredAt  int64                            // the revision at which the last restore of etcd was detected, or 0
+	RosterAt    int64                            // the revision of the last change of any volume's clients, or 0
 	Tasks       map[string]*TaskRow
 	Liveness    planner.Liveness // of all daemons
 	Planner     *schema.PlannerRecord
