@@ -909,6 +909,7 @@ sub alloc_image {
 }
 
 # A deleted disk has this name until its data is removed. It is no name of a disk, and none that a user would choose.
+# Graven's plans for restores know this form.
 sub deleted_name {
     my ($scfg, $record) = @_;
     my ($id) = $record->{volume_id} =~ /\A([0-9a-f-]+)\z/ or die "volume $record->{name} has no ID\n";

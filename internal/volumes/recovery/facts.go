@@ -110,10 +110,11 @@ func VolumeOf(v *openapi.Volume) Volume {
 	return out
 }
 
-// IsDeleted reports whether only the remains of a volume exist: its deletion is unfinished, or it keeps the snapshots
-// of a deleted claim. A restore brings it back like any deleted volume.
+// IsDeleted reports whether only the remains of a volume exist: its deletion is unfinished, it keeps the snapshots of
+// a deleted claim, or the plugin for Proxmox VE has renamed it for its removal. Plans treat it like any deleted volume.
 func (v *Volume) IsDeleted() bool {
-	return v.IsDeleting || strings.HasPrefix(v.Name, schedule.DeletedClaimPrefix)
+	return v.IsDeleting || strings.HasPrefix(v.Name, schedule.DeletedClaimPrefix) ||
+		strings.HasSuffix("."+v.Name, ".deleted."+v.ID)
 }
 
 func (v *Volume) series() string { return cmp.Or(v.Protection.Series, v.ID) }

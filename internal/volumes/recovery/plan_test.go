@@ -801,3 +801,40 @@ func TestGroupOfTwoSitesMeansOneGuest(t *testing.T) {
 		}
 	}
 }
+
+// Remains under a name of their own make no difference to any plan.
+func TestRemainsCountAsDeleted(t *testing.T) {
+	t.Parallel()
+	backedUp := openapi.Protection{Together: "vm", Backups: []openapi.NewestBackup{{Target: "offsite"}}}
+	inPlace := Request{Action: openapi.RecoveryRestore, Target: "offsite", InPlace: true, At: night(2)}
+	guest := []string{"a s 0 partners=b", "b s 0 partners=a"}
+	for what, c := range map[string]struct {
+		request Request
+		backups []string
+		a, b    Volume
+	}{
+		"a restore":          {Request{Action: openapi.RecoveryRestore}, guest, local("a"), local("b")},
+		"a restore in place": {inPlace, guest, grouped("a", false), grouped("b", false)},
+		"one without backup": {inPlace, []string{"a s 0"}, local("a"), local("b")},
+		"a demotion": {
+			Request{Action: openapi.RecoveryDemote, Target: "offsite"}, nil,
+			Volume{ID: "a", Name: "a", Protection: backedUp}, Volume{ID: "b", Protection: backedUp},
+		},
+		"a failover": {
+			Request{Action: openapi.RecoveryPromote, Force: true}, nil,
+			standby("a", "vm", "ann", 1, 9), standby("b", "vm", "ann", 1),
+		},
+	} {
+		c.request.Of = "all"
+		want := summary(t, c.request, &history(c.backups...).has(c.a).Facts)
+		for name, isDeleting := range map[string]bool{
+			"renamed": true, schedule.DeletedClaimPrefix + "b": false, "deleted." + c.b.ID: false,
+			"pve.deleted." + c.b.ID: false,
+		} {
+			c.b.Name, c.b.IsDeleting = name, isDeleting
+			if got := summary(t, c.request, &history(c.backups...).has(c.a, c.b).Facts); got != want {
+				t.Errorf("%s beside %s: got %s, want %s", what, name, got, want)
+			}
+		}
+	}
+}

@@ -177,7 +177,7 @@ func (p *planner) addMissing(target string) {
 	isLocal := p.cluster == "" || p.cluster == p.ClusterID
 	for i := range p.Facts.Volumes {
 		v := &p.Facts.Volumes[i]
-		if !p.InPlace || !isLocal || v.IsDeleting || taken[v.Name] || p.byKey[v.series()] != nil {
+		if !p.InPlace || !isLocal || v.IsDeleted() || taken[v.Name] || p.byKey[v.series()] != nil {
 			continue
 		}
 		switch s := add(v.series(), p.choosesVolume(v)); {

@@ -21,6 +21,9 @@ const stillImported = "its first backup is still being imported: repeat the comm
 func (p *planner) planRoles() error {
 	for i := range p.Facts.Volumes {
 		v := &p.Facts.Volumes[i]
+		if v.IsDeleted() {
+			continue
+		}
 		s := p.add(v.ID, &series{id: v.series(), name: v.Name, volume: v})
 		for _, name := range v.Protection.Policies {
 			if policy := p.policy(name); policy != nil {
