@@ -101,7 +101,10 @@ func (c *creation) fromImage(ctx context.Context) error {
 			return fault.WithHint(fmt.Errorf("volume %s was created, but does not have all of %s: %w; it was not deleted: %w", name, im.Name, err, derr),
 				"delete it with `graven volume rm %s`, and repeat the command", name)
 		}
-		return fault.DefaultHint(fmt.Errorf("volume %s was not created: %w", name, err), "repeat the command, with the whole image")
+		if err = fmt.Errorf("volume %s was not created: %w", name, err); i.isOfBackup() {
+			return err
+		}
+		return fault.DefaultHint(err, "repeat the command, with the whole image")
 	}
 	if c.request.BlockSizeBytes == 0 && im.BlockSize != 0 { // only the copy has told
 		if err := setBlockSize(ctx, c.Cluster, &c.made, im.BlockSize); err != nil {

@@ -39,6 +39,10 @@ type importer struct {
 	next      func(context.Context, *gateway.Gateway) error
 }
 
+// isOfBackup reports whether a job imports a backup. The advice for users' imports does not apply then: the job has
+// none of their flags, and undoes or repeats a failed import by itself.
+func (i *importer) isOfBackup() bool { return i.image.Name == image.Backup }
+
 func (i *importer) steps(ctx context.Context) error {
 	if to := i.image.Header().To; to != "" {
 		if err := (SnapshotName{i.volume.Name, to}).checkNew(); err != nil {

@@ -90,6 +90,9 @@ func (i *importer) withinRoom(ctx context.Context, g *gateway.Gateway) (*image.B
 		return nil, err
 	}
 	to := &image.BoundedDisk{Disk: disk, Most: math.MaxUint64}
+	if i.isOfBackup() {
+		to.Hint = "free space there, or add disks"
+	}
 	stats, replaces := g.Volume.Stats(), i.image.Header().From == "" && i.from == 0
 	kept := uint64(0)
 	if !replaces {
@@ -146,7 +149,8 @@ func (i *importer) keepFormer(g *gateway.Gateway, to *image.BoundedDisk, room st
 	case most == 0, most > room.most, shared:
 		to.Disk = &image.BoundedDisk{ // it lies below the disk that leaves out unchanged blocks
 			Disk: to.Disk, Most: spare, Place: room.place + " beside the data that the image would replace",
-			Hint: "free space there, or add disks; to give up the disk's data although the image may not fit, add --no-space-check",
+			Hint: cmp.Or(to.Hint, "free space there, or add disks; "+
+				"to give up the disk's data although the image may not fit, add --no-space-check"),
 		}
 	case most > spare:
 		to.Crowded, to.MakeRoom = spare-spare/8, func(ctx context.Context) error { return i.giveUpFormer(ctx, g) }
@@ -193,6 +197,9 @@ func (i *importer) failed(ctx context.Context, err error) error {
 		if ferr := i.free(ctx); ferr != nil {
 			i.Feedback.Notef("the store keeps the data of the failed import: %v", ferr)
 		}
+	}
+	if i.isOfBackup() {
+		return err
 	}
 	return fault.AddHint(err, "the disk has only a part of the import, and is not served: "+apicall.ImportAdvice(i.volume.Name, i.mark.RollbackTo))
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/owner"
@@ -39,7 +40,8 @@ func (j *job) undoIfEnded(ctx context.Context, failed error) error {
 	case !owner.Ends(undoing, j.verdictOn(err, j.cluster.Owner)):
 		return owner.NotUndone(err)
 	default:
-		j.begin().Feedback.Warnf("%v", err)
+		j.begin().Feedback.Warnf("%v", err) // a cancelled job has no error of its owner
+		return fault.AddHint(failed, err.Error())
 	}
 	return failed
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/openapi"
@@ -339,4 +341,37 @@ func TestRestoreInPlaceRepairsADamagedVolume(t *testing.T) {
 		s.run("backup restore " + name + "@s0 --in-place" + flags)
 		s.holds(name, "ab0")
 	}
+}
+
+// A restore imports its backup, but the advice for an import does not fit it: the job has undone its work, and the
+// command has other flags.
+func TestFailedRestoreGivesNoAdviceForImports(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, nil)
+	local, tight := " --targets "+s.Targets(), " --store "+disk.Tmpfs(t, 96<<20)
+	image := filepath.Join(t.TempDir(), "image")
+	s.ok(nil, os.WriteFile(image, bytes.Repeat([]byte("d"), 3*region), 0o600))
+	s.run("volume create large --format raw --capacity 64MiB --from " + image)
+	s.run("backup create large")
+	wantOnly := func(cause, line string) {
+		t.Helper()
+		_, said, _ := s.try(line)
+		advice := regexp.MustCompile(`not served|snapshot rollback|whole image|no-space-check`).FindString(said)
+		if advice != "" || !strings.Contains(said, cause) {
+			t.Errorf("graven %s says %q, want only %q: %s", line, advice, cause, said)
+		}
+	}
+
+	wantOnly("does not fit", "backup restore large --to new"+local+tight)
+	s.ok(nil, os.Truncate(image, 8<<20))
+	s.run("volume create small --format raw --capacity 64MiB --from " + image + tight)
+	wantOnly("does not fit", "backup restore large --in-place --to small"+local)
+
+	pieces, _ := filepath.Glob(s.folder + "/pieces/*/*/000002")
+	s.ok(nil, os.Remove(pieces[0]))
+	s.ok(nil, os.Mkdir(pieces[0], 0o700)) // like a refusal, this is neither damage nor an outage
+	s.create("v", "xyz", "")
+	wantOnly("is a directory", "backup restore large --in-place --to v")
+	wantOnly("is a directory", "backup restore large --to new")
+	s.holds("v", "xyz")
 }
