@@ -83,6 +83,10 @@ func (f *Freezer) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 	s, err := f.find(session, volume)
+	if err == nil {
+		// The search takes seconds. If the gateway has left meanwhile, no watch would learn of a thaw that fails.
+		_, err = conn.Write(nil)
+	}
 	var z *freeze
 	if err == nil {
 		z, err = f.join(ctx, s, volume)

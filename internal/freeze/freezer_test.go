@@ -156,6 +156,25 @@ func TestGuestIsThawedWhenItsGatewayDies(t *testing.T) {
 	h.called("freeze vm1, thaw vm1")
 }
 
+// The next gateway has heard that the guest is not frozen, so it would not report a thaw that fails.
+func TestNoFreezeBeginsAfterItsGatewayHasLeft(t *testing.T) {
+	h := newHost(t)
+	h.put("guest-takes", "0.5")
+	h.start(&Freezer{})
+	killed := h.guest("vm1")
+	h.must(killed.connect(t.Context()))
+	h.fails(killed.ask(ended(), sayFreeze+killed.Volume), "not answered yet")
+	killed.Close()
+	h.must(Watch(t.Context(), killed.Socket, killed.Volume, nil, func(err error) { t.Error(err) }))
+
+	for range 2 { // the second search begins after the killed gateway's has ended
+		other := h.guest("vm2")
+		h.must(other.Freeze(t.Context(), "s"))
+		h.thaw(other)
+	}
+	h.called("freeze vm2, thaw vm2, freeze vm2, thaw vm2")
+}
+
 func TestGuestIsThawedWhenItsGatewayHangs(t *testing.T) {
 	h := newHost(t)
 	h.start(&Freezer{maxFrozen: time.Millisecond})
