@@ -1,6 +1,7 @@
 package freeze
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,13 +17,17 @@ func (h *host) glue(file, args, output string, status int) {
 
 func (h *host) runs(program, args, output string, status int) {
 	h.Helper()
+	if got, code := h.output(program, args); got != output || code != status {
+		h.Errorf("%s: got %q and status %d, want %q and %d", args, got, code, output, status)
+	}
+}
+
+func (h *host) output(program, args string) (_ string, status int) {
 	cmd := exec.Command(program, strings.Fields(args)...)
 	cmd.Env = append(os.Environ(), "PATH="+h.dir+":"+os.Getenv("PATH"))
 	h.put("calls", "")
 	got, _ := cmd.Output()
-	if strings.TrimSpace(string(got)) != output || cmd.ProcessState.ExitCode() != status {
-		h.Errorf("%s: got %q and status %d, want %q and %d", args, got, cmd.ProcessState.ExitCode(), output, status)
-	}
+	return strings.TrimSpace(string(got)), cmd.ProcessState.ExitCode()
 }
 
 const windowsHasThawed = "couldn't hold writes: fsfreeze is limited up to 10 seconds: "
@@ -32,22 +37,23 @@ func TestGlueForLibvirt(t *testing.T) {
 	h.link("testdata/tool", "virsh")
 	h.put("list --uuid", "u1\nu2\n")
 	h.put("dumpxml u1", "<host transport='unix' socket='/run/graven-v10/v10.sock'/>")
-	h.put("dumpxml u2", "<host transport='unix' socket='/run/graven-v1/v1.sock'/>")
-	h.glue("libvirt", "guest v1", "u2", 0)
+	const domain = "<domain type='kvm' id='7'>\n"
+	h.put("dumpxml u2", domain+"<host transport='unix' socket='/run/graven-v1/v1.sock'/>")
+	h.glue("libvirt", "guest v1", "u2:7", 0)
 	h.glue("libvirt", "guest v", "", 0)
 	const source = "<source protocol='nbd' name='%s'>\n<host transport='unix' socket='/run/graven-v1/v1.sock'/>\n"
 	h.put("dumpxml u1", fmt.Sprintf(source, "v1@monday"))
-	h.put("dumpxml u2", fmt.Sprintf(source+source, "v1@monday", "v1"))
-	h.glue("libvirt", "guest v1", "u2", 0)
+	h.put("dumpxml u2", fmt.Sprintf(domain+source+source, "v1@monday", "v1"))
+	h.glue("libvirt", "guest v1", "u2:7", 0)
 
-	h.glue("libvirt", "freeze u2", "", untouched) // its agent does not answer
+	h.glue("libvirt", "freeze u2:7", "", untouched) // its agent does not answer
 	h.called("domtime u2")
 	h.put("domtime u2", "Time: 1")
-	h.glue("libvirt", "freeze u2", "", 1)
+	h.glue("libvirt", "freeze u2:7", "", 1)
 	h.put("domfsfreeze u2", "Froze 0 filesystem(s)")
-	h.glue("libvirt", "freeze u2", "", 1)
+	h.glue("libvirt", "freeze u2:7", "", 1)
 	h.put("domfsfreeze u2", "Froze 10 filesystem(s)")
-	h.glue("libvirt", "freeze u2", "", 0)
+	h.glue("libvirt", "freeze u2:7", "", 0)
 
 	h.glue("libvirt", "thaw u2", "lapsed", 0) // the thaw fails, but its agent is not frozen
 	h.put("domtime u2 fails", "error: the agent is frozen")
@@ -64,34 +70,36 @@ func TestGlueForLibvirt(t *testing.T) {
 func TestGlueForProxmox(t *testing.T) {
 	h := newHost(t)
 	h.link("testdata/tool", "qm")
-	h.put("status 100", "status: running\n")
-	h.put("status 101", "status: stopped\n")
-	for volume, vm := range map[string]string{"vm-100-disk-0": "100", "a.vm-100-x.1": "100", "vm-101-a": "", "v1": ""} {
+	h.put("status 100 --verbose", "pid: 7\nqmpstatus: running\nstatus: running\n")
+	h.put("status 101 --verbose", "qmpstatus: stopped\nstatus: stopped\n")
+	for volume, vm := range map[string]string{
+		"vm-100-disk-0": "100:7", "a.vm-100-x.1": "100:7", "vm-101-a": "", "vm-102-a": "", "v1": "",
+	} {
 		h.glue("proxmox", "guest "+volume, vm, 0)
 	}
 
 	h.put("guest cmd 100 fsfreeze-status", "thawed\n")
-	h.glue("proxmox", "freeze 100", "", untouched) // its settings can't be read
+	h.glue("proxmox", "freeze 100:7", "", untouched) // its settings can't be read
 	h.put("config 100", "lock: backup\n")
-	h.glue("proxmox", "freeze 100", "", untouched)
+	h.glue("proxmox", "freeze 100:7", "", untouched)
 	h.put("config 100", "agent: 1\n")
 	h.put("guest cmd 100 fsfreeze-freeze", `{"error": {"desc": "failed"}}`)
-	h.glue("proxmox", "freeze 100", "", 1)
+	h.glue("proxmox", "freeze 100:7", "", 1)
 	h.put("guest cmd 100 fsfreeze-freeze", "0\n")
-	h.glue("proxmox", "freeze 100", "", 1)
+	h.glue("proxmox", "freeze 100:7", "", 1)
 	h.put("guest cmd 100 fsfreeze-freeze", "2\n")
 	for _, agent := range []string{
 		"1,freeze-fs=0", "enabled=1,freeze-fs-on-backup=0,type=isa", "guest-fsfreeze=no,enabled=1", "1,freeze-fs=Off",
 		"1,freeze-fs=false",
 	} {
 		h.put("config 100", "agent: "+agent+"\n")
-		h.glue("proxmox", "freeze 100", "exempt", untouched)
+		h.glue("proxmox", "freeze 100:7", "exempt", untouched)
 		h.called("config 100")
 	}
 	h.put("config 100", "agent: 1,fstrim_cloned_disks=0,freeze-fs=1\ndescription: agent: 1,freeze-fs=0\n")
-	h.glue("proxmox", "freeze 100", "", 0)
+	h.glue("proxmox", "freeze 100:7", "", 0)
 	h.put("guest cmd 100 fsfreeze-status", "frozen\n")
-	h.glue("proxmox", "freeze 100", "", untouched)
+	h.glue("proxmox", "freeze 100:7", "", untouched)
 
 	h.glue("proxmox", "thaw 100", "", 1)
 	h.put("guest cmd 100 fsfreeze-thaw", "2\n")
@@ -105,6 +113,31 @@ func TestGlueForProxmox(t *testing.T) {
 	h.glue("proxmox", "thaw 100", "", 1)
 	h.put("guest cmd 100 fsfreeze-status", "thawed\n")
 	h.glue("proxmox", "thaw 100", "lapsed", 0)
+}
+
+// The usual cure for a guest that hangs in its freeze is a restart, often without its agent. The guest may be stopped
+// for less time than the freezer pauses.
+func TestRestartedGuestIsNotFrozen(t *testing.T) {
+	h := newHost(t)
+	h.link("testdata/tool", "virsh")
+	h.link("testdata/tool", "qm")
+	start := func(run string) {
+		h.put("list --uuid", "u1\n")
+		h.put("dumpxml u1", "<domain type='kvm' id='"+run+"'>\n<host socket='/run/graven-v1/v1.sock'/>")
+		h.put("domid u1", run+"\n")
+		h.put("status 100 --verbose", "pid: "+run+"\nqmpstatus: running\nstatus: running\n")
+	}
+	for hook, volume := range map[string]string{"libvirt": "v1", "proxmox": "vm-100-disk-0"} {
+		start("7")
+		guest, _ := h.output("../../deploy/"+hook+"/freeze", "guest "+volume)
+		h.glue(hook, "thaw "+guest, "", 1)
+		start("71")
+		h.glue(hook, "thaw "+guest, "lapsed", 0)
+		h.put("domid u1 fails", "error: no connection")
+		h.put("status 100 --verbose fails", "ipcc_send_rec failed")
+		h.glue(hook, "thaw "+guest, "", 1)
+		h.must(errors.Join(os.Remove(h.path("domid u1 fails")), os.Remove(h.path("status 100 --verbose fails"))))
+	}
 }
 
 func TestHookOfTheManual(t *testing.T) {
