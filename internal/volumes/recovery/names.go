@@ -232,6 +232,9 @@ func GroupOf(primary *openapi.FollowedPrimary, volumes []Volume, jobs []openapi.
 	isTaken := false
 	for i := range volumes {
 		v := &volumes[i]
+		if v.IsDeleted() {
+			continue
+		}
 		isOfSite := v.Protection.Primary != nil && v.Protection.Primary.ClusterID == primary.ClusterID
 		if (isOfSite || slices.Contains(*primary.Members, v.series())) && IsGroupOf(v.Protection.Together, primary) {
 			return v.Protection.Together

@@ -816,6 +816,10 @@ func TestRemainsCountAsDeleted(t *testing.T) {
 		"a restore":          {Request{Action: openapi.RecoveryRestore}, guest, local("a"), local("b")},
 		"a restore in place": {inPlace, guest, grouped("a", false), grouped("b", false)},
 		"one without backup": {inPlace, []string{"a s 0"}, local("a"), local("b")},
+		"new standbys": {
+			Request{Action: openapi.RecoveryFollow, Policy: "mirror"}, []string{"c s 1440 partners="}, local("a"),
+			grouped("b", false),
+		},
 		"a demotion": {
 			Request{Action: openapi.RecoveryDemote, Target: "offsite"}, nil,
 			Volume{ID: "a", Name: "a", Protection: backedUp}, Volume{ID: "b", Protection: backedUp},
@@ -826,13 +830,18 @@ func TestRemainsCountAsDeleted(t *testing.T) {
 		},
 	} {
 		c.request.Of = "all"
-		want := summary(t, c.request, &history(c.backups...).has(c.a).Facts)
+		planWith := func(volumes ...Volume) string {
+			s := history(c.backups...).has(volumes...)
+			s.Policies = []openapi.Policy{{Name: "mirror", Backup: "offsite", EverySeconds: 60}}
+			return summary(t, c.request, &s.Facts)
+		}
+		want := planWith(c.a)
 		for name, isDeleting := range map[string]bool{
 			"renamed": true, schedule.DeletedClaimPrefix + "b": false, "deleted." + c.b.ID: false,
 			"pve.deleted." + c.b.ID: false,
 		} {
 			c.b.Name, c.b.IsDeleting = name, isDeleting
-			if got := summary(t, c.request, &history(c.backups...).has(c.a, c.b).Facts); got != want {
+			if got := planWith(c.a, c.b); got != want {
 				t.Errorf("%s beside %s: got %s, want %s", what, name, got, want)
 			}
 		}
