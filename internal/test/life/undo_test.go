@@ -18,6 +18,7 @@ import (
 	"github.com/gravenio/graven"
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
+	hints "github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/internal/wait"
@@ -126,6 +127,17 @@ func TestAnotherAgentUndoesARestoreInPlace(t *testing.T) {
 			l.open(l.primary)
 		})
 	}
+}
+
+func TestAdviceOfALockedVolumeLetsTheRestoreBeUndone(t *testing.T) {
+	l := alone(t)
+	r, _ := l.inPlace()
+	job := l.loseOwner(r, false)
+	_, refusal := l.owner.CreateSnapshot(l.Context(), manage.SnapshotName{Volume: l.primary.id, Snapshot: "s"})
+	advice := hints.Hint(refusal, func(error) string { return "" })
+	l.want(strings.Contains(advice, "`graven job cancel "+job.JobID+"`"), "%v; the advice is %q", refusal, advice)
+	l.cancel(job)
+	l.open(l.primary)
 }
 
 func TestAnotherAgentDeletesHalfARestoredVolume(t *testing.T) {

@@ -152,7 +152,7 @@ func Table() []Package {
 			"internal/test/e2e", "internal/test/mutate", "internal/test/testcluster", "internal/test/testseed",
 			"internal/volumes/claim", "internal/volumes/masterkey", "internal/volumes/schedule",
 			"internal/volumes/targetfile", "openapi", "volume/manage", "volume/nbd",
-		}, Tests: []string{"internal/network/nvmewire"}},
+		}, Tests: []string{"internal/fault", "internal/network/nvmewire"}},
 		// Tests of mapped volumes under Linux's initiator.
 		{Path: "internal/test/nvmetest", Harness: true, Imports: []string{"openapi"}},
 		// A control plane and agents in a test's process.

@@ -102,9 +102,11 @@ func lockingJob(err error) string {
 	return ""
 }
 
-// lockAdvice says how to end a job's lock, which lasts even if no agent can take the job.
+// lockAdvice says how to end a job's lock, which lasts even if no agent can take the job. An abandoned restore
+// would leave half a disk, so --abandon is only for the jobs that can't be cancelled.
 func lockAdvice(job string) string {
-	return fmt.Sprintf("`graven job wait %s` waits for the job, and does it if no agent can; `graven job cancel %[1]s --abandon` ends it", job)
+	return fmt.Sprintf("`graven job wait %s` waits for the job, and does it if no agent can; "+
+		"`graven job cancel %[1]s` ends it, with --abandon if it refuses", job)
 }
 
 // locked explains an open that a job's lock has refused. It names a command that has the volume open.
