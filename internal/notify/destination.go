@@ -68,8 +68,9 @@ type Destination struct {
 
 	url  *url.URL // set by Check
 	only []string // the mailboxes that get a mail, unless all do
-	// dial replaces the network in tests.
-	dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// dial and proxy replace the network and the environment's proxy in tests.
+	dial  func(ctx context.Context, network, address string) (net.Conn, error)
+	proxy *url.URL
 }
 
 // String returns the destination's name, so that no log gets a secret.

@@ -312,3 +312,22 @@ func TestAlertmanagersPathIsAddedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusalNamesTheProxy(t *testing.T) {
+	t.Parallel()
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Retry-After", "7")
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	defer proxy.Close()
+	at := &url.URL{Scheme: "http", User: url.UserPassword("ann", "sesame"), Host: proxy.Listener.Addr().String()}
+	for _, scheme := range []string{"https", "http"} {
+		err := sendTo(t, &Destination{Kind: Webhook, URL: scheme + "://127.0.0.1:1/hook", proxy: at}, nil)
+		if err == nil || !strings.Contains(err.Error(), "proxy "+at.Host) || strings.Contains(err.Error(), "sesame") {
+			t.Errorf("%s: got %v, want an error with the proxy and without its password", scheme, err)
+		}
+		if scheme == "http" && failureOf(err).retryAfter != 7*time.Second {
+			t.Errorf("the answer's pause is %v", failureOf(err).retryAfter)
+		}
+	}
+}

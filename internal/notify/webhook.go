@@ -2,9 +2,11 @@ package notify
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"mime"
 	"net/http"
@@ -39,7 +41,9 @@ func (d *Destination) sendRequest(ctx context.Context, m *message, from Origin) 
 }
 
 // exchange makes one request. It returns the date of the answer, or zero.
-func (d *Destination) exchange(ctx context.Context, m *message, from Origin, now time.Time) (date time.Time, _ error) {
+func (d *Destination) exchange(
+	ctx context.Context, m *message, from Origin, now time.Time,
+) (date time.Time, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r, err := d.request(ctx, m, from, now)
@@ -52,11 +56,20 @@ func (d *Destination) exchange(ctx context.Context, m *message, from Origin, now
 	} else if d.User != "" {
 		r.SetBasicAuth(d.User, d.Password)
 	}
+	proxy, err := http.ProxyFromEnvironment(r)
+	if proxy = cmp.Or(d.proxy, proxy); err != nil {
+		return date, err
+	}
+	defer func() {
+		if err != nil && proxy != nil { // the proxy's refusal looks like the destination's
+			err = fmt.Errorf("through the proxy %s: %w", proxy.Host, err)
+		}
+	}()
 	config := d.tlsConfig()
 	config.ServerName = "" // a proxy has another name
 	// A transport follows no redirect, which would turn a POST into a GET, and could pass the secrets on.
 	transport := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: d.connect, TLSClientConfig: config, DisableKeepAlives: true,
+		Proxy: http.ProxyURL(proxy), DialContext: d.connect, TLSClientConfig: config, DisableKeepAlives: true,
 	}
 	answer, err := transport.RoundTrip(r)
 	if err != nil {
