@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,6 +27,13 @@ func outputOfRestore(
 	t *testing.T, backups []openapi.Backup, other map[string]any, flags ...string,
 ) (out, errs string, exit int) {
 	t.Helper()
+	return cmdtest.Command(newRestore).Output(t, slices.Concat([]string{"restore", "--all"},
+		clusterFlags(t, backups, other), flags)...)
+}
+
+// clusterFlags starts that cluster, and returns the flags for it. An answer can also be a handler.
+func clusterFlags(t *testing.T, backups []openapi.Backup, other map[string]any) []string {
+	t.Helper()
 	var status openapi.Status
 	status.ClusterID, status.Daemons.Up, status.Bytes.Free = "cccc", 3, 1<<40
 	answers := map[string]any{
@@ -43,6 +52,8 @@ func outputOfRestore(
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(int(answer.Status))
 			_ = json.NewEncoder(w).Encode(answer)
+		case http.HandlerFunc:
+			answer(w, r)
 		case nil:
 			if answers[route] == nil {
 				t.Logf("no answer to %s", route)
@@ -53,8 +64,7 @@ func outputOfRestore(
 		}
 	}))
 	t.Cleanup(s.Close)
-	args := append([]string{"restore", "--all", "--targets", t.TempDir(), "--api", s.URL}, flags...)
-	return cmdtest.Command(newRestore).Output(t, args...)
+	return []string{"--targets", t.TempDir(), "--api", s.URL}
 }
 
 func backupOf(name string, gib int64, compress bool) openapi.Backup {
@@ -162,6 +172,27 @@ func TestDryRunPrintsAPlanThatDoesNotFit(t *testing.T) {
 		var plan struct{ Items []item }
 		if err := json.Unmarshal([]byte(out), &plan); err != nil || len(plan.Items) != 1 || exit != want {
 			t.Errorf("with %d GiB: exit status %d, and the plan %q: %s", gib, exit, out, errs)
+		}
+	}
+}
+
+// An operator abandons a job that hangs before its first byte. Any other such failure may be a short outage.
+func TestAbandonedJobIsNotStartedAgain(t *testing.T) {
+	t.Parallel()
+	for problem, want := range map[openapi.ProblemType]int32{
+		openapi.ProblemOutcomeUnknown: 1, openapi.ProblemUnavailable: 2,
+	} {
+		var started atomic.Int32
+		job := openapi.Job{JobID: "j", State: openapi.JobFailed, Problem: &openapi.Problem{Type: problem, Detail: "no"}}
+		errs, exit := restoreAll(t, []openapi.Backup{backupOf("a", 1, false)}, map[string]any{
+			"GET /v1/jobs/j": job,
+			"POST /v1/jobs": http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				started.Add(1)
+				cmdtest.AnswerJSON(w, http.StatusAccepted, openapi.Job{JobID: "j"})
+			}),
+		})
+		if started.Load() != want || exit != ui.ExitFailed {
+			t.Errorf("%s: %d jobs, want %d; exit status %d: %s", problem, started.Load(), want, exit, errs)
 		}
 	}
 }

@@ -165,7 +165,7 @@ func (r *restoreOfMany) restore(ctx context.Context, m *manage.Manager, it *item
 			if !o.awaitsPlace(it, withoutJob(err, job).Error()) || wait.Sleep(ctx, placePause) != nil {
 				break
 			}
-		} else if job == nil || job.State != openapi.JobFailed || !r.awaitTarget(ctx, it, o, isFirst) {
+		} else if !hasFailedByItself(job) || !r.awaitTarget(ctx, it, o, isFirst) {
 			break
 		}
 		it.JobID = ""
@@ -183,6 +183,12 @@ func (r *restoreOfMany) restore(ctx context.Context, m *manage.Manager, it *item
 		it.Error = "the backup is damaged, and the rest was restored"
 	}
 	return nil
+}
+
+// hasFailedByItself is false for a job that a user has cancelled or abandoned.
+func hasFailedByItself(job *openapi.Job) bool {
+	return job != nil && job.State == openapi.JobFailed &&
+		cmp.Or(job.Problem, &openapi.Problem{}).Type != openapi.ProblemOutcomeUnknown
 }
 
 // awaitTarget reports whether an unavailable target has returned. A job waits for its target only once it has begun.
