@@ -110,5 +110,9 @@ func (c *call) follow(ctx context.Context, policy string, choice schedule.Choice
 			Replicas: spec.ReplicasOfStandby(status.Daemons.Up + status.Daemons.Down),
 		},
 	}
-	return r.run(ctx)
+	if err = r.run(ctx); err != nil && r.planned != nil && ctx.Err() == nil {
+		return fault.AddHint(err, "for flags that this command lacks, first create such standbys with "+
+			"`graven backup restore --standby --policy "+policy+"`")
+	}
+	return err
 }

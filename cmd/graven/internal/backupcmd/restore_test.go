@@ -196,3 +196,22 @@ func TestAbandonedJobIsNotStartedAgain(t *testing.T) {
 		}
 	}
 }
+
+// The remedies name flags of the restore, such as --capacity and --skip-damage.
+func TestFollowNamesTheCommandThatHasTheFlags(t *testing.T) {
+	t.Parallel()
+	mirror := openapi.Policy{Name: "mirror", EverySeconds: 3600, KeepLast: 1, Backup: "t"}
+	answers := map[string]any{
+		"GET /v1/policies/mirror": mirror, "GET /v1/policies": openapi.PolicyList{Items: []openapi.Policy{mirror}},
+	}
+	damaged := backupOf("a", 1, false)
+	damaged.Damaged = true
+	for _, b := range []openapi.Backup{damaged, backupOf("a", 101, false)} {
+		flags := clusterFlags(t, []openapi.Backup{b}, answers)
+		_, errs, exit := cmdtest.Command(newFollow).Output(t,
+			append([]string{"follow", "mirror", "--all", "--dry-run"}, flags...)...)
+		if exit != ui.ExitFailed || !strings.Contains(errs, "graven backup restore --standby --policy mirror") {
+			t.Errorf("exit status %d: %s", exit, errs)
+		}
+	}
+}
