@@ -3,8 +3,10 @@ package backupcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -123,42 +125,60 @@ the damaged regions again, and is whole.`,
 	c := newCall(a, cmd, theOnlyTarget)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var all []openapi.Backup
+		var unverified []string
 		local, n, err := c.begin(cmd.Context(), args)
-		if local != nil {
+		switch {
+		case err != nil:
+		case local != nil:
 			all, err = local.VerifyBackups(cmd.Context(), c.target, n)
-		} else if err == nil {
-			all, err = c.verifyByAgent(cmd.Context(), n)
+		case n.Volume != "":
+			all, err = c.job(cmd.Context(), request(openapi.JobVerify, n))
+		default:
+			all, unverified, err = c.verifyAllByAgent(cmd.Context())
 		}
 		if err := c.show(all, "intact", err); err != nil {
 			return err
 		}
-		if all = slices.DeleteFunc(all, func(b openapi.Backup) bool { return !b.Damaged }); len(all) > 0 {
-			return fault.WithHint(fmt.Errorf("%s can't be restored", words.Count(uint64(len(all)), "backup")),
-				"make a new backup with `graven backup create`, and delete the damaged ones with `graven backup rm`")
-		}
-		return nil
+		return outcomeOfVerify(all, unverified)
 	}
 	return cmd
 }
 
-// verifyByAgent runs one job for each series.
-func (c *call) verifyByAgent(ctx context.Context, n manage.SnapshotName) (all []openapi.Backup, _ error) {
-	if n.Volume != "" {
-		return c.job(ctx, request(openapi.JobVerify, n))
-	}
-	listed, err := c.listByAgent(ctx, n)
+// verifyAllByAgent runs one job for each series. It goes on after a job that fails, and returns the name of its volume.
+func (c *call) verifyAllByAgent(ctx context.Context) (all []openapi.Backup, unverified []string, _ error) {
+	listed, err := c.listByAgent(ctx, manage.SnapshotName{})
 	if len(listed) == 0 {
-		return nil, cmp.Or(err, fmt.Errorf("target %s has no backup that you may use", c.target))
+		return nil, nil, cmp.Or(err, fmt.Errorf("target %s has no backup that you may use", c.target))
 	}
 	slices.Reverse(listed)
 	for _, b := range slices.CompactFunc(listed, func(a, b openapi.Backup) bool { return a.Series == b.Series }) {
 		some, err := c.job(ctx, openapi.JobRequest{Kind: openapi.JobVerify, Volume: b.VolumeID})
-		if err != nil {
-			return nil, err
+		if name := ui.Printable(cmp.Or(b.Volume, b.Series)); err != nil && ctx.Err() == nil {
+			ui.Note(c.Err, "%s: %s", name, ui.Printable(err.Error()))
+			unverified = append(unverified, name)
+		} else if err != nil {
+			return nil, nil, err
 		}
 		all = append(some, all...)
 	}
-	return all, nil
+	return all, unverified, nil
+}
+
+func outcomeOfVerify(all []openapi.Backup, unverified []string) error {
+	var failures, hints []string
+	if all = slices.DeleteFunc(all, func(b openapi.Backup) bool { return !b.Damaged }); len(all) > 0 {
+		failures = append(failures, words.Count(uint64(len(all)), "backup")+" can't be restored")
+		hints = append(hints,
+			"make a new backup with `graven backup create`, and delete the damaged ones with `graven backup rm`")
+	}
+	if len(unverified) > 0 {
+		failures = append(failures, "the backups of "+words.List(unverified)+" were not verified")
+		hints = append(hints, "`graven backup verify VOLUME` repeats the verification of one volume")
+	}
+	if len(failures) == 0 {
+		return nil
+	}
+	return fault.WithHint(errors.New(strings.Join(failures, "; ")), "%s", strings.Join(hints, "; "))
 }
 
 func newRm(a *ui.App) *cobra.Command {
