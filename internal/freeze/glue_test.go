@@ -167,3 +167,26 @@ func TestHookOfTheManual(t *testing.T) {
 	h.put("--unfreeze db fails", "fsfreeze: db: unfreeze failed: Input/output error")
 	h.runs("sh", thaw, "", 1)
 }
+
+// A storage's policies are for its containers, too, and no later freeze would end their alarms.
+func TestProxmoxContainerIsExempt(t *testing.T) {
+	h := newHost(t)
+	h.link("testdata/tool", "qm")
+	h.link("testdata/tool", "pct")
+	h.put("status 100", "status: running\n")
+	h.put("hooks/proxmox.sh", "#!/bin/sh\nPATH="+h.dir+":$PATH exec "+h.path("proxmox")+` "$@"`)
+	h.link("../../deploy/proxmox/freeze", "proxmox")
+	h.must(errors.Join(os.Chmod(h.path("hooks/proxmox.sh"), 0o700), os.Rename(h.path("hooks/test"), h.path("own"))))
+	f := &Freezer{Hooks: h.path("hooks")}
+	for volume, want := range map[string]bool{"vm-100-disk-0": true, "vm-101-disk-0": false, "v1": false} {
+		if _, err := f.find(t.Context(), volume); err == nil || IsExempt(err.Error()) != want {
+			t.Errorf("%s: got %v, want exempt: %t", volume, err, want)
+		}
+	}
+
+	h.put("hooks/zown", "#!/bin/sh\necho ct100")
+	h.must(os.Chmod(h.path("hooks/zown"), 0o700))
+	if s, err := f.find(t.Context(), "vm-100-disk-0"); err != nil || s.Name != "ct100" {
+		t.Errorf("the operator's hook for containers is passed over: %v", err)
+	}
+}

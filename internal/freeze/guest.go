@@ -25,7 +25,7 @@ const (
 
 // These are parts of errors that arrive only as text, through processes of any release.
 const (
-	textExempt = "is not frozen, because its settings forbid that"
+	textExempt = "is not frozen, because its kind or its settings exempt it"
 	textLapsed = "had thawed by itself, as Windows does after 10 s"
 )
 

@@ -24,7 +24,7 @@ const (
 	HookTime = 20 * time.Second
 	// untouched is the exit status by which a hook says that its freeze has changed nothing.
 	untouched = 75
-	// A hook prints saysExempt with that status if the guest's settings forbid a freeze. Its thaw prints saysLapsed if
+	// A hook prints saysExempt with that status if the guest shall not be frozen. Its thaw prints saysLapsed if
 	// the guest was no longer frozen.
 	saysExempt, saysLapsed = "exempt", "lapsed"
 
@@ -60,6 +60,8 @@ func (f *Freezer) find(ctx context.Context, volume string) (subject, error) {
 			return subject{hook, name}, nil
 		} else if err == nil && name != "" {
 			err = fmt.Errorf("hook %s has printed %.80q: must be one guest's name", hook, name)
+		} else if isUntouched(err) && name == saysExempt { // a later hook may know how to freeze it
+			err = fmt.Errorf("its guest %s", textExempt)
 		}
 		first = cmp.Or(first, err)
 	}
