@@ -113,8 +113,12 @@ func VolumeOf(v *openapi.Volume) Volume {
 // IsDeleted reports whether only the remains of a volume exist: its deletion is unfinished, it keeps the snapshots of
 // a deleted claim, or the plugin for Proxmox VE has renamed it for its removal. Plans treat it like any deleted volume.
 func (v *Volume) IsDeleted() bool {
-	return v.IsDeleting || strings.HasPrefix(v.Name, schedule.DeletedClaimPrefix) ||
-		strings.HasSuffix("."+v.Name, ".deleted."+v.ID)
+	return v.IsDeleting || strings.HasPrefix(v.Name, schedule.DeletedClaimPrefix) || IsDeletedDisk(v.Name, v.ID)
+}
+
+// IsDeletedDisk reports whether a volume has the name that the plugin for Proxmox VE gives it for its removal.
+func IsDeletedDisk(name, volumeID string) bool {
+	return strings.HasSuffix("."+name, ".deleted."+volumeID)
 }
 
 func (v *Volume) series() string { return cmp.Or(v.Protection.Series, v.ID) }

@@ -13,8 +13,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/objects"
@@ -187,18 +187,31 @@ func (t *Target) describe(ctx context.Context, runs listing) ([]*Backup, error) 
 		return unlessDamage(err)
 	})
 	all = slices.DeleteFunc(all, func(b *Backup) bool { return b.run == nil })
-	volumes := map[string]description.Description{}
+	last := map[string]*Backup{} // by the writers
 	for _, b := range all {
-		if !b.damaged {
-			volumes[b.volumeID] = b.Volume
+		if b.damaged {
+			continue
 		}
+		if before := last[b.volumeID]; before != nil && recovery.IsDeletedDisk(b.Volume.Name, b.volumeID) {
+			b.takePlaceOf(&before.header)
+		}
+		last[b.volumeID] = b
 	}
 	for _, b := range all {
 		if b.damaged {
-			b.Volume = volumes[b.volumeID]
+			b.Volume = cmp.Or(last[b.volumeID], &Backup{}).Volume
 		}
 	}
 	return all, err
+}
+
+// takePlaceOf is for a backup that has begun while its disk was being deleted. The disk had lost its name, its group
+// and its policies by then, and a restore must bring them back.
+func (h *header) takePlaceOf(before *header) {
+	h.Volume.Name, h.Policies = before.Volume.Name, before.Policies
+	h.Together, h.Members, h.Partners = before.Together, before.Members, before.Partners
+	now, was := &h.Volume.Spec, &before.Volume.Spec
+	now.Together, now.Policies, now.DefaultPolicy = was.Together, was.Policies, was.DefaultPolicy
 }
 
 // Find is List, but fails without a backup.
