@@ -22,6 +22,8 @@ type alarm struct {
 	reason string // what a gateway or a daemon has reported
 	// subject tells notifications two alarms apart that have the same kind, daemon, volume, log and place.
 	subject string
+	// items are what the alarm lists. For notifications, a further item is like a further alarm.
+	items []string
 	// obstacle, unless "", says why no host may go down, although the cluster itself has its redundancy.
 	obstacle string
 }

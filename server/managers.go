@@ -107,14 +107,14 @@ func (m *managers) compareTargets(announced []string, isAgentDown bool) {
 
 // lacking returns what the kit lacks. An agent finds a new file sooner than a report does, so a stray counts only if
 // a report that was begun afterwards does not have it either. The caller holds m.mu.
-func (m *managers) lacking() string {
+func (m *managers) lacking() []string {
 	all := slices.Clone(m.kitLacks)
 	for _, name := range slices.Sorted(maps.Keys(m.strays)) {
 		if m.reports >= m.strays[name]+2 {
 			all = append(all, "target "+name+" (only in an agent's own folder)")
 		}
 	}
-	return oneLine(strings.Join(all, ", "), maxManagerText)
+	return all
 }
 
 // excuse restarts the time of the managers' silence, because they can't write now.
@@ -152,8 +152,11 @@ func (m *managers) alarms(daemons []*store.Daemon) (out []alarm) {
 			out[i].place = some(names)
 		}
 	}
-	if lacks := m.lacking(); lacks != "" {
-		out = append(out, newAlarm(openapi.AlarmKitOutdated, "the recovery kit lacks "+lacks))
+	if lacks := m.lacking(); len(lacks) > 0 {
+		text := oneLine(strings.Join(lacks, ", "), maxManagerText)
+		a := newAlarm(openapi.AlarmKitOutdated, "the recovery kit lacks "+text)
+		a.items = lacks
+		out = append(out, a)
 	}
 	return out
 }

@@ -86,3 +86,19 @@ func TestEachAlarmHasALastingKeyOfItsOwn(t *testing.T) {
 		}
 	}
 }
+
+// An operator may put off a kit that only lacks a new host, and must hear when it also lacks a target's only key.
+func TestKitThatLacksMoreIsNews(t *testing.T) {
+	t.Parallel()
+	keys := func(lacks ...string) []string {
+		m := managers{kitLacks: lacks}
+		return keysOf(groupAlarms(m.alarms(nil), nil, false)[0].own)
+	}
+	before, after := keys("host h4"), keys("host h4", "target far (only on h2)")
+	if len(after) <= len(before) || !slices.Equal(after[:len(before)], before) {
+		t.Errorf("the keys %s have become %s", before, after)
+	}
+	if other := keys("target far"); other[0] != before[0] {
+		t.Errorf("the incident ends when the kit lacks something else: %s and %s", before, other)
+	}
+}

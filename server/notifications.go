@@ -96,9 +96,11 @@ func keysOf(alarms []*alarm) (keys []string) {
 		if a.Kind == openapi.AlarmHostManager || a.Kind == openapi.AlarmCertificate { // it lists the other alarms
 			place = ""
 		}
-		h := fnv.New64a()
-		fmt.Fprintln(h, a.Kind, a.DaemonID, a.VolumeID, a.LogID, place+a.subject)
-		keys = append(keys, strconv.FormatUint(h.Sum64(), 36))
+		for _, subject := range append([]string{a.subject}, a.items...) {
+			h := fnv.New64a()
+			fmt.Fprintln(h, a.Kind, a.DaemonID, a.VolumeID, a.LogID, place+subject)
+			keys = append(keys, strconv.FormatUint(h.Sum64(), 36))
+		}
 	}
 	return keys
 }
