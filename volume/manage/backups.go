@@ -137,6 +137,10 @@ func (m *Manager) exportBackup(
 			err = t.WriteImage(ctx, b, out)
 		}
 		t.tellOfDamage(ctx, b, err)
+		if err == nil && b.Volume.BlockSize == BlockSize {
+			t.notes.Notef("volume %s has blocks of %d bytes, which a raw image does not record: give a volume with "+
+				"this image --block-size %[2]d", b.Volume.Name, BlockSize)
+		}
 		return []*backup.Backup{b}, err
 	})
 	if err != nil {

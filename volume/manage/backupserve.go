@@ -69,6 +69,10 @@ func (t *openTarget) serveView(
 		return err
 	}
 	defer ln.Close()
+	if b.Volume.BlockSize == BlockSize {
+		t.notes.Notef("volume %s has blocks of %d bytes: if Linux finds no partitions on /dev/nbd0, run `losetup "+
+			"--read-only --sector-size %[2]d --partscan --find --show /dev/nbd0`", b.Volume.Name, BlockSize)
+	}
 	uri := socket.Export{Volume: name, Socket: lock.Path()}.URI()
 	if err := ready(ServedBackup{Backup: b.Public(), Socket: lock.Path(), URI: uri}); err != nil {
 		return err

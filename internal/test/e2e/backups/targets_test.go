@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/gravenio/graven/apiclient"
@@ -318,6 +319,28 @@ func (s site) wantNoSecret(target string) {
 	for what, text := range texts {
 		if strings.Contains(text, f.Identity) || strings.Contains(text, f.SecretAccessKey) {
 			s.t.Errorf("%s has a secret", what)
+		}
+	}
+}
+
+// Linux finds a partition table only with its block size, which neither a raw image nor the kernel's client tells.
+func TestBackupWithoutAVolumeNamesItsBlockSize(t *testing.T) {
+	e2e.Long(t)
+	s := newSite(t)
+	s.must("target init offsite %s --targets %s", t.TempDir(), s.files)
+	s.awaitTargets(1)
+	for _, size := range []int{512, 4096} {
+		s.must("volume create v%d --size 1MiB --capacity 64MiB --block-size %[1]d", size)
+		s.must("backup create v%d", size)
+		_, ofImage, _ := e2e.Run(t, nil, s.args("backup restore v%d --out - --targets %s", size, s.files)...)
+		p := e2e.Start(t, nil, s.args("backup serve v%d --socket %s/s --targets %s", size, t.TempDir(), s.files)...)
+		p.Await(t, "is ready at")
+		p.Send(t, syscall.SIGINT)
+		p.Exit(t)
+		for text, notes := range map[string]string{"--block-size 4096": ofImage, "--sector-size 4096": p.Stderr()} {
+			if strings.Contains(notes, text) != (size == 4096) {
+				t.Errorf("for blocks of %d bytes, the notes are %q", size, notes)
+			}
 		}
 	}
 }
