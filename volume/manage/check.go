@@ -8,9 +8,12 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
+	"time"
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
@@ -69,6 +72,9 @@ func (m *Manager) Check(ctx context.Context, name string) (_ *CheckResult, err e
 	defer classify(ctx, &err)
 	c := m.begin()
 	v, err := findCurrent(ctx, c, name)
+	if err == nil { // before the job, whose owner could not open the log during the gateway's grace
+		v, err = afterCrashHere(ctx, c, v)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -132,6 +138,29 @@ func checkVolume(ctx context.Context, c *gateway.Cluster, v openapi.Volume) (*Ch
 	}
 	r.Result = resultOf(c, &v)
 	return r, nil
+}
+
+// crashedLeaseTime limits afterCrashHere, because a gateway in a container may only seem to be gone.
+const crashedLeaseTime = 30 * time.Second
+
+// afterCrashHere returns a volume's record once a writer that has died on this host has lost its lease. Until then, a
+// check can't read the log, which has the only copy of that writer's newest writes.
+func afterCrashHere(ctx context.Context, c *gateway.Cluster, v openapi.Volume) (_ openapi.Volume, err error) {
+	dead := v.Log.Writer
+	if dead == nil || dead.Host != c.Hostname || !errors.Is(syscall.Kill(int(dead.PID), 0), syscall.ESRCH) {
+		return v, nil
+	}
+	c.Feedback.Report(feedback.Progress{Step: feedback.Wait, Text: "waiting for the end of a dead gateway's lease"})
+	defer c.Feedback.End(feedback.Wait)
+	for begun := time.Now(); time.Since(begun) < crashedLeaseTime; {
+		if err = wait.Sleep(ctx, pollTime); err == nil {
+			v, err = c.Find(ctx, v.VolumeID)
+		}
+		if err != nil || v.Log.Writer == nil || v.Log.Writer.WriterID != dead.WriterID {
+			break
+		}
+	}
+	return v, err
 }
 
 func readObjects(ctx context.Context, c *gateway.Cluster, v *openapi.Volume) (*volume.Checked, error) {

@@ -2,6 +2,7 @@ package copies
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -109,4 +110,25 @@ func TestServeWaitsForTheOnlyIntactReplica(t *testing.T) {
 	p.Await(t, "is ready at")
 	(&e2e.Gateway{T: t, Process: p, URI: "nbd+unix:///v1?socket=" + h.socket}).Must("read -P 0xa7 0 4k")
 	h.Graven("volume", "check", "v1")
+}
+
+// The agents have not read the records since, and the dead gateway's lease still lasts.
+func TestCheckRightAfterACrashReadsTheLog(t *testing.T) {
+	h, g := newWritten(t)
+	for _, a := range h.Agents() {
+		var at int
+		h.Until("each pool has the record", func() bool {
+			content, err := os.ReadFile(a.Pool)
+			h.OK(err)
+			at = bytes.Index(content, bytes.Repeat([]byte{0xa7}, format.BlockSize))
+			return at >= 0
+		})
+		pool, err := os.OpenFile(a.Pool, os.O_WRONLY, 0)
+		h.OK(err)
+		_, err = pool.WriteAt([]byte{0}, int64(at))
+		h.OK(errors.Join(err, pool.Close()))
+	}
+	g.Process.Send(t, syscall.SIGKILL)
+	g.Process.Exit(t)
+	h.wantCheckFails()
 }
