@@ -55,7 +55,9 @@ func (fl *AgentFlags) Register(f *pflag.FlagSet) {
 	f.Var(&fl.Pool, "pool-size", "size of the pool; a smaller one grows to it, a larger one stays; its file is sparse until it is used")
 	f.BoolVar(&fl.thin, "thin", false, thinHelp)
 	f.Var(&fl.recovered, "recover-bytes", "largest log this agent recovers on its own; uses that much RAM while it does")
-	ui.DurationVar(f, &fl.scrubEvery, "scrub-every", agent.DefaultScrubEvery, "start a scrub after this time without one; the control plane normally requests them earlier; 0 for never")
+	ui.DurationVar(f, &fl.scrubEvery, "scrub-every", agent.DefaultScrubEvery,
+		"start a scrub after this time without one; the control plane normally requests them earlier; "+
+			"0 or less for never")
 	ui.AllowNegative(f, "scrub-every")
 	f.Var(&fl.scrubRate, "scrub-rate", "read rate of a scrub, in bytes a second")
 	f.Var(&fl.createRate, "create-rate", "write rate of a new log's replica until a writer needs it, in bytes a second")

@@ -40,7 +40,8 @@ if the node's agent is down, or if the node has no agent and has lost a gateway.
 		Args:    ui.Exactly(),
 	}
 	fl.Register(cmd.Flags())
-	ui.DurationVar(cmd.Flags(), &lostAfter, "lost-after", 0, "mark a node as out of service that is unreachable for this time; 0 for never")
+	ui.DurationVar(cmd.Flags(), &lostAfter, "lost-after", 0,
+		"mark a node as out of service that is unreachable for this time; 0 or less for never")
 	ui.AllowNegative(cmd.Flags(), "lost-after")
 	withShares := cmd.Flags().Bool("shares", false, "start an NFS server for each file system with ReadWriteMany")
 	apiFile := cmd.Flags().String("api-file", "/tls/api", ui.APIFileUsage)
