@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -37,8 +38,9 @@ func TestEverySwitchTakesWords(t *testing.T) {
 
 func TestNoFlagNamesAFunctionOfGo(t *testing.T) {
 	t.Parallel()
+	namesFunction := regexp.MustCompile(`Parse|strconv`)
 	eachFlag(func(cmd *cobra.Command, f *pflag.Flag) {
-		if err := f.Value.Set("perhaps"); err != nil && strings.Contains(err.Error(), "Parse") {
+		if err := f.Value.Set("perhaps"); err != nil && namesFunction.MatchString(err.Error()) {
 			t.Errorf("%s --%s: %v", cmd.CommandPath(), f.Name, err)
 		}
 	})
@@ -84,4 +86,41 @@ func TestReplacedValueIsNamed(t *testing.T) {
 			t.Errorf("%s: got %q; want a warning: %v", flags, stderr, want)
 		}
 	}
+}
+
+// The warning must be true: an operator who reads it believes that a disk or a recipient is left out.
+func TestOnlyALostValueGetsAWarning(t *testing.T) {
+	t.Parallel()
+	eachFlag(func(cmd *cobra.Command, f *pflag.Flag) {
+		if f.Value.Set("11") != nil || f.Value.Set("22") != nil {
+			return
+		}
+		isLost := !strings.Contains(f.Value.String(), "11")
+		if got := repeatWarning(cmd, "--"+f.Name+"=11", "--"+f.Name+"=22"); (got != "") != isLost {
+			t.Errorf("%s --%s has the value %s, and the warning %q", cmd.CommandPath(), f.Name, f.Value, got)
+		}
+	})
+}
+
+func TestValueOfAFormerFlagIsNamedIfReplaced(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]bool{
+		"backup restore --of-group a --of-together b":   true,
+		"backup restore --of-together a --of-group a":   false,
+		"volume create --capacity 1G --log-capacity 2G": true,
+	} {
+		cmd, flags, err := newRootCommand(&ui.App{}).Find(strings.Fields(line))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := repeatWarning(cmd, flags...); (got != "") != want {
+			t.Errorf("%s: got %q; want a warning: %v", line, got, want)
+		}
+	}
+}
+
+func repeatWarning(cmd *cobra.Command, args ...string) string {
+	var out strings.Builder
+	ui.WarnOfRepeats(&out, cmd.LocalFlags(), args)
+	return out.String()
 }

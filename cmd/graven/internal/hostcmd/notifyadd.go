@@ -158,6 +158,9 @@ func (v *addressesValue) Set(text string) error {
 	return nil
 }
 
+// Collects implements [ui.Collector].
+func (*addressesValue) Collects() {}
+
 // String implements pflag.Value.
 func (v *addressesValue) String() string { return strings.Join(*v, ",") }
 

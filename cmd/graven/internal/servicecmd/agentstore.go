@@ -56,6 +56,9 @@ func (f *folders) Set(text string) error {
 	return nil
 }
 
+// Collects implements [ui.Collector].
+func (*folders) Collects() {}
+
 func (f *folders) String() string { return strings.Join(*f, ",") }
 
 // Type implements pflag.Value.

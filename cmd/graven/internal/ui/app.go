@@ -89,7 +89,7 @@ func (a *App) prepare(cmd *cobra.Command) error {
 		a.surviveBrokenPipe()
 		_, _ = memlimit.Set(memlimit.WithRatio(0.9)) // of the cgroup's memory, if that is limited
 	}
-	warnOfRepeats(a.Err, cmd.Flags(), a.args)
+	WarnOfRepeats(a.Err, cmd.Flags(), a.args)
 	if err := a.ApplySettings(cmd, os.Environ()); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"regexp"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/settings"
 )
 
@@ -31,6 +33,8 @@ func WrapValues(root *cobra.Command) {
 			f.Value = fraction{f.Value}
 		case wholeType.MatchString(kind):
 			f.Value = decimal{f.Value}
+		case kind == "intSlice":
+			f.Value = decimals{f.Value}
 		}
 	}
 	VisitCommands(root, func(cmd *cobra.Command) {
@@ -69,6 +73,20 @@ func (d decimal) Set(text string) error {
 	return nil
 }
 
+// decimals is a list of whole numbers.
+type decimals struct{ pflag.Value }
+
+// Collects implements [Collector].
+func (decimals) Collects() {}
+
+// Set adds numbers.
+func (d decimals) Set(text string) error {
+	if d.Value.Set(strings.Join(textfile.List(text), ",")) != nil {
+		return errors.New("must be whole numbers, with commas between them")
+	}
+	return nil
+}
+
 // fraction is a number that may have a decimal point.
 type fraction struct{ pflag.Value }
 
@@ -95,19 +113,36 @@ func (y yesNo) Set(text string) error {
 	return y.Value.Set(strconv.FormatBool(on))
 }
 
-// warnOfRepeats names each value that a later one replaces. That is no error, because scripts and units override a
+// Collector is the value of a flag that adds to itself when the flag is repeated. Unlike a [pflag.SliceValue], it
+// splits its texts by its own rules, also those of settings.
+type Collector interface{ Collects() }
+
+func isList(v pflag.Value) bool {
+	_, isSlice := v.(pflag.SliceValue)
+	_, isCollector := v.(Collector)
+	return isSlice || isCollector
+}
+
+// WarnOfRepeats names each value that a later one replaces. That is no error, because scripts and units override a
 // flag by repeating it.
-func warnOfRepeats(w io.Writer, flags *pflag.FlagSet, args []string) {
+func WarnOfRepeats(w io.Writer, flags *pflag.FlagSet, args []string) {
 	again := pflag.NewFlagSet("", pflag.ContinueOnError)
 	again.SetOutput(io.Discard)
 	again.AddFlagSet(flags)
+	newNames := map[string]string{} // by former name
+	flags.VisitAll(func(f *pflag.Flag) {
+		for _, former := range f.Annotations[formerKey] {
+			newNames[former] = f.Name
+		}
+	})
+
 	given := map[string]string{}
 	_ = again.ParseAll(args, func(f *pflag.Flag, value string) error { // the command has reported any error
-		_, isList := f.Value.(pflag.SliceValue)
-		if before, twice := given[f.Name]; twice && !isList && before != value {
-			Note(w, "warning: --%s takes one value, so only the last one counts", f.Name)
+		name := cmp.Or(newNames[f.Name], f.Name)
+		if before, twice := given[name]; twice && !isList(f.Value) && before != value {
+			Note(w, "warning: --%s takes one value, so only the last one counts", name)
 		}
-		given[f.Name] = value
+		given[name] = value
 		return nil
 	})
 }
