@@ -31,6 +31,7 @@ let loading = false;
 let outdated = false;
 let hurried = false; // the next load follows without a pause
 let endPause = () => {};
+let endLoad = () => {}; // a sign-out leaves the requests of a load unanswered
 
 const show = (node, text) => { if (node.textContent !== text) node.textContent = text; };
 
@@ -64,7 +65,7 @@ async function refresh(urgent = false) {
   loading = true;
   while (outdated && !(document.hidden && asOf)) {
     outdated = hurried = false;
-    loadError = await load().then(() => null, (e) => e);
+    loadError = await new Promise((done) => { endLoad = () => done(null); load().then(() => done(null), done); });
     drawLink();
     if (!hurried) await new Promise((done) => { endPause = () => done(); setTimeout(done, PAUSE_MS); });
   }
@@ -74,6 +75,7 @@ async function refresh(urgent = false) {
 // forget leaves nothing of what the user has seen.
 function forget() {
   session.signOuts++;
+  endLoad();
   byID("data").hidden = true;
   for (const id of ["state", "view", "reports", "about"]) byID(id).replaceChildren();
   deselect();

@@ -4,7 +4,7 @@ import { byID, el } from "./dom.js";
 import { own, size } from "./format.js";
 import { unfinishedJobs } from "./jobs.js";
 import { report } from "./reports.js";
-import { inTurns, isRefusal, randomID, send } from "./requests.js";
+import { inTurns, isRefusal, randomID, send, session, unlessSignedOut } from "./requests.js";
 
 const PROGRESS_MS = 2000;
 
@@ -67,7 +67,8 @@ export class Question {
     const all = this.#form.steps(values);
     const steps = all.filter((step) => !this.#accepted.has(identity(step)));
     const [accepted, errors] = [[], []];
-    const stay = (e) => e.preventDefault();
+    const { signOuts } = session;
+    const stay = (e) => session.signOuts === signOuts && e.preventDefault(); // after a sign-out, this never ends
     this.#setBusy("Sending …");
     await this.#form.prepare?.(values).finally(() => this.#setBusy(""));
     window.addEventListener("beforeunload", stay);
@@ -95,6 +96,7 @@ export class Question {
   // showUpload says how much of a file the agent has copied.
   /** @param {Step} step */
   async #showUpload({ names: [volume], file }) {
+    if (!this.#isOpen) return;
     const done = (await unfinishedJobs(volume).catch(() => null))?.items[0]?.progress?.done;
     if (!done || !byID("ask-submit").disabled) return;
     this.#setBusy(`${size(Math.min(done, file.size))} of ${size(file.size)} …`);
@@ -106,7 +108,7 @@ export class Question {
     if (!this.#keys.has(id)) this.#keys.set(id, randomID());
     const progress = step.file && setInterval(() => this.#showUpload(step), PROGRESS_MS);
     try {
-      const job = await (step.run ? step.run() : send(step, this.#keys.get(id)));
+      const job = await (step.run ? unlessSignedOut(step.run()) : send(step, this.#keys.get(id)));
       this.#accepted.add(id);
       return job;
     } catch (e) {

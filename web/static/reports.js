@@ -2,7 +2,7 @@
 
 import { byID, el } from "./dom.js";
 import { count, limitsText, own } from "./format.js";
-import { ended, get, hasEnded, inTurns, randomID, send } from "./requests.js";
+import { ended, get, hasEnded, inTurns, pause, randomID, send } from "./requests.js";
 
 const MAX_REPORTS = 3;
 const SUCCESS_MS = 15_000;
@@ -31,7 +31,6 @@ function failure(job) {
 const KEEP_OPEN = "Keep this page open. It tries again for a while, unless you dismiss this notice.";
 const REPEATS_LATER = "Keep this page open. When these jobs have ended, it repeats those that could not begin.";
 
-const pause = () => new Promise((done) => { setTimeout(done, PAUSE_MS); });
 const isUnplaced = (/** @type {Job} */ job) => job.problem?.type === "urn:graven:problem:no-placement";
 
 // repeat sends a step again, and returns what follow makes of its new job. After an error, the former job has that cause.
@@ -65,7 +64,7 @@ async function awaitTarget(form, accepted, jobs) {
     const cause = await outage();
     if (cause) {
       const notice = report("warn", `The target is unavailable: ${cause}`, KEEP_OPEN);
-      while (notice.isConnected && await outage()) await pause();
+      while (notice.isConnected && await outage()) await pause(PAUSE_MS);
       if (!notice.isConnected) return;
       notice.remove();
     } else if (!isFirst) return;
@@ -87,7 +86,7 @@ async function awaitPlaces(accepted, jobs) {
 
   let deadline = Date.now() + PLACE_MS;
   while (unplaced().length && notice.isConnected && Date.now() < deadline) {
-    await pause();
+    await pause(PAUSE_MS);
     await inTurns(unplaced(), async (i) => {
       if (!notice.isConnected) return;
       jobs[i] = await repeat(accepted[i].step, jobs[i], ended);

@@ -27,18 +27,28 @@ export const orElse = (/** @type {number} */ status, value) => (/** @type {Error
   return value;
 };
 
-const pause = () => new Promise((done) => { setTimeout(done, RETRY_MS); });
+// unlessSignedOut never settles if the user signs out first. All requests and pauses pass through it, so the page does no
+// more for that user. Otherwise it would send their remaining requests with the next user's token, and show the results.
+/** @template T @param {Promise<T>} work @returns {Promise<T>} */
+export function unlessSignedOut(work) {
+  const { signOuts } = session;
+  return work.finally(() => session.signOuts !== signOuts && new Promise(() => {}));
+}
+
+export const pause = (ms = RETRY_MS) => unlessSignedOut(new Promise((done) => { setTimeout(done, ms); }));
+
+const request = (/** @type {string} */ path, options = {}) => unlessSignedOut(api(path, session.token, options));
 
 // get returns an object of the API with its ETag. A list in the query repeats its parameter.
 /** @param {string} path */
 export async function get(path, query = {}, timeout = READ_MS) {
   const set = Object.entries(query).flatMap(([name, value]) => [value].flat().map((one) => [name, one]))
     .filter(([, v]) => v !== "" && v !== undefined);
-  const r = await api(set.length ? `${path}?${new URLSearchParams(set)}` : path, session.token,
+  const r = await request(set.length ? `${path}?${new URLSearchParams(set)}` : path,
     { headers: { Accept: "application/json" }, signal: AbortSignal.timeout(timeout) });
   const date = Date.parse(r.headers.get("Date") ?? "");
   if (date) server.skew = date - Date.now();
-  return { ...await r.json(), etag: r.headers.get("ETag") };
+  return { ...await unlessSignedOut(r.json()), etag: r.headers.get("ETag") };
 }
 
 // inTurns maps items by an asynchronous function, a few at a time.
@@ -62,7 +72,7 @@ export async function send({ method, path, body, file, etag, answered, awaitsPla
   for (let tries = 1; ; tries++) {
     try {
       const signal = file ? undefined : AbortSignal.timeout(CHANGE_MS);
-      const r = await api(path, session.token, { method, headers, signal, body: file ?? JSON.stringify(body) });
+      const r = await request(path, { method, headers, signal, body: file ?? JSON.stringify(body) });
       if (answered) answered(r.status === 204 ? undefined : await r.json());
       return isJob ? await r.json() : undefined;
     } catch (e) {
@@ -73,12 +83,10 @@ export async function send({ method, path, body, file, etag, answered, awaitsPla
 }
 
 // ended returns a job after its end. The job outlives the server, so the page waits for the server. It also
-// outlives the user's token, so the page waits for the next sign-in. After a sign-out it never returns, so that the next
-// user neither sees nor repeats the job. If the cluster has forgotten the job, the result has not ended, and has that
-// answer as its problem.
+// outlives the user's token, so the page waits for the next sign-in. If the cluster has forgotten the job, the result
+// has not ended, and has that answer as its problem.
 /** @param {Job} job @returns {Promise<Job>} */
 export async function ended(job) {
-  const { signOuts } = session;
   while (!hasEnded(job)) {
     const paused = pause();
     try {
@@ -89,7 +97,6 @@ export async function ended(job) {
       }
     }
     if (!hasEnded(job)) await paused;
-    if (session.signOuts !== signOuts) await new Promise(() => {});
   }
   return job;
 }

@@ -155,3 +155,40 @@ func TestDashboardFollowsNoJobAfterASignOut(t *testing.T) {
 		t.Errorf("the page has seen the ends of %q, %v; want none of the former job", ends, err)
 	}
 }
+
+// Whatever the page still does for a user ends with the sign-out. The same steps without one are the control.
+func TestDashboardSendsNoRequestForAFormerUser(t *testing.T) {
+	o := newOperator(t, "--tls")
+	token := func(name string) string {
+		out := e2e.Must(t, "token", "new", name, "--role", "admin", "--file", filepath.Join(o.Data, "tls", "tokens"))
+		return regexp.MustCompile(`graven_\S+`).FindString(out)
+	}
+	alice, bob := token("alice"), token("bob")
+	for _, name := range strings.Fields("a b c d e") {
+		e2e.Must(t, append([]string{"volume", "create", name, "--size=1MiB", "--capacity=64MiB"}, o.As("admin")...)...)
+	}
+
+	// The page sends three requests at a time, and the stub holds their answers back.
+	hold := browser.Holds(`window.sent = 0, window.trueFetch ??= fetch, window.gate = Promise.withResolvers(),
+		window.fetch = async (url, init) => {
+			const answer = await trueFetch(url, init);
+			if (init.method === "PATCH") await (sent++, gate.promise);
+			return answer;
+		}, true`)
+	begin := []step{
+		hold, press("limits"), asks("Limit 5 volumes"), fill("iops", "2k"), browser.Press("#ask-submit"),
+		browser.Holds("sent === 3"), browser.Press("#ask-cancel"),
+	}
+	release := browser.Holds("gate.resolve(), true")
+	o.look("alice", browser.Shows("#link", "not signed in"), signInWith(alice), browser.Press("#select-all"))
+	o.look("control", append(begin, release, reports("Set the limits of 5 volumes"), browser.Holds("sent === 5"))...)
+
+	o.look("bob", append(begin, browser.Press("#sign-out"), browser.Shows("#link", "not signed in"), signInWith(bob),
+		browser.Shows("#user", "bob"), release)...)
+	o.answer("later", "Took snapshot", pick("a"), press("snapshot"))
+	got, err := chromedp.Run(o.ctx, chromedp.Evaluate[string](`sent + document.getElementById("reports").textContent +
+		(dispatchEvent(new Event("beforeunload", { cancelable: true })) ? "" : ", and the page asks to stay")`))
+	if err != nil || got != "3" {
+		t.Errorf("the number of requests and the notices are %q, %v; want only the 3 requests of alice", got, err)
+	}
+}

@@ -438,3 +438,19 @@ func TestDashboardFollowsARestoreAfterItsTokenHasExpired(t *testing.T) {
 	signIn := browser.Holds(`window.fetch = trueFetch, true`)
 	o.look("restored", signIn, reports("Restored volume db"), browser.Lacks("#reports .bad"))
 }
+
+// The notices of a former user would name that user's volumes, even on the page that asks for a token.
+func TestDashboardReportsNoRestoreAfterASignOut(t *testing.T) {
+	o, stop, _ := planOneRestore(t)
+	stop()
+	o.look("waiting", browser.Press("#ask-submit"), reports("tries again"))
+
+	// The page's own timer of 5 s is due before this one.
+	o.look("signed-out", browser.Holds(`document.getElementById("sign-out").click(), true`),
+		browser.Shows("#link", "not signed in"),
+		browser.Holds(`window.timer ??= setTimeout(() => { window.isOver = true; }, 8000), window.isOver`))
+	shown, err := chromedp.Run(o.ctx, chromedp.Evaluate[string](`document.getElementById("reports").textContent`))
+	if err != nil || shown != "" {
+		t.Errorf("the notices are %q, %v; want none", shown, err)
+	}
+}
