@@ -17,7 +17,8 @@ export function report(tone, ...lines) {
   if (tone === "good") setTimeout(() => item.remove(), SUCCESS_MS);
   all.append(item);
   // Only the user removes a failure or a warning. Otherwise it would go unseen, or a waiting restore would give up.
-  if (all.children.length > MAX_REPORTS) all.querySelector(":is(.good, .calm):not(:last-child)")?.remove();
+  // Commands stay, too, because no later answer has the key of a mapping.
+  if (all.children.length > MAX_REPORTS) all.querySelector(":is(.good, .calm):not(:last-child, :has(.commands))")?.remove();
   return item;
 }
 

@@ -192,3 +192,14 @@ func TestDashboardSendsNoRequestForAFormerUser(t *testing.T) {
 		t.Errorf("the number of requests and the notices are %q, %v; want only the 3 requests of alice", got, err)
 	}
 }
+
+// No later answer has the key of a mapping.
+func TestDashboardKeepsTheKeyOfAMappingBesideOtherNotices(t *testing.T) {
+	o := newOperator(t)
+	e2e.Must(t, "volume", "create", "db", "--size=1MiB", "--capacity=64MiB", "--api", o.API)
+	o.look("failures", o.open("volumes/db"), press("backup"), browser.Has("#reports .bad"),
+		press("backup"), browser.Has("#reports .bad + .bad"))
+	o.look("mapped", press("map"), fill("host", "kvm"), fill("nqn", "nqn.1"), browser.Press("#ask-submit"),
+		reports("Mapped volume db"))
+	restorer{o}.wantNotice("--dhchap-secret=")
+}
