@@ -880,6 +880,14 @@ sub option_flags {
     return (@flags, grep { !$named{ s/=.*//sr } } limit_flags($scfg, $disk));
 }
 
+# disk_flags leaves out the values for the log that graven_options replaces, or the command would warn of each.
+sub disk_flags {
+    my ($scfg, $disk, $bytes, $origin) = @_;
+    my @options = option_flags($scfg, $disk, $origin);
+    my %named = map { (s/=.*//sr, 1) } @options;
+    return (grep({ !$named{ s/=.*//sr } } log_flags($scfg, $disk, $bytes)), key_flags($scfg, $origin), @options);
+}
+
 # create_disk puts the command's warnings into the task's log, and the risk of a folder, which is only a note.
 sub create_disk {
     my ($disk, @flags) = @_;
@@ -893,8 +901,7 @@ sub create_volume {
     my ($scfg, $disk, $bytes) = @_;
     my @store = map { "--store=$_" } ($scfg->{graven_store} // '') =~ /\A(.+)\z/;
     my $size = max(whole_blocks($bytes), BLOCK);
-    my @flags = (log_flags($scfg, $disk, $size), @store, key_flags($scfg), option_flags($scfg, $disk));
-    create_disk($disk, "--size=$size", @flags);
+    create_disk($disk, "--size=$size", @store, disk_flags($scfg, $disk, $size));
     settle($scfg, $disk);
     return;
 }
@@ -1014,7 +1021,7 @@ sub clone_image {
     complete_template($source);
     my $clone = disk($scfg, $class->find_free_diskname($storeid, $scfg, $vmid));
     my $origin = graven($source->{volume}, ['volume', 'show', $source->{volume}]);
-    my @flags = (log_flags($scfg, $clone, number($origin->{size_bytes})), key_flags($scfg, $origin), option_flags($scfg, $clone, $origin));
+    my @flags = disk_flags($scfg, $clone, number($origin->{size_bytes}), $origin);
     create_disk($clone, '--from=' . export_of($source, $snap), @flags);
     settle($scfg, $clone);
     return volname(length $snap ? undef : $source->{name}, $clone->{name});

@@ -174,3 +174,19 @@ func TestProxmoxCloneOfAPlainTemplateStaysPlain(t *testing.T) {
 		}
 	}
 }
+
+// The plugin has values of its own for the log. The operator has named each option once, and needs no warning.
+func TestProxmoxTakesOptionsOfTheLogWithoutAWarning(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n := p.node("a", 15)
+	p.vms[100], p.vms[101] = "a", "a"
+	p.storages["gv"]["graven_options"] = "capacity=80MiB"
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-0", 1024)
+	n.call("vdisk_create_base", "gv:vm-100-disk-0")
+	n.call("vdisk_clone", "gv:base-100-disk-0", 101)
+	for _, name := range []string{"base-100-disk-0", "vm-101-disk-0"} {
+		if got := p.Volume(name).Log.CapacityBytes; got != 80<<20 {
+			t.Errorf("the log of %s has %d bytes, want 80 MiB", name, got)
+		}
+	}
+}
