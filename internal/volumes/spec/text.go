@@ -123,7 +123,7 @@ func labelList(text string) (any, error) {
 type labelError struct{ forFlag error }
 
 func (labelError) Error() string {
-	return "must be KEY=VALUE without spaces, or several with commas between them"
+	return "must be KEY=VALUE without spaces, or several with commas between them, and name no key twice"
 }
 
 // ForFlag returns the error as the command line reports it.

@@ -122,6 +122,7 @@ func TestTypedValuesAtEveryEntrance(t *testing.T) {
 		"iops": {"2.000", "such as 2000 or 2k"}, "bandwidth": {"100", "with a unit"}, "burst": {"-3d", "from 100ms"},
 		"replicas": {"8", "from 1 to 7"}, "copies": {"1", "must be 2 or 3"}, "capacity": {"1M", "64MiB or more"},
 		"failure-domain": {"row", "host rack zone"}, "lock-limits": {"perhaps", "yes or no"},
+		"label": {"site=a,site=b", "twice"},
 	}
 	creating := map[string]entrance{
 		"create": e.byCommand("volume create %s --size 1MiB"), "job": e.byJob, "post": e.byPost,
