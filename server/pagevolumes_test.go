@@ -171,3 +171,19 @@ func TestPageSaysHowLimitsWereRead(t *testing.T) {
 		browser.Look(ctx, t, "dismissed", browser.Holds(`document.getElementById("reports").replaceChildren(), true`))
 	}
 }
+
+func TestPageShowsABurstExactly(t *testing.T) {
+	ctx := browser.Start(t)
+	c := start(t, setup{})
+	c.createVolumes(1)
+	for typed, want := range map[string]string{"10s": "bursts of 10 s.", "1m30s": "bursts of 90 s."} {
+		browser.Look(ctx, t, "sent", c.page("volumes/v0000"), browser.Press("[data-action=limits]"),
+			browser.Fill("#ask-iops", "2k"), browser.Fill("#ask-burst", typed), browser.Press("#ask-submit"),
+			browser.Has("#reports .good"))
+		got, err := chromedp.Run(ctx, chromedp.Evaluate[string](`document.querySelector("#reports p").textContent`))
+		if err != nil || !strings.HasSuffix(got, want) {
+			t.Errorf("%s: the notice is %q, %v; want %q", typed, got, err, want)
+		}
+		browser.Look(ctx, t, "dismissed", browser.Holds(`document.getElementById("reports").replaceChildren(), true`))
+	}
+}

@@ -39,6 +39,9 @@ export function duration(s) {
   return s < 3600 ? `${Math.floor(s / 60)} min` : s < 172_800 ? `${Math.floor(s / 3600)} h` : `${Math.floor(s / 86_400)} days`;
 }
 
+// exactDuration is for a time that must not be cut off at whole minutes.
+export const exactDuration = (s) => (s >= 60 ? `${number(s)} s` : duration(s));
+
 function time(iso, text) {
   const at = Date.parse(iso);
   return at > 0 ? el("time", { datetime: iso, title: new Date(at).toLocaleString() }, text(at)) : UNKNOWN;
@@ -81,5 +84,5 @@ export const compressed = (stored, saved) =>
 /** @param {Volume} v */
 export const limitsText = ({ limits: l = {} }) => [
   l.iops && `${number(l.iops)} IOPS`, l.bytes_per_second && rate(l.bytes_per_second),
-  l.burst_seconds && `bursts of ${duration(l.burst_seconds)}`,
+  l.burst_seconds && `bursts of ${exactDuration(l.burst_seconds)}`,
 ].filter(Boolean).join(", ");

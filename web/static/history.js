@@ -1,14 +1,14 @@
 // The charts of the last hour.
 
 import { chart } from "./chart.js";
-import { duration, number, rate, size } from "./format.js";
+import { exactDuration, number, rate, size } from "./format.js";
 
 /** @type {Record<string, Scale>} */
 const scales = {
   count: { format: number, least: 10 },
   rate: { format: rate, base: 1024, least: 2048 },
   size: { format: size, base: 1024, least: 2 ** 21 },
-  time: { format: (s) => (s >= 60 ? `${number(s)} s` : duration(s)), least: 0.0002 }, // duration has only whole minutes
+  time: { format: exactDuration, least: 0.0002 },
 };
 
 // guestCharts shows what the guests of a volume or of the cluster do.
