@@ -98,8 +98,17 @@ func TestOpenDoesNotWaitForALostCopy(t *testing.T) {
 	c.rounds()
 	c.lose(c.hosts[0], n)
 
-	for i, from := range append(s.Each(n.String()), s) {
-		if _, err := from.Tail(t.Context(), n.String(), 1); !errors.Is(err, objects.ErrNotExist) {
+	var answers []error
+	c.until("no copy is reset during the reads", func() bool { // the reconciler resets a lost copy in each round
+		answers = nil
+		for _, from := range append(s.Each(n.String()), s) {
+			_, err := from.Tail(t.Context(), n.String(), 1)
+			answers = append(answers, err)
+		}
+		return !errors.Is(errors.Join(answers...), objects.ErrLeft)
+	})
+	for i, err := range answers {
+		if !errors.Is(err, objects.ErrNotExist) {
 			t.Errorf("store %d: %v, want %v", i, err, objects.ErrNotExist)
 		}
 	}
