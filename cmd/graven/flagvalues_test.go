@@ -124,3 +124,43 @@ func repeatWarning(cmd *cobra.Command, args ...string) string {
 	ui.WarnOfRepeats(&out, cmd.LocalFlags(), args)
 	return out.String()
 }
+
+// The switch is on, and the word can even become a name: `volume create --encrypt no` makes an encrypted volume "no".
+func TestWordAfterASwitchIsNamed(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"policy set nightly --freeze no":       "--freeze=no",
+		"volume set --compress Off v1":         "--compress=Off",
+		"volume create --encrypt no":           "--encrypt=no",
+		"volume rm v1 --snapshots false":       "--snapshots=false",
+		"volume ls -r no":                      "-r=no",
+		"volume ls --local-time yes":           "--local-time=yes",
+		"volume create --encrypt=no":           "",
+		"volume set v1 --locality off --iops=": "",
+		"volume rm --snapshots 1":              "",
+		"volume rm -- --snapshots no":          "",
+	} {
+		var out strings.Builder
+		args := strings.Fields("--api http://127.0.0.1:1 --output none " + line) // no command runs with that output
+		run(t.Context(), args, ui.Streams{Out: &out, Err: &out})
+		_, got, _ := strings.Cut(out.String(), "is an argument; to set the switch, write ")
+		if got, _, _ = strings.Cut(got, "\n"); got != want {
+			t.Errorf("%s: got %q, want the advice %q", line, &out, want)
+		}
+	}
+}
+
+func TestSwitchThatIsRepeatedInOtherWordsGetsNoWarning(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]bool{
+		"--encrypt --encrypt=on": false, "--encrypt=false --encrypt=No": false, "--encrypt --encrypt=no": true,
+	} {
+		cmd, flags, err := newRootCommand(&ui.App{}).Find(strings.Fields("volume create " + line))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := repeatWarning(cmd, flags...); (got != "") != want {
+			t.Errorf("%s: got %q; want a warning: %v", line, got, want)
+		}
+	}
+}

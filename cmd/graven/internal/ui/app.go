@@ -133,7 +133,10 @@ func (a *App) handlerOf(cmd *cobra.Command, args []string) func([]string, error)
 // Execute runs a command line, reports its error, and returns the exit status.
 func (a *App) Execute(ctx context.Context, root *cobra.Command, args []string) int {
 	WrapFlags(root, a.width())
-	wrapCobrasSwitches(root, args)
+	if cmd, _, err := root.Find(args); err == nil { // cobra reports an error
+		wrapCobrasSwitches(cmd)
+		warnOfSwitchWords(a.Err, cmd, args)
+	}
 	a.args = args
 	root.SetArgs(args)
 	root.SetIn(a.In)

@@ -21,6 +21,7 @@ import (
 var (
 	wholeType   = regexp.MustCompile(`^u?int[0-9]*$`)
 	wholeNumber = regexp.MustCompile(`^([+-]?)0*([0-9]+)$`)
+	switchWord  = regexp.MustCompile(`^(?i:yes|no|on|off|true|false)$`)
 )
 
 // WrapValues wraps the numbers and switches of a command and its subcommands.
@@ -44,11 +45,7 @@ func WrapValues(root *cobra.Command) {
 }
 
 // wrapCobrasSwitches wraps the switches that cobra would add to a command only when it runs that command.
-func wrapCobrasSwitches(root *cobra.Command, args []string) {
-	cmd, _, err := root.Find(args)
-	if err != nil {
-		return // cobra reports it
-	}
+func wrapCobrasSwitches(cmd *cobra.Command) {
 	cmd.InitDefaultHelpFlag()
 	cmd.InitDefaultVersionFlag()
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
@@ -113,6 +110,26 @@ func (y yesNo) Set(text string) error {
 	return y.Value.Set(strconv.FormatBool(on))
 }
 
+// warnOfSwitchWords names each word such as "no" that follows a switch. The switch is then on, and the word is an
+// argument. That is no error, because a volume or a file may have such a name.
+func warnOfSwitchWords(w io.Writer, cmd *cobra.Command, args []string) {
+	isSwitch := map[string]bool{}
+	add := func(f *pflag.Flag) {
+		isSwitch["--"+f.Name] = f.Value.Type() == "bool"
+		if f.Shorthand != "" {
+			isSwitch["-"+f.Shorthand] = f.Value.Type() == "bool"
+		}
+	}
+	cmd.InheritedFlags().VisitAll(add)
+	cmd.LocalFlags().VisitAll(add)
+
+	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
+		if flag, word := args[i], args[i+1]; isSwitch[flag] && switchWord.MatchString(word) {
+			Note(w, "warning: %s after %s is an argument; to set the switch, write %[2]s=%[1]s", word, flag)
+		}
+	}
+}
+
 // Collector is the value of a flag that adds to itself when the flag is repeated. Unlike a [pflag.SliceValue], it
 // splits its texts by its own rules, also those of settings.
 type Collector interface{ Collects() }
@@ -139,6 +156,9 @@ func WarnOfRepeats(w io.Writer, flags *pflag.FlagSet, args []string) {
 	given := map[string]string{}
 	_ = again.ParseAll(args, func(f *pflag.Flag, value string) error { // the command has reported any error
 		name := cmp.Or(newNames[f.Name], f.Name)
+		if on, err := settings.ParseBool(value); err == nil && f.Value.Type() == "bool" {
+			value = strconv.FormatBool(on)
+		}
 		if before, twice := given[name]; twice && !isList(f.Value) && before != value {
 			Note(w, "warning: --%s takes one value, so only the last one counts", name)
 		}
