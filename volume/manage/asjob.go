@@ -7,6 +7,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/feedback"
@@ -256,7 +257,11 @@ func (o *caller) takeResult(ctx context.Context, job *openapi.Job) error {
 		job.Result = &openapi.JobResult{}
 	}
 	for _, warning := range job.Result.Warnings {
-		o.Feedback.Notef("%s", warning)
+		if spec.NamesHostRisk(warning) { // a result does not tell warnings from notes
+			o.Feedback.Warnf("%s", warning)
+		} else {
+			o.Feedback.Notef("%s", warning)
+		}
 	}
 	if o.adopt == nil {
 		return nil

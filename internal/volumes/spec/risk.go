@@ -2,14 +2,20 @@ package spec
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/gravenio/graven/openapi"
 )
 
+// stops is part of each text about the risk of a failed host.
+const stops = ", so one failed host "
+
+// NamesHostRisk reports whether a text says that one failed host would stop a volume.
+func NamesHostRisk(text string) bool { return strings.Contains(text, stops) }
+
 // HostRisk says why one failed host would stop a volume with this present specification, and what prevents that. It
 // returns "" if the volume would go on.
 func HostRisk(s *Spec) string {
-	const stops = ", so one failed host "
 	switch {
 	case s.Replicas == 1:
 		return "its log has only one replica" + stops + "stops it; give it 3 replicas on three hosts"

@@ -233,6 +233,9 @@ func TestWarnsOfTheHostRiskOnce(t *testing.T) {
 	e.run("volume create v --size 1MiB --capacity 64MiB")
 	said, err := e.byCommand("volume set %s")("v", two)
 	once("volume set", said, err)
+	if want := "warning: volume v: each write needs both"; !strings.Contains(said, want) {
+		t.Errorf("volume set: got %q, want %q", said, want)
+	}
 	job, err := apiclient.NewVolumes(e.api, nil).Run(ctx,
 		openapi.JobRequest{Kind: openapi.JobReconfigure, Volume: "v", Replicas: 1})
 	e.ok(nil, err)
