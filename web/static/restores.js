@@ -8,7 +8,7 @@ import { UNITS, choice, input, volumeName } from "./fields.js";
 import { clock, count, dim, own, size, tag } from "./format.js";
 import { job } from "./forms.js";
 import { report } from "./reports.js";
-import { TARGET_MS, get, orElse, send } from "./requests.js";
+import { TARGET_MS, get, orElse, pause, send } from "./requests.js";
 import { specification } from "./spec.js";
 import { PAGE, table } from "./tables.js";
 
@@ -185,10 +185,10 @@ const isAside = (/** @type {Offered} */ b) => Boolean(b.verdict) && b.verdict.ba
 // is enough.
 /** @param {string[]} targets @param {(target: string) => Promise<Offered[]>} list */
 async function listBackups(targets, list) {
-  let notice = /** @type {HTMLElement} */ (null);
-  const timer = setTimeout(() => { notice = report("calm", `Reading the backups in ${targets.join(", ")} …`); }, NOTICE_MS);
-  const lists = await Promise.allSettled(targets.map((target) => list(target)));
-  clearTimeout(timer);
+  const reading = Promise.allSettled(targets.map((target) => list(target)));
+  const isQuick = await Promise.race([reading, pause(NOTICE_MS)]);
+  const notice = isQuick ? null : report("calm", `Reading the backups in ${targets.join(", ")} …`);
+  const lists = await reading;
   notice?.remove();
 
   const failures = lists.flatMap((l) => (l.status === "rejected" ? [l.reason.message] : []));

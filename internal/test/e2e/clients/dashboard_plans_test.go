@@ -349,12 +349,22 @@ func planOneRestore(t *testing.T) (o restorer, stop, start func()) {
 	return o, rename(folder, folder+".away"), rename(folder+".away", folder)
 }
 
+// text returns what an element has now.
+func (o *operator) text(selector string) string {
+	o.t.Helper()
+	script := fmt.Sprintf("document.querySelector(%q).textContent", selector)
+	shown, err := chromedp.Run(o.ctx, chromedp.Evaluate[string](script))
+	if err != nil {
+		o.t.Fatal(err)
+	}
+	return shown
+}
+
 // wantNotice fails at once unless a notice has the text.
 func (o restorer) wantNotice(text string) {
 	o.t.Helper()
-	shown, err := chromedp.Run(o.ctx, chromedp.Evaluate[string](`document.getElementById("reports").textContent`))
-	if err != nil || !strings.Contains(shown, text) {
-		o.t.Fatalf("the notices are %q, %v; want %q", shown, err, text)
+	if shown := o.text("#reports"); !strings.Contains(shown, text) {
+		o.t.Fatalf("the notices are %q, want %q", shown, text)
 	}
 }
 
@@ -452,5 +462,24 @@ func TestDashboardReportsNoRestoreAfterASignOut(t *testing.T) {
 	shown, err := chromedp.Run(o.ctx, chromedp.Evaluate[string](`document.getElementById("reports").textContent`))
 	if err != nil || shown != "" {
 		t.Errorf("the notices are %q, %v; want none", shown, err)
+	}
+}
+
+func TestDashboardNamesNoTargetAfterASignOut(t *testing.T) {
+	o := newRestorer(t)
+	target := newSlowTarget(t, o.API)
+	target.hold(t)
+
+	// The page's own timer of half a second is due before this one.
+	signOut := browser.Holds(`document.querySelector("[data-action=restore]") && (window.trueFetch = fetch,
+		window.fetch = (url, init) => {
+			if (String(url).includes("/backups")) document.getElementById("sign-out").click();
+			return trueFetch(url, init);
+		})`)
+	o.look("signed-out", chromedp.Navigate(target.url+"/#/backups"), signOut, press("restore"),
+		browser.Shows("#link", "not signed in"),
+		browser.Holds(`window.timer ??= setTimeout(() => { window.isOver = true; }, 1000), window.isOver`))
+	if shown := o.text("#reports"); shown != "" {
+		t.Errorf("the notices are %q, want none", shown)
 	}
 }
