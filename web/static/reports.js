@@ -32,7 +32,11 @@ function failure(job) {
 const KEEP_OPEN = "Keep this page open. It tries again for a while, unless you dismiss this notice.";
 const REPEATS_LATER = "Keep this page open. When these jobs have ended, it repeats those that could not begin.";
 
-const isUnplaced = (/** @type {Job} */ job) => job.problem?.type === "urn:graven:problem:no-placement";
+const hasProblem = (/** @type {Job} */ job, /** @type {string} */ type) => job.problem?.type === `urn:graven:problem:${type}`;
+const isUnplaced = (/** @type {Job} */ job) => hasProblem(job, "no-placement");
+
+// No outage of a target causes these problems. A job has the last one if a user has abandoned it.
+const NO_OUTAGES = ["no-placement", "volume-damaged", "outcome-unknown"];
 
 // repeat sends a step again, and returns what follow makes of its new job. After an error, the former job has that cause.
 /** @param {Step} step @param {Job} former @returns {Promise<Job>} */
@@ -53,13 +57,13 @@ function awaitEnds(form, accepted, jobs) {
 }
 
 // awaitTarget repeats the restores that an outage of their target may have ended, and puts the new jobs into the list.
-// A job waits for its target only once it has begun. A short outage can end before this looks, so a job that has copied
-// nothing is always repeated once. It gives up when the user dismisses its notice. It sends all requests before it waits
-// for any job, because the user may close the page from then on.
+// A job waits for its target only once it has begun. A short outage can end before this looks, and an ended job does not
+// say how far it has come, so such a job is always repeated once. It gives up when the user dismisses its notice. It
+// sends all requests before it waits for any job, because the user may close the page from then on.
 /** @param {Form} form @param {Accepted[]} accepted @param {Job[]} jobs */
 async function awaitTarget(form, accepted, jobs) {
   const failed = () => [...jobs.keys()].filter((i) => accepted[i].step.readTarget && jobs[i].state === "failed"
-    && !isUnplaced(jobs[i]) && !jobs[i].progress?.done);
+    && !NO_OUTAGES.some((type) => hasProblem(jobs[i], type)));
   const outage = () => accepted[failed()[0]].step.readTarget().then(() => "", (e) => e.message);
   for (let isFirst = true; failed().length; isFirst = false) {
     const cause = await outage();

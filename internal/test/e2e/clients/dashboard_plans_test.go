@@ -483,3 +483,52 @@ func TestDashboardNamesNoTargetAfterASignOut(t *testing.T) {
 		t.Errorf("the notices are %q, want none", shown)
 	}
 }
+
+// restores counts the jobs that have tried a restore.
+func (o restorer) restores() (n int) {
+	o.t.Helper()
+	for _, job := range e2e.Decoded[openapi.JobList](o.t, o.do("job ls -o json")).Items {
+		if job.Kind == openapi.JobRestore {
+			n++
+		}
+	}
+	return n
+}
+
+// The damage can lie behind hours of copying, and a second job would find it again.
+func TestDashboardReadsADamagedBackupOnce(t *testing.T) {
+	o := restorer{newOperator(t)}
+	folder, image := t.TempDir(), filepath.Join(t.TempDir(), "image")
+	e2e.Must(t, "target", "init", "offsite", folder, "--targets", filepath.Join(o.Data, "targets"))
+	o.look("target", o.open("backups"), browser.Shows("[data-target]", "3 agents"))
+	e2e.WriteFile(t, image, strings.Repeat("\x01\x02", 1<<19))
+	o.lose("db", "--format raw --from "+image)
+	pieces, _ := filepath.Glob(filepath.Join(folder, "pieces", "*", "*", "*"))
+	if len(pieces) != 1 {
+		t.Fatalf("the target has the pieces %v, want one", pieces)
+	}
+	e2e.WriteFile(t, pieces[0], "garbage")
+
+	o.look("failed", press("restore-many"), browser.Shows("#ask-plan", "1 planned"), browser.Press("#ask-submit"),
+		browser.Shows("#reports .bad", "damaged"))
+	if n := o.restores(); n != 1 {
+		t.Errorf("the page has started %d restores, want one", n)
+	}
+}
+
+// An operator abandons a job that hangs. Another failure without a named cause may be a short outage of the target.
+func TestDashboardStartsNoAbandonedRestoreAgain(t *testing.T) {
+	o, _, _ := planOneRestore(t)
+	for problem, want := range map[openapi.ProblemType]string{
+		openapi.ProblemOutcomeUnknown: "has failed: try 1", openapi.ProblemJobFailed: "has failed: try 2",
+	} {
+		stub := browser.Holds(fmt.Sprintf(`window.tries = 0, window.trueFetch ??= fetch, window.fetch = (url, init) =>
+			(init.method !== "POST" ? trueFetch(url, init) : Promise.resolve(Response.json({
+				kind: "restore", state: "failed", problem: { type: %q, detail: "try " + ++tries },
+			})))`, problem))
+		o.look("failed", stub, browser.Press("#ask-submit"), browser.Has("#reports .bad"))
+		o.wantNotice(want)
+		o.look("plan", browser.Press("#reports button"), press("restore-many"),
+			browser.Shows("#ask[open] #ask-plan", "1 planned"))
+	}
+}
