@@ -128,6 +128,7 @@ export const policyForms = {
     const common = names.filter((name) => volumes.every((v) => has(v, name)));
     const mixed = names.filter((name) => !common.includes(name) && volumes.some((v) => has(v, name)));
     const boxes = ticks("policies", "Policies", names, common, mixed);
+    const shown = groups.length > 1 ? "" : groups[0];
     /** @param {Volume} v @param {string[]} ticked */
     function policiesOf(v, ticked) {
       const policies = [...ticked, ...boxes.undecided().filter((name) => has(v, name))];
@@ -140,14 +141,14 @@ export const policyForms = {
       mixed.length && "Only some of the volumes have a policy with a dash. That stays so, unless you click it."],
       fields: {
         policies: boxes,
-        together: input("together", "Group", groups.length > 1
-          ? { required: false, placeholder: "unchanged" } : { required: false, placeholder: "none", value: groups[0] }),
+        together: input("together", "Group",
+          { required: false, placeholder: groups.length > 1 ? "unchanged" : "none", value: shown }),
       },
       steps: ({ policies, together }) => volumes.map((v) => ({
         names: [v.name], method: "PATCH", path: `v1/volumes/${v.volume_id}`,
         body: {
           ...policiesOf(v, policies),
-          ...((together || groups.length === 1) && { options: { together } }),
+          ...(together !== shown && { options: { together } }), // setting it again can join other owners' volumes
         },
       })),
       done: (what) => `Set the policies of ${what}.`,

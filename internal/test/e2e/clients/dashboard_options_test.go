@@ -6,9 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/internal/volumes/spec"
+	"github.com/gravenio/graven/openapi"
 )
 
 func TestDashboardTakesEveryOption(t *testing.T) {
@@ -117,5 +119,32 @@ func TestDashboardKeepsAPolicyThatOnlySomeVolumesHave(t *testing.T) {
 		if data, root := has("data"), has("root"); data != c.data || root != c.root {
 			t.Fatalf("the volumes have %q and %q, want %q and %q", data, root, c.data, c.root)
 		}
+	}
+}
+
+// Whoever sets a group vouches that the volume belongs to it. An admin who only ticks a policy must not join bob's
+// volume to ann's guest, whose snapshots it could then hold up.
+func TestDashboardSetsNoGroupThatTheUserHasLeftAlone(t *testing.T) {
+	o := restorer{newOperator(t)}
+	o.do("policy set quick --every 5s --keep-last 2")
+	const create = "volume create --size 1MiB --capacity 64MiB --together vm1 "
+	o.do(create + "root --owner ann --group team")
+	o.do(create + "other --owner bob")
+	o.do("volume set other --add-group team") // as bob may, without being a member
+	o.answer("ticked", "Set the policies", o.open("volumes/other"), press("policies"),
+		browser.Press("#ask[open] #ask-policies input"))
+
+	o.do("volume set root --policy quick")
+	var taken []openapi.JobVolume
+	await.Until(t, "a snapshot of root", func() bool {
+		for _, job := range e2e.Decoded[openapi.JobList](t, o.do("job ls --volume root -o json")).Items {
+			if job.Kind == openapi.JobSnapshot {
+				taken = job.Volumes
+			}
+		}
+		return taken != nil
+	})
+	if len(taken) != 1 {
+		t.Errorf("the snapshot is of %+v, want only root", taken)
 	}
 }
