@@ -84,5 +84,5 @@ export const compressed = (stored, saved) =>
 /** @param {Volume} v */
 export const limitsText = ({ limits: l = {} }) => [
   l.iops && `${number(l.iops)} IOPS`, l.bytes_per_second && rate(l.bytes_per_second),
-  l.burst_seconds && `bursts of ${exactDuration(l.burst_seconds)}`,
+  l.burst_seconds && `bursts of ${exactDuration(l.burst_seconds)}`, l.locked && "locked",
 ].filter(Boolean).join(", ");

@@ -148,3 +148,14 @@ func TestDashboardSetsNoGroupThatTheUserHasLeftAlone(t *testing.T) {
 		t.Errorf("the snapshot is of %+v, want only root", taken)
 	}
 }
+
+func TestDashboardShowsALockOnLimits(t *testing.T) {
+	o := restorer{newOperator(t)}
+	o.do("volume create db --size 1MiB --capacity 64MiB --iops 500")
+	for _, c := range []struct{ lock, want string }{{"yes", "500 IOPS, locked"}, {"no", "500 IOPS"}} {
+		o.look("sent", o.open("volumes/db"), press("limits"), fill("lock", c.lock), browser.Press("#ask-submit"),
+			browser.Has("#reports .good"))
+		o.wantNotice(c.want + ".")
+		o.look("shown", browser.Shows("#detail", "Limits"+c.want+"Policies"), browser.Press("#reports button"))
+	}
+}
