@@ -2,7 +2,7 @@
 
 import { button, buttons, isAdmin } from "./buttons.js";
 import { bound, choice, input, proposing, ticks } from "./fields.js";
-import { count, dim, named, number, own } from "./format.js";
+import { count, dim, named, number, own, tag } from "./format.js";
 import { get } from "./requests.js";
 
 const SECONDS = { s: 1, m: 60, h: 3600, d: 86400 };
@@ -13,6 +13,7 @@ const NAMED_CHECKS = { ...NAMED, monthly: "30d", none: "0s", off: "0s", unlimite
 const COUNTS = ["last", "hourly", "daily", "weekly", "monthly"];
 const NO_POLICY = ["none", "off", "unlimited"]; // as in limits.IsNone
 const SWITCHES = { default: "Give it to volumes without a policy", freeze: "Freeze the guests" };
+const PAUSED = "The policy deletes nothing, because etcd was restored, and its counts may be out of date.";
 
 /** @param {number} seconds */
 function intervalText(seconds) {
@@ -55,6 +56,7 @@ export const policiesFor = (caller) => ({
     Keeps: (p) => [
       COUNTS.filter((c) => p[`keep_${c}`]).map((c) => `${p[`keep_${c}`]} ${c}`).join(", "),
       p.keep_snapshots ? dim(`but only ${count(p.keep_snapshots, "snapshot")}`) : "",
+      p.retention_paused ? dim(tag("warning"), ` ${PAUSED} An admin checks them, and saves the policy.`) : "",
     ],
     Backup: (p) => (p.backup ? own(p.backup) : dim("only snapshots")),
     Volumes: (p) => number(p.volumes ?? 0),
@@ -100,8 +102,12 @@ export const policyForms = {
     [fields.zone.field.value, fields.backup.field.value] = [p.zone ?? "UTC", p.backup ?? ""];
     return {
       title: item ? `Policy ${item}` : "Create a policy", submit: "Save policy", noun: "policy", fields,
-      text: [item ? "A lower count deletes snapshots and backups at once."
-        : "Each count keeps the newest snapshot and backup of that many periods."],
+      text: [
+        item ? "A lower count deletes snapshots and backups at once."
+          : "Each count keeps the newest snapshot and backup of that many periods.",
+        p.retention_paused && `${PAUSED} Check them now: when you save it, it deletes all that they don't keep.`,
+      ],
+      destroys: p.retention_paused,
       steps: ({ name = item, backup, keep_snapshots, verify_seconds, also, ...body }) => [{
         names: [name], method: "PUT", path: `v1/policies/${name}`,
         body: {

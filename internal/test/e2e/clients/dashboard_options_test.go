@@ -6,9 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
+
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 )
@@ -158,4 +161,30 @@ func TestDashboardShowsALockOnLimits(t *testing.T) {
 		o.wantNotice(c.want + ".")
 		o.look("shown", browser.Shows("#detail", "Limits"+c.want+"Policies"), browser.Press("#reports button"))
 	}
+}
+
+// After a restore of etcd the counts may be too low, and saving the policy makes it delete by them.
+func TestDashboardWarnsOfAPausedRetention(t *testing.T) {
+	e2e.Long(t)
+	o, c := &operator{t: t, ctx: browser.Start(t)}, testcluster.Restorable(t)
+	e2e.Must(t, "policy", "set", "nightly", "--every", "daily", "--keep-last", "2", "--api", c.URL)
+	check := func(isPaused bool) {
+		t.Helper()
+		o.look("policy", chromedp.Navigate("about:blank"), chromedp.Navigate(c.URL+"/#/policies"),
+			browser.Press("td [data-action=policy]"), asks("Policy nightly"))
+		for _, selector := range []string{"[data-policy]", "#ask-body"} {
+			if shown := o.text(selector); strings.Contains(shown, "etcd was restored") != isPaused {
+				t.Errorf("%s has %q; want a warning: %t", selector, shown, isPaused)
+			}
+		}
+	}
+
+	c.Restore(t, c.Backup(t))
+	await.Until(t, "the pause of the retention", func() bool {
+		out, _, _ := e2e.Run(t, nil, "policy", "ls", "--api", c.URL)
+		return strings.Contains(out, "until it is set again")
+	})
+	check(true)
+	o.answer("confirmed", "Saved policy nightly")
+	check(false)
 }
