@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/chromedp/chromedp"
+
 	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/openapi"
 )
@@ -47,4 +49,21 @@ func TestPageOfPolicies(t *testing.T) {
 		t.Fatalf("%d %s", a.status, a.body)
 	}
 	browser.Look(ctx, t, "policy-removed", send, browser.Shows("#policy-body", "No policy"), closed)
+}
+
+// The dialog is higher than a laptop's window, and its errors stand at its end. The server's refusal is the control.
+func TestPageShowsARefusalInALongDialog(t *testing.T) {
+	ctx := browser.Start(t)
+	c := start(t, setup{})
+	browser.Look(ctx, t, "dialog", chromedp.EmulateViewport(1280, 720), c.page("policies"),
+		browser.Press("[data-action=policy]"), browser.Fill("#ask-name", "nightly"))
+	for _, typed := range [][2]string{{"#ask-zone", "Mars"}, {"#ask-every", "1 month"}} {
+		browser.Look(ctx, t, "refused", browser.Fill(typed[0], typed[1]), chromedp.Click("#ask-submit"),
+			browser.Shows("#ask-error", typed[1]))
+		isSeen, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`(r => r.top > 0 && r.bottom < innerHeight)(
+			document.getElementById("ask-error").getBoundingClientRect())`))
+		if err != nil || !isSeen {
+			t.Errorf("%s: the error is outside the window (%v)", typed[1], err)
+		}
+	}
 }

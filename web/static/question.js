@@ -58,6 +58,7 @@ export class Question {
     const refused = fields.map(([, f]) => f).find((f) => f.refusal?.());
     showErrors(refused ? [refused.refusal()] : []);
     refused?.field.focus();
+    if (refused) byID("ask-error").scrollIntoView({ block: "nearest" }); // a long dialog has scrolled to the field
     return refused ? null : Object.fromEntries(fields.map(([name, f]) => [name, f.value()]));
   }
 
