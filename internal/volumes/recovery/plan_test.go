@@ -817,15 +817,20 @@ func TestRemainsCountAsDeleted(t *testing.T) {
 		"a restore in place": {inPlace, guest, grouped("a", false), grouped("b", false)},
 		"one without backup": {inPlace, []string{"a s 0"}, local("a"), local("b")},
 		"new standbys": {
-			Request{Action: openapi.RecoveryFollow, Policy: "mirror"}, []string{"c s 1440 partners="}, local("a"),
+			Request{Action: openapi.RecoveryFollow, Policy: "mirror"},
+			[]string{"c s 1440 partners="},
+			local("a"),
 			grouped("b", false),
 		},
 		"a demotion": {
-			Request{Action: openapi.RecoveryDemote, Target: "offsite"}, nil,
-			Volume{ID: "a", Name: "a", Protection: backedUp}, Volume{ID: "b", Protection: backedUp},
+			Request{Action: openapi.RecoveryDemote, Target: "offsite"},
+			nil,
+			Volume{ID: "a", Name: "a", Protection: backedUp},
+			Volume{ID: "b", Protection: backedUp},
 		},
 		"a failover": {
-			Request{Action: openapi.RecoveryPromote, Force: true}, nil,
+			Request{Action: openapi.RecoveryPromote, Force: true},
+			nil,
 			standby("a", "vm", "ann", 1, 9), standby("b", "vm", "ann", 1),
 		},
 	} {
