@@ -190,3 +190,19 @@ func TestProxmoxContainerIsExempt(t *testing.T) {
 		t.Errorf("the operator's hook for containers is passed over: %v", err)
 	}
 }
+
+// An operator who has written a hook for containers wants them frozen, whichever name that hook has.
+func TestExemptionHidesNoHookThatFails(t *testing.T) {
+	h := newHost(t)
+	h.put("hooks/m", "#!/bin/sh\necho exempt; exit 75")
+	h.must(errors.Join(os.Chmod(h.path("hooks/m"), 0o700), os.Remove(h.path("hooks/test"))))
+	for _, own := range []string{"hooks/a", "hooks/z"} {
+		h.put(own, "#!/bin/sh\necho no database >&2; exit 1")
+		h.must(os.Chmod(h.path(own), 0o700))
+		_, err := (&Freezer{Hooks: h.path("hooks")}).find(t.Context(), "v1")
+		if err == nil || IsExempt(err.Error()) || !strings.Contains(err.Error(), "no database") {
+			t.Errorf("%s: got %v, want the hook's error", own, err)
+		}
+		h.must(os.Remove(h.path(own)))
+	}
+}

@@ -50,6 +50,7 @@ func (f *Freezer) find(ctx context.Context, volume string) (subject, error) {
 		return subject{}, fmt.Errorf("%.80q is not the name of a volume", volume)
 	}
 	entries, first := os.ReadDir(f.Hooks)
+	otherwise := fmt.Errorf("no hook in %s knows a running guest with this volume", f.Hooks)
 	for _, e := range entries {
 		hook := filepath.Join(f.Hooks, e.Name())
 		if info, err := os.Stat(hook); err != nil || !hookName.MatchString(e.Name()) || info.Mode()&0o111 == 0 {
@@ -60,12 +61,12 @@ func (f *Freezer) find(ctx context.Context, volume string) (subject, error) {
 			return subject{hook, name}, nil
 		} else if err == nil && name != "" {
 			err = fmt.Errorf("hook %s has printed %.80q: must be one guest's name", hook, name)
-		} else if isUntouched(err) && name == saysExempt { // a later hook may know how to freeze it
-			err = fmt.Errorf("its guest %s", textExempt)
+		} else if isUntouched(err) && name == saysExempt { // another hook may be meant to freeze it
+			otherwise, err = fmt.Errorf("its guest %s", textExempt), nil
 		}
 		first = cmp.Or(first, err)
 	}
-	return subject{}, cmp.Or(first, fmt.Errorf("no hook in %s knows a running guest with this volume", f.Hooks))
+	return subject{}, cmp.Or(first, otherwise)
 }
 
 // run runs a hook, and returns what it has printed. It kills a hook that hangs, with its children.
