@@ -131,10 +131,23 @@ func (m *managers) exist() bool {
 	return m.revision != 0
 }
 
-// alarms returns an alarm for each host with a problem. daemons are all daemons.
-func (m *managers) alarms(daemons []*store.Daemon) (out []alarm) {
+// alarms returns the alarms about the hosts, and that about the kit. daemons are all daemons. The kit's alarm outlasts
+// a silence of the managers, because its end would be told as if there were a new kit.
+func (m *managers) alarms(daemons []*store.Daemon) []alarm {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	out := m.hostAlarms(daemons)
+	if lacks := m.lacking(); len(lacks) > 0 {
+		text := oneLine(strings.Join(lacks, ", "), maxManagerText)
+		a := newAlarm(openapi.AlarmKitOutdated, "the recovery kit lacks "+text)
+		a.items = lacks
+		out = append(out, a)
+	}
+	return out
+}
+
+// hostAlarms returns an alarm for each host with a problem. The caller holds m.mu.
+func (m *managers) hostAlarms(daemons []*store.Daemon) (out []alarm) {
 	switch {
 	case m.silent: // its problems are out of date
 		return []alarm{newAlarm(openapi.AlarmHostManager, "no manager has reported for 2 minutes: etcd may not be saved, and certificates may not be renewed")}
@@ -151,12 +164,6 @@ func (m *managers) alarms(daemons []*store.Daemon) (out []alarm) {
 		for i := range out {
 			out[i].place = some(names)
 		}
-	}
-	if lacks := m.lacking(); len(lacks) > 0 {
-		text := oneLine(strings.Join(lacks, ", "), maxManagerText)
-		a := newAlarm(openapi.AlarmKitOutdated, "the recovery kit lacks "+text)
-		a.items = lacks
-		out = append(out, a)
 	}
 	return out
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
 
@@ -47,6 +48,21 @@ func TestSilentManagersAreAnAlarm(t *testing.T) {
 	want("after an outage of etcd", managersSilence/2, 1, 0)
 	want("a long silence", managersSilence/2, 1, 1)
 	want("the next report", 0, 2, 0)
+}
+
+// Without its alarm, the destinations would be told that the lack is resolved.
+func TestKitStaysOutdatedWhileTheManagersAreSilent(t *testing.T) {
+	t.Parallel()
+	var m managers
+	report := []byte(`{"kit_lacks": ["target far (only on h2)"]}`)
+	now := time.Now()
+	for _, silence := range []time.Duration{0, managersSilence} {
+		m.take(report, 1, now.Add(silence))
+		isOfKit := func(a alarm) bool { return a.Kind == openapi.AlarmKitOutdated }
+		if got := m.alarms(nil); !slices.ContainsFunc(got, isOfKit) {
+			t.Errorf("after %v of silence: %+v", silence, got)
+		}
+	}
 }
 
 func TestTargetThatNoManagerKnowsIsAnAlarm(t *testing.T) {
