@@ -852,3 +852,16 @@ func TestRemainsCountAsDeleted(t *testing.T) {
 		}
 	}
 }
+
+// An API server reads only the newest backups, so it does not learn the former name of such a disk.
+func TestDeletedDiskGetsNoStandby(t *testing.T) {
+	t.Parallel()
+	for _, r := range []Request{{Action: openapi.RecoveryFollow, Policy: "mirror"}, {Standby: true}} {
+		r.Action, r.Of = cmp.Or(r.Action, openapi.RecoveryRestore), "all"
+		s := history("a s 0", "b s 0 name=pve.deleted.b")
+		s.Policies = []openapi.Policy{{Name: "mirror", Backup: "offsite", EverySeconds: 7 * 86400}}
+		if got, want := summary(t, r, &s.Facts), "a@s b:deleted-disk"; got != want {
+			t.Errorf("%+v: got %s, want %s", r, got, want)
+		}
+	}
+}

@@ -30,6 +30,7 @@ const (
 	excepted     = "excepted"
 	tooOld       = "too-old"
 	deletedClaim = "deleted-claim"
+	deletedDisk  = "deleted-disk"
 	deletedHere  = "deleted-here"
 	otherCluster = "other-cluster"
 	namesake     = "namesake"
@@ -102,6 +103,8 @@ func (p *planner) skipUnwanted(s *series, isChosen bool) {
 		s.skip(NotChosen, "it is not among the chosen volumes")
 	case strings.HasPrefix(s.name, schedule.DeletedClaimPrefix):
 		s.skip(deletedClaim, "it only keeps the snapshots of a deleted claim")
+	case p.makesStandbys() && len(s.backups) > 0 && IsDeletedDisk(s.name, s.backups[len(s.backups)-1].VolumeID):
+		s.skip(deletedDisk, "it was being deleted when its newest backup began")
 	}
 }
 
