@@ -3,6 +3,8 @@ package backup
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 )
 
@@ -13,10 +15,12 @@ const minArchived = 128 << 10
 // whether it has marked any. Each run inspects its parent, because an increment on a lost piece can't be restored.
 //
 // A listing only raises a suspicion, which a read of one byte confirms. Not all servers list an archived object with
-// such a class. But lifecycle rules go by age, so the oldest large piece stands for all others.
+// such a class. But lifecycle rules go by age, so the oldest large piece stands for all others. S3's class
+// Intelligent-Tiering goes by the last read instead, and so never archives that piece. There, one is also drawn by lot.
 func (t *Target) inspect(ctx context.Context, m *manifest, known pieceSet) (marked bool, _ error) {
 	stored, suspects := pieceSet{}, pieceSet{}
-	var oldest piece
+	var oldest, drawn piece
+	var tiered int
 	err := t.eachPiece(ctx, m.series, "", func(p piece, size int64, class string) {
 		if size == 0 || p.run > m.name || known.has(p.run, p.region) {
 			return
@@ -28,13 +32,18 @@ func (t *Target) inspect(ctx context.Context, m *manifest, known pieceSet) (mark
 		if size >= minArchived && (oldest.run == "" || p.run < oldest.run) {
 			oldest = p
 		}
+		if size >= minArchived && class == "INTELLIGENT_TIERING" {
+			if tiered++; rand.IntN(tiered) == 0 {
+				drawn = p
+			}
+		}
 	})
 	if err != nil {
 		return false, err
 	}
 
-	if oldest.run != "" {
-		if _, err := t.get(ctx, oldest.name(), 1); errors.Is(err, ErrDamaged) {
+	for _, sample := range slices.DeleteFunc([]piece{oldest, drawn}, func(p piece) bool { return p.run == "" }) {
+		if _, err := t.get(ctx, sample.name(), 1); errors.Is(err, ErrDamaged) {
 			suspects = stored
 		} else if err != nil {
 			return false, err

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -69,6 +70,31 @@ func TestArchivedPiecesAreSentAgain(t *testing.T) {
 	archive := refusing("get", piecesFolder+v.id+"/0000000001", objects.ErrArchived)
 	w.must(cmp.Or(v.write().backup(archive), w.restore(archive, w.backups()[1])))
 	w.want(strings.HasPrefix(v.damage, "1 of 2"), "the report is %q", v.damage)
+}
+
+// tiering is a bucket of S3's class Intelligent-Tiering.
+type tiering struct{ objects.Store }
+
+func (s tiering) ListClasses(ctx context.Context, prefix string, visit func(string, int64, string) error) error {
+	return s.List(ctx, prefix, func(name string, _ int64) error {
+		return visit(name, minArchived, "INTELLIGENT_TIERING")
+	})
+}
+
+// That class archives the objects that were not read for months, and still lists them under its own name.
+func TestPiecesArchivedForLackOfReadsAreSentAgain(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	v := w.volume()
+	w.must(v.write(0).backup(nil))
+	cold := refusing("get", w.names(piecesFolder)[2], objects.ErrArchived) // the oldest pieces were read all the time
+	for i := 0; i < 200 && v.damage == ""; i++ {                           // each check has a chance of 1 in 3
+		s := v.site(cold)
+		s.store = tiering{s.store}
+		w.must(errorOf(s.Backup(t.Context(), v.snapshots[len(v.snapshots)-1].ID.String(), nil)))
+	}
+	all := w.backups()
+	w.must(w.restore(cold, all[len(all)-1]))
 }
 
 func TestRetentionPassesWhatItCannotDelete(t *testing.T) {
