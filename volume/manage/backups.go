@@ -89,12 +89,19 @@ func (t *openTarget) cleared(volume string, err error) error {
 	return err
 }
 
-// VerifyBackups reads all data of backups. Damage is part of the result, and no error.
+// VerifyBackups reads all data of backups. Damage is part of the result, and no error. If the target refuses access to
+// the data of some volumes, the backups of the other volumes come with the error.
 func (m *Manager) VerifyBackups(ctx context.Context, target string, of SnapshotName) ([]openapi.Backup, error) {
-	return m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
+	var verified []openapi.Backup
+	_, err := m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
 		t.Outlast = commandOutageTime
-		return t.verify(ctx, of.query(nil))
+		read, err := t.verify(ctx, of.query(nil))
+		for _, b := range read {
+			verified = append(verified, b.Public())
+		}
+		return nil, err
 	})
+	return verified, err
 }
 
 // DeleteBackups deletes a backup, or without a snapshot's name all backups of a volume, and frees their space.

@@ -3,12 +3,14 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"sync"
 
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/rbddiff"
 )
@@ -30,7 +32,8 @@ type verifier struct {
 }
 
 // Verify reads all that the backups need, marks what is damaged, and unmarks what was put back. It returns the
-// backups that still exist, with their present state.
+// backups that still exist, with their present state. If the target refuses one of several series, Verify returns the
+// backups of the others with the error.
 func (t *Target) Verify(ctx context.Context, backups []*Backup, notes *feedback.Sink) (left []*Backup, _ error) {
 	if t.MustRecord { // before hours of reading, which each retry would repeat
 		if err := t.ProbeWrite(ctx); err != nil {
@@ -46,13 +49,22 @@ func (t *Target) Verify(ctx context.Context, backups []*Backup, notes *feedback.
 		}
 	}
 	t.begin(total)
+	var unverified []string
+	var refusal error
 	for _, series := range slices.Sorted(maps.Keys(bySeries)) {
 		v := &verifier{Target: t, notes: notes, series: series, read: pieceSet{}, damaged: pieceSet{}}
-		some, err := v.verify(ctx, bySeries[series])
-		if err != nil {
+		name := cmp.Or(bySeries[series][len(bySeries[series])-1].Volume.Name, series)
+		switch some, err := v.verify(ctx, bySeries[series]); {
+		case errors.Is(err, ErrDenied) && len(bySeries) > 1:
+			unverified, refusal = append(unverified, name), cmp.Or(refusal, err)
+		case err != nil:
 			return nil, err
+		default:
+			left = append(left, some...)
 		}
-		left = append(left, some...)
+	}
+	if refusal != nil {
+		return left, fmt.Errorf("the backups of %s were not verified: %w", words.List(unverified), refusal)
 	}
 	return left, nil
 }

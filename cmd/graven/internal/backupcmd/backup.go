@@ -3,10 +3,8 @@ package backupcmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -125,7 +123,6 @@ the damaged regions again, and is whole.`,
 	c := newCall(a, cmd, theOnlyTarget)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var all []openapi.Backup
-		var unverified []string
 		local, n, err := c.begin(cmd.Context(), args)
 		switch {
 		case err != nil:
@@ -134,51 +131,53 @@ the damaged regions again, and is whole.`,
 		case n.Volume != "":
 			all, err = c.job(cmd.Context(), request(openapi.JobVerify, n))
 		default:
-			all, unverified, err = c.verifyAllByAgent(cmd.Context())
+			all, err = c.verifyAllByAgent(cmd.Context())
 		}
-		if err := c.show(all, "intact", err); err != nil {
+		if err != nil && len(all) == 0 {
 			return err
 		}
-		return outcomeOfVerify(all, unverified)
+		return cmp.Or(c.show(all, "intact", nil), outcomeOfVerify(all, err))
 	}
 	return cmd
 }
 
-// verifyAllByAgent runs one job for each series. It goes on after a job that fails, and returns the name of its volume.
-func (c *call) verifyAllByAgent(ctx context.Context) (all []openapi.Backup, unverified []string, _ error) {
+// verifyAllByAgent runs one job for each series. If some jobs fail, it returns the backups of the others with an error.
+func (c *call) verifyAllByAgent(ctx context.Context) (all []openapi.Backup, _ error) {
 	listed, err := c.listByAgent(ctx, manage.SnapshotName{})
 	if len(listed) == 0 {
-		return nil, nil, cmp.Or(err, fmt.Errorf("target %s has no backup that you may use", c.target))
+		return nil, cmp.Or(err, fmt.Errorf("target %s has no backup that you may use", c.target))
 	}
 	slices.Reverse(listed)
+	var unverified []string
 	for _, b := range slices.CompactFunc(listed, func(a, b openapi.Backup) bool { return a.Series == b.Series }) {
 		some, err := c.job(ctx, openapi.JobRequest{Kind: openapi.JobVerify, Volume: b.VolumeID})
 		if name := ui.Printable(cmp.Or(b.Volume, b.Series)); err != nil && ctx.Err() == nil {
 			ui.Note(c.Err, "%s: %s", name, ui.Printable(err.Error()))
 			unverified = append(unverified, name)
 		} else if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		all = append(some, all...)
 	}
-	return all, unverified, nil
+	if len(unverified) > 0 {
+		return all, fault.WithHint(fmt.Errorf("the backups of %s were not verified", words.List(unverified)),
+			"`graven backup verify VOLUME` repeats the verification of one volume")
+	}
+	return all, nil
 }
 
-func outcomeOfVerify(all []openapi.Backup, unverified []string) error {
-	var failures, hints []string
-	if all = slices.DeleteFunc(all, func(b openapi.Backup) bool { return !b.Damaged }); len(all) > 0 {
-		failures = append(failures, words.Count(uint64(len(all)), "backup")+" can't be restored")
-		hints = append(hints,
-			"make a new backup with `graven backup create`, and delete the damaged ones with `graven backup rm`")
+// outcomeOfVerify adds the damage to the error about the backups that were not verified, which may be nil.
+func outcomeOfVerify(all []openapi.Backup, unverified error) error {
+	damaged := slices.DeleteFunc(all, func(b openapi.Backup) bool { return !b.Damaged })
+	if len(damaged) == 0 {
+		return unverified
 	}
-	if len(unverified) > 0 {
-		failures = append(failures, "the backups of "+words.List(unverified)+" were not verified")
-		hints = append(hints, "`graven backup verify VOLUME` repeats the verification of one volume")
+	err := fmt.Errorf("%s can't be restored", words.Count(uint64(len(damaged)), "backup"))
+	if unverified != nil {
+		err = fmt.Errorf("%w; %w", err, unverified)
 	}
-	if len(failures) == 0 {
-		return nil
-	}
-	return fault.WithHint(errors.New(strings.Join(failures, "; ")), "%s", strings.Join(hints, "; "))
+	return fault.AddHint(err,
+		"make a new backup with `graven backup create`, and delete the damaged ones with `graven backup rm`")
 }
 
 func newRm(a *ui.App) *cobra.Command {

@@ -375,3 +375,29 @@ func TestFailedRestoreGivesNoAdviceForImports(t *testing.T) {
 	wantOnly("is a directory", "backup restore large --to new")
 	s.holds("v", "xyz")
 }
+
+func TestVerifyGoesOnAfterAVolumeThatItMayNotRead(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, nil)
+	pieces := map[string]string{}
+	for _, name := range []string{"denied", "rotten", "whole"} {
+		s.create(name, "a", "")
+		s.run("backup create " + name)
+		found, _ := filepath.Glob(s.folder + "/pieces/" + s.find(name).VolumeID + "/*/000000")
+		pieces[name] = found[0]
+	}
+	s.ok(nil, os.WriteFile(pieces["rotten"], []byte("rot"), 0o600))
+	run := filepath.Dir(pieces["denied"]) // permissions would not stop root
+	s.ok(nil, os.RemoveAll(run))
+	s.ok(nil, os.WriteFile(run, nil, 0o600))
+
+	for _, flags := range []string{"", " --targets " + s.Targets()} { // by agents, and by the command
+		out, said, status := s.try("backup verify -o json" + flags)
+		var list openapi.BackupList
+		_ = json.Unmarshal([]byte(out), &list)
+		if status != 1 || len(list.Items) != 2 || !strings.Contains(said, "1 backup can't be restored") ||
+			!strings.Contains(said, "denied were not verified") {
+			t.Errorf("with %q: exit status %d, and %d backups: %s", flags, status, len(list.Items), said)
+		}
+	}
+}
