@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -163,6 +164,10 @@ func (j *job) inheritedFrom(ctx context.Context, b *backup.Backup) (spec.Spec, e
 		}
 	case !errors.Is(err, ErrNotFound):
 		return former, err
+	default:
+		if err := j.leaveToSuccessor(ctx, b, &former); err != nil {
+			return former, err
+		}
 	}
 	if !j.Job.CreatorIsAdmin {
 		former.Owner = ""
@@ -174,4 +179,29 @@ func (j *job) inheritedFrom(ctx context.Context, b *backup.Backup) (spec.Spec, e
 			"name no limits, or ask an admin", b.Volume.Name)
 	}
 	return inherited, nil
+}
+
+// leaveToSuccessor takes the group and the claim from a copy if another volume of the cluster has the place of the
+// backup's volume: that of the same series after a failover, or a namesake, as after the restore of a site. A restore
+// under the backup's own name is no copy, and a restore of many volumes must not list them all for each.
+func (j *job) leaveToSuccessor(ctx context.Context, b *backup.Backup, former *spec.Spec) error {
+	if j.request.Standby || j.volume.Name == b.Volume.Name || former.Together+former.Claim == "" {
+		return nil
+	}
+	all, err := apiSource{j.Manager}.Volumes(ctx)
+	series := b.Public().Series
+	for i := range all {
+		v := planner.VolumeOf(&all[i])
+		isOfSeries := cmp.Or(v.Protection.Series, v.ID) == series
+		if v.IsDeleted() || (!isOfSeries && v.Name != b.Volume.Name) {
+			continue
+		}
+		if isOfSeries || v.Protection.Together == former.Together {
+			former.Together = ""
+		}
+		if isOfSeries || all[i].Spec.Claim == former.Claim {
+			former.Claim = ""
+		}
+	}
+	return err
 }

@@ -523,3 +523,30 @@ func TestRestoreBesideTheRemainsOfADeletedVolume(t *testing.T) {
 		}
 	}
 }
+
+// The volume that has written a backup is not the only one whose group and claim a copy must leave alone.
+func TestCopyOfABackupJoinsNoGuest(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second, third := newSite(t, first), newSite(t, first)
+	first.create("v", "a", "--together vm --claim shop/db")
+	first.run("backup create v")
+	copies := func(s *site, name string, joins bool) {
+		t.Helper()
+		s.run("backup restore v --to " + name)
+		if got := s.find(name).Spec; (got.Together != "") != joins || (got.Claim != "") != joins {
+			t.Errorf("%s has the group %q and the claim %q", name, got.Together, got.Claim)
+		}
+	}
+	copies(first, "beside-original", false)
+	second.run("backup restore v --to mirror --standby")
+	copies(second, "beside-standby", false)
+	second.run("volume promote mirror --force")
+	copies(second, "after-failover", false)
+
+	third.restores("backup restore --all", "[{v restored}]")
+	copies(third, "after-restore", false)
+	third.run("volume rm v --yes --snapshots")
+	third.create("v", "x", "--together other")
+	copies(third, "successor", true)
+}
