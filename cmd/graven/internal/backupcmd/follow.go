@@ -83,7 +83,8 @@ func (c *call) follow(ctx context.Context, policy string, choice schedule.Choice
 			policy)
 	}
 	p.Follow = choice
-	if _, err := schedule.New(p); err != nil {
+	slots, err := schedule.New(p)
+	if err != nil {
 		return fault.Invalidf("policy %s has no target: run `graven policy set %[1]s --backup TARGET`", policy)
 	}
 	save := func(ctx context.Context) error {
@@ -111,8 +112,8 @@ func (c *call) follow(ctx context.Context, policy string, choice schedule.Choice
 		},
 	}
 	if err = r.run(ctx); err != nil && r.planned != nil && ctx.Err() == nil {
-		return fault.AddHint(err, "for flags that this command lacks, first create such standbys with "+
-			"`graven backup restore --standby --policy "+policy+"`")
+		return fault.AddHint(err, fmt.Sprintf("for flags that this command lacks, first create such standbys with "+
+			"`graven backup restore --standby --target %s --newer-than %v`", p.Backup, 2*slots.Patience()))
 	}
 	return err
 }

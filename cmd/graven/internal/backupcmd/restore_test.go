@@ -210,7 +210,9 @@ func TestFollowNamesTheCommandThatHasTheFlags(t *testing.T) {
 		flags := clusterFlags(t, []openapi.Backup{b}, answers)
 		_, errs, exit := cmdtest.Command(newFollow).Output(t,
 			append([]string{"follow", "mirror", "--all", "--dry-run"}, flags...)...)
-		if exit != ui.ExitFailed || !strings.Contains(errs, "graven backup restore --standby --policy mirror") {
+		// Like follow, that command must skip deleted volumes, and keep the policies that delete imported snapshots.
+		const advice = "`graven backup restore --standby --target t --newer-than 3h10m0s`"
+		if exit != ui.ExitFailed || !strings.Contains(errs, advice) {
 			t.Errorf("exit status %d: %s", exit, errs)
 		}
 	}
