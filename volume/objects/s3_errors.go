@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -93,7 +94,10 @@ func (s *S3) explainConnection(err error) error {
 		err = sent.Err // the URL is named already
 	}
 	var unknown x509.UnknownAuthorityError
-	switch {
+	switch step, _ := errors.AsType[*net.OpError](err); {
+	case errors.As(err, &unknown) && step != nil && step.Op == "proxyconnect":
+		return fmt.Errorf("%w; if the certificate of the proxy is right, add its authority's to the file in "+
+			"$SSL_CERT_FILE, or for a backup target to that of `graven target init --ca`", err)
 	case errors.As(err, &unknown):
 		return fmt.Errorf("%w; if the certificate of %s is right, name a file with its authority's in "+
 			"$SSL_CERT_FILE, or for a backup target with `graven target init --ca`", err, s.at.Endpoint)

@@ -547,6 +547,25 @@ func TestS3TrustsTheCertificateFile(t *testing.T) {
 	}
 }
 
+// The same authorities apply to a proxy with TLS. The endpoint's certificate is then not to blame.
+func TestS3NamesTheCertificateOfAProxy(t *testing.T) {
+	t.Parallel()
+	unknown := httptest.NewUnstartedServer(nil)
+	unknown.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, 0)
+	unknown.StartTLS()
+	defer unknown.Close()
+	for _, isProxy := range []bool{false, true} {
+		s := client(t, unknown.URL, env("AWS_ACCESS_KEY_ID=a", "AWS_SECRET_ACCESS_KEY=b"))
+		if isProxy {
+			s.transport.Proxy = http.ProxyURL(&url.URL{Scheme: "https", Host: unknown.Listener.Addr().String()})
+		}
+		err := s.Put(t.Context(), "a", []byte("x"))
+		if err == nil || strings.Contains(err.Error(), "the certificate of the proxy") != isProxy {
+			t.Errorf("with a proxy: %t; got %v", isProxy, err)
+		}
+	}
+}
+
 func TestS3Keys(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
