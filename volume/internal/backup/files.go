@@ -100,12 +100,15 @@ func (t *Target) Files(ctx context.Context, folder string) ([]string, error) {
 }
 
 // DeleteFilesBefore deletes the files of a folder whose names sort before a name.
-func (t *Target) DeleteFilesBefore(ctx context.Context, folder, name string) error {
-	all, err := t.objectsOfFiles(ctx, folder)
+func (t *Target) DeleteFilesBefore(ctx context.Context, top, name string) error {
+	all, err := t.objectsOfFiles(ctx, top)
 	for file, objects := range all {
 		if err == nil && file < name {
 			err = t.remove(ctx, append([]string{file + "/" + fileDone}, slices.DeleteFunc(objects, isFileDone)...)...)
 		}
+	}
+	if f, ok := t.store.(folder); ok && err == nil {
+		return t.failed(f.tidy(ctx, top+"/", func(file string) bool { return top+"/"+file < name }))
 	}
 	return err
 }

@@ -123,10 +123,9 @@ func (f folder) List(ctx context.Context, prefix string, visit func(string, int6
 	return err
 }
 
-// tidy removes the half-written pieces and the empty folders of the runs that have ended.
-func (f folder) tidy(ctx context.Context, series string, hasEnded func(run string) bool) error {
+// tidy removes the half-written objects and the empty folders of the runs or files below top that have ended.
+func (f folder) tidy(ctx context.Context, top string, hasEnded func(run string) bool) error {
 	return f.do(ctx, func() error {
-		top := piecesFolder + series + "/"
 		err := objects.RemoveUnfinished(ctx, f.Folder, top, func(name string) bool {
 			return hasEnded(path.Base(path.Dir(name)))
 		})

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -125,4 +127,17 @@ func TestFilesComeBackWholeOrNotAtAll(t *testing.T) {
 
 	w.must(target.DeleteFilesBefore(ctx, "f", "f/c"))
 	w.want(len(w.names("f/")) == len(w.names("f/c/")), "the target has %v", w.names("f/"))
+}
+
+func TestDeletedFilesLeaveNoFolders(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	s, _, dir := w.inFolder(w.emptyVolume())
+	for _, name := range []string{"f/b", "f/c"} {
+		w.must(s.PutFile(t.Context(), name, strings.NewReader("x")))
+	}
+	w.must(os.Mkdir(filepath.Join(dir, "f/a"), 0o700)) // 0.11.0 has left it
+	w.must(s.DeleteFilesBefore(t.Context(), "f", "f/c"))
+	left, err := os.ReadDir(filepath.Join(dir, "f"))
+	w.want(len(left) == 1 && left[0].Name() == "c", "the target has %v: %v", left, err)
 }

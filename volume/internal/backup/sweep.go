@@ -139,7 +139,7 @@ func (t *Target) sweep(ctx context.Context, series string) error {
 	}
 	if f, ok := t.store.(folder); ok {
 		hasEnded := func(run string) bool { return mayDelete(run) && !runs.has(run) }
-		if err := f.tidy(ctx, series, hasEnded); err != nil {
+		if err := f.tidy(ctx, piecesFolder+series+"/", hasEnded); err != nil {
 			return t.failed(err)
 		}
 	}
