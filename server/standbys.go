@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/internal/volumes/recovery"
+	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
@@ -23,7 +24,8 @@ import (
 // A policy with Follow gives each new volume of the other site a standby. A target also has the backups of deleted
 // volumes, which must get none. So only a backup counts whose snapshot was taken after this server has last seen a
 // volume of its series, and after the server has learned of the policy. All servers keep these times, and the leader
-// acts on them. A server that has just started thus waits for the volume's next backup.
+// acts on them. A server that has just started thus waits for the volume's next backup. But if the policy has failed,
+// the server also takes the recent backups, as the command does. Otherwise the alarm would end without the standby.
 
 const (
 	followRound = time.Second
@@ -40,14 +42,29 @@ const (
 // standbys creates standbys for the policies that follow a target. It belongs to one goroutine.
 type standbys struct {
 	s         *Server
-	following map[store.PolicySettings]*following
-	seen      map[string]time.Time // by series
+	following map[string]*following // by the policy's name
+	seen      map[string]time.Time  // by series
 }
 
-// following is what a server remembers of one policy, while the policy stays unchanged.
+// following is what a server remembers of one policy, while the policy keeps its target and its choice.
 type following struct {
+	policy      store.PolicySettings
 	since, next time.Time
 	jobs        map[string]string // the ID of the last restore, by series
+}
+
+// continued returns the state for a policy's present settings. state is nil for a policy that is new to the server.
+func (state *following) continued(p *store.Policy, now time.Time) *following {
+	if state == nil || state.policy.Backup != p.Backup || state.policy.Follow != p.Follow {
+		state = &following{since: now}
+		if slots, err := schedule.New(p.Policy); err == nil && p.FollowError != "" {
+			state.since = now.Add(-2 * slots.Patience())
+		}
+	}
+	if state.policy != p.Policy { // a change drops the policy's error, which the next look finds again
+		state.policy, state.next = p.Policy, time.Time{}
+	}
+	return state
 }
 
 func (f *standbys) run(ctx context.Context) {
@@ -62,13 +79,14 @@ func (f *standbys) round(ctx context.Context, now time.Time) {
 	if len(f.seen) > maxSeries {
 		before, f.seen = nil, nil
 	}
-	f.following = map[store.PolicySettings]*following{}
+	f.following = map[string]*following{}
 	for _, p := range view.Policies() {
 		if p.Follow != "" {
-			f.following[p.Policy] = cmp.Or(before[p.Policy], &following{since: now})
+			f.following[p.Name] = before[p.Name].continued(&p, now)
 		}
 	}
-	for p, state := range f.following {
+	for _, state := range f.following {
+		p := state.policy
 		if now.Before(state.next) {
 			continue
 		}

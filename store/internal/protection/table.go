@@ -173,6 +173,8 @@ type Policy struct {
 	Volumes int
 	// RetentionPaused says that the policy deletes nothing, because etcd was restored.
 	RetentionPaused bool
+	// FollowError says why the policy has not made a standby, or is "".
+	FollowError string
 }
 
 // Policies returns all policies, sorted by name.
@@ -187,7 +189,7 @@ func (v *View) Policies() (all []Policy) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.t.policies)) {
 		p := v.t.policies[name]
-		all = append(all, Policy{p.Policy, users[name], v.t.isPaused(p)})
+		all = append(all, Policy{p.Policy, users[name], v.t.isPaused(p), p.followError})
 	}
 	return all
 }

@@ -550,3 +550,36 @@ func TestCopyOfABackupJoinsNoGuest(t *testing.T) {
 	third.create("v", "x", "--together other")
 	copies(third, "successor", true)
 }
+
+// The volume's next backup may be a day away, and until then the alarm would be over without a standby.
+func TestFailedStandbyIsRetriedWithoutANewBackup(t *testing.T) {
+	t.Parallel()
+	for name, happen := range map[string]func(*site){
+		"nothing":                func(*site) {},
+		"a change of the policy": func(s *site) { s.run("policy set mirror --keep-last 4") },
+		"a restart":              func(s *site) { s.CopyEtcd(s.t) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			first := newSite(t, nil)
+			second := newSite(t, first)
+			second.run("policy set mirror --every 10s --keep-last 3 --backup offsite")
+			second.run("backup follow mirror --all")
+			first.create("v", "a", "")
+			second.create("v", "x", "")
+			spare := "v-" + first.find("v").VolumeID[:8]
+			second.create(spare, "x", "")
+			await.Until(t, "the alarm", func() bool {
+				first.run("backup create v") // it counts once the server has learned of the policy
+				return strings.Contains(second.alarms(openapi.AlarmBackupTarget), "another volume has its name")
+			})
+
+			happen(second)
+			second.run("volume rename " + spare + " other")
+			await.Until(t, "the standby", func() bool {
+				v, err := second.m.Find(t.Context(), spare)
+				return err == nil && v.Protection != nil && v.Protection.Standby
+			})
+		})
+	}
+}
