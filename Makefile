@@ -282,7 +282,7 @@ workflow-lint: ## lint the workflows for GitHub
 # The race detector makes their long tests five to ten times slower, and finds little: they run in one goroutine, start
 # programs, or move much data through code that the short tests and volume/sim run, too.
 # The race detector runs only the short tests of SHORT_RACED.
-SHORT_RACED := volume/manage cmd/graven/internal/hostcmd internal/hosts/manager volume/serving volume pmemlog
+SHORT_RACED := volume/manage cmd/graven/internal/hostcmd internal/hosts/manager internal/kube/hostpod volume/serving volume pmemlog
 LONG := internal/test/e2e/... internal/test/life internal/test/lint $(SHORT_RACED) cmd/graven cmd/graven/internal/benchcmd replog/sim store/planner volume/copyset volume/layout
 RACED = $$(go list ./... | grep -vxF "$$(go list $(LONG:%=./%))")
 # By default, the race detector maps new pages for each large allocation, which takes two thirds of the time of some tests.
