@@ -162,9 +162,8 @@
 //	SetProtection       volume and its protection unchanged; each new policy not deleted
 //	DeletePolicy        the policy unchanged; a volume that gets it rewrites it
 //	ReserveGrowth       log (and with it the owners), the reserved growth and the quotas unchanged
-//	SetLogOwner         log and writer unchanged; a volume's: the volume, its reserved growth and the quotas,
-//	                    and its hosts if a client loses rights
-//	                    of the new owner and groups unchanged
+//	SetLogOwner         log and writer unchanged; a volume's: the volume, its reserved growth and the quotas
+//	                    of the new owner and groups unchanged, and its hosts if a client loses rights
 //	MoveVolume          volume unchanged, no clone is newer than the view in which there was none; to the daemons'
 //	                    disks: as CreateLog for the copies
 //	VolumeArrived       volume and log unchanged (and with it the writer); from the daemons' disks: the set

@@ -432,6 +432,9 @@ func TestStandby(t *testing.T) {
 	n.now = n.now.Add(time.Minute)
 	check(t, leader.Round(ctx, n.now))
 	begun, _ := s.View().Jobs("", MaxJobs, JobFilter{Unfinished: true})
+	if len(begun) == 0 {
+		t.Fatal("no look has begun after the pause")
+	}
 	check(t, posted(s.CancelJob(ctx, begun[0].JobID, false)))
 	n.now = n.now.Add(time.Minute)
 	check(t, equal("looks right after a client has cancelled one", follows(), 0))

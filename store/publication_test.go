@@ -15,6 +15,7 @@ import (
 	"github.com/gravenio/graven/store/internal/publications"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
 )
 
@@ -204,6 +205,18 @@ func publicationRaces() []race {
 				return openOn(x.Context(), x.s, x.v, func(r *OpenLogRequest) { r.Recovering = true })
 			}
 			return answered(reportHosted(x.p.in(x.Context()), x.edge, x.v, r), ErrOtherHost)
+		}),
+		jobRace("SetLogOwner", "mapped between two gateways", schema.TableHosts, func(x *jobScene) error {
+			ctx, log := x.Context(), x.v.Log.LogID
+			check(x.T, x.s.SetLogOwner(ctx, log, Ownership{Groups: []string{"a"}}, 0))
+			hostGateway(x.T, x.s, x.v)
+			expire(x.T, x.s, schema.PrefixWriters+log)
+			x.p.at, x.p.before = schema.TableLogs, func() error {
+				rec, e := recordIn[schema.HostsRecord](x.T, x.s, schema.PrefixHosts+x.v.VolumeID)
+				rec.Roster.Mappings = []roster.Mapping{{Client: "h1", ID: uuid.NewString()}}
+				return handed(x.s.client.Do(ctx, txn.Put(e.Key, *rec)))
+			}
+			return answered(x.edge.SetLogOwner(x.p.in(ctx), log, Ownership{Groups: []string{"b"}}, 0), ErrConflict)
 		}),
 		jobRace("DeleteVolume", "published meanwhile", schema.TableVolumes, func(x *jobScene) error {
 			offerProxy(x.T, x.s, x.v)
