@@ -146,6 +146,9 @@ func (r *Retention) kept(runs listing, now time.Time) (kept listing) {
 // volume's newest backup of a period may fit no other disk. It adds the later backups whose moments such a partner may
 // still reach. The control plane keeps the snapshots of those moments in all volumes of the group.
 func (w *writer) keptForGroup(ctx context.Context, rule *Retention, good listing) (listing, error) {
+	if len(rule.Partners) == 0 {
+		return nil, nil
+	}
 	common, whole := good, good // whole does without a partner before its first backup, since it may have joined later
 	for _, series := range rule.Partners {
 		theirs, err := w.list(ctx, series)
