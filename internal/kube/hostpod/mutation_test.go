@@ -44,8 +44,5 @@ func mutations() []mutate.Mutation {
 
 // TestMutation takes each rule out, and expects the simulation to notice.
 func TestMutation(t *testing.T) {
-	for _, m := range mutations() {
-		mutate.Fit(t, "../../..", m)
-	}
 	mutate.Worlds{Test: "TestSim", Most: 2000}.Notice(t, "../../..", mutations())
 }

@@ -22,7 +22,7 @@ func TestMutation(t *testing.T) {
 		{"a failed deletion is reported", backup + "retention", "&text", "new(text[:0])"},
 		{"a served region is whole", backup + "browse", "number = 0, -1", "number = 0, number"},
 		{"backups outlast snapshots", "volume/manage/jobbackup", "p.KeepLast,", "p.KeepLast - p.KeepSnapshots,"},
-		{"a failed freeze is reported", "volume/manage/jobfreeze", "c.freezeError != nil", "false"},
+		{"a failed freeze is reported", "volume/manage/jobfreeze", "FreezeError: &text", "FreezeError: new(text[:0])"},
 	} {
 		patch := mutate.Patch{File: m[1] + ".go", Old: m[2], New: m[3]}
 		all = append(all, mutate.Mutation{Rule: m[0], Patches: []mutate.Patch{patch}})

@@ -56,6 +56,9 @@ func Crashed(out string) bool {
 func buildUnlessShort(t *testing.T, root string, all []Mutation) *Program {
 	t.Helper()
 	if testing.Short() {
+		for _, m := range all { // so that the gate notices a rule that has moved
+			Fit(t, root, m)
+		}
 		t.Skip("runs tests once more for every rule")
 	}
 	return Build(t, root, all)

@@ -35,9 +35,6 @@ func mutations() []mutate.Mutation {
 
 // TestMutation takes each rule out, and expects the random histories to notice.
 func TestMutation(t *testing.T) {
-	for _, m := range mutations() {
-		mutate.Fit(t, "../../..", m)
-	}
 	mutate.Worlds{Test: "TestSim", Most: 5000}.Notice(t, "../../..", mutations())
 }
 
@@ -45,9 +42,6 @@ func TestMutationOfSites(t *testing.T) {
 	all := []mutate.Mutation{
 		one("discarded writes are left out", "history.go", "!discarded[i] && ", ""),
 		one("a term ends with a follow", "history.go", "s.backups[j].Followed != s.backups[i].Followed", "false"),
-	}
-	for _, m := range all {
-		mutate.Fit(t, "../../..", m)
 	}
 	mutate.Worlds{Test: "TestSites", Most: 2000}.Notice(t, "../../..", all)
 }
