@@ -2,6 +2,7 @@ package manager
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"strings"
 	"testing"
@@ -78,7 +79,9 @@ func TestDifferingMembersWaitForAMajority(t *testing.T) {
 	right, wrong := h[0].state().Seat.ID, h[2].damage(flipBit)
 	etcd := h[0].etcdClient()
 	await.Until(t, "the leader's manager names the problem", func() bool {
-		_, _ = etcd.MoveLeader(t.Context(), wrong) // it fails once the lead has moved
+		ctx, cancel := context.WithTimeout(t.Context(), helloTimeout) // etcd never answers if Raft gives the move up
+		defer cancel()
+		_, _ = etcd.MoveLeader(ctx, wrong) // it fails once the lead has moved
 		c, _ := h[0].List(t.Context())
 		l, _ := c.Find("h3")
 		return strings.Contains(l.Problem, "keep etcd's members equal: "+errUndecided.Error())
