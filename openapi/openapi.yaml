@@ -8606,7 +8606,7 @@ components:
           items: {$ref: '#/components/schemas/ID'}
         errors:
           type: array
-          description: What keeps some of these agents from using the target.
+          description: What keeps some of these agents from using the target, or why no agent has found its folder.
           items: {$ref: '#/components/schemas/TargetError'}
     TargetError:
       type: object
@@ -8732,6 +8732,7 @@ components:
       required: [snapshot]
       properties:
         snapshot: {type: string, maxLength: 63, description: The standby's snapshot of that backup.}
+        name: {type: string, maxLength: 128, description: The primary's name at the time of that backup.}
         together: {type: string, maxLength: 128, description: As in `Backup`.}
         cluster_id: {type: string, maxLength: 64, description: As in `Backup`.}
         followed: {type: string, maxLength: 128, description: As in `Backup`.}

@@ -2706,6 +2706,9 @@ type FollowedPrimary struct {
 	// MovedFrom The primary's former group, as long as the standby has yet to leave it.
 	MovedFrom *string `json:"moved_from,omitempty"`
 
+	// Name The primary's name at the time of that backup.
+	Name string `json:"name,omitempty,omitzero"`
+
 	// Partners As in `Backup`.
 	Partners []string     `json:"partners,omitempty,omitzero"`
 	Policies []PolicyName `json:"policies,omitempty,omitzero"`

@@ -205,9 +205,9 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*se
 		}
 	case p.Action == openapi.RecoveryFollow:
 	case isPredecessorHere:
-		s.fail(nameTaken, "an earlier volume of that name was restored: rename that volume, or add --except %s", s.id)
+		s.fail(NameTaken, "an earlier volume of that name was restored: rename that volume, or add --except %s", s.id)
 	case slices.ContainsFunc(mates, isReplaced), len(mates) > 0 && winner.spec.Together != s.spec.Together:
-		s.fail(nameTaken, "its group needs it, but its name belongs to series %s: restore it with "+
+		s.fail(NameTaken, "its group needs it, but its name belongs to series %s: restore it with "+
 			"`graven backup restore %s --to NAME`, and add --except %s", winner.id, s.reference(), s.id)
 	case len(s.points) > 0 && (s.lastTime().After(winner.backups[0].TakenAt) || len(s.clusters) == 0):
 		winner.warn("another volume of that name has backups until %s, and is left out: "+

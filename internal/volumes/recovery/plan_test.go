@@ -630,13 +630,38 @@ func TestDeletedDisksTakeNoPlacesOfPresentOnes(t *testing.T) {
 
 func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 	t.Parallel()
-	f := &Facts{Volumes: []Volume{standby("v", "", "ann", 1), standby("v-new", "", "ann", 2)}}
-	f.Volumes[1].Protection.Series = "new"
-	for i := range f.Volumes {
-		f.Volumes[i].Protection.Primary = &openapi.FollowedPrimary{ClusterID: "aaaa"}
+	// follower has followed a backup of night n, in which its primary at the site had the name.
+	follower := func(series, here, there, site string, n int) Volume {
+		v := standby(here, "", "ann", n)
+		v.Protection.Series = series
+		v.Protection.Primary = &openapi.FollowedPrimary{Name: there, ClusterID: site}
+		v.Protection.Backups = []openapi.NewestBackup{{TakenAt: new(night(n))}}
+		return v
 	}
-	if got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all"}, f); got != "new@! v:name-taken" {
-		t.Errorf("got %s", got)
+	promoted := func(v Volume) Volume {
+		v.Protection.Standby, v.Protection.Backups = false, []openapi.NewestBackup{{Snapshot: Promoted}}
+		return v
+	}
+	deleted, renamed := follower("old", "v", "v", "A", 1), follower("old", "v", "retired", "A", 2)
+	successor := follower("new", "next", "v", "A", 2)
+	for name, c := range map[string]struct {
+		one, other Volume
+		want       string
+	}{
+		"deleted and made again": {deleted, follower("new", "v-new", "v", "A", 2), "new@! old:name-taken"},
+		"both renamed":           {renamed, successor, "new@! old:name-taken"},
+		"renamed at the last":    {promoted(renamed), promoted(successor), "new:present old:name-taken"},
+		"swapped":                {renamed, follower("new", "retired", "v", "A", 2), "new:name-taken old:name-taken"},
+		"renamed here, too":      {follower("old", "u", "v", "A", 1), follower("new", "v", "v", "A", 2), "new@ old@!"},
+		"only renamed":           {follower("old", "v", "w", "A", 2), follower("x", "x", "x", "A", 2), "old@! x@"},
+		"of two sites":           {deleted, follower("new", "v-new", "v", "B", 2), "new@! old@"},
+		"a second standby":       {deleted, follower("old", "drill", "v", "A", 2), "old@ old@!"},
+		"on its way home":        {follower("a", "v", "v-a", "A", 2), follower("b", "v-b", "v", "A", 2), "a@ b@!"},
+	} {
+		f := &Facts{Volumes: []Volume{c.one, c.other}}
+		if got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all"}, f); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
 	}
 }
 

@@ -249,7 +249,7 @@ func (p *planner) meetCluster(s *series) {
 	case v.IsUnfinished && v.RollbackTo == "" && v != s.volume:
 		s.fail(unfinished, "a volume with an unfinished import has its name: remove that with `graven volume rm`")
 	case !isOwn:
-		s.fail(nameTaken, "another volume has its name: rename that volume")
+		s.fail(NameTaken, "another volume has its name: rename that volume")
 	case !p.InPlace:
 		s.exists()
 	case v.Protection.Standby:

@@ -45,7 +45,7 @@ func (p *planner) planRoles() error {
 		return nil
 	}
 
-	p.refuseFormerNames()
+	p.refuseFormerNames(p.open())
 	standbys := p.open()
 	p.readStandbys(standbys)
 	p.addMissingStandbys(standbys)
@@ -65,11 +65,12 @@ func (p *planner) planRoles() error {
 			if p.Force && s.volume.Protection.Discard {
 				s.warn("it has not followed since `demote --discard`, so it keeps the writes that were to be given up")
 			}
-			if name, ok := strings.CutSuffix(s.name, SpareName("", s.id)); ok {
-				s.warn("the other site calls it %s, but here that is the name of another volume", name)
+			if name := s.volume.NameAtOtherSite(); name != "" {
+				s.warn("the other site calls it %s", name)
 			}
 		}
 	}
+	p.refuseFormerNames(where(p.all, (*series).wasJustPromoted)) // only the final backups may have had the new names
 	return nil
 }
 
@@ -109,23 +110,6 @@ func (p *planner) isOfSeveralSites(primary *openapi.FollowedPrimary) bool {
 		return other != nil && other.Together == primary.Together && other.ClusterID != primary.ClusterID &&
 			other.ClusterID != "" && primary.ClusterID != ""
 	})
-}
-
-// refuseFormerNames fails a standby whose name the other site has given to another volume since. That volume's standby
-// has a suffix, so the guest would start on the wrong disk.
-func (p *planner) refuseFormerNames() {
-	for _, s := range p.open() {
-		name, hasSuffix := strings.CutSuffix(s.name, SpareName("", s.id))
-		holder := p.byKey[cmp.Or(p.byName[name], &Volume{}).ID]
-		if !hasSuffix || holder == nil || !holder.isOpen() || len(p.Request.Volumes) > 0 {
-			continue
-		}
-		ours, theirs := s.volume.Protection.Primary, holder.volume.Protection.Primary
-		if ours != nil && theirs != nil && ours.ClusterID != "" && ours.ClusterID == theirs.ClusterID {
-			holder.fail(nameTaken, "the other site has given its name to the volume that is called %s here: rename "+
-				"both with `graven volume rename`", s.name)
-		}
-	}
 }
 
 // planDemotions leaves a guest alone if one of its disks can't switch: neither site could run it.

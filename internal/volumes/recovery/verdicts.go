@@ -44,7 +44,7 @@ const (
 	largeStep      = "large-step-back"
 	otherMoment    = "other-moment"
 	ambiguous      = "ambiguous"
-	nameTaken      = "name-taken"
+	NameTaken      = "name-taken"
 	inUse          = "in-use"
 	isStandby      = "standby"
 	unfinished     = "unfinished"

@@ -6814,6 +6814,8 @@ export interface components {
         FollowedPrimary: {
             /** @description The standby's snapshot of that backup. */
             snapshot: string;
+            /** @description The primary's name at the time of that backup. */
+            name?: string;
             /** @description As in `Backup`. */
             together?: string;
             /** @description As in `Backup`. */

@@ -89,6 +89,7 @@ type Site struct {
 type FollowedPrimary struct {
 	// Snapshot is the standby's of that backup.
 	Snapshot  string `json:"snapshot"`
+	Name      string `json:"name,omitempty"`
 	Together  string `json:"together,omitempty"`
 	ClusterID string `json:"cluster_id,omitempty"`
 	// Followed is the identity of the snapshot that the primary had followed last.

@@ -33,7 +33,7 @@ func (s *Site) followed(ctx context.Context, to *run, h *header) (openapi.Report
 	s.Record.Source = s.sourceFor(h)
 	r.Source = s.Record.Source
 	r.Primary = &openapi.FollowedPrimary{
-		Snapshot: copied.Name, Together: h.Together, Members: h.members(), Partners: h.Partners,
+		Snapshot: copied.Name, Name: h.Volume.Name, Together: h.Together, Members: h.members(), Partners: h.Partners,
 		Policies: h.Volume.Specification().Policies, ClusterID: h.Cluster, Followed: h.Followed,
 	}
 	if s.Record.Standby {

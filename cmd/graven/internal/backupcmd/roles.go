@@ -163,7 +163,7 @@ func (c *call) changePlanned(
 }
 
 // addLateFailures plans again after a planned switch. Its jobs have imported the final backups, and only these name
-// the disks that a guest has got last.
+// the disks that a guest has got last, and the names that its disks have had last.
 func (c *call) addLateFailures(ctx context.Context, p *plan, want *recovery.Request) error {
 	again, err := c.plan(ctx, want)
 	if err != nil {
@@ -174,8 +174,13 @@ func (c *call) addLateFailures(ctx context.Context, p *plan, want *recovery.Requ
 		known[it.Series] = true
 	}
 	for _, it := range again.items {
-		if it.Error != "" && !known[it.Series] {
+		switch {
+		case it.Error != "" && !known[it.Series]:
 			p.items = append(p.items, it)
+		case it.Reason == recovery.NameTaken:
+			if i := slices.IndexFunc(p.items, func(first *item) bool { return first.Volume == it.Volume }); i >= 0 {
+				p.items[i] = it
+			}
 		}
 	}
 	return nil
@@ -198,11 +203,17 @@ func batchesOf(p *plan) (batches [][]*item) {
 }
 
 func (c *call) outcomeOfRoles(p *plan) error {
-	if left := p.explain(c.App); len(left) > 0 {
-		return fault.WithHint(fmt.Errorf("the role of %s was not changed", words.List(left)),
-			"remove the causes, and repeat the command")
+	left := p.explain(c.App)
+	hasOtherCause := func(it *item) bool { return it.Error != "" && it.Reason != recovery.NameTaken }
+	switch {
+	case len(left) == 0:
+		return nil
+	case !slices.ContainsFunc(p.items, hasOtherCause): // these volumes may be primaries by now
+		return fault.WithHint(fmt.Errorf("a guest would find the wrong disk as %s", words.List(left)),
+			"rename the volumes, and repeat the command")
 	}
-	return nil
+	return fault.WithHint(fmt.Errorf("the role of %s was not changed", words.List(left)),
+		"remove the causes, and repeat the command")
 }
 
 func (c *call) changeRole(ctx context.Context, r openapi.JobRequest, names []string) ([]openapi.Backup, error) {

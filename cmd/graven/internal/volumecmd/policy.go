@@ -90,7 +90,8 @@ func policyAPI(a *ui.App) (*manageops.ClientWithResponses, error) {
 func noteMissingTarget(ctx context.Context, a *ui.App, api *manageops.ClientWithResponses, name string) {
 	list, _ := apicall.Answer[openapi.TargetList](api.ListTargetsWithResponse(ctx)) // the policy is set anyway
 	if slices.ContainsFunc(list.Items, func(t openapi.Target) bool { return t.Name == name && len(t.Daemons) == 0 }) {
-		ui.Note(a.Err, "note: no agent has the target %s yet; backups begin when an agent has its file", name)
+		ui.Note(a.Err, "note: no agent has the target %s yet; backups begin when an agent has its file, "+
+			"and its folder if it has one", name)
 	}
 }
 
@@ -197,6 +198,9 @@ func protectionRows(t *ui.Table, p *openapi.Protection) {
 	}
 	if p.Standby {
 		t.Row("role", "standby of target "+p.Target)
+	}
+	if p.Standby && p.Primary != nil && p.Primary.Name != "" {
+		t.Row("name of primary", p.Primary.Name)
 	}
 	t.Row("policies", cmp.Or(strings.Join(p.Policies, ", "), "none"))
 	if p.Together != "" {

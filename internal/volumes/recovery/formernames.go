@@ -1,0 +1,66 @@
+package recovery
+
+import (
+	"slices"
+	"time"
+)
+
+// A standby follows a volume, and keeps its own name. But a guest finds its disks by their names. If the other site has
+// given a standby's name to another volume, the guest would start here on the disk that it has retired there.
+
+// NameAtOtherSite returns the name of the primary that a volume has followed last. It returns "" if that is the
+// volume's own name, or the spare name for it, or if it is unknown.
+func (v *Volume) NameAtOtherSite() string {
+	primary := v.Protection.Primary
+	if primary == nil || primary.Name == v.Name || primary.Name == SpareName(v.Name, v.series()) {
+		return ""
+	}
+	return primary.Name
+}
+
+// refuseFormerNames fails each of the holders whose name the other site has given to another volume. A user who names
+// the volumes gets only a warning.
+func (p *planner) refuseFormerNames(holders []*series) {
+	if len(p.Request.Volumes) > 0 {
+		return
+	}
+	claimants := map[string][]*series{}
+	for _, s := range p.all {
+		if s.volume != nil && s.verdict.Reason != excepted && (s.volume.Protection.Standby || s.wasJustPromoted()) {
+			name := s.volume.NameAtOtherSite()
+			claimants[name] = append(claimants[name], s)
+		}
+	}
+	for _, holder := range holders {
+		if i := slices.IndexFunc(claimants[holder.name], holder.hasLostNameTo); i >= 0 {
+			holder.fail(NameTaken, "the other site has given its name to the volume that is called %s here: rename "+
+				"both with `graven volume rename` before you start the guest", claimants[holder.name][i].name)
+		}
+	}
+}
+
+// hasLostNameTo decides about a volume whose primary had the name of s in the backup that it has followed last.
+func (s *series) hasLostNameTo(o *series) bool {
+	ours, theirs := s.volume.Protection.Primary, o.volume.Protection.Primary
+	switch {
+	case ours == nil, ours.ClusterID == "", ours.ClusterID != theirs.ClusterID: // two sites may use one name
+		return false
+	case s.id == o.id: // two standbys of one volume
+		return false
+	case ours.Name == SpareName(s.name, s.id): // s has switched to a site that had a volume of its name already
+		return false
+	case ours.Name == s.name: // one of the primaries has been deleted, or has made no backup since its rename
+		return o.volume.lastBackup().After(s.volume.lastBackup())
+	}
+	return true
+}
+
+// lastBackup returns the time of the newest backup that a volume has made or followed.
+func (v *Volume) lastBackup() (last time.Time) {
+	for _, b := range v.Protection.Backups {
+		if b.TakenAt != nil && b.TakenAt.After(last) {
+			last = *b.TakenAt
+		}
+	}
+	return last
+}
