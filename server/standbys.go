@@ -37,6 +37,8 @@ const (
 	maxSeries = 100_000
 	// maxFollowError is in bytes.
 	maxFollowError = 1024
+	// standbyCreator is the creator of the servers' own jobs.
+	standbyCreator = "graven"
 )
 
 // standbys creates standbys for the policies that follow a target. It belongs to one goroutine.
@@ -50,7 +52,6 @@ type standbys struct {
 type following struct {
 	policy      store.PolicySettings
 	since, next time.Time
-	jobs        map[string]string // the ID of the last restore, by series
 }
 
 // continued returns the state for a policy's present settings. state is nil for a policy that is new to the server.
@@ -68,7 +69,7 @@ func (state *following) continued(p *store.Policy, now time.Time) *following {
 }
 
 func (f *standbys) run(ctx context.Context) {
-	ctx = identity.With(ctx, identity.Principal{Name: "graven", Roles: []identity.Role{identity.RoleAdmin}})
+	ctx = identity.With(ctx, identity.Principal{Name: standbyCreator, Roles: []identity.Role{identity.RoleAdmin}})
 	for wait.Sleep(ctx, followRound) == nil {
 		f.round(ctx, time.Now())
 	}
@@ -182,7 +183,7 @@ func (f *standbys) follow(ctx context.Context, p store.PolicySettings, state *fo
 	defer cancel()
 	busy, unfinished := f.restoring(p)
 	plan, err := f.plan(ctx, p, state)
-	if err != nil {
+	if err != nil || len(plan.Items) == 0 {
 		return err
 	}
 	for _, lacking := range plan.Policies {
@@ -191,28 +192,43 @@ func (f *standbys) follow(ctx context.Context, p store.PolicySettings, state *fo
 		}
 	}
 
-	last := state.jobs
-	state.jobs = map[string]string{}
+	last := f.lastRestores(p)
 	for i := range plan.Items {
 		v := &plan.Items[i]
 		if v.State != openapi.VerdictPlanned && v.State != openapi.VerdictFailed {
 			continue
 		}
-		state.jobs[v.Series] = last[v.Series]
-		if j, ok := f.s.store.View().Job(last[v.Series]); ok && j.Problem != "" {
+		if j := last[v.Series]; j != nil && j.Problem != "" {
 			first = cmp.Or(first, fmt.Errorf("job %s for volume %s has failed: %s", j.JobID, v.Volume, j.Detail))
 		}
 		if busy[v.Series] || (v.Backup != nil && busy[v.Backup.Volume]) || unfinished >= maxNewStandbys {
 			continue
 		}
-		made, err := f.restore(ctx, p, v)
-		if err == nil {
-			state.jobs[v.Series], unfinished = made.JobID, unfinished+1
+		if _, err := f.restore(ctx, p, v); err == nil {
+			unfinished++
 		} else if !errors.Is(err, store.ErrJobConflict) {
 			first = cmp.Or(first, fmt.Errorf("volume %s: %w", v.Volume, err))
 		}
 	}
 	return first
+}
+
+// lastRestores returns the newest finished job that a server has created for each series. So a failure counts during
+// the next attempt, too, and for a new leader.
+func (f *standbys) lastRestores(p store.PolicySettings) map[string]*store.Job {
+	jobs, _ := f.s.store.View().Jobs("", math.MaxInt, store.JobFilter{})
+	last := map[string]*store.Job{}
+	for i := range jobs {
+		j := &jobs[i]
+		if j.Creator != standbyCreator || (j.State != store.JobDone && j.Problem == "") {
+			continue
+		}
+		r := decoded[openapi.JobRequest](j.Request)
+		if id, _, _ := strings.Cut(r.Backup, "@"); r.Standby && r.Target == p.Backup && last[id] == nil {
+			last[id] = j
+		}
+	}
+	return last
 }
 
 // restoring returns the series or names that jobs restore, and how many of these jobs are for a policy's standbys.

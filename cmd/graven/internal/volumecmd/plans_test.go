@@ -26,6 +26,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/openapi"
@@ -122,6 +123,29 @@ func TestPlannedSwitchNamesADiskWithoutAStandby(t *testing.T) {
 	second.run("backup restore added --to added --standby")
 	second.run("volume promote --all --target offsite")
 	second.holds("added", "a")
+}
+
+func TestSwitchFailsForADiskWhoseNameAnotherDiskHasGot(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second := newSite(t, first)
+	for name, content := range map[string]string{"db": "a", "next": "b"} {
+		first.create(name, content, "")
+		first.run("backup create " + name)
+		second.run("backup restore " + name + " --to " + name + " --standby")
+	}
+	rename := func(s *site) {
+		s.run("volume rename db retired")
+		s.run("volume rename next db")
+	}
+	rename(first)
+	first.run("volume demote --all --target offsite")
+	for range 2 {
+		second.fails("volume promote --all --target offsite", "given its name to the volume that is called next")
+	}
+	rename(second)
+	second.run("volume promote --all --target offsite")
+	second.holds("db", "b")
 }
 
 func TestStandbyFollowsItsPrimaryToAnotherGuest(t *testing.T) {
@@ -582,4 +606,34 @@ func TestFailedStandbyIsRetriedWithoutANewBackup(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAlarmOfAFailedStandbyOutlastsARestart(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second := newSite(t, first)
+	first.ok(nil, os.MkdirAll(first.MasterKeys(), 0o700))
+	first.ok(nil, masterkey.Folder(first.MasterKeys()).Add("k1", masterkey.New()))
+	second.run("policy set mirror --every 5s --keep-last 3 --backup offsite")
+	second.run("backup follow mirror --all")
+	first.create("v", "a", "--master-key k1")
+	await.Until(t, "the alarm", func() bool {
+		first.run("backup create v") // it counts once the server has learned of the policy
+		return strings.Contains(second.alarms(openapi.AlarmBackupTarget), "has failed")
+	})
+
+	second.CopyEtcd(t)
+	attempts := func() int {
+		api := apiclient.VolumeOps(second.api)
+		list, _ := apicall.Answer[openapi.JobList](api.ListJobsWithResponse(t.Context(), nil))
+		return len(list.Items)
+	}
+	await.Until(t, "the server's answer", func() bool { return attempts() > 0 })
+	before := attempts()
+	await.Until(t, "two more attempts", func() bool {
+		if second.alarms(openapi.AlarmBackupTarget) == "" {
+			t.Fatal("the alarm has ended without the standby")
+		}
+		return attempts() > before+1
+	})
 }
