@@ -64,6 +64,9 @@ func (s manageOps) ListTargets(
 	failures := map[string][]openapi.TargetError{}
 	for _, e := range s.store.View().TargetErrors() {
 		failures[e.Target] = append(failures[e.Target], decoded[openapi.TargetError](encoded(e)))
+		if daemons[e.Target] == nil { // no agent has found its folder
+			daemons[e.Target] = []string{}
+		}
 	}
 	list := manageops.ListTargets200JSONResponse{Items: []openapi.Target{}}
 	for _, name := range slices.Sorted(maps.Keys(daemons)) {

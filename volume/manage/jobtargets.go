@@ -41,8 +41,8 @@ type offeredTargets struct {
 }
 
 type offeredTarget struct {
-	search        chan error // nil unless a look for the folder is under way
-	found, logged bool
+	search chan error // nil unless a look for the folder is under way
+	found  bool
 
 	file                  targetfile.File // as it was probed
 	probing               bool
@@ -55,8 +55,9 @@ func newOfferedTargets(files targetfile.Folder, log *slog.Logger) *offeredTarget
 	return &offeredTargets{files: files, log: log, targets: map[string]*offeredTarget{}}
 }
 
-// announce returns the sorted names and the known errors. It starts the probes that are due, which end with ctx.
-func (o *offeredTargets) announce(ctx context.Context) (names []string, failures []openapi.TargetError) {
+// announce returns the sorted names, and the known errors, which also say why a folder was not found.
+// It starts the probes that are due, which end with ctx.
+func (o *offeredTargets) announce(ctx context.Context) (offered []string, failures []openapi.TargetError) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	names, err := o.files.Names()
@@ -68,16 +69,17 @@ func (o *offeredTargets) announce(ctx context.Context) (names []string, failures
 		o.log.Warn("the agent does not announce all backup targets", "err", err)
 	}
 	maps.DeleteFunc(o.targets, func(name string, _ *offeredTarget) bool { return !slices.Contains(names, name) })
-	names = slices.DeleteFunc(names, func(name string) bool { return !o.isFound(name) })
 
 	for _, name := range names {
-		t := o.targets[name]
-		o.probeIfDue(ctx, name, t)
-		if t.failure != nil {
-			failures = append(failures, *t.failure)
+		if o.isFound(name) {
+			o.probeIfDue(ctx, name, o.targets[name])
+			offered = append(offered, name)
+		}
+		if failure := o.targets[name].failure; failure != nil {
+			failures = append(failures, *failure)
 		}
 	}
-	return names, failures
+	return offered, failures
 }
 
 // wait returns when all probes have ended.
@@ -102,10 +104,14 @@ func (o *offeredTargets) isFound(name string) bool {
 	select {
 	case err := <-t.search:
 		t.search, t.found = nil, err == nil || errors.Is(err, fs.ErrPermission)
-		if !t.found && !t.logged {
-			t.logged = true
+		if t.found {
+			t.failure = nil
+			break
+		}
+		if t.failure == nil {
 			o.log.Warn("the agent takes no jobs of a backup target until it has its folder", "target", name, "err", err)
 		}
+		t.fail(name, err, false)
 	case <-time.After(searchTimeout):
 	}
 	return t.found

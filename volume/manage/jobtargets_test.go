@@ -33,10 +33,17 @@ func TestAgentOffersOnlyFoldersThatItHas(t *testing.T) {
 		return names
 	}
 	await.Until(t, "the mounted folder", func() bool { return slices.Contains(announced(), "usb") })
+	await.Until(t, "the cause", func() bool {
+		_, failures := offered.announce(t.Context())
+		return len(failures) == 1 && failures[0].Target == "share"
+	})
 	if names := announced(); len(names) != 1 {
 		t.Errorf("the agent offers %v", names)
 	}
 	ok(os.Remove(share))
 	ok(os.Rename(share+"-unmounted", share))
 	await.Until(t, "both folders", func() bool { return len(announced()) == 2 })
+	if _, failures := offered.announce(t.Context()); len(failures) != 0 {
+		t.Errorf("after the mount, the agent reports %+v", failures)
+	}
 }

@@ -53,7 +53,7 @@ export const newestBackups = {
 
 /** @param {Schemas["Target"]} t */
 function health({ daemons, errors = [] }) {
-  if (!daemons.length) return [tag("unavailable"), dim("no agent that is up has the target's file")];
+  if (!daemons.length && !errors.length) return [tag("unavailable"), dim("no agent that is up has the target's file")];
   const failing = new Set(errors.filter((e) => !e.readable).map((e) => e.daemon_id));
   const state = daemons.every((id) => failing.has(id)) ? "unavailable" : "warning";
   const causes = Object.entries(Object.groupBy(errors, (e) => e.detail));
@@ -83,8 +83,10 @@ export const targetsFor = (caller, policies) => ({
 /** @type {Forms} */
 export const backupForms = {
   async backup({ volumes }) {
-    const targets = (await get("v1/targets")).items.filter((t) => t.daemons.length);
-    if (!targets.length) throw new Error("No agent has a backup target. Create one with graven target init.");
+    const { items } = await get("v1/targets");
+    const targets = items.filter((t) => t.daemons.length);
+    if (!items.length) throw new Error("No agent has a backup target. Create one with graven target init.");
+    if (!targets.length) throw new Error("No backup target is available. The page Backups says why.");
     return {
       title: `Back up ${named(volumes)}`, submit: "Back up",
       text: ["This takes a snapshot, and sends what has changed since the newest backup. No policy deletes this backup."],

@@ -51,10 +51,16 @@ func (v *View) Targets() map[string][]string {
 	return all
 }
 
-// TargetErrors returns what all agents have reported, sorted by their IDs.
+// TargetErrors returns what the agents have reported, sorted by their IDs. Not each host needs a target's folder, so an
+// agent that has not found the folder counts only if no agent has.
 func (t *Table) TargetErrors() (all []schema.TargetError) {
 	for _, id := range slices.Sorted(maps.Keys(t.agents)) {
-		all = append(all, t.agents[id].rec.TargetErrors...)
+		rec := t.agents[id].rec
+		for _, e := range rec.TargetErrors {
+			if slices.Contains(rec.Stores, targetScheme+e.Target) || !t.IsOffered(e.Target) {
+				all = append(all, e)
+			}
+		}
 	}
 	return all
 }

@@ -15,6 +15,9 @@ func (v *View) TargetProblems() (all []string) {
 	written, filled := v.t.targetsInUse()
 	agents, texts := map[string][]string{}, map[string]string{}
 	for _, e := range v.t.jobs.TargetErrors() {
+		if !v.t.jobs.IsOffered(e.Target) { // such as a removable disk; the next loop has those that are needed
+			continue
+		}
 		if !e.Readable || written[e.Target] { // restores and standbys need no right to write
 			agents[e.Target] = append(agents[e.Target], e.DaemonID)
 			texts[e.Target] = "fails on " + refuse.ListNames(agents[e.Target]) + ": " +
