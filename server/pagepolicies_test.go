@@ -67,3 +67,35 @@ func TestPageShowsARefusalInALongDialog(t *testing.T) {
 		}
 	}
 }
+
+// A dialog sends whole objects, and a policy's former counts would delete snapshots at once.
+func TestPageUndoesNoChangeOfOthers(t *testing.T) {
+	ctx := browser.Start(t)
+	c := start(t, setup{})
+	c.createVolumes(1)
+	must := func(method, path, body string) {
+		t.Helper()
+		if a := c.do(method, path, body); a.status != http.StatusOK {
+			t.Fatalf("%s: %d %s", path, a.status, a.body)
+		}
+	}
+	const put, patch, raised = http.MethodPut, http.MethodPatch, `{"every_seconds":86400,"keep_daily":30}`
+	must(put, "/v1/policies/nightly", `{"every_seconds":86400,"keep_daily":7}`)
+	must(put, "/v1/quotas/owner/ann", `{"volumes":1}`)
+	for _, step := range []struct{ page, button, method, path, change, want string }{
+		{"policies", "td [data-action=policy]", put, "/v1/policies/nightly", raised, "has changed"},
+		{"policies", "[data-action=policy]:not(td *)", put, "/v1/policies/new", raised, "exists already"},
+		{"quotas", "td [data-action=quota]", put, "/v1/quotas/owner/ann", `{"volumes":9}`, "has changed"},
+		{"volumes/v0000", "[data-action=limits]", patch, "/v1/volumes/v0000", `{"limits":{"iops":9}}`, "has changed"},
+		{"volumes/v0000", "[data-action=policies]", patch, "/v1/volumes/v0000", `{"policies":["new"]}`, "has changed"},
+	} {
+		browser.Look(ctx, t, "asked", c.page(step.page), browser.Press(step.button), browser.Has("#ask[open]"),
+			browser.Holds(`(document.getElementById("ask-name") ?? {}).value = "new"`))
+		must(step.method, step.path, step.change)
+		browser.Look(ctx, t, "refused", browser.Press("#ask-submit"), browser.Shows("#ask-error", step.want),
+			browser.Press("#ask-cancel"))
+	}
+	if p := get[openapi.Policy](c, "/v1/policies/nightly"); p.KeepDaily != 30 {
+		t.Errorf("the policy keeps %d days, want 30", p.KeepDaily)
+	}
+}

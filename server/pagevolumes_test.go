@@ -187,3 +187,32 @@ func TestPageShowsABurstExactly(t *testing.T) {
 		browser.Look(ctx, t, "dismissed", browser.Holds(`document.getElementById("reports").replaceChildren(), true`))
 	}
 }
+
+func TestPageDropsNoBurstAndNoLock(t *testing.T) {
+	ctx := browser.Start(t)
+	c := start(t, setup{})
+	c.createVolumes(1)
+	open, send := browser.Press("[data-action=limits]"), browser.Press("#ask-submit")
+	for field, typed := range map[string]string{"#ask-burst": "10s", "#ask-lock": "yes"} {
+		browser.Look(ctx, t, "refused", c.page("volumes/v0000"), open, browser.Fill(field, typed), send,
+			browser.Shows("#ask-error", "needs a limit"), browser.Press("#ask-cancel"))
+	}
+	browser.Look(ctx, t, "set", open, browser.Fill("#ask-iops", "2k"), browser.Fill("#ask-burst", "10s"), send,
+		browser.Shows("#reports", "bursts of 10 s"))
+	browser.Look(ctx, t, "removed", open, browser.Fill("#ask-iops", "none"), send, browser.Shows("#reports", "Removed"))
+}
+
+// The keys are pressed, because a field for numbers would drop the comma.
+func TestPageRefusesADecimalComma(t *testing.T) {
+	ctx := browser.Start(t)
+	c := start(t, setup{})
+	c.createVolumes(1)
+	for _, step := range [][3]string{
+		{"volumes/v0000", "grow", "#ask-size"}, {"quotas", "quota", "#ask-size"}, {"policies", "policy", "#ask-daily"},
+	} {
+		browser.Look(ctx, t, "refused", c.page(step[0]), browser.Press("[data-action="+step[1]+"]"),
+			browser.Fill(step[2], ""), browser.Holds(`(document.getElementById("ask-name") ?? {}).value = "new"`),
+			chromedp.SendKeys(step[2], "1,5"), browser.Press("#ask-submit"), browser.Shows("#ask-error", "is 1,5"),
+			browser.Press("#ask-cancel"))
+	}
+}

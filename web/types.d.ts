@@ -46,6 +46,8 @@ interface Step {
   awaitsPlace?: boolean;
   /** Fails while the backup target of its job is unavailable. The job is sent again after such an outage. */
   readTarget?(): Promise<unknown>;
+  /** Runs before the request. If it fails, the request is not sent. */
+  check?(): Promise<void>;
   /** Gets the answer of a request that is no job. */
   answered?(body: any): unknown;
   run?(): Promise<void>;

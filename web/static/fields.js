@@ -28,32 +28,45 @@ export const snapshotName = () => input("name", "Name", {
   title: "up to 63 letters, digits and the signs . _ : + -, beginning with a letter or a digit",
 });
 
+// A number is typed as text, because a browser's field for numbers drops the keys that it does not know: 1,5 becomes 15.
+const NUMERIC = { inputmode: "decimal" };
+
+// numberIn returns NaN unless a text has only digits and a decimal point.
+const numberIn = (/** @type {string} */ text) => (/^(\d+\.?\d*|\.\d+)$/.test(text) ? Number(text) : NaN);
+
+const noNumber = (/** @type {string} */ label, /** @type {string} */ text) =>
+  `${label} is ${text}: enter a number such as 1500 or 1.5, without a comma, a sign or a unit.`;
+
 // bytes asks for a size above a limit, and rounds it up to whole blocks.
 /** @param {string} label @param {number} proposed @returns {Field} */
 export function bytes(label, proposed, above = 0) {
   const unit = Object.keys(UNITS).findLast((u) => proposed % UNITS[u] === 0) ?? "MiB";
   const units = el("select", { id: "ask-unit", "aria-label": "Unit" },
     ...Object.keys(UNITS).map((u) => el("option", { selected: u === unit }, u)));
-  const attributes = { type: "number", step: "any", value: Math.ceil(proposed / UNITS[unit]) };
-  const { field, row } = input("size", label, attributes, units);
-  const value = () => Math.ceil(field.valueAsNumber * UNITS[units.value] / BLOCK) * BLOCK;
-  return { field, row, value, refusal: () => (value() > above ? "" : `The size must be more than ${size(above)}.`) };
+  const typed = input("size", label, { ...NUMERIC, value: Math.ceil(proposed / UNITS[unit]) }, units);
+  const value = () => Math.ceil(numberIn(typed.value()) * UNITS[units.value] / BLOCK) * BLOCK;
+  function refusal() {
+    if (Number.isNaN(value())) return noNumber(label, typed.value());
+    return value() > above ? "" : `The size must be more than ${size(above)}.`;
+  }
+  return { ...typed, value, refusal };
 }
 
-// bound asks for a limit, in multiples of unit. An empty field is no limit, and has the value undefined.
+// bound asks for a limit, in multiples of unit. With the unit 1, it is a whole number. An empty field is no limit, and
+// has the value undefined.
 /** @param {string} id @param {string} label @param {number | undefined} present @returns {Field} */
-export function bound(id, label, present, { unit = 1, least = 1, step = "1", placeholder = "no limit" } = {}) {
-  const attributes = { type: "number", required: false, step, placeholder, value: present && present / unit };
-  const { field, row } = input(id, label, attributes);
-  const scaled = () => (unit === 1 ? field.valueAsNumber : Math.round(field.valueAsNumber * unit));
+export function bound(id, label, present, { unit = 1, least = 1, placeholder = "no limit" } = {}) {
+  const typed = input(id, label, { ...NUMERIC, required: false, placeholder, value: present && present / unit });
   return {
-    field, row, value: () => (field.value === "" ? undefined : scaled()),
+    ...typed, value: () => (typed.value() ? Math.round(numberIn(typed.value()) * unit) : undefined),
     refusal() {
-      if (step === "1" && field.value.includes(".")) { // 2.000 may mean two or two thousand
-        return `${label} is ${field.value}: enter a whole number, without separators.`;
+      const text = typed.value();
+      if (!text) return "";
+      if (unit === 1 && /\D/.test(text)) { // 2.000 may mean two or two thousand
+        return `${label} is ${text}: enter a whole number, without separators.`;
       }
-      return field.valueAsNumber < least
-        ? `${label} is ${field.value}: enter at least ${least}, or leave the field empty.` : "";
+      if (Number.isNaN(numberIn(text))) return noNumber(label, text);
+      return numberIn(text) < least ? `${label} is ${text}: enter at least ${least}, or leave the field empty.` : "";
     },
   };
 }

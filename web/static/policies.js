@@ -3,7 +3,7 @@
 import { button, buttons, isAdmin } from "./buttons.js";
 import { bound, choice, input, proposing, ticks } from "./fields.js";
 import { count, dim, named, number, own, tag } from "./format.js";
-import { get } from "./requests.js";
+import { get, wantUnchanged } from "./requests.js";
 
 const SECONDS = { s: 1, m: 60, h: 3600, d: 86400 };
 // The intervals are those of `graven policy set`.
@@ -110,6 +110,7 @@ export const policyForms = {
       destroys: p.retention_paused,
       steps: ({ name = item, backup, keep_snapshots, verify_seconds, also, ...body }) => [{
         names: [name], method: "PUT", path: `v1/policies/${name}`,
+        check: () => wantUnchanged(`v1/policies/${name}`, item && p, (now) => ({ ...now, volumes: 0 })),
         body: {
           ...body, ...Object.fromEntries(Object.keys(SWITCHES).filter((s) => also.includes(SWITCHES[s])).map((s) => [s, true])),
           ...(backup && { backup, keep_snapshots, verify_seconds, refresh_seconds: p.refresh_seconds, follow: p.follow }),
@@ -152,6 +153,7 @@ export const policyForms = {
       },
       steps: ({ policies, together }) => volumes.map((v) => ({
         names: [v.name], method: "PATCH", path: `v1/volumes/${v.volume_id}`,
+        check: () => wantUnchanged(`v1/volumes/${v.volume_id}`, v, (now) => now.protection?.policies ?? []),
         body: {
           ...policiesOf(v, policies),
           ...(together !== shown && { options: { together } }), // setting it again can join other owners' volumes

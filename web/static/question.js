@@ -106,7 +106,10 @@ export class Question {
   /** @param {Step} step */
   async #send(step) {
     const id = identity(step);
-    if (!this.#keys.has(id)) this.#keys.set(id, randomID());
+    if (!this.#keys.has(id)) { // after a lost answer, the check would find the step's own change
+      await step.check?.();
+      this.#keys.set(id, randomID());
+    }
     const progress = step.file && setInterval(() => this.#showUpload(step), PROGRESS_MS);
     try {
       const job = await (step.run ? unlessSignedOut(step.run()) : send(step, this.#keys.get(id)));

@@ -4,7 +4,7 @@ import { button, buttons, isAdmin } from "./buttons.js";
 import { el } from "./dom.js";
 import { UNITS, bound, choice, input } from "./fields.js";
 import { dim, number, own, size, tag } from "./format.js";
-import { get } from "./requests.js";
+import { get, wantUnchanged } from "./requests.js";
 
 const pathOf = ({ kind, name }) => `${kind}/${encodeURIComponent(name)}`;
 
@@ -52,13 +52,16 @@ export const quotaForms = {
           kind: choice("kind", "For", [["owner", "An owner"], ["group", "A group"]]),
           name: input("name", "Name", { maxlength: 128, pattern: ".*[^.\\s].*", title: "an owner or a group" }),
         }),
-        size_bytes: bound("size", "Size in GiB", q?.size_bytes, { unit: UNITS.GiB, least: 0.001, step: "any" }),
+        size_bytes: bound("size", "Size in GiB", q?.size_bytes, { unit: UNITS.GiB, least: 0.001 }),
         volumes: bound("volumes", "Number of volumes", q?.volumes),
         log_bytes: bound("logs", "Logs in GiB", q?.log_bytes,
-          { unit: UNITS.GiB, least: 0.001, step: "any", placeholder: "by the size" }),
+          { unit: UNITS.GiB, least: 0.001, placeholder: "by the size" }),
       },
-      steps: ({ kind = q.kind, name = q.name, ...body }) =>
-        [{ names: [name], method: "PUT", path: `v1/quotas/${pathOf({ kind, name })}`, body }],
+      steps({ kind = q.kind, name = q.name, ...body }) {
+        const path = `v1/quotas/${pathOf({ kind, name })}`;
+        const check = () => wantUnchanged(path, q, (now) => [now.size_bytes, now.volumes, now.log_bytes]);
+        return [{ names: [name], method: "PUT", path, body, check }];
+      },
       done: (what) => `Set ${what}.`,
     };
   },

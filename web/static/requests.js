@@ -51,6 +51,17 @@ export async function get(path, query = {}, timeout = READ_MS) {
   return { ...await unlessSignedOut(r.json()), etag: r.headers.get("ETag") };
 }
 
+// wantUnchanged is for a dialog that replaces a whole object, since that would undo what others have changed meanwhile.
+// It fails unless the object's settings are those that the dialog has read; shown is undefined for a new object.
+/** @param {string} path @param {object | undefined} shown @param {(now: any) => unknown} settingsOf */
+export async function wantUnchanged(path, shown, settingsOf) {
+  const now = await get(path).catch(orElse(404, undefined));
+  const [before, after] = [shown, now].map((one) => (one ? JSON.stringify(settingsOf(one)) : ""));
+  if (before === after) return;
+  const text = shown ? "It has changed since this question was asked. Cancel, and try again." : "It exists already.";
+  throw Object.assign(new Error(text), { status: 409 });
+}
+
 // inTurns maps items by an asynchronous function, a few at a time.
 /** @template T, R @param {T[]} items @param {(item: T) => Promise<R>} work @returns {Promise<R[]>} */
 export async function inTurns(items, work, atOnce = AT_ONCE) {

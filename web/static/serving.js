@@ -2,7 +2,7 @@
 
 import { UNITS, choice, confirmation, input, proposing } from "./fields.js";
 import { count, hostOf, limitsText, named } from "./format.js";
-import { get, randomID } from "./requests.js";
+import { get, randomID, wantUnchanged } from "./requests.js";
 
 // A takeover names the level of the new host's gateway. The server checks it again when that gateway opens the volume.
 const CLIENT_LEVEL = 3;
@@ -24,12 +24,12 @@ function exactSize(bytes) {
   return bytes && `${bytes / factor}${unit}`;
 }
 
-// A burst and a lock end with the last limit.
-/** @param {Values} got */
-function limitOptions({ iops, bandwidth, burst, lock }) {
-  const rates = { iops: iops || "none", bandwidth: bandwidth || "none" };
-  return iops || bandwidth ? { ...rates, burst: burst || "none", ...(lock && { "lock-limits": lock }) } : rates;
-}
+// limitOptions leaves out a burst that the user has not touched, since the server ends that with the last limit.
+/** @param {Values} got @param {string | undefined} shownBurst is undefined if the volumes differ */
+const limitOptions = ({ iops, bandwidth, burst, lock }, shownBurst) => ({
+  iops: iops || "none", bandwidth: bandwidth || "none",
+  ...(burst !== shownBurst && { burst: burst || "none" }), ...(lock && { "lock-limits": lock }),
+});
 
 /** @type {Forms} */
 export const servingForms = {
@@ -95,6 +95,7 @@ export const servingForms = {
   limits({ volumes }) {
     const same = new Set(volumes.map((v) => JSON.stringify(v.limits ?? {}))).size === 1;
     const now = (same && volumes[0].limits) || {};
+    const burst = now.burst_seconds ? `${now.burst_seconds}s` : "";
     let read = ""; // by the server, because 1Gb/s and 2.000MiB may not be what the user has meant
     return {
       title: `Limit ${named(volumes)}`, submit: "Set limits",
@@ -105,12 +106,14 @@ export const servingForms = {
       fields: {
         iops: limit("iops", "IOPS, such as 2000 or 2k", now.iops && `${now.iops}`),
         bandwidth: limit("bandwidth", "Bytes (not bits) in a second, such as 100MiB", exactSize(now.bytes_per_second)),
-        burst: limit("burst", "Burst, such as 10s", now.burst_seconds && `${now.burst_seconds}s`, "100ms"),
+        burst: limit("burst", "Burst, such as 10s", burst, "100ms"),
         lock: choice("lock", "Who may change them",
           [["", "As before"], ["yes", "Only admins"], ["no", "Owners and admins"]]),
       },
       steps: (got) => volumes.map((v) => ({
-        names: [v.name], method: "PATCH", path: `v1/volumes/${v.volume_id}`, body: { options: limitOptions(got) },
+        names: [v.name], method: "PATCH", path: `v1/volumes/${v.volume_id}`,
+        body: { options: limitOptions(got, same ? burst : undefined) },
+        check: () => wantUnchanged(`v1/volumes/${v.volume_id}`, v, (present) => present.limits ?? {}),
         answered: (changed) => { read = limitsText(changed); },
       })),
       done: (what) => (read ? `Set the limits of ${what}: ${read}.` : `Removed the limits of ${what}.`),
