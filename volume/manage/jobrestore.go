@@ -127,6 +127,7 @@ func (j *job) createFrom(ctx context.Context, t *openTarget, b *backup.Backup, p
 	if err != nil {
 		return err
 	}
+	j.noteLeft(t, b.Volume.Specification(), inherited)
 	o.inherited, o.BlockSize = &inherited, inherited.BlockSizeBytes
 	o.Spec.Policies = nil // the server takes them from the job; for one of 0.10.0, restore sets them
 	inherits := b.MasterKey != "" && o.Spec.MasterKey == "" && (o.Spec.Encrypt == nil || *o.Spec.Encrypt)
@@ -179,6 +180,22 @@ func (j *job) inheritedFrom(ctx context.Context, b *backup.Backup) (spec.Spec, e
 			"name no limits, or ask an admin", b.Volume.Name)
 	}
 	return inherited, nil
+}
+
+// noteLeft names the group and the claim that stay with another volume, since the user may want to replace that volume.
+func (j *job) noteLeft(t *openTarget, ofBackup, inherited spec.Spec) {
+	var flags string
+	isWanted := func(option, named string) bool { return named == "" && !slices.Contains(j.request.Without, option) }
+	if ofBackup.Together != inherited.Together && isWanted("together", j.request.Together) {
+		flags += " --together " + ofBackup.Together
+	}
+	if ofBackup.Claim != inherited.Claim && isWanted("claim", j.request.Claim) {
+		flags += " --claim " + ofBackup.Claim
+	}
+	if flags != "" && !j.request.Standby {
+		t.notes.Notef("volume %s does not get%s, which another volume has; if it replaces that volume, move that "+
+			"with `graven volume set`", j.volume.Name, flags)
+	}
 }
 
 // leaveToSuccessor takes the group and the claim from a copy if another volume of the cluster has the place of the

@@ -166,6 +166,21 @@ func (p *planner) refuseLargeStep(s *series) {
 	}
 }
 
+// refuseUselessSteps fails a series that would step back only for volumes that have failed. Once it were restored, no
+// repetition with --except would give it the newer moment.
+func (p *planner) refuseUselessSteps() {
+	for _, s := range p.open() {
+		if s.isContinued || s.verdict.JobID != "" || s.moment == s.newest() {
+			continue
+		}
+		behind := where(s.mates(), func(o *series) bool { return o.moment == o.newest() })
+		if len(behind) > 0 && len(where(behind, (*series).hasFailed)) == len(behind) {
+			s.fail(groupBlocked, "it would step back for the sake of %s, which has failed: to do without that volume, "+
+				"add --except %s", behind[0].name, behind[0].id)
+		}
+	}
+}
+
 // refuseLargeGap is for the members that no policy takes together, and that have no snapshot in common.
 func (p *planner) refuseLargeGap(s *series) {
 	if p.Apart || s.moment == nil {

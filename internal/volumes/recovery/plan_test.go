@@ -222,6 +222,10 @@ func TestRestorePlans(t *testing.T) {
 			Request{},
 			"a:namesake b:name-taken x:present",
 		},
+		"a retired disk that is still in its group": {
+			history("a s 0 partners=old", "a t 5 members=old", "old s 0 name=v partners=a", "new u 5 name=v"), Request{},
+			"a:group-blocked new@u old:name-taken",
+		},
 		"a guest here without backups": {
 			history("a s 0 members=").has(Volume{
 				ID: "x", Name: "x", Owner: "ann", Protection: openapi.Protection{Together: "vm"},

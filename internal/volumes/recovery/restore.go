@@ -53,6 +53,9 @@ func (p *planner) planRestore() error {
 		p.refuseParts()
 		p.spareGuests()
 	}
+	if !p.makesStandbys() {
+		p.refuseUselessSteps()
+	}
 	p.planMoments("backup")
 	p.planPolicies(target)
 	p.makeRoomInGroups()

@@ -557,7 +557,10 @@ func TestCopyOfABackupJoinsNoGuest(t *testing.T) {
 	first.run("backup create v")
 	copies := func(s *site, name string, joins bool) {
 		t.Helper()
-		s.run("backup restore v --to " + name)
+		_, notes, status := s.try("backup restore v --to " + name)
+		if isTold := strings.Contains(notes, "--together vm --claim shop/db"); status != 0 || isTold == joins {
+			t.Errorf("the restore to %s ends with %d: %s", name, status, notes)
+		}
 		if got := s.find(name).Spec; (got.Together != "") != joins || (got.Claim != "") != joins {
 			t.Errorf("%s has the group %q and the claim %q", name, got.Together, got.Claim)
 		}
@@ -573,6 +576,25 @@ func TestCopyOfABackupJoinsNoGuest(t *testing.T) {
 	third.run("volume rm v --yes --snapshots")
 	third.create("v", "x", "--together other")
 	copies(third, "successor", true)
+}
+
+// These are the steps in backup.md.
+func TestRestoredVolumeReplacesADiskOfAGuest(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, nil)
+	s.run("policy set nightly --every 7d --keep-last 3")
+	s.create("data", "a", "--together vm1 --claim shop/db:ext4 --policy nightly")
+	s.run("backup create data")
+	s.run("backup restore data --to fresh")
+	s.run("volume set data --policy none --together none --claim none")
+	s.run("volume set fresh --together vm1 --claim shop/db:ext4")
+	s.run("volume rename data retired")
+	s.run("volume rename fresh data")
+	for name, want := range map[string]string{"data": "vm1 shop/db:ext4 [nightly]", "retired": "  []"} {
+		if has := s.find(name).Spec; fmt.Sprint(has.Together, " ", has.Claim, " ", has.Policies) != want {
+			t.Errorf("%s has %+v, want %s", name, has, want)
+		}
+	}
 }
 
 // The volume's next backup may be a day away, and until then the alarm would be over without a standby.
