@@ -37,7 +37,12 @@ function showCommands(v, host, m) {
     commands("[Unit]", "Wants=network-online.target", "After=network-online.target",
       "[Service]", "ExecStartPre=modprobe nvme-tcp", "ExecStart=xargs -r -L1 -a /etc/nvme/graven.conf nvme connect-all",
       "Restart=on-failure", "RestartSec=30", "[Install]", "WantedBy=multi-user.target"),
-    "Then run:", commands("chmod 600 /etc/nvme/graven.conf", "systemctl enable graven-nvme.service"));
+    "So that no shutdown waits for a lost cluster, create /etc/systemd/system/graven-nvme-shutdown.service:",
+    commands("[Unit]", "DefaultDependencies=no", "[Service]", "Type=oneshot",
+      "ExecStart=-sh -c 'for c in /sys/class/nvme/*; do grep -q io.graven $$c/subsysnqn && echo 60 >$$c/ctrl_loss_tmo; done'",
+      "[Install]", "WantedBy=shutdown.target"),
+    "Then run:",
+    commands("chmod 600 /etc/nvme/graven.conf", "systemctl enable graven-nvme.service graven-nvme-shutdown.service"));
 }
 
 /** @param {Volume} v @param {string} host */

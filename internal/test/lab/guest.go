@@ -165,7 +165,7 @@ func (g *Guest) checkConsole() {
 	bad := regexp.MustCompile(`.*(I/O error|EXT4-fs error|XFS .*[Ss]hut|Aborting journal|blocked for more than|Out of memory|panic|fatal error|` +
 		`ordering cycle|graven.*(timed out\. |Killing process|status=31/SYS)|Failed unmounting (srv|.*globalmount)).*`)
 	for _, line := range bad.FindAllString(strings.ReplaceAll(g.Console(), "panic=-1", ""), 20) {
-		if !g.MayLoseDisks || !regexp.MustCompile(`nbd|ublk|blocked for more than`).MatchString(line) {
+		if !g.MayLoseDisks || !regexp.MustCompile(`nbd|ublk|nvme|blocked for more than`).MatchString(line) {
 			g.T.Errorf("%s: %s", g.console(), line)
 		}
 	}

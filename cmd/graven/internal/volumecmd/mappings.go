@@ -120,8 +120,13 @@ share. The data travels in clear text, even that of an encrypted volume.`,
 
 // connectText has the commands for a host. They name no NQN of the host, so they give no other machine the disk.
 //
-// The unit replaces nvmf-autoconnect.service, which tries only once, and ignores the keys in discovery.conf. The
-// dashboard shows the same text.
+// The first unit replaces nvmf-autoconnect.service, which tries only once, and ignores the keys in discovery.conf.
+//
+// The second unit lets Linux give up a dead path once a shutdown has begun. Otherwise an unmount waits for an
+// unreachable cluster until all of systemd's timeouts have passed. The unit disconnects nothing, because programs may
+// still be writing.
+//
+// The dashboard shows the same text.
 func connectText(m *openapi.Mapping, volumeID string) string {
 	var portals []string
 	for _, p := range m.Paths {
@@ -155,9 +160,17 @@ For the host's first volume, also create /etc/systemd/system/graven-nvme.service
   RestartSec=30
   [Install]
   WantedBy=multi-user.target
+So that no shutdown waits for a lost cluster, create /etc/systemd/system/graven-nvme-shutdown.service:
+  [Unit]
+  DefaultDependencies=no
+  [Service]
+  Type=oneshot
+  ExecStart=-sh -c 'for c in /sys/class/nvme/*; do grep -q io.graven $$c/subsysnqn && echo 60 >$$c/ctrl_loss_tmo; done'
+  [Install]
+  WantedBy=shutdown.target
 Then run:
   chmod 600 /etc/nvme/graven.conf
-  systemctl enable graven-nvme.service`, portals[0], volumeID, strings.Join(portals, "\n  "))
+  systemctl enable graven-nvme.service graven-nvme-shutdown.service`, portals[0], volumeID, strings.Join(portals, "\n  "))
 }
 
 func newUnmap(a *ui.App) *cobra.Command {

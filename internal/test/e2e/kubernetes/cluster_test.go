@@ -2,7 +2,6 @@ package kubernetes
 
 import (
 	"encoding/json"
-	"fmt"
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/lab"
@@ -15,7 +14,6 @@ const (
 	page = "integrate/kubernetes.md"
 	// serviceAddress is that of the Service kubernetes. The API server listens there, so pods need no kube-proxy.
 	serviceAddress = "10.96.0.1"
-	gravenAPI      = "https://" + lab.Address + ":7070"
 )
 
 // cluster is a Graven cluster and the control plane of Kubernetes, on one etcd.
@@ -23,38 +21,21 @@ type cluster struct{ *lab.Lab }
 
 func startCluster(t *testing.T) cluster {
 	c := startEtcd(t)
-	c.startGraven()
+	c.StartGraven("")
 	c.startKubernetes(",-node-lifecycle-controller") // only the test decides whether a node is lost
 	return c
 }
 
 func startEtcd(t *testing.T) cluster {
 	c := cluster{lab.New(t)}
-	c.Write("etcd.yaml", "data-dir: etcd\nlisten-client-urls: http://127.0.0.1:2379\nlisten-peer-urls: http://127.0.0.1:2380\nunsafe-no-fsync: true\nlog-level: warn\n")
-	c.Start("etcd", "graven etcd --config-file etcd.yaml")
+	c.StartEtcd()
 	// The manual's commands run in the repository, with these variables.
 	c.Run(`ln -s "$repository/deploy" .`)
 	c.Setenv("image", "localhost/graven:test")
 	c.Setenv("sidecars", "localhost/sidecars")
-	c.Setenv("api", gravenAPI)
+	c.Setenv("api", lab.API)
 	c.Setenv("ca", "ca")
 	return c
-}
-
-func (c cluster) startGraven() {
-	c.Run(`graven ca init --dir ca
-		graven ca issue admin admin --dir ca --group gateways
-		graven ca issue server api --dir ca --host ` + lab.Address + `
-		for n in 1 2 3; do graven ca issue daemon d$n --dir ca --host ` + lab.Address + `; done`)
-	c.Start("server", "graven server --etcd-endpoints http://127.0.0.1:2379 --listen "+lab.Address+":7070 --tls-ca ca/ca.crt --tls-cert api.crt --tls-key api.key")
-	for name, value := range map[string]string{"API": gravenAPI, "TLS_CA": "ca/ca.crt", "TLS_CERT": "admin.crt", "TLS_KEY": "admin.key"} {
-		c.Setenv("GRAVEN_"+name, value)
-	}
-	c.Await(".*", "graven daemon ls")
-	for _, id := range []string{"d1", "d2", "d3"} {
-		c.Start(id, fmt.Sprintf("graven agent --id %s --label host=%[1]s --dir %[1]s --store-dir %[1]s/store --pool-size 3GiB --thin --listen %s:0 --tls-cert %[1]s.crt --tls-key %[1]s.key", id, lab.Address))
-	}
-	c.Await("3", `graven daemon ls -o json | jq '[.items[] | select(.state == "up" and .store)] | length'`)
 }
 
 func (c cluster) startKubernetes(withoutControllers string) {

@@ -53,7 +53,7 @@ func (c cluster) bootNode(boot func() *lab.Guest) *lab.Guest {
 func (c cluster) bootWithPackage() *lab.Guest {
 	const name = "h1"
 	g := c.bootNode(c.Boot)
-	c.Write("share/volume.env", "GRAVEN_API="+gravenAPI+"\nGRAVEN_TLS_CA=/etc/graven/ca.crt\n"+
+	c.Write("share/volume.env", "GRAVEN_API="+lab.API+"\nGRAVEN_TLS_CA=/etc/graven/ca.crt\n"+
 		"GRAVEN_TLS_CERT=/etc/graven/"+name+".crt\nGRAVEN_TLS_KEY=/etc/graven/"+name+".key\n")
 	c.Run(`graven ca issue client ` + name + ` --dir ca --out share --group gateways
 		cp "` + c.Bin + `"/packages/graven_*.deb share/graven.deb; cp ca/ca.crt share/`)
