@@ -1,8 +1,12 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
@@ -29,4 +33,24 @@ func TestWholeNumbers(t *testing.T) {
 			t.Errorf("--replicas %q: %s, want %s", text, got, want)
 		}
 	}
+}
+
+// A script may pass the lines of a file, as in --except "$(cat keep.txt)".
+func TestListsTakeAllLines(t *testing.T) {
+	t.Parallel()
+	ui.VisitCommands(newRootCommand(&ui.App{}), func(cmd *cobra.Command) {
+		cmd.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
+			list, ok := f.Value.(pflag.SliceValue)
+			if !ok || f.Value.Type() != "stringSlice" {
+				return
+			}
+			err := f.Value.Set("a\r\n\nb,c\n")
+			if got := list.GetSlice(); err != nil || !slices.Equal(got, []string{"a", "b", "c"}) {
+				t.Errorf("%s --%s: got %q, %v", cmd.CommandPath(), f.Name, got, err)
+			}
+			if err := f.Value.Set(`a"b`); err == nil || strings.Contains(err.Error(), "parse error") {
+				t.Errorf("%s --%s with a stray quotation mark: got %v", cmd.CommandPath(), f.Name, err)
+			}
+		})
+	})
 }

@@ -24,7 +24,7 @@ var (
 	switchWord  = regexp.MustCompile(`^(?i:yes|no|on|off|true|false)$`)
 )
 
-// WrapValues wraps the numbers and switches of a command and its subcommands.
+// WrapValues wraps the numbers, switches and lists of a command and its subcommands.
 func WrapValues(root *cobra.Command) {
 	wrap := func(f *pflag.Flag) {
 		switch kind := f.Value.Type(); {
@@ -36,6 +36,10 @@ func WrapValues(root *cobra.Command) {
 			f.Value = decimal{f.Value}
 		case kind == "intSlice":
 			f.Value = decimals{f.Value}
+		case kind == "stringSlice":
+			if list, ok := f.Value.(pflag.SliceValue); ok {
+				f.Value = names{f.Value, list}
+			}
 		}
 	}
 	VisitCommands(root, func(cmd *cobra.Command) {
@@ -78,8 +82,24 @@ func (decimals) Collects() {}
 
 // Set adds numbers.
 func (d decimals) Set(text string) error {
-	if d.Value.Set(strings.Join(textfile.List(text), ",")) != nil {
+	if d.Value.Set(strings.Join(textfile.List(strings.ReplaceAll(text, "\n", ",")), ",")) != nil {
 		return errors.New("must be whole numbers, with commas between them")
+	}
+	return nil
+}
+
+// names is a list of words. pflag reads a value as one record of CSV, and so drops all lines but the first.
+type names struct {
+	pflag.Value
+	pflag.SliceValue
+}
+
+// Set adds the words of all lines.
+func (n names) Set(text string) error {
+	for line := range strings.SplitSeq(text, "\n") {
+		if n.Value.Set(strings.TrimSpace(line)) != nil {
+			return errors.New("must be names with commas between them, and without a stray quotation mark")
+		}
 	}
 	return nil
 }
