@@ -2,6 +2,7 @@ package csi
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -55,18 +56,13 @@ func classOf(r *spec.CreateVolumeRequest) (map[string]string, error) {
 
 // optionsOf reads the parameters of a StorageClass.
 func optionsOf(class map[string]string) (o manage.CreateOptions, err error) {
-	for _, key := range slices.Sorted(maps.Keys(class)) {
-		if err := setOption(&o, key, class[key]); err != nil {
-			return o, status.Errorf(codes.InvalidArgument, "the StorageClass has the parameter %s with the value %.80q: %s", key, class[key], err)
-		}
+	texts := maps.Clone(class)
+	delete(texts, "store")
+	o.Store = class["store"]
+	o.Spec, err = volumespec.Parse(texts)
+	if e, ok := errors.AsType[*volumespec.TextError](err); ok {
+		err = status.Errorf(codes.InvalidArgument, "the StorageClass has the parameter %s with the value %.80q: %s",
+			e.Name, e.Text, e.Err)
 	}
-	return o, nil
-}
-
-func setOption(o *manage.CreateOptions, key, text string) error {
-	if option, ok := volumespec.Named(key); ok {
-		return option.Parse(&o.Spec, text)
-	}
-	o.Store = text // classOf admits no other parameter
-	return nil
+	return o, err
 }

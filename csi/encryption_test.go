@@ -14,7 +14,7 @@ func TestEncryptedClassGetsNoPlainVolume(t *testing.T) {
 	d, ctx := newDriver(t, optionsAt(t, api)), t.Context()
 	for want, p := range map[string][2]string{
 		"master key default is missing": {"encrypt", "Yes"}, "master key a is missing": {"master-key", " a"},
-		"must be yes or no": {"encrypt", "aes"}, "its name must": {"master-key", ""},
+		"must be yes or no": {"encrypt", "aes"}, "key default is missing": {"master-key", ""},
 	} {
 		r := newRequest()
 		r.Parameters[p[0]] = p[1]

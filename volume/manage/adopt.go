@@ -43,6 +43,8 @@ type AdoptOptions struct {
 	Replicas    int32
 	LogCapacity int64
 	Placement   openapi.PlacementRules
+	// Without names the options that the volumes don't keep, by the names of their flags, such as failure-domain.
+	Without []string
 }
 
 // AdoptedVolume is a volume that was adopted.
@@ -209,7 +211,8 @@ func (r *adopter) adopt(ctx context.Context, s *adoption.Step, store openapi.Vol
 		if r.o.Replicas != 0 {
 			req.Replicas, req.AckQuorum = r.o.Replicas, 0
 		}
-		req.Inherited = new(spec.Without(spec.Inheritable(*req.Inherited, spec.Of(&req)), "owner"))
+		inherited := spec.Without(spec.Inheritable(*req.Inherited, spec.Of(&req)), r.o.Without...)
+		req.Inherited = new(spec.Without(inherited, "owner"))
 		rsp, err := apicall.Checked(r.API.CreateVolumeWithResponse(apiclient.Optional(ctx, "inherited"),
 			&openapi.CreateVolumeParams{IdempotencyKey: &key}, req))
 		if err != nil {

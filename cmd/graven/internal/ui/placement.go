@@ -20,6 +20,8 @@ type PlacementFlags struct {
 	Transport string
 	Labels    []string
 	Exclude   []string
+	// Removed has the flags whose value was none, after Check.
+	Removed []string
 }
 
 // Register adds the flags.
@@ -33,8 +35,15 @@ func (r *PlacementFlags) Register(f *pflag.FlagSet) {
 
 // Check returns a usage error for an invalid flag. It reads none as no rule.
 func (r *PlacementFlags) Check() error {
-	for _, rule := range []*string{&r.Domain, &r.Media, &r.Transport} {
+	rules := map[string]*string{"failure-domain": &r.Domain, "media": &r.Media, "transport": &r.Transport}
+	for flag, rule := range rules {
+		if limits.IsNone(*rule) {
+			r.Removed = append(r.Removed, flag)
+		}
 		*rule = limits.UnlessNone(*rule)
+	}
+	if slices.ContainsFunc(r.Labels, limits.IsNone) {
+		r.Removed = append(r.Removed, LabelName)
 	}
 	r.Labels = slices.DeleteFunc(r.Labels, limits.IsNone)
 

@@ -106,6 +106,7 @@ func (r *adoptFlags) run(ctx context.Context, a *ui.App, picks []manage.Pick) er
 		return err
 	}
 	o := manage.AdoptOptions{Volumes: picks, All: r.all, Deleted: r.deleted, AcceptDataLoss: r.accept, Replicas: r.replicas, LogCapacity: int64(r.capacity), Placement: r.placement.Placement()}
+	o.Without = r.placement.Removed
 	if !r.yes {
 		o.Confirm = func(ctx context.Context, volumes []string) error {
 			ui.Note(a.Err, "This adopts %s. No gateway, also of another cluster, may use them.", words.List(volumes))

@@ -16,6 +16,7 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/backupcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/csi"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
@@ -178,6 +179,25 @@ func TestEveryOptionSurvivesABackup(t *testing.T) {
 
 func TestEveryOptionSurvivesAnAdoption(t *testing.T) {
 	e := newEntrances(t)
+	e.adopt()
+	e.has("v")
+}
+
+func TestAdoptionRemovesTheRulesThatAreNone(t *testing.T) {
+	e := newEntrances(t)
+	flags := ui.PlacementFlags{Transport: "none", Labels: []string{"None"}}
+	e.ok(nil, flags.Check())
+	e.adopt(flags.Removed...)
+	v, err := e.m.Find(t.Context(), "v")
+	e.ok(nil, err)
+	if p := v.Spec.Placement; p.Transport != "" || len(p.Labels) > 0 || p.Media != e.all.Placement.Media {
+		t.Errorf("the volume has the rules %+v, want its medium, and no transport or label", p)
+	}
+}
+
+// adopt creates the volume v with every option, has etcd forget it, and adopts it without some options.
+func (e *entrances) adopt(without ...string) {
+	t := e.t
 	before := e.Backup(t)
 	e.run("volume create v --size 1MiB" + e.flags)
 	await.Until(t, "the policy's job has ended", func() bool {
@@ -187,8 +207,7 @@ func TestEveryOptionSurvivesAnAdoption(t *testing.T) {
 	e.ok(e.m.Set(t.Context(), "v", manage.SetOptions{})) // waits for the description
 	e.Restore(t, before)
 	await.Until(t, "the adoption", func() bool {
-		r, err := e.m.Adopt(t.Context(), apicall.ClusterStore, manage.AdoptOptions{All: true})
+		r, err := e.m.Adopt(t.Context(), apicall.ClusterStore, manage.AdoptOptions{All: true, Without: without})
 		return err == nil && len(r.Adopted) == 1
 	})
-	e.has("v")
 }
