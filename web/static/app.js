@@ -25,6 +25,7 @@ session.token = stream.token;
 let heard = false; // from the stream, which may have the token of another page
 let at = route(location.hash);
 let drawnAt = null; // the route of the data shown
+let user = ""; // whose data and notices the page shows
 let asOf = null; // of the data shown
 let loadError = null; // of the last load
 let loading = false;
@@ -44,6 +45,9 @@ async function load() {
   const [s, rest] = await Promise.allSettled([status, view(wanted, status)]);
   if (token && token !== session.token) return; // the user has signed out meanwhile
   if (s.status === "rejected") throw s.reason;
+  const name = s.value.caller?.name;
+  if (user && name && name !== user) forget(); // the former token has expired, or was revoked
+  user = name ?? user;
   drawStatus(s.value);
   if (wanted !== at) return;
   if (rest.status === "rejected") throw rest.reason;
@@ -80,7 +84,7 @@ function forget() {
   for (const id of ["state", "view", "reports", "about"]) byID(id).replaceChildren();
   deselect();
   byID("ask").close();
-  asOf = null;
+  [user, asOf] = ["", null];
 }
 
 function onStreamStatus(status) {

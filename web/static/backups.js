@@ -3,9 +3,9 @@
 import { button, buttons, mayCreate } from "./buttons.js";
 import { el } from "./dom.js";
 import { choice } from "./fields.js";
-import { ago, clock, count, dim, named, own, tag } from "./format.js";
-import { job } from "./forms.js";
-import { get } from "./requests.js";
+import { ago, clock, count, dim, named, now, own, tag } from "./format.js";
+import { fitOneJob, job, together } from "./forms.js";
+import { ended, get, inTurns, randomID, refusal, send } from "./requests.js";
 
 export const backupsOf = (/** @type {Volume} */ v) => v.protection?.backups ?? [];
 
@@ -80,6 +80,19 @@ export const targetsFor = (caller, policies) => ({
   },
 });
 
+const groupOf = (/** @type {Volume} */ v) => v.protection?.together;
+
+// snapshotTogether returns the name of a new snapshot of a guest's disks.
+/** @param {Volume[]} disks */
+async function snapshotTogether(disks) {
+  const key = randomID();
+  const snapshot = `backup:${new Date(now()).toISOString().replace(/[-:]|\.\d+/g, "")}:${key.slice(0, 8)}`;
+  const [step] = together(disks, { kind: "snapshot", snapshot });
+  const { state, problem } = await ended(await send(step, key));
+  if (state !== "done") throw refusal(`Nothing was backed up, because ${named(disks)} got no snapshot: ${problem.detail}`);
+  return snapshot;
+}
+
 /** @type {Forms} */
 export const backupForms = {
   async backup({ volumes }) {
@@ -87,11 +100,24 @@ export const backupForms = {
     const targets = items.filter((t) => t.daemons.length);
     if (!items.length) throw new Error("No agent has a backup target. Create one with graven target init.");
     if (!targets.length) throw new Error("No backup target is available. The page Backups says why.");
+    const guests = Object.values(Object.groupBy(volumes.filter(groupOf), groupOf)).filter(fitOneJob);
+    const snapshots = new Map(); // by volume, so that a second answer takes no second snapshot
     return {
       title: `Back up ${named(volumes)}`, submit: "Back up",
-      text: ["This takes a snapshot, and sends what has changed since the newest backup. No policy deletes this backup."],
+      text: [
+        "This takes a snapshot, and sends what has changed since the newest backup. No policy deletes this backup.",
+        volumes.some(groupOf) && `The selected disks of a group are taken at one moment. Select all of a guest's disks,
+          because the restore of a group takes only a moment that all of them have.`,
+      ],
+      async prepare() {
+        await inTurns(guests.filter(([first]) => !snapshots.has(first)), async (disks) => {
+          const name = await snapshotTogether(disks);
+          for (const v of disks) snapshots.set(v, name);
+        });
+      },
       fields: { target: choice("target", "Target", targets.map((t) => [t.name, t.name])) },
-      steps: ({ target }) => volumes.map((v) => job([v.name], { kind: "backup", volume: v.volume_id, target })),
+      steps: ({ target }) => volumes.map((v) =>
+        job([v.name], { kind: "backup", volume: v.volume_id, target, snapshot: snapshots.get(v) })),
       done: (what) => `Backed up ${what}.`,
     };
   },

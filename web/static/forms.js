@@ -26,9 +26,9 @@ export const job = (names, body, etag = "") => ({ names, method: "POST", path: "
 const each = (all, body) => all.map((v) => job([v.name], { ...body, volume: v.volume_id }));
 
 /** @param {Volume[]} all @param {Schemas["JobRequest"]} body */
-const together = (all, body) => [job(all.map((v) => v.name), { ...body, volumes: all.map((v) => v.volume_id) })];
+export const together = (all, body) => [job(all.map((v) => v.name), { ...body, volumes: all.map((v) => v.volume_id) })];
 
-const fitOneJob = (/** @type {Volume[]} */ all) => all.length > 1 && all.length <= MOST_TOGETHER;
+export const fitOneJob = (/** @type {Volume[]} */ all) => all.length > 1 && all.length <= MOST_TOGETHER;
 const sum = (all, member) => all.reduce((n, v) => n + (v[member] ?? 0), 0);
 
 // commonSnapshots returns the names of the snapshots that all volumes have, the newest first.

@@ -4,7 +4,7 @@ import { button, buttons, isAdmin } from "./buttons.js";
 import { el } from "./dom.js";
 import { choice, proposing } from "./fields.js";
 import { ago, clock, count, dim, number, own, tag } from "./format.js";
-import { get, session } from "./requests.js";
+import { get, refusal, session } from "./requests.js";
 import { api } from "./stream.js";
 import { heading, section } from "./tables.js";
 
@@ -18,7 +18,7 @@ const DURATIONS = [
 
 /** @param {Destination} d */
 function state(d) {
-  if (!d.error) return tag("ok");
+  if (!d.error) return d.delivered_at ? tag("ok") : dim("no incident sent yet");
   return [tag("failed"), d.failing_since ? [" since ", clock(d.failing_since)] : "", dim(own(d.error))].flat();
 }
 
@@ -66,7 +66,7 @@ export async function notifications(_, status) {
 async function test(name) {
   const answer = await api(`v1/destinations/${name}/test`, session.token, { method: "POST" });
   const { delivered, server, error } = await answer.json();
-  if (!delivered) throw Object.assign(new Error(`API server ${server} can't send to ${name}: ${error}`), { status: 409 });
+  if (!delivered) throw refusal(`API server ${server} can't send to ${name}: ${error}`);
 }
 
 /** @type {Forms} */
@@ -76,7 +76,8 @@ export const notificationForms = {
     const kinds = ["all", ...new Set(incidents.map((i) => i.kind).filter(Boolean))];
     return {
       title: "Silence incidents", submit: "Silence", noun: "incidents of the kind",
-      text: ["No destination is told of new incidents of this kind. An incident that outlasts the silence is told then."],
+      text: [`No destination is told of new incidents of this kind. An incident that outlasts the silence is told then. The
+        silence replaces a present one of the same kind.`],
       fields: {
         kind: proposing("kind", "Kind of incidents, or all", kinds, { pattern: "\\s*[A-Za-z\\-]{1,40}\\s*", title: "a kind such as policy-late" }),
         seconds: choice("seconds", "For", DURATIONS),
@@ -89,7 +90,7 @@ export const notificationForms = {
 
   unsilence: ({ item }) => ({
     title: `End the silence of ${item} incidents?`, submit: "End silence", noun: "the silence of",
-    text: ["The destinations are told of those that still last."],
+    text: ["The destinations are told of those that still last, unless another silence covers them."],
     steps: () => [{ names: [item], method: "DELETE", path: `v1/silences/${item}` }],
     done: (what) => `Ended ${what}.`,
   }),

@@ -65,14 +65,14 @@ export class Question {
   // submit sends the requests. The dialog stays open if one of them fails, and names each.
   /** @param {Values} values @returns {Promise<Accepted[]>} */
   async submit(values) {
-    const all = this.#form.steps(values);
-    const steps = all.filter((step) => !this.#accepted.has(identity(step)));
     const [accepted, errors] = [[], []];
     const { signOuts } = session;
     const stay = (e) => session.signOuts === signOuts && e.preventDefault(); // after a sign-out, this never ends
     this.#setBusy("Sending …");
-    await this.#form.prepare?.(values).finally(() => this.#setBusy(""));
     window.addEventListener("beforeunload", stay);
+    await this.#form.prepare?.(values).catch((e) => errors.push(explain(e)));
+    const all = errors.length ? [] : this.#form.steps(values);
+    const steps = all.filter((step) => !this.#accepted.has(identity(step)));
     await inTurns(steps, async (step) => {
       const sent = accepted.length + errors.length;
       this.#setBusy(steps.length > 1 ? `Sent ${sent} of ${steps.length} …` : "Sending …");

@@ -19,6 +19,9 @@ export const randomID = () => "xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx"
 // isRefusal reports whether the cluster has answered. After any other error, the request may have had its effect.
 export const isRefusal = (/** @type {Error} */ e) => e.status < 500;
 
+// refusal returns an error of the page itself, after which no request has had an effect.
+export const refusal = (/** @type {string} */ text) => Object.assign(new Error(text), { status: 409 });
+
 export const hasEnded = (/** @type {Job} */ job) => job.state !== "waiting" && job.state !== "running";
 
 // orElse returns a handler that turns an error with this status into a value.
@@ -58,8 +61,7 @@ export async function wantUnchanged(path, shown, settingsOf) {
   const now = await get(path).catch(orElse(404, undefined));
   const [before, after] = [shown, now].map((one) => (one ? JSON.stringify(settingsOf(one)) : ""));
   if (before === after) return;
-  const text = shown ? "It has changed since this question was asked. Cancel, and try again." : "It exists already.";
-  throw Object.assign(new Error(text), { status: 409 });
+  throw refusal(shown ? "It has changed since this question was asked. Cancel, and try again." : "It exists already.");
 }
 
 // inTurns maps items by an asynchronous function, a few at a time.

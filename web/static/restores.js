@@ -8,7 +8,7 @@ import { UNITS, choice, input, volumeName } from "./fields.js";
 import { clock, count, dim, own, size, tag } from "./format.js";
 import { job } from "./forms.js";
 import { report } from "./reports.js";
-import { TARGET_MS, get, orElse, pause, send } from "./requests.js";
+import { TARGET_MS, get, orElse, pause, refusal, send } from "./requests.js";
 import { specification } from "./spec.js";
 import { PAGE, table } from "./tables.js";
 
@@ -116,7 +116,7 @@ async function lackOfRoom(items) {
 // the requests for a large target would take all of the browser's connections.
 /**
  * @param {Field[]} inputs @param {() => Promise<{ items: Verdict[], policies?: Policy[] }>} load
- * @param {Caller} caller @returns {Field}
+ * @param {Caller} caller @returns {Field & { confirm: () => Promise<void> }}
  */
 function plan(inputs, load, caller) {
   const row = el("div", { id: "ask-plan", "aria-live": "polite" });
@@ -144,9 +144,19 @@ function plan(inputs, load, caller) {
     row.replaceChildren(...(shown.items.length ? planTable(shown.items) : [dim(why)]),
       lack && el("p", { class: "notice warn" }, lack), ...(got.policies ?? []).map((p) => policyNote(p, caller)));
   }
+  // confirm fails, and shows the new plan, if the cluster has got or lost a volume of the plan since. The rest of that
+  // volume's guest may need another moment then. A newer backup changes nothing: the shown moments still fit together.
+  async function confirm() {
+    const states = (/** @type {Verdict[]} */ items) => new Map(items.map((v) => [v.series, `${v.state} ${v.job_id}`]));
+    const [before, now] = [states(shown.items), states((await load()).items)];
+    if ([...before].every(([series, state]) => now.get(series) === state)) return;
+    asked = null;
+    await update();
+    throw refusal("The plan has changed. Read it, and send the request again.");
+  }
   for (const f of inputs) f.field.addEventListener("change", update);
   update();
-  return { field: inputs[0].field, row, value: () => shown, refusal: () => (update(), why) };
+  return { field: inputs[0].field, row, value: () => shown, refusal: () => (update(), why), confirm };
 }
 
 /** @param {Verdict[]} items */
@@ -333,11 +343,13 @@ export const restoreForms = {
         except: except.value().split(/[\s,]+/),
       }, TARGET_MS);
     }
+    const planned = plan([of, at, except], load, caller);
     return {
       title: `Restore a group from ${target}`, submit: "Restore as planned",
-      text: ["Each missing volume comes back under its name, and the disks of a guest get one moment. No existing disk changes."],
-      fields: { of, at, except, plan: plan([of, at, except], load, caller) },
-      prepare: (got) => addPolicies(got.plan.policies),
+      text: [`Each missing volume comes back under its name, even one that you have deleted, unless you leave it out. The
+        disks of a guest get one moment. No existing disk changes.`],
+      fields: { of, at, except, plan: planned },
+      prepare: (got) => planned.confirm().then(() => addPolicies(got.plan.policies)),
       steps: (got) => got.plan.items.filter(isToDo).map((/** @type {Verdict} */ v) => ({
         ...job([v.volume], {
           kind: "restore", volume: v.volume, target, backup: restoring(v.backup),

@@ -40,6 +40,29 @@ func TestDashboardRestoresABackup(t *testing.T) {
 	e2e.Compare(t, o.saved("db.raw"), db)
 }
 
+func TestDashboardKeepsAGuestsDisksTogether(t *testing.T) {
+	o := newOperator(t)
+	do := func(args ...string) string { return e2e.Must(t, append(args, "--api", o.API)...) }
+	e2e.Must(t, "target", "init", "offsite", t.TempDir(), "--targets", filepath.Join(o.Data, "targets"))
+	o.look("target", o.open("backups"), browser.Shows("[data-target]", "3 agents"))
+	for _, name := range []string{"root", "data"} {
+		do("volume", "create", name, "--size", "1GiB", "--capacity", "64MiB", "--together", "vm1")
+	}
+	o.answer("backup", "Backed up 2 volumes", o.open("volumes"), browser.Has("[data-volume=root]"),
+		browser.Has("[data-volume=data]"), browser.Press("#select-all"), press("backup"))
+	snapshotOf := func(name string) string { return o.Show().Volume(name).Protection.Backups[0].Snapshot }
+	if root, data := snapshotOf("root"), snapshotOf("data"); root != data {
+		t.Errorf("the backups are of the snapshots %s and %s", root, data)
+	}
+
+	do("volume", "rm", "root", "--yes", "--snapshots")
+	do("volume", "rm", "data", "--yes", "--snapshots")
+	o.look("plan", o.open("backups"), press("restore-many"), browser.Shows("#ask-plan", "2 planned"))
+	do("backup", "restore", "root", "--to", "root")
+	o.refused("outdated", "The plan has changed")
+	o.answer("rest", "Restored volume data", browser.Shows("#ask-plan", "1 planned, 1 exists"))
+}
+
 // newAdmin signs in as an admin, and returns the step that signs in as a viewer.
 func newAdmin(t *testing.T) (o *operator, do func(args ...string) string, asViewer step) {
 	t.Helper()
@@ -117,6 +140,7 @@ func TestDashboardNotifications(t *testing.T) {
 	o.answer("test", "has taken the message", o.open("notifications"), press("test-destination"))
 	refuses.Store(true)
 	o.refused("test-refused", "403", press("test-destination"))
+	o.look("untried", browser.Lacks("[data-destination] .tag"), browser.Shows("[data-destination]", "no incident sent"))
 	o.refused("silence-unknown", "a kind of alarm", browser.Lacks("main b"), browser.Press("#ask-cancel"),
 		press("silence"), fill("kind", "noise"))
 	o.answer("silence", "Silenced", fill("kind", " Policy-Late"))

@@ -193,6 +193,23 @@ func TestDashboardSendsNoRequestForAFormerUser(t *testing.T) {
 	}
 }
 
+// A page whose token is revoked has no button Sign out, and its notices may have the key of a mapping.
+func TestDashboardShowsNoNoticeOfARevokedUser(t *testing.T) {
+	o := newOperator(t, "--tls")
+	file := filepath.Join(o.Data, "tls", "tokens")
+	signIn := func(name string) step {
+		out := e2e.Must(t, "token", "new", name, "--role", "admin", "--file", file)
+		return signInWith(regexp.MustCompile(`graven_\S+`).FindString(out))
+	}
+	asAlice, asBob := signIn("alice"), signIn("bob")
+	e2e.Must(t, append([]string{"volume", "create", "db", "--size=1MiB", "--capacity=64MiB"}, o.As("admin")...)...)
+	o.look("alice", browser.Shows("#link", "not signed in"), asAlice, o.open("volumes/db"), press("backup"),
+		browser.Has("#reports .bad"))
+	e2e.Must(t, "token", "rm", "alice", "--file", file)
+	o.look("bob", browser.Shows("#link", "not signed in"), browser.Has("#reports .bad"), asBob,
+		browser.Shows("#user", "bob"), browser.Lacks("#reports .bad"), browser.Has("#detail"))
+}
+
 // No later answer has the key of a mapping.
 func TestDashboardKeepsTheKeyOfAMappingBesideOtherNotices(t *testing.T) {
 	o := newOperator(t)
