@@ -31,6 +31,8 @@ const (
 	followRound = time.Second
 	// maxFollowPause is the longest time between two listings of a target.
 	maxFollowPause = 10 * time.Minute
+	// firstFollowBackoff follows a listing that has failed, as it does until the agents have announced their targets.
+	firstFollowBackoff = 2 * time.Second
 	// maxNewStandbys limits the unfinished restores of one policy.
 	maxNewStandbys = 8
 	// maxSeries limits how many series a server remembers.
@@ -52,6 +54,7 @@ type standbys struct {
 type following struct {
 	policy      store.PolicySettings
 	since, next time.Time
+	backoff     time.Duration // 0 unless the last listing has failed
 }
 
 // continued returns the state for a policy's present settings. state is nil for a policy that is new to the server.
@@ -66,6 +69,14 @@ func (state *following) continued(p *store.Policy, now time.Time) *following {
 		state.policy, state.next = p.Policy, time.Time{}
 	}
 	return state
+}
+
+// retrySoon keeps a short outage of the target from raising the alarm for a whole interval.
+func (state *following) retrySoon() {
+	state.backoff = min(max(firstFollowBackoff, 2*state.backoff), maxFollowPause)
+	if soon := time.Now().Add(state.backoff); soon.Before(state.next) {
+		state.next = soon
+	}
 }
 
 func (f *standbys) run(ctx context.Context) {
@@ -183,8 +194,12 @@ func (f *standbys) follow(ctx context.Context, p store.PolicySettings, state *fo
 	defer cancel()
 	busy, unfinished := f.restoring(p)
 	plan, err := f.plan(ctx, p, state)
-	if err != nil || len(plan.Items) == 0 {
+	if err != nil {
+		state.retrySoon()
 		return err
+	}
+	if state.backoff = 0; len(plan.Items) == 0 {
+		return nil
 	}
 	for _, lacking := range plan.Policies {
 		if err := f.s.store.SetPolicy(ctx, decoded[store.PolicySettings](encoded(lacking))); err != nil {

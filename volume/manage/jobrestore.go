@@ -26,6 +26,7 @@ func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, err
 	if v, err := j.Find(ctx, j.volume.VolumeID); err == nil && j.again() { // an earlier owner's warnings are gone
 		warnDegraded(t.m.begin(), v)
 	}
+	j.warnOfLostTarget(ctx, t, b)
 	var change openapi.SetProtectionRequest
 	if j.request.Standby {
 		change.Together, err = j.join(ctx, t, b)
@@ -38,6 +39,21 @@ func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, err
 			ctx, j.volume.VolumeID, change))
 	}
 	return []*backup.Backup{b}, err
+}
+
+// warnOfLostTarget is for a volume that inherits a policy by its name, which here is that of a policy without backups.
+func (j *job) warnOfLostTarget(ctx context.Context, t *openTarget, b *backup.Backup) {
+	if len(b.Policies) == 0 || len(j.request.Policies) > 0 || slices.Contains(j.request.Without, "policy") {
+		return
+	}
+	all, _ := apiSource{j.Manager}.Policies(ctx) // the volume is restored in any case
+	for _, former := range b.Policies {
+		lacksTarget := func(own openapi.Policy) bool { return own.Name == former.Name && own.Backup == "" }
+		if former.Backup != "" && slices.ContainsFunc(all, lacksTarget) {
+			t.notes.Warnf("volume %s gets no backups from its policy %s, which has no target in this cluster",
+				j.volume.Name, former.Name)
+		}
+	}
 }
 
 // join makes the job's volume a standby, and returns its group, or nil if it keeps its group.

@@ -17,6 +17,7 @@ import (
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // The names of the snapshots that a change of roles takes begin with these words.
@@ -84,6 +85,8 @@ type Volume struct {
 	Protection      openapi.Protection
 	// IsInUse says that the volume has a gateway, and IsUnfinished that an import has changed only a part of it.
 	IsInUse, IsUnfinished bool
+	// GuestHost is the host on which a guest may wait for the volume's gateway, or "". No job locks such a volume.
+	GuestHost string
 	// IsDeleting says that its deletion has begun, which can't be undone.
 	IsDeleting bool
 	// RollbackTo is the snapshot that undoes such an import, or "" if the volume has no former disk.
@@ -107,7 +110,26 @@ func VolumeOf(v *openapi.Volume) Volume {
 		RollbackTo:   cmp.Or(v.UnfinishedImport, &openapi.UnfinishedImport{}).RollbackTo,
 	}
 	out.WantsNoPolicy = v.Spec.DefaultPolicy != nil && !*v.Spec.DefaultPolicy && len(out.Protection.Policies) == 0
+
+	var hosts hostlist.List
+	for _, h := range v.Hosts {
+		hosts.Entries = append(hosts.Entries, hostlist.Entry{Host: h.Host, Kept: h.Kept})
+	}
+	crashed := cmp.Or(v.LostGateway, &openapi.LostGateway{}).Host
+	out.GuestHost, _ = hosts.User(crashed, func(hostlist.Entry) hostlist.Sight { return hostlist.Unseen })
 	return out
+}
+
+// whyInUse says what keeps a job from locking the volume, or returns "".
+func (v *Volume) whyInUse() string {
+	switch {
+	case v.IsInUse:
+		return "it is in use: stop its guest and its gateway"
+	case v.GuestHost != "":
+		return fmt.Sprintf("a guest on host %s may be using it: stop that guest and its gateway, then run "+
+			"`graven volume release %s --hostname %[1]s`", v.GuestHost, v.Name)
+	}
+	return ""
 }
 
 // IsDeleted reports whether only the remains of a volume exist: its deletion is unfinished, it keeps the snapshots of

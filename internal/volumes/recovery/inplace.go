@@ -77,7 +77,8 @@ func (p *planner) refuseParts() {
 
 func (s *series) lacksBackups() bool { return s == nil || len(s.backups) == 0 }
 
-// joinGuests gives all disks of a guest one group, so that a caller knows which to put back if one fails.
+// joinGuests gives all disks of a guest one group, so that a caller knows which to put back, or to leave alone, if one
+// fails.
 func (p *planner) joinGuests() {
 	planned := where(p.all, (*series).isPlanned)
 	byName := map[string]*series{}

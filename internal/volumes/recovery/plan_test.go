@@ -223,7 +223,8 @@ func TestRestorePlans(t *testing.T) {
 			"a:namesake b:name-taken x:present",
 		},
 		"a retired disk that is still in its group": {
-			history("a s 0 partners=old", "a t 5 members=old", "old s 0 name=v partners=a", "new u 5 name=v"), Request{},
+			history("a s 0 partners=old", "a t 5 members=old", "old s 0 name=v partners=a", "new u 5 name=v"),
+			Request{},
 			"a:group-blocked new@u old:name-taken",
 		},
 		"a guest here without backups": {
@@ -703,6 +704,43 @@ func TestDemotionLeavesAGuestInUseAlone(t *testing.T) {
 	r := Request{Action: openapi.RecoveryDemote, Of: "all", Target: "offsite"}
 	if got := summary(t, r, f); got != "a:group-blocked b:in-use c@" {
 		t.Errorf("got %s", got)
+	}
+}
+
+// The job's lock would refuse the disk, after the other disks had become standbys.
+func TestDemotionLeavesAGuestWithALostGatewayAlone(t *testing.T) {
+	t.Parallel()
+	for want, lost := range map[string]*openapi.LostGateway{"a@ b@": nil, "a:group-blocked b:in-use": {Host: "h1"}} {
+		v := openapi.Volume{Hosts: []openapi.VolumeHost{{Host: "h1"}}, LostGateway: lost}
+		f := &Facts{Volumes: []Volume{grouped("a", false), grouped("b", false)}}
+		f.Volumes[1].GuestHost = VolumeOf(&v).GuestHost
+		for i := range f.Volumes {
+			f.Volumes[i].Protection.Backups = []openapi.NewestBackup{{Target: "offsite"}}
+		}
+		if got := summary(t, Request{Action: openapi.RecoveryDemote, Of: "all", Target: "offsite"}, f); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestRestoreWarnsOfAWeakerPolicy(t *testing.T) {
+	t.Parallel()
+	former := openapi.Policy{Name: "nightly", EverySeconds: 86400, KeepDaily: 30, Backup: "offsite"}
+	for _, c := range []struct {
+		own  openapi.Policy
+		want string
+	}{
+		{openapi.Policy{EverySeconds: 3600, KeepDaily: 31, Backup: "nas"}, "a@s"},
+		{openapi.Policy{EverySeconds: 86400, KeepDaily: 30}, "a@s!"},
+		{openapi.Policy{EverySeconds: 86400, KeepDaily: 2, Backup: "offsite"}, "a@s!"},
+	} {
+		f := &history("a s 0").Facts
+		f.Backups[0].Spec.Policies, f.Backups[0].Policies = []string{former.Name}, &[]openapi.Policy{former}
+		c.own.Name = former.Name
+		f.Policies = []openapi.Policy{c.own}
+		if got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, f); got != c.want {
+			t.Errorf("%+v: got %s, want %s", c.own, got, c.want)
+		}
 	}
 }
 

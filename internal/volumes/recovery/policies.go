@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -50,6 +51,7 @@ func (p *planner) planPolicies(target string) {
 	for _, name := range slices.Sorted(maps.Keys(lacking)) {
 		p.created = append(p.created, lacking[name])
 	}
+	p.warnOfWeakerPolicies(fresh)
 	if !p.makesStandbys() {
 		p.keepLastPolicies(fresh, lacking)
 		p.warnOfLostDefault(fresh)
@@ -69,6 +71,25 @@ func (p *planner) planPolicies(target string) {
 			suits := exists && name != p.Policy && (policy.Backup == "" || policy.Backup == target)
 			if suits && len(s.verdict.Policies) < schedule.MaxOfVolume {
 				s.verdict.Policies = append(s.verdict.Policies, name)
+			}
+		}
+	}
+}
+
+// warnOfWeakerPolicies names each policy of the cluster that protects less than its namesake at the volumes' former
+// cluster. It warns once for a policy, by the settings of the newest backup.
+func (p *planner) warnOfWeakerPolicies(fresh []*series) {
+	isCompared := map[string]bool{}
+	for _, s := range slices.Backward(fresh) {
+		for i := range s.policies {
+			former, own := &s.policies[i], p.policy(s.policies[i].Name)
+			if own == nil || isCompared[own.Name] || slices.Contains(s.clusters, p.ClusterID) {
+				continue
+			}
+			isCompared[own.Name] = true
+			if lacks := schedule.Shortfalls(own, former); len(lacks) > 0 {
+				s.warn("this cluster's policy %s has %s, unlike the policy of that name at the other cluster: see "+
+					"`graven policy ls`", own.Name, words.List(lacks))
 			}
 		}
 	}

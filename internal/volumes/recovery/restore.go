@@ -257,8 +257,8 @@ func (p *planner) meetCluster(s *series) {
 		s.exists()
 	case v.Protection.Standby:
 		s.fail(isStandby, "it is a standby: restore its primary, or promote it first")
-	case v.IsInUse:
-		s.fail(inUse, "it is in use: stop its guest and its gateway")
+	case v.whyInUse() != "":
+		s.fail(inUse, "%s", v.whyInUse())
 	case v.IsUnfinished:
 		s.fail(unfinished, "it has half a disk: %s", apicall.ImportAdvice(v.Name, v.RollbackTo))
 	default:

@@ -119,8 +119,8 @@ func (p *planner) planDemotions() {
 			s.fail(ambiguous, "its policies name %d targets: name the one that the other site follows with --target",
 				count)
 		}
-		if s.volume.IsInUse {
-			s.fail(inUse, "it is in use: stop its guest and its gateway")
+		if why := s.volume.whyInUse(); why != "" {
+			s.fail(inUse, "%s", why)
 		}
 		p.refuseLocked(s)
 	}
@@ -128,6 +128,7 @@ func (p *planner) planDemotions() {
 	for _, s := range p.open() {
 		s.plan(switches, "it becomes a standby, and writes its final backup")
 	}
+	p.joinGuests()
 }
 
 // TargetOfSites returns the target through which a volume switches sites, or "" if the user must choose. last is the

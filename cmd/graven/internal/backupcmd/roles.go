@@ -123,7 +123,7 @@ func (c *call) changePlanned(
 		return fault.Mark(c.outcomeOfRoles(p), fault.ErrInvalid)
 	}
 
-	batches := batchesOf(p)
+	batches := batchesOf(p, r.Kind)
 	if isOneJob { // also with the primaries, whose alarms a forced promotion clears
 		batches = [][]*item{p.items}
 	} else if len(batches) == 0 && !isRefused {
@@ -132,6 +132,9 @@ func (c *call) changePlanned(
 	var changed []string
 	var made []openapi.Backup
 	for _, batch := range batches {
+		if !isOneJob && !batch[0].isPlanned() { // spareGuest has failed it
+			continue
+		}
 		var names []string
 		for _, it := range batch {
 			names = append(names, it.Volume)
@@ -149,6 +152,7 @@ func (c *call) changePlanned(
 		for _, it := range batch {
 			it.fail(err)
 		}
+		spareGuest(p, batch[0], changed)
 	}
 	if r.Kind == openapi.JobPromote && !r.Force && len(changed) > 0 {
 		if err := c.addLateFailures(ctx, p, want); err != nil {
@@ -186,14 +190,30 @@ func (c *call) addLateFailures(ctx context.Context, p *plan, want *recovery.Requ
 	return nil
 }
 
-// batchesOf returns the volumes of each job.
-func batchesOf(p *plan) (batches [][]*item) {
+// spareGuest fails the other disks of a guest while none of them has changed its role, so that one site can run it.
+func spareGuest(p *plan, failed *item, changed []string) {
+	guest := slices.DeleteFunc(slices.Clone(p.items), func(it *item) bool {
+		return failed.Group == "" || it.Group != failed.Group || !it.isPlanned()
+	})
+	if slices.ContainsFunc(guest, func(it *item) bool { return slices.Contains(changed, it.Volume) }) {
+		return
+	}
+	for _, it := range guest {
+		it.fail(fmt.Errorf("it was left alone, because %s of its group has failed", failed.Volume))
+	}
+}
+
+// batchesOf returns the volumes of each job. A demotion takes only one volume.
+func batchesOf(p *plan, kind openapi.JobKind) (batches [][]*item) {
 	index := map[string]int{}
 	for _, it := range p.items {
 		if !it.isPlanned() {
 			continue
 		}
 		key := cmp.Or(it.Group, it.Volume)
+		if kind == openapi.JobDemote {
+			key = it.Volume
+		}
 		if _, has := index[key]; !has {
 			index[key], batches = len(batches), append(batches, nil)
 		}

@@ -40,3 +40,22 @@ func TestSwitchIsCancelledOnlyIfNoAgentHasItsTarget(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedDemotionSparesTheRestOfItsGuest(t *testing.T) {
+	t.Parallel()
+	for _, changed := range [][]string{nil, {"a"}} {
+		p := &plan{}
+		for _, v := range [][2]string{{"a", "vm"}, {"b", "vm"}, {"c", "vm"}, {"d", "other"}} {
+			verdict := openapi.Verdict{Volume: v[0], Group: v[1], State: openapi.VerdictPlanned}
+			p.items = append(p.items, &item{Verdict: verdict})
+		}
+		if jobs := batchesOf(p, openapi.JobDemote); len(jobs) != len(p.items) {
+			t.Fatalf("%d jobs demote %d volumes", len(jobs), len(p.items))
+		}
+		p.items[1].State = openapi.VerdictFailed
+		spareGuest(p, p.items[1], changed)
+		if c, d := p.items[2], p.items[3]; c.isPlanned() != (changed != nil) || !d.isPlanned() {
+			t.Errorf("after the demotion of %v, c is %s and d %s", changed, c.State, d.State)
+		}
+	}
+}

@@ -659,3 +659,32 @@ func TestAlarmOfAFailedStandbyOutlastsARestart(t *testing.T) {
 		return attempts() > before+1
 	})
 }
+
+// The policy's next look is ten minutes away.
+func TestShortOutageOfAFollowedTargetRaisesAShortAlarm(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, nil)
+	s.run("policy set mirror --every 1h --keep-last 3 --backup offsite")
+	s.run("backup follow mirror --all")
+	s.ok(nil, os.Rename(s.folder, s.folder+"-unmounted"))
+	s.run("policy set mirror --keep-last 4") // the server looks at once
+	cannotFollow := func() bool { return strings.Contains(s.alarms(openapi.AlarmBackupTarget), "can't follow") }
+	await.Until(t, "the alarm", cannotFollow)
+	s.ok(nil, os.Rename(s.folder+"-unmounted", s.folder))
+	await.Until(t, "the end of the alarm", func() bool { return !cannotFollow() })
+}
+
+func TestRestoreWarnsOfAPolicyWithoutATarget(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second := newSite(t, first)
+	first.run("policy set nightly --every 7d --keep-last 3 --backup offsite")
+	second.run("policy set nightly --every 7d --keep-last 3")
+	first.create("v", "a", "--policy nightly")
+	first.run("backup create v")
+	for s, want := range map[*site]bool{first: false, second: true} {
+		if said := s.run("backup restore v --to copy"); strings.Contains(said, "gets no backups") != want {
+			t.Errorf("the restore said %q, want a warning: %t", said, want)
+		}
+	}
+}
