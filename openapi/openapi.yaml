@@ -8638,6 +8638,7 @@ components:
         identity: {type: string, description: What its snapshot has in common with all copies of that snapshot.}
         origin: {type: string, description: The `identity` of the backup from which its volume was restored.}
         followed: {type: string, description: The `identity` of the backup that its volume had followed last.}
+        snapshot_at: {type: string, format: date-time, description: 'When the snapshot was really taken, if that is after `taken_at`, which for a policy is the time of its order.'}
         promoted_at: {type: string, format: date-time, description: When its volume had last become a primary.}
         handed_over: {type: boolean, description: It had then followed the final backup of another volume.}
         discarded: {type: boolean, description: 'Its volume has given its writes up, by a demotion with or after this backup.'}

@@ -1751,6 +1751,9 @@ type Backup struct {
 	// Snapshot Empty if the backup's manifest is damaged.
 	Snapshot string `json:"snapshot"`
 
+	// SnapshotAt When the snapshot was really taken, if that is after `taken_at`, which for a policy is the time of its order.
+	SnapshotAt time.Time `json:"snapshot_at,omitempty,omitzero"`
+
 	// Spec The volume's `VolumeSpec`. Only the newest backup of a series has this and the next member.
 	Spec *VolumeSpec `json:"spec,omitempty"`
 
@@ -6274,7 +6277,7 @@ type Target struct {
 	// Daemons The daemons that are up, and whose agents have the target's file.
 	Daemons []ID `json:"daemons"`
 
-	// Errors What keeps some of these agents from using the target.
+	// Errors What keeps some of these agents from using the target, or why no agent has found its folder.
 	Errors []TargetError `json:"errors,omitempty,omitzero"`
 
 	// Name The name of a policy, a backup target or a destination.

@@ -141,7 +141,7 @@ func (s *series) addPoints(at time.Time, cluster, standbyIn string) {
 	states := s.history(standbyIn)
 	permitted := slices.DeleteFunc(slices.Clone(states), func(b *openapi.Backup) bool {
 		isForeign := cluster != "" && b.ClusterID != "" && b.ClusterID != cluster
-		return isForeign || (!at.IsZero() && b.TakenAt.After(at))
+		return isForeign || isAfter(b, at)
 	})
 	if isSplit(permitted) { // the members' backups of two sites can be listed in different orders
 		slices.SortStableFunc(permitted, func(a, b *openapi.Backup) int {
@@ -175,6 +175,12 @@ func (s *series) addPoints(at time.Time, cluster, standbyIn string) {
 	if s.isIgnored = cluster != "" && len(s.clusters) > 0 && !slices.Contains(s.clusters, cluster); s.isIgnored {
 		s.skip(otherCluster, "it belongs to cluster %s", s.clusters[0])
 	}
+}
+
+// isAfter reports whether a backup may have writes from after a time, which is zero for no limit. A user who names the
+// very time that lists show for a backup means that backup.
+func isAfter(b *openapi.Backup, at time.Time) bool {
+	return !at.IsZero() && !at.Equal(b.TakenAt) && cmp.Or(b.SnapshotAt, b.TakenAt).After(at)
 }
 
 // isSplit reports whether another site went on after the newest backup's writer had begun, and has not given way.

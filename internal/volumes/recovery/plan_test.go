@@ -82,7 +82,7 @@ func summary(t *testing.T, r Request, f *Facts) string {
 		if v.State == openapi.VerdictPlanned {
 			all = append(all, v.Series+"@"+v.Snapshot+strings.Repeat("!", len(v.Warnings)))
 		} else {
-			all = append(all, v.Series+":"+v.Reason)
+			all = append(all, v.Series+":"+v.Reason+strings.Repeat("!", len(v.Warnings)))
 		}
 	}
 	slices.Sort(all)
@@ -719,6 +719,37 @@ func TestDemotionLeavesAGuestWithALostGatewayAlone(t *testing.T) {
 		}
 		if got := summary(t, Request{Action: openapi.RecoveryDemote, Of: "all", Target: "offsite"}, f); got != want {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestRestoreToATimeTakesNoLateSnapshot(t *testing.T) {
+	t.Parallel()
+	f := &history("a s 0", "a t 10").Facts
+	f.Backups[1].SnapshotAt = night(1).Add(12 * time.Minute)
+	for minute, want := range map[time.Duration]string{9: "a@s", 10: "a@t", 11: "a@s", 12: "a@t"} {
+		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", At: night(1).Add(minute * time.Minute)}
+		if got := summary(t, r, f); got != want {
+			t.Errorf("at minute %d: got %s, want %s", minute, got, want)
+		}
+	}
+}
+
+func TestRestoreNamesACopyOfAnotherMoment(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		copied, last int // nights
+		want         string
+	}{{2, 2, "a:present"}, {1, 1, "a:present"}, {1, 2, "a:present!"}, {2, 1, "a:other-moment"}} {
+		d, s := &disk{id: "a"}, history()
+		for n := 1; n <= 2; n++ {
+			s.backUp(fmt.Sprint("a ", d.snapshot(n).Name, " ", (n-1)*24*60))
+			s.Backups[n-1].Identity = identityOf(d.snapshot(n))
+		}
+		s.has(Volume{ID: "copy", Name: "a", Snapshots: []Snapshot{d.snapshot(c.copied)}})
+		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", At: night(c.last).Add(time.Hour)}
+		if got := summary(t, r, &s.Facts); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
 		}
 	}
 }

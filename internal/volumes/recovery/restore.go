@@ -254,7 +254,7 @@ func (p *planner) meetCluster(s *series) {
 	case !isOwn:
 		s.fail(NameTaken, "another volume has its name: rename that volume")
 	case !p.InPlace:
-		s.exists()
+		s.exists(p.At)
 	case v.Protection.Standby:
 		s.fail(isStandby, "it is a standby: restore its primary, or promote it first")
 	case v.whyInUse() != "":
@@ -267,13 +267,24 @@ func (p *planner) meetCluster(s *series) {
 	}
 }
 
-func (s *series) exists() {
+// exists leaves a volume as it is. If an earlier run has restored it, that run may have had another purpose: it was a
+// drill, or has brought back the data of an attack.
+func (s *series) exists(at time.Time) {
+	wanted := s.moment
 	if s.copied != nil {
 		s.moment = s.pointOf(s.copied)
 	}
-	if s.isSalvaged {
+	switch s.verdict.Warnings = nil; {
+	case s.copied != nil && isAfter(s.copied, at):
+		s.fail(otherMoment, "it was restored from the backup of %s, which is after the chosen time: to replace its "+
+			"disk, add --in-place; to keep it, add --except %s", words.Time(s.copied.TakenAt), s.name)
+		return
+	case s.isSalvaged:
 		s.decide(openapi.VerdictDamaged, present, "an earlier restore has skipped damage")
 		return
+	case s.copied != nil && wanted != nil && wanted.time.After(s.moment.time):
+		s.warn("it was restored from the backup of %s, and the target has one of %s: to replace its disk, add "+
+			"--in-place and --at", words.Time(s.moment.time), words.Time(wanted.time))
 	}
 	s.decide(openapi.VerdictExists, present, "the cluster has it, and it stays as it is")
 }

@@ -176,7 +176,10 @@ func (s *series) result() openapi.Verdict {
 	v := s.verdict
 	v.Volume, v.Series = cmp.Or(s.name, s.id), s.id
 	if v.State != openapi.VerdictPlanned {
-		v.InPlace, v.JobID, v.Policies, v.Together, v.Warnings = false, "", nil, "", nil
+		v.InPlace, v.JobID, v.Policies, v.Together = false, "", nil, ""
+	}
+	if v.State != openapi.VerdictPlanned && v.State != openapi.VerdictExists {
+		v.Warnings = nil
 	}
 	if s.group != nil {
 		v.Group = s.group.members[0].key

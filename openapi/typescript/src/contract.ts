@@ -6625,7 +6625,7 @@ export interface components {
             name: components["schemas"]["PolicyName"];
             /** @description The daemons that are up, and whose agents have the target's file. */
             daemons: components["schemas"]["ID"][];
-            /** @description What keeps some of these agents from using the target. */
+            /** @description What keeps some of these agents from using the target, or why no agent has found its folder. */
             errors?: components["schemas"]["TargetError"][];
         };
         TargetError: {
@@ -6681,6 +6681,11 @@ export interface components {
             origin?: string;
             /** @description The `identity` of the backup that its volume had followed last. */
             followed?: string;
+            /**
+             * Format: date-time
+             * @description When the snapshot was really taken, if that is after `taken_at`, which for a policy is the time of its order.
+             */
+            snapshot_at?: string;
             /**
              * Format: date-time
              * @description When its volume had last become a primary.

@@ -46,7 +46,7 @@ func Listed(backups []*Backup) []openapi.Backup {
 		*one = b.Public()
 		one.Frozen, one.ClusterID = imported.IsFrozen(b.SnapshotID), b.Cluster
 		one.Identity, one.Origin, one.Followed, one.Discarded = b.identity, b.Origin, b.Followed, b.isDiscarded()
-		one.PromotedAt, one.HandedOver = b.PromotedAt, b.HandedOver
+		one.SnapshotAt, one.PromotedAt, one.HandedOver = b.SnapshotAt, b.PromotedAt, b.HandedOver
 		if one.Together = b.Together; b.Together != "" {
 			one.Members, one.Partners = b.Members, ifAny(b.Partners)
 		}

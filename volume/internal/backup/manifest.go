@@ -47,6 +47,8 @@ type header struct {
 	Parent   string `json:"parent,omitempty"`
 	Followed string `json:"followed,omitempty"`
 	Final    bool   `json:"final,omitempty"`
+	// SnapshotAt is when a policy's snapshot was really taken, if that is later than the time in its name.
+	SnapshotAt time.Time `json:"snapshot_at,omitzero"`
 	// PromotedAt is zero if neither a snapshot nor the previous backup tells of a promotion.
 	PromotedAt time.Time `json:"promoted_at,omitzero"`
 	// HandedOver says that the volume had followed a final backup before that promotion.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/test/testseed"
@@ -182,4 +183,19 @@ func TestNamesAndOwners(t *testing.T) {
 	wantFound(Query{Volume: "v2", Owns: ann}, 1, nil)
 	wantFound(Query{Volume: renamed.id}, 2, nil)
 	wantFound(Query{Volume: renamed.id, Owns: ann}, 0, ErrNoBackup)
+}
+
+func TestListsHaveTheTimeOfALateSnapshot(t *testing.T) {
+	t.Parallel()
+	for late, isListed := range map[time.Duration]bool{0: false, 15 * time.Second: true, 48 * time.Hour: false} {
+		w := newWorld(t)
+		v := w.volume().write(1)
+		newest := &v.snapshots[len(v.snapshots)-1]
+		newest.Time = newest.takenAt().Add(late)
+		w.must(v.backup(nil))
+		listed := Listed(w.backups())
+		if b := listed[len(listed)-1]; b.SnapshotAt.Equal(newest.Time) != isListed {
+			t.Errorf("a snapshot that is %v late has the times %v and %v", late, b.TakenAt, b.SnapshotAt)
+		}
+	}
 }

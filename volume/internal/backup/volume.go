@@ -64,6 +64,16 @@ func (s Snapshot) takenAt() time.Time {
 	return s.Time.UTC().Truncate(time.Second)
 }
 
+// lateTime returns the snapshot's own time if that is after takenAt, as when its guest was slow to freeze, and else
+// zero. No job waits for an hour, so a larger difference comes from a wrong clock. A copy has the time of its import.
+func (s Snapshot) lateTime() time.Time {
+	at := s.Time.UTC().Truncate(time.Second)
+	if late := at.Sub(s.takenAt()); late <= 0 || late > time.Hour || s.isImported() {
+		return time.Time{}
+	}
+	return at
+}
+
 // history has a volume's snapshots, the oldest first.
 type history []Snapshot
 
