@@ -347,6 +347,26 @@ func TestStuckMessageAboutEtcdIsAProblem(t *testing.T) {
 	})
 }
 
+func TestFailedHeartbeatIsRepeatedBeforeItsInterval(t *testing.T) {
+	t.Parallel()
+	for _, status := range []string{"400", "502", "503"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newWebSite(t, nil)
+			d := &Destination{Name: "alive", Kind: Heartbeat, URL: "http://127.0.0.1:1/alive", Delay: time.Hour}
+			if err := s.folder.Write(d); err != nil {
+				t.Fatal(err)
+			}
+			s.setRule("answer", status+" No\r\n\r\n")
+			v := s.start("v", s.folder)
+			s.pass(time.Minute)
+			v.wantProblem(status)
+			s.setRule("answer", "")
+			s.pass(time.Minute)
+			v.wantProblem("")
+		})
+	}
+}
+
 func TestChangeOfKindLeavesNothingBehind(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -286,7 +286,9 @@ func (b *outbox) sent(d *Destination, a *attempt, err error, now time.Time) {
 		b.Suspicions++
 		f.isRejected = b.Suspicions > d.patience()
 	}
-	if a.isRepeat && (err == nil || f.isRejected || f.isSuspect) && len(b.repeats) > 0 && b.repeats[0].ID == a.ID {
+	// One alert's repeat must not hold up the others. A heartbeat is alone, and its service waits for it.
+	isOver := err == nil || (d.Kind != Heartbeat && (f.isRejected || f.isSuspect))
+	if a.isRepeat && isOver && len(b.repeats) > 0 && b.repeats[0].ID == a.ID {
 		b.repeats = b.repeats[1:]
 		b.countEnd(&a.message)
 	}
