@@ -81,6 +81,9 @@ func decodeMark(b []byte) (f markFile, err error) {
 	if m := f.Mark; m.Life < 0 || m.Life > maxLife || m.Revision < 1 || m.Revision > maxRevision || !proofPattern.MatchString(m.Proof) {
 		return f, fmt.Errorf("%+v is not a valid watermark", m)
 	}
+	if proof := f.Mark.RosterProof; proof != "" && !proofPattern.MatchString(proof) {
+		return f, fmt.Errorf("%q is not a valid proof", proof)
+	}
 	return f, nil
 }
 

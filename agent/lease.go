@@ -125,7 +125,7 @@ func (l *lease) tryRegister(ctx context.Context) (*openapi.Registration, error) 
 	}
 	l.asked = true
 	r, err := ask(ctx, registerTimeout, func(ctx context.Context) (*openapi.RegisterDaemonResponse, error) {
-		return l.api.API().RegisterDaemonWithResponse(apiclient.Optional(ctx, "connected"), l.a.id, body)
+		return l.api.API().RegisterDaemonWithResponse(optional(ctx), l.a.id, body)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("register: %w", err)
@@ -282,7 +282,7 @@ func (l *lease) heartbeat(ctx context.Context) error {
 
 func (l *lease) post(ctx context.Context, body openapi.HeartbeatRequest, timeout time.Duration) (*openapi.HeartbeatAnswer, error) {
 	r, err := ask(ctx, timeout, func(ctx context.Context) (*openapi.HeartbeatDaemonResponse, error) {
-		return l.api.API().HeartbeatDaemonWithResponse(apiclient.Optional(ctx, "connected"), l.a.id, body)
+		return l.api.API().HeartbeatDaemonWithResponse(optional(ctx), l.a.id, body)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("heartbeat: %w", err)
@@ -332,4 +332,9 @@ func sleepAtLeast(ctx context.Context, least, d time.Duration, news wait.Signal)
 		return err
 	}
 	return news.Sleep(ctx, time.Until(end))
+}
+
+// optional names the members of registrations and heartbeats that older servers refuse.
+func optional(ctx context.Context) context.Context {
+	return apiclient.Optional(ctx, "connected", "etcd_mark.roster_proof")
 }

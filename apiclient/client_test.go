@@ -410,6 +410,8 @@ func TestOptionalMembers(t *testing.T) {
 			name := "copies"
 			if bytes.Contains(b, []byte("other")) {
 				name = "other"
+			} else if bytes.Contains(b, []byte("mark")) {
+				name = "mark.copies"
 			}
 			_ = json.NewEncoder(w).Encode(openapi.Problem{Type: openapi.ProblemInvalidRequest, Fields: []openapi.FieldProblem{{Name: name, Rule: rule}}})
 		})
@@ -422,6 +424,10 @@ func TestOptionalMembers(t *testing.T) {
 		}{
 			{`{"copies":[1],"epoch":2}`, Optional(t.Context(), "copies"), 204, []string{`{"copies":[1],"epoch":2}`, `{"epoch":2}`}},
 			{`{"copies":[1],"epoch":2}`, t.Context(), 400, []string{`{"copies":[1],"epoch":2}`}},
+			{
+				`{"mark":{"copies":1,"life":2}}`, Optional(t.Context(), "mark.copies"), 204,
+				[]string{`{"mark":{"copies":1,"life":2}}`, `{"mark":{"life":2}}`},
+			},
 			{`{"other":1}`, Optional(t.Context(), "copies"), 400, []string{`{"other":1}`}},
 		} {
 			bodies = nil

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/gravenio/graven/openapi"
 )
@@ -15,6 +16,7 @@ type optionalKey struct{}
 
 // Optional says which members of the request's body may be left out, for calls with the returned context. A server of an older release
 // refuses members that it does not know; it gets the request again without them.
+// A dot separates an object's name from that of its member.
 func Optional(ctx context.Context, members ...string) context.Context {
 	before, _ := ctx.Value(optionalKey{}).([]string)
 	return context.WithValue(ctx, optionalKey{}, slices.Concat(before, members))
@@ -45,10 +47,9 @@ func withoutUnknown(r *http.Request, answer *http.Response) *http.Request {
 		return nil
 	}
 	for _, f := range p.Fields {
-		if _, sent := members[f.Name]; !sent || !slices.Contains(optional, f.Name) || !slices.Contains(unknownRules, f.Rule) {
+		if !slices.Contains(optional, f.Name) || !slices.Contains(unknownRules, f.Rule) || !remove(members, f.Name) {
 			return nil
 		}
-		delete(members, f.Name)
 	}
 	rest, err := json.Marshal(members)
 	if err != nil {
@@ -59,4 +60,20 @@ func withoutUnknown(r *http.Request, answer *http.Response) *http.Request {
 	out.Body, _ = out.GetBody()
 	out.ContentLength = int64(len(rest))
 	return out
+}
+
+// remove deletes a member, and reports whether the object had it.
+func remove(members map[string]json.RawMessage, name string) bool {
+	outer, inner, isNested := strings.Cut(name, ".")
+	value, exists := members[outer]
+	if !isNested {
+		delete(members, name)
+		return exists
+	}
+	var nested map[string]json.RawMessage
+	if json.Unmarshal(value, &nested) != nil || !remove(nested, inner) {
+		return false
+	}
+	members[outer], _ = json.Marshal(nested) // it has just been decoded
+	return true
 }

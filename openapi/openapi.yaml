@@ -4828,7 +4828,11 @@ components:
           maximum: 9007199254740991
         proof:
           type: string
-          description: Authentication code of the other two fields, in hexadecimal; only the cluster's servers can compute it.
+          description: Authentication code of `life` and `revision`, in hexadecimal; only the cluster's servers can compute it.
+          pattern: '^[0-9a-f]{64}$'
+        roster_proof:
+          type: string
+          description: Names and authenticates the last change of any published volume's clients. Servers before 0.12.0 refuse it.
           pattern: '^[0-9a-f]{64}$'
       example:
         life: 0

@@ -2614,11 +2614,14 @@ type EtcdMark struct {
 	// Life The cluster generation, which counts how often etcd was rolled back or replaced.
 	Life int64 `json:"life"`
 
-	// Proof Authentication code of the other two fields, in hexadecimal; only the cluster's servers can compute it.
+	// Proof Authentication code of `life` and `revision`, in hexadecimal; only the cluster's servers can compute it.
 	Proof string `json:"proof"`
 
 	// Revision etcd's revision.
 	Revision int64 `json:"revision"`
+
+	// RosterProof Names and authenticates the last change of any published volume's clients. Servers before 0.12.0 refuse it.
+	RosterProof string `json:"roster_proof,omitempty,omitzero"`
 }
 
 // Event A change of an object, with the object's present state unless it was deleted; or a new journal entry.

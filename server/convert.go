@@ -52,11 +52,11 @@ func storeSeals(ss []openapi.ReplicaSeal) []store.SealReport {
 }
 
 func storeMark(m openapi.EtcdMark) store.EtcdMark {
-	return store.EtcdMark{Life: uint64(m.Life), Revision: m.Revision, Proof: m.Proof}
+	return store.EtcdMark{Life: uint64(m.Life), Revision: m.Revision, Proof: m.Proof, RosterProof: m.RosterProof}
 }
 
 func etcdMark(m store.EtcdMark) openapi.EtcdMark {
-	return openapi.EtcdMark{Life: int64(m.Life), Revision: m.Revision, Proof: m.Proof}
+	return openapi.EtcdMark{Life: int64(m.Life), Revision: m.Revision, Proof: m.Proof, RosterProof: m.RosterProof}
 }
 
 func summary(r *store.ReplicaSummary) *openapi.ReplicaSummary {

@@ -7,9 +7,6 @@ import (
 
 	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 func evictClient(t *testing.T, s *Store, v *Volume, client string) {
@@ -91,26 +88,20 @@ func TestAChangeOfClientsInAMarkIsSigned(t *testing.T) {
 	hostGateway(t, s, v)
 	evictClient(t, s, v, "h1")
 	d.Mark = s.rollback.Watermark()
-	d.Mark.Proof = fmt.Sprintf("%.48s%016x", d.Mark.Proof, d.Mark.Revision+1)
+	d.Mark.RosterProof = fmt.Sprintf("%.48s%016x", d.Mark.RosterProof, d.Mark.Revision+1)
 
 	_, err := beatWith(t, s, d)
 	check(t, errors.Join(err, equal("generation", recordedCluster(t, s).Generation, 0)))
 }
 
-// A server of 0.11.0 would take the new proof for a forgery, and so miss every rollback.
+// A rollback of a machine may bring a server of 0.11.0 back, which would take any other proof for a forgery.
 func TestMarksStayReadableForOlderServers(t *testing.T) {
 	t.Parallel()
 	s := startOwn(t, own(t, t.TempDir()), Options{})
 	v := makeVolume(t, s)
 	hostGateway(t, s, v)
 	evictClient(t, s, v, "h1")
-	isPlain := func() bool {
-		m := s.rollback.Watermark()
-		return m == marked(s, m.Life, m.Revision)
-	}
-	check(t, equal("plain with new servers", isPlain(), false))
-
-	older := schema.ServerRecord{Header: schema.NewHeader(), Level: view.Release11().Level}
-	putAll(t, s, txn.Put(schema.PrefixServers+"older", older))
-	await.Until(t, "the proof is the plain one", isPlain)
+	m := s.rollback.Watermark()
+	check(t, errors.Join(equal("proof", m.Proof, marked(s, m.Life, m.Revision).Proof),
+		equal("names the change of clients", m.RosterProof != "", true)))
 }

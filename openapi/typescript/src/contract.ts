@@ -2825,8 +2825,10 @@ export interface components {
              * @description etcd's revision.
              */
             revision: number;
-            /** @description Authentication code of the other two fields, in hexadecimal; only the cluster's servers can compute it. */
+            /** @description Authentication code of `life` and `revision`, in hexadecimal; only the cluster's servers can compute it. */
             proof: string;
+            /** @description Names and authenticates the last change of any published volume's clients. Servers before 0.12.0 refuse it. */
+            roster_proof?: string;
         };
         /** @description An `EtcdMark` in a request, which takes no other members. */
         ReportedEtcdMark: {
@@ -2840,8 +2842,10 @@ export interface components {
              * @description etcd's revision.
              */
             revision: number;
-            /** @description Authentication code of the other two fields, in hexadecimal; only the cluster's servers can compute it. */
+            /** @description Authentication code of `life` and `revision`, in hexadecimal; only the cluster's servers can compute it. */
             proof: string;
+            /** @description Names and authenticates the last change of any published volume's clients. Servers before 0.12.0 refuse it. */
+            roster_proof?: string;
         };
         /**
          * Format: int64

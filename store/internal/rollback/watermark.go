@@ -28,8 +28,8 @@ import (
 // The revision alone proves nothing once the rolled back etcd has passed it, and in a quiet cluster the start of the
 // servers can suffice for that. The replicas still protect a log then, but only etcd knows which clients have lost a
 // published volume. So a watermark also has the *roster revision*: that of the last change of any volume's clients.
-// Only another such change raises it. It takes the last bytes of the proof, which daemons of all releases return
-// unchanged.
+// Only another such change raises it. It has a proof of its own, because a rollback of a machine may also bring back a
+// server of 0.11.0, which must still accept the first proof.
 
 // EtcdMark is a revision watermark: a revision that etcd had reached in a cluster generation. The
 // zero value is none.
@@ -40,6 +40,8 @@ type EtcdMark struct {
 	Revision int64 `json:"revision"`
 	// Proof is the servers' signature, 64 hexadecimal digits.
 	Proof string `json:"proof"`
+	// RosterProof is "", or has the same form, and ends with the roster revision.
+	RosterProof string `json:"roster_proof,omitempty"`
 }
 
 // MaxLife is the last cluster generation that has epochs of its own.
@@ -69,6 +71,8 @@ func CheckMark(m EtcdMark) error {
 		return refuse.Invalid("etcd_mark.revision", "must be 1 to %d, not %d", view.MaxEpoch, m.Revision)
 	case !proofPattern.MatchString(m.Proof):
 		return refuse.Invalid("etcd_mark.proof", "must be 64 lower-case hexadecimal digits, as in the server's answer")
+	case m.RosterProof != "" && !proofPattern.MatchString(m.RosterProof):
+		return refuse.Invalid("etcd_mark.roster_proof", "must be as in the server's answer")
 	}
 	return nil
 }
@@ -85,17 +89,19 @@ func (s *Detector) Watermark() EtcdMark {
 	if m.Revision < 1 {
 		return EtcdMark{}
 	}
-	m.Proof = hex.EncodeToString(id.Proof(&m, s.rosterRevision(id)))
+	m.Proof = hex.EncodeToString(id.Proof(&m, 0))
+	if roster := s.rosterRevision(id); roster != 0 {
+		m.RosterProof = hex.EncodeToString(id.Proof(&m, roster))
+	}
 	return m
 }
 
-// rosterRevision returns the view's roster revision. It returns 0 while the view still shows a lost history, and while
-// an older server runs, which would take the proof for a forgery.
+// rosterRevision returns the view's roster revision. It returns 0 while the view still shows a lost history.
 func (s *Detector) rosterRevision(id *Identity) int64 {
 	s.view.RLock()
 	defer s.view.RUnlock()
 	t := s.view.Tables
-	if t.Generation != id.Generation || s.view.Downgrade || t.LowestLevel() < view.Release12().Level {
+	if t.Generation != id.Generation {
 		return 0
 	}
 	return t.RosterAt
@@ -127,15 +133,17 @@ func (i *Identity) Verifies(m *EtcdMark) bool {
 // open returns the roster revision of a watermark, or 0 if it has none or its signature is invalid.
 func (i *Identity) open(m *EtcdMark) (roster int64, isValid bool) {
 	proof, err := hex.DecodeString(m.Proof)
-	if err != nil || len(proof) != sha256.Size {
+	if err != nil || !hmac.Equal(proof, i.Proof(m, 0)) {
 		return 0, false
 	}
-	for _, roster := range []int64{0, int64(binary.BigEndian.Uint64(proof[rosterOffset:]))} {
-		if hmac.Equal(proof, i.Proof(m, roster)) {
-			return roster, true
-		}
+	proof, err = hex.DecodeString(m.RosterProof)
+	if err != nil || len(proof) != sha256.Size {
+		return 0, true
 	}
-	return 0, false
+	if roster = int64(binary.BigEndian.Uint64(proof[rosterOffset:])); !hmac.Equal(proof, i.Proof(m, roster)) {
+		return 0, true
+	}
+	return roster, true
 }
 
 // IsAhead reports whether a valid watermark is above what this server knows. Only then can it prove a rollback.
