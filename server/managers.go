@@ -22,6 +22,8 @@ const (
 	readManagersEvery = 5 * time.Second
 	// managersSilence is how long the report may stay unchanged. The managers write it about every 10 seconds.
 	managersSilence = 2 * time.Minute
+	// strayReports is how many later reports must lack a target that an agent has.
+	strayReports = 2
 	// The limits of what is taken from a report; texts are measured in characters.
 	maxManagerProblems = 256
 	maxManagerText     = 500
@@ -34,6 +36,7 @@ type managers struct {
 	revision int64     // of the report; 0 if there is none
 	since    time.Time // since when etcd has worked, and has had this revision
 	silent   bool
+	isHeard  bool                 // the report has changed while this server was watching, and etcd has worked since
 	problems []hostreport.Problem // those that last
 	invalid  error                // why the report can't be decoded
 	kitLacks []string
@@ -70,6 +73,7 @@ func (m *managers) take(value []byte, revision int64, now time.Time) {
 		m.silent = revision != 0 && now.Sub(m.since) >= managersSilence
 		return
 	}
+	m.isHeard = m.revision != 0
 	m.revision, m.since, m.silent, m.problems, m.invalid = revision, now, false, nil, nil
 	m.kitLacks, m.targets, m.reports = nil, nil, m.reports+1
 	if revision == 0 {
@@ -110,7 +114,7 @@ func (m *managers) compareTargets(announced []string, isAgentDown bool) {
 func (m *managers) lacking() []string {
 	all := slices.Clone(m.kitLacks)
 	for _, name := range slices.Sorted(maps.Keys(m.strays)) {
-		if m.reports >= m.strays[name]+2 {
+		if m.reports >= m.strays[name]+strayReports {
 			all = append(all, "target "+name+" (only in an agent's own folder)")
 		}
 	}
@@ -121,7 +125,21 @@ func (m *managers) lacking() []string {
 func (m *managers) excuse(now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.since, m.silent = now, false
+	m.since, m.silent, m.isHeard = now, false, false
+}
+
+// undecided returns the kinds of alarms that a server which has just started, or has lacked etcd, would miss. It takes
+// any report for a new one, and counts a stray only after further reports.
+func (m *managers) undecided() (kinds []openapi.AlarmKind) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.revision != 0 && !m.isHeard && !m.silent {
+		kinds = append(kinds, openapi.AlarmHostManager)
+	}
+	if m.revision != 0 && m.reports <= strayReports {
+		kinds = append(kinds, openapi.AlarmKitOutdated)
+	}
+	return kinds
 }
 
 // exist reports whether `graven cluster` manages the hosts.

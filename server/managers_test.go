@@ -65,6 +65,28 @@ func TestKitStaysOutdatedWhileTheManagersAreSilent(t *testing.T) {
 	}
 }
 
+// A new server can't tell an old report from a new one, and would send the end of the managers' silence.
+func TestManagersAreUndecidedUntilTheyReport(t *testing.T) {
+	t.Parallel()
+	var m managers
+	now := time.Now()
+	want := func(when string, kinds ...openapi.AlarmKind) {
+		t.Helper()
+		if got := m.undecided(); !slices.Equal(got, kinds) {
+			t.Errorf("%s: got %v, want %v", when, got, kinds)
+		}
+	}
+	m.take([]byte("{}"), 1, now)
+	want("at the start", openapi.AlarmHostManager, openapi.AlarmKitOutdated)
+	m.take([]byte("{}"), 2, now)
+	m.take([]byte("{}"), 3, now)
+	want("after two more reports")
+	m.excuse(now)
+	want("after an outage of etcd", openapi.AlarmHostManager)
+	m.take([]byte("{}"), 3, now.Add(managersSilence))
+	want("in a silence")
+}
+
 func TestTargetThatNoManagerKnowsIsAnAlarm(t *testing.T) {
 	t.Parallel()
 	var m managers

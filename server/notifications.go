@@ -28,7 +28,7 @@ func (s *Server) newNotifier() *notify.Notifier {
 	state, _, _ := strings.Cut(os.Getenv("STATE_DIRECTORY"), ":") // systemd sets it
 	return notify.New(notify.Options{
 		Folder: notify.Folder(s.o.Destinations), Records: notifyRecords{s.store}, Logger: s.o.Logger,
-		State: state, Incidents: s.incidentsToTell,
+		State: state, Incidents: s.incidentsToTell, Undecided: s.managers.undecided,
 		Origin: func() notify.Origin {
 			return notify.Origin{ClusterID: s.store.ClusterID(), Server: s.store.ServerName()}
 		},

@@ -36,6 +36,8 @@ type Options struct {
 	Records Records
 	// Incidents returns the present incidents, the most serious first.
 	Incidents func() []Incident
+	// Undecided, unless nil, returns the kinds of alarms whose absence proves nothing yet, as after the server's start.
+	Undecided func() []openapi.AlarmKind
 	Origin    func() Origin
 	Logger    *slog.Logger
 }
@@ -227,9 +229,15 @@ func (n *Notifier) Unusable() (all []openapi.Destination) {
 // outlook returns what a destination's tracker sees of the incidents, and of the records at the last look.
 func (n *Notifier) outlook(d *Destination, all []Incident, keep func(*Incident) bool) *outlook {
 	kept := slices.DeleteFunc(slices.Clone(all), func(in Incident) bool { return !keep(&in) })
+	var undecided []openapi.AlarmKind
+	if n.o.Undecided != nil {
+		undecided = n.o.Undecided()
+	}
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	o := &outlook{now: time.Now(), incidents: kept, delay: d.Delay, severity: d.Severity, silences: n.silences}
+	o.undecided = undecided
 	if d.Kind == Alertmanager { // those of a cluster know by its labels that they have the same alert
 		o.commonIDs = n.alertIDs
 	}

@@ -71,6 +71,7 @@ type outlook struct {
 	delay     time.Duration
 	severity  openapi.Severity
 	silences  Silences
+	undecided []openapi.AlarmKind // no notice of these kinds ends
 	// commonIDs is nil unless the destination must give an incident the ID that others give it. It has their IDs, by
 	// the keys of the alarms.
 	commonIDs map[string]string
@@ -115,6 +116,9 @@ func (t *tracker) see(o *outlook) (due []message) {
 				n.Told.ID = t.commonID(news[n], o.commonIDs)
 			}
 			due = append(due, *n.Told)
+		}
+		if n.Told != nil && slices.Contains(o.undecided, n.Told.Kind) {
+			continue
 		}
 		if last := t.forgetAbsent(n, present, o); len(n.Alarms) == 0 && n.Told != nil {
 			due = append(due, n.end(last))

@@ -192,3 +192,14 @@ func TestNoticesAreBounded(t *testing.T) {
 		t.Errorf("%d and %d messages, of %d notices", len(first), len(second), len(tr.notices))
 	}
 }
+
+func TestNoNoticeEndsWhileItsKindIsUndecided(t *testing.T) {
+	t.Parallel()
+	s := story{0: "host-manager m; daemon-down d", 10: ""}
+	got := s.play(outlook{
+		now: time.Unix(1e9, 0), delay: time.Minute, undecided: []openapi.AlarmKind{openapi.AlarmHostManager},
+	})
+	if want := []string{"1 begin host-manager", "1 begin daemon-down", "11 end daemon-down"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
