@@ -888,11 +888,13 @@ sub disk_flags {
     return (grep({ !$named{ s/=.*//sr } } log_flags($scfg, $disk, $bytes)), key_flags($scfg, $origin), @options);
 }
 
-# create_disk puts the command's warnings into the task's log, and the risk of a folder, which is only a note.
+# create_disk puts the command's warnings into the task's log, and two notes: the risk of a folder, and how a
+# doubtful bandwidth was read.
 sub create_disk {
     my ($disk, @flags) = @_;
     graven($disk->{volume}, ['volume', 'create', $disk->{volume}, @flags], notes => \my @notes);
     my @risks = map { /\AThe (store is .*(?:this host is lost|a restart of this host).*?)\.?\z/ ? "the $1" : () } @notes;
+    push @risks, map { /\Anote: --(bandwidth \S+ is read as .+)/ ? "the $1" : () } @notes;
     warn "disk $disk->{name}: $_\n" for map({ /\Awarning: (?:volume \S+: )?(.+)/ } @notes), @risks;
     return;
 }

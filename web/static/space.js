@@ -3,10 +3,18 @@
 import { el } from "./dom.js";
 import { compressed, count, dim, duration, link, own, size, tag } from "./format.js";
 
-/** @param {Daemon} d */
-function fill({ daemon_id: id, store: s }) {
+// thresholds returns where a meter changes its colour: where a disk is nearly full, and at the fill limit.
+/** @param {Partial<Space>} sums */
+export function thresholds(sums) {
+  const high = (sums.max_fill_percent ?? 90) / 100; // servers before 0.12.0 name neither
+  return { low: Math.min((sums.nearly_full_percent ?? 80) / 100, high), high, optimum: 0 };
+}
+
+/** @param {Daemon & { colours?: object }} d */
+function fill({ daemon_id: id, store: s, colours }) {
   const share = s.used_bytes / Math.max(1, s.used_bytes + s.free_bytes);
-  return [el("meter", { value: share, "aria-label": `Fill of the disk of ${id}` }), dim(`${Math.floor(100 * share)}%`)];
+  return [el("meter", { value: share, ...colours, "aria-label": `Fill of the disk of ${id}` }),
+    dim(`${Math.floor(100 * share)}%`)];
 }
 
 /** @param {Daemon} d */

@@ -3,6 +3,7 @@
 import { button, isAdmin } from "./buttons.js";
 import { el } from "./dom.js";
 import { clock, count, dim, link, number, own, size } from "./format.js";
+import { thresholds } from "./space.js";
 
 const OVERVIEW_INCIDENTS = 3;
 
@@ -74,12 +75,11 @@ function jobsTile({ items, continue: more }) {
   return tile("Jobs", "#/jobs", "", `${items.length}${more ? "+" : ""} unfinished`, [...kinds].join(", "));
 }
 
-// gauge shows how full the store disks are. Its colours change where a disk is nearly full, and at the fill limit.
+// gauge shows how full the store disks are.
 // Unequal disks can have much free space, and none for a second copy, so it also warns if little is usable.
 /** @param {Space} sums */
 function gauge({ used_bytes: used, free_bytes: free, usable_bytes: usable, stored_bytes: stored, ...sums }) {
-  const limit = (sums.max_fill_percent ?? 90) / 100; // servers before 0.12.0 name neither
-  const nearlyFull = Math.min((sums.nearly_full_percent ?? 80) / 100, limit);
+  const { low: nearlyFull, high: limit } = thresholds(sums);
   const share = used / Math.max(1, used + free);
   const text = `${Math.floor(100 * share)}% of ${size(used + free)} on the disks is used`;
   const [low, high] = [usable < stored / 8 ? 1e-6 : nearlyFull, stored && !usable ? 2e-6 : limit]; // both lie above the optimum

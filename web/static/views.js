@@ -13,7 +13,7 @@ import { policiesFor } from "./policies.js";
 import { quotasFor } from "./quotas.js";
 import { get } from "./requests.js";
 import { kinds } from "./rows.js";
-import { sums } from "./space.js";
+import { sums, thresholds } from "./space.js";
 import { PAGE, facts, heading, pageLinks, section, whyEmpty } from "./tables.js";
 import { volumeList } from "./volumelist.js";
 
@@ -55,7 +55,8 @@ async function volumes(at, status) {
 /** @type {Page} */
 async function space(at) {
   const [all, { items, next }] = await Promise.all([get("v1/space"), part("daemons", at.query)]);
-  const disks = items.flatMap((d) => (d.disks ?? (d.store ? [d.store] : [])).map((store) => ({ ...d, store })));
+  const colours = thresholds(all);
+  const disks = items.flatMap((d) => (d.disks ?? (d.store ? [d.store] : [])).map((store) => ({ ...d, store, colours })));
   return [el("section", { id: "detail", "aria-label": "Space" }, heading("Space"), facts(sums, all)),
     section(kinds.space, kinds.space.title, disks, { more: pageLinks(at, next) })];
 }

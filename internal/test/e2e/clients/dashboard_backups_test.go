@@ -123,6 +123,7 @@ func TestDashboardRestoresAGroup(t *testing.T) {
 	o.look("backups-viewer", asViewer, browser.Shows("#user", "viewer"), browser.Lacks("button[data-action]"),
 		browser.Has("[data-target]"), browser.Lacks("main b"))
 	onBothScreens(o.ctx, t, "gauge", o.open(""), browser.Has(".tile meter"), browser.Shows("#recent", "volume-deleted"))
+	o.look("disks", o.open("space"), browser.Has(`[data-disk] meter[low="0.8"][high="0.9"]`))
 	o.look("hosts", chromedp.Click(`nav a[href="#/daemons"]`), browser.Shows("#view h2", "Hosts"))
 }
 

@@ -185,6 +185,8 @@ func TestProxmoxOptions(t *testing.T) {
 			t.Errorf("%s has %+v, want the storage's options", name, s)
 		}
 	}
+	p.storages["gv"]["graven_options"] = "bandwidth=1Gb/s"
+	n.warns("the bandwidth 1Gb/s is read as 1 GiB/s", "vdisk_alloc", "gv", 100, "raw", "vm-100-disk-1", 1024)
 }
 
 // Data that a linked clone shares stays as it is, so a template must be compressed before its first clone.
