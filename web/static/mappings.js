@@ -39,7 +39,7 @@ function showCommands(v, host, m) {
       "Restart=on-failure", "RestartSec=30", "[Install]", "WantedBy=multi-user.target"),
     "So that no shutdown waits for a lost cluster, create /etc/systemd/system/graven-nvme-shutdown.service:",
     commands("[Unit]", "DefaultDependencies=no", "[Service]", "Type=oneshot",
-      "ExecStart=-sh -c 'for c in /sys/class/nvme/*; do grep -q io.graven $$c/subsysnqn && echo 60 >$$c/ctrl_loss_tmo; done'",
+      "ExecStart=-sh -c 'for c in /sys/class/nvme/*; do grep -q graven $$c/subsysnqn && echo 60 >$$c/ctrl_loss_tmo; done'",
       "[Install]", "WantedBy=shutdown.target"),
     "Then run:",
     commands("chmod 600 /etc/nvme/graven.conf", "systemctl enable graven-nvme.service graven-nvme-shutdown.service"));

@@ -165,7 +165,7 @@ So that no shutdown waits for a lost cluster, create /etc/systemd/system/graven-
   DefaultDependencies=no
   [Service]
   Type=oneshot
-  ExecStart=-sh -c 'for c in /sys/class/nvme/*; do grep -q io.graven $$c/subsysnqn && echo 60 >$$c/ctrl_loss_tmo; done'
+  ExecStart=-sh -c 'for c in /sys/class/nvme/*; do grep -q graven $$c/subsysnqn && echo 60 >$$c/ctrl_loss_tmo; done'
   [Install]
   WantedBy=shutdown.target
 Then run:
