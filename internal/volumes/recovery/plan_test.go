@@ -735,6 +735,21 @@ func TestRestoreToATimeTakesNoLateSnapshot(t *testing.T) {
 	}
 }
 
+// A script takes its snapshots under one name, and its second run has backed up only one disk.
+func TestSnapshotsOfOneNameAreDifferentMoments(t *testing.T) {
+	t.Parallel()
+	f := &history("a s 0 members=b", "a s 5 members=b", "b s 0 members=a").Facts
+	plan, err := Plan(&Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, v := range plan.Items {
+		if v.State != openapi.VerdictPlanned || !v.TakenAt.Equal(night(1)) {
+			t.Errorf("%s is %s for %v, want the first moment", v.Volume, v.State, v.TakenAt)
+		}
+	}
+}
+
 func TestRestoreNamesACopyOfAnotherMoment(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -117,7 +117,7 @@ func (s *series) counterpart(theirs *point) *point {
 func (p *point) isOfTimeOf(o *point) bool {
 	apart := p.time.Sub(o.time).Abs()
 	if p.backup != nil {
-		return apart <= usualLimit
+		return apart <= usualLimit && !p.hasNearerNamesake(o) && !o.hasNearerNamesake(p)
 	}
 	ours, theirs := p.namesakes(), o.namesakes()
 	isReused := len(ours) > 1 || len(theirs) > 1
@@ -125,6 +125,13 @@ func (p *point) isOfTimeOf(o *point) bool {
 		return apart <= time.Second || (!isReused && apart <= usualLimit)
 	}
 	return slices.Index(ours, p.identity) == slices.Index(theirs, o.identity)
+}
+
+// hasNearerNamesake reports whether the point's site has taken another snapshot of its name nearer to a point's time.
+func (p *point) hasNearerNamesake(o *point) bool {
+	return slices.ContainsFunc(p.of.bySnapshot[shortName(p.snapshot)], func(other *point) bool {
+		return other.isOfSiteOf(p) && other.time.Sub(o.time).Abs() < p.time.Sub(o.time).Abs()
+	})
 }
 
 // namesakes returns the identities of the snapshots that one site has taken under this point's name. A standby can
