@@ -84,8 +84,8 @@ func TestPackagedChartNeedsNoLookup(t *testing.T) {
 	l := lab.New(t)
 	l.Run(`"$repository"/deploy/kubernetes/package chart.tgz`)
 	const classes = "helm template chart.tgz" + required + ",cluster.enabled=true%s | sed -n 's/^kind: .*Class$/&/p'"
-	l.Want("kind: StorageClass\nkind: VolumeSnapshotClass", fmt.Sprintf(classes, ""))
-	l.Want("kind: StorageClass", fmt.Sprintf(classes, ",snapshots.controller=false"))
+	l.Want("kind: PriorityClass\nkind: StorageClass\nkind: VolumeSnapshotClass", fmt.Sprintf(classes, ""))
+	l.Want("kind: PriorityClass\nkind: StorageClass", fmt.Sprintf(classes, ",snapshots.controller=false"))
 }
 
 // The tests run the sidecars that the chart names.
