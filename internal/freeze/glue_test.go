@@ -45,6 +45,8 @@ func TestGlueForLibvirt(t *testing.T) {
 	h.put("dumpxml u1", fmt.Sprintf(source, "v1@monday"))
 	h.put("dumpxml u2", fmt.Sprintf(domain+source+source, "v1@monday", "v1"))
 	h.glue("libvirt", "guest v1", "u2:7", 0)
+	h.put("dumpxml u1", fmt.Sprintf(source, "v1"))
+	h.glue("libvirt", "guest v1", "", 1)
 
 	h.glue("libvirt", "freeze u2:7", "", untouched) // its agent does not answer
 	h.called("domtime u2")
