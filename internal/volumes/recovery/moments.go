@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
 )
 
 // The disks of a guest fit together only at a moment of which all have a point. They make their backups at their own
@@ -144,7 +146,20 @@ func (p *planner) limitOf(s *series) time.Duration {
 	for _, o := range s.mates() {
 		limit = max(limit, o.usualLag(s.moment))
 	}
-	return cmp.Or(seconds(p.MaxStepBackSeconds), limit, usualLimit)
+	limit = cmp.Or(limit, usualLimit)
+	if s.sharesNewestPolicy() { // that policy should have taken a later moment
+		limit = min(limit, s.usualLag(s.newest()))
+	}
+	return cmp.Or(seconds(p.MaxStepBackSeconds), limit)
+}
+
+// sharesNewestPolicy reports whether the whole group has the policy of the series' newest point.
+func (s *series) sharesNewestPolicy() bool {
+	name, _ := schedule.ParseSnapshot(s.newest().snapshot)
+	lacksIt := func(o *series) bool {
+		return !slices.ContainsFunc(o.policies, func(p openapi.Policy) bool { return p.Name == name })
+	}
+	return !slices.ContainsFunc(append(s.mates(), s), lacksIt)
 }
 
 func (p *planner) refuseLargeStep(s *series) {

@@ -750,6 +750,22 @@ func TestSnapshotsOfOneNameAreDifferentMoments(t *testing.T) {
 	}
 }
 
+// Disk b has stalled right after the nightly backup, although the guest is mirrored each minute.
+func TestStepBackIsLimitedByTheGuestsQuickerPolicy(t *testing.T) {
+	t.Parallel()
+	nightly, mirror := nightly(), openapi.Policy{Name: "mirror", EverySeconds: 60}
+	const common, later = "auto:nightly:20270101T020000Z", "auto:mirror:20270101T120000Z"
+	for want, ofB := range map[string][]openapi.Policy{
+		"a:large-step-back b:large-step-back": {nightly, mirror}, "a@" + common + " b@" + common: {nightly},
+	} {
+		f := &history("a "+common+" 0 partners=b", "a "+later+" 600 members=b", "b "+common+" 0 partners=a").Facts
+		f.Backups[1].Policies, f.Backups[2].Policies = &[]openapi.Policy{nightly, mirror}, &ofB
+		if got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, f); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 func TestRestoreNamesACopyOfAnotherMoment(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

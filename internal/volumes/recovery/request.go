@@ -48,6 +48,7 @@ func Check(r *Request) error {
 		{!choosesMoments && r.MaxStepBackSeconds != 0, "max_step_back_seconds", onlyMoments},
 		{follows && len(r.Except) > 0, "except", "is not for the action follow, which the cluster continues"},
 		{r.InPlace && r.Standby, "standby", "excludes in_place"},
+		{r.SkipDamage && r.Standby, "skip_damage", "is not for a standby, whose disk must equal a backup"},
 		{r.InPlace && r.At.IsZero(), "at", "is required with in_place, so that a repetition takes the same backups"},
 		{r.NewerThanSeconds < 0, "newer_than_seconds", "must not be negative"},
 		{r.MaxStepBackSeconds < 0, "max_step_back_seconds", "must not be negative"},

@@ -255,6 +255,9 @@ func (p *planner) meetCluster(s *series) {
 		s.fail(NameTaken, "another volume has its name: rename that volume")
 	case !p.InPlace:
 		s.exists(p.At)
+		if v.Protection.Standby && !p.makesStandbys() {
+			s.warn("it is a standby, which no gateway serves until `graven volume promote` makes it a primary")
+		}
 	case v.Protection.Standby:
 		s.fail(isStandby, "it is a standby: restore its primary, or promote it first")
 	case v.whyInUse() != "":

@@ -51,6 +51,9 @@ func (r *restoreOfMany) run(ctx context.Context) (err error) {
 				"--together, and --of-owner that of --owner or --group", r.target)
 	}
 
+	if err := r.checkPolicies(ctx); err != nil {
+		return err
+	}
 	lack := r.checkRoom(ctx) // a dry run still prints the plan, which shows what to leave out
 	if !r.dryRun {
 		if lack != nil {
@@ -80,6 +83,22 @@ func (r *restoreOfMany) follow(ctx context.Context) error {
 // namesPolicies reports whether a flag replaces the policies of the new volumes.
 func (r *restoreOfMany) namesPolicies() bool {
 	return len(r.request.Policies) > 0 || slices.Contains(r.request.Without, "policy")
+}
+
+// checkPolicies refuses a flag with which each job would fail, so that a dry run shows it, too.
+func (r *restoreOfMany) checkPolicies(ctx context.Context) error {
+	for _, name := range r.request.Policies {
+		isIt := func(p openapi.Policy) bool { return p.Name == name }
+		if r.request.Standby && slices.ContainsFunc(r.planned.policies, isIt) {
+			continue
+		}
+		_, err := apicall.Checked(apiclient.ManageOps(r.api).GetPolicyWithResponse(ctx, name))
+		if openapi.IsProblem(err, openapi.ProblemNotFound) { // the jobs report any other error
+			return fault.WithHint(err, "`graven policy set %s` creates it; without --policy, the volumes get their "+
+				"former policies", name)
+		}
+	}
+	return nil
 }
 
 // addPolicies creates the policies that the new volumes inherit. A standby inherits them at its promotion, even if a

@@ -687,4 +687,5 @@ func TestRestoreWarnsOfAPolicyWithoutATarget(t *testing.T) {
 			t.Errorf("the restore said %q, want a warning: %t", said, want)
 		}
 	}
+	second.fails("backup restore --all --policy weekly --dry-run", "graven policy set weekly")
 }
