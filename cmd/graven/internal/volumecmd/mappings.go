@@ -124,7 +124,7 @@ share. The data travels in clear text, even that of an encrypted volume.`,
 //
 // The second unit lets Linux give up a dead path once a shutdown has begun. Otherwise an unmount waits for an
 // unreachable cluster until all of systemd's timeouts have passed. The unit disconnects nothing, because programs may
-// still be writing.
+// still be writing. The first unit undoes that, because the paths outlast a soft reboot.
 //
 // The dashboard shows the same text.
 func connectText(m *openapi.Mapping, volumeID string) string {
@@ -155,6 +155,7 @@ For the host's first volume, also create /etc/systemd/system/graven-nvme.service
   After=network-online.target
   [Service]
   ExecStartPre=modprobe nvme-tcp
+  ExecStartPre=-sh -c 'for c in /sys/class/nvme/*; do grep -q graven $$c/subsysnqn && echo -1 >$$c/ctrl_loss_tmo; done'
   ExecStart=xargs -r -L1 -a /etc/nvme/graven.conf nvme connect-all
   Restart=on-failure
   RestartSec=30
@@ -163,6 +164,7 @@ For the host's first volume, also create /etc/systemd/system/graven-nvme.service
 So that no shutdown waits for a lost cluster, create /etc/systemd/system/graven-nvme-shutdown.service:
   [Unit]
   DefaultDependencies=no
+  RefuseManualStart=yes
   [Service]
   Type=oneshot
   ExecStart=-sh -c 'for c in /sys/class/nvme/*; do grep -q graven $$c/subsysnqn && echo 60 >$$c/ctrl_loss_tmo; done'

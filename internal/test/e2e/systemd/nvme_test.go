@@ -52,6 +52,11 @@ func TestNVMeHost(t *testing.T) {
 	awaitMount("first")
 	h.Want("", "dmesg | grep 'EXT4-fs .nvme.*recovery' || true") // it was unmounted
 
+	// The paths must keep their timeout only for a shutdown, although they outlast a soft reboot.
+	h.Want(".*refused.*", "systemctl start graven-nvme-shutdown || true")
+	h.Run("echo 60 | tee /sys/class/nvme/*/ctrl_loss_tmo")
+	h.Want("off\noff\noff", "systemctl start graven-nvme; cat /sys/class/nvme/*/ctrl_loss_tmo")
+
 	l.Step("boot before the cluster is reachable")
 	h.Run("echo second >>/srv/lines; sync")
 	h.CutPower()
