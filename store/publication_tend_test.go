@@ -74,3 +74,27 @@ func TestOldestNameForgetsItsClients(t *testing.T) {
 	check(t, errors.Join(equal("names", all.Count, publications.MaxFormerNames),
 		equal("state", left.Roster.StateOf("h1"), roster.Evicted)))
 }
+
+// Its gateway would refuse the host's paths, while the volume counted as served.
+func TestOlderAgentGetsNoGatewayOfAMappedVolume(t *testing.T) {
+	t.Parallel()
+	_, s := jobPair(t)
+	ctx, v := t.Context(), makeVolume(t, s)
+	offer := func(daemonID string, gateways int) {
+		p := Proxy{Address: "127.0.0.1:10809", NVMe: "127.0.0.1:4420", Gateways: gateways}
+		p.Stores = []string{v.Stores[0].URL}
+		_, _, err := s.AnnounceProxy(ctx, ctx, daemonID, p, "")
+		check(t, errors.Join(err, s.View().WaitRevision(ctx, etcdRevision(t, s))))
+	}
+	offer(v.Log.Replicas[0].DaemonID, 64)
+	_, err := s.MapVolume(ctx, v.VolumeID, MapRequest{Client: "h7", HostNQN: "nqn.1"}, noWait())
+	check(t, answered(err, ErrGatewaySilent))
+	offer(v.Log.Replicas[0].DaemonID, 0)
+
+	for _, version := range []string{"0.11.0", "0.12.0"} {
+		d := daemon(t, s, func(r *RegisterRequest) { r.Version = version })
+		offer(d.DaemonID, 64)
+		getsIt := s.view.publications.GatewayMove(v.VolumeID).To == d.DaemonID
+		check(t, equal("the gateway moves to an agent of "+version, getsIt, version != "0.11.0"))
+	}
+}

@@ -39,7 +39,7 @@ function showCommands(v, host, m) {
       "ExecStartPre=-sh -c 'for c in /sys/class/nvme/*; do grep -q graven $$c/subsysnqn && echo -1 >$$c/ctrl_loss_tmo; done'",
       "ExecStart=xargs -r -L1 -a /etc/nvme/graven.conf nvme connect-all",
       "Restart=on-failure", "RestartSec=30", "[Install]", "WantedBy=multi-user.target"),
-    "So that no shutdown waits for a lost cluster, create /etc/systemd/system/graven-nvme-shutdown.service:",
+    "To shorten a shutdown while no agent answers, create /etc/systemd/system/graven-nvme-shutdown.service:",
     commands("[Unit]", "DefaultDependencies=no", "RefuseManualStart=yes", "[Service]", "Type=oneshot",
       "ExecStart=-sh -c 'for c in /sys/class/nvme/*; do grep -q graven $$c/subsysnqn && echo 60 >$$c/ctrl_loss_tmo; done'",
       "[Install]", "WantedBy=shutdown.target"),

@@ -72,8 +72,7 @@ func (r Roster) Map(m Mapping) (Roster, error) {
 	twin := r.findMapping(func(other Mapping) bool { return other.Host == m.Host && other.Client != m.Client })
 	switch {
 	case twin.ID != "":
-		return r, fmt.Errorf("host %s has that NQN: map the volume under that name, or give each machine an NQN "+
-			"of its own with `nvme gen-hostnqn`", twin.Client)
+		return r, TwinError(twin.Client)
 	case former.ID == "":
 		m.Since = r.Number + 1
 	case former.Host != m.Host:
@@ -92,6 +91,12 @@ func (r Roster) Map(m Mapping) (Roster, error) {
 	next.Mappings = append(next.Mappings, m)
 	slices.SortFunc(next.Mappings, func(a, b Mapping) int { return strings.Compare(a.Client, b.Client) })
 	return next, nil
+}
+
+// TwinError refuses a mapping whose NQN is that of another host.
+func TwinError(host string) error {
+	return fmt.Errorf("host %s has that NQN: map the volume under that name, or give each machine an NQN of its own "+
+		"with `nvme gen-hostnqn`", host)
 }
 
 // DoubtMappings is for a roster from a backup of etcd. Any of its mappings may have ended since, while its host still

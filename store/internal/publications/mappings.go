@@ -162,6 +162,10 @@ func (s *Service) mappingFor(
 		m.User = p.Name
 	}
 
+	if twin := s.view.twinOf(&m); twin != "" && former.ID == "" {
+		return m, refuse.As(refuse.ErrOtherHost, "volume %s: %v", h.Rec.Name, roster.TwinError(twin))
+	}
+
 	switch {
 	case r.NoKey, r.Key != "":
 	case former.ID != "":
@@ -175,6 +179,21 @@ func (s *Service) mappingFor(
 	}
 	m.BlockSize, err = s.ReadBlockSize(ctx, h.ID)
 	return m, err
+}
+
+// twinOf returns another host with a mapping's NQN, or "". Two cloned machines would get each other's volumes. Only
+// the same user's mappings count, so that no tenant learns or blocks the hosts of another.
+func (v *View) twinOf(m *roster.Mapping) string {
+	v.RLock()
+	defer v.RUnlock()
+	for _, route := range v.t.routes {
+		for _, other := range route.Mappings {
+			if other.Host == m.Host && other.User == m.User && other.Client != m.Client {
+				return other.Client
+			}
+		}
+	}
+	return ""
 }
 
 // keyOf returns a key that a user has given a host, or "", and the view's revision.

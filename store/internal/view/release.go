@@ -27,6 +27,11 @@ func Release11() Release { return Release{Level: 6, version: schema.Release11Ver
 // Release12 returns the gate of 0.12.0.
 func Release12() Release { return Release{Level: 7, version: schema.Release12Version} }
 
+// IsAbove reports whether a daemon, which may be nil, has registered with an earlier release.
+func (r Release) IsAbove(d *DaemonRow) bool {
+	return d != nil && d.Rec != nil && release.IsBefore(d.Rec.Version, firstRelease(r.Level))
+}
+
 // UseRelease lets a transaction write what only a release and its successors understand. The first use needs that
 // release on all servers and agents, and rules out a downgrade. So call it only if the request uses a new feature,
 // which the error names. Gateways have gates of their own.
@@ -70,7 +75,7 @@ func (v *View) lacking(r Release) (names []string) {
 		names = append(names, "the server that is starting")
 	}
 	for id, d := range v.Tables.Daemons {
-		if d.Rec != nil && release.IsBefore(d.Rec.Version, firstRelease(r.Level)) {
+		if r.IsAbove(d) {
 			names = append(names, "agent "+id)
 		}
 	}

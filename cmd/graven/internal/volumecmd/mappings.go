@@ -161,7 +161,7 @@ For the host's first volume, also create /etc/systemd/system/graven-nvme.service
   RestartSec=30
   [Install]
   WantedBy=multi-user.target
-So that no shutdown waits for a lost cluster, create /etc/systemd/system/graven-nvme-shutdown.service:
+To shorten a shutdown while no agent answers, create /etc/systemd/system/graven-nvme-shutdown.service:
   [Unit]
   DefaultDependencies=no
   RefuseManualStart=yes

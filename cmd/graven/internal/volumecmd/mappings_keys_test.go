@@ -35,3 +35,14 @@ func TestVolumesThatAreMappedAtOnceShareAKey(t *testing.T) {
 		}
 	}
 }
+
+// Two cloned machines would share a key, and discovery would show each the volumes of both.
+func TestOneNQNHasOneHostName(t *testing.T) {
+	s := newMappedSite(t)
+	s.run("volume create w --size 16MiB --capacity 64MiB")
+	s.mapTo("v", "h7", "")
+	for _, flags := range []string{"", " --no-key"} {
+		s.fails("volume map w h8 --host-nqn "+nqnOf("h7")+flags, "host h7 has that NQN")
+	}
+	s.mapTo("w", "h7", "")
+}
