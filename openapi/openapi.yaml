@@ -3068,6 +3068,10 @@ paths:
           in: query
           description: For `promote`, the other site is lost.
           schema: {type: boolean}
+        - name: discard
+          in: query
+          description: For `demote`, this site gives its writes up.
+          schema: {type: boolean}
         - name: apart
           in: query
           description: Give each volume its own newest moment, although the disks of a guest may then not fit together.

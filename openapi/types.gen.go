@@ -7638,6 +7638,9 @@ type PlanRecoveryParams struct {
 	// Force For `promote`, the other site is lost.
 	Force bool `form:"force,omitempty" json:"force,omitempty,omitzero"`
 
+	// Discard For `demote`, this site gives its writes up.
+	Discard bool `form:"discard,omitempty" json:"discard,omitempty,omitzero"`
+
 	// Apart Give each volume its own newest moment, although the disks of a guest may then not fit together.
 	Apart bool `form:"apart,omitempty" json:"apart,omitempty,omitzero"`
 

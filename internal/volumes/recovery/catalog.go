@@ -29,6 +29,8 @@ type stored struct {
 	// restore has skipped damage.
 	copied     *openapi.Backup
 	isSalvaged bool
+	// isReplaced says that this volume was restored in place afterwards, which leaves no record of its moment.
+	isReplaced bool
 	// line is the same for the series that have had a name one after the other.
 	line int
 	// isContinued says that an earlier restore has chosen the moment.
@@ -264,7 +266,7 @@ func (p *planner) findCopy(s *series, renamed []*series) {
 	for _, name := range append(p.namesOfCopies(s), namesOf(where(renamed, s.isOfOtherCluster))...) {
 		if v := p.byName[name]; v != nil {
 			if p.matchCopy(s, v); s.copied != nil {
-				s.name = name
+				s.name, s.isReplaced = name, slices.ContainsFunc(v.Snapshots, Snapshot.isBeforeRestore)
 				return
 			}
 		}

@@ -167,6 +167,11 @@ func (s Snapshot) ShowsRole() bool {
 	return imported.Is(s.ID) || isOfSwitch(s.Name) || schedule.IsAutomatic(s.Name)
 }
 
+// isBeforeRestore is false for a copy, as a restore of such a snapshot's backup makes it.
+func (s Snapshot) isBeforeRestore() bool {
+	return strings.HasPrefix(s.Name, BeforeRestore) && !imported.Is(s.ID)
+}
+
 func isOfSwitch(snapshot string) bool {
 	return strings.HasPrefix(snapshot, Demoted) || strings.HasPrefix(snapshot, Promoted)
 }

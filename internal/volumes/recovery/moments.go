@@ -261,5 +261,7 @@ func (p *planner) planMoments(what string) {
 // getsMomentOf reports whether the series is planned for the same moment as another one, or was restored from it.
 func (s *series) getsMomentOf(o *series) bool {
 	theirs := s.counterpart(o.moment)
-	return theirs != nil && ((s.isPlanned() && s.moment == theirs) || (s.copied != nil && s.copied == theirs.backup))
+	return theirs != nil && ((s.isPlanned() && s.moment == theirs) || (s.copied == theirs.backup && s.isAsCopied()))
 }
+
+func (s *series) isAsCopied() bool { return s.copied != nil && !s.isReplaced }

@@ -785,6 +785,39 @@ func TestRestoreNamesACopyOfAnotherMoment(t *testing.T) {
 	}
 }
 
+// Disk a was restored from the second night, and then in place from the first.
+func TestCopyThatWasRestoredInPlaceGivesNoMoment(t *testing.T) {
+	t.Parallel()
+	s := history()
+	for _, pair := range [][2]string{{"a", "b"}, {"b", "a"}} {
+		for n := 1; n <= 2; n++ {
+			snapshot := (&disk{id: pair[0]}).snapshot(n)
+			s.backUp(fmt.Sprint(pair[0], " ", snapshot.Name, " ", (n-1)*24*60, " partners=", pair[1]))
+			s.Backups[len(s.Backups)-1].Identity = identityOf(snapshot)
+		}
+	}
+	s.has(Volume{ID: "copy", Name: "a", Snapshots: []Snapshot{(&disk{id: "a"}).snapshot(2), {Name: BeforeRestore}}})
+	for _, at := range []time.Time{{}, night(1)} {
+		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", At: at}
+		if got := summary(t, r, &s.Facts); got != "a:present b:other-moment" {
+			t.Errorf("at %v: got %s", at, got)
+		}
+	}
+}
+
+func TestDiscardOfManyVolumesTakesOnlySplitGuests(t *testing.T) {
+	t.Parallel()
+	f := &Facts{Volumes: []Volume{grouped("a", false), grouped("b", false), local("drill"), local("whole")}}
+	for i := range f.Volumes {
+		f.Volumes[i].Protection.Backups = []openapi.NewestBackup{{Target: "offsite"}}
+	}
+	f.Volumes[0].Protection.Split, f.Volumes[2].Protection.Followed = "both were written", "0123"
+	r := Request{Action: openapi.RecoveryDemote, Of: "all", Target: "offsite", Discard: true}
+	if got := summary(t, r, f); got != "a@ b@! drill@ whole:no-split" {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestRestoreWarnsOfAWeakerPolicy(t *testing.T) {
 	t.Parallel()
 	former := openapi.Policy{Name: "nightly", EverySeconds: 86400, KeepDaily: 30, Backup: "offsite"}

@@ -44,6 +44,7 @@ func Check(r *Request) error {
 		{!restores && r.Standby, "standby", onlyRestores},
 		{!restores && r.SkipDamage, "skip_damage", onlyRestores},
 		{!promotes && r.Force, "force", "is only for a promotion"},
+		{r.Action != openapi.RecoveryDemote && r.Discard, "discard", "is only for a demotion"},
 		{!choosesMoments && r.Apart, "apart", onlyMoments},
 		{!choosesMoments && r.MaxStepBackSeconds != 0, "max_step_back_seconds", onlyMoments},
 		{follows && len(r.Except) > 0, "except", "is not for the action follow, which the cluster continues"},

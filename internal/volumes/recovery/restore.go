@@ -278,6 +278,8 @@ func (s *series) exists(at time.Time) {
 		s.moment = s.pointOf(s.copied)
 	}
 	switch s.verdict.Warnings = nil; {
+	case s.isReplaced:
+		s.moment = nil
 	case s.copied != nil && isAfter(s.copied, at):
 		s.fail(otherMoment, "it was restored from the backup of %s, which is after the chosen time: to replace its "+
 			"disk, add --in-place; to keep it, add --except %s", words.Time(s.copied.TakenAt), s.name)
@@ -371,6 +373,11 @@ func (p *planner) continueGroups() {
 		}
 		var moment *point
 		for _, o := range where(s.mates(), func(o *series) bool { return o.copied != nil || o.verdict.JobID != "" }) {
+			if o.isReplaced {
+				s.fail(otherMoment, "%s of its group has been restored in place, to an unknown moment: to give both "+
+					"disks one moment, add --in-place and --at; or add --apart", o.name)
+				break
+			}
 			theirs := o.moment
 			if o.copied != nil {
 				theirs = o.pointOf(o.copied)

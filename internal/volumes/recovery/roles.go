@@ -114,6 +114,9 @@ func (p *planner) isOfSeveralSites(primary *openapi.FollowedPrimary) bool {
 
 // planDemotions leaves a guest alone if one of its disks can't switch: neither site could run it.
 func (p *planner) planDemotions() {
+	if p.Discard && len(p.Request.Volumes) == 0 {
+		p.refuseUnsplitGuests()
+	}
 	for _, s := range p.open() {
 		if target, count := TargetOfSites(s.policies, s.volume.Protection.Target); cmp.Or(p.Target, target) == "" {
 			s.fail(ambiguous, "its policies name %d targets: name the one that the other site follows with --target",
@@ -129,6 +132,24 @@ func (p *planner) planDemotions() {
 		s.plan(switches, "it becomes a standby, and writes its final backup")
 	}
 	p.joinGuests()
+}
+
+// refuseUnsplitGuests keeps a choice of many volumes from giving up those that have no other primary, since neither
+// site could run them. A volume that has followed another site may be ending a drill.
+func (p *planner) refuseUnsplitGuests() {
+	mayHaveRival := func(v *Volume) bool {
+		return v.Protection.Split != "" || v.Protection.Standby || v.Protection.Followed != ""
+	}
+	for _, s := range p.open() {
+		switch {
+		case mayHaveRival(s.volume):
+		case slices.ContainsFunc(p.guestOfToday(s), mayHaveRival):
+			s.warn("it gives way with its group, but no other site is known to have written it")
+		default:
+			s.fail(noSplit, "no other site is known to have written it, so it would have no primary: to demote it "+
+				"anyway, name it; to keep it, add --except %s", s.name)
+		}
+	}
 }
 
 // TargetOfSites returns the target through which a volume switches sites, or "" if the user must choose. last is the

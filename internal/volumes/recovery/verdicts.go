@@ -38,6 +38,7 @@ const (
 	// Failed volumes. A volume that nothing backs up is skipped with noBackup.
 	noBackup       = "no-backup"
 	noStandby      = "no-standby"
+	noSplit        = "no-split"
 	tooYoung       = "too-young"
 	damagedBackup  = "damaged-backup"
 	noCommonMoment = "no-common-moment"

@@ -12036,6 +12036,8 @@ export interface operations {
                 skip_damage?: boolean;
                 /** @description For `promote`, the other site is lost. */
                 force?: boolean;
+                /** @description For `demote`, this site gives its writes up. */
+                discard?: boolean;
                 /** @description Give each volume its own newest moment, although the disks of a guest may then not fit together. */
                 apart?: boolean;
                 /**

@@ -266,6 +266,19 @@ func (siw *ServerInterfaceWrapper) PlanRecovery(w http.ResponseWriter, r *http.R
 		return
 	}
 
+	// ------------- Optional query parameter "discard" -------------
+
+	err = runtime.BindQueryParameterWithOptions("form", true, false, "discard", r.URL.Query(), &params.Discard, runtime.BindQueryParameterOptions{Type: "boolean", Format: ""})
+	if err != nil {
+		var requiredError *runtime.RequiredParameterError
+		if errors.As(err, &requiredError) {
+			siw.ErrorHandlerFunc(w, r, &RequiredParamError{ParamName: "discard"})
+		} else {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "discard", Err: err})
+		}
+		return
+	}
+
 	// ------------- Optional query parameter "apart" -------------
 
 	err = runtime.BindQueryParameterWithOptions("form", true, false, "apart", r.URL.Query(), &params.Apart, runtime.BindQueryParameterOptions{Type: "boolean", Format: ""})

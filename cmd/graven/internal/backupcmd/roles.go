@@ -78,6 +78,7 @@ func (c *call) changeRoles(cmd *cobra.Command, r *openapi.JobRequest, f *planFla
 		choice, err := readChoice()
 		want := &recovery.Request{
 			Action: openapi.RecoveryAction(r.Kind), Of: string(choice), Volumes: args, Force: r.Force,
+			Discard: r.Discard,
 		}
 		if err := cmp.Or(err, wantNamesOrChoice(args, choice, "NAME"), f.into(want)); err != nil {
 			return err
