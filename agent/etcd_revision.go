@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"path/filepath"
@@ -21,7 +22,8 @@ const (
 	maxMarkFile = 4 << 10 // bytes
 
 	// keepMarkEvery is how often a higher watermark of the same cluster generation is
-	// stored. A slightly older one still detects a rollback to any earlier state.
+	// stored. A slightly older one still detects a rollback to any earlier state. One with a
+	// change of clients is stored at once, because an evicted client must stay out.
 	keepMarkEvery = time.Minute
 )
 
@@ -104,17 +106,22 @@ func (m *watermarks) take(told openapi.EtcdMark, registered bool) (keep bool) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !registered && !higher(told, m.newest) {
-		return false
+	if registered || higher(told, m.newest) {
+		m.newest = told
 	}
-	m.newest = told
-	news := m.tried.Revision == 0 || told.Life != m.tried.Life
-	return told != m.kept && (news || m.now().Sub(m.at) >= keepMarkEvery)
+	// A quiet etcd sends the same watermark for hours, so one that has come too early must be stored later.
+	news := m.tried.Revision == 0 || m.newest.Life != m.tried.Life || rosterOf(m.newest) > rosterOf(m.tried)
+	return m.newest != m.kept && (news || m.now().Sub(m.at) >= keepMarkEvery)
 }
 
+// higher also compares the changes of clients, which a server may see after it has seen their revision.
 func higher(a, b openapi.EtcdMark) bool {
-	return a.Life > b.Life || a.Life == b.Life && a.Revision > b.Revision
+	byRoster := cmp.Compare(rosterOf(a), rosterOf(b))
+	return cmp.Or(cmp.Compare(a.Life, b.Life), cmp.Compare(a.Revision, b.Revision), byRoster) > 0
 }
+
+// rosterOf returns the revision of the last change of any volume's clients as 16 hexadecimal digits, or "".
+func rosterOf(m openapi.EtcdMark) string { return m.RosterProof[max(0, len(m.RosterProof)-16):] }
 
 // highest returns the watermark to send.
 func (m *watermarks) highest() openapi.EtcdMark {

@@ -3,6 +3,7 @@ package agent
 import (
 	"encoding/json"
 	"net/http"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -109,7 +110,7 @@ func TestWhichMarkIsTaken(t *testing.T) {
 	}
 }
 
-// The file is written when a life begins, and else once in a while: not with each
+// The file is written when a life begins or clients change, and else once in a while: not with each
 // heartbeat, whether it can be written or not.
 func TestMarksAreWrittenSeldom(t *testing.T) {
 	t.Parallel()
@@ -141,9 +142,12 @@ func TestMarksAreWrittenSeldom(t *testing.T) {
 	step(markOf(0, 5), false, markOf(0, 5))
 	step(markOf(0, 6), false, markOf(0, 5))
 	now = now.Add(keepMarkEvery)
-	step(markOf(0, 6), false, markOf(0, 5)) // it is no news
-	step(markOf(0, 7), true, markOf(0, 7))
-	step(markOf(0, 8), false, markOf(0, 7))
+	step(markOf(0, 6), true, markOf(0, 6)) // etcd has been quiet since
+	step(markOf(0, 7), false, markOf(0, 6))
+	evicted := markOf(0, 7)
+	evicted.RosterProof = fmt.Sprintf("%064x", 7)
+	step(evicted, true, evicted)
+	step(markOf(0, 8), false, evicted)
 	step(markOf(1, 2), true, markOf(1, 2))
 	step(markOf(1, 3), false, markOf(1, 2))
 	if err := m.save(dir, "c1"); err != nil || onDisk() != markOf(1, 3) { // as at the end

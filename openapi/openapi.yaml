@@ -4836,7 +4836,9 @@ components:
           pattern: '^[0-9a-f]{64}$'
         roster_proof:
           type: string
-          description: Names and authenticates the last change of any published volume's clients. Servers before 0.12.0 refuse it.
+          description: |
+            Authenticates the revision of the last change of any published volume's clients, which is in its last 16 digits. A daemon
+            stores a higher one at once. Servers before 0.12.0 refuse it.
           pattern: '^[0-9a-f]{64}$'
       example:
         life: 0

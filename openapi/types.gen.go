@@ -2620,7 +2620,8 @@ type EtcdMark struct {
 	// Revision etcd's revision.
 	Revision int64 `json:"revision"`
 
-	// RosterProof Names and authenticates the last change of any published volume's clients. Servers before 0.12.0 refuse it.
+	// RosterProof Authenticates the revision of the last change of any published volume's clients, which is in its last 16 digits. A daemon
+	// stores a higher one at once. Servers before 0.12.0 refuse it.
 	RosterProof string `json:"roster_proof,omitempty,omitzero"`
 }
 

@@ -2827,7 +2827,10 @@ export interface components {
             revision: number;
             /** @description Authentication code of `life` and `revision`, in hexadecimal; only the cluster's servers can compute it. */
             proof: string;
-            /** @description Names and authenticates the last change of any published volume's clients. Servers before 0.12.0 refuse it. */
+            /**
+             * @description Authenticates the revision of the last change of any published volume's clients, which is in its last 16 digits. A daemon
+             *     stores a higher one at once. Servers before 0.12.0 refuse it.
+             */
             roster_proof?: string;
         };
         /** @description An `EtcdMark` in a request, which takes no other members. */
@@ -2844,7 +2847,10 @@ export interface components {
             revision: number;
             /** @description Authentication code of `life` and `revision`, in hexadecimal; only the cluster's servers can compute it. */
             proof: string;
-            /** @description Names and authenticates the last change of any published volume's clients. Servers before 0.12.0 refuse it. */
+            /**
+             * @description Authenticates the revision of the last change of any published volume's clients, which is in its last 16 digits. A daemon
+             *     stores a higher one at once. Servers before 0.12.0 refuse it.
+             */
             roster_proof?: string;
         };
         /**
