@@ -139,7 +139,7 @@ func (j *job) createFrom(ctx context.Context, t *openTarget, b *backup.Backup, p
 	}
 	o := j.createOptions()
 	o.Image = &part
-	inherited, err := j.inheritedFrom(ctx, b)
+	inherited, err := j.inheritedFrom(ctx, t, b)
 	if err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (j *job) createFrom(ctx context.Context, t *openTarget, b *backup.Backup, p
 }
 
 // inheritedFrom returns the options that the job's volume gets from a backup.
-func (j *job) inheritedFrom(ctx context.Context, b *backup.Backup) (spec.Spec, error) {
+func (j *job) inheritedFrom(ctx context.Context, t *openTarget, b *backup.Backup) (spec.Spec, error) {
 	former := b.Volume.Specification()
 	switch original, err := j.Find(ctx, b.Volume.VolumeID); {
 	case err == nil:
@@ -182,7 +182,7 @@ func (j *job) inheritedFrom(ctx context.Context, b *backup.Backup) (spec.Spec, e
 	case !errors.Is(err, ErrNotFound):
 		return former, err
 	default:
-		if err := j.leaveToSuccessor(ctx, b, &former); err != nil {
+		if err := cmp.Or(j.takeLastRights(ctx, t, b, &former), j.leaveToSuccessor(ctx, b, &former)); err != nil {
 			return former, err
 		}
 	}
@@ -196,6 +196,30 @@ func (j *job) inheritedFrom(ctx context.Context, b *backup.Backup) (spec.Spec, e
 			"name no limits, or ask an admin", b.Volume.Name)
 	}
 	return inherited, nil
+}
+
+// takeLastRights is for a volume that is gone. Whoever had lost it by its last backup gets no rights on its copy from
+// an older backup, and an admin's last decision on its limits counts.
+func (j *job) takeLastRights(ctx context.Context, t *openTarget, b *backup.Backup, former *spec.Spec) error {
+	all, err := t.List(ctx, backup.Query{Volume: b.Public().Series})
+	if err != nil {
+		return err
+	}
+	last := *former
+	for _, i := range planner.States(backup.Listed(all), planner.Here{}) {
+		if all[i].Snapshot != "" { // or else its manifest is damaged
+			last = all[i].Volume.Specification()
+		}
+	}
+
+	groups := slices.DeleteFunc(slices.Clone(last.Groups), func(g string) bool {
+		return !j.Job.CreatorIsAdmin && !slices.Contains(former.Groups, g)
+	})
+	former.Owner, former.Groups = last.Owner, groups
+	if last.Limits.Locked || former.Limits.Locked {
+		former.Limits = last.Limits
+	}
+	return nil
 }
 
 // noteLeft names the group and the claim that stay with another volume, since the user may want to replace that volume.

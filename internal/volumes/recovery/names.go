@@ -206,6 +206,10 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*se
 	case p.Action == openapi.RecoveryFollow:
 	case isPredecessorHere:
 		s.fail(NameTaken, "an earlier volume of that name was restored: rename that volume, or add --except %s", s.id)
+	case winner.verdict.Reason == NotChosen && !shareParty(s.spec.Owner, s.spec.Groups, winner.spec.Owner,
+		winner.spec.Groups):
+		s.fail(NameTaken, "another owner's volume has got its name: restore it with `graven backup restore %s --to "+
+			"NAME`, and add --except %s", s.reference(), s.id)
 	case slices.ContainsFunc(mates, isReplaced), len(mates) > 0 && winner.spec.Together != s.spec.Together:
 		s.fail(NameTaken, "its group needs it, but its name belongs to series %s: restore it with "+
 			"`graven backup restore %s --to NAME`, and add --except %s", winner.id, s.reference(), s.id)

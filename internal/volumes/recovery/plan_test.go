@@ -818,6 +818,17 @@ func TestDiscardOfManyVolumesTakesOnlySplitGuests(t *testing.T) {
 	}
 }
 
+func TestVolumeWhoseNameAnotherOwnerHasGotFails(t *testing.T) {
+	t.Parallel()
+	f := &history("a s 0 name=db", "b t 5 name=db").Facts
+	f.Backups[1].Spec.Owner = "bob"
+	for of, want := range map[string]string{"owner:ann": "a:name-taken b:not-chosen", "all": "a:namesake b@t"} {
+		if got := summary(t, Request{Action: openapi.RecoveryRestore, Of: of, Target: "t"}, f); got != want {
+			t.Errorf("of %s: got %s, want %s", of, got, want)
+		}
+	}
+}
+
 func TestRestoreWarnsOfAWeakerPolicy(t *testing.T) {
 	t.Parallel()
 	former := openapi.Policy{Name: "nightly", EverySeconds: 86400, KeepDaily: 30, Backup: "offsite"}

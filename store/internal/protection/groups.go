@@ -55,6 +55,14 @@ func (v volume) hasLost(o volume) bool {
 		!slices.Contains(*primary.Members, o.series())
 }
 
+// isLeftBehind reports whether another volume of the group still follows another site, although this volume is written
+// here. That standby has none of this volume's moments, so it would hold the restores of the whole guest back. A volume
+// that has just been demoted follows no site yet, and the standbys of one promotion have not lost each other.
+func (v volume) isLeftBehind(o volume) bool {
+	follows := o.Rec.Standby && o.Site.Primary != nil && o.Site.Primary.ClusterID != ""
+	return follows && (!v.Rec.Standby || v.hasLost(o))
+}
+
 func (v volume) series() string { return cmp.Or(v.Site.Series, v.id) }
 
 // Members returns the sorted series of the other volumes of a volume's group; an empty list without a group.
@@ -65,7 +73,7 @@ func (v *View) Members(volumeID string) (all []string, byTarget map[string][]str
 	all, byTarget = []string{}, map[string][]string{}
 	if one, ok := v.t.volume(volumeID); ok && one.Together != "" {
 		for _, o := range v.t.groups()[one.group()] {
-			if o.series() == one.series() {
+			if o.series() == one.series() || one.isLeftBehind(o) {
 				continue
 			}
 			all = append(all, o.series())

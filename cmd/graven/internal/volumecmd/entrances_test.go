@@ -167,7 +167,7 @@ func TestEveryOptionSurvivesABackup(t *testing.T) {
 		e.run(restore + to)
 		name := strings.Fields(to)[0]
 		e.has(name)
-		e.run("volume set " + name + " --policy none")
+		e.run("volume rm " + name + " --yes --snapshots") // a standby would keep the group and the claim from a copy
 	}
 
 	e.run("policy rm nightly")

@@ -689,3 +689,41 @@ func TestRestoreWarnsOfAPolicyWithoutATarget(t *testing.T) {
 	}
 	second.fails("backup restore --all --policy weekly --dry-run", "graven policy set weekly")
 }
+
+func TestStandbyThatASwitchHasLeftOutHoldsNoDiskBack(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second, third := newSite(t, first), newSite(t, first)
+	for _, name := range []string{"system", "data"} {
+		first.create(name, "a", "--together vm")
+	}
+	first.run("volume snapshot create system@s data@s")
+	for _, name := range []string{"system", "data"} {
+		first.run("backup create " + name + "@s")
+		second.run("backup restore " + name + " --to " + name + " --standby")
+	}
+	first.run("volume rm data --yes --snapshots")
+	first.run("volume demote --all --target offsite")
+	second.run("volume promote system --target offsite")
+	second.write("system", "x")
+	second.run("volume demote system --target offsite")
+
+	first.run("volume promote --all --target offsite")
+	third.run("backup restore --all")
+	third.holds("system", "x")
+}
+
+func TestOlderBackupGivesNoRightsBack(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, nil)
+	s.create("v", "a", "--owner alice --group team")
+	s.run("volume snapshot create v@old")
+	s.run("backup create v@old")
+	s.run("volume set v --owner bob --group other")
+	s.run("backup create v")
+	s.run("volume rm v --yes --snapshots")
+	s.run("backup restore v@old --to v")
+	if got := s.find("v").Log; got.Owner != "bob" || !slices.Equal(got.Groups, []string{"other"}) {
+		t.Errorf("the volume belongs to %s and %v, want bob and the group other", got.Owner, got.Groups)
+	}
+}
