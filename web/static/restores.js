@@ -148,7 +148,9 @@ function plan(inputs, load, caller) {
   // volume's guest may need another moment then. A newer backup changes nothing: the shown moments still fit together.
   async function confirm() {
     const states = (/** @type {Verdict[]} */ items) => new Map(items.map((v) => [v.series, `${v.state} ${v.job_id}`]));
-    const [before, now] = [states(shown.items), states((await load()).items)];
+    const { items } = shown;
+    const fresh = await load().catch(() => ({ items })); // the page waits for an unavailable target later
+    const [before, now] = [states(items), states(fresh.items)];
     if ([...before].every(([series, state]) => now.get(series) === state)) return;
     asked = null;
     await update();
