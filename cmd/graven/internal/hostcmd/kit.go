@@ -70,13 +70,21 @@ an agent, has.`,
 		if err != nil {
 			return err
 		}
+		for _, secret := range k.Dropped() {
+			ui.Note(a.Err, "warning: this kit lacks %s, which an older kit has: keep that kit while backups or "+
+				"volumes need the key; `graven cluster kit open` extracts its file", secret)
+		}
 		if lacks := a.lacksOf(ctx, h, k); len(lacks) > 0 {
 			return cmp.Or(a.showKit(k, file), fault.WithHint(
 				fmt.Errorf("%s was written, but lacks %s", file, strings.Join(lacks, ", ")),
 				"run `graven cluster target add NAME` on a target's host, copy any other file to this host, "+
 					"and make a new kit; keep older kits until then"))
 		}
-		ui.Note(a.Err, "note: keep %s and its passphrase outside the cluster, and delete older kits", file)
+		advice := ", and delete older kits"
+		if len(k.Dropped()) > 0 {
+			advice = ""
+		}
+		ui.Note(a.Err, "note: keep %s and its passphrase outside the cluster%s", file, advice)
 		return a.showKit(k, file)
 	})
 	return cmd
@@ -92,16 +100,21 @@ func (a app) lacksOf(ctx context.Context, h *manager.Host, k *manager.Kit) []str
 	if err != nil {
 		ui.Note(a.Err, "warning: the kit was not compared with the agents' targets: %v", err)
 	}
-	return slices.Concat(k.Lacks(), strayTargets(targets.Items, k.Secrets(), k.Lacks()))
+	return slices.Concat(k.Lacks(), strayTargets(targets.Items, k.Secrets(), k.Dropped(), k.Lacks()))
 }
 
-// strayTargets names the targets that an agent has, and that a kit neither has nor is known to lack.
-func strayTargets(all []openapi.Target, has []manager.Secret, lacks []string) (names []string) {
+// strayTargets names the targets that an agent has, or that a policy needs from an older kit, and that a kit neither
+// has nor is known to lack.
+func strayTargets(all []openapi.Target, has, dropped []manager.Secret, lacks []string) (names []string) {
 	for _, t := range all {
 		secret := manager.Target.Named(t.Name)
 		isNamed := func(lack string) bool { return strings.HasPrefix(lack+" ", secret.String()+" ") }
-		if len(t.Daemons) > 0 && !slices.Contains(has, secret) && !slices.ContainsFunc(lacks, isNamed) {
+		switch {
+		case slices.Contains(has, secret), slices.ContainsFunc(lacks, isNamed):
+		case len(t.Daemons)+len(t.Errors) > 0:
 			names = append(names, secret.String()+" (only in an agent's own folder)")
+		case slices.Contains(dropped, secret):
+			names = append(names, secret.String()+" (which a policy uses, and no host has any more)")
 		}
 	}
 	return names

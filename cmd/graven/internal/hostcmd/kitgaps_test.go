@@ -3,6 +3,7 @@ package hostcmd
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -77,6 +78,27 @@ func TestRemovalWarnsOfAnOnlyKey(t *testing.T) {
 	}
 }
 
+func TestNewKitSaysWhatOnlyAnOlderKitHas(t *testing.T) {
+	h := newCluster(t, hosttest.NewNetwork())
+	h.initTarget(t, "lost")
+	h.initTarget(t, "removed")
+	h.cluster.Must(t, "cluster", "target", "add", "removed")
+	if _, said, _ := h.createKit(t); !strings.Contains(said, "delete older kits") {
+		t.Errorf("the first kit says: %s", said)
+	}
+	h.cluster.Must(t, "cluster", "target", "rm", "removed", "--yes")
+	if err := os.Remove(targetfile.Folder(h.Path(string(targetfile.Default))).Path("lost")); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		_, said, _ := h.createKit(t)
+		isWrong := regexp.MustCompile(`target removed|delete older`).MatchString(said)
+		if isWrong || !strings.Contains(said, "lacks target lost") {
+			t.Errorf("a later kit says: %s", said)
+		}
+	}
+}
+
 func TestKitLacksANewKeyUnderARemovedName(t *testing.T) {
 	h := newCluster(t, hosttest.NewNetwork())
 	h.initTarget(t, "far")
@@ -107,12 +129,13 @@ func TestPassphraseOfSeveralLinesGetsAWarning(t *testing.T) {
 
 func TestKitLacksTheTargetsThatOnlyAgentsHave(t *testing.T) {
 	t.Parallel()
-	all := []openapi.Target{{Name: "of-a-policy"}}
+	all := []openapi.Target{{Name: "of-a-policy"}, {Name: "lost"}}
 	for _, name := range []string{"shared", "unshared", "un"} {
 		all = append(all, openapi.Target{Name: name, Daemons: []string{"d1"}})
 	}
-	got := strayTargets(all, []manager.Secret{"target/shared"}, []string{"target unshared (only on h2)"})
-	if len(got) != 1 || got[0] != "target un (only in an agent's own folder)" {
+	has, dropped := []manager.Secret{"target/shared"}, []manager.Secret{"target/lost"}
+	got := strayTargets(all, has, dropped, []string{"target unshared (only on h2)"})
+	if len(got) != 2 || !strings.HasPrefix(got[0], "target lost") || !strings.HasPrefix(got[1], "target un (only in") {
 		t.Errorf("the kit lacks %q", got)
 	}
 }
