@@ -23,6 +23,8 @@ type stored struct {
 	// clusters have written the backups, as far as these tell.
 	clusters          []string
 	hasSeveralWriters bool
+	// doubtful has the series' states if a user may mean another backup than that of its moment.
+	doubtful []*openapi.Backup
 	// unreadable is the newest permitted backup if its manifest is damaged.
 	unreadable *openapi.Backup
 	// copied is the backup from which the volume with the series' name was restored, or nil. isSalvaged says that this
@@ -152,10 +154,8 @@ func (s *series) addPoints(at time.Time, cluster, standbyIn string) {
 		s.warn(twoSites)
 	} else if cluster != "" && len(s.clusters) > 1 {
 		s.warn("another cluster has written backups of it, too, which may be newer")
-	} else if n := len(permitted); n > 0 && (s.hasSeveralWriters || len(states) < len(s.backups)) {
-		if doubt := s.doubt(permitted[n-1], states, at); doubt != "" {
-			s.warn("%s", doubt)
-		}
+	} else if s.hasSeveralWriters || len(states) < len(s.backups) {
+		s.doubtful = states
 	}
 
 	for _, b := range slices.Backward(s.backups) {

@@ -181,17 +181,20 @@ func (p *planner) refuseLargeStep(s *series) {
 	}
 }
 
-// refuseUselessSteps fails a series that would step back only for volumes that have failed. Once it were restored, no
-// repetition with --except would give it the newer moment.
+// refuseUselessSteps fails a series that would step back only for volumes that have failed, or that keep their present
+// disks. Once it were restored, no repetition with --except would give it the newer moment.
 func (p *planner) refuseUselessSteps() {
+	staysOut := func(o *series) bool {
+		return o.hasFailed() || (o.verdict.State == openapi.VerdictExists && o.volume != nil)
+	}
 	for _, s := range p.open() {
 		if s.isContinued || s.verdict.JobID != "" || s.moment == s.newest() {
 			continue
 		}
 		behind := where(s.mates(), func(o *series) bool { return o.moment == o.newest() })
-		if len(behind) > 0 && len(where(behind, (*series).hasFailed)) == len(behind) {
-			s.fail(groupBlocked, "it would step back for the sake of %s, which has failed: to do without that volume, "+
-				"add --except %s", behind[0].name, behind[0].id)
+		if len(behind) > 0 && len(where(behind, staysOut)) == len(behind) {
+			s.fail(groupBlocked, "it would step back for the sake of %s, which is not restored: for its own newest "+
+				"backup, add --except %s", behind[0].name, behind[0].id)
 		}
 	}
 }
@@ -233,6 +236,11 @@ func roundedUp(d time.Duration) string {
 func (p *planner) planMoments(what string) {
 	open := p.open()
 	for _, s := range open {
+		if b := s.moment.backup; slices.Contains(s.doubtful, b) {
+			if doubt := s.doubt(b, s.doubtful, p.At); doubt != "" {
+				s.warn("%s", doubt)
+			}
+		}
 		gone := where(p.membersOf(s), func(o *series) bool { return p.hasLeft(s, o) && !p.Apart })
 		switch at := words.Time(s.moment.time); {
 		case s.isContinued:

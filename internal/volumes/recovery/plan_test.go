@@ -829,6 +829,52 @@ func TestVolumeWhoseNameAnotherOwnerHasGotFails(t *testing.T) {
 	}
 }
 
+// The second site was promoted by force, and has backed up only disk a.
+func TestGuestThatASecondSiteHasBackedUpInPart(t *testing.T) {
+	t.Parallel()
+	f := &history("a s 0 partners=b", "a t 5 members=b writer=x cluster=bbbb forced=as", "b s 0 partners=a").Facts
+	for _, c := range []struct {
+		r    Request
+		want string
+	}{
+		{Request{}, "a@s b@s"},
+		{Request{OfCluster: "bbbb"}, "a@t! b:no-backup"},
+		{Request{OfCluster: "bbbb", Except: []string{"b"}}, "a@t! b:other-cluster"},
+	} {
+		c.r.Action, c.r.Of, c.r.Target = openapi.RecoveryRestore, "all", "t"
+		if got := summary(t, c.r, f); got != c.want {
+			t.Errorf("%+v: got %s, want %s", c.r, got, c.want)
+		}
+	}
+}
+
+func TestFormerOwnersCopyGetsNoLaterBackup(t *testing.T) {
+	t.Parallel()
+	for owner, want := range map[string]string{"ann": "a@auto:nightly:20270102T020000Z", "bob": "a:name-taken"} {
+		d, s := &disk{id: "a"}, history()
+		for n := 1; n <= 2; n++ {
+			s.backUp(fmt.Sprint("a ", d.snapshot(n).Name, " ", (n-1)*24*60))
+			s.Backups[n-1].Identity = identityOf(d.snapshot(n))
+		}
+		s.has(Volume{ID: "copy", Name: "a", Owner: owner, Snapshots: []Snapshot{d.snapshot(1)}})
+		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", InPlace: true, At: night(2)}
+		if got := summary(t, r, &s.Facts); got != want {
+			t.Errorf("a copy of %s: got %s, want %s", owner, got, want)
+		}
+	}
+}
+
+func TestNoStepBackForADiskThatStays(t *testing.T) {
+	t.Parallel()
+	f := &history("a s 0 partners=b", "a t 5 members=b", "b s 0 partners=a").has(grouped("b", false)).Facts
+	for want, except := range map[string][]string{"a:group-blocked b:present": nil, "a@t b:excepted": {"b"}} {
+		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", Except: except}
+		if got := summary(t, r, f); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 func TestRestoreWarnsOfAWeakerPolicy(t *testing.T) {
 	t.Parallel()
 	former := openapi.Policy{Name: "nightly", EverySeconds: 86400, KeepDaily: 30, Backup: "offsite"}

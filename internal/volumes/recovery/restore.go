@@ -166,6 +166,9 @@ func (p *planner) addMissing(target string) {
 	p.addUnfinished(taken, local)
 	for _, s := range where(p.all, func(s *series) bool { return !s.isSkipped() }) {
 		isWanted := !p.Apart && p.Action == openapi.RecoveryRestore && (p.InPlace || s.volume == nil)
+		if isWanted && s.isOpen() {
+			p.wantMembersOfOtherCluster(s, target)
+		}
 		for _, id := range s.current().partners {
 			if p.byKey[id] != nil || (!isWanted && !slices.Contains(p.Except, id)) {
 				continue
@@ -189,6 +192,20 @@ func (p *planner) addMissing(target string) {
 			s.skip(noBackup, "nothing backs it up to target %s, so it keeps its present disk", target)
 		default:
 			s.fail(noBackup, "target %s has no backup of it: to keep its present disk, add --except %s", target, v.Name)
+		}
+	}
+}
+
+// wantMembersOfOtherCluster fails the disks of a series' guest that the chosen cluster has never backed up.
+func (p *planner) wantMembersOfOtherCluster(s *series, target string) {
+	for _, key := range listOf(cmp.Or(s.current().backup, &openapi.Backup{}).Members) {
+		o := p.byKey[key]
+		if o == nil || o.verdict.Reason != otherCluster || slices.ContainsFunc(p.Except, o.isCalled) {
+			continue
+		}
+		if p.InPlace || o.volume == nil {
+			o.fail(noBackup, "it belongs to the group of %s, but the chosen cluster has no backup of it in target %s: "+
+				"leave --of-cluster out, or add --except %s", s.name, target, o.name)
 		}
 	}
 }
@@ -253,6 +270,9 @@ func (p *planner) meetCluster(s *series) {
 		s.fail(unfinished, "a volume with an unfinished import has its name: remove that with `graven volume rm`")
 	case !isOwn:
 		s.fail(NameTaken, "another volume has its name: rename that volume")
+	case s.isCopyOfOtherOwner(v):
+		s.fail(NameTaken, "the volume of that name belongs to %s, and was restored from another of its backups; this "+
+			"backup belongs to %s: rename that volume", v.Owner, s.spec.Owner)
 	case !p.InPlace:
 		s.exists(p.At)
 		if v.Protection.Standby && !p.makesStandbys() {
@@ -268,6 +288,13 @@ func (p *planner) meetCluster(s *series) {
 		s.verdict.InPlace = true
 		p.refuseLocked(s)
 	}
+}
+
+// isCopyOfOtherOwner reports whether a volume may be a former owner's copy, which must not get the data of a later
+// owner. An admin may have given any owner to a copy of the very backup that the plan wants.
+func (s *series) isCopyOfOtherOwner(v *Volume) bool {
+	return s.copied != nil && s.copied != s.current().backup && v.Owner != "" && s.spec.Owner != "" &&
+		!shareParty(v.Owner, v.Groups, s.spec.Owner, s.spec.Groups)
 }
 
 // exists leaves a volume as it is. If an earlier run has restored it, that run may have had another purpose: it was a
