@@ -132,7 +132,8 @@ func (c *call) changePlanned(
 	}
 	var changed []string
 	var made []openapi.Backup
-	for _, batch := range batches {
+	for i := 0; i < len(batches); i++ {
+		batch := batches[i]
 		if !isOneJob && !batch[0].isPlanned() { // spareGuest has failed it
 			continue
 		}
@@ -150,6 +151,10 @@ func (c *call) changePlanned(
 			changed, made = append(changed, names...), append(made, some...)
 			continue
 		}
+		if parts := c.splitAgain(ctx, want, batch); len(parts) > 1 {
+			batches = append(batches, parts...)
+			continue
+		}
 		for _, it := range batch {
 			it.fail(err)
 		}
@@ -165,6 +170,30 @@ func (c *call) changePlanned(
 		return failure
 	}
 	return cmp.Or(failure, c.showRole(changed, role, made, p))
+}
+
+// splitAgain returns the jobs for the volumes of a planned promotion that has failed. That job has imported the final
+// backups, and only these may say that a disk was deleted, and so has none.
+func (c *call) splitAgain(ctx context.Context, want *recovery.Request, batch []*item) [][]*item {
+	if len(batch) < 2 || want.Force {
+		return nil
+	}
+	m, err := c.manager()
+	if err != nil {
+		return nil
+	}
+	again, err := m.PlanRecovery(ctx, *want)
+	if err != nil { // the job's error counts
+		return nil
+	}
+	for _, it := range batch {
+		i := slices.IndexFunc(again.Items, func(v openapi.Verdict) bool { return v.Volume == it.Volume })
+		if i < 0 || again.Items[i].State != openapi.VerdictPlanned {
+			return nil
+		}
+		it.Group = again.Items[i].Group
+	}
+	return batchesOf(&plan{items: batch}, openapi.JobPromote)
 }
 
 // addLateFailures plans again after a planned switch. Its jobs have imported the final backups, and only these name

@@ -704,7 +704,7 @@ func TestStandbyThatASwitchHasLeftOutHoldsNoDiskBack(t *testing.T) {
 	}
 	first.run("volume rm data --yes --snapshots")
 	first.run("volume demote --all --target offsite")
-	second.run("volume promote system --target offsite")
+	second.fails("volume promote --all --target offsite", "the role of data was not changed")
 	second.write("system", "x")
 	second.run("volume demote system --target offsite")
 
