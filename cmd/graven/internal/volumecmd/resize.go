@@ -165,6 +165,8 @@ func (r resizing) grow(ctx context.Context) error {
 		return err
 	case device != "":
 		ui.Note(r.Err, "%s has the new size. Now enlarge its file system.", device)
+	case len(mappedClients(v)) > 0:
+		ui.Note(r.Err, "The volume's NVMe hosts see the new size by themselves. Now enlarge the file system there.")
 	case done.Served:
 		ui.Note(r.Err, "Clients that connect from now on see the new size. To tell a running guest, "+
 			"run `graven volume resize %s %s` on its host with --qmp or --domain: QEMU learns a size only when it connects.",
