@@ -11,7 +11,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
-// Help fits into a terminal of 80 columns.
+// Help fits into a terminal of 80 columns, and shows no empty default.
 func TestHelpFitsTerminal(t *testing.T) {
 	t.Parallel()
 	root := newRootCommand(&ui.App{})
@@ -24,6 +24,9 @@ func TestHelpFitsTerminal(t *testing.T) {
 		c.SetOut(&out)
 		if err := c.Help(); err != nil {
 			t.Error(err)
+		}
+		if strings.Contains(out.String(), "[])") {
+			t.Errorf("%s shows an empty list as a default", c.CommandPath())
 		}
 		for line := range strings.Lines(out.String()) {
 			if n := utf8.RuneCountInString(strings.TrimRight(line, "\n")); n > 80 {

@@ -3,17 +3,28 @@ package ui
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 )
 
+// emptyDefault is what pflag's help says of a list whose type it does not know, such as [names].
+var emptyDefault = regexp.MustCompile(`\s+\(default\s+\[\]\)`)
+
+func init() {
+	cobra.AddTemplateFunc("dropEmptyDefaults", func(text string) string {
+		return emptyDefault.ReplaceAllString(text, "")
+	})
+}
+
 // WrapFlags wraps the descriptions of flags in help to the width of the terminal, and shortens the
 // line that is too long for nested commands.
 func WrapFlags(root *cobra.Command, width int) {
 	root.SetUsageTemplate(strings.NewReplacer(
-		"FlagUsages", fmt.Sprintf("FlagUsagesWrapped %d", width), "for more information about a command", "for more about a command",
+		"FlagUsages", fmt.Sprintf("FlagUsagesWrapped %d | dropEmptyDefaults", width),
+		"for more information about a command", "for more about a command",
 	).Replace(root.UsageTemplate()))
 }
 
