@@ -26,6 +26,7 @@ let heard = false; // from the stream, which may have the token of another page
 let at = route(location.hash);
 let drawnAt = null; // the route of the data shown
 let user = ""; // whose data and notices the page shows
+let userToken = ""; // that user's
 let asOf = null; // of the data shown
 let loadError = null; // of the last load
 let loading = false;
@@ -47,7 +48,7 @@ async function load() {
   if (s.status === "rejected") throw s.reason;
   const name = s.value.caller?.name;
   if (user && name && name !== user) forget(); // the former token has expired, or was revoked
-  user = name ?? user;
+  [user, userToken] = [name ?? user, token];
   drawStatus(s.value);
   if (wanted !== at) return;
   if (rest.status === "rejected") throw rest.reason;
@@ -60,14 +61,15 @@ async function load() {
   performance.mark("drawn");
 }
 
-// refresh runs one load at a time, and none while the page is hidden. With urgent, it does not pause first.
+// refresh runs one load at a time. A hidden page loads only to learn whose a new token is, since it may still have
+// requests of the former user to send. With urgent, it does not pause first.
 async function refresh(urgent = false) {
   outdated = true;
   hurried ||= urgent;
   if (urgent) endPause();
   if (loading) return;
   loading = true;
-  while (outdated && !(document.hidden && asOf)) {
+  while (outdated && !(document.hidden && asOf && userToken === session.token)) {
     outdated = hurried = false;
     loadError = await new Promise((done) => { endLoad = () => done(null); load().then(() => done(null), done); });
     drawLink();

@@ -5,7 +5,7 @@ import { el } from "./dom.js";
 import { choice } from "./fields.js";
 import { ago, clock, count, dim, named, now, own, tag } from "./format.js";
 import { fitOneJob, job, together } from "./forms.js";
-import { ended, get, inTurns, randomID, refusal, send } from "./requests.js";
+import { get, hasEnded, pause, randomID, refusal, send } from "./requests.js";
 
 export const backupsOf = (/** @type {Volume} */ v) => v.protection?.backups ?? [];
 
@@ -82,15 +82,38 @@ export const targetsFor = (caller, policies) => ({
 
 const groupOf = (/** @type {Volume} */ v) => v.protection?.together;
 
-// snapshotTogether returns the name of a new snapshot of a guest's disks.
+// guestsOf returns the volumes that are taken at one moment. More of one group name than a job takes are the groups of
+// several owners, since the cluster refuses so large a group. The page can't tell these apart.
+/** @param {Volume[]} volumes */
+function guestsOf(volumes) {
+  const guests = [...Map.groupBy(volumes.filter(groupOf), groupOf).values()].filter((all) => all.length > 1);
+  const crowd = guests.find((all) => !fitOneJob(all));
+  if (!crowd) return guests;
+  throw new Error(`${crowd.length} selected volumes of several owners have the group ${groupOf(crowd[0])}, which is too
+    many for one moment. Select the disks of fewer guests.`);
+}
+
+const SNAPSHOT_MS = 30_000;
+
+// snapshotOf returns the name for a snapshot of a guest's disks, and a function that takes it once. That function gives
+// up after a while, because the page sends few requests at a time, and a hung host must not keep other guests waiting.
 /** @param {Volume[]} disks */
-async function snapshotTogether(disks) {
-  const key = randomID();
-  const snapshot = `backup:${new Date(now()).toISOString().replace(/[-:]|\.\d+/g, "")}:${key.slice(0, 8)}`;
-  const [step] = together(disks, { kind: "snapshot", snapshot });
-  const { state, problem } = await ended(await send(step, key));
-  if (state !== "done") throw refusal(`Nothing was backed up, because ${named(disks)} got no snapshot: ${problem.detail}`);
-  return snapshot;
+function snapshotOf(disks) {
+  const name = `backup:${new Date(now()).toISOString().replace(/[-:]|\.\d+/g, "")}:${randomID().slice(0, 8)}`;
+  let key = randomID(); // it outlasts a lost answer, or the next job would find the name taken
+  async function take() {
+    const [step] = together(disks, { kind: "snapshot", snapshot: name });
+    let taking = await send(step, key);
+    for (const end = Date.now() + SNAPSHOT_MS; !hasEnded(taking) && Date.now() < end;) {
+      taking = await pause().then(() => get(`v1/jobs/${taking.job_id}`));
+    }
+    if (taking.state === "done") return;
+    if (!hasEnded(taking)) await send({ method: "DELETE", path: `v1/jobs/${taking.job_id}` });
+    key = randomID();
+    throw refusal(`Its group has got no snapshot: ${taking.problem?.detail ?? taking.waits_for ?? "it took too long"}`);
+  }
+  let taken;
+  return { name, take: () => (taken ??= take()), retry: () => taken?.catch(() => { taken = undefined; }) };
 }
 
 /** @type {Forms} */
@@ -100,24 +123,27 @@ export const backupForms = {
     const targets = items.filter((t) => t.daemons.length);
     if (!items.length) throw new Error("No agent has a backup target. Create one with graven target init.");
     if (!targets.length) throw new Error("No backup target is available. The page Backups says why.");
-    const guests = Object.values(Object.groupBy(volumes.filter(groupOf), groupOf)).filter(fitOneJob);
-    const snapshots = new Map(); // by volume, so that a second answer takes no second snapshot
+    const snapshots = new Map(); // by volume
+    for (const disks of guestsOf(volumes)) {
+      const snapshot = snapshotOf(disks);
+      for (const v of disks) snapshots.set(v, snapshot);
+    }
     return {
       title: `Back up ${named(volumes)}`, submit: "Back up",
       text: [
         "This takes a snapshot, and sends what has changed since the newest backup. No policy deletes this backup.",
         volumes.some(groupOf) && `The selected disks of a group are taken at one moment. Select all of a guest's disks,
-          because the restore of a group takes only a moment that all of them have.`,
+          because the restore of a group takes only a moment that all of them have. Keep this page open until it has
+          sent all requests. The group's snapshot, backup:…, stays even if its backup fails.`,
       ],
       async prepare() {
-        await inTurns(guests.filter(([first]) => !snapshots.has(first)), async (disks) => {
-          const name = await snapshotTogether(disks);
-          for (const v of disks) snapshots.set(v, name);
-        });
+        for (const s of snapshots.values()) await s.retry();
       },
       fields: { target: choice("target", "Target", targets.map((t) => [t.name, t.name])) },
-      steps: ({ target }) => volumes.map((v) =>
-        job([v.name], { kind: "backup", volume: v.volume_id, target, snapshot: snapshots.get(v) })),
+      steps: ({ target }) => volumes.map((v) => {
+        const s = snapshots.get(v);
+        return { ...job([v.name], { kind: "backup", volume: v.volume_id, target, snapshot: s?.name }), check: s?.take };
+      }).sort((a, b) => Number(Boolean(a.check)) - Number(Boolean(b.check))),
       done: (what) => `Backed up ${what}.`,
     };
   },

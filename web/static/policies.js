@@ -110,7 +110,7 @@ export const policyForms = {
       destroys: p.retention_paused,
       steps: ({ name = item, backup, keep_snapshots, verify_seconds, also, ...body }) => [{
         names: [name], method: "PUT", path: `v1/policies/${name}`,
-        check: () => wantUnchanged(`v1/policies/${name}`, item && p, (now) => ({ ...now, volumes: 0 })),
+        check: () => wantUnchanged(`v1/policies/${name}`, item && p, ({ volumes: _n, etag: _etag, ...settings }) => settings),
         body: {
           ...body, ...Object.fromEntries(Object.keys(SWITCHES).filter((s) => also.includes(SWITCHES[s])).map((s) => [s, true])),
           ...(backup && { backup, keep_snapshots, verify_seconds, refresh_seconds: p.refresh_seconds, follow: p.follow }),

@@ -7,8 +7,9 @@ import { byID, el } from "./dom.js";
 import { UNITS, choice, input, volumeName } from "./fields.js";
 import { clock, count, dim, own, size, tag } from "./format.js";
 import { job } from "./forms.js";
+import { unfinishedJobs } from "./jobs.js";
 import { report } from "./reports.js";
-import { TARGET_MS, get, orElse, pause, refusal, send } from "./requests.js";
+import { TARGET_MS, get, inTurns, orElse, pause, refusal, send } from "./requests.js";
 import { specification } from "./spec.js";
 import { PAGE, table } from "./tables.js";
 
@@ -126,10 +127,13 @@ function plan(inputs, load, caller) {
   const typed = () => JSON.stringify(inputs.map((f) => f.value()));
   async function update() {
     if (asked === typed()) return;
-    const mine = ++loads;
     [shown, why, asked] = [null, "The plan is not ready yet. Read it, and send the request again.", typed()];
     byID("ask-error").replaceChildren(); // it was about another plan
     row.replaceChildren(dim("Planning …"));
+    await reload();
+  }
+  async function reload() {
+    const mine = ++loads;
     loading = loading.then(() => mine === loads && loadWithLack()).catch((/** @type {Error} */ e) => e);
     const got = await loading;
     if (mine !== loads) return;
@@ -144,21 +148,36 @@ function plan(inputs, load, caller) {
     row.replaceChildren(...(shown.items.length ? planTable(shown.items) : [dim(why)]),
       lack && el("p", { class: "notice warn" }, lack), ...(got.policies ?? []).map((p) => policyNote(p, caller)));
   }
-  // confirm fails, and shows the new plan, if the cluster has got or lost a volume of the plan since. The rest of that
-  // volume's guest may need another moment then. A newer backup changes nothing: the shown moments still fit together.
+  // confirm fails, and shows the new plan, if the cluster has got, lost or replaced a volume of the plan since. The rest
+  // of its guest may need another moment then. A newer backup changes nothing: the shown moments still fit together.
   async function confirm() {
-    const states = (/** @type {Verdict[]} */ items) => new Map(items.map((v) => [v.series, `${v.state} ${v.job_id}`]));
+    const moment = (/** @type {Verdict} */ v) => (v.state === "exists" || v.reason === "continues" ? v.taken_at : "");
+    const states = (/** @type {Verdict[]} */ items) =>
+      new Map(items.map((v) => [v.series, `${v.state} ${v.job_id} ${moment(v)}`]));
     const { items } = shown;
-    const fresh = await load().catch(() => ({ items })); // the page waits for an unavailable target later
-    const [before, now] = [states(items), states(fresh.items)];
-    if ([...before].every(([series, state]) => now.get(series) === state)) return;
+    const now = await load().then((fresh) => states(fresh.items), () => null); // the page waits for the target later
+    if (now ? [...states(items)].every(([series, state]) => now.get(series) === state) : await areFree(items)) return;
     asked = null;
     await update();
     throw refusal("The plan has changed. Read it, and send the request again.");
   }
+  // whyNot also plans again after an objection, because the user may have followed its remedy since.
+  function whyNot() {
+    update();
+    if (shown && why) reload().then(() => why || byID("ask-error").replaceChildren());
+    return why;
+  }
   for (const f of inputs) f.field.addEventListener("change", update);
   update();
-  return { field: inputs[0].field, row, value: () => shown, refusal: () => (update(), why), confirm };
+  return { field: inputs[0].field, row, value: () => shown, refusal: whyNot, confirm };
+}
+
+// areFree reports whether no volume and no job has taken a name that a plan is to give. It needs no target.
+/** @param {Verdict[]} items */
+async function areFree(items) {
+  const taken = await inTurns(items.filter(isToDo), async ({ volume }) =>
+    (await unfinishedJobs(volume)).items.length || get(`v1/volumes/${volume}`).catch(orElse(404, null)));
+  return !taken.some(Boolean);
 }
 
 /** @param {Verdict[]} items */

@@ -63,6 +63,49 @@ func TestDashboardKeepsAGuestsDisksTogether(t *testing.T) {
 	o.answer("rest", "Restored volume data", browser.Shows("#ask-plan", "1 planned, 1 exists"))
 }
 
+// Each way in which the cluster overtakes a plan would give a guest the disks of two moments.
+func TestDashboardChecksAPlanAgain(t *testing.T) {
+	o := newOperator(t)
+	do := func(args ...string) string { return e2e.Must(t, append(args, "--api", o.API)...) }
+	e2e.Must(t, "target", "init", "offsite", t.TempDir(), "--targets", filepath.Join(o.Data, "targets"))
+	o.look("target", o.open("backups"), browser.Shows("[data-target]", "3 agents"))
+	create := func(name string) {
+		do("volume", "create", name, "--size", "1GiB", "--capacity", "64MiB", "--together", "vm1")
+	}
+	create("root")
+	create("data")
+	o.answer("backup", "Backed up 2 volumes", o.open("volumes"), browser.Has("[data-volume=root]"),
+		browser.Has("[data-volume=data]"), browser.Press("#select-all"), press("backup"))
+	do("volume", "rm", "root", "--yes", "--snapshots")
+	do("volume", "rm", "data", "--yes", "--snapshots")
+
+	create("root")
+	o.refused("namesake", "can't be restored", o.open("backups"), press("restore-many"),
+		browser.Shows("#ask-plan", "1 failed"))
+	do("volume", "rm", "root", "--yes", "--snapshots")
+	o.look("remedy", browser.Press("#ask-submit"), browser.Shows("#ask-plan", "2 planned"))
+
+	do("backup", "restore", "root", "--to", "root")
+	o.refused("no answer", "The plan has changed", browser.Holds(`window.trueFetch = fetch, window.fetch = (url, init) =>
+		(/recovery-plan/.test(url) ? Promise.reject(new TypeError("no answer")) : trueFetch(url, init))`))
+}
+
+// The stub fails the snapshot of the guest.
+func TestDashboardBacksUpTheOtherVolumesBesideAFailingGuest(t *testing.T) {
+	o := newOperator(t)
+	e2e.Must(t, "target", "init", "offsite", t.TempDir(), "--targets", filepath.Join(o.Data, "targets"))
+	o.look("target", o.open("backups"), browser.Shows("[data-target]", "3 agents"))
+	for name, group := range map[string]string{"root": "vm1", "data": "vm1", "solo": "none"} {
+		e2e.Must(t, "volume", "create", name, "--size=1GiB", "--capacity=64MiB", "--together", group, "--api", o.API)
+	}
+	o.refused("refused", "2 of 3 requests failed", o.open("volumes"),
+		browser.Holds(`document.querySelectorAll("[data-volume]").length === 3`), browser.Press("#select-all"),
+		browser.Holds(`window.trueFetch = fetch, window.fetch = (url, init) => (/"kind":"snapshot"/.test(init?.body)
+			? Promise.resolve(Response.json({ state: "failed", problem: { detail: "no" } })) : trueFetch(url, init))`),
+		press("backup"))
+	o.answer("again", "Backed up 2 volumes", reports("Backed up volume solo"), browser.Holds(`fetch = trueFetch`))
+}
+
 // newAdmin signs in as an admin, and returns the step that signs in as a viewer.
 func newAdmin(t *testing.T) (o *operator, do func(args ...string) string, asViewer step) {
 	t.Helper()
