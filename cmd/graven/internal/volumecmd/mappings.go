@@ -172,7 +172,8 @@ To shorten a shutdown while no agent answers, create /etc/systemd/system/graven-
   WantedBy=shutdown.target
 Then run:
   chmod 600 /etc/nvme/graven.conf
-  systemctl enable graven-nvme.service graven-nvme-shutdown.service`, portals[0], volumeID, strings.Join(portals, "\n  "))
+  systemctl enable graven-nvme.service graven-nvme-shutdown.service`,
+		portals[0], volumeID, strings.Join(portals, "\n  "))
 }
 
 func newUnmap(a *ui.App) *cobra.Command {

@@ -86,8 +86,9 @@ func TestDashboardChecksAPlanAgain(t *testing.T) {
 	o.look("remedy", browser.Press("#ask-submit"), browser.Shows("#ask-plan", "2 planned"))
 
 	do("backup", "restore", "root", "--to", "root")
-	o.refused("no answer", "The plan has changed", browser.Holds(`window.trueFetch = fetch, window.fetch = (url, init) =>
-		(/recovery-plan/.test(url) ? Promise.reject(new TypeError("no answer")) : trueFetch(url, init))`))
+	o.refused("no answer", "The plan has changed", browser.Holds(`window.trueFetch = fetch,
+		window.fetch = (url, init) =>
+			(/recovery-plan/.test(url) ? Promise.reject(new TypeError("no answer")) : trueFetch(url, init))`))
 }
 
 // The stub fails the snapshot of the guest.
