@@ -2,8 +2,8 @@ package agent
 
 import (
 	"encoding/json"
-	"net/http"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
