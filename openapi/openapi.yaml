@@ -8700,6 +8700,13 @@ components:
           type: array
           items: {$ref: '#/components/schemas/PolicyName'}
         together: {type: string, description: As in `SetProtectionRequest`.}
+        parties:
+          type: array
+          description: |
+            The groups of clients for which `together` was set. Two volumes with the same `together` are in one group if
+            they have the same owner, or a party in common. Absent without `together`, and from servers before 0.12.0.
+          x-go-type-skip-optional-pointer: false
+          items: {type: string}
         next_snapshot_at: {type: string, format: date-time, x-go-type-skip-optional-pointer: false}
         backups:
           type: array

@@ -4648,6 +4648,10 @@ type Protection struct {
 	MembersIn      map[string][]string `json:"members_in,omitempty,omitzero"`
 	NextSnapshotAt *time.Time          `json:"next_snapshot_at,omitempty"`
 
+	// Parties The groups of clients for which `together` was set. Two volumes with the same `together` are in one group if
+	// they have the same owner, or a party in common. Absent without `together`, and from servers before 0.12.0.
+	Parties *[]string `json:"parties,omitempty"`
+
 	// Partners By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it.
 	Partners map[string][]string `json:"partners,omitempty,omitzero"`
 	Policies []PolicyName        `json:"policies,omitempty,omitzero"`

@@ -78,6 +78,9 @@ func protection(p *store.Protection) *openapi.Protection {
 		FreezeError: p.FreezeError, ThawError: p.ThawError,
 		Primary: decoded[*openapi.FollowedPrimary](encoded(p.Site.Primary)),
 	}
+	if p.Together != "" {
+		out.Parties = &p.Parties
+	}
 	for _, name := range slices.Sorted(maps.Keys(p.Targets)) {
 		t := p.Targets[name]
 		out.Backups = append(out.Backups, openapi.NewestBackup{

@@ -53,6 +53,21 @@ func TestHostsServeAnAdminsVolumes(t *testing.T) {
 	}
 }
 
+func TestRestoredVolumeGetsNoNewParty(t *testing.T) {
+	t.Parallel()
+	admin, _ := tenants(t)
+	for name, c := range map[string][2]string{
+		"tenants": {`"inherited":{"owner":"ann","together":"db"}`, "&[]"},
+		"hosts":   {`"inherited":{"owner":"h1","groups":["gateways"],"together":"db"}`, "&[gateways]"},
+		"new":     {`"owner":"h2","together":"db"`, "&[gateways]"},
+	} {
+		admin.answers(201, "POST /volumes", volumeWith(name, c[0]))
+		if got := fmt.Sprint(get[openapi.Volume](admin, "/v1/volumes/"+name).Protection.Parties); got != c[1] {
+			t.Errorf("volume %s has the parties %s, want %s", name, got, c[1])
+		}
+	}
+}
+
 func TestTenantFillsNoOtherQuota(t *testing.T) {
 	t.Parallel()
 	admin, ann := tenants(t)

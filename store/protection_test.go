@@ -269,6 +269,27 @@ func TestPolicyJoinsTheGroupsOfOneParty(t *testing.T) {
 	check(t, equal("volumes by creator", fmt.Sprint(taken), "map[eve:1 graven:2]"))
 }
 
+// An admin restores the disks of two tenants and of two hosts, and then sets their group again, as a standby's job
+// does. All get the hosts' group of clients, but only the hosts' disks have had it.
+func TestPolicyKeepsRestoredTenantsApart(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", ""))
+	admin, members := as(t, "root", "admin"), map[string]int{}
+	volumes := map[string]*Volume{}
+	for owner, groups := range map[string][]string{"h1": {"gateways"}, "h2": {"gateways"}, "ann": nil, "bob": nil} {
+		r := volumeReq(t, n.s)
+		r.Owners, r.InheritsOwners, r.Together = Ownership{Owner: owner, Groups: groups}, true, "db"
+		v, err := n.s.CreateVolume(admin, r)
+		check(t, err, n.s.SetProtection(admin, r.Name, ProtectionChange{Together: new("db")}))
+		volumes[owner] = v
+	}
+	for owner, v := range volumes {
+		others, _ := n.s.View().Members(v.VolumeID)
+		members[owner] = len(others)
+	}
+	check(t, equal("other members", fmt.Sprint(members), "map[ann:0 bob:0 h1:1 h2:1]"))
+}
+
 func TestPolicyWaitsAfterARestore(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, nightly("a", ""))
@@ -621,6 +642,7 @@ func protectionMutations() (all []mutate.Mutation) {
 		{"a snapshot from the future delays no run", "protection/table", "!schedule.IsFuture(s.at, now)", "true"},
 		{"a group has one owner", "protection/table", `v.log.Owner + "/" + v.Together`, "v.Together"},
 		{"a tenant joins no other party", "protection/parties", "!slices.Contains(p.Groups, g)", "false"},
+		{"a restore joins no tenants", "protection/parties", "v.HostsAreNoParty", "false"},
 		{"the newest backup keeps its snapshot", "protection/plan", "!t.isBase(v, id)", "true"},
 		{"a running backup keeps its snapshot", "protection/plan", "!t.jobs.ReadsSnapshot(id)", "true"},
 		{"no backup overtakes another", "protection/plan", "has && first < s.position", "has && first < 0"},

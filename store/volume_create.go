@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -42,7 +43,9 @@ type CreateVolumeRequest struct {
 	NoLocality bool
 	// Owners has an owner in place of the caller, and groups besides the caller's.
 	Owners Ownership
-	Limits VolumeLimits
+	// InheritsOwners says that Owners are those of a former volume, as after a restore.
+	InheritsOwners bool `json:"-"`
+	Limits         VolumeLimits
 	// Policies and Together are as in [ProtectionChange].
 	Policies []string
 	Together string
@@ -205,7 +208,8 @@ func (s *Store) addSettings(ctx context.Context, tx *txn.Txn, v *volumeCreation,
 	}
 	return s.protection.AddFirst(ctx, tx, v.id, log, protection.First{
 		Policies: v.wanted.Policies, Together: v.wanted.Together, Claim: v.wanted.Claim,
-		NoDefault: v.wanted.NoDefaultPolicy,
+		NoDefault:       v.wanted.NoDefaultPolicy,
+		HostsAreNoParty: v.wanted.InheritsOwners && !slices.Contains(v.wanted.Owners.Groups, records.HostsGroup),
 	})
 }
 

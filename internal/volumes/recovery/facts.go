@@ -146,7 +146,12 @@ func IsDeletedDisk(name, volumeID string) bool {
 func (v *Volume) series() string { return cmp.Or(v.Protection.Series, v.ID) }
 
 // sharesParty reports whether two volumes can be in one group: tenants may use the same names for their groups.
-func (v *Volume) sharesParty(o *Volume) bool { return shareParty(v.Owner, v.Groups, o.Owner, o.Groups) }
+func (v *Volume) sharesParty(o *Volume) bool {
+	return shareParty(v.Owner, v.parties(), o.Owner, o.parties())
+}
+
+// parties returns the groups of clients by which the volume can share its group. If the server does not tell, any can.
+func (v *Volume) parties() []string { return *cmp.Or(v.Protection.Parties, &v.Groups) }
 
 func shareParty(owner string, groups []string, otherOwner string, otherGroups []string) bool {
 	return owner == otherOwner || slices.ContainsFunc(groups, func(g string) bool {

@@ -102,7 +102,7 @@ func (p *planner) keepGuestsApart() {
 
 		others := where(namesakes, isUnrelated)
 		isInUseHere := slices.ContainsFunc(p.byGroup[s.spec.Together], func(v *Volume) bool {
-			return p.byKey[v.series()] == nil && shareParty(v.Owner, v.Groups, s.spec.Owner, s.spec.Groups)
+			return p.byKey[v.series()] == nil && shareParty(v.Owner, v.parties(), s.spec.Owner, s.spec.Groups)
 		})
 		switch {
 		case slices.ContainsFunc(others, isHere):

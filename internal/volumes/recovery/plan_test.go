@@ -848,15 +848,37 @@ func TestGuestThatASecondSiteHasBackedUpInPart(t *testing.T) {
 	}
 }
 
+// Two teams call their groups vm, and the hosts serve the volumes of both.
+func TestGroupsOfOneNameAreOneGuestOnlyWithACommonParty(t *testing.T) {
+	t.Parallel()
+	wants := map[string]string{"team-b": "a@s! b:not-chosen", "gateways": "a:group-blocked b:not-chosen"}
+	for party, want := range wants {
+		s := history("a s 0 members=")
+		for _, v := range []Volume{{ID: "a", Name: "a", Owner: "ann"}, {ID: "b", Name: "b", Owner: "bob"}} {
+			v.Groups = []string{"gateways", "team-" + v.ID}
+			v.Protection = openapi.Protection{Together: "vm", Parties: &[]string{party}}
+			if v.ID == "a" {
+				v.Protection.Parties = &v.Groups
+			}
+			s.has(v)
+		}
+		r := Request{Action: openapi.RecoveryRestore, Of: "owner:ann", Target: "t", InPlace: true, At: night(2)}
+		if got := summary(t, r, &s.Facts); got != want {
+			t.Errorf("with the party %s: got %s, want %s", party, got, want)
+		}
+	}
+}
+
 func TestFormerOwnersCopyGetsNoLaterBackup(t *testing.T) {
 	t.Parallel()
+	hosts := []string{"gateways"}
 	for owner, want := range map[string]string{"ann": "a@auto:nightly:20270102T020000Z", "bob": "a:name-taken"} {
 		d, s := &disk{id: "a"}, history()
 		for n := 1; n <= 2; n++ {
 			s.backUp(fmt.Sprint("a ", d.snapshot(n).Name, " ", (n-1)*24*60))
-			s.Backups[n-1].Identity = identityOf(d.snapshot(n))
+			s.Backups[n-1].Identity, s.Backups[n-1].Spec.Groups = identityOf(d.snapshot(n)), hosts
 		}
-		s.has(Volume{ID: "copy", Name: "a", Owner: owner, Snapshots: []Snapshot{d.snapshot(1)}})
+		s.has(Volume{ID: "copy", Name: "a", Owner: owner, Groups: hosts, Snapshots: []Snapshot{d.snapshot(1)}})
 		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", InPlace: true, At: night(2)}
 		if got := summary(t, r, &s.Facts); got != want {
 			t.Errorf("a copy of %s: got %s, want %s", owner, got, want)

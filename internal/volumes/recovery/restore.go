@@ -292,9 +292,10 @@ func (p *planner) meetCluster(s *series) {
 
 // isCopyOfOtherOwner reports whether a volume may be a former owner's copy, which must not get the data of a later
 // owner. An admin may have given any owner to a copy of the very backup that the plan wants.
+// A common group of clients proves nothing: each volume that an admin restores has that of the hosts.
 func (s *series) isCopyOfOtherOwner(v *Volume) bool {
 	return s.copied != nil && s.copied != s.current().backup && v.Owner != "" && s.spec.Owner != "" &&
-		!shareParty(v.Owner, v.Groups, s.spec.Owner, s.spec.Groups)
+		v.Owner != s.spec.Owner
 }
 
 // exists leaves a volume as it is. If an earlier run has restored it, that run may have had another purpose: it was a

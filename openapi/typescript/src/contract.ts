@@ -6787,6 +6787,11 @@ export interface components {
             policies?: components["schemas"]["PolicyName"][];
             /** @description As in `SetProtectionRequest`. */
             together?: string;
+            /**
+             * @description The groups of clients for which `together` was set. Two volumes with the same `together` are in one group if
+             *     they have the same owner, or a party in common. Absent without `together`, and from servers before 0.12.0.
+             */
+            parties?: string[];
             /** Format: date-time */
             next_snapshot_at?: string;
             /** @description The newest backup in each target. For a standby, it is the backup that the disk equals. */

@@ -8,7 +8,6 @@ import (
 	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
-	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // The name of a group of volumes is not global, or a tenant could join another's group and stall its snapshots. Nor is
@@ -17,14 +16,22 @@ import (
 // nothing, because a tenant may add any group to its volume.
 
 // partiesOf returns those of a volume's groups for which the caller acts.
-func partiesOf(ctx context.Context, log *schema.LogRecord) []string {
-	p := caller.From(ctx)
+func partiesOf(ctx context.Context, v volume) []string {
+	p, log := caller.From(ctx), v.log
 	return slices.DeleteFunc(slices.Clone(log.Groups), func(g string) bool {
 		if records.IsTenant(ctx) {
 			return !slices.Contains(p.Groups, g)
 		}
 		// On a team's volume, an admin acts for that team, and not for the hosts that serve all teams.
-		return g == records.HostsGroup && len(log.Groups) > 1 && log.Owner != p.Name
+		isOfTeam := len(log.Groups) > 1 && log.Owner != p.Name
+		return g == records.HostsGroup && (isOfTeam || v.HostsAreNoParty)
+	})
+}
+
+// parties returns those parties whose groups the volume still has.
+func (v volume) parties() []string {
+	return slices.DeleteFunc(append([]string{}, v.Parties...), func(g string) bool {
+		return !slices.Contains(v.log.Groups, g)
 	})
 }
 
@@ -50,9 +57,9 @@ func joinGroups(all []volume) map[string][]volume {
 		return key
 	}
 	for _, v := range all {
-		for _, party := range v.Parties {
+		for _, party := range v.parties() {
 			own, shared := root(v.group()), root("party "+party+"/"+v.Together)
-			if own != shared && slices.Contains(v.log.Groups, party) {
+			if own != shared {
 				parent[own] = shared
 			}
 		}

@@ -198,8 +198,10 @@ func (v *View) Policies() (all []Policy) {
 type Protection struct {
 	Policies []string
 	Together string
-	Standby  bool
-	Site     schema.Site
+	// Parties are the groups of clients whose volumes of other owners share the group Together. It is not nil.
+	Parties []string
+	Standby bool
+	Site    schema.Site
 	// Targets is by name.
 	Targets map[string]schema.TargetState
 	// NextSnapshot is zero if no policy takes snapshots of the volume.
@@ -217,7 +219,7 @@ func (t *Table) Of(volumeID string, now time.Time) *Protection {
 	}
 	out := &Protection{
 		Policies: slices.Sorted(maps.Keys(v.Policies)), Together: v.Together, Standby: v.Rec.Standby, Site: v.Site,
-		Targets: maps.Clone(v.Targets), NoDefault: v.NoDefault, Claim: v.Claim,
+		Targets: maps.Clone(v.Targets), NoDefault: v.NoDefault, Claim: v.Claim, Parties: v.parties(),
 	}
 	out.FreezeError, out.ThawError = t.freezeErrors(v)
 	if !v.Rec.Standby {

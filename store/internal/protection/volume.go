@@ -36,7 +36,8 @@ type Change struct {
 type First struct {
 	Policies        []string
 	Together, Claim string
-	NoDefault       bool
+	// These are as in the record.
+	NoDefault, HostsAreNoParty bool
 }
 
 // Report is what a client has found in a backup target, or done there. A nil member keeps its value.
@@ -123,6 +124,7 @@ func (s *Service) AddFirst(ctx context.Context, tx *txn.Txn, volumeID string, lo
 		return nil
 	}
 	rec := &schema.ProtectionRecord{Header: schema.NewHeader(), NoDefault: f.NoDefault}
+	rec.HostsAreNoParty = f.HostsAreNoParty
 	v := volume{ProtectionRecord: rec, id: volumeID, log: log}
 	if err := s.apply(ctx, tx, v, Change{&f.Policies, &f.Together, &f.Claim}); err != nil {
 		return err
@@ -152,7 +154,7 @@ func (s *Service) apply(ctx context.Context, tx *txn.Txn, v volume, c Change) (e
 		return nil
 	}
 	if c.Together != nil {
-		parties := append(partiesOf(ctx, v.log), v.Parties...)
+		parties := append(partiesOf(ctx, v), v.Parties...)
 		v.Parties = slices.DeleteFunc(slices.Clone(v.log.Groups), func(g string) bool {
 			return !slices.Contains(parties, g)
 		})
