@@ -95,12 +95,12 @@ function guestsOf(volumes) {
 
 const SNAPSHOT_MS = 30_000;
 
-// snapshotOf returns the name for a snapshot of a guest's disks, and a function that takes it once. That function gives
-// up after a while, because the page sends few requests at a time, and a hung host must not keep other guests waiting.
+// snapshotOf returns the name for a snapshot of a guest's disks, and a function that takes it once. That function stops
+// waiting after a while, because the page sends few requests at a time, and a hung host must not stop the other guests.
 /** @param {Volume[]} disks */
 function snapshotOf(disks) {
   const name = `backup:${new Date(now()).toISOString().replace(/[-:]|\.\d+/g, "")}:${randomID().slice(0, 8)}`;
-  let key = randomID(); // it outlasts a lost answer, or the next job would find the name taken
+  let key = randomID(); // it lasts as long as its job may succeed, or the next job would find the name taken
   async function take() {
     const [step] = together(disks, { kind: "snapshot", snapshot: name });
     let taking = await send(step, key);
@@ -108,9 +108,11 @@ function snapshotOf(disks) {
       taking = await pause().then(() => get(`v1/jobs/${taking.job_id}`));
     }
     if (taking.state === "done") return;
-    if (!hasEnded(taking)) await send({ method: "DELETE", path: `v1/jobs/${taking.job_id}` });
+    if (!hasEnded(taking)) { // only an operator may abandon a job that has begun
+      throw refusal(`Its group's snapshot has not ended: ${taking.waits_for ?? "it takes long"}. Send the request again later.`);
+    }
     key = randomID();
-    throw refusal(`Its group has got no snapshot: ${taking.problem?.detail ?? taking.waits_for ?? "it took too long"}`);
+    throw refusal(`Its group has got no snapshot: ${taking.problem?.detail}`);
   }
   let taken;
   return { name, take: () => (taken ??= take()), retry: () => taken?.catch(() => { taken = undefined; }) };
@@ -126,8 +128,10 @@ export const backupForms = {
     const snapshots = new Map(); // by volume
     for (const disks of guestsOf(volumes)) {
       const snapshot = snapshotOf(disks);
-      for (const v of disks) snapshots.set(v, snapshot);
+      for (const [i, v] of disks.entries()) snapshots.set(v, { ...snapshot, isFirst: i === 0 });
     }
+    // The first disks of all guests precede the other disks, so a guest that hangs takes only one of the page's turns.
+    const rank = (/** @type {Volume} */ v) => (snapshots.has(v) ? 1 + Number(!snapshots.get(v).isFirst) : 0);
     return {
       title: `Back up ${named(volumes)}`, submit: "Back up",
       text: [
@@ -140,10 +144,10 @@ export const backupForms = {
         for (const s of snapshots.values()) await s.retry();
       },
       fields: { target: choice("target", "Target", targets.map((t) => [t.name, t.name])) },
-      steps: ({ target }) => volumes.map((v) => {
+      steps: ({ target }) => volumes.toSorted((a, b) => rank(a) - rank(b)).map((v) => {
         const s = snapshots.get(v);
         return { ...job([v.name], { kind: "backup", volume: v.volume_id, target, snapshot: s?.name }), check: s?.take };
-      }).sort((a, b) => Number(Boolean(a.check)) - Number(Boolean(b.check))),
+      }),
       done: (what) => `Backed up ${what}.`,
     };
   },

@@ -91,7 +91,7 @@ func TestDashboardChecksAPlanAgain(t *testing.T) {
 			(/recovery-plan/.test(url) ? Promise.reject(new TypeError("no answer")) : trueFetch(url, init))`))
 }
 
-// The stub fails the snapshot of the guest.
+// The first stub fails the snapshot of the guest. With the second, it hangs, and the page's clock races.
 func TestDashboardBacksUpTheOtherVolumesBesideAFailingGuest(t *testing.T) {
 	o := newOperator(t)
 	e2e.Must(t, "target", "init", "offsite", t.TempDir(), "--targets", filepath.Join(o.Data, "targets"))
@@ -104,7 +104,11 @@ func TestDashboardBacksUpTheOtherVolumesBesideAFailingGuest(t *testing.T) {
 		browser.Holds(`window.trueFetch = fetch, window.fetch = (url, init) => (/"kind":"snapshot"/.test(init?.body)
 			? Promise.resolve(Response.json({ state: "failed", problem: { detail: "no" } })) : trueFetch(url, init))`),
 		press("backup"))
-	o.answer("again", "Backed up 2 volumes", reports("Backed up volume solo"), browser.Holds(`fetch = trueFetch`))
+	o.refused("hung", "has not ended: its gateway", browser.Holds(`window.trueNow = Date.now, window.late = 0,
+		Date.now = () => trueNow() + (late += 60000), window.fetch = (url, init) => (/"kind":"snap/.test(init?.body)
+			? Promise.resolve(Response.json({ state: "running", waits_for: "its gateway" })) : trueFetch(url, init))`))
+	o.answer("again", "Backed up 2 volumes", reports("Backed up volume solo"),
+		browser.Holds(`Date.now = trueNow, fetch = trueFetch`))
 }
 
 // newAdmin signs in as an admin, and returns the step that signs in as a viewer.
