@@ -75,6 +75,22 @@ func TestNegativeDurationsAreRefused(t *testing.T) {
 	}
 }
 
+func TestZeroThatMeansNoLimitIsNamed(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{
+		"backup restore --all --target t --api http://127.0.0.1:1 --newer-than",
+		"token new ann --role viewer --file " + t.TempDir() + "/tokens --expires",
+	} {
+		for value, want := range map[string]bool{"0d": true, "1d": false} {
+			var out strings.Builder
+			run(t.Context(), strings.Fields(line+" "+value), ui.Streams{Out: &out, Err: &out})
+			if got := strings.Contains(out.String(), "is 0, so"); got != want {
+				t.Errorf("%s %s: got %q", line, value, &out)
+			}
+		}
+	}
+}
+
 func TestReplacedValueIsNamed(t *testing.T) {
 	t.Parallel()
 	notify := cmdtest.Command(func(a *ui.App) *cobra.Command { return hostcmd.NewNotify(a, machine.This) })

@@ -53,9 +53,7 @@ is not stored; if it is lost, create a new one.`,
 	f.StringSliceVar(&groups, "group", nil, "`GROUP` of the token; repeatable")
 	ui.DurationVar(f, &expires, "expires", 0, "how long the token is valid (default until it is revoked)")
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		if expires < 0 {
-			return fault.Invalidf("--expires must be positive")
-		}
+		ui.WarnOfZero(a.Err, f, "expires", "the token is valid until it is revoked")
 		if len(roles) == 0 {
 			return fault.Invalidf("--role is missing: name viewer, client, daemon or admin")
 		}

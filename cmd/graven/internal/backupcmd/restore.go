@@ -234,6 +234,7 @@ func (c *call) restoreMany(ctx context.Context, f *restoreFlags, choice schedule
 	if f.Changed("of-cluster") && r.want.OfCluster == "" {
 		return fault.Invalidf("--of-cluster is empty: give the beginning of an ID that `graven backup ls` shows")
 	}
+	ui.WarnOfZero(c.Err, f.FlagSet, "newer-than", "it leaves no volume out")
 	if f.newerThan != 0 {
 		r.want.NewerThanSeconds, err = secondsOf(f.FlagSet, "newer-than", f.newerThan)
 	}

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"io"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -29,6 +30,13 @@ func DurationVar(f *pflag.FlagSet, to *time.Duration, name string, value time.Du
 func AllowNegative(f *pflag.FlagSet, names ...string) {
 	for _, name := range names {
 		_ = f.SetAnnotation(name, signedKey, nil) // without the flag, there is nothing to allow
+	}
+}
+
+// WarnOfZero is for a duration whose 0 means no limit. A script that computes 0 may have meant the strictest one.
+func WarnOfZero(w io.Writer, f *pflag.FlagSet, name, effect string) {
+	if p, ok := f.Lookup(name).Value.(*period); ok && *p == 0 && f.Changed(name) {
+		Note(w, "warning: --%s is 0, so %s", name, effect)
 	}
 }
 
