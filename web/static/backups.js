@@ -128,10 +128,9 @@ export const backupForms = {
     const snapshots = new Map(); // by volume
     for (const disks of guestsOf(volumes)) {
       const snapshot = snapshotOf(disks);
-      for (const [i, v] of disks.entries()) snapshots.set(v, { ...snapshot, isFirst: i === 0 });
+      for (const v of disks) snapshots.set(v, snapshot);
     }
-    // The first disks of all guests precede the other disks, so a guest that hangs takes only one of the page's turns.
-    const rank = (/** @type {Volume} */ v) => (snapshots.has(v) ? 1 + Number(!snapshots.get(v).isFirst) : 0);
+    const rank = (/** @type {Volume} */ v) => Number(snapshots.has(v)); // these may have to wait
     return {
       title: `Back up ${named(volumes)}`, submit: "Back up",
       text: [

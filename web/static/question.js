@@ -73,11 +73,15 @@ export class Question {
     await this.#form.prepare?.(values).catch((e) => errors.push(explain(e)));
     const all = errors.length ? [] : this.#form.steps(values);
     const steps = all.filter((step) => !this.#accepted.has(identity(step)));
-    await inTurns(steps, async (step) => {
+    const sendOne = async (/** @type {Step} */ step) => {
       const sent = accepted.length + errors.length;
       this.#setBusy(steps.length > 1 ? `Sent ${sent} of ${steps.length} …` : "Sending …");
       await this.#send(step).then((job) => accepted.push({ names: step.names, step, job }),
         (e) => errors.push(all.length > 1 ? `${step.names.join(", ")}: ${explain(e)}` : explain(e)));
+    };
+    // Steps with the same check share a turn. So they follow it at once, and a check that hangs leaves the other turns free.
+    await inTurns([...Map.groupBy(steps, (step) => step.check ?? step).values()], async (turn) => {
+      for (const step of turn) await sendOne(step);
     }, steps[0]?.file && 1); // an upload fails if it waits long for a free agent
     window.removeEventListener("beforeunload", stay);
     this.#setBusy("");

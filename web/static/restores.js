@@ -117,9 +117,9 @@ async function lackOfRoom(items) {
 // the requests for a large target would take all of the browser's connections.
 /**
  * @param {Field[]} inputs @param {() => Promise<{ items: Verdict[], policies?: Policy[] }>} load
- * @param {Caller} caller @returns {Field & { confirm: () => Promise<void> }}
+ * @param {string} target @param {Caller} caller @returns {Field & { confirm: () => Promise<void> }}
  */
-function plan(inputs, load, caller) {
+function plan(inputs, load, target, caller) {
   const row = el("div", { id: "ask-plan", "aria-live": "polite" });
   let [shown, why, asked, loads] = [null, "", null, 0];
   let loading = Promise.resolve(null);
@@ -148,15 +148,11 @@ function plan(inputs, load, caller) {
     row.replaceChildren(...(shown.items.length ? planTable(shown.items) : [dim(why)]),
       lack && el("p", { class: "notice warn" }, lack), ...(got.policies ?? []).map((p) => policyNote(p, caller)));
   }
-  // confirm fails, and shows the new plan, if the cluster has got, lost or replaced a volume of the plan since. The rest
-  // of its guest may need another moment then. A newer backup changes nothing: the shown moments still fit together.
+  // confirm fails, and shows the new plan, if the shown one would no longer give each guest one moment.
   async function confirm() {
-    const moment = (/** @type {Verdict} */ v) => (v.state === "exists" || v.reason === "continues" ? v.taken_at : "");
-    const states = (/** @type {Verdict[]} */ items) =>
-      new Map(items.map((v) => [v.series, `${v.state} ${v.job_id} ${moment(v)}`]));
     const { items } = shown;
-    const now = await load().then((fresh) => states(fresh.items), () => null); // the page waits for the target later
-    if (now ? [...states(items)].every(([series, state]) => now.get(series) === state) : await areFree(items)) return;
+    const fresh = await load().catch(() => null); // the page waits for an unavailable target later
+    if (await (fresh ? stillFits(items, fresh.items, target) : areFree(items))) return;
     asked = null;
     await update();
     throw refusal("The plan has changed. Read it, and send the request again.");
@@ -170,6 +166,23 @@ function plan(inputs, load, caller) {
   for (const f of inputs) f.field.addEventListener("change", update);
   update();
   return { field: inputs[0].field, row, value: () => shown, refusal: whyNot, confirm };
+}
+
+// stillFits reports whether the cluster has not got, lost or replaced a volume of a plan, and the target still has its
+// backups. A newer backup changes nothing, unless it is of a disk that a planned one must fit.
+/** @param {Verdict[]} shown @param {Verdict[]} fresh @param {string} target */
+async function stillFits(shown, fresh, target) {
+  const toDo = shown.filter(isToDo);
+  const guests = new Set(toDo.map((v) => v.backup.together).filter(Boolean));
+  const isFixed = (/** @type {Verdict} */ v) =>
+    (v.state === "exists" || v.reason === "continues") && guests.has(v.backup?.together);
+  const stateOf = (/** @type {Verdict} */ v) => v && `${v.state} ${v.job_id} ${isFixed(v) && v.taken_at}`;
+  const now = new Map(fresh.map((v) => [v.series, v]));
+  if (shown.some((v) => stateOf(v) !== stateOf(now.get(v.series)))) return false;
+
+  const moved = toDo.filter((v) => restoring(v.backup) !== restoring(now.get(v.series).backup));
+  const kept = new Set(moved.length ? (await backupsIn(target)).filter((b) => !b.damaged).map(restoring) : []);
+  return moved.every((v) => kept.has(restoring(v.backup)));
 }
 
 // areFree reports whether no volume and no job has taken a name that a plan is to give. It needs no target.
@@ -364,7 +377,7 @@ export const restoreForms = {
         except: except.value().split(/[\s,]+/),
       }, TARGET_MS);
     }
-    const planned = plan([of, at, except], load, caller);
+    const planned = plan([of, at, except], load, target, caller);
     return {
       title: `Restore a group from ${target}`, submit: "Restore as planned",
       text: [`Each missing volume comes back under its name, even one that you have deleted, unless you leave it out. The

@@ -91,6 +91,63 @@ func TestDashboardChecksAPlanAgain(t *testing.T) {
 			(/recovery-plan/.test(url) ? Promise.reject(new TypeError("no answer")) : trueFetch(url, init))`))
 }
 
+// A disk of the guest is replaced while the user reads the plan. Then only a volume of no guest gets a newer backup.
+// At last, a planned backup is deleted.
+func TestDashboardComparesOnlyTheMomentsThatAPlanNeeds(t *testing.T) {
+	o := newOperator(t)
+	do := func(args ...string) string { return e2e.Must(t, append(args, "--api", o.API)...) }
+	e2e.Must(t, "target", "init", "offsite", t.TempDir(), "--targets", filepath.Join(o.Data, "targets"))
+	o.look("target", o.open("backups"), browser.Shows("[data-target]", "3 agents"))
+	for name, group := range map[string]string{"root": "vm1", "data": "vm1", "solo": "none"} {
+		do("volume", "create", name, "--size=1GiB", "--capacity=64MiB", "--together", group)
+	}
+	do("backup", "create", "solo")
+	for _, snapshot := range []string{"one", "two"} {
+		do("volume", "snapshot", "create", "root@"+snapshot, "data@"+snapshot)
+		do("backup", "create", "root@"+snapshot)
+		do("backup", "create", "data@"+snapshot)
+	}
+	root := o.Show().Volume("root").VolumeID
+	restoreRoot := func(snapshot string) {
+		do("volume", "rm", "root", "--yes", "--snapshots")
+		do("backup", "restore", root+"@"+snapshot, "--to", "root")
+	}
+	do("volume", "rm", "data", "--yes", "--snapshots")
+	restoreRoot("one")
+
+	o.look("plan", o.open("backups"), press("restore-many"), browser.Fill("#ask-of", "all"),
+		browser.Holds(`document.querySelector("#ask-of").dispatchEvent(new Event("change"))`),
+		browser.Shows("#ask-plan", "1 planned, 2 exists"))
+	restoreRoot("two")
+	o.refused("replaced", "The plan has changed")
+	do("backup", "create", "solo")
+	o.answer("rest", "Restored volume data")
+
+	do("volume", "rm", "root", "--yes", "--snapshots")
+	do("volume", "rm", "data", "--yes", "--snapshots")
+	o.look("both", o.open("backups"), press("restore-many"), browser.Shows("#ask-plan", "2 planned"))
+	do("backup", "rm", root+"@two")
+	o.refused("deleted", "The plan has changed")
+}
+
+// The stub answers the first guest's snapshot only when the second guest's backups have been sent.
+func TestDashboardBacksUpAGuestBesideAHangingOne(t *testing.T) {
+	o := newOperator(t)
+	e2e.Must(t, "target", "init", "offsite", t.TempDir(), "--targets", filepath.Join(o.Data, "targets"))
+	o.look("target", o.open("backups"), browser.Shows("[data-target]", "3 agents"))
+	for _, name := range []string{"a1", "a2", "a3", "b1", "b2"} {
+		e2e.Must(t, "volume", "create", name, "--size=1GiB", "--capacity=64MiB", "--together", name[:1], "--api", o.API)
+	}
+	o.refused("refused", "3 of 5 requests failed", o.open("volumes"),
+		browser.Holds(`document.querySelectorAll("[data-volume]").length === 5`), browser.Press("#select-all"),
+		browser.Holds(`window.trueFetch = fetch, window.sent = 0, window.fetch = (url, init) => {
+			const job = JSON.parse(init?.body ?? "{}");
+			if (job.volumes?.length === 3) return new Promise((answer) => { window.answer = answer; });
+			if (job.kind === "backup" && ++sent === 2) answer(Response.json({ state: "failed" }));
+			return trueFetch(url, init);
+		}`), press("backup"))
+}
+
 // The first stub fails the snapshot of the guest. With the second, it hangs, and the page's clock races.
 func TestDashboardBacksUpTheOtherVolumesBesideAFailingGuest(t *testing.T) {
 	o := newOperator(t)
