@@ -31,7 +31,7 @@ function showCommands(v, host, m) {
   if (!portals.length) return report("warn", "No agent accepts NVMe hosts now.");
   return report("calm", `On ${host}, run as root:`, commands("modprobe nvme-tcp", `nvme connect-all ${portals[0]}`),
     `The disk is /dev/disk/by-id/nvme-uuid.${v.volume_id}`,
-    "These lines need the kernel's native multipath; without it, see docs/volumes/nvme.md.",
+    "These lines need native multipath in the kernel, and a key needs its NVMe authentication; see docs/volumes/nvme.md.",
     "To connect at each boot, add these lines to /etc/nvme/graven.conf, unless it has them:", commands(...portals),
     "For the host's first volume, also create /etc/systemd/system/graven-nvme.service:",
     commands("[Unit]", "Wants=network-online.target", "After=network-online.target",
@@ -68,7 +68,7 @@ export const mappingForms = {
       }),
       nqn: input("nqn", "Its NQN, from /etc/nvme/hostnqn", mappedClients(v).length
         ? { required: false, placeholder: "only for a new host" } : { placeholder: "nqn.2014-08.org.nvmexpress:uuid:…" }),
-      keyless: choice("keyless", "Authentication", [["", "By a key"], ["yes", "None, for Linux before 6.0"]]),
+      keyless: choice("keyless", "Authentication", [["", "By a key"], ["yes", "None, for a kernel without NVMe authentication"]]),
       ...(mappedClients(v).some((c) => c.mapping.unconfirmed) && {
         kept: choice("kept", "Since the backup of etcd", [
           ["", "I don't know"], ["yes", "This host has had the volume all the time"],

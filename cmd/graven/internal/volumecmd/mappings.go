@@ -87,7 +87,8 @@ share. The data travels in clear text, even that of an encrypted volume.`,
 	f.StringVar(&fl.nqn, "host-nqn", "", "`NQN` of the host, which it has in /etc/nvme/hostnqn; only for a new mapping")
 	f.StringVar(&fl.keyFile, "key-file", "",
 		"`FILE` with a key of nvme gen-dhchap-key, or - for standard input (default the host's key, or a new key)")
-	f.BoolVar(&fl.noKey, "no-key", false, "admit any machine that names the NQN, as Linux before 6.0 needs")
+	f.BoolVar(&fl.noKey, "no-key", false,
+		"admit any machine that names the NQN, for a kernel without NVMe authentication")
 	f.BoolVar(&fl.confirm, "confirm", false,
 		"after a restore of etcd: the mapping has not ended since the backup, so the host's queued writes may land")
 	return withTimeout(a, cmd, func(ctx context.Context, m *manage.Manager, args []string) error {
@@ -145,7 +146,7 @@ On that host, as root, connect:
   modprobe nvme-tcp
   nvme connect-all %s
 The disk is /dev/disk/by-id/nvme-uuid.%s
-These lines need the kernel's native multipath; without it, see docs/volumes/nvme.md.
+These lines need native multipath in the kernel, and a key needs its NVMe authentication; see docs/volumes/nvme.md.
 
 To connect at each boot, add these lines to /etc/nvme/graven.conf, unless it has them:
   %s
