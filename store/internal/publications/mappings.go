@@ -162,8 +162,15 @@ func (s *Service) mappingFor(
 		m.User = p.Name
 	}
 
-	if twin := s.view.twinOf(&m); twin != "" && former.ID == "" {
-		return m, refuse.As(refuse.ErrOtherHost, "volume %s: %v", h.Rec.Name, roster.TwinError(twin))
+	host := s.view.hostOf(&m)
+	if former.ID == "" {
+		if host.twin != "" {
+			return m, refuse.As(refuse.ErrOtherHost, "volume %s: %v", h.Rec.Name, roster.TwinError(host.twin))
+		}
+		needsKey := !r.NoKey && r.Key == "" && host.key == ""
+		if !host.isMapped || needsKey { // another volume may be giving the NQN its name, or its first key
+			c.tx.If(txn.NothingNewer(schema.PrefixHosts, host.at))
+		}
 	}
 
 	switch {
@@ -171,43 +178,39 @@ func (s *Service) mappingFor(
 	case former.ID != "":
 		m.Key = former.Key
 	default:
-		var seen int64
-		if m.Key, seen = s.view.keyOf(m.Host, m.User); m.Key == "" {
-			m.Key = nvmewire.NewKey().Text()
-			c.tx.If(txn.NothingNewer(schema.PrefixHosts, seen)) // another volume may be getting the host's first key
-		}
+		m.Key = cmp.Or(host.key, nvmewire.NewKey().Text())
 	}
 	m.BlockSize, err = s.ReadBlockSize(ctx, h.ID)
 	return m, err
 }
 
-// twinOf returns another host with a mapping's NQN, or "". Two cloned machines would get each other's volumes. Only
-// the same user's mappings count, so that no tenant learns or blocks the hosts of another.
-func (v *View) twinOf(m *roster.Mapping) string {
-	v.RLock()
-	defer v.RUnlock()
-	for _, route := range v.t.routes {
-		for _, other := range route.Mappings {
-			if other.Host == m.Host && other.User == m.User && other.Client != m.Client {
-				return other.Client
-			}
-		}
-	}
-	return ""
+// knownHost is what a user's mappings say of an NQN. Only the same user's mappings count, so that no tenant learns or
+// blocks the hosts of another.
+type knownHost struct {
+	isMapped bool
+	twin     string // another name with that NQN: two cloned machines would get each other's volumes
+	key      string
+	at       int64 // the view's revision
 }
 
-// keyOf returns a key that a user has given a host, or "", and the view's revision.
-func (v *View) keyOf(nqn, user string) (key string, seen int64) {
+// hostOf returns what is known of a mapping's NQN.
+func (v *View) hostOf(m *roster.Mapping) knownHost {
 	v.RLock()
 	defer v.RUnlock()
+	known := knownHost{at: v.At}
 	for _, route := range v.t.routes {
-		for _, m := range route.Mappings {
-			if m.Host == nqn && m.User == user {
-				key = max(key, m.Key) // always the same one
+		for _, other := range route.Mappings {
+			if other.Host != m.Host || other.User != m.User {
+				continue
+			}
+			known.isMapped = true
+			known.key = max(known.key, other.Key) // always the same one
+			if other.Client != m.Client {
+				known.twin = other.Client
 			}
 		}
 	}
-	return key, v.At
+	return known
 }
 
 // Unmap ends a client's mapping, and returns when the log's writer has confirmed that. A repetition waits, too.

@@ -46,3 +46,23 @@ func TestOneNQNHasOneHostName(t *testing.T) {
 	}
 	s.mapTo("w", "h7", "")
 }
+
+func TestOneNQNGetsOneHostNameAlsoAtOnce(t *testing.T) {
+	s := newMappedSite(t)
+	s.run("volume create w --size 16MiB --capacity 64MiB")
+	volumes := []string{"v", "w"}
+	for _, name := range volumes {
+		s.run("volume publish " + name + " --shared")
+	}
+	for round := range 10 {
+		request, errs := openapi.MapRequest{HostNqn: nqnOf(fmt.Sprint("h", round)), NoKey: true}, make([]error, 2)
+		var all sync.WaitGroup
+		for i, name := range volumes {
+			all.Go(func() { _, errs[i] = s.m.Map(t.Context(), name, fmt.Sprint(name, round), request) })
+		}
+		all.Wait()
+		if (errs[0] == nil) == (errs[1] == nil) {
+			t.Fatalf("round %d: got the errors %v, want one refusal", round, errs)
+		}
+	}
+}
