@@ -31,7 +31,7 @@ function showCommands(v, host, m) {
   if (!portals.length) return report("warn", "No agent accepts NVMe hosts now.");
   return report("calm", `On ${host}, run as root:`, commands("modprobe nvme-tcp", `nvme connect-all ${portals[0]}`),
     `The disk is /dev/disk/by-id/nvme-uuid.${v.volume_id}`,
-    "These lines need native multipath in the kernel, and a key needs its NVMe authentication; see docs/volumes/nvme.md.",
+    "If no disk appears, or the kernel lacks native multipath, see docs/volumes/nvme.md.",
     "To connect at each boot, add these lines to /etc/nvme/graven.conf, unless it has them:", commands(...portals),
     "For the host's first volume, also create /etc/systemd/system/graven-nvme.service:",
     commands("[Unit]", "Wants=network-online.target", "After=network-online.target",
@@ -49,7 +49,7 @@ function showCommands(v, host, m) {
 
 /** @param {Volume} v @param {string} host */
 const showDisconnect = (v, host) => report("calm", `On ${host}, remove the disk with:`,
-  commands(`nvme disconnect -n ${mappedClients(v).find((c) => c.name === host).mapping.subsystem_nqn}`));
+  commands(`grep -h ${v.volume_id} /sys/class/nvme/*/subsysnqn | sort -u | xargs -rn1 nvme disconnect -n`));
 
 const STILL_KEYLESS = "The mapping has no key, so any machine that names the NQN can use the volume. " +
   "To get a key, first unmap it.";

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -146,7 +147,7 @@ On that host, as root, connect:
   modprobe nvme-tcp
   nvme connect-all %s
 The disk is /dev/disk/by-id/nvme-uuid.%s
-These lines need native multipath in the kernel, and a key needs its NVMe authentication; see docs/volumes/nvme.md.
+If no disk appears, or the kernel lacks native multipath, see docs/volumes/nvme.md.
 
 To connect at each boot, add these lines to /etc/nvme/graven.conf, unless it has them:
   %s
@@ -200,24 +201,24 @@ that is still connected gets I/O errors. The volume stays published.`,
 			return err
 		}
 		var others []string
-		// An earlier unmap or an eviction has taken the subsystem's name with it, which has the volume's ID.
-		advice := "If that host still has the disk, remove it there with:\n  grep -h " + v.VolumeID +
-			" /sys/class/nvme/*/subsysnqn | sort -u | xargs -rn1 nvme disconnect -n"
 		for _, c := range mappedClients(v) {
-			if c.Name == host {
-				others = nil
-				advice = "On that host, remove the disk with:\n  nvme disconnect -n " + c.Mapping.SubsystemNqn
-				break
-			}
 			others = append(others, c.Name)
 		}
-		if len(others) > 0 {
+		if len(others) > 0 && !slices.Contains(others, host) {
 			ui.Note(a.Err, "warning: volume %s had no mapping for host %q, and stays mapped to %s", v.Name, host,
 				strings.Join(others, ", "))
 		}
-		text := fmt.Sprintf("volume %s is not mapped to host %s\n%s", v.Name, host, advice)
+		text := fmt.Sprintf("volume %s is not mapped to host %s\n%s", v.Name, host, disconnectText(v.VolumeID))
 		return a.ShowValue(map[string]any{"volume": v.Name, "host": host}, func(t *ui.Table) { t.Row(text) })
 	})
+}
+
+// disconnectText has the command that removes all of a volume's paths from a host; each subsystem's name has the
+// volume's ID. If the host has connected a later mapping already, its paths must go, too: Linux has refused their disk
+// as a duplicate, and does not scan them again. The dashboard shows the same command.
+func disconnectText(volumeID string) string {
+	return "On that host, remove the disk with:\n  grep -h " + volumeID +
+		" /sys/class/nvme/*/subsysnqn | sort -u | xargs -rn1 nvme disconnect -n"
 }
 
 func mappedClients(v *openapi.Volume) (all []openapi.VolumeClient) {

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,12 +56,16 @@ func TestMapTellsOfAMappingThatStaysWithoutAKey(t *testing.T) {
 	}
 }
 
-// The first unmap may have timed out, and an eviction prints no line.
-func TestUnmapOfAnEndedMappingSaysHowToDisconnect(t *testing.T) {
+// The host may run the line late, when it has also connected a later mapping. An eviction prints no line, and the
+// first unmap may have timed out, so a repetition prints the same one.
+func TestUnmapSaysHowToDisconnectAllMappings(t *testing.T) {
 	s := newMappedSite(t)
 	m := s.mapTo("v", "h7", "")
-	s.run("volume evict v h7")
 	out, _, _ := s.try("volume unmap v h7")
+	if again, _, _ := s.try("volume unmap v h7"); again != out {
+		t.Errorf("the repetition prints %q, want %q", again, out)
+	}
+	later := s.mapTo("v", "h7", "")
 	line := regexp.MustCompile(`.*nvme disconnect.*`).FindString(out)
 	if line == "" {
 		t.Fatalf("no line disconnects the host:\n%s", out)
@@ -69,14 +74,16 @@ func TestUnmapOfAnEndedMappingSaysHowToDisconnect(t *testing.T) {
 	disk.Tool(t, "xargs")
 	folder := t.TempDir()
 	another := strings.Replace(m.SubsystemNqn, s.find("v").VolumeID, uuid.NewString(), 1)
-	for i, subsystem := range []string{another, m.SubsystemNqn, m.SubsystemNqn} {
+	for i, subsystem := range []string{another, m.SubsystemNqn, m.SubsystemNqn, later.SubsystemNqn} {
 		controller := filepath.Join(folder, fmt.Sprint("nvme", i))
 		s.ok(nil, os.Mkdir(controller, 0o700))
 		s.ok(nil, os.WriteFile(controller+"/subsysnqn", []byte(subsystem+"\n"), 0o600))
 	}
 	line = strings.NewReplacer("/sys/class/nvme", folder, "nvme disconnect -n", "echo").Replace(line)
 	got, err := exec.CommandContext(t.Context(), disk.Tool(t, "sh"), "-c", line).CombinedOutput()
-	if strings.TrimSpace(string(got)) != m.SubsystemNqn || err != nil {
+	want := []string{m.SubsystemNqn, later.SubsystemNqn}
+	slices.Sort(want)
+	if !slices.Equal(slices.Sorted(strings.FieldsSeq(string(got))), want) || err != nil {
 		t.Errorf("%s disconnects %q: %v", line, got, err)
 	}
 }

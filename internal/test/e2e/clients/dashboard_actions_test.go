@@ -211,7 +211,7 @@ func TestDashboardActsOnAnIncident(t *testing.T) {
 	o.answer("map", "--dhchap-secret=DHHC-1:00:", o.open("volumes/db"), press("map"), fill("host", " kvm3 "),
 		fill("nqn", "nqn.<b>"))
 	unmap := []step{browser.Shows("#data", "NVMe path 127.0.0.1:"), press("unmap"), fill("confirm", "db")}
-	o.answer("unmap", "nvme disconnect -n nqn.2026-01.io.graven:"+o.Volume("db").VolumeID, unmap...)
+	o.answer("unmap", "grep -h "+o.Volume("db").VolumeID+" /sys/class/nvme", unmap...)
 	o.answer("map-keyless", "Mapped volume db to host kvm4", press("map"), fill("host", "kvm4"), fill("nqn", "nqn.4"),
 		fill("keyless", "yes"))
 	o.answer("map-again", "The mapping has no key", press("map"), fill("host", "kvm4"))
