@@ -195,10 +195,13 @@ func greeting(hostname string, local net.Addr) string {
 }
 
 func (d *Destination) mailOptions(conn net.Conn) []mail.Option {
-	// A mail server on this host seldom has a certificate for the name localhost.
-	policy := mail.TLSMandatory
-	if d.NoTLS || d.hasImplicitTLS() || d.isLoopback() && d.CA == "" {
+	policy, config := mail.TLSMandatory, d.tlsConfig()
+	isLocal := d.isLoopback() && d.CA == "" // such a server seldom has a certificate for the name localhost
+	switch {
+	case d.NoTLS, d.hasImplicitTLS(), isLocal && d.Password == "":
 		policy = mail.NoTLS
+	case isLocal: // a submission port offers AUTH only after STARTTLS, and plain text would do here, too
+		policy, config.InsecureSkipVerify = mail.TLSOpportunistic, true
 	}
 	dial := func(context.Context, string, string) (net.Conn, error) {
 		if d.hasImplicitTLS() {
@@ -208,13 +211,17 @@ func (d *Destination) mailOptions(conn net.Conn) []mail.Option {
 	}
 	hostname, _ := os.Hostname() // without one, the address will do
 	o := []mail.Option{
-		mail.WithPort(d.mailPort()), mail.WithTLSPolicy(policy), mail.WithTLSConfig(d.tlsConfig()),
+		mail.WithPort(d.mailPort()), mail.WithTLSPolicy(policy), mail.WithTLSConfig(config),
 		mail.WithDialContextFunc(dial), mail.WithHELO(cmp.Or(d.Helo, greeting(hostname, conn.LocalAddr()))),
 		mail.WithTimeout(time.Hour), // the context has the limits
 	}
 	if d.Password != "" {
+		mechanisms := []mail.SMTPAuthType{mail.SMTPAuthPlain, mail.SMTPAuthLogin}
+		if isLocal { // the library knows only some addresses of loopback
+			mechanisms = []mail.SMTPAuthType{mail.SMTPAuthPlainNoEnc, mail.SMTPAuthLoginNoEnc}
+		}
 		o = append(o, mail.WithUsername(d.User), mail.WithPassword(d.Password),
-			mail.WithOpportunisticSMTPAuth(mail.SMTPAuthPlain, mail.SMTPAuthLogin))
+			mail.WithOpportunisticSMTPAuth(mechanisms...))
 	}
 	return o
 }

@@ -275,5 +275,9 @@ func (n *Notifier) Test(ctx context.Context, name string) error {
 	m := testMessage(strings.ToLower(rand.Text()[:12]), time.Now().UTC())
 	ctx, cancel := context.WithTimeout(ctx, testTime)
 	defer cancel()
-	return n.send(d, ctx, &m, n.o.Origin(), testTime)
+	err = n.send(d, ctx, &m, n.o.Origin(), testTime)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("%w; it may only be slow: a real message waits for a minute", err)
+	}
+	return err
 }

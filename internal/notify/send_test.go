@@ -168,6 +168,7 @@ func TestRefusalsHaveNoSecrets(t *testing.T) {
 
 // smtpServer takes one connection, and then has the login and the letter.
 type smtpServer struct {
+	isLocal             bool // it has Debian's address for its own host, and the client does not know its authority
 	implicit, startTLS  bool
 	refuseLogin         bool
 	name, login, letter string
@@ -192,7 +193,7 @@ func (s *smtpServer) serve(ln net.Listener, config *tls.Config) {
 		case err != nil, verb == "QUIT": // without an answer, as some servers do
 			return
 		case verb == "EHLO" && s.startTLS:
-			answer = "250-hello\r\n250-STARTTLS\r\n250 AUTH PLAIN"
+			answer = "250-hello\r\n250 STARTTLS"
 		case verb == "EHLO":
 			answer = "250-hello\r\n250 AUTH PLAIN"
 		case verb == "STARTTLS":
@@ -219,7 +220,11 @@ func (s *smtpServer) receive(t *testing.T, scheme string) error {
 	t.Helper()
 	certified := httptest.NewTLSServer(nil)
 	defer certified.Close()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	address, authority := "127.0.0.1:0", authorityOf(certified)
+	if s.isLocal {
+		address, authority = "127.0.1.1:0", ""
+	}
+	ln, err := net.Listen("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -227,7 +232,7 @@ func (s *smtpServer) receive(t *testing.T, scheme string) error {
 	go func() { defer close(done); s.serve(ln, &tls.Config{Certificates: certified.TLS.Certificates}) }()
 	defer func() { _ = ln.Close(); <-done }()
 	return sendTo(t, &Destination{
-		Kind: Mail, URL: cmp.Or(scheme, "smtp") + "://u:hunter2@" + ln.Addr().String(), CA: authorityOf(certified),
+		Kind: Mail, URL: cmp.Or(scheme, "smtp") + "://u:hunter2@" + ln.Addr().String(), CA: authority,
 		From: "Graven <graven@example.com>", To: []string{"ops@example.com"},
 	}, nil)
 }
@@ -252,6 +257,16 @@ func TestMail(t *testing.T) {
 			letter.Header.Get("Bcc") != "" || letter.Header.Get("Message-Id") == "" || noDate != nil ||
 			!strings.Contains(s.letter, "systemctl start graven-agent") {
 			t.Errorf("%s: the login is %q, and the letter:\n%s", scheme, s.login, s.letter)
+		}
+	}
+}
+
+func TestMailToThisHostLogsInWithAndWithoutTLS(t *testing.T) {
+	t.Parallel()
+	for _, startTLS := range []bool{false, true} {
+		s := &smtpServer{isLocal: true, startTLS: startTLS}
+		if err := s.receive(t, ""); err != nil || s.login == "" {
+			t.Errorf("with STARTTLS %t: got the login %q and %v", startTLS, s.login, err)
 		}
 	}
 }

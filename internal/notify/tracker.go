@@ -166,7 +166,8 @@ func (t *tracker) noticeFor(in *Incident, room int) *notice {
 		}
 		if len(found.Alarms) < limit && !found.has(key) && t.release(key) {
 			found.Alarms[key] = false
-			found.Flaps = found.Flaps || !t.recent[key].IsZero()
+			// An alarm that returns to a notice which has stayed open has caused no message.
+			found.Flaps = found.Flaps || (found.Told == nil && !t.recent[key].IsZero())
 		}
 	}
 	return found

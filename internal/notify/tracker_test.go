@@ -130,6 +130,10 @@ func TestStories(t *testing.T) {
 			story: story{0: "daemon-down d1", 1: "", 2: "daemon-down d1", 3: "", 4: "daemon-down d1", 5: ""},
 			want:  "2 begin daemon-down, 7 end daemon-down",
 		},
+		"one alarm of an open incident pauses": {
+			story: story{0: "guest-frozen a,b", 5: "guest-frozen a", 10: "guest-frozen a,b", 20: ""},
+			want:  "2 begin guest-frozen, 22 end guest-frozen",
+		},
 		"flapping": {
 			story: flapping,
 			want:  "2 begin daemon-down, 7 end daemon-down, 12 begin daemon-down, 85 end daemon-down",
