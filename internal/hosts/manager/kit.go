@@ -31,9 +31,9 @@ const (
 // Kit is a recovery kit: what a cluster can't get back from its backups. Its file is JSON, encrypted by age with a
 // passphrase.
 type Kit struct {
-	c       kitContent
-	lacks   []string // see Lacks
-	dropped []Secret
+	c     kitContent
+	lacks []string      // see Lacks
+	lost  []kitKeyEntry // see Dropped
 }
 
 type kitContent struct {
@@ -54,10 +54,6 @@ func (k *Kit) Made() time.Time { return k.c.Made }
 
 // Lacks names the secrets that a new kit could not get, because only other hosts have them.
 func (k *Kit) Lacks() []string { return k.lacks }
-
-// Dropped returns the targets and master keys that only older kits have, as after the loss of a host with their only
-// files. It leaves out those that a command has removed from the cluster.
-func (k *Kit) Dropped() []Secret { return k.dropped }
 
 // Secrets returns the kit's secrets, sorted.
 func (k *Kit) Secrets() []Secret { return slices.Sorted(maps.Keys(k.c.Files)) }

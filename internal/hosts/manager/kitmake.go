@@ -15,9 +15,6 @@ import (
 // kitKey has the marks of the newest kit. Like accessKey, it is outside keyPrefix.
 const kitKey = "/graven-cluster/kit"
 
-// kitFilesKey has the names of the secrets of all kits so far.
-const kitFilesKey = "/graven-cluster/kit-files"
-
 // marks names what a kit has, by short hashes that change with the content.
 type marks map[string]string
 
@@ -124,28 +121,11 @@ func (h *Host) MakeKit(ctx context.Context) (*Kit, error) {
 			k.c.Files[secret] = content
 		}
 	}
-	if k.dropped, err = h.droppedBy(ctx, &k); err != nil {
+	if k.lost, err = h.lostKeys(ctx, &k); err != nil {
 		return nil, err
 	}
 	k.lacks, err = h.leftOut(ctx, &k)
 	return &k, err
-}
-
-// droppedBy returns the result of [Kit.Dropped].
-func (h *Host) droppedBy(ctx context.Context, k *Kit) (former []Secret, _ error) {
-	err := h.onMember(ctx, func(ctx context.Context, etcd *registry) error {
-		got, err := etcd.Get(ctx, kitFilesKey)
-		if err != nil || len(got.Kvs) == 0 {
-			return err
-		}
-		return json.Unmarshal(got.Kvs[0].Value, &former)
-	})
-	return slices.DeleteFunc(former, func(secret Secret) bool {
-		_, isKept := k.c.Files[secret]
-		_, isListed := k.c.Access.Secrets[secret] // without a file, it was removed
-		kind, _ := secret.split()
-		return isKept || isListed || kind == Destination
-	}), err
 }
 
 // leftOut names the unshared files of the other hosts that a kit does not have.
@@ -169,7 +149,7 @@ func (h *Host) leftOut(ctx context.Context, k *Kit) (names []string, _ error) {
 // RecordKit has status compare the cluster with a kit from now on.
 func (h *Host) RecordKit(ctx context.Context, k *Kit) error {
 	return h.onMember(ctx, func(ctx context.Context, etcd *registry) error {
-		files, _ := json.Marshal(slices.Concat(k.Secrets(), k.dropped)) // strings
+		files, _ := json.Marshal(slices.Concat(k.keys(), k.lost)) // strings
 		if _, err := etcd.Put(ctx, kitFilesKey, string(files)); err != nil {
 			return err
 		}

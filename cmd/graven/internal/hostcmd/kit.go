@@ -51,6 +51,7 @@ an agent, has.`,
 		Args:    ui.Exactly("FILE"),
 	}
 	source := passphraseFlag(cmd.Flags())
+	forget := cmd.Flags().Bool("forget-lost", false, "stop warning of the keys that only older kits have")
 	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, args []string) error {
 		ctx, file := cmd.Context(), args[0]
 		if err := ui.WantNoFile(file); err != nil {
@@ -59,6 +60,12 @@ an agent, has.`,
 		k, err := h.MakeKit(ctx)
 		if err != nil {
 			return err
+		}
+		if *forget {
+			for _, secret := range k.Dropped() {
+				ui.Note(a.Err, "note: no later kit warns of the key of %s that only older kits have", secret)
+			}
+			k.ForgetDropped()
 		}
 		passphrase, err := a.newPassphrase(ctx, *source)
 		if err == nil {
@@ -71,8 +78,8 @@ an agent, has.`,
 			return err
 		}
 		for _, secret := range k.Dropped() {
-			ui.Note(a.Err, "warning: this kit lacks %s, which an older kit has: keep that kit while backups or "+
-				"volumes need the key; `graven cluster kit open` extracts its file", secret)
+			ui.Note(a.Err, "warning: this kit lacks a key of %s that an older kit has: keep that kit while backups "+
+				"or volumes need the key, and then add --forget-lost; `graven cluster kit open` extracts it", secret)
 		}
 		if lacks := a.lacksOf(ctx, h, k); len(lacks) > 0 {
 			return cmp.Or(a.showKit(k, file), fault.WithHint(

@@ -22,13 +22,14 @@ func (h *host) initTarget(t *testing.T, name string) {
 	cmdtest.Command(backupcmd.NewTarget).Must(t, "target", "init", name, t.TempDir(), "--targets", folder)
 }
 
-func (h *host) createKit(t *testing.T) (has, said string, status int) {
+func (h *host) createKit(t *testing.T, flags ...string) (has, said string, status int) {
 	dir := t.TempDir()
 	if err := os.WriteFile(dir+"/passphrase", []byte("correct horse battery"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	kit := filepath.Join(dir, "kit")
-	return h.cluster.Output(t, "cluster", "kit", "create", kit, "--passphrase-file", dir+"/passphrase")
+	return h.cluster.Output(t,
+		append([]string{"cluster", "kit", "create", kit, "--passphrase-file", dir + "/passphrase"}, flags...)...)
 }
 
 func (h *host) awaitWholeKit(t *testing.T) {
@@ -90,12 +91,22 @@ func TestNewKitSaysWhatOnlyAnOlderKitHas(t *testing.T) {
 	if err := os.Remove(targetfile.Folder(h.Path(string(targetfile.Default))).Path("lost")); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 {
+	wantWarning := func(when string) {
 		_, said, _ := h.createKit(t)
 		isWrong := regexp.MustCompile(`target removed|delete older`).MatchString(said)
-		if isWrong || !strings.Contains(said, "lacks target lost") {
-			t.Errorf("a later kit says: %s", said)
+		if isWrong || !strings.Contains(said, "lacks a key of target lost") {
+			t.Errorf("the kit %s says: %s", when, said)
 		}
+	}
+	h.initTarget(t, "lost")
+	h.cluster.Must(t, "cluster", "target", "add", "lost")
+	wantWarning("with a new key of that name")
+	h.cluster.Must(t, "cluster", "target", "rm", "lost", "--yes")
+	wantWarning("after the new key's removal")
+
+	h.createKit(t, "--forget-lost")
+	if _, said, _ := h.createKit(t); !strings.Contains(said, "delete older kits") {
+		t.Errorf("the kit after --forget-lost says: %s", said)
 	}
 }
 
