@@ -6482,6 +6482,13 @@ components:
           x-go-type-skip-optional-pointer: false
           allOf:
             - $ref: '#/components/schemas/VolumeSpec'
+        inherited_parties:
+          type: array
+          description: |
+            With `inherited`: the `parties` of that volume's `Protection`. A client gets only those of its own groups.
+          x-go-type-skip-optional-pointer: false
+          maxItems: 64
+          items: {type: string, maxLength: 128}
         for_import:
           type: boolean
           description: The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended.
@@ -8774,6 +8781,12 @@ components:
           type: array
           maxItems: 64
           items: {$ref: '#/components/schemas/PolicyName'}
+        parties:
+          type: array
+          description: As in `Protection`; absent if the backup does not tell. The standby gets them.
+          x-go-type-skip-optional-pointer: false
+          maxItems: 64
+          items: {type: string, maxLength: 128}
 
     RecoveryAction:
       type: string

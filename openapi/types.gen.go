@@ -2258,6 +2258,9 @@ type CreateVolumeRequest struct {
 	// members, except for encryption. The server leaves out what the cluster or the caller's rights don't allow.
 	Inherited *VolumeSpec `json:"inherited,omitempty"`
 
+	// InheritedParties With `inherited`: the `parties` of that volume's `Protection`. A client gets only those of its own groups.
+	InheritedParties *[]string `json:"inherited_parties,omitempty"`
+
 	// Limits Example: {"burst_seconds":10,"bytes_per_second":104857600,"iops":2000}
 	Limits SetVolumeLimitsRequest `json:"limits,omitempty,omitzero"`
 
@@ -2715,6 +2718,9 @@ type FollowedPrimary struct {
 
 	// Name The primary's name at the time of that backup.
 	Name string `json:"name,omitempty,omitzero"`
+
+	// Parties As in `Protection`; absent if the backup does not tell. The standby gets them.
+	Parties *[]string `json:"parties,omitempty"`
 
 	// Partners As in `Backup`.
 	Partners []string     `json:"partners,omitempty,omitzero"`

@@ -53,17 +53,44 @@ func TestHostsServeAnAdminsVolumes(t *testing.T) {
 	}
 }
 
-func TestRestoredVolumeGetsNoNewParty(t *testing.T) {
+func TestRestoredVolumeInheritsItsParties(t *testing.T) {
 	t.Parallel()
-	admin, _ := tenants(t)
-	for name, c := range map[string][2]string{
-		"tenants": {`"inherited":{"owner":"ann","together":"db"}`, "&[]"},
-		"hosts":   {`"inherited":{"owner":"h1","groups":["gateways"],"together":"db"}`, "&[gateways]"},
-		"new":     {`"owner":"h2","together":"db"`, "&[gateways]"},
+	admin, ann := tenants(t)
+	const former = `"inherited":{"owner":"ann","groups":["dba","gateways"],"together":"db"}`
+	for name, c := range map[string]struct {
+		caller        *cluster
+		parties, want string
+	}{
+		"none":     {admin, `,"inherited_parties":[]`, "&[]"},
+		"hosts":    {admin, `,"inherited_parties":["gateways","gone"]`, "&[gateways]"},
+		"unknown":  {admin, "", "&[dba]"},
+		"intruder": {ann, `,"inherited_parties":["gateways"]`, "&[]"},
 	} {
-		admin.answers(201, "POST /volumes", volumeWith(name, c[0]))
-		if got := fmt.Sprint(get[openapi.Volume](admin, "/v1/volumes/"+name).Protection.Parties); got != c[1] {
-			t.Errorf("volume %s has the parties %s, want %s", name, got, c[1])
+		c.caller.answers(201, "POST /volumes", volumeWith(name, former+c.parties))
+		if got := fmt.Sprint(get[openapi.Volume](admin, "/v1/volumes/"+name).Protection.Parties); got != c.want {
+			t.Errorf("volume %s has the parties %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestAddedGroupOfClientsBecomesAParty(t *testing.T) {
+	t.Parallel()
+	admin, ann := tenants(t)
+	for name, c := range map[string]struct {
+		caller        *cluster
+		changes, want string
+	}{
+		"once":     {admin, `{"together":"vm","groups":["shop"]}`, "&[shop]"},
+		"later":    {admin, `{"together":"vm"} {"groups":["shop"]}`, "&[shop]"},
+		"intruder": {ann, `{"together":"vm"} {"groups":["shop"]}`, "&[]"},
+	} {
+		ann.answers(201, "POST /volumes", volumeBody(name, "4096"))
+		for change := range strings.FieldsSeq(c.changes) {
+			c.caller.answers(200, "PATCH /volumes/"+name, change)
+		}
+		admin.answers(200, "PATCH /volumes/"+name, `{"policies":[],"groups":["shop"]}`) // it adds no group
+		if got := fmt.Sprint(get[openapi.Volume](admin, "/v1/volumes/"+name).Protection.Parties); got != c.want {
+			t.Errorf("volume %s has the parties %s, want %s", name, got, c.want)
 		}
 	}
 }

@@ -143,6 +143,9 @@ func (s *Server) applyUpdate(ctx context.Context, v *store.Volume, b *openapi.Up
 		err = s.setLimits(ctx, id, mergedLimits(v.Limits, b.Limits))
 	}
 	protection := store.ProtectionChange{Policies: b.Policies, Together: b.Together, Claim: b.Claim}
+	if b.Together != nil || deref(v.Protection).Together != "" {
+		protection.Groups = b.Groups
+	}
 	if err == nil && protection != (store.ProtectionChange{}) {
 		err = s.store.SetProtection(ctx, id, protection)
 	}

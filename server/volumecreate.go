@@ -32,6 +32,8 @@ func (s *Server) CreateVolume(
 		err = invalid("stores", "is required with adopt or for_import, and for a step of a job")
 	case b.Inherited != nil && len(b.Stores) == 0:
 		err = invalid("inherited", "needs stores")
+	case b.InheritedParties != nil && b.Inherited == nil:
+		err = invalid("inherited_parties", "needs inherited")
 	case step:
 		v, err = s.recordVolume(ctx, b, key)
 	case b.From != nil && b.SizeBytes == 0 && b.Store == "" && !p.waits:

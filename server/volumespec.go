@@ -35,7 +35,7 @@ func (s *Server) recordWith(
 			NoLocality: b.Locality != nil && !*b.Locality, Owners: store.Ownership{Owner: b.Owner, Groups: b.Groups},
 			Limits: storeLimits(b.Limits), Policies: b.Policies, Together: b.Together, Claim: b.Claim,
 			Compress:        b.Compress,
-			InheritsOwners:  b.Owner != "" && b.Owner == deref(b.Inherited).Owner,
+			FormerParties:   b.InheritedParties,
 			NoDefaultPolicy: b.DefaultPolicy != nil && !*b.DefaultPolicy,
 			Keys: func(ctx context.Context, id string, origin store.OriginKeys) (*store.VolumeKeys, error) {
 				return s.keysForNewVolume(ctx, b, id, origin)

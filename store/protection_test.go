@@ -269,27 +269,6 @@ func TestPolicyJoinsTheGroupsOfOneParty(t *testing.T) {
 	check(t, equal("volumes by creator", fmt.Sprint(taken), "map[eve:1 graven:2]"))
 }
 
-// An admin restores the disks of two tenants and of two hosts, and then sets their group again, as a standby's job
-// does. All get the hosts' group of clients, but only the hosts' disks have had it.
-func TestPolicyKeepsRestoredTenantsApart(t *testing.T) {
-	t.Parallel()
-	n := newNights(t, nightly("a", ""))
-	admin, members := as(t, "root", "admin"), map[string]int{}
-	volumes := map[string]*Volume{}
-	for owner, groups := range map[string][]string{"h1": {"gateways"}, "h2": {"gateways"}, "ann": nil, "bob": nil} {
-		r := volumeReq(t, n.s)
-		r.Owners, r.InheritsOwners, r.Together = Ownership{Owner: owner, Groups: groups}, true, "db"
-		v, err := n.s.CreateVolume(admin, r)
-		check(t, err, n.s.SetProtection(admin, r.Name, ProtectionChange{Together: new("db")}))
-		volumes[owner] = v
-	}
-	for owner, v := range volumes {
-		others, _ := n.s.View().Members(v.VolumeID)
-		members[owner] = len(others)
-	}
-	check(t, equal("other members", fmt.Sprint(members), "map[ann:0 bob:0 h1:1 h2:1]"))
-}
-
 func TestPolicyWaitsAfterARestore(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, nightly("a", ""))
@@ -463,6 +442,26 @@ func TestStandby(t *testing.T) {
 }
 
 // A former primary has all its policies. It imports from the second target only while that has the newest backup.
+// A policy's job has all of its volume's groups, so the groups of the caller say nothing there.
+func TestStandbyHasThePartiesOfItsPrimary(t *testing.T) {
+	t.Parallel()
+	s := newNights(t).s
+	v := idleWithSnapshot(t, s)
+	d := daemon(t, s, func(r *RegisterRequest) { r.LeaseTTL = MaxLeaseTTL })
+	wantClaim(t, s, "an agent", ClaimJobRequest{DaemonID: d.DaemonID, Targets: []string{"offsite"}}, nil)
+	check(t, s.SetLogOwner(t.Context(), v.Log.LogID, Ownership{Groups: []string{"dba", "shop"}}, 0))
+	request := jobReq("demote", v)
+	request.Target = "offsite"
+	_, within := ownJob(t, s, makeJob(t, s, request))
+	for group, parties := range map[string][]string{"vm1": {}, "vm2": {"shop"}} {
+		primary := &FollowedPrimary{Together: group, Parties: &parties}
+		check(t, s.ReportProtection(within, v.Name, ProtectionReport{Followed: &group, Primary: primary}),
+			s.SetProtection(within, v.Name, ProtectionChange{Together: &group}))
+		now, _ := s.View().Volume(v.Name)
+		check(t, equal("parties in "+group, fmt.Sprint(now.Protection.Parties), fmt.Sprint(parties)))
+	}
+}
+
 func TestStandbyWithTwoTargets(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, nightly("a", "offsite"), nightly("b", "vault"))
@@ -642,7 +641,7 @@ func protectionMutations() (all []mutate.Mutation) {
 		{"a snapshot from the future delays no run", "protection/table", "!schedule.IsFuture(s.at, now)", "true"},
 		{"a group has one owner", "protection/table", `v.log.Owner + "/" + v.Together`, "v.Together"},
 		{"a tenant joins no other party", "protection/parties", "!slices.Contains(p.Groups, g)", "false"},
-		{"a restore joins no tenants", "protection/parties", "v.HostsAreNoParty", "false"},
+		{"a standby's job adds no party", "protection/volume", "v.followsParties(ctx)", "false"},
 		{"the newest backup keeps its snapshot", "protection/plan", "!t.isBase(v, id)", "true"},
 		{"a running backup keeps its snapshot", "protection/plan", "!t.jobs.ReadsSnapshot(id)", "true"},
 		{"no backup overtakes another", "protection/plan", "has && first < s.position", "has && first < 0"},

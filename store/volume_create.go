@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -43,12 +42,12 @@ type CreateVolumeRequest struct {
 	NoLocality bool
 	// Owners has an owner in place of the caller, and groups besides the caller's.
 	Owners Ownership
-	// InheritsOwners says that Owners are those of a former volume, as after a restore.
-	InheritsOwners bool `json:"-"`
-	Limits         VolumeLimits
+	Limits VolumeLimits
 	// Policies and Together are as in [ProtectionChange].
 	Policies []string
 	Together string
+	// FormerParties, unless nil, are the [Protection.Parties] of the volume that this one is restored from.
+	FormerParties *[]string `json:"-"`
 	// NoDefaultPolicy keeps the default policy from the volume. Claim is its claim in Kubernetes.
 	NoDefaultPolicy bool   `json:",omitempty"`
 	Claim           string `json:",omitempty"`
@@ -208,8 +207,8 @@ func (s *Store) addSettings(ctx context.Context, tx *txn.Txn, v *volumeCreation,
 	}
 	return s.protection.AddFirst(ctx, tx, v.id, log, protection.First{
 		Policies: v.wanted.Policies, Together: v.wanted.Together, Claim: v.wanted.Claim,
-		NoDefault:       v.wanted.NoDefaultPolicy,
-		HostsAreNoParty: v.wanted.InheritsOwners && !slices.Contains(v.wanted.Owners.Groups, records.HostsGroup),
+		NoDefault:     v.wanted.NoDefaultPolicy,
+		FormerParties: v.wanted.FormerParties,
 	})
 }
 

@@ -91,6 +91,18 @@ func TestZeroThatMeansNoLimitIsNamed(t *testing.T) {
 	}
 }
 
+func TestRestoreInPlaceWarnsOfAFutureTime(t *testing.T) {
+	t.Parallel()
+	for at, want := range map[string]bool{"2999-01-01": true, "now": false} {
+		var out strings.Builder
+		args := strings.Fields("backup restore --all --in-place --target t --api http://127.0.0.1:1 --at " + at)
+		run(t.Context(), args, ui.Streams{Out: &out, Err: &out})
+		if got := strings.Contains(out.String(), "to repeat this run, give --at 20"); got != want {
+			t.Errorf("--at %s: got %q", at, &out)
+		}
+	}
+}
+
 func TestReplacedValueIsNamed(t *testing.T) {
 	t.Parallel()
 	notify := cmdtest.Command(func(a *ui.App) *cobra.Command { return hostcmd.NewNotify(a, machine.This) })

@@ -9,7 +9,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/spec"
@@ -213,7 +212,7 @@ func (r *adopter) adopt(ctx context.Context, s *adoption.Step, store openapi.Vol
 		}
 		inherited := spec.Without(spec.Inheritable(*req.Inherited, spec.Of(&req)), r.o.Without...)
 		req.Inherited = new(spec.Without(inherited, "owner"))
-		rsp, err := apicall.Checked(r.API.CreateVolumeWithResponse(apiclient.Optional(ctx, "inherited"),
+		rsp, err := apicall.Checked(r.API.CreateVolumeWithResponse(mayInherit(ctx),
 			&openapi.CreateVolumeParams{IdempotencyKey: &key}, req))
 		if err != nil {
 			return out, err

@@ -54,7 +54,8 @@ type CreateOptions struct {
 	// Spec has all options, such as groups, limits and policies. The fields above have precedence.
 	Spec openapi.VolumeSpec
 
-	inherited *spec.Spec // from a backup
+	inherited        *spec.Spec // from a backup
+	inheritedParties *[]string
 	// holdOnly leaves the disk of a clone to its first gateway, once the origin keeps the snapshot. The
 	// creation then need not wait until the new log's replicas are written.
 	holdOnly bool
@@ -129,6 +130,7 @@ func (m *Manager) Create(ctx context.Context, name string, o CreateOptions) (_ *
 		wanted.LogCapacityBytes = cmp.Or(wanted.LogCapacityBytes, limits.DefaultLogCapacity)
 	}
 	c := &creation{Cluster: m.begin(), o: o, request: openapi.CreateVolumeRequest{Name: name, Inherited: o.inherited}}
+	c.request.InheritedParties = o.inheritedParties
 	spec.Into(&c.request, wanted)
 	if err := m.do(ctx, c.Cluster, operation{request: c.jobRequest(), work: c.work, adopt: c.adopt}); err != nil {
 		return nil, err
@@ -214,10 +216,14 @@ func (c *creation) record(ctx context.Context) error {
 	return err
 }
 
+// mayInherit lets a creation go without what an older server can't inherit.
+func mayInherit(ctx context.Context) context.Context {
+	return apiclient.Optional(ctx, "inherited", "inherited_parties")
+}
+
 func (c *creation) post(ctx context.Context) error {
 	key := uuid.NewString()
-	ctx = apiclient.Optional(ctx, "inherited")
-	rsp, err := apicall.Checked(c.API.CreateVolumeWithResponse(ctx,
+	rsp, err := apicall.Checked(c.API.CreateVolumeWithResponse(mayInherit(ctx),
 		&openapi.CreateVolumeParams{IdempotencyKey: &key}, c.request, apicall.AsStep))
 	if err != nil {
 		return apicall.NameHint(apicall.VolumeHint(err), c.request.Name)

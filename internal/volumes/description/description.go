@@ -35,6 +35,9 @@ type Description struct {
 
 	// Spec repeats the members above, which releases before 0.11.0 read and write. See [Description.Specification].
 	Spec spec.Spec `json:"spec,omitzero"`
+	// Parties are the groups of clients for which the volume's group counts. They are nil without a group, and before
+	// 0.12.0.
+	Parties *[]string `json:"parties,omitempty"`
 }
 
 // Origin is the snapshot as which a clone began.
@@ -56,6 +59,9 @@ func Of(v *openapi.Volume) *Description {
 	}
 	if c := v.ClonedFrom; c != nil {
 		d.Origin = &Origin{VolumeID: c.VolumeID, SnapshotID: c.SnapshotID, Volume: c.Volume, Snapshot: c.Snapshot}
+	}
+	if v.Protection != nil {
+		d.Parties = v.Protection.Parties
 	}
 	d.Spec = spec.Inheritable(spec.OfVolume(v), spec.Spec{})
 	d.Replicas, d.MinCopies = d.Spec.Replicas, d.Spec.MinCopies

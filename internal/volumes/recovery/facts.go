@@ -150,6 +150,11 @@ func (v *Volume) sharesParty(o *Volume) bool {
 	return shareParty(v.Owner, v.parties(), o.Owner, o.parties())
 }
 
+// mayShareGroup is sharesParty for standbys, which get no parties from the backups of older releases.
+func (v *Volume) mayShareGroup(o *Volume) bool {
+	return shareParty(v.Owner, v.Groups, o.Owner, o.Groups)
+}
+
 // parties returns the groups of clients by which the volume can share its group. If the server does not tell, any can.
 func (v *Volume) parties() []string { return *cmp.Or(v.Protection.Parties, &v.Groups) }
 

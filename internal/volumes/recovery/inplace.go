@@ -3,6 +3,8 @@ package recovery
 import (
 	"cmp"
 	"slices"
+
+	"github.com/gravenio/graven/internal/volumes/schedule"
 )
 
 // A restore in place replaces all disks of a guest, or none. Two guests count for a volume: its group at the moment,
@@ -29,7 +31,7 @@ func (p *planner) spareGuests() {
 }
 
 func (p *planner) areTogetherToday(s, o *series) bool {
-	return areTogether(p.byName[s.name], p.byName[o.name])
+	return AreTogether(p.byName[s.name], p.byName[o.name])
 }
 
 // guestOfToday returns the volumes in the group of the volume that has a series' name.
@@ -39,13 +41,53 @@ func (p *planner) guestOfToday(s *series) []*Volume {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(p.byGroup[v.Protection.Together]), func(o *Volume) bool {
-		return !areTogether(v, o)
+		return !AreTogether(v, o)
 	})
 }
 
-func areTogether(v, theirs *Volume) bool {
+// AreTogether reports whether two volumes are in one group by their own owners and parties.
+func AreTogether(v, theirs *Volume) bool {
 	return v != nil && theirs != nil && v.Protection.Together != "" &&
 		v.Protection.Together == theirs.Protection.Together && v.sharesParty(theirs)
+}
+
+// refuseSeveralGuests fails a choice by a group's name if several tenants have a guest of that name. The user can have
+// meant only one of them, and the others would lose their disks or their roles.
+func (p *planner) refuseSeveralGuests() {
+	chosen := where(p.all, func(s *series) bool {
+		v := p.byName[s.name]
+		return !s.isSkipped() && v != nil && schedule.Choice(p.Of) == schedule.OfGroup(v.Protection.Together)
+	})
+	if len(chosen) == 0 {
+		return
+	}
+
+	guest := []*series{chosen[0]}
+	for i := 0; i < len(guest); i++ {
+		guest = append(guest, where(chosen, func(o *series) bool {
+			return !slices.Contains(guest, o) && (p.areTogetherToday(guest[i], o) || p.wereTogether(guest[i], o))
+		})...)
+	}
+	if len(guest) == len(chosen) {
+		return
+	}
+	others := where(chosen, func(o *series) bool { return !slices.Contains(guest, o) })
+	for _, s := range where(chosen, (*series).isOpen) {
+		s.fail(ambiguous, "%s and %s are in different owners' groups of that name: leave the other guests out with "+
+			"--except, or choose with --of-owner", guest[0].name, others[0].name)
+	}
+}
+
+// wereTogether reports whether a backup, or the record of a standby, has two volumes in one group.
+func (p *planner) wereTogether(s, o *series) bool {
+	if p.InPlace {
+		return slices.Contains(p.membersOf(s), o)
+	}
+	primary := s.volume.Protection.Primary
+	if primary == nil || primary.Members == nil { // an older release has recorded no parties either
+		return s.volume.Protection.Standby && s.volume.mayShareGroup(o.volume)
+	}
+	return slices.Contains(*primary.Members, o.id)
 }
 
 // refuseParts fails a volume if the request leaves out another disk of either guest.

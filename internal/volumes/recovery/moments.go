@@ -181,11 +181,12 @@ func (p *planner) refuseLargeStep(s *series) {
 	}
 }
 
-// refuseUselessSteps fails a series that would step back only for volumes that have failed, or that keep their present
+// refuseUselessSteps fails a series that would step back only for volumes that have failed, or that keep their later
 // disks. Once it were restored, no repetition with --except would give it the newer moment.
 func (p *planner) refuseUselessSteps() {
 	staysOut := func(o *series) bool {
-		return o.hasFailed() || (o.verdict.State == openapi.VerdictExists && o.volume != nil)
+		isLive := o.verdict.State == openapi.VerdictExists && o.volume != nil && !o.hasFollowed(o.moment)
+		return o.hasFailed() || (isLive && p.MaxStepBackSeconds == 0)
 	}
 	for _, s := range p.open() {
 		if s.isContinued || s.verdict.JobID != "" || s.moment == s.newest() {
@@ -197,6 +198,12 @@ func (p *planner) refuseUselessSteps() {
 				"backup, add --except %s", behind[0].name, behind[0].id)
 		}
 	}
+}
+
+// hasFollowed reports whether the series' volume is, or has been, a standby whose last backup is that of a point.
+func (s *series) hasFollowed(at *point) bool {
+	followed := s.volume.Protection.Followed
+	return followed != "" && at != nil && at.backup != nil && at.backup.Identity == followed
 }
 
 // refuseLargeGap is for the members that no policy takes together, and that have no snapshot in common.

@@ -883,6 +883,10 @@ func TestFormerOwnersCopyGetsNoLaterBackup(t *testing.T) {
 		if got := summary(t, r, &s.Facts); got != want {
 			t.Errorf("a copy of %s: got %s, want %s", owner, got, want)
 		}
+		s.Owns = func(o string, groups []string) bool { return o == owner || len(groups) > 0 }
+		if got := summary(t, r, &s.Facts); !strings.HasPrefix(got, "a@") {
+			t.Errorf("%s may read the backups, but got %s for its own copy", owner, got)
+		}
 	}
 }
 
@@ -893,6 +897,61 @@ func TestNoStepBackForADiskThatStays(t *testing.T) {
 		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", Except: except}
 		if got := summary(t, r, f); got != want {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestStepBackToTheDiskOfAStandby(t *testing.T) {
+	t.Parallel()
+	f := &history("a s 0 partners=b", "a t 5 members=b", "b s 0 partners=a").has(grouped("b", false)).Facts
+	r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", MaxStepBackSeconds: 3600}
+	if got := summary(t, r, f); !strings.HasPrefix(got, "a@s") {
+		t.Errorf("with consent: got %s, want a@s", got)
+	}
+	r.MaxStepBackSeconds, f.Backups[2].Identity, f.Volumes[0].Protection.Followed = 0, "b-s", "b-s"
+	if got := summary(t, r, f); !strings.HasPrefix(got, "a@s") {
+		t.Errorf("beside a volume that has followed that moment: got %s, want a@s", got)
+	}
+}
+
+func TestGroupOfSeveralOwnersIsAmbiguous(t *testing.T) {
+	t.Parallel()
+	s := history("a s 0 members=", "b s 0 members=")
+	for _, id := range []string{"a", "b"} {
+		v := grouped(id, false)
+		v.Owner, v.Protection.Backups = "owner-of-"+id, []openapi.NewestBackup{{Target: "t"}}
+		s.has(v)
+	}
+	for _, r := range []Request{
+		{Action: openapi.RecoveryRestore, InPlace: true, At: night(2)}, {Action: openapi.RecoveryDemote},
+	} {
+		r.Of, r.Target = "group:vm", "t"
+		if got := summary(t, r, &s.Facts); got != "a:ambiguous b:ambiguous" {
+			t.Errorf("%s: got %s, want both to be ambiguous", r.Action, got)
+		}
+		r.Except = []string{"b"}
+		if got := summary(t, r, &s.Facts); strings.Contains(got, "ambiguous") {
+			t.Errorf("%s without b: got %s", r.Action, got)
+		}
+	}
+}
+
+func TestChoiceByOwnerSwitchesNoPartOfAGuest(t *testing.T) {
+	t.Parallel()
+	for _, r := range []Request{{Action: openapi.RecoveryDemote}, {Action: openapi.RecoveryPromote, Force: true}} {
+		f := &Facts{Volumes: []Volume{standby("a", "vm", "h1", 1, 2), standby("b", "vm", "h2", 1)}}
+		for i := range f.Volumes {
+			v := &f.Volumes[i]
+			v.Groups, v.Protection.Standby = []string{"gateways"}, r.Force
+			v.Protection.Backups = []openapi.NewestBackup{{Target: "t"}}
+		}
+		r.Of, r.Target = "owner:h1", "t"
+		if got := summary(t, r, f); got != "a:group-blocked b:not-chosen" {
+			t.Errorf("%s: got %s", r.Action, got)
+		}
+		r.Except = []string{"b"}
+		if got := summary(t, r, f); !strings.HasPrefix(got, "a@") {
+			t.Errorf("%s without b: got %s", r.Action, got)
 		}
 	}
 }

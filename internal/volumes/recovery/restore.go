@@ -51,6 +51,7 @@ func (p *planner) planRestore() error {
 	}
 	if p.InPlace {
 		p.refuseParts()
+		p.refuseSeveralGuests()
 		p.spareGuests()
 	}
 	if !p.makesStandbys() {
@@ -270,9 +271,9 @@ func (p *planner) meetCluster(s *series) {
 		s.fail(unfinished, "a volume with an unfinished import has its name: remove that with `graven volume rm`")
 	case !isOwn:
 		s.fail(NameTaken, "another volume has its name: rename that volume")
-	case s.isCopyOfOtherOwner(v):
+	case p.isCopyOfOtherOwner(s, v):
 		s.fail(NameTaken, "the volume of that name belongs to %s, and was restored from another of its backups; this "+
-			"backup belongs to %s: rename that volume", v.Owner, s.spec.Owner)
+			"backup belongs to %s: rename that volume, or add --except %s", v.Owner, s.spec.Owner, s.name)
 	case !p.InPlace:
 		s.exists(p.At)
 		if v.Protection.Standby && !p.makesStandbys() {
@@ -291,12 +292,18 @@ func (p *planner) meetCluster(s *series) {
 }
 
 // isCopyOfOtherOwner reports whether a volume may be a former owner's copy, which must not get the data of a later
-// owner. An admin may have given any owner to a copy of the very backup that the plan wants.
-// A common group of clients proves nothing: each volume that an admin restores has that of the hosts.
-func (s *series) isCopyOfOtherOwner(v *Volume) bool {
-	return s.copied != nil && s.copied != s.current().backup && v.Owner != "" && s.spec.Owner != "" &&
-		v.Owner != s.spec.Owner
+// owner. An admin may have given any owner to a copy of the very backup that the plan wants. A client may read each
+// backup of its plan, so it may have them in its own copy. The hosts' group proves nothing, since each volume that an
+// admin restores has it.
+func (p *planner) isCopyOfOtherOwner(s *series, v *Volume) bool {
+	isCallers := p.Owns != nil && p.Owns(v.Owner, nil)
+	teams := slices.DeleteFunc(slices.Clone(v.Groups), func(g string) bool { return g == HostsGroup })
+	return s.copied != nil && s.copied != s.current().backup && v.Owner != "" && s.spec.Owner != "" && !isCallers &&
+		!shareParty(v.Owner, teams, s.spec.Owner, s.spec.Groups)
 }
+
+// HostsGroup is the group of the clients that serve volumes on the cluster's own hosts.
+const HostsGroup = "gateways"
 
 // exists leaves a volume as it is. If an earlier run has restored it, that run may have had another purpose: it was a
 // drill, or has brought back the data of an attack.

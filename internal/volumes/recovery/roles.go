@@ -40,6 +40,8 @@ func (p *planner) planRoles() error {
 			return &RequestError{"volumes", "names no volume: " + name}
 		}
 	}
+	p.refuseSeveralGuests()
+	p.refuseOwnersParts()
 	if p.Action == openapi.RecoveryDemote {
 		p.planDemotions()
 		return nil
@@ -72,6 +74,24 @@ func (p *planner) planRoles() error {
 	}
 	p.refuseFormerNames(where(p.all, (*series).wasJustPromoted)) // only the final backups may have had the new names
 	return nil
+}
+
+// refuseOwnersParts fails the disks that a choice by owner would switch without the rest of their guest, whose disks
+// may belong to several hosts. A disk that has the wanted role already is not left behind.
+func (p *planner) refuseOwnersParts() {
+	if len(p.Request.Volumes) > 0 || p.Apart || !schedule.Choice(p.Of).IsOfOwner() {
+		return
+	}
+	promotes := p.Action == openapi.RecoveryPromote
+	left := where(p.all, func(o *series) bool {
+		return o.verdict.Reason == NotChosen && o.volume.Protection.Standby == promotes
+	})
+	for _, s := range p.open() {
+		if slices.ContainsFunc(left, func(o *series) bool { return AreTogether(s.volume, o.volume) }) {
+			s.fail(groupBlocked, "another disk of its group is not chosen: choose the guest with --of-together %s, or "+
+				"name the volumes", s.volume.Protection.Together)
+		}
+	}
 }
 
 func (p *planner) isChosenForRole(s *series) bool {
@@ -305,7 +325,7 @@ func (p *planner) isMember(s, o *series) bool {
 	isNamed := len(p.Request.Volumes) > 0 && !o.isSkipped()
 	ours, theirs := s.primaryOf(), cmp.Or(o.volume.Protection.Primary, &openapi.FollowedPrimary{})
 	switch {
-	case s == o, !isNamed && !s.volume.sharesParty(o.volume):
+	case s == o, !isNamed && !s.volume.mayShareGroup(o.volume):
 		return false
 	case ours == nil:
 		return true

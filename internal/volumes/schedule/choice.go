@@ -19,6 +19,9 @@ func OfGroup(name string) Choice { return Choice(groupPrefix + name) }
 // OfOwner selects the volumes of a client, or of a group of clients.
 func OfOwner(name string) Choice { return Choice(ownerPrefix + name) }
 
+// IsOfOwner reports whether the choice is a result of [OfOwner].
+func (c Choice) IsOfOwner() bool { return strings.HasPrefix(string(c), ownerPrefix) }
+
 // IsValid reports whether the text is one of these choices.
 func (c Choice) IsValid() bool {
 	kind, name, _ := strings.Cut(string(c), ":")

@@ -4511,6 +4511,8 @@ export interface components {
              *     members, except for encryption. The server leaves out what the cluster or the caller's rights don't allow.
              */
             inherited?: components["schemas"]["VolumeSpec"];
+            /** @description With `inherited`: the `parties` of that volume's `Protection`. A client gets only those of its own groups. */
+            inherited_parties?: string[];
             /** @description The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended. */
             for_import?: boolean;
         };
@@ -6849,6 +6851,8 @@ export interface components {
             /** @description As in `Backup`. */
             partners?: string[];
             policies?: components["schemas"]["PolicyName"][];
+            /** @description As in `Protection`; absent if the backup does not tell. The standby gets them. */
+            parties?: string[];
         };
         /**
          * @description The command that a plan is for.

@@ -8,6 +8,7 @@ import (
 	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // The name of a group of volumes is not global, or a tenant could join another's group and stall its snapshots. Nor is
@@ -16,16 +17,50 @@ import (
 // nothing, because a tenant may add any group to its volume.
 
 // partiesOf returns those of a volume's groups for which the caller acts.
-func partiesOf(ctx context.Context, v volume) []string {
-	p, log := caller.From(ctx), v.log
+func partiesOf(ctx context.Context, log *schema.LogRecord) []string {
+	p := caller.From(ctx)
 	return slices.DeleteFunc(slices.Clone(log.Groups), func(g string) bool {
 		if records.IsTenant(ctx) {
 			return !slices.Contains(p.Groups, g)
 		}
 		// On a team's volume, an admin acts for that team, and not for the hosts that serve all teams.
-		isOfTeam := len(log.Groups) > 1 && log.Owner != p.Name
-		return g == records.HostsGroup && (isOfTeam || v.HostsAreNoParty)
+		return g == records.HostsGroup && len(log.Groups) > 1 && log.Owner != p.Name
 	})
+}
+
+// addParties adds some of the groups for which the caller acts, and drops those that the volume has lost.
+func (v volume) addParties(ctx context.Context, counts func(group string) bool) {
+	own := partiesOf(ctx, v.log)
+	v.Parties = slices.DeleteFunc(slices.Clone(v.log.Groups), func(g string) bool {
+		isAdded := counts(g) && slices.Contains(own, g)
+		return !isAdded && !slices.Contains(v.Parties, g)
+	})
+}
+
+// A recovery must bring the same guests back, but the volume's groups don't say who has set its group's name. So a
+// backup records the parties, and a restored volume and a standby inherit them.
+
+// inheritParties gives a new volume the parties of its backup, as far as the caller could have set them.
+func (v volume) inheritParties(ctx context.Context, former []string) {
+	v.Parties = slices.DeleteFunc(slices.Clone(former), func(g string) bool {
+		return records.IsTenant(ctx) && !slices.Contains(caller.From(ctx).Groups, g)
+	})
+}
+
+// followParties gives a standby the parties of its primary if these have changed. Otherwise it keeps a user's choice.
+func followParties(rec *schema.ProtectionRecord, next *schema.FollowedPrimary) {
+	if next == nil || next.Parties == nil {
+		return
+	}
+	if before := rec.Site.Primary; before == nil || before.Parties == nil || before.Together != next.Together ||
+		!slices.Equal(*before.Parties, *next.Parties) {
+		rec.Parties = *next.Parties
+	}
+}
+
+// followsParties reports whether a job sets the group of a standby that has its primary's parties.
+func (v volume) followsParties(ctx context.Context) bool {
+	return jobs.ChangesRole(ctx, v.id) && v.Site.Primary != nil && v.Site.Primary.Parties != nil
 }
 
 // parties returns those parties whose groups the volume still has.

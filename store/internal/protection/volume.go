@@ -30,14 +30,17 @@ type Change struct {
 	Policies *[]string
 	Together *string
 	Claim    *string
+	// Groups are the groups of clients that the volume gets in the same transaction.
+	Groups *[]string
 }
 
 // First is the protection with which a volume is created.
 type First struct {
 	Policies        []string
 	Together, Claim string
-	// These are as in the record.
-	NoDefault, HostsAreNoParty bool
+	NoDefault       bool
+	// FormerParties, unless nil, are the parties of the volume that this one is restored from.
+	FormerParties *[]string
 }
 
 // Report is what a client has found in a backup target, or done there. A nil member keeps its value.
@@ -124,9 +127,13 @@ func (s *Service) AddFirst(ctx context.Context, tx *txn.Txn, volumeID string, lo
 		return nil
 	}
 	rec := &schema.ProtectionRecord{Header: schema.NewHeader(), NoDefault: f.NoDefault}
-	rec.HostsAreNoParty = f.HostsAreNoParty
 	v := volume{ProtectionRecord: rec, id: volumeID, log: log}
-	if err := s.apply(ctx, tx, v, Change{&f.Policies, &f.Together, &f.Claim}); err != nil {
+	change := Change{Policies: &f.Policies, Together: &f.Together, Claim: &f.Claim}
+	if f.FormerParties != nil && f.Together != "" {
+		v.Together, change.Together = f.Together, nil
+		v.inheritParties(ctx, *f.FormerParties)
+	}
+	if err := s.apply(ctx, tx, v, change); err != nil {
 		return err
 	}
 	tx.Put(schema.PrefixProtection+volumeID, v.ProtectionRecord)
@@ -147,18 +154,22 @@ func (s *Service) apply(ctx context.Context, tx *txn.Txn, v volume, c Change) (e
 		}
 		v.Claim = parsed.String()
 	}
+	if c.Together != nil && v.followsParties(ctx) {
+		v.Together, c.Together = *c.Together, nil
+	}
 	if c.Together != nil && *c.Together != v.Together {
 		v.Together, v.Parties = *c.Together, nil
 	}
 	if v.Together == "" {
 		return nil
 	}
-	if c.Together != nil {
-		parties := append(partiesOf(ctx, v), v.Parties...)
-		v.Parties = slices.DeleteFunc(slices.Clone(v.log.Groups), func(g string) bool {
-			return !slices.Contains(parties, g)
-		})
+	former := v.log.Groups
+	if c.Groups != nil {
+		next := *v.log
+		next.Groups = slices.Compact(slices.Sorted(slices.Values(*c.Groups)))
+		v.log = &next
 	}
+	v.addParties(ctx, func(g string) bool { return c.Together != nil || !slices.Contains(former, g) })
 	return s.checkGroup(v)
 }
 
@@ -218,6 +229,7 @@ func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Repor
 		// A series gives access to its backups. An agent has checked the rights of the job's creator.
 		if p, ok := caller.In(ctx); !ok || jobs.ClaimIn(ctx).IsAgent() || p.Is(caller.RoleAdmin) {
 			rec.Site.Source = cmp.Or(r.Source, rec.Site.Source)
+			followParties(rec, r.Primary)
 			rec.Site.Primary = cmp.Or(r.Primary, rec.Site.Primary)
 		} else if r.Series != nil {
 			return "", refuse.As(refuse.ErrConflict, "only an agent or an admin makes volume %s a standby of "+

@@ -41,8 +41,6 @@ type ProtectionRecord struct {
 	// Parties has the groups of clients for which Together was set. A server of 0.10.0 drops it, and so only returns
 	// to its own rule: a group has one owner.
 	Parties []string `json:"parties,omitempty"`
-	// HostsAreNoParty says that the volume has the hosts' group only because an admin has restored it for its owner.
-	HostsAreNoParty bool `json:"hosts_are_no_party,omitempty"`
 	// Targets is by name.
 	Targets map[string]TargetState `json:"targets,omitempty"`
 	Site    Site                   `json:"site,omitzero"`
@@ -102,6 +100,8 @@ type FollowedPrimary struct {
 	Members  *[]string `json:"members,omitempty"`
 	Partners []string  `json:"partners,omitempty"`
 	Policies []string  `json:"policies,omitempty"`
+	// Parties is nil if the backup does not tell, or the primary has no group.
+	Parties *[]string `json:"parties,omitempty"`
 }
 
 // StandbySource is the volume that a standby has followed last, with the owners of both at the time.

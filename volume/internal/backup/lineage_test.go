@@ -189,6 +189,24 @@ func TestStandbyStopsForAGroupThatItsPrimaryHasLost(t *testing.T) {
 	w.must(b.follow(nil))
 }
 
+// An admin's standbys have the hosts' group of clients, which their primary has never had.
+func TestFurtherStandbyFollowsASwitchAndBack(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.emptyVolume()
+	w.must(a.write(0).backup(nil))
+	b, c := a.standby(), a.standby()
+	b.groups, c.groups = []string{"gateways"}, []string{"gateways"}
+	for _, roles := range [][2]*fakeVolume{{a, b}, {b, a}} {
+		from, to := roles[0], roles[1]
+		w.must(from.demote(nil))
+		w.must(to.promote(nil))
+		w.must(to.write(1).backup(nil))
+		w.must(c.follow(nil))
+		w.want(c.disk.equals(to.disk), "the further standby lacks the new primary's disk")
+	}
+}
+
 func TestForgottenDemotion(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

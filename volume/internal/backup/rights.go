@@ -8,6 +8,7 @@ import (
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/description"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -60,7 +61,12 @@ func (s *Site) wantRights(h *header) error {
 		return fault.WithHint(fmt.Errorf("standby %s has other owners in its store than in the restored etcd",
 			s.Description.Name), "choose with `graven volume set %s --owner`", s.Description.Name)
 	}
-	for _, group := range cmp.Or(s.Record.Source, &openapi.StandbySource{}).Groups {
+	source := cmp.Or(s.Record.Source, &openapi.StandbySource{})
+	for _, group := range source.Groups {
+		// The former primary may have had the hosts' group only as an admin's standby, and so has this one.
+		if group == recovery.HostsGroup && source.VolumeID != h.Volume.VolumeID {
+			continue
+		}
 		// A standby inherits its primary's groups, whose members must not keep reading through it.
 		if slices.Contains(s.Description.Groups, group) && !slices.Contains(h.Volume.Groups, group) {
 			return fault.WithHint(fmt.Errorf("standby %s has the group %q, which its primary has lost",

@@ -211,6 +211,9 @@ func newestOf(v *openapi.Volume, series []openapi.Backup) string {
 	return series[0].Series
 }
 
+// clockSkew is how far the clock from which a user has read a time may be ahead.
+const clockSkew = time.Minute
+
 func (c *call) restoreMany(ctx context.Context, f *restoreFlags, choice schedule.Choice) (err error) {
 	r := &restoreOfMany{call: c, request: f.request, dryRun: f.dryRun, want: recovery.Request{
 		Action: openapi.RecoveryRestore, Of: string(choice), OfCluster: strings.TrimSpace(f.ofCluster),
@@ -230,6 +233,12 @@ func (c *call) restoreMany(ctx context.Context, f *restoreFlags, choice schedule
 		if r.want.At, err = words.ParseTime(f.at, time.Now(), c.Zone()); err != nil {
 			return fault.Invalidf("--at is %q: %s", f.at, err)
 		}
+	}
+	// A date means the end of its day. A repetition with that time would take the backups of a half-restored guest.
+	if now := time.Now(); f.inPlace && r.want.At.After(now.Add(clockSkew)) {
+		r.want.At = now.Truncate(time.Second)
+		ui.Note(c.Err, "warning: --at is in the future, so it pins no backups: to repeat this run, give --at %s",
+			r.want.At.UTC().Format(time.RFC3339))
 	}
 	if f.Changed("of-cluster") && r.want.OfCluster == "" {
 		return fault.Invalidf("--of-cluster is empty: give the beginning of an ID that `graven backup ls` shows")
