@@ -167,7 +167,15 @@ func TestEveryOptionSurvivesABackup(t *testing.T) {
 		e.run(restore + to)
 		name := strings.Fields(to)[0]
 		e.has(name)
-		e.run("volume rm " + name + " --yes --snapshots") // a standby would keep the group and the claim from a copy
+		// A standby would keep the group and the claim from a copy. A deletion waits only briefly for a policy's job.
+		await.Until(t, "the volume is deleted", func() bool {
+			line := "volume rm " + name + " --yes --snapshots --api " + e.URL
+			_, said, status := cmdtest.Command(New).Output(t, strings.Fields(line)...)
+			if status != 0 && !strings.Contains(said, "job-conflict") {
+				t.Fatal(said)
+			}
+			return status == 0
+		})
 	}
 
 	e.run("policy rm nightly")
