@@ -43,7 +43,7 @@ func (c *poolWorker) registered(cluster format.ID, reg *openapi.Registration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.cluster, c.keys = cluster, true
-	c.mark = c.mark || c.a.watermarks.take(reg.EtcdMark, true)
+	c.mark = c.a.watermarks.take(reg.EtcdMark, true) || c.mark
 	quarantine := map[format.ID]bool{}
 	for _, v := range reg.Replicas {
 		replica, errR := uuid.Parse(v.ReplicaID)

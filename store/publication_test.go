@@ -151,6 +151,33 @@ func TestEvictionNeedsThePresentWriter(t *testing.T) {
 	check(t, errors.Join(answered(err, ErrOtherHost), equal("schema", rec.V, schema.Version), hasHosts(t, s, v, "")))
 }
 
+// The gateway has outlasted a rollback of etcd that nothing has shown, and has a roster of the lost history.
+func TestRosterOfALostHistoryConfirmsNoEviction(t *testing.T) {
+	t.Parallel()
+	_, s := jobPair(t)
+	ctx, evict := t.Context(), ClientChange{Action: roster.Evict, Client: "h1"}
+	for _, lost := range []int64{1, 3} {
+		v := makeVolume(t, s)
+		r := hostGateway(t, s, v)
+		_, err := s.ChangeClient(ctx, v.Name, evict, noWait())
+		check(t, answered(err, ErrGatewaySilent))
+
+		r.Clients = &Clients{Roster: roster.Roster{Number: lost}}
+		r.Clients.Clients = []roster.Client{{Name: "h1", State: roster.Writer}}
+		orders, err := s.ReportPublication(ctx, v.Name, r, nil)
+		check(t, err)
+		_, err = s.ChangeClient(ctx, v.Name, evict, noWait())
+		check(t, answered(err, ErrGatewaySilent), equal("the gateway obeys", orders.Roster.Number > lost, true))
+
+		orders, err = s.ReportPublication(ctx, v.Name, r, nil)
+		check(t, err)
+		r.Clients.Roster = orders.Roster
+		check(t, reportHosted(ctx, s, v, r))
+		rec, _ := recordIn[schema.HostsRecord](t, s, schema.PrefixHosts+v.VolumeID)
+		check(t, equal("confirmed roster", rec.Publication.Confirmed, rec.Roster.Number))
+	}
+}
+
 func tellingsOfPublications() []telling {
 	type acts = func(context.Context) error
 	return []telling{

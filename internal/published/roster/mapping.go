@@ -112,3 +112,24 @@ func (r Roster) DoubtMappings() Roster {
 	r.Number++
 	return r
 }
+
+// IsKeptBy reports whether a gateway with another roster enforces this one: it admits no further client, and has the
+// same mappings. After a rollback of etcd, one number can stand for two rosters, so the numbers don't tell.
+func (r Roster) IsKeptBy(gateways Roster) bool {
+	isFurther := func(name string) bool { return !r.StateOf(name).IsActive() && !r.IsDormant(name) }
+	return !slices.ContainsFunc(gateways.Active(), isFurther) && r.hasMappingsOf(gateways) && gateways.hasMappingsOf(r)
+}
+
+func (r Roster) hasMappingsOf(other Roster) bool {
+	return !slices.ContainsFunc(other.Mappings, func(m Mapping) bool { return r.MappingOf(m.Client).ID != m.ID })
+}
+
+// Overrule gives the roster a number for which a gateway gives up the roster of a history that etcd has lost. A
+// mapping that this gateway lacks may have ended in that history.
+func (r Roster) Overrule(gateways Roster) Roster {
+	r.Number = gateways.Number + 1
+	if !gateways.hasMappingsOf(r) {
+		return r.DoubtMappings()
+	}
+	return r
+}

@@ -220,7 +220,10 @@ func (s *Service) Unmap(ctx context.Context, idOrName, client string, wait <-cha
 			if err := cmp.Or(h.Log.MayOwn(ctx), checkPublicationSettled(h)); err != nil {
 				return err
 			}
-			if c.Publication == nil || c.roster.MappingOf(client).ID == "" {
+			if c.Publication == nil {
+				return s.checkNoLostPublication(ctx, h)
+			}
+			if c.roster.MappingOf(client).ID == "" {
 				return nil
 			}
 			c.Missed = true

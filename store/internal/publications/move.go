@@ -149,10 +149,11 @@ func (v *View) firstGatewayHost(id string) (daemonID string, _ error) {
 
 // GatewayMove is a decision by the view.
 type GatewayMove struct {
-	from    *schema.HostsRecord
-	To, why string // to is "" if the publication ends
-	cause   moveCause
-	blocked bool // no other gateway can start now
+	from       *schema.HostsRecord
+	generation uint64 // a move that is decided before a restore has shown must not outlast that
+	To, why    string // to is "" if the publication ends
+	cause      moveCause
+	blocked    bool // no other gateway can start now
 
 	// target is the lease of the daemon to. witnesses are those of the daemons with replicas, of which the next gateway needs quorum.
 	target    clientv3.LeaseID
@@ -173,6 +174,7 @@ func (v *View) GatewayMove(id string) *GatewayMove {
 		return nil
 	}
 	m, l := &GatewayMove{from: t.Volumes[id].Hosts, why: why, cause: cause}, t.Logs[t.Volumes[id].Rec.LogID]
+	m.generation = t.Generation
 	switch p := m.from.Publication; {
 	case cause == moveRestored && (l.Writer != nil || t.ConnectedGateway(l.Rec) != nil):
 		// the volume may have been unpublished after the backup
@@ -223,7 +225,7 @@ func (t *Table) offersGateways(daemonID string) bool {
 
 func (s *Service) moveGateway(ctx context.Context, id string, m *GatewayMove) error {
 	_, err := s.changePublication(ctx, id, func(_ context.Context, h *records.Hosts, c *publicationChange) error {
-		if schema.Encode(h.Record) != schema.Encode(m.from) {
+		if schema.Encode(h.Record) != schema.Encode(m.from) || h.Generation != m.generation {
 			return nil
 		}
 		if m.To == "" {

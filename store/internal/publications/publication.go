@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/published/roster"
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -190,11 +191,36 @@ func (s *Service) Publish(
 	return nil, refuse.As(refuse.ErrConflict, "volume %s was unpublished meanwhile", h.Rec.Name)
 }
 
+// checkNoLostPublication must pass before a request succeeds because a volume is not published. A restored etcd lacks
+// the publications that are newer than its backup, until their gateways have reported.
+func (s *Service) checkNoLostPublication(ctx context.Context, h *records.Hosts) error {
+	if h.Record.Generation >= h.Generation {
+		return nil
+	}
+	if err := s.restores.CheckNoUnknownWriter(ctx, h.Log); err != nil {
+		return err
+	}
+	now, err := s.ReadHosts(ctx, h.ID) // a gateway may have registered during that search
+	switch {
+	case err != nil:
+		return err
+	case now.HostsEntry.ModRevision != h.HostsEntry.ModRevision:
+		return txn.ErrAgain
+	case now.Log.WriterRec != nil && now.Log.WriterRec.Name != jobkind.CommandWriter:
+		return errUnreported(h.Rec.Name)
+	}
+	return nil
+}
+
+func errUnreported(volume string) error {
+	return refuse.As(refuse.ErrConflict, "etcd was restored, and the gateway of volume %s has not reported its "+
+		"clients yet: repeat the request in a few seconds", volume)
+}
+
 func checkPublicationSettled(h *records.Hosts) error {
 	switch p := h.Publication(); {
 	case h.IsRestoredPublication():
-		return refuse.As(refuse.ErrConflict, "etcd was restored, and the gateway of volume %s has not reported its "+
-			"clients yet: repeat the request in a few seconds", h.Rec.Name)
+		return errUnreported(h.Rec.Name)
 	case p != nil && p.Stopping:
 		return refuse.As(refuse.ErrConflict, "volume %s is being unpublished: repeat the request when that has ended",
 			h.Rec.Name)
@@ -239,8 +265,10 @@ func (s *Service) Unpublish(ctx context.Context, idOrName string, force bool, wa
 		func(ctx context.Context, h *records.Hosts, c *publicationChange) error {
 			active := strings.Join(c.roster.Active(), ", ")
 			switch err := h.Log.MayOwn(ctx); {
-			case err != nil, h.Record.Publication == nil, c.Publication != nil && c.Stopping:
+			case err != nil, c.Publication != nil && c.Stopping:
 				return err
+			case h.Record.Publication == nil:
+				return s.checkNoLostPublication(ctx, h)
 			case c.Publication == nil && !force:
 				return checkPublicationSettled(h)
 			case len(c.roster.Mappings) > 0 && !force:

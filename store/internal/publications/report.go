@@ -143,7 +143,8 @@ func (c *publicationChange) takeReport(h *records.Hosts, r *PublicationReport) e
 	c.tx.If(h.Log.Entry.Unchanged()) // only the log's writer confirms
 	c.Gateway, c.Failed, c.Error, c.Trouble, c.Missed = r.Gateway, nil, "", txn.ClipDetail(r.Error), false
 	if r.Clients != nil {
-		c.Confirmed, c.Connections = max(c.Confirmed, min(r.Clients.Number, c.roster.Number)), stamped(r.Clients.Connections, c.Connections)
+		c.Connections = stamped(r.Clients.Connections, c.Connections)
+		c.takeConfirmation(r.Clients.Roster)
 		if r.Clients.Number == c.roster.Number && len(r.Clients.Dormant) == 0 { // a gateway of 0.9.0 would not report the next write
 			c.roster = c.roster.Resume("")
 		}
@@ -152,6 +153,21 @@ func (c *publicationChange) takeReport(h *records.Hosts, r *PublicationReport) e
 		return nil
 	}
 	return c.apply(h.Rec.Name, *r.Change)
+}
+
+// takeConfirmation records which roster the log's writer has put into effect.
+//
+// A gateway whose roster has etcd's number or a higher one, but other clients, has outlasted a rollback that nothing
+// has shown yet. Its roster is the newer one, and counts once a watermark has shown the rollback. But a change of
+// clients since the rollback hides that, and the gateway would ignore the change.
+func (c *publicationChange) takeConfirmation(gateways roster.Roster) {
+	switch {
+	case gateways.Number < c.roster.Number, c.roster.IsKeptBy(gateways):
+		c.Confirmed = max(c.Confirmed, min(gateways.Number, c.roster.Number))
+	case c.Confirmed < c.roster.Number:
+		c.roster = c.roster.Overrule(gateways)
+		c.detail = "the gateway had clients that etcd has lost in a rollback; etcd's clients count now"
+	}
 }
 
 // stamped gives new connections the present time.

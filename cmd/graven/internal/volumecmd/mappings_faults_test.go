@@ -116,6 +116,28 @@ func TestMappingNewerThanABackupStays(t *testing.T) {
 	}
 }
 
+// A script repeats its command until the API is back. It must not hear that the volume is unpublished anyway.
+func TestMappingNewerThanABackupEndsByTheFirstCommandThatSucceeds(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"volume unmap v h7", "volume unpublish v --force"} {
+		t.Run(line, func(t *testing.T) {
+			s := newMappedSite(t)
+			s.run("volume unpublish v")
+			backup := s.Backup(t)
+			d := connectAll(t, s.mapTo("v", "h7", ""))
+			d.works(1)
+			s.Restore(t, backup)
+			await.Until(t, "the command succeeds", func() bool {
+				_, _, status := s.try(line)
+				return status == 0
+			})
+			if err := d.writeOnce(0); err == nil {
+				t.Error("the host has written after the command")
+			}
+		})
+	}
+}
+
 func TestHostOfAnUnpublishedVolumeGetsErrors(t *testing.T) {
 	s := newMappedSite(t)
 	d := connectAll(t, s.mapTo("v", "h7", ""))
