@@ -298,13 +298,19 @@ func lossOf(a *OpenAnswer) LogEventRequest {
 
 func setRaces() []race {
 	s := shared.store
+	// The other server places by its view, which must have the daemons.
+	seenPatient := func(t *testing.T, spare int) *patient {
+		l := newPatient(t, s, spare)
+		check(t, shared.edges.view.WaitRevision(t.Context(), etcdRevision(t, s)))
+		return l
+	}
 	starting := func(l *patient) StartReplacementRequest {
 		return StartReplacementRequest{Log: l.LogID, Replica: l.Replicas[0].ReplicaID, To: l.spare[0]}
 	}
 	// unplaced is a start that must fail for the daemon it was to reserve on.
 	unplaced := func(rule string, other func(t *testing.T, id string) func() error) func(t *testing.T, p *plan) error {
 		return func(t *testing.T, p *plan) error {
-			l := newPatient(t, s, 1)
+			l := seenPatient(t, 1)
 			p.before = other(t, l.spare[0])
 			_, err := shared.edges.StartReplacement(p.in(t.Context()), starting(l))
 			// Placed again by a view that has seen it, placement says so itself.
@@ -326,7 +332,7 @@ func setRaces() []race {
 			return errors.Join(answered(err, ErrSuperseded), equal("epoch", rec.Epoch, 2))
 		}},
 		{"SetReplicas", "promote of one abandoned meanwhile", "", func(t *testing.T, p *plan) error {
-			l := newPatient(t, s, 1)
+			l := seenPatient(t, 1)
 			a := open(t, s, l.LogID)
 			learner := learnerOf(t, l.start(t, ""))
 			p.before = func() error { return s.AbandonReplacement(t.Context(), l.LogID, 0) }
@@ -335,7 +341,7 @@ func setRaces() []race {
 			return errors.Join(answered(err, ErrAbandoned), equal("set version", rec.SetVersion, 1), equal("replicas", len(rec.Replicas), 3))
 		}},
 		{"SetReplicas", "deleted meanwhile", "", func(t *testing.T, p *plan) error {
-			l := newPatient(t, s, 1)
+			l := seenPatient(t, 1)
 			a := open(t, s, l.LogID)
 			learner := learnerOf(t, l.start(t, ""))
 			p.before = func() error {
@@ -346,20 +352,20 @@ func setRaces() []race {
 			return errors.Join(answered(err, ErrNotFound), equal("back", rec != nil, false))
 		}},
 		{"StartReplacement", "opened meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
-			l := newPatient(t, s, 1)
+			l := seenPatient(t, 1)
 			p.before = opened(t, l.LogID)
 			_, err := shared.edges.StartReplacement(p.in(t.Context()), starting(l))
 			rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+l.LogID)
 			return errors.Join(answered(err, nil), equal("epoch", rec.Epoch, 1), equal("learners", learners(t, l.LogID), 1))
 		}},
 		{"StartReplacement", "deleted meanwhile", "", func(t *testing.T, p *plan) error {
-			l := newPatient(t, s, 1)
+			l := seenPatient(t, 1)
 			p.before = func() error { return s.DeleteLog(t.Context(), l.LogID, 0) }
 			_, err := shared.edges.StartReplacement(p.in(t.Context()), starting(l))
 			return errors.Join(answered(err, ErrNotFound), equal("reserved bytes", reserved(t, s, l.spare[0]), 0))
 		}},
 		{"StartReplacement", "begun twice at once", "", func(t *testing.T, p *plan) error {
-			l := newPatient(t, s, 1)
+			l := seenPatient(t, 1)
 			p.before = func() error { return made(s.StartReplacement(t.Context(), starting(l))) }
 			_, err := shared.edges.StartReplacement(p.in(t.Context()), starting(l))
 			return errors.Join(answered(err, nil), equal("reserved bytes", reserved(t, s, l.spare[0]), l.ReplicaBytes))
@@ -378,7 +384,7 @@ func setRaces() []race {
 			}
 		})},
 		{"StartReplacement", "the key used", schema.TableIdem, func(t *testing.T, p *plan) error {
-			l, other := newPatient(t, s, 1), newPatient(t, s, 1)
+			l, other := seenPatient(t, 1), seenPatient(t, 1)
 			r, first := starting(l), starting(other)
 			r.IdempotencyKey = uuid.NewString()
 			first.IdempotencyKey = r.IdempotencyKey
@@ -387,7 +393,7 @@ func setRaces() []race {
 			return errors.Join(answered(err, ErrIdempotencyMismatch), equal("reserved bytes", reserved(t, s, l.spare[0]), 0))
 		}},
 		{"AbandonReplacement", "promoted meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
-			l := newPatient(t, s, 1)
+			l := seenPatient(t, 1)
 			a := open(t, s, l.LogID)
 			learner := learnerOf(t, l.start(t, ""))
 			p.before = func() error { return made(s.SetReplicas(t.Context(), promoteOf(a, learner.ReplicaID))) }
