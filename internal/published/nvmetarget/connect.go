@@ -47,6 +47,9 @@ func (q *queue) joinAsAdmin(ctx context.Context, id uint16, known func()) error 
 	} else if all, _ := q.Mappings.OfHost(q.connect.Host); len(all) == 0 { // `nvme connect-all` says nothing then
 		q.warn("discovery has no volume for an NVMe host: check the host's NQN")
 	}
+	if m == nil {
+		defer q.discoveries.add(q, q.maxDiscoveries)()
+	}
 	c := newController(ctx, q, m)
 	defer c.close()
 	defer q.register(c)()

@@ -14,7 +14,7 @@ import (
 	"github.com/gravenio/graven/internal/wait"
 )
 
-// timing has the times that tests shorten.
+// timing has the times and the limit that tests reduce.
 type timing struct {
 	setupTime      time.Duration // for a connection to authenticate
 	stallTime      time.Duration // for the rest of a PDU, or for the answer to an R2T
@@ -27,13 +27,15 @@ type timing struct {
 	firstPause, maxPause time.Duration
 	// sizePause lies between two questions for the disk's size, which only an agent without the control plane asks.
 	sizePause time.Duration
+	// maxDiscoveries is a quarter of the connections that the census allows.
+	maxDiscoveries int
 }
 
 func usualTiming() timing {
 	return timing{
 		setupTime: 10 * time.Second, stallTime: 30 * time.Second, activationTime: 5 * time.Second,
 		searchTime: 10 * time.Second, firstPause: time.Second / 2, maxPause: 8 * time.Second,
-		sizePause: 20 * time.Second,
+		sizePause: 20 * time.Second, maxDiscoveries: 512,
 	}
 }
 

@@ -12,6 +12,7 @@
 //
 // A violation of the protocol ends only its connection. A connection has 10 s to authenticate, and
 // takes less than 64 KiB of memory until then. An I/O queue takes up to 3.5 MiB. The limits of [nbdproxy.Census] apply.
+// Discovery needs no key, and may have only a quarter of the connections.
 //
 // # What it assumes
 //

@@ -74,8 +74,9 @@ type Options struct {
 type Target struct {
 	Options
 	timing
-	census   nbdproxy.Census
-	warnings *rate.Limiter // anybody can cause them
+	census      nbdproxy.Census
+	discoveries discoveries
+	warnings    *rate.Limiter // anybody can cause them
 
 	mu          sync.Mutex
 	controllers map[uint16]*controller // by ID

@@ -462,6 +462,21 @@ func TestIdleStrangersAreLimitedAndEnded(t *testing.T) {
 	w.awaitLog("fallen silent")
 }
 
+func TestIdleDiscoveriesGiveWay(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.timing.maxDiscoveries = 2
+	agent, o := w.agent(), nvmehost.Options{Host: hostNQN, Subsystem: nvmewire.DiscoveryNQN}
+	good, oldest, second := w.connect(agent, w.host()), w.connect(agent, o), w.connect(agent, o)
+	w.connect(agent, o)
+	if _, err := oldest.Discover(); err == nil {
+		t.Error("the oldest discovery controller still answers")
+	}
+	_, err := second.Discover()
+	w.must(err)
+	w.want(good, 0, fill(0, sector))
+}
+
 func TestControllerEndsWithoutKeepAlives(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for a timeout")
