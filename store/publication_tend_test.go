@@ -75,6 +75,32 @@ func TestOldestNameForgetsItsClients(t *testing.T) {
 		equal("state", left.Roster.StateOf("h1"), roster.Evicted)))
 }
 
+// Such a gateway reports each roster without its mappings, which says nothing about a rollback.
+func TestOlderGatewayNeitherConfirmsNorDoubtsAMapping(t *testing.T) {
+	t.Parallel()
+	_, s := jobPair(t)
+	ctx, v := t.Context(), makeVolume(t, s)
+	r := hostGateway(t, s, v)
+	p := Proxy{Address: "127.0.0.1:10809", NVMe: "127.0.0.1:4420", Gateways: 64, Stores: []string{v.Stores[0].URL}}
+	_, _, err := s.AnnounceProxy(ctx, ctx, r.DaemonID, p, "")
+	check(t, errors.Join(err, s.View().WaitRevision(ctx, etcdRevision(t, s))))
+	_, err = s.MapVolume(ctx, v.VolumeID, MapRequest{Client: "h7", HostNQN: "nqn.1"}, noWait())
+	check(t, answered(err, ErrGatewaySilent))
+
+	key := schema.PrefixHosts + v.VolumeID
+	before, _ := recordIn[schema.HostsRecord](t, s, key)
+	older, _ := recordIn[schema.DaemonRecord](t, s, schema.PrefixDaemons+r.DaemonID)
+	older.Version = "0.11.0"
+	_, err = plant(ctx, s, txn.Put(schema.PrefixDaemons+r.DaemonID, older))
+	check(t, errors.Join(err, s.View().WaitRevision(ctx, etcdRevision(t, s))))
+	r.Clients = &Clients{Roster: before.Roster}
+	r.Clients.Mappings = nil
+	check(t, reportHosted(ctx, s, v, r))
+	after, _ := recordIn[schema.HostsRecord](t, s, key)
+	check(t, equal("roster", after.Roster.Number, before.Roster.Number),
+		equal("confirmed roster", after.Publication.Confirmed, before.Publication.Confirmed))
+}
+
 // Its gateway would refuse the host's paths, while the volume counted as served.
 func TestOlderAgentGetsNoGatewayOfAMappedVolume(t *testing.T) {
 	t.Parallel()

@@ -118,6 +118,13 @@ func (t *Table) isTooOld(daemonID, volumeID string) bool {
 	return route != nil && len(route.Mappings) > 0 && view.Release12().IsAbove(t.Daemons[daemonID])
 }
 
+// predatesMappings reports whether an agent has a release without NVMe.
+func (v *View) predatesMappings(daemonID string) bool {
+	v.RLock()
+	defer v.RUnlock()
+	return view.Release12().IsAbove(v.t.Daemons[daemonID])
+}
+
 // firstGatewayHost is gatewayHost for a new publication.
 func (v *View) firstGatewayHost(id string) (daemonID string, _ error) {
 	v.RLock()

@@ -68,6 +68,7 @@ type publicationChange struct {
 	tx                  *txn.Txn
 	kind                schema.JournalKind
 	detail              string // for the journal, or ""
+	isAgentTooOld       bool   // the report is from an agent that can't serve the volume's mappings
 }
 
 // changePublication calls change with the present state, and stores what it makes of that. It returns the entries after the change.

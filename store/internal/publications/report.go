@@ -81,6 +81,7 @@ func (s *Service) ReportPublication(
 		if h.Record.Generation < h.Generation && hmac.Equal([]byte(r.Ticket), []byte(r.ticket(id, h.ID))) {
 			return s.reinstate(ctx, h, c, &r)
 		}
+		c.isAgentTooOld = len(c.roster.Mappings) > 0 && s.view.predatesMappings(r.DaemonID)
 		return c.takeReport(h, &r)
 	}
 	h, err := s.changePublication(ctx, idOrName, take)
@@ -162,6 +163,7 @@ func (c *publicationChange) takeReport(h *records.Hosts, r *PublicationReport) e
 // clients since the rollback hides that, and the gateway would ignore the change.
 func (c *publicationChange) takeConfirmation(gateways roster.Roster) {
 	switch {
+	case c.isAgentTooOld: // its gateway drops the mappings, and is about to be replaced
 	case gateways.Number < c.roster.Number, c.roster.IsKeptBy(gateways):
 		c.Confirmed = max(c.Confirmed, min(gateways.Number, c.roster.Number))
 	case c.Confirmed < c.roster.Number:

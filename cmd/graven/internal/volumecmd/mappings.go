@@ -109,6 +109,9 @@ share. The data travels in clear text, even that of an encrypted volume.`,
 			ui.Note(a.Err, "warning: host %s gets fewer than two paths, so it waits while an agent is down: "+
 				"give more agents the setting nvme-listen", host)
 		}
+		if r.Mapping.Unconfirmed {
+			ui.Note(a.Err, "warning: etcd was restored, so the host's commands wait: repeat the command with --confirm")
+		}
 		if !r.Mapping.Authenticates && !fl.noKey {
 			ui.Note(a.Err, "warning: the mapping has no key, so any machine that names the NQN can use the volume: "+
 				"to get a key, first unmap it")
