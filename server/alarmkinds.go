@@ -201,7 +201,8 @@ var alarmKinds = []alarmRules{
 		},
 	},
 	{
-		kind: openapi.AlarmGuestFreeze, severity: warning, follows: alarmKindList{openapi.AlarmGuestFrozen},
+		// It lasts until the next freeze, so as an effect of guest-frozen it would keep that incident open.
+		kind: openapi.AlarmGuestFreeze, severity: warning,
 		one:  "the freeze of the guest of volume {volume} has been failing",
 		many: "the freezes of the guests of {n} volumes have been failing",
 		steps: steps{

@@ -462,6 +462,45 @@ func TestStandbyHasThePartiesOfItsPrimary(t *testing.T) {
 	}
 }
 
+// The slow disk will import one of the moments since its last one, and a forced promotion needs that in both.
+func TestStandbyKeepsTheMomentsThatASlowerOneAwaits(t *testing.T) {
+	t.Parallel()
+	n, ctx := newNights(t, nightly("a", "offsite")), t.Context()
+	for _, ages := range [][]int{{6, 5, 4, 3, 2, 1, 0}, {6, 4}} {
+		v, w := withSnapshot(t, n.s)
+		n.writers[v.VolumeID] = w
+		var all []Snapshot
+		for _, age := range ages {
+			all = append(all, snapshot(schedule.SnapshotName("a", n.now.AddDate(0, 0, -age))))
+		}
+		n.report(v.VolumeID, all)
+		check(t, n.s.CloseLog(ctx, w))
+
+		r := jobReq("demote", v)
+		r.Target = "offsite"
+		job := makeJob(t, n.s, r)
+		claim, within := ownJob(t, n.s, job)
+		check(t, n.s.ReportProtection(within, v.Name, ProtectionReport{Standby: new(true)}),
+			posted(n.s.ReportJob(ctx, job.JobID, JobReport{ClaimID: claim, State: JobDone})),
+			n.s.SetProtection(ctx, v.Name, ProtectionChange{Policies: &[]string{"a"}, Together: new("vm")}))
+	}
+
+	deleted := map[int]bool{} // by age
+	leader := n.s.protection.NewScheduler()
+	for range 20 {
+		check(t, leader.Round(ctx, n.now))
+		waiting, _ := n.s.View().Jobs("", MaxJobs, JobFilter{Unfinished: true})
+		for _, j := range waiting {
+			if _, at := schedule.ParseSnapshot(j.Volumes[0].Snapshot); j.Kind == "delete_snapshot" {
+				deleted[int(n.now.Sub(at)/schedule.Day)] = true
+			}
+			claim, _ := ownJob(t, n.s, &j)
+			check(t, posted(n.s.ReportJob(ctx, j.JobID, JobReport{ClaimID: claim, State: JobDone})))
+		}
+	}
+	check(t, equal("the ages of the deleted snapshots", fmt.Sprint(deleted), "map[5:true 6:true]"))
+}
+
 func TestStandbyWithTwoTargets(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, nightly("a", "offsite"), nightly("b", "vault"))

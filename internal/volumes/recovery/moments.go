@@ -273,10 +273,15 @@ func (p *planner) planMoments(what string) {
 	}
 }
 
-// getsMomentOf reports whether the series is planned for the same moment as another one, or was restored from it.
+// getsMomentOf reports whether the series is planned for the same moment as another one, or has that moment already.
 func (s *series) getsMomentOf(o *series) bool {
 	theirs := s.counterpart(o.moment)
-	return theirs != nil && ((s.isPlanned() && s.moment == theirs) || (s.copied == theirs.backup && s.isAsCopied()))
+	if theirs == nil {
+		return false
+	}
+	isAsFollowed := s.verdict.State == openapi.VerdictExists && s.volume != nil && s.volume.Protection.Standby &&
+		s.hasFollowed(theirs)
+	return isAsFollowed || (s.isPlanned() && s.moment == theirs) || (s.copied == theirs.backup && s.isAsCopied())
 }
 
 func (s *series) isAsCopied() bool { return s.copied != nil && !s.isReplaced }

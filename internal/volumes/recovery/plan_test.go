@@ -909,8 +909,9 @@ func TestStepBackToTheDiskOfAStandby(t *testing.T) {
 		t.Errorf("with consent: got %s, want a@s", got)
 	}
 	r.MaxStepBackSeconds, f.Backups[2].Identity, f.Volumes[0].Protection.Followed = 0, "b-s", "b-s"
-	if got := summary(t, r, f); !strings.HasPrefix(got, "a@s") {
-		t.Errorf("beside a volume that has followed that moment: got %s, want a@s", got)
+	f.Volumes[0].Protection.Standby = true
+	if got := summary(t, r, f); !strings.HasPrefix(got, "a@s ") {
+		t.Errorf("beside a standby of that moment: got %s, want a@s without a warning", got)
 	}
 }
 

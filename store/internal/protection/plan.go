@@ -109,7 +109,7 @@ func (t *Table) expired(v volume, group []volume, p *policyRow, now time.Time) (
 	if t.isPaused(p) {
 		return nil
 	}
-	shared := []string{v.commonOfStandbys(group, p.Name)}
+	shared := append(v.awaitedByStandbys(group, p.Name), v.commonOfStandbys(group, p.Name))
 	for _, s := range t.frontiers(v, group, p) {
 		shared = append(shared, s.SnapshotID)
 	}
