@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/internal/published/roster"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/publications"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
@@ -73,6 +75,47 @@ func TestOldestNameForgetsItsClients(t *testing.T) {
 	left, _ := recordIn[schema.FormerClientsRecord](t, s, schema.PrefixFormerClients+v.Name)
 	check(t, errors.Join(equal("names", all.Count, publications.MaxFormerNames),
 		equal("state", left.Roster.StateOf("h1"), roster.Evicted)))
+}
+
+// The gateway's agent has lost only the control plane, so that gateway may go on serving an evicted client.
+func TestSilentGatewayIsFencedBeforeItsPublicationEnds(t *testing.T) {
+	t.Parallel()
+	s, _ := leading(t, own(t, t.TempDir()), time.Millisecond)
+	ctx, v := t.Context(), makeVolume(t, s)
+	silent := hostGateway(t, s, v)
+	check(t, reportHosted(ctx, s, v, silent))
+	successor := v.Log.Replicas[1].DaemonID
+	proxy := Proxy{Address: "127.0.0.1:10810", Gateways: 64, Stores: []string{v.Stores[0].URL}}
+	_, _, err := s.AnnounceProxy(ctx, ctx, successor, proxy, "")
+	check(t, err, answered(s.Unpublish(ctx, v.Name, true, noWait()), ErrGatewaySilent))
+	expire(t, s, schema.PrefixLive+silent.DaemonID)
+
+	var r PublicationReport
+	await.Until(t, "the silent gateway has lost the volume", func() bool {
+		route := s.view.publications.Route(v.VolumeID)
+		r.DaemonID, r.EntryID = route.DaemonID, route.EntryID
+		return route.DaemonID != silent.DaemonID
+	})
+	if r.DaemonID != successor {
+		t.Fatalf("agent %q has the gateway, want %s", r.DaemonID, successor)
+	}
+	stops := func() bool {
+		orders, err := s.ReportPublication(ctx, v.Name, r, nil)
+		check(t, err)
+		return orders.Stop
+	}
+	check(t, equal("it stops before its open", stops(), false))
+
+	hosting, err := s.EnterHosting(ctx, Hosting{VolumeID: v.VolumeID, EntryID: r.EntryID})
+	check(t, err)
+	opening := OpenLogRequest{Log: v.Log.LogID, Takeover: true}
+	onHost(publications.HostOfAgent(successor), r.EntryID, false)(&opening)
+	opened, err := s.OpenLog(hosting, opening)
+	check(t, err)
+	r.Gateway = HostedGateway{Epoch: opened.Epoch, Address: "127.0.0.1:2"}
+	check(t, equal("it stops after its open", stops(), true))
+	r.Exited = true
+	check(t, reportHosted(ctx, s, v, r), s.Unpublish(ctx, v.Name, true, noWait()))
 }
 
 // Such a gateway reports each roster without its mappings, which says nothing about a rollback.

@@ -504,7 +504,7 @@ func Table() []Package {
 		// Assigns published volumes to agents, and keeps their routes and their clients.
 		{Path: "store/internal/publications", Imports: []string{
 			"identity", "internal/network/nvmewire", "internal/published/roster", "store/placement",
-			"internal/volumes/jobkind", "store/internal/copies", "store/internal/etcd",
+			"store/internal/copies", "store/internal/etcd",
 			"store/internal/jobs", "store/internal/records", "store/internal/refuse", "store/internal/restores",
 			"store/internal/rollback", "store/internal/schema", "store/internal/txn", "store/internal/view",
 			"volume/hostlist",

@@ -64,6 +64,8 @@ func (t *Table) whyGatewayMoves(id string) (why string, _ moveCause) {
 		return agent + " is down", unless(moveEnded)
 	case p.Gateway.Epoch > 0 && !t.isHosted(id):
 		return "the gateway on " + agent + " has lost its lease", unless(moveRestarting)
+	case p.Fence != nil && slices.Contains(p.Failed, p.DaemonID):
+		return "the last gateway fails on " + agent + ": " + p.Error, moveOrdered
 	case p.Stopping, !present:
 	case slices.Contains(p.Failed, p.DaemonID):
 		return "the gateway fails on " + agent + ": " + p.Error, moveOrdered
@@ -160,7 +162,8 @@ type GatewayMove struct {
 	generation uint64 // a move that is decided before a restore has shown must not outlast that
 	To, why    string // to is "" if the publication ends
 	cause      moveCause
-	blocked    bool // no other gateway can start now
+	fence      *schema.Fence // of a stopping publication
+	blocked    bool          // no other gateway can start now
 
 	// target is the lease of the daemon to. witnesses are those of the daemons with replicas, of which the next gateway needs quorum.
 	target    clientv3.LeaseID
@@ -186,12 +189,14 @@ func (v *View) GatewayMove(id string) *GatewayMove {
 	case cause == moveRestored && (l.Writer != nil || t.ConnectedGateway(l.Rec) != nil):
 		// the volume may have been unpublished after the backup
 		m.blocked = true
-	case p.Stopping:
 	default:
 		m.To = t.nextGatewayHost(id, p)
 		// no gateway could open the log
 		m.blocked = m.To == "" || len(t.Promises(l.Rec, t.Generation).Silent) >= l.Rec.AckQuorum
 		t.findWitnesses(m, l.Rec)
+		if p.Stopping {
+			t.planFence(id, m, l.Rec)
+		}
 	}
 	return m
 }
@@ -242,7 +247,7 @@ func (s *Service) moveGateway(ctx context.Context, id string, m *GatewayMove) er
 		p := m.from.Publication
 		c.Publication = &schema.Publication{
 			Since: p.Since, DaemonID: m.To, EntryID: uuid.NewString(), Confirmed: p.Confirmed, Failed: p.Failed,
-			Error: p.Error,
+			Error: p.Error, Stopping: p.Stopping, Fence: m.fence,
 		}
 		if m.cause == moveCutOff {
 			c.Failed = withFailed(p.Failed, p.DaemonID)

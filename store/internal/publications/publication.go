@@ -11,7 +11,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/published/roster"
-	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -69,6 +68,7 @@ type publicationChange struct {
 	kind                schema.JournalKind
 	detail              string // for the journal, or ""
 	isAgentTooOld       bool   // the report is from an agent that can't serve the volume's mappings
+	isUnfenced          bool   // a replica still sees the gateway of Publication.Fence
 }
 
 // changePublication calls change with the present state, and stores what it makes of that. It returns the entries after the change.
@@ -207,7 +207,7 @@ func (s *Service) checkNoLostPublication(ctx context.Context, h *records.Hosts) 
 		return err
 	case now.HostsEntry.ModRevision != h.HostsEntry.ModRevision:
 		return txn.ErrAgain
-	case now.Log.WriterRec != nil && now.Log.WriterRec.Name != jobkind.CommandWriter:
+	case now.Log.WriterRec != nil && now.Log.WriterRec.Name == view.GatewayName:
 		return errUnreported(h.Rec.Name)
 	}
 	return nil

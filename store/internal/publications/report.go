@@ -82,6 +82,7 @@ func (s *Service) ReportPublication(
 			return s.reinstate(ctx, h, c, &r)
 		}
 		c.isAgentTooOld = len(c.roster.Mappings) > 0 && s.view.predatesMappings(r.DaemonID)
+		c.isUnfenced = c.Publication != nil && s.view.isConnected(h.ID, c.Fence)
 		return c.takeReport(h, &r)
 	}
 	h, err := s.changePublication(ctx, idOrName, take)
@@ -100,7 +101,8 @@ func (s *Service) ReportPublication(
 	if !r.isOf(h.Publication()) && !r.Exited { // the repeated report finds out whether etcd was restored
 		return nil, fmt.Errorf("the publication of volume %s has changed: %w", h.Rec.Name, refuse.ErrConflict)
 	}
-	return &PublicationOrders{h.Record.Roster, r.ticket(id, h.ID), r.Exited || h.Publication().Stopping}, nil
+	stops := r.Exited || s.view.mayStop(h.ID, h.Publication())
+	return &PublicationOrders{h.Record.Roster, r.ticket(id, h.ID), stops}, nil
 }
 
 // takeComplaint ignores a complaint about a gateway that already has a successor.
@@ -128,7 +130,7 @@ func (c *publicationChange) takeReport(h *records.Hosts, r *PublicationReport) e
 		return errUnconfirmed(h.Rec.Name)
 	case !r.isOf(c.Publication):
 		return errNotHosted(h.Rec.Name)
-	case r.Exited && c.Stopping:
+	case r.Exited && c.Stopping && !c.isUnfenced:
 		c.Publication = nil
 		return nil
 	case r.Exited && r.Error != "":
@@ -142,6 +144,7 @@ func (c *publicationChange) takeReport(h *records.Hosts, r *PublicationReport) e
 		return errNotHosted(h.Rec.Name)
 	}
 	c.tx.If(h.Log.Entry.Unchanged()) // only the log's writer confirms
+	c.Fence = nil                    // its open has fenced all former gateways
 	c.Gateway, c.Failed, c.Error, c.Trouble, c.Missed = r.Gateway, nil, "", txn.ClipDetail(r.Error), false
 	if r.Clients != nil {
 		c.Connections = stamped(r.Clients.Connections, c.Connections)

@@ -12,12 +12,20 @@ const PublishedVersion = 2
 
 func (HostsRecord) newestSchema() int { return PublishedVersion }
 
+// Fence names a gateway that has not reported its exit, and may still write.
+type Fence struct {
+	Epoch uint64    `json:"epoch"` // it has at most this one
+	Since time.Time `json:"since"`
+}
+
 // Publication says which agent runs the gateway of a published volume.
 type Publication struct {
 	Since    time.Time `json:"since"`
 	Stopping bool      `json:"stopping,omitempty"`
-	DaemonID string    `json:"daemon_id"`
-	EntryID  string    `json:"entry_id"` // new with each assignment
+	// Fence is set while a stopping publication has a gateway whose only task is to fence a silent one.
+	Fence    *Fence `json:"fence,omitempty"`
+	DaemonID string `json:"daemon_id"`
+	EntryID  string `json:"entry_id"` // new with each assignment
 	// Gateway is zero until the assigned gateway has opened the log.
 	Gateway HostedGateway `json:"gateway,omitzero"`
 	// Confirmed is the number of the newest roster that the log's writer has put into effect.
