@@ -221,7 +221,7 @@ func (s *Service) Unmap(ctx context.Context, idOrName, client string, wait <-cha
 				return err
 			}
 			if c.Publication == nil {
-				return s.checkNoLostPublication(ctx, h)
+				return s.checkNoLostPublication(ctx, h, true)
 			}
 			if c.roster.MappingOf(client).ID == "" {
 				return nil

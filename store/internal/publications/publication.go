@@ -193,8 +193,9 @@ func (s *Service) Publish(
 }
 
 // checkNoLostPublication must pass before a request succeeds because a volume is not published. A restored etcd lacks
-// the publications that are newer than its backup, until their gateways have reported.
-func (s *Service) checkNoLostPublication(ctx context.Context, h *records.Hosts) error {
+// the publications that are newer than its backup, until their gateways have reported. With fences, the request
+// promises that no client writes any more.
+func (s *Service) checkNoLostPublication(ctx context.Context, h *records.Hosts, fences bool) error {
 	if h.Record.Generation >= h.Generation {
 		return nil
 	}
@@ -209,8 +210,17 @@ func (s *Service) checkNoLostPublication(ctx context.Context, h *records.Hosts) 
 		return txn.ErrAgain
 	case now.Log.WriterRec != nil && now.Log.WriterRec.Name == view.GatewayName:
 		return errUnreported(h.Rec.Name)
+	case fences && s.view.hasUnknownEpoch(now):
+		return refuse.As(refuse.ErrConflict, "etcd was restored, and volume %s was opened after the backup, perhaps "+
+			"by a gateway that is cut off: run `graven volume reconcile %[1]s`, which fences it", h.Rec.Name)
 	}
 	return nil
+}
+
+// hasUnknownEpoch reports whether nothing has opened a log since a restore of etcd has lost its last open.
+func (v *View) hasUnknownEpoch(h *records.Hosts) bool {
+	log := &h.Log.Rec
+	return log.Generation < h.Generation && v.Promises(log, h.Generation).Epoch > log.Epoch
 }
 
 func errUnreported(volume string) error {
@@ -269,7 +279,7 @@ func (s *Service) Unpublish(ctx context.Context, idOrName string, force bool, wa
 			case err != nil, c.Publication != nil && c.Stopping:
 				return err
 			case h.Record.Publication == nil:
-				return s.checkNoLostPublication(ctx, h)
+				return s.checkNoLostPublication(ctx, h, force)
 			case c.Publication == nil && !force:
 				return checkPublicationSettled(h)
 			case len(c.roster.Mappings) > 0 && !force:

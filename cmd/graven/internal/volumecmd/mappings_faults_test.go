@@ -3,6 +3,7 @@ package volumecmd
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
@@ -135,6 +136,28 @@ func TestMappingNewerThanABackupEndsByTheFirstCommandThatSucceeds(t *testing.T) 
 				t.Error("the host has written after the command")
 			}
 		})
+	}
+}
+
+// The cluster can't tell a gateway that has ended from one that is cut off, and would report its mapping later.
+func TestMappingNewerThanABackupEndsOnlyByAFence(t *testing.T) {
+	s := newMappedSite(t)
+	s.run("volume unpublish v")
+	id, backup := s.find("v").VolumeID, s.Backup(t)
+	s.mapTo("v", "h7", "")
+	epoch := s.find("v").Log.Epoch
+	s.RestoreWithout(t, backup, id)
+	await.Until(t, "unmap advises a reconciliation", func() bool {
+		_, said, status := s.try("volume unmap v h7")
+		if status == 0 {
+			t.Fatal("unmap has succeeded without a fence")
+		}
+		return strings.Contains(said, "volume reconcile v")
+	})
+	s.run("volume reconcile v")
+	s.run("volume unmap v h7")
+	if now := s.find("v").Log.Epoch; now <= epoch {
+		t.Errorf("the log has the epoch %d, which does not fence %d", now, epoch)
 	}
 }
 
