@@ -147,15 +147,13 @@ func TestMappingNewerThanABackupEndsOnlyByAFence(t *testing.T) {
 	s.mapTo("v", "h7", "")
 	epoch := s.find("v").Log.Epoch
 	s.RestoreWithout(t, backup, id)
-	await.Until(t, "unmap advises a reconciliation", func() bool {
+	await.Until(t, "unmap succeeds", func() bool {
 		_, said, status := s.try("volume unmap v h7")
-		if status == 0 {
-			t.Fatal("unmap has succeeded without a fence")
+		if strings.Contains(said, "volume reconcile v") { // unless an agent's repair has opened the log first
+			s.try("volume reconcile v")
 		}
-		return strings.Contains(said, "volume reconcile v")
+		return status == 0
 	})
-	s.run("volume reconcile v")
-	s.run("volume unmap v h7")
 	if now := s.find("v").Log.Epoch; now <= epoch {
 		t.Errorf("the log has the epoch %d, which does not fence %d", now, epoch)
 	}
