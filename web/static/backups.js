@@ -112,7 +112,7 @@ function snapshotOf(disks) {
       throw refusal(`Its group's snapshot has not ended: ${taking.waits_for ?? "it takes long"}. Send the request again later.`);
     }
     key = randomID();
-    throw refusal(`Its group has got no snapshot: ${taking.problem?.detail}`);
+    throw refusal(`Its group has got no snapshot: ${taking.problem?.detail ?? taking.state}`);
   }
   let taken;
   return { name, take: () => (taken ??= take()), retry: () => taken?.catch(() => { taken = undefined; }) };
