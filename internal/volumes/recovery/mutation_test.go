@@ -16,7 +16,7 @@ func mutations() []mutate.Mutation {
 		return one(rule, file, condition, "(false && "+condition+")")
 	}
 	return []mutate.Mutation{
-		one("a deleted disk holds no standby back", "roles.go", "return ours.Members == nil ||", "return true ||"),
+		one("a deleted disk holds no standby back", "standbys.go", "return ours.Members == nil ||", "return true ||"),
 		never("a group waits for its slowest disk", "moments.go", "slices.Contains(at.partners, key)"),
 		never("a former disk pulls no group back", "moments.go", "o.moment != nil && o.moment != theirs"),
 		never("a repeated failover takes no refused disk", "moments.go", "at.of.hasMissedGuest"),

@@ -1,0 +1,66 @@
+package recovery
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// planDemotions leaves a guest alone if one of its disks can't switch: neither site could run it.
+func (p *planner) planDemotions() {
+	if p.Discard && len(p.Request.Volumes) == 0 {
+		p.refuseUnsplitGuests()
+	}
+	for _, s := range p.open() {
+		if target, count := TargetOfSites(s.policies, s.volume.Protection.Target); cmp.Or(p.Target, target) == "" {
+			s.fail(ambiguous, "its policies name %d targets: name the one that the other site follows with --target",
+				count)
+		}
+		if why := s.volume.whyInUse(); why != "" {
+			s.fail(inUse, "%s", why)
+		}
+		p.refuseLocked(s)
+	}
+	p.spareGuests()
+	for _, s := range p.open() {
+		s.plan(switches, "it becomes a standby, and writes its final backup")
+	}
+	p.joinGuests()
+}
+
+// refuseUnsplitGuests keeps a choice of many volumes from giving up those that have no other primary, since neither
+// site could run them. A volume that has followed another site may be ending a drill.
+func (p *planner) refuseUnsplitGuests() {
+	mayHaveRival := func(v *Volume) bool {
+		return v.Protection.Split != "" || v.Protection.Standby || v.Protection.Followed != ""
+	}
+	for _, s := range p.open() {
+		switch {
+		case mayHaveRival(s.volume):
+		case slices.ContainsFunc(p.guestOfToday(s), mayHaveRival):
+			s.warn("it gives way with its group, but no other site is known to have written it")
+		default:
+			s.fail(noSplit, "no other site is known to have written it, so it would have no primary: to demote it "+
+				"anyway, name it; to keep it, add --except %s", s.name)
+		}
+	}
+}
+
+// TargetOfSites returns the target through which a volume switches sites, or "" if the user must choose. last is the
+// target of its last change of roles, and count how many its policies name.
+func TargetOfSites(policies []openapi.Policy, last string) (target string, count int) {
+	var targets []string
+	for i := range policies {
+		if name := policies[i].Backup; name != "" && !slices.Contains(targets, name) {
+			targets = append(targets, name)
+		}
+	}
+	switch {
+	case len(targets) == 1:
+		return targets[0], 1
+	case len(targets) > 1 && !slices.Contains(targets, last): // the other site may no longer follow it
+		return "", len(targets)
+	}
+	return last, len(targets)
+}
