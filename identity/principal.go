@@ -19,6 +19,9 @@ const (
 	RoleAdmin  Role = "admin"  // has the rights of all other roles
 )
 
+// HostsGroup is the group of the clients that serve volumes on the cluster's own hosts.
+const HostsGroup = "gateways"
+
 // Via says how a principal was authenticated.
 type Via string
 

@@ -25,8 +25,8 @@ func ownerOfNew(ctx context.Context) (name string, groups []string) {
 func ownerOfNewVolume(ctx context.Context) (name string, groups []string) {
 	name, groups = ownerOfNew(ctx)
 	isAdmin := name != "" && !records.IsTenant(ctx)
-	if isAdmin && !slices.Contains(groups, records.HostsGroup) && len(groups) < caller.MaxGroups {
-		groups = append(groups, records.HostsGroup)
+	if isAdmin && !slices.Contains(groups, caller.HostsGroup) && len(groups) < caller.MaxGroups {
+		groups = append(groups, caller.HostsGroup)
 	}
 	return name, groups
 }

@@ -38,16 +38,21 @@ func named(name string, role identity.Role, groups ...string) identity.Principal
 	return identity.Principal{Name: name, Roles: []identity.Role{role}, Groups: groups}
 }
 
+func gatewayOf(s self) identity.Principal {
+	return named(gatewayPrefix+s.Name, identity.RoleClient, identity.HostsGroup)
+}
+
 // The certificates of all hosts, and those of members; read-only. Every host may serve every volume, by the group gateways.
 var (
 	adminCertificate = certificate{
 		"admin", machine.AdminPair, machine.OnlyRoot, gravenAuthority,
-		func(s self) identity.Principal { return named(adminPrefix+s.Name, identity.RoleAdmin, "gateways") }, true,
+		func(s self) identity.Principal { return named(adminPrefix+s.Name, identity.RoleAdmin, identity.HostsGroup) },
+		true,
 	}
 	hostCertificates = []certificate{
 		adminCertificate,
 		{"daemon", machine.DaemonPair, machine.ServiceUser, gravenAuthority, func(s self) identity.Principal { return named(s.Daemon, identity.RoleDaemon) }, true},
-		{"gateway", machine.GatewayPair, machine.ServiceUser, gravenAuthority, func(s self) identity.Principal { return named(gatewayPrefix+s.Name, identity.RoleClient, "gateways") }, false},
+		{"gateway", machine.GatewayPair, machine.ServiceUser, gravenAuthority, gatewayOf, false},
 	}
 	memberCertificates = []certificate{
 		{"api", machine.ServerPair, machine.ServiceUser, gravenAuthority, withoutRole, true},

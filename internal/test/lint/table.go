@@ -570,7 +570,7 @@ func Table() []Package {
 		// Which moment each volume gets in a restore or a promotion.
 		{Path: "internal/volumes/recovery", Imports: []string{
 			"internal/apicall", "internal/volumes/imported", "internal/volumes/jobkind", "internal/volumes/schedule",
-			"openapi", "volume/hostlist",
+			"identity", "openapi", "volume/hostlist",
 		}},
 		// Checks and decodes the API's answers.
 		{Path: "internal/apicall", Imports: []string{

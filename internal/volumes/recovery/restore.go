@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -297,13 +298,10 @@ func (p *planner) meetCluster(s *series) {
 // admin restores has it.
 func (p *planner) isCopyOfOtherOwner(s *series, v *Volume) bool {
 	isCallers := p.Owns != nil && p.Owns(v.Owner, nil)
-	teams := slices.DeleteFunc(slices.Clone(v.Groups), func(g string) bool { return g == HostsGroup })
+	teams := slices.DeleteFunc(slices.Clone(v.Groups), func(g string) bool { return g == identity.HostsGroup })
 	return s.copied != nil && s.copied != s.current().backup && v.Owner != "" && s.spec.Owner != "" && !isCallers &&
 		!shareParty(v.Owner, teams, s.spec.Owner, s.spec.Groups)
 }
-
-// HostsGroup is the group of the clients that serve volumes on the cluster's own hosts.
-const HostsGroup = "gateways"
 
 // exists leaves a volume as it is. If an earlier run has restored it, that run may have had another purpose: it was a
 // drill, or has brought back the data of an attack.

@@ -24,7 +24,7 @@ func partiesOf(ctx context.Context, log *schema.LogRecord) []string {
 			return !slices.Contains(p.Groups, g)
 		}
 		// On a team's volume, an admin acts for that team, and not for the hosts that serve all teams.
-		return g == records.HostsGroup && len(log.Groups) > 1 && log.Owner != p.Name
+		return g == caller.HostsGroup && len(log.Groups) > 1 && log.Owner != p.Name
 	})
 }
 

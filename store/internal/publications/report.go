@@ -159,7 +159,7 @@ func (c *publicationChange) takeReport(h *records.Hosts, r *PublicationReport) e
 	return c.apply(h.Rec.Name, *r.Change)
 }
 
-// takeConfirmation records which roster the log's writer has put into effect.
+// takeConfirmation records which roster the log's writer has applied.
 //
 // A gateway whose roster has etcd's number or a higher one, but other clients, has outlasted a rollback that nothing
 // has shown yet. Its roster is the newer one, and counts once a watermark has shown the rollback. But a change of

@@ -146,9 +146,6 @@ func CheckOwnershipIfSet(o Ownership) error {
 	return CheckOwnership(o)
 }
 
-// HostsGroup is the group of the clients that serve volumes on the cluster's own hosts.
-const HostsGroup = "gateways"
-
 // IsTenant reports whether the caller is a client without an admin's rights.
 func IsTenant(ctx context.Context) bool {
 	p, ok := caller.In(ctx)

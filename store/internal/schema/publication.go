@@ -28,7 +28,7 @@ type Publication struct {
 	EntryID  string `json:"entry_id"` // new with each assignment
 	// Gateway is zero until the assigned gateway has opened the log.
 	Gateway HostedGateway `json:"gateway,omitzero"`
-	// Confirmed is the number of the newest roster that the log's writer has put into effect.
+	// Confirmed is the number of the newest roster that the log's writer has applied.
 	Confirmed   int64                        `json:"confirmed,omitempty"`
 	Connections map[string]roster.Connection `json:"connections,omitempty"`
 	// Failed has the daemons on which the gateway has failed since it last served, and Error the last reason.

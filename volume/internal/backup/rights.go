@@ -8,7 +8,6 @@ import (
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/description"
-	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -64,7 +63,7 @@ func (s *Site) wantRights(h *header) error {
 	source := cmp.Or(s.Record.Source, &openapi.StandbySource{})
 	for _, group := range source.Groups {
 		// The former primary may have had the hosts' group only as an admin's standby, and so has this one.
-		if group == recovery.HostsGroup && source.VolumeID != h.Volume.VolumeID {
+		if group == caller.HostsGroup && source.VolumeID != h.Volume.VolumeID {
 			continue
 		}
 		// A standby inherits its primary's groups, whose members must not keep reading through it.
