@@ -79,6 +79,16 @@ func TestSlackGetsText(t *testing.T) {
 	}
 }
 
+func TestLongTextFitsDiscord(t *testing.T) {
+	t.Parallel()
+	_, body := request(t, Destination{Kind: Slack}, func(m *message) {
+		m.Summary, m.Detail = strings.Repeat("s", maxText), strings.Repeat("d", maxText)
+	})
+	if text := decoded[struct{ Text string }](t, body).Text; len(text) > 2000 || !strings.Contains(text, "ddd") {
+		t.Errorf("the text has %d bytes: %s", len(text), text)
+	}
+}
+
 func TestNtfyGetsHeaders(t *testing.T) {
 	t.Parallel()
 	r, body := request(t, Destination{Kind: Ntfy, URL: "/ops", Token: "tk_1"}, nil)

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -27,6 +28,8 @@ const (
 	// These limit the reading of an answer's body.
 	bodyTime = 2 * time.Second
 	maxBody  = 4096
+	// maxChatText is the limit of Discord, which takes Slack's format and refuses a longer message.
+	maxChatText = 2000
 )
 
 // sendRequest repeats its alerts for an Alertmanager whose clock differs. Alertmanager confirms an end that lies in its
@@ -91,7 +94,7 @@ func (d *Destination) request(ctx context.Context, m *message, from Origin, now 
 	case Slack:
 		// These three characters begin Slack's links and mentions.
 		escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
-		text := escape.Replace(m.subject(from) + "\n" + m.body(from))
+		text := words.Abridge(escape.Replace(m.subject(from)+"\n"+m.body(from)), maxChatText)
 		return postJSON(ctx, d.URL, map[string]any{"text": text, "mrkdwn": false, "unfurl_links": false})
 	case Alertmanager:
 		return postJSON(ctx, alertsURL(d.url), alertsOf(m, from, now))
