@@ -3024,6 +3024,12 @@ paths:
           in: query
           description: The volumes, as `all`, `group:NAME` for those with that `together`, or `owner:NAME`.
           schema: {type: string, maxLength: 140}
+        - name: several_owners
+          in: query
+          description: |
+            With `group:NAME`, replace or switch the guests of all owners who use that name. Otherwise such guests
+            fail with `ambiguous`.
+          schema: {type: boolean}
         - name: volumes
           in: query
           description: For `promote` and `demote`, in place of `of`, the names of the volumes of one guest.

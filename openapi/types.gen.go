@@ -7616,6 +7616,10 @@ type PlanRecoveryParams struct {
 	// Of The volumes, as `all`, `group:NAME` for those with that `together`, or `owner:NAME`.
 	Of string `form:"of,omitempty" json:"of,omitempty,omitzero"`
 
+	// SeveralOwners With `group:NAME`, replace or switch the guests of all owners who use that name. Otherwise such guests
+	// fail with `ambiguous`.
+	SeveralOwners bool `form:"several_owners,omitempty" json:"several_owners,omitempty,omitzero"`
+
 	// Volumes For `promote` and `demote`, in place of `of`, the names of the volumes of one guest.
 	Volumes []string `form:"volumes,omitempty" json:"volumes,omitempty,omitzero"`
 

@@ -278,6 +278,14 @@ func NewPlanRecoveryRequest(server string, params *PlanRecoveryParams) (*http.Re
 			}
 		}
 
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "several_owners", params.SeveralOwners, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
 		if params.Volumes != nil {
 
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "volumes", params.Volumes, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "array", Format: ""}); err != nil {

@@ -72,9 +72,14 @@ func (p *planner) refuseSeveralGuests() {
 		return
 	}
 	others := where(chosen, func(o *series) bool { return !slices.Contains(guest, o) })
+	const several = "%s and %s are in different owners' groups of that name"
 	for _, s := range where(chosen, (*series).isOpen) {
-		s.fail(ambiguous, "%s and %s are in different owners' groups of that name: leave the other guests out with "+
-			"--except, or choose with --of-owner", guest[0].name, others[0].name)
+		if p.SeveralOwners {
+			s.warn(several, guest[0].name, others[0].name)
+		} else {
+			s.fail(ambiguous, several+": leave the other guests out with --except, or choose with --of-owner",
+				guest[0].name, others[0].name)
+		}
 	}
 }
 

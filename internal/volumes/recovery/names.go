@@ -348,13 +348,18 @@ const maxGroup = 16
 // present disks.
 func (p *planner) makeRoomInGroups() {
 	isNew := func(s *series) bool { return s.isPlanned() && !s.verdict.InPlace && s.spec.Together != "" }
-	count := map[string]int{}
-	for _, s := range where(p.all, isNew) {
-		count[s.spec.Together]++
-	}
-	for _, s := range where(p.all, isNew) {
+	added := where(p.all, isNew)
+	for _, s := range where(added, func(s *series) bool { return s.verdict.Reason == leftGroup }) {
 		together := s.spec.Together
-		if s.verdict.Reason == leftGroup && count[together]+len(p.byGroup[together]) > maxGroup {
+		count := len(where(added, func(o *series) bool {
+			return o.spec.Together == together && shareParty(s.spec.Owner, s.spec.Groups, o.spec.Owner, o.spec.Groups)
+		}))
+		for _, v := range p.byGroup[together] {
+			if shareParty(s.spec.Owner, s.spec.Groups, v.Owner, v.parties()) {
+				count++
+			}
+		}
+		if count > maxGroup {
 			s.verdict.WithoutGroup = true
 			s.warn("it gets no group, because %s would have more than %d volumes", together, maxGroup)
 		}

@@ -631,6 +631,12 @@ func TestDeletedDisksTakeNoPlacesOfPresentOnes(t *testing.T) {
 			t.Errorf("%s: without a group: %t; %s", v.Series, v.WithoutGroup, v.Detail)
 		}
 	}
+
+	s.Backups[1].Spec.Owner = "bob"
+	plan, err = Plan(&Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+	if err != nil || slices.ContainsFunc(plan.Items, func(v openapi.Verdict) bool { return v.WithoutGroup }) {
+		t.Errorf("another owner's disk takes a place in the group: %v", err)
+	}
 }
 
 func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
@@ -929,6 +935,11 @@ func TestGroupOfSeveralOwnersIsAmbiguous(t *testing.T) {
 		r.Of, r.Target = "group:vm", "t"
 		if got := summary(t, r, &s.Facts); got != "a:ambiguous b:ambiguous" {
 			t.Errorf("%s: got %s, want both to be ambiguous", r.Action, got)
+		}
+		all := r
+		all.SeveralOwners = true
+		if got := summary(t, all, &s.Facts); strings.Count(got, "! ") != 1 || !strings.HasSuffix(got, "!") {
+			t.Errorf("%s for several owners: got %s, want both with a warning", r.Action, got)
 		}
 		r.Except = []string{"b"}
 		if got := summary(t, r, &s.Facts); strings.Contains(got, "ambiguous") {

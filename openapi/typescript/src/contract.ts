@@ -12029,6 +12029,11 @@ export interface operations {
                 action: components["schemas"]["RecoveryAction"];
                 /** @description The volumes, as `all`, `group:NAME` for those with that `together`, or `owner:NAME`. */
                 of?: string;
+                /**
+                 * @description With `group:NAME`, replace or switch the guests of all owners who use that name. Otherwise such guests
+                 *     fail with `ambiguous`.
+                 */
+                several_owners?: boolean;
                 /** @description For `promote` and `demote`, in place of `of`, the names of the volumes of one guest. */
                 volumes?: string[];
                 /** @description Volumes to leave out, by their names or series. They hold no group back. */

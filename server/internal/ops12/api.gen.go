@@ -123,6 +123,19 @@ func (siw *ServerInterfaceWrapper) PlanRecovery(w http.ResponseWriter, r *http.R
 		return
 	}
 
+	// ------------- Optional query parameter "several_owners" -------------
+
+	err = runtime.BindQueryParameterWithOptions("form", true, false, "several_owners", r.URL.Query(), &params.SeveralOwners, runtime.BindQueryParameterOptions{Type: "boolean", Format: ""})
+	if err != nil {
+		var requiredError *runtime.RequiredParameterError
+		if errors.As(err, &requiredError) {
+			siw.ErrorHandlerFunc(w, r, &RequiredParamError{ParamName: "several_owners"})
+		} else {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "several_owners", Err: err})
+		}
+		return
+	}
+
 	// ------------- Optional query parameter "volumes" -------------
 
 	err = runtime.BindQueryParameterWithOptions("form", true, false, "volumes", r.URL.Query(), &params.Volumes, runtime.BindQueryParameterOptions{Type: "array", Format: ""})
