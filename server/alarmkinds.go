@@ -195,7 +195,8 @@ var alarmKinds = []alarmRules{
 	},
 	{
 		kind: openapi.AlarmGuestFrozen, severity: critical,
-		one: "the guest of volume {volume} has been frozen", many: "the guests of {n} volumes have been frozen",
+		one:  "the guest of volume {volume} has been left frozen",
+		many: "the guests of {n} volumes have been left frozen",
 		steps: steps{
 			do("graven volume show {volume}", "says why the thaw fails; the guest's writes wait until it succeeds"),
 		},

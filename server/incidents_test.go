@@ -70,6 +70,12 @@ func TestIncidents(t *testing.T) {
 			[]alarm{about(openapi.AlarmReplacement, "b", true), about(openapi.AlarmReplacement, "a", true), about(openapi.AlarmLogDegraded, "a", true), about(openapi.AlarmReplicaMissing, "a", true)},
 			"warning: replica-missing of a\ninfo: replacement of b\n",
 		},
+		"a failed freeze, which lasts until the next one, is no part of a frozen guest's incident": {
+			nil,
+			[]alarm{about(openapi.AlarmGuestFrozen, "a", true), about(openapi.AlarmGuestFreeze, "a", true)},
+			"critical: the guest of volume a has been left frozen\n" +
+				"warning: the freeze of the guest of volume a has been failing\n",
+		},
 		"logs whose daemon was removed": {
 			nil,
 			[]alarm{about(openapi.AlarmLogDegraded, "a", true, "d9"), about(openapi.AlarmLogDegraded, "b", true, "d9")},
