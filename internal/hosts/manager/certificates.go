@@ -46,7 +46,9 @@ func gatewayOf(s self) identity.Principal {
 var (
 	adminCertificate = certificate{
 		"admin", machine.AdminPair, machine.OnlyRoot, gravenAuthority,
-		func(s self) identity.Principal { return named(adminPrefix+s.Name, identity.RoleAdmin, identity.HostsGroup) },
+		func(s self) identity.Principal {
+			return named(adminPrefix+s.Name, identity.RoleAdmin, identity.HostsGroup)
+		},
 		true,
 	}
 	hostCertificates = []certificate{

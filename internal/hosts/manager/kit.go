@@ -32,8 +32,7 @@ const (
 // passphrase.
 type Kit struct {
 	c     kitContent
-	lacks []string      // see Lacks
-	lost  []kitKeyEntry // see Dropped
+	lacks []string // see Lacks
 }
 
 type kitContent struct {
@@ -47,6 +46,8 @@ type kitContent struct {
 	Hosts        []record `json:"hosts"`
 	Policy       Policy   `json:"policy"`
 	BackupTarget string   `json:"backup_target,omitempty"`
+	// Lost names the keys that only older kits have; see Dropped.
+	Lost []kitKeyEntry `json:"lost,omitempty"`
 }
 
 // Made returns when the kit was made.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -135,10 +136,12 @@ func TestRestoreTakesWhatTheKitKnowsBeyondTheBackup(t *testing.T) {
 	s, lost, _ := newKitSite(t)
 	old := MasterKey.Named("old")
 	lost.give(old, masterkey.New())
+	must(t, lost.RecordKit(t.Context(), lost.kit()))
 	backup := lost.saved().File
 	_, err := lost.TakeSecret(t.Context(), old)
 	must(t, err)
 	k := lost.kit()
+	k.c.Lost = []kitKeyEntry{{Secret: Target.Named("gone"), Key: "a key of an older kit"}}
 	lost.PowerOff()
 
 	h := s.machine("h2")
@@ -147,8 +150,8 @@ func TestRestoreTakesWhatTheKitKnowsBeyondTheBackup(t *testing.T) {
 	if said != "" {
 		t.Errorf("the restore warns: %s", said)
 	}
-	if _, err := h.MakeKit(t.Context()); err != nil {
-		t.Errorf("the cluster can't have a new kit: %v", err)
+	if got := h.kit().Dropped(); !slices.Equal(got, k.Dropped()) {
+		t.Errorf("a new kit warns of %v, want %v", got, k.Dropped())
 	}
 	if h.get(kitKey) == "" {
 		t.Error("the cluster has forgotten its kit, so no alarm says when that is outdated")

@@ -7,7 +7,8 @@ import (
 )
 
 // A new kit replaces the older ones, unless the cluster has lost a key that they have. So etcd lists the keys of all
-// kits. A name does not stand for a key there: after a loss, the operator may give the name to a new one.
+// kits, and a removal strikes its key from that list. A name does not stand for a key there: after a loss or a removal,
+// the operator may give the name to a new one. A change that misses the list causes only a needless warning.
 
 // kitFilesKey has a list of kitKeyEntry.
 const kitFilesKey = "/graven-cluster/kit-files"
@@ -16,9 +17,11 @@ const kitFilesKey = "/graven-cluster/kit-files"
 type kitKeyEntry struct {
 	Secret Secret `json:"secret"`
 	Key    string `json:"key_sha256"` // see keyIn
-	// IsLost says that a later kit has lacked it. A later removal of that name is then of another key.
+	// IsLost says that a later kit has warned of its loss.
 	IsLost bool `json:"lost,omitempty"`
 }
+
+func (e kitKeyEntry) hasKeyOf(o kitKeyEntry) bool { return e.Key == o.Key }
 
 func (k *Kit) keys() (all []kitKeyEntry) {
 	for _, secret := range k.Secrets() {
@@ -29,37 +32,95 @@ func (k *Kit) keys() (all []kitKeyEntry) {
 	return all
 }
 
-// lostKeys returns the keys of older kits that a new one lacks, and that no command has removed.
-func (h *Host) lostKeys(ctx context.Context, k *Kit) (lost []kitKeyEntry, _ error) {
-	var former []kitKeyEntry
-	err := h.onMember(ctx, func(ctx context.Context, etcd *registry) error {
-		got, err := etcd.Get(ctx, kitFilesKey)
-		if err != nil || len(got.Kvs) == 0 {
-			return err
-		}
-		return json.Unmarshal(got.Kvs[0].Value, &former)
-	})
+// allKeys returns the list for kitFilesKey, once this kit is the newest.
+func (k *Kit) allKeys() []kitKeyEntry {
+	all := k.keys()
+	for _, e := range k.c.Lost {
+		e.IsLost = true
+		all = append(all, e)
+	}
+	return all
+}
 
-	kept := k.keys()
-	for _, e := range former {
-		now, isListed := k.c.Access.Secrets[e.Secret]
-		wasRemoved := isListed && now.SHA256 == "" && !e.IsLost
-		if !wasRemoved && !slices.ContainsFunc(kept, func(o kitKeyEntry) bool { return o.Key == e.Key }) {
-			e.IsLost = true
-			lost = append(lost, e)
+func (r *registry) kitKeys(ctx context.Context) (all []kitKeyEntry, _ error) {
+	got, err := r.Get(ctx, kitFilesKey)
+	if err != nil || len(got.Kvs) == 0 {
+		return nil, err
+	}
+	err = json.Unmarshal(got.Kvs[0].Value, &all)
+	return all, err
+}
+
+func encodeKitKeys(all []kitKeyEntry) string {
+	value, _ := json.Marshal(all) // strings
+	return string(value)
+}
+
+func (r *registry) putKitKeys(ctx context.Context, all []kitKeyEntry) error {
+	_, err := r.Put(ctx, kitFilesKey, encodeKitKeys(all))
+	return err
+}
+
+// strikeKitKey is for a key that a command has removed on purpose.
+func (r *registry) strikeKitKey(ctx context.Context, removed Secret, key string) error {
+	all, err := r.kitKeys(ctx)
+	i := slices.IndexFunc(all, func(e kitKeyEntry) bool { return e.Secret == removed && e.Key == key })
+	if err != nil || i < 0 {
+		return err
+	}
+	return r.putKitKeys(ctx, slices.Delete(all, i, i+1))
+}
+
+// addKitKeys is for a restored etcd, which may be older or newer than the kit. A key that one of them shares, and that
+// the other has changed since, counts only if that other lists it.
+func (r *registry) addKitKeys(ctx context.Context, k *Kit) error {
+	restored, err := r.read(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := r.kitKeys(ctx)
+	if err != nil {
+		return err
+	}
+	isOutdated := func(e kitKeyEntry, own, other editions) bool {
+		return own[e.Secret].Key == e.Key && other[e.Secret].Changes > own[e.Secret].Changes
+	}
+	ofEtcd, ofKit := restored.access.Secrets, k.c.Access.Secrets
+	all = slices.DeleteFunc(all, func(e kitKeyEntry) bool { return isOutdated(e, ofEtcd, ofKit) })
+	for _, e := range k.allKeys() {
+		if !isOutdated(e, ofKit, ofEtcd) && !slices.ContainsFunc(all, e.hasKeyOf) {
+			all = append(all, e)
 		}
 	}
-	return lost, err
+	return r.putKitKeys(ctx, all)
+}
+
+// lostKeys returns the keys of older kits that a new one lacks, and that no command has removed.
+func (h *Host) lostKeys(ctx context.Context, k *Kit) (former []kitKeyEntry, _ error) {
+	err := h.onMember(ctx, func(ctx context.Context, etcd *registry) (err error) {
+		former, err = etcd.kitKeys(ctx)
+		return err
+	})
+	kept := k.keys()
+	return slices.DeleteFunc(former, func(e kitKeyEntry) bool { return slices.ContainsFunc(kept, e.hasKeyOf) }), err
 }
 
 // Dropped returns the targets and master keys whose keys only older kits have, as after the loss of a host with their
 // only files. This kit may have another key under such a name.
 func (k *Kit) Dropped() (names []Secret) {
-	for _, e := range k.lost {
+	for _, e := range k.c.Lost {
 		names = append(names, e.Secret)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-// ForgetDropped keeps later kits from reporting those keys, once this kit is recorded.
-func (k *Kit) ForgetDropped() { k.lost = nil }
+// ForgetDropped keeps later kits from reporting the lost keys of a name, once this kit is recorded. It takes only keys
+// of which an earlier kit has warned, and reports whether there were any.
+func (k *Kit) ForgetDropped(name string) bool {
+	before := len(k.c.Lost)
+	k.c.Lost = slices.DeleteFunc(k.c.Lost, func(e kitKeyEntry) bool {
+		_, own := e.Secret.split()
+		return e.IsLost && own == name
+	})
+	return len(k.c.Lost) < before
+}

@@ -121,7 +121,7 @@ func (h *Host) MakeKit(ctx context.Context) (*Kit, error) {
 			k.c.Files[secret] = content
 		}
 	}
-	if k.lost, err = h.lostKeys(ctx, &k); err != nil {
+	if k.c.Lost, err = h.lostKeys(ctx, &k); err != nil {
 		return nil, err
 	}
 	k.lacks, err = h.leftOut(ctx, &k)
@@ -149,8 +149,7 @@ func (h *Host) leftOut(ctx context.Context, k *Kit) (names []string, _ error) {
 // RecordKit has status compare the cluster with a kit from now on.
 func (h *Host) RecordKit(ctx context.Context, k *Kit) error {
 	return h.onMember(ctx, func(ctx context.Context, etcd *registry) error {
-		files, _ := json.Marshal(slices.Concat(k.keys(), k.lost)) // strings
-		if _, err := etcd.Put(ctx, kitFilesKey, string(files)); err != nil {
+		if err := etcd.putKitKeys(ctx, k.allKeys()); err != nil {
 			return err
 		}
 		_, err := etcd.Put(ctx, kitKey, k.record())

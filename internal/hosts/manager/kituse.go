@@ -47,6 +47,9 @@ func (h *Host) InitFromKit(ctx context.Context, s Setup, p Policy, k *Kit, warn 
 				return err
 			}
 		}
+		if err := etcd.putFirst(ctx, kitFilesKey, encodeKitKeys(k.allKeys())); err != nil {
+			return err
+		}
 		return etcd.putFirst(ctx, kitKey, k.record())
 	})
 }
@@ -124,11 +127,15 @@ func (h *Host) RestoreFromKit(ctx context.Context, r Restore, k *Kit) error {
 }
 
 // learnFrom tells a restored cluster what its kit knows beyond the backup: the revocations, the removed secrets, and
-// that there is a kit. It ignores the kit of a rehearsal, which revokes the real cluster's hosts, and has another
+// the keys that kits have. It ignores the kit of a rehearsal, which revokes the real cluster's hosts, and has another
 // authority for etcd.
 func (h *Host) learnFrom(ctx context.Context, k *Kit) error {
 	own, err := h.readAuthorities()
 	if err != nil || !bytes.Equal(own.Etcd.Cert, k.c.Authorities.Etcd.Cert) {
+		return err
+	}
+	err = h.onMember(ctx, func(ctx context.Context, etcd *registry) error { return etcd.addKitKeys(ctx, k) })
+	if err != nil {
 		return err
 	}
 	known := access{Revoked: k.c.Access.Revoked, Secrets: maps.Clone(k.c.Access.Secrets)}

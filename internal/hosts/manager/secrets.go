@@ -165,16 +165,22 @@ func (s *service) giveSecret(ctx context.Context, etcd *registry, r secretReques
 }
 
 func (s *service) takeSecret(ctx context.Context, etcd *registry, r secretRequest) (changed, error) {
-	return s.changeSecret(ctx, etcd, r.Secret, func(old edition) (edition, error) {
+	var key string
+	answer, err := s.changeSecret(ctx, etcd, r.Secret, func(old edition) (edition, error) {
 		if old.Changes == 0 {
 			return old, refuse("check the name", "the cluster has no %.100s", r.Secret)
 		}
+		key = old.Key
 		if kind, _ := r.Secret.split(); kind == MasterKey {
 			// The name stays bound to its key: an unavailable member would wrap with that key in place of a new one.
 			return edition{Key: old.Key}, nil
 		}
 		return edition{}, nil
 	})
+	if err != nil {
+		return answer, err
+	}
+	return answer, etcd.strikeKitKey(ctx, r.Secret, key)
 }
 
 // changeSecret holds the machine's lock, so that this host does not act on the former edition meanwhile.

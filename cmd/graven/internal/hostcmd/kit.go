@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -51,7 +52,8 @@ an agent, has.`,
 		Args:    ui.Exactly("FILE"),
 	}
 	source := passphraseFlag(cmd.Flags())
-	forget := cmd.Flags().Bool("forget-lost", false, "stop warning of the keys that only older kits have")
+	forget := cmd.Flags().StringSlice("forget-lost", nil,
+		"stop warning of the lost key of this target or master key, a `NAME`; repeatable")
 	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, args []string) error {
 		ctx, file := cmd.Context(), args[0]
 		if err := ui.WantNoFile(file); err != nil {
@@ -61,11 +63,10 @@ an agent, has.`,
 		if err != nil {
 			return err
 		}
-		if *forget {
-			for _, secret := range k.Dropped() {
-				ui.Note(a.Err, "note: no later kit warns of the key of %s that only older kits have", secret)
+		for _, name := range *forget {
+			if !k.ForgetDropped(strings.TrimSpace(name)) {
+				ui.Note(a.Err, "note: --forget-lost %.80q changes nothing: no earlier kit has warned of it", name)
 			}
-			k.ForgetDropped()
 		}
 		passphrase, err := a.newPassphrase(ctx, *source)
 		if err == nil {
@@ -78,8 +79,9 @@ an agent, has.`,
 			return err
 		}
 		for _, secret := range k.Dropped() {
-			ui.Note(a.Err, "warning: this kit lacks a key of %s that an older kit has: keep that kit while backups "+
-				"or volumes need the key, and then add --forget-lost; `graven cluster kit open` extracts it", secret)
+			ui.Note(a.Err, "warning: this kit lacks a key of %s that an older kit has, and `graven cluster kit open` "+
+				"extracts: keep that kit while backups or volumes need the key, and then add --forget-lost %s",
+				secret, path.Base(string(secret)))
 		}
 		if lacks := a.lacksOf(ctx, h, k); len(lacks) > 0 {
 			return cmp.Or(a.showKit(k, file), fault.WithHint(

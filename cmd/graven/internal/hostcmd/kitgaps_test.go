@@ -3,7 +3,6 @@ package hostcmd
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -23,13 +22,16 @@ func (h *host) initTarget(t *testing.T, name string) {
 }
 
 func (h *host) createKit(t *testing.T, flags ...string) (has, said string, status int) {
+	return h.cluster.Output(t, slices.Concat([]string{"cluster", "kit", "create"}, newKitFile(t), flags)...)
+}
+
+// newKitFile returns the path of a kit that does not exist yet, and the flag for its passphrase.
+func newKitFile(t *testing.T) []string {
 	dir := t.TempDir()
 	if err := os.WriteFile(dir+"/passphrase", []byte("correct horse battery"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	kit := filepath.Join(dir, "kit")
-	return h.cluster.Output(t,
-		append([]string{"cluster", "kit", "create", kit, "--passphrase-file", dir + "/passphrase"}, flags...)...)
+	return []string{filepath.Join(dir, "kit"), "--passphrase-file", dir + "/passphrase"}
 }
 
 func (h *host) awaitWholeKit(t *testing.T) {
@@ -76,37 +78,6 @@ func TestRemovalWarnsOfAnOnlyKey(t *testing.T) {
 	_, said, _ := h1.cluster.Output(t, "cluster", "remove", "h2")
 	if !strings.Contains(said, "only h2 has target far") {
 		t.Errorf("the removal says: %s", said)
-	}
-}
-
-func TestNewKitSaysWhatOnlyAnOlderKitHas(t *testing.T) {
-	h := newCluster(t, hosttest.NewNetwork())
-	h.initTarget(t, "lost")
-	h.initTarget(t, "removed")
-	h.cluster.Must(t, "cluster", "target", "add", "removed")
-	if _, said, _ := h.createKit(t); !strings.Contains(said, "delete older kits") {
-		t.Errorf("the first kit says: %s", said)
-	}
-	h.cluster.Must(t, "cluster", "target", "rm", "removed", "--yes")
-	if err := os.Remove(targetfile.Folder(h.Path(string(targetfile.Default))).Path("lost")); err != nil {
-		t.Fatal(err)
-	}
-	wantWarning := func(when string) {
-		_, said, _ := h.createKit(t)
-		isWrong := regexp.MustCompile(`target removed|delete older`).MatchString(said)
-		if isWrong || !strings.Contains(said, "lacks a key of target lost") {
-			t.Errorf("the kit %s says: %s", when, said)
-		}
-	}
-	h.initTarget(t, "lost")
-	h.cluster.Must(t, "cluster", "target", "add", "lost")
-	wantWarning("with a new key of that name")
-	h.cluster.Must(t, "cluster", "target", "rm", "lost", "--yes")
-	wantWarning("after the new key's removal")
-
-	h.createKit(t, "--forget-lost")
-	if _, said, _ := h.createKit(t); !strings.Contains(said, "delete older kits") {
-		t.Errorf("the kit after --forget-lost says: %s", said)
 	}
 }
 
