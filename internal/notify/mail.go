@@ -24,7 +24,11 @@ import (
 	"github.com/wneessen/go-mail/smtp"
 )
 
-const quitTime = time.Second
+const (
+	quitTime = time.Second
+	// tlsUnavailable is the reply of a server that offers STARTTLS, but can't read its certificate.
+	tlsUnavailable = 454
+)
 
 // heloName matches a host's name, or an address in square brackets.
 var heloName = regexp.MustCompile(`^([A-Za-z0-9][A-Za-z0-9.-]{0,252}|\[(IPv6:)?[0-9A-Fa-f:.]+\])$`)
@@ -49,18 +53,12 @@ func (d *Destination) sendMail(ctx context.Context, m *message, from Origin, sen
 	if err != nil {
 		return err
 	}
-	conn, err := d.connect(ctx, "tcp", net.JoinHostPort(d.url.Hostname(), strconv.Itoa(d.mailPort())))
-	if err != nil {
-		return err
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // which closes the connection
+	session, err := d.openSession(ctx, d.tlsPolicy())
+	if replyCode(err) == tlsUnavailable && d.tlsPolicy() == mail.TLSOpportunistic {
+		session, err = d.openSession(ctx, mail.NoTLS)
 	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // the library heeds the context only while it dials
-
-	client, err := mail.NewClient(d.url.Hostname(), d.mailOptions(conn)...)
-	if err != nil {
-		return err
-	}
-	session, err := client.DialToSMTPClientWithContext(ctx)
 	if err != nil {
 		return err
 	}
@@ -88,6 +86,21 @@ func (d *Destination) sendMail(ctx context.Context, m *message, from Origin, sen
 		return refusals
 	}
 	return nil
+}
+
+// openSession connects and logs in. The connection ends with ctx.
+func (d *Destination) openSession(ctx context.Context, policy mail.TLSPolicy) (*smtp.Client, error) {
+	conn, err := d.connect(ctx, "tcp", net.JoinHostPort(d.url.Hostname(), strconv.Itoa(d.mailPort())))
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { _ = conn.Close() }) // the library heeds the context only while it dials
+
+	client, err := mail.NewClient(d.url.Hostname(), d.mailOptions(conn, policy)...)
+	if err != nil {
+		return nil, err
+	}
+	return client.DialToSMTPClientWithContext(ctx)
 }
 
 func (d *Destination) letter(m *message, from Origin) (*mail.Msg, error) {
@@ -194,15 +207,22 @@ func greeting(hostname string, local net.Addr) string {
 	}
 }
 
-func (d *Destination) mailOptions(conn net.Conn) []mail.Option {
-	policy, config := mail.TLSMandatory, d.tlsConfig()
-	isLocal := d.isLoopback() && d.CA == "" // such a server seldom has a certificate for the name localhost
+// isLocal reports whether the server is on this host, and so seldom has a certificate for its address.
+func (d *Destination) isLocal() bool { return d.isLoopback() && d.CA == "" }
+
+func (d *Destination) tlsPolicy() mail.TLSPolicy {
 	switch {
-	case d.NoTLS, d.hasImplicitTLS(), isLocal && d.Password == "":
-		policy = mail.NoTLS
-	case isLocal: // a submission port offers AUTH only after STARTTLS, and plain text would do here, too
-		policy, config.InsecureSkipVerify = mail.TLSOpportunistic, true
+	case d.NoTLS, d.hasImplicitTLS():
+		return mail.NoTLS
+	case d.isLocal(): // plain text would do, but a submission port demands STARTTLS
+		return mail.TLSOpportunistic
 	}
+	return mail.TLSMandatory
+}
+
+func (d *Destination) mailOptions(conn net.Conn, policy mail.TLSPolicy) []mail.Option {
+	config := d.tlsConfig()
+	config.InsecureSkipVerify = policy == mail.TLSOpportunistic
 	dial := func(context.Context, string, string) (net.Conn, error) {
 		if d.hasImplicitTLS() {
 			return tls.Client(conn, d.tlsConfig()), nil
@@ -217,7 +237,7 @@ func (d *Destination) mailOptions(conn net.Conn) []mail.Option {
 	}
 	if d.Password != "" {
 		mechanisms := []mail.SMTPAuthType{mail.SMTPAuthPlain, mail.SMTPAuthLogin}
-		if isLocal { // the library knows only some addresses of loopback
+		if d.isLocal() { // the library knows only some addresses of loopback
 			mechanisms = []mail.SMTPAuthType{mail.SMTPAuthPlainNoEnc, mail.SMTPAuthLoginNoEnc}
 		}
 		o = append(o, mail.WithUsername(d.User), mail.WithPassword(d.Password),

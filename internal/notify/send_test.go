@@ -180,6 +180,8 @@ func TestRefusalsHaveNoSecrets(t *testing.T) {
 type smtpServer struct {
 	isLocal             bool // it has Debian's address for its own host, and the client does not know its authority
 	implicit, startTLS  bool
+	lacksCertificate    bool // it refuses STARTTLS, and then takes a second connection
+	isRelay             bool // it needs no login, but STARTTLS
 	refuseLogin         bool
 	name, login, letter string
 }
@@ -202,6 +204,15 @@ func (s *smtpServer) serve(ln net.Listener, config *tls.Config) {
 		switch verb, rest, _ := strings.Cut(line, " "); {
 		case err != nil, verb == "QUIT": // without an answer, as some servers do
 			return
+		case verb == "EHLO" && s.lacksCertificate:
+			answer = "250-hello\r\n250-AUTH PLAIN\r\n250 STARTTLS"
+		case verb == "STARTTLS" && s.lacksCertificate:
+			_ = c.PrintfLine("454 TLS not available")
+			_ = conn.Close()
+			s.serve(ln, config)
+			return
+		case verb == "MAIL" && s.isRelay:
+			answer = "530 issue STARTTLS first"
 		case verb == "EHLO" && s.startTLS:
 			answer = "250-hello\r\n250 STARTTLS"
 		case verb == "EHLO":
@@ -210,7 +221,7 @@ func (s *smtpServer) serve(ln net.Listener, config *tls.Config) {
 			_ = c.PrintfLine("220 go on")
 			c = textproto.NewConn(tls.Server(conn, config))
 			_, _ = c.ReadLine()
-			answer = "250-hello\r\n250 AUTH PLAIN"
+			s.isRelay, answer = false, "250-hello\r\n250 AUTH PLAIN"
 		case verb == "AUTH":
 			login, _ := base64.StdEncoding.DecodeString(strings.TrimPrefix(rest, "PLAIN "))
 			if s.login, answer = string(login), "235 welcome"; s.refuseLogin {
@@ -238,11 +249,15 @@ func (s *smtpServer) receive(t *testing.T, scheme string) error {
 	if err != nil {
 		t.Fatal(err)
 	}
+	login := "u:hunter2@"
+	if s.isRelay {
+		login = ""
+	}
 	done := make(chan struct{})
 	go func() { defer close(done); s.serve(ln, &tls.Config{Certificates: certified.TLS.Certificates}) }()
 	defer func() { _ = ln.Close(); <-done }()
 	return sendTo(t, &Destination{
-		Kind: Mail, URL: cmp.Or(scheme, "smtp") + "://u:hunter2@" + ln.Addr().String(), CA: authority,
+		Kind: Mail, URL: cmp.Or(scheme, "smtp") + "://" + login + ln.Addr().String(), CA: authority,
 		From: "Graven <graven@example.com>", To: []string{"ops@example.com"},
 	}, nil)
 }
@@ -278,6 +293,21 @@ func TestMailToThisHostLogsInWithAndWithoutTLS(t *testing.T) {
 		if err := s.receive(t, ""); err != nil || s.login == "" {
 			t.Errorf("with STARTTLS %t: got the login %q and %v", startTLS, s.login, err)
 		}
+	}
+}
+
+func TestMailToThisHostAdaptsToItsTLS(t *testing.T) {
+	t.Parallel()
+	for name, s := range map[string]*smtpServer{
+		"a relay that demands it": {isLocal: true, startTLS: true, isRelay: true},
+		"a broken certificate":    {isLocal: true, lacksCertificate: true},
+	} {
+		if err := s.receive(t, ""); err != nil || s.letter == "" {
+			t.Errorf("%s: got the letter %q and %v", name, s.letter, err)
+		}
+	}
+	if remote := (&smtpServer{lacksCertificate: true}); remote.receive(t, "") == nil || remote.login != "" {
+		t.Errorf("another host has got %q in plain text", remote.login)
 	}
 }
 
