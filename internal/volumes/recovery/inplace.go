@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/openapi"
 )
 
 // A restore in place replaces all disks of a guest, or none. Two guests count for a volume: its group at the moment,
@@ -34,15 +35,22 @@ func (p *planner) areTogetherToday(s, o *series) bool {
 	return AreTogether(p.byName[s.name], p.byName[o.name])
 }
 
-// guestOfToday returns the volumes in the group of the volume that has a series' name.
+// guestOfToday returns the volumes in the group of the volume that has a series' name, also through third ones.
 func (p *planner) guestOfToday(s *series) []*Volume {
 	v := p.byName[s.name]
 	if v == nil || v.Protection.Together == "" {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(p.byGroup[v.Protection.Together]), func(o *Volume) bool {
-		return !AreTogether(v, o)
-	})
+	namesakes := p.byGroup[v.Protection.Together]
+	guest := slices.DeleteFunc(slices.Clone(namesakes), func(o *Volume) bool { return !AreTogether(v, o) })
+	for i := 0; i < len(guest); i++ {
+		for _, o := range namesakes {
+			if AreTogether(guest[i], o) && !slices.Contains(guest, o) {
+				guest = append(guest, o)
+			}
+		}
+	}
+	return guest
 }
 
 // AreTogether reports whether two volumes are in one group by their own owners and parties.
@@ -54,11 +62,13 @@ func AreTogether(v, theirs *Volume) bool {
 // refuseSeveralGuests fails a choice by a group's name if several tenants have a guest of that name. The user can have
 // meant only one of them, and the others would lose their disks or their roles.
 func (p *planner) refuseSeveralGuests() {
+	// The name may also be that of a former group, or of a primary's. No promotion means a volume that never followed.
 	chosen := where(p.all, func(s *series) bool {
 		v := p.byName[s.name]
-		return !s.isSkipped() && v != nil && schedule.Choice(p.Of) == schedule.OfGroup(v.Protection.Together)
+		return !s.isSkipped() && v != nil &&
+			(p.Action != openapi.RecoveryPromote || v.Protection.Standby || v.Protection.Primary != nil)
 	})
-	if len(chosen) == 0 {
+	if len(chosen) == 0 || !schedule.Choice(p.Of).IsOfGroup() {
 		return
 	}
 
@@ -92,7 +102,7 @@ func (p *planner) wereTogether(s, o *series) bool {
 	if primary == nil || primary.Members == nil { // an older release has recorded no parties either
 		return s.volume.Protection.Standby && s.volume.mayShareGroup(o.volume)
 	}
-	return slices.Contains(*primary.Members, o.id)
+	return s.hasRecordedMember(o)
 }
 
 // refuseParts fails a volume if the request leaves out another disk of either guest.

@@ -98,6 +98,9 @@ func TestRestorePlans(t *testing.T) {
 		request Request
 		want    string
 	}{
+		"an age counts from now if the time is in the future": {
+			history("a s 0"), Request{At: night(9), NewerThanSeconds: 2 * 86400}, "a@s",
+		},
 		"disks that a user backs up one after the other": {
 			history("a s 0 members=b", "a x 5 members=b", "b s 0 members=a", "b y 6 members=a"), Request{}, "a@x! b@y!",
 		},
@@ -948,6 +951,29 @@ func TestGroupOfSeveralOwnersIsAmbiguous(t *testing.T) {
 	}
 }
 
+func TestFormerGroupOfAnotherOwnerIsAmbiguous(t *testing.T) {
+	t.Parallel()
+	s := history("a s 0 members=", "b s 0 members=")
+	for id, together := range map[string]string{"a": "vm", "b": "web"} {
+		s.has(Volume{ID: id, Name: id, Owner: "owner-of-" + id, Protection: openapi.Protection{Together: together}})
+	}
+	r := Request{Action: openapi.RecoveryRestore, InPlace: true, At: night(2), Of: "group:vm", Target: "t"}
+	if got := summary(t, r, &s.Facts); got != "a:ambiguous b:ambiguous" {
+		t.Errorf("in place: got %s, want both to be ambiguous", got)
+	}
+
+	s = history()
+	for _, id := range []string{"a", "b"} {
+		v := standby(id, SpareName("vm", "aaaa"), "owner-of-"+id, 1)
+		v.Protection.Primary = &openapi.FollowedPrimary{Together: "vm", ClusterID: "aaaa", Members: &[]string{}}
+		s.has(v)
+	}
+	r = Request{Action: openapi.RecoveryPromote, Force: true, Of: "group:vm"}
+	if got := summary(t, r, &s.Facts); got != "a:ambiguous b:ambiguous" {
+		t.Errorf("standbys: got %s, want both to be ambiguous", got)
+	}
+}
+
 func TestChoiceByOwnerSwitchesNoPartOfAGuest(t *testing.T) {
 	t.Parallel()
 	for _, r := range []Request{{Action: openapi.RecoveryDemote}, {Action: openapi.RecoveryPromote, Force: true}} {
@@ -965,6 +991,45 @@ func TestChoiceByOwnerSwitchesNoPartOfAGuest(t *testing.T) {
 		if got := summary(t, r, f); !strings.HasPrefix(got, "a@") {
 			t.Errorf("%s without b: got %s", r.Action, got)
 		}
+	}
+}
+
+func TestChoiceByOwnerPromotesNoPartOfThePrimarysGuest(t *testing.T) {
+	t.Parallel()
+	f := &Facts{Volumes: []Volume{standby("a", "vm", "h1", 1), standby("b", "vm", "h2", 1)}}
+	f.Volumes[0].Protection.Primary = &openapi.FollowedPrimary{Together: "vm", Members: &[]string{"b"}}
+	r := Request{Action: openapi.RecoveryPromote, Force: true, Of: "owner:h1"}
+	if got := summary(t, r, f); got != "a:group-blocked b:not-chosen" {
+		t.Errorf("got %s", got)
+	}
+}
+
+// The disk log shares only its owner with system, which shares a party with data.
+func TestDiskBelongsToItsGuestThroughAThirdOne(t *testing.T) {
+	t.Parallel()
+	s := history("log s 0 members=", "system s 0 members=", "data s 0 members=")
+	for name, owner := range map[string]string{"log": "h1", "system": "h1", "data": "h2"} {
+		v := grouped(name, false)
+		v.Owner, v.Protection.Backups = owner, []openapi.NewestBackup{{Target: "t"}}
+		if name != "log" {
+			v.Groups = []string{"shop"}
+		}
+		s.has(v)
+	}
+	r := Request{Action: openapi.RecoveryDemote, Of: "owner:h1", Target: "t"}
+	if got := summary(t, r, &s.Facts); got != "data:not-chosen log:group-blocked system:group-blocked" {
+		t.Errorf("a demotion: got %s", got)
+	}
+	r.Action, r.InPlace, r.At, r.Except = openapi.RecoveryRestore, true, night(2), []string{"system"}
+	if got := summary(t, r, &s.Facts); got != "data:not-chosen log:group-blocked system:excepted" {
+		t.Errorf("a restore in place: got %s", got)
+	}
+	for i := range s.Volumes {
+		s.Volumes[i].Protection.Standby = true
+	}
+	r = Request{Action: openapi.RecoveryPromote, Of: "owner:h1", Force: true}
+	if got := summary(t, r, &s.Facts); got != "data:not-chosen log:group-blocked system:group-blocked" {
+		t.Errorf("a promotion: got %s", got)
 	}
 }
 

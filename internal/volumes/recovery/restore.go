@@ -105,7 +105,7 @@ func (p *planner) skipOld() {
 	if age == 0 {
 		return
 	}
-	after := cmp.Or(p.At, p.Now).Add(-age)
+	after := p.latest().Add(-age)
 
 	isRecent := map[*series]bool{}
 	for _, s := range p.all {
@@ -124,6 +124,14 @@ func (p *planner) skipOld() {
 			s.skip(tooOld, "its newest backup is of %s", words.Time(s.lastTime()))
 		}
 	}
+}
+
+// latest returns the time from which ages count. A date means the end of its day, which may be yet to come.
+func (p *planner) latest() time.Time {
+	if p.At.IsZero() || p.At.After(p.Now) {
+		return p.Now
+	}
+	return p.At
 }
 
 // skipOwn gives no standby to a volume that only this cluster has written, and has deleted without a demotion.
@@ -221,7 +229,7 @@ func (p *planner) addUnfinished(taken map[string]bool, local map[string]*Volume)
 		}
 		s, spec := p.add(b.Series, &series{id: b.Series, name: b.Volume}), cmp.Or(b.Spec, &openapi.VolumeSpec{})
 		isForeign := b.ClusterID != "" && p.cluster != "" && b.ClusterID != p.cluster
-		isOld := p.NewerThanSeconds > 0 && b.TakenAt.Before(cmp.Or(p.At, p.Now).Add(-seconds(p.NewerThanSeconds)))
+		isOld := p.NewerThanSeconds > 0 && b.TakenAt.Before(p.latest().Add(-seconds(p.NewerThanSeconds)))
 		switch p.skipUnwanted(s, !isForeign && p.chooses(spec.Together, spec.Owner, spec.Groups)); {
 		case !s.isOpen():
 		case isOld, local[s.id] != nil, p.makesStandbys(), taken[s.name] && b.TakenAt.Before(p.lastOf(s.name)):

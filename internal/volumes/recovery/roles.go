@@ -53,10 +53,13 @@ func (p *planner) refuseOwnersParts() {
 	left := where(p.all, func(o *series) bool {
 		return o.verdict.Reason == NotChosen && o.volume.Protection.Standby == promotes
 	})
-	for _, s := range p.open() {
-		if slices.ContainsFunc(left, func(o *series) bool { return AreTogether(s.volume, o.volume) }) {
-			s.fail(groupBlocked, "another disk of its group is not chosen: choose the guest with --of-together %s, or "+
-				"name the volumes", s.volume.Protection.Together)
+	for i := 0; i < len(left); i++ { // a disk may belong to the guest only through a third one
+		for _, s := range p.open() {
+			if AreTogether(s.volume, left[i].volume) || (promotes && s.hasRecordedMember(left[i])) {
+				s.fail(groupBlocked, "another disk of its group is not chosen: choose the guest with --of-together "+
+					"%s, or name the volumes", s.volume.Protection.Together)
+				left = append(left, s)
+			}
 		}
 	}
 }

@@ -24,6 +24,11 @@ func (s *series) primaryOf() *openapi.FollowedPrimary {
 	return primary
 }
 
+// hasRecordedMember reports whether a standby's primary had another series in its group.
+func (s *series) hasRecordedMember(o *series) bool {
+	return slices.Contains(listOf(cmp.Or(s.volume.Protection.Primary, &openapi.FollowedPrimary{}).Members), o.id)
+}
+
 // readStandbys gives the standbys their points. All points of a standby have the members of its newest.
 func (p *planner) readStandbys(standbys []*series) {
 	for _, s := range standbys {

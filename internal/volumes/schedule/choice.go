@@ -19,6 +19,9 @@ func OfGroup(name string) Choice { return Choice(groupPrefix + name) }
 // OfOwner selects the volumes of a client, or of a group of clients.
 func OfOwner(name string) Choice { return Choice(ownerPrefix + name) }
 
+// IsOfGroup reports whether the choice is a result of [OfGroup].
+func (c Choice) IsOfGroup() bool { return strings.HasPrefix(string(c), groupPrefix) }
+
 // IsOfOwner reports whether the choice is a result of [OfOwner].
 func (c Choice) IsOfOwner() bool { return strings.HasPrefix(string(c), ownerPrefix) }
 
