@@ -8741,6 +8741,13 @@ components:
           description: The series of the group's other volumes. Only `GET …/protection` has it.
           x-go-type-skip-optional-pointer: false
           items: {type: string}
+        frontiers:
+          type: array
+          description: |
+            The moments that the other standbys of a standby's group are importing, or have imported last, if they are
+            ahead of it. A policy skips none of them, so that the group gets common moments. Only `GET …/protection`
+            has it.
+          items: {type: string, format: date-time}
         members_in:
           type: object
           description: By target, those members that have a backup there. Only `GET …/protection` has it.
@@ -8932,6 +8939,11 @@ components:
         followed: {type: string, maxLength: 128, x-go-type-skip-optional-pointer: false}
         source: {$ref: '#/components/schemas/StandbySource'}
         primary: {$ref: '#/components/schemas/FollowedPrimary'}
+        importing:
+          type: string
+          format: date-time
+          description: The `taken_at` of the backup that a standby begins to import; see `frontiers`.
+          x-go-type-skip-optional-pointer: false
         retention_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}
         freeze_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}
         thaw_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}

@@ -4647,6 +4647,11 @@ type Protection struct {
 	// FreezeError Why the last attempt to freeze the guest has failed.
 	FreezeError string `json:"freeze_error,omitempty,omitzero"`
 
+	// Frontiers The moments that the other standbys of a standby's group are importing, or have imported last, if they are
+	// ahead of it. A policy skips none of them, so that the group gets common moments. Only `GET …/protection`
+	// has it.
+	Frontiers []time.Time `json:"frontiers,omitempty,omitzero"`
+
 	// Members The series of the group's other volumes. Only `GET …/protection` has it.
 	Members *[]string `json:"members,omitempty"`
 
@@ -5367,6 +5372,9 @@ type ReportProtectionRequest struct {
 	Discard     *bool   `json:"discard,omitempty"`
 	Followed    *string `json:"followed,omitempty"`
 	FreezeError *string `json:"freeze_error,omitempty"`
+
+	// Importing The `taken_at` of the backup that a standby begins to import; see `frontiers`.
+	Importing *time.Time `json:"importing,omitempty"`
 
 	// Primary What the backup that a standby has followed last says of its primary. A promotion takes the group and the
 	// policies from here, because the target may be lost by then.

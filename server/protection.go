@@ -24,6 +24,7 @@ func (s manageOps) GetProtection(
 	out.Partners, out.ClusterID = s.store.View().Partners(v.VolumeID), s.store.ClusterID()
 	members, byTarget := s.store.View().Members(v.VolumeID)
 	out.Members, out.MembersIn = &members, byTarget
+	out.Frontiers = s.store.View().Frontiers(v.VolumeID)
 	return manageops.GetProtection200JSONResponse(out), nil
 }
 
@@ -47,7 +48,7 @@ func (s manageOps) ReportProtection(
 	b := r.Body
 	report := store.ProtectionReport{
 		Target: b.Target, Damage: b.Damage, Split: b.Split, RetentionError: b.RetentionError,
-		FreezeError: b.FreezeError, ThawError: b.ThawError, Verified: b.Verified,
+		FreezeError: b.FreezeError, ThawError: b.ThawError, Verified: b.Verified, Importing: b.Importing,
 		Source:  decoded[*store.StandbySource](encoded(b.Source)),
 		Primary: decoded[*store.FollowedPrimary](encoded(b.Primary)),
 		Standby: b.Standby, Discard: b.Discard, Series: b.Series, Followed: b.Followed,

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"reflect"
@@ -62,7 +63,8 @@ func TestRestoredVolumeInheritsItsParties(t *testing.T) {
 		parties, want string
 	}{
 		"none":     {admin, `,"inherited_parties":[]`, "&[]"},
-		"hosts":    {admin, `,"inherited_parties":["gateways","gone"]`, "&[gateways]"},
+		"hosts":    {admin, `,"inherited_parties":["gateways"]`, "&[gateways]"},
+		"renamed":  {admin, `,"inherited_parties":["dba"],"groups":["team"]`, "&[dba]"},
 		"unknown":  {admin, "", "&[dba]"},
 		"intruder": {ann, `,"inherited_parties":["gateways"]`, "&[]"},
 	} {
@@ -83,14 +85,25 @@ func TestAddedGroupOfClientsBecomesAParty(t *testing.T) {
 		"once":     {admin, `{"together":"vm","groups":["shop"]}`, "&[shop]"},
 		"later":    {admin, `{"together":"vm"} {"groups":["shop"]}`, "&[shop]"},
 		"intruder": {ann, `{"together":"vm"} {"groups":["shop"]}`, "&[]"},
+		"beside":   {admin, `{"together":"vm"} {"groups":["shop"],"claim":"a/b:ext4"}`, "&[shop]"},
+		"by-log":   {admin, `{"together":"vm"} log{"groups":["shop"]}`, "&[shop]"},
+		"hosts":    {admin, `{"together":"vm"} {"groups":["gateways"]}`, "&[]"},
 	} {
 		ann.answers(201, "POST /volumes", volumeBody(name, "4096"))
 		for change := range strings.FieldsSeq(c.changes) {
-			c.caller.answers(200, "PATCH /volumes/"+name, change)
+			route, status := "PATCH /volumes/"+name, 200
+			change, isOfLog := strings.CutPrefix(change, "log")
+			if isOfLog {
+				route, status = "PUT /logs/"+get[openapi.Volume](admin, "/v1/volumes/"+name).Log.LogID+"/owner", 204
+			}
+			c.caller.answers(status, route, change)
 		}
-		admin.answers(200, "PATCH /volumes/"+name, `{"policies":[],"groups":["shop"]}`) // it adds no group
-		if got := fmt.Sprint(get[openapi.Volume](admin, "/v1/volumes/"+name).Protection.Parties); got != c.want {
-			t.Errorf("volume %s has the parties %s, want %s", name, got, c.want)
+		groups, _ := json.Marshal(get[openapi.Volume](admin, "/v1/volumes/"+name).Log.Groups)
+		admin.answers(200, "PATCH /volumes/"+name, fmt.Sprintf(`{"policies":[],"groups":%s}`, groups)) // it adds none
+		got := get[openapi.Volume](admin, "/v1/volumes/"+name)
+		if fmt.Sprint(got.Protection.Parties) != c.want || (got.Spec.Claim != "") != (name == "beside") {
+			t.Errorf("volume %s has the parties %v and the claim %q, want %s", name, got.Protection.Parties,
+				got.Spec.Claim, c.want)
 		}
 	}
 }

@@ -143,7 +143,7 @@ func (s *Server) applyUpdate(ctx context.Context, v *store.Volume, b *openapi.Up
 		err = s.setLimits(ctx, id, mergedLimits(v.Limits, b.Limits))
 	}
 	protection := store.ProtectionChange{Policies: b.Policies, Together: b.Together, Claim: b.Claim}
-	if b.Together != nil || deref(v.Protection).Together != "" {
+	if b.Together != nil {
 		protection.Groups = b.Groups
 	}
 	if err == nil && protection != (store.ProtectionChange{}) {

@@ -80,6 +80,11 @@ func (s *Store) trySetLogOwner(ctx context.Context, tx *txn.Txn, l *records.Log,
 	if err := s.chargeNewHolders(ctx, tx, v, &l.Rec, &next); err != nil {
 		return err
 	}
+	if v != nil {
+		if err := s.protection.AddGroups(ctx, tx, v.ID, &l.Rec, &next); err != nil {
+			return err
+		}
+	}
 	tx.Journal(s.records.EntryOfLog(l, JournalEntry{
 		Kind: JournalLogOwnerChanged, Detail: fmt.Sprintf("to %s; before: %s", records.DescribeOwnership(&next),
 			records.DescribeOwnership(&l.Rec)),

@@ -453,7 +453,7 @@ func TestStandbyHasThePartiesOfItsPrimary(t *testing.T) {
 	request := jobReq("demote", v)
 	request.Target = "offsite"
 	_, within := ownJob(t, s, makeJob(t, s, request))
-	for group, parties := range map[string][]string{"vm1": {}, "vm2": {"shop"}} {
+	for group, parties := range map[string][]string{"vm1": {}, "vm2": {"shop"}, "vm3": {"only-of-the-primary"}} {
 		primary := &FollowedPrimary{Together: group, Parties: &parties}
 		check(t, s.ReportProtection(within, v.Name, ProtectionReport{Followed: &group, Primary: primary}),
 			s.SetProtection(within, v.Name, ProtectionChange{Together: &group}))
@@ -462,28 +462,71 @@ func TestStandbyHasThePartiesOfItsPrimary(t *testing.T) {
 	}
 }
 
+// standby returns a standby of the group vm with policy a's snapshots of some ages in days, the oldest first.
+func (n *nights) standby(partners []string, ages ...int) *Volume {
+	t, ctx := n.t, n.t.Context()
+	v, w := withSnapshot(t, n.s)
+	n.writers[v.VolumeID] = w
+	var all []Snapshot
+	var last time.Time
+	for _, age := range ages {
+		last = n.now.AddDate(0, 0, -age)
+		all = append(all, snapshot(schedule.SnapshotName("a", last)))
+	}
+	n.report(v.VolumeID, all)
+	check(t, n.s.CloseLog(ctx, w))
+
+	r := jobReq("demote", v)
+	r.Target = "offsite"
+	job := makeJob(t, n.s, r)
+	claim, within := ownJob(t, n.s, job)
+	role := ProtectionReport{Target: "offsite", Standby: new(true), Newest: &TargetState{Snapshot: "s", TakenAt: last}}
+	if partners != nil {
+		role.Primary = &FollowedPrimary{Together: "vm", Partners: partners}
+	}
+	check(t, n.s.ReportProtection(within, v.Name, role),
+		posted(n.s.ReportJob(ctx, job.JobID, JobReport{ClaimID: claim, State: JobDone})),
+		n.s.SetProtection(ctx, v.Name, ProtectionChange{Policies: &[]string{"a"}, Together: new("vm")}))
+	return v
+}
+
+func TestStandbyLearnsWhatItsGroupImports(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "offsite"))
+	ahead, behind := n.standby(nil, 4, 3), n.standby(nil, 4)
+	imports := func(v *Volume, age int) {
+		begun := ProtectionReport{Importing: new(n.now.AddDate(0, 0, -age))}
+		check(t, n.s.ReportProtection(t.Context(), v.Name, begun))
+	}
+	ages := func(v *Volume) string {
+		var all []int
+		for _, at := range n.s.View().Frontiers(v.VolumeID) {
+			all = append(all, int(n.now.Sub(at)/schedule.Day))
+		}
+		return fmt.Sprint(all)
+	}
+	check(t, equal("the frontiers after the imports", ages(ahead)+ages(behind), "[][3]"))
+	imports(ahead, 1)
+	check(t, equal("the frontiers during an import", ages(behind), "[1]"))
+	imports(behind, 1)
+	check(t, equal("the frontiers after an attempt", ages(behind), "[]"))
+}
+
+func TestStandbysWithoutACommonMomentAreLate(t *testing.T) {
+	t.Parallel()
+	for common, kind := range map[int]string{4: "", 8: "policy-late"} {
+		n := newNights(t, nightly("a", "offsite"))
+		n.standby([]string{n.standby(nil, common, 2, 0).VolumeID}, common, 3, 1)
+		n.alarms(kind, "--force --dry-run`")
+	}
+}
+
 // The slow disk will import one of the moments since its last one, and a forced promotion needs that in both.
 func TestStandbyKeepsTheMomentsThatASlowerOneAwaits(t *testing.T) {
 	t.Parallel()
 	n, ctx := newNights(t, nightly("a", "offsite")), t.Context()
-	for _, ages := range [][]int{{6, 5, 4, 3, 2, 1, 0}, {6, 4}} {
-		v, w := withSnapshot(t, n.s)
-		n.writers[v.VolumeID] = w
-		var all []Snapshot
-		for _, age := range ages {
-			all = append(all, snapshot(schedule.SnapshotName("a", n.now.AddDate(0, 0, -age))))
-		}
-		n.report(v.VolumeID, all)
-		check(t, n.s.CloseLog(ctx, w))
-
-		r := jobReq("demote", v)
-		r.Target = "offsite"
-		job := makeJob(t, n.s, r)
-		claim, within := ownJob(t, n.s, job)
-		check(t, n.s.ReportProtection(within, v.Name, ProtectionReport{Standby: new(true)}),
-			posted(n.s.ReportJob(ctx, job.JobID, JobReport{ClaimID: claim, State: JobDone})),
-			n.s.SetProtection(ctx, v.Name, ProtectionChange{Policies: &[]string{"a"}, Together: new("vm")}))
-	}
+	n.standby(nil, 6, 5, 4, 3, 2, 1, 0)
+	n.standby(nil, 6, 4)
 
 	deleted := map[int]bool{} // by age
 	leader := n.s.protection.NewScheduler()
@@ -687,6 +730,7 @@ func protectionMutations() (all []mutate.Mutation) {
 		{"restored records cause no job", "protection/plan", "!t.Reconciliation(v.VolumeRow).Due", "true"},
 		{"a restored policy deletes nothing", "protection/plan", "t.isPaused(p)", "false"},
 		{"a frontier keeps its snapshots", "protection/plan", "!slices.Contains(shared, id)", "true"},
+		{"a standby sees an import of its group", "protection/standbys", "v.Site.Importing", "time.Time{}"},
 		{"a deleted claim gets no job", "protection/table", "schedule.DeletedClaimPrefix", `"/"`},
 		{"a failure is told at once", "protection/problems", "!t.hasFailed(v, p)", "true"},
 		{"the better agent gets the job", "jobs/targets", "access == writable", "true"},

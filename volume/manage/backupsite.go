@@ -60,6 +60,14 @@ func (t *openTarget) addPolicies(ctx context.Context, s *backup.Site) error {
 	return nil
 }
 
+// addFrontiers gives a standby the moments that it must not skip.
+func (t *openTarget) addFrontiers(ctx context.Context, s *backup.Site) error {
+	api := apiclient.ManageOps(t.m.cluster.API)
+	has, err := apicall.Answer[openapi.Protection](api.GetProtectionWithResponse(ctx, s.Description.VolumeID))
+	s.Record.Frontiers = has.Frontiers
+	return err
+}
+
 // siteVolume implements backup.Volume.
 type siteVolume struct {
 	m       *Manager
@@ -111,7 +119,7 @@ func (s *siteVolume) Confirm(ctx context.Context) error {
 
 func (s *siteVolume) Report(ctx context.Context, r openapi.ReportProtectionRequest) error {
 	api := apiclient.ManageOps(s.m.cluster.API)
-	ctx = apiclient.Optional(apiclient.Repeatable(ctx), "source", "primary", "retention_error")
+	ctx = apiclient.Optional(apiclient.Repeatable(ctx), "source", "primary", "retention_error", "importing")
 	_, err := apicall.Checked(api.ReportProtectionWithResponse(ctx, s.id, r))
 	return err
 }

@@ -157,6 +157,9 @@ func (j *job) follow(ctx context.Context, t *openTarget) ([]*backup.Backup, erro
 	if err == nil && s.Record.Discard {
 		err = t.addPolicies(ctx, s)
 	}
+	if err == nil && s.Record.Together != "" && j.Job.Policy != nil { // a user wants the newest backup
+		err = t.addFrontiers(ctx, s)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -6820,6 +6820,12 @@ export interface components {
             primary?: components["schemas"]["FollowedPrimary"];
             /** @description The series of the group's other volumes. Only `GET …/protection` has it. */
             members?: string[];
+            /**
+             * @description The moments that the other standbys of a standby's group are importing, or have imported last, if they are
+             *     ahead of it. A policy skips none of them, so that the group gets common moments. Only `GET …/protection`
+             *     has it.
+             */
+            frontiers?: string[];
             /** @description By target, those members that have a backup there. Only `GET …/protection` has it. */
             members_in?: {
                 [key: string]: string[];
@@ -6980,6 +6986,11 @@ export interface components {
             followed?: string;
             source?: components["schemas"]["StandbySource"];
             primary?: components["schemas"]["FollowedPrimary"];
+            /**
+             * Format: date-time
+             * @description The `taken_at` of the backup that a standby begins to import; see `frontiers`.
+             */
+            importing?: string;
             retention_error?: string;
             freeze_error?: string;
             thaw_error?: string;

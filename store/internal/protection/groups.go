@@ -3,10 +3,6 @@ package protection
 import (
 	"cmp"
 	"slices"
-	"time"
-
-	"github.com/gravenio/graven/internal/volumes/schedule"
-	"github.com/gravenio/graven/store/internal/records"
 )
 
 // The volumes of a group get their snapshots at one moment, but back them up at their own speeds. If each took its
@@ -30,51 +26,6 @@ func (t *Table) frontiers(v volume, group []volume, p *policyRow) []ownSnapshot 
 		names = append(names, cmp.Or(t.jobs.BacksUp(o.id, p.Backup), o.Targets[p.Backup].Snapshot))
 	}
 	return slices.DeleteFunc(v.snapshotsOf(p.Name), func(s ownSnapshot) bool { return !slices.Contains(names, s.Name) })
-}
-
-// commonOfStandbys returns the ID of a standby's newest snapshot that all standbys of its group have, or "". A forced
-// promotion rolls them back to it.
-func (v volume) commonOfStandbys(group []volume, policy string) string {
-	common := v.snapshotsOf(policy)
-	for _, o := range group {
-		if v.keepsPaceWith(o, policy) {
-			common = slices.DeleteFunc(common, func(s ownSnapshot) bool {
-				return records.FindSnapshot(o.Snapshots, s.Name) == nil
-			})
-		}
-	}
-	if !v.Rec.Standby || len(common) == 0 {
-		return ""
-	}
-	return common[len(common)-1].SnapshotID
-}
-
-// maxAwaited bounds the snapshots that a standby keeps for a slower one, whose primary may be gone.
-const maxAwaited = 120
-
-// awaitedByStandbys returns the IDs of a standby's snapshots that a slower standby of its group has yet to import. One
-// of them becomes the next common snapshot.
-func (v volume) awaitedByStandbys(group []volume, policy string) (ids []string) {
-	if !v.Rec.Standby || len(v.Snapshots) >= schedule.MaxKept {
-		return nil
-	}
-	var lasts []time.Time
-	for _, o := range group {
-		if theirs := o.snapshotsOf(policy); v.keepsPaceWith(o, policy) && len(theirs) > 0 {
-			lasts = append(lasts, theirs[len(theirs)-1].at)
-		}
-	}
-	for _, s := range v.snapshotsOf(policy) {
-		if len(ids) < maxAwaited && slices.ContainsFunc(lasts, s.at.After) {
-			ids = append(ids, s.SnapshotID)
-		}
-	}
-	return ids
-}
-
-// keepsPaceWith reports whether another volume is a standby whose snapshots count for the group's common one.
-func (v volume) keepsPaceWith(o volume, policy string) bool {
-	return o.Rec.Standby && !o.Policies[policy].IsZero() && !v.hasLost(o)
 }
 
 // hasLost reports whether another standby's primary has left the group of this standby's primary. Its snapshots

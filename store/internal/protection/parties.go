@@ -9,6 +9,7 @@ import (
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // The name of a group of volumes is not global, or a tenant could join another's group and stall its snapshots. Nor is
@@ -30,31 +31,61 @@ func partiesOf(ctx context.Context, log *schema.LogRecord) []string {
 
 // addParties adds some of the groups for which the caller acts, and drops those that the volume has lost.
 func (v volume) addParties(ctx context.Context, counts func(group string) bool) {
-	own := partiesOf(ctx, v.log)
-	v.Parties = slices.DeleteFunc(slices.Clone(v.log.Groups), func(g string) bool {
-		isAdded := counts(g) && slices.Contains(own, g)
-		return !isAdded && !slices.Contains(v.Parties, g)
+	added := slices.DeleteFunc(partiesOf(ctx, v.log), func(g string) bool { return !counts(g) })
+	v.Parties = slices.Compact(slices.Sorted(slices.Values(append(v.parties(), added...))))
+	v.ForeignParties = without(v.ForeignParties, v.log.Groups)
+}
+
+func without(all, unwanted []string) []string {
+	return slices.DeleteFunc(slices.Clone(all), func(g string) bool { return slices.Contains(unwanted, g) })
+}
+
+// AddGroups is a part of the transaction that changes a volume's groups of clients. A new group becomes a party. But an
+// admin who lets the hosts serve a tenant's volume does not mean to join it to other tenants' guests.
+func (s *Service) AddGroups(ctx context.Context, tx *txn.Txn, volumeID string, from, to *schema.LogRecord) error {
+	row, err := txn.Get[schema.ProtectionRecord](ctx, s.DB, schema.PrefixProtection+volumeID)
+	if err != nil {
+		return err
+	}
+	tx.If(row.Unchanged())
+	v, former := volume{ProtectionRecord: &row.Rec, id: volumeID, log: to}, row.Rec
+	if v.Together == "" {
+		return nil
+	}
+
+	isAdminsGrant := !records.IsTenant(ctx) && to.Owner != caller.From(ctx).Name
+	v.addParties(ctx, func(g string) bool {
+		return !slices.Contains(from.Groups, g) && (g != caller.HostsGroup || !isAdminsGrant)
 	})
+	if schema.Encode(row.Rec) != schema.Encode(former) {
+		tx.Put(row.Key, row.Rec)
+	}
+	if len(without(v.Parties, former.Parties)) == 0 {
+		return nil
+	}
+	return s.checkGroup(v)
 }
 
 // A recovery must bring the same guests back, but the volume's groups don't say who has set its group's name. So a
-// backup records the parties, and a restored volume and a standby inherit them.
+// backup records the parties, and a restored volume and a standby inherit them. Groups give rights, so a standby gets
+// them only once, and a restore may name others. Such a volume can thus have a party without its group.
 
 // inheritParties gives a new volume the parties of its backup, as far as the caller could have set them.
 func (v volume) inheritParties(ctx context.Context, former []string) {
 	v.Parties = slices.DeleteFunc(slices.Clone(former), func(g string) bool {
 		return records.IsTenant(ctx) && !slices.Contains(caller.From(ctx).Groups, g)
 	})
+	v.ForeignParties = without(v.Parties, v.log.Groups)
 }
 
 // followParties gives a standby the parties of its primary if these have changed. Otherwise it keeps a user's choice.
-func followParties(rec *schema.ProtectionRecord, next *schema.FollowedPrimary) {
+func followParties(rec *schema.ProtectionRecord, groups []string, next *schema.FollowedPrimary) {
 	if next == nil || next.Parties == nil {
 		return
 	}
 	if before := rec.Site.Primary; before == nil || before.Parties == nil || before.Together != next.Together ||
 		!slices.Equal(*before.Parties, *next.Parties) {
-		rec.Parties = *next.Parties
+		rec.Parties, rec.ForeignParties = *next.Parties, without(*next.Parties, groups)
 	}
 }
 
@@ -63,10 +94,10 @@ func (v volume) followsParties(ctx context.Context) bool {
 	return jobs.ChangesRole(ctx, v.id) && v.Site.Primary != nil && v.Site.Primary.Parties != nil
 }
 
-// parties returns those parties whose groups the volume still has.
+// parties leaves out those parties whose groups the volume has lost.
 func (v volume) parties() []string {
 	return slices.DeleteFunc(append([]string{}, v.Parties...), func(g string) bool {
-		return !slices.Contains(v.log.Groups, g)
+		return !slices.Contains(v.log.Groups, g) && !slices.Contains(v.ForeignParties, g)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -37,6 +38,7 @@ type Problem struct {
 func (v *View) Problems(now time.Time) (all []Problem) {
 	v.RLock()
 	defer v.RUnlock()
+	groups := sync.OnceValue(v.t.groups)
 	for one := range v.t.all {
 		add := func(kind string, details ...string) {
 			if detail := strings.Join(details, "; "); detail != "" {
@@ -45,7 +47,11 @@ func (v *View) Problems(now time.Time) (all []Problem) {
 		}
 		var delays, damages []string
 		for _, name := range slices.Sorted(maps.Keys(one.Policies)) {
-			if text := v.t.delay(one, name, now); text != "" {
+			text := v.t.delay(one, name, now)
+			if text == "" && one.Rec.Standby && one.Together != "" {
+				text = v.t.drift(one, groups()[one.group()], v.t.policies[name], now)
+			}
+			if text != "" {
 				delays = append(delays, "policy "+name+" "+text)
 			}
 		}

@@ -30,7 +30,7 @@ type Change struct {
 	Policies *[]string
 	Together *string
 	Claim    *string
-	// Groups are the groups of clients that the volume gets in the same transaction.
+	// Groups are the groups of clients that the volume gets in the same transaction as Together.
 	Groups *[]string
 }
 
@@ -51,6 +51,8 @@ type Report struct {
 	Damage, RetentionError *string
 	Split                  *string
 	FreezeError, ThawError *string
+	// Importing is the moment of an import that begins.
+	Importing *time.Time
 	// Verified says that all backups in the target were read.
 	Verified bool
 	// Only the owner of a job that has locked the volume may set the other members.
@@ -158,18 +160,17 @@ func (s *Service) apply(ctx context.Context, tx *txn.Txn, v volume, c Change) (e
 		v.Together, c.Together = *c.Together, nil
 	}
 	if c.Together != nil && *c.Together != v.Together {
-		v.Together, v.Parties = *c.Together, nil
+		v.Together, v.Parties, v.ForeignParties = *c.Together, nil, nil
 	}
 	if v.Together == "" {
 		return nil
 	}
-	former := v.log.Groups
 	if c.Groups != nil {
 		next := *v.log
 		next.Groups = slices.Compact(slices.Sorted(slices.Values(*c.Groups)))
 		v.log = &next
 	}
-	v.addParties(ctx, func(g string) bool { return c.Together != nil || !slices.Contains(former, g) })
+	v.addParties(ctx, func(string) bool { return c.Together != nil })
 	return s.checkGroup(v)
 }
 
@@ -214,11 +215,12 @@ func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Repor
 		return refuse.Invalid("target", "%s, not %q", schedule.NameRule, refuse.Clip(r.Target))
 	}
 	return s.change(ctx, idOrName, func(
-		ctx context.Context, tx *txn.Txn, v *records.Volume, _ *records.Log, rec *schema.ProtectionRecord,
+		ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, rec *schema.ProtectionRecord,
 	) (string, error) {
 		r.noteTarget(rec)
 		set(&rec.FreezeError, r.FreezeError)
 		set(&rec.ThawError, r.ThawError)
+		set(&rec.Site.Importing, r.Importing)
 		if set(&rec.Site.Split, r.Split); r.Standby == nil && r.Discard == nil && r.Series == nil && r.Followed == nil {
 			return "", nil
 		}
@@ -229,7 +231,7 @@ func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Repor
 		// A series gives access to its backups. An agent has checked the rights of the job's creator.
 		if p, ok := caller.In(ctx); !ok || jobs.ClaimIn(ctx).IsAgent() || p.Is(caller.RoleAdmin) {
 			rec.Site.Source = cmp.Or(r.Source, rec.Site.Source)
-			followParties(rec, r.Primary)
+			followParties(rec, l.Rec.Groups, r.Primary)
 			rec.Site.Primary = cmp.Or(r.Primary, rec.Site.Primary)
 		} else if r.Series != nil {
 			return "", refuse.As(refuse.ErrConflict, "only an agent or an admin makes volume %s a standby of "+

@@ -41,6 +41,9 @@ type ProtectionRecord struct {
 	// Parties has the groups of clients for which Together was set. A server of 0.10.0 drops it, and so only returns
 	// to its own rule: a group has one owner.
 	Parties []string `json:"parties,omitempty"`
+	// ForeignParties are those of Parties that count although the volume has never had their groups: it has
+	// inherited them. A server of 0.11.0 drops it, and so only returns to its own rule.
+	ForeignParties []string `json:"foreign_parties,omitempty"`
 	// Targets is by name.
 	Targets map[string]TargetState `json:"targets,omitempty"`
 	Site    Site                   `json:"site,omitzero"`
@@ -83,6 +86,9 @@ type Site struct {
 	// Primary is nil until the volume has followed with 0.12.0 or later. It needs no gate: if an older server drops
 	// it, a promotion takes the standbys of one group for a guest, and asks before a large step back.
 	Primary *FollowedPrimary `json:"primary,omitempty"`
+	// Importing is the moment of the last import that a standby of a group has begun. If an older server drops it, the
+	// other standbys may skip that moment.
+	Importing time.Time `json:"importing,omitzero"`
 }
 
 // FollowedPrimary is what the backup that a standby has followed last says of its volume.

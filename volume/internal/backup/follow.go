@@ -56,7 +56,8 @@ func (s *Site) undo(ctx context.Context) (history, error) {
 	return s.history(ctx)
 }
 
-// Follow imports the newest backup of its primary. It returns nil if there is nothing to do.
+// Follow imports the newest backup of its primary, or first one of Record.Frontiers. It returns nil if there is nothing
+// to do.
 func (s *Site) Follow(ctx context.Context) (*Backup, error) {
 	local, err := s.undo(ctx)
 	if err != nil {
@@ -77,6 +78,7 @@ func (s *Site) Follow(ctx context.Context) (*Backup, error) {
 	if err != nil || to == nil || s.isOwn(to) {
 		return nil, err
 	}
+	to = s.firstFrontier(runs, local.anchor(), to)
 	hold := func() {
 		s.holdOnly(ctx, runs, s.Description.VolumeID, func(r *run) bool {
 			return r == to || (r.isBackup() && r.identity == s.Record.Followed)
@@ -95,6 +97,11 @@ func (s *Site) Follow(ctx context.Context) (*Backup, error) {
 	if err := s.wantRights(&h); err != nil {
 		return nil, err
 	}
+	if s.Record.Together != "" {
+		if err := s.report(ctx, openapi.ReportProtectionRequest{Importing: &to.time}); err != nil {
+			return nil, err
+		}
+	}
 	hold() // before the manifest is read, so that a sweep sees one of them
 	m, err := s.manifest(ctx, to)
 	if err != nil {
@@ -112,6 +119,23 @@ func (s *Site) Follow(ctx context.Context) (*Backup, error) {
 		return nil, err
 	}
 	return &Backup{run: to, header: m.header}, s.report(ctx, r)
+}
+
+// firstFrontier returns the first backup on the way to another one that is a frontier of the standby's group, or else
+// that other backup. Across a change of writers, only [Site.next] knows the way.
+func (s *Site) firstFrontier(runs listing, at Snapshot, to *run) *run {
+	since := s.timeOf(at)
+	way := runs.backups().where(func(r *run) bool { return r.time.After(since) && r.name < to.name })
+	isOfOther := func(r *run) bool { return r.volumeID != s.formerPrimary() }
+	if s.Record.Discard || !at.isImported() || isOfOther(to) || slices.ContainsFunc(way, isOfOther) {
+		return to
+	}
+	for _, r := range way {
+		if slices.ContainsFunc(s.Record.Frontiers, r.time.Equal) {
+			return r
+		}
+	}
+	return to
 }
 
 // renewAlarms updates what a standby has reported about the target as a primary. Only a primary's backups would do that

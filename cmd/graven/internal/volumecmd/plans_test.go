@@ -86,6 +86,41 @@ func TestFailoverAfterADiskWasDeleted(t *testing.T) {
 	}
 }
 
+// Two standbys that each took the newest backup after a slow import could miss each other's moments for good.
+func TestStandbySkipsNoMomentOfItsGroup(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second := newSite(t, first)
+	first.create("system", "a", "--together vm")
+	first.create("data", "a", "--together vm")
+	backUp := func(name string) {
+		nextSecond(t)
+		first.run(fmt.Sprintf("volume snapshot create system@%s data@%[1]s", name))
+		first.run("backup create system@" + name)
+		first.run("backup create data@" + name)
+	}
+	backUp("one")
+	second.run("backup restore data --to data --standby --together vm")
+	backUp("two")
+	backUp("three")
+	second.run("backup restore system --to system --standby --together vm")
+	backUp("four")
+
+	second.run("policy set mirror --every 5s --keep-last 50 --backup offsite")
+	second.run("volume set data --policy mirror")
+	var names []string
+	await.Until(t, "the newest backup", func() bool {
+		names = nil
+		for _, s := range second.snapshots("data") {
+			names = append(names, s.Name)
+		}
+		return slices.Contains(names, "four")
+	})
+	if want := []string{"one", "three", "four"}; !slices.Equal(names, want) {
+		t.Errorf("the standby has imported %v, want %v", names, want)
+	}
+}
+
 func TestRestoreOfOneVolumeAfterAFailoverAndADrill(t *testing.T) {
 	t.Parallel()
 	first := newSite(t, nil)
