@@ -67,8 +67,8 @@ func decodeRecord(e Entry) (r record) {
 
 // resume returns the outbox with which the next sender goes on. By its clock, the record was written at a time.
 //
-// Servers may take turns faster than an incident's delay passes, so the times of an offer go on. Any other record may
-// be from long ago, so its times begin anew.
+// Servers may take turns, or restart, faster than an incident's delay passes, so the record's times go on. They begin
+// anew if the record has no time of its own to relate them to.
 func (r *record) resume(written time.Time) *outbox {
 	shift := func(t time.Time) time.Time {
 		if t.IsZero() {
@@ -78,7 +78,7 @@ func (r *record) resume(written time.Time) *outbox {
 	}
 	b := &outbox{tracker: tracker{notices: r.Notices}, delivery: r.delivery}
 	b.NotBefore = shift(r.NotBefore)
-	if !r.Offered {
+	if r.At.IsZero() {
 		for _, n := range b.notices {
 			n.Absent, n.Untold, n.Mild = nil, time.Time{}, time.Time{}
 		}

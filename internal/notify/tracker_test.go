@@ -67,6 +67,22 @@ func TestOneKindLeavesRoomForOthers(t *testing.T) {
 	}
 }
 
+func TestNextSenderGoesOnWithTheDelay(t *testing.T) {
+	t.Parallel()
+	stopped := time.Date(2027, 1, 3, 0, 0, 0, 0, time.UTC)
+	waiting := &notice{Alarms: map[string]bool{"a": false}, Untold: stopped.Add(-time.Hour)}
+	started := stopped.AddDate(1, 0, 0) // by another clock
+	b := (&record{At: stopped, Notices: []*notice{waiting}}).resume(started)
+
+	in := Incident{Incident: openapi.Incident{Kind: openapi.AlarmDaemonDown}, Own: []string{"a"}}
+	o := outlook{now: started, incidents: []Incident{in}, delay: time.Hour + time.Minute}
+	early := len(b.see(&o))
+	o.now = started.Add(time.Minute)
+	if due := len(b.see(&o)); early != 0 || due != 1 {
+		t.Errorf("%d messages are due at the start, and %d after the rest of the delay; want 0 and 1", early, due)
+	}
+}
+
 func TestStories(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2027, 1, 3, 0, 0, 0, 0, time.UTC)
