@@ -463,7 +463,7 @@ func TestStandbyHasThePartiesOfItsPrimary(t *testing.T) {
 }
 
 // standby returns a standby of the group vm with policy a's snapshots of some ages in days, the oldest first.
-func (n *nights) standby(partners []string, ages ...int) *Volume {
+func (n *nights) standby(primary *FollowedPrimary, ages ...int) *Volume {
 	t, ctx := n.t, n.t.Context()
 	v, w := withSnapshot(t, n.s)
 	n.writers[v.VolumeID] = w
@@ -481,9 +481,7 @@ func (n *nights) standby(partners []string, ages ...int) *Volume {
 	job := makeJob(t, n.s, r)
 	claim, within := ownJob(t, n.s, job)
 	role := ProtectionReport{Target: "offsite", Standby: new(true), Newest: &TargetState{Snapshot: "s", TakenAt: last}}
-	if partners != nil {
-		role.Primary = &FollowedPrimary{Together: "vm", Partners: partners}
-	}
+	role.Primary = primary
 	check(t, n.s.ReportProtection(within, v.Name, role),
 		posted(n.s.ReportJob(ctx, job.JobID, JobReport{ClaimID: claim, State: JobDone})),
 		n.s.SetProtection(ctx, v.Name, ProtectionChange{Policies: &[]string{"a"}, Together: new("vm")}))
@@ -516,7 +514,8 @@ func TestStandbysWithoutACommonMomentAreLate(t *testing.T) {
 	t.Parallel()
 	for common, kind := range map[int]string{4: "", 8: "policy-late"} {
 		n := newNights(t, nightly("a", "offsite"))
-		n.standby([]string{n.standby(nil, common, 2, 0).VolumeID}, common, 3, 1)
+		partner := n.standby(nil, common, 2, 0)
+		n.standby(&FollowedPrimary{Together: "vm", Partners: []string{partner.VolumeID}}, common, 3, 1)
 		n.alarms(kind, "--force --dry-run`")
 	}
 }
@@ -524,10 +523,23 @@ func TestStandbysWithoutACommonMomentAreLate(t *testing.T) {
 // The slow disk will import one of the moments since its last one, and a forced promotion needs that in both.
 func TestStandbyKeepsTheMomentsThatASlowerOneAwaits(t *testing.T) {
 	t.Parallel()
-	n, ctx := newNights(t, nightly("a", "offsite")), t.Context()
+	n := newNights(t, nightly("a", "offsite"))
 	n.standby(nil, 6, 5, 4, 3, 2, 1, 0)
 	n.standby(nil, 6, 4)
+	check(t, equal("the ages of the deleted snapshots", n.deletedAges(), "map[5:true 6:true]"))
+}
 
+func TestStandbyAwaitsNoDiskWhosePrimaryHasLostThePolicy(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "offsite"))
+	n.standby(nil, 4, 3, 2, 1, 0)
+	n.standby(&FollowedPrimary{Together: "vm", Policies: []string{"other"}}, 4)
+	check(t, equal("the ages of the deleted snapshots", n.deletedAges(), "map[2:true 3:true 4:true]"))
+}
+
+// deletedAges returns the ages in days of the snapshots that a leader wants to delete.
+func (n *nights) deletedAges() string {
+	t, ctx := n.t, n.t.Context()
 	deleted := map[int]bool{} // by age
 	leader := n.s.protection.NewScheduler()
 	for range 20 {
@@ -541,7 +553,31 @@ func TestStandbyKeepsTheMomentsThatASlowerOneAwaits(t *testing.T) {
 			check(t, posted(n.s.ReportJob(ctx, j.JobID, JobReport{ClaimID: claim, State: JobDone})))
 		}
 	}
-	check(t, equal("the ages of the deleted snapshots", fmt.Sprint(deleted), "map[5:true 6:true]"))
+	return fmt.Sprint(deleted)
+}
+
+func TestPolicyThatFreezesAgainRevivesNoOldError(t *testing.T) {
+	t.Parallel()
+	p := nightly("a", "")
+	n := newNights(t, p)
+	v := n.volume("a")
+	n.pass(0)
+	freezes := func(is bool) {
+		p.Freeze = is
+		check(t, n.s.SetPolicy(t.Context(), p))
+	}
+	fails := func() {
+		check(t, n.s.ReportProtection(t.Context(), v.Name, ProtectionReport{FreezeError: new("no agent")}))
+	}
+	freezes(true)
+	fails()
+	freezes(true)
+	n.alarms("guest-freeze", "no agent")
+	freezes(false)
+	freezes(true)
+	n.alarms("", "")
+	fails()
+	n.alarms("guest-freeze", "no agent")
 }
 
 func TestStandbyWithTwoTargets(t *testing.T) {

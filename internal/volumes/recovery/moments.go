@@ -268,7 +268,7 @@ func (p *planner) planMoments(what string) {
 			return (p.Apart || !p.hasLeft(s, o)) && !o.getsMomentOf(s)
 		})
 		if len(unfit) > 0 && !p.makesStandbys() {
-			s.warn("its disk may not fit that of %s, which does not get the same moment", words.List(namesOf(unfit)))
+			s.warn("its disk may not fit that of %s: they don't get the same moment", words.List(namesOf(unfit)))
 		}
 	}
 }

@@ -68,6 +68,9 @@ func (s *Service) SetPolicy(ctx context.Context, p schedule.Policy) error {
 			p.VerifySeconds != row.Rec.VerifySeconds {
 			next.ChangedAt = time.Now().UTC()
 		}
+		if next.FreezesSince = row.Rec.FreezesSince; p.Freeze && !row.Rec.Freeze {
+			next.FreezesSince = time.Now().UTC()
+		}
 		tx.Put(row.Key, next)
 		tx.Journal(schema.JournalEntry{Kind: schema.JournalPolicyChanged, Detail: schema.Encode(p)})
 		return tx.Commit(ctx)

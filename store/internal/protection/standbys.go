@@ -76,7 +76,9 @@ func (v volume) awaitedByStandbys(group []volume, policy string) (ids []string) 
 
 // keepsPaceWith reports whether another volume is a standby whose snapshots count for the group's common one.
 func (v volume) keepsPaceWith(o volume, policy string) bool {
-	return o.Rec.Standby && !o.Policies[policy].IsZero() && !v.hasLost(o)
+	primary := o.Site.Primary // a standby keeps a policy that its primary has lost
+	isTaken := primary == nil || len(primary.Policies) == 0 || slices.Contains(primary.Policies, policy)
+	return o.Rec.Standby && !o.Policies[policy].IsZero() && isTaken && !v.hasLost(o)
 }
 
 // drift says since when the standbys of a guest have had no common moment, if that is too long although each imports

@@ -37,7 +37,8 @@ type Table struct {
 
 type policyRow struct {
 	*schedule.Schedule
-	changedAt  time.Time
+	changedAt, freezesSince time.Time
+
 	created    int64 // a revision
 	generation uint64
 	// followError is that of the record.
@@ -65,7 +66,9 @@ func (t *Table) Set(table, id string, e etcd.Entry) error {
 	return view.Load(e, func(rec *schema.PolicyRecord) {
 		t.Remove(table, id)
 		if s, err := schedule.New(rec.Policy); err == nil { // otherwise its volumes raise an alarm
-			t.policies[id] = &policyRow{s, rec.ChangedAt, e.CreateRevision, rec.Generation, rec.FollowError}
+			t.policies[id] = &policyRow{
+				s, rec.ChangedAt, rec.FreezesSince, e.CreateRevision, rec.Generation, rec.FollowError,
+			}
 		}
 	})
 }
@@ -251,10 +254,14 @@ func (t *Table) nextSnapshot(v volume, now time.Time) (first time.Time) {
 	return first
 }
 
-// freezeErrors ignores the errors that nothing will clear: that of a freeze without a policy that freezes, and that of
-// a thaw without a gateway. A change of the policy thaws no guest.
+// freezeErrors ignores the errors that nothing will clear: that of a freeze, unless a policy has frozen the guest ever
+// since, and that of a thaw without a gateway. A change of the policy thaws no guest.
 func (t *Table) freezeErrors(v volume) (ofFreeze, ofThaw string) {
-	if !v.Rec.Standby && slices.ContainsFunc(t.policiesOf(v), func(p *policyRow) bool { return p.Freeze }) {
+	stillFreezes := func(p *policyRow) bool {
+		since := view.Latest(p.freezesSince, v.Policies[p.Name])
+		return p.Freeze && (v.FreezeFailedAt.IsZero() || !v.FreezeFailedAt.Before(since))
+	}
+	if !v.Rec.Standby && slices.ContainsFunc(t.policiesOf(v), stillFreezes) {
 		ofFreeze = v.FreezeError
 	}
 	if w := t.VolumeLog(v.id).Writer; !v.Rec.Standby && w != nil && w.Rec.Name != jobkind.CommandWriter {

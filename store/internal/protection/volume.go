@@ -218,7 +218,7 @@ func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Repor
 		ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, rec *schema.ProtectionRecord,
 	) (string, error) {
 		r.noteTarget(rec)
-		set(&rec.FreezeError, r.FreezeError)
+		r.noteFreeze(rec)
 		set(&rec.ThawError, r.ThawError)
 		set(&rec.Site.Importing, r.Importing)
 		if set(&rec.Site.Split, r.Split); r.Standby == nil && r.Discard == nil && r.Series == nil && r.Followed == nil {
@@ -283,4 +283,14 @@ func (r *Report) noteTarget(rec *schema.ProtectionRecord) {
 		rec.Targets = map[string]schema.TargetState{}
 	}
 	rec.Targets[r.Target] = next
+}
+
+// noteFreeze also forgets an error when the volume changes its role: the guest then runs elsewhere, or starts anew.
+func (r *Report) noteFreeze(rec *schema.ProtectionRecord) {
+	switch {
+	case r.Standby != nil, r.FreezeError != nil && *r.FreezeError == "":
+		rec.FreezeError, rec.FreezeFailedAt = "", time.Time{}
+	case r.FreezeError != nil:
+		rec.FreezeError, rec.FreezeFailedAt = *r.FreezeError, time.Now().UTC()
+	}
 }

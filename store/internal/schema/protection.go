@@ -26,6 +26,8 @@ type PolicyRecord struct {
 	schedule.Policy
 	// ChangedAt is the time from which the policy's volumes can be late.
 	ChangedAt time.Time `json:"changed_at"`
+	// FreezesSince is when the policy has last begun to freeze guests; zero before 0.12.0.
+	FreezesSince time.Time `json:"freezes_since,omitzero"`
 	// Generation is the cluster generation in which an admin has last set the policy.
 	Generation uint64 `json:"generation,omitempty"`
 	// FollowError says why a volume of another cluster has not got its standby; "" if none is known.
@@ -51,6 +53,8 @@ type ProtectionRecord struct {
 	// beside a default policy, and only a restore needs the claim.
 	NoDefault bool   `json:"no_default,omitempty"`
 	Claim     string `json:"claim,omitempty"`
+	// FreezeFailedAt is when FreezeError was reported; zero before 0.12.0.
+	FreezeFailedAt time.Time `json:"freeze_failed_at,omitzero"`
 	// FreezeError says why the last freeze of the guest has failed, and ThawError why the guest is still frozen.
 	FreezeError string `json:"freeze_error,omitempty"`
 	ThawError   string `json:"thaw_error,omitempty"`
