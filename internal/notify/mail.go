@@ -26,8 +26,8 @@ import (
 
 const (
 	quitTime = time.Second
-	// tlsUnavailable is the reply of a server that offers STARTTLS, but can't read its certificate.
-	tlsUnavailable = 454
+	// wrongLogin is a reply that a second attempt without TLS would not change.
+	wrongLogin = 535
 )
 
 // heloName matches a host's name, or an address in square brackets.
@@ -56,7 +56,7 @@ func (d *Destination) sendMail(ctx context.Context, m *message, from Origin, sen
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // which closes the connection
 	session, err := d.openSession(ctx, d.tlsPolicy())
-	if replyCode(err) == tlsUnavailable && d.tlsPolicy() == mail.TLSOpportunistic {
+	if err != nil && ctx.Err() == nil && replyCode(err) != wrongLogin && d.tlsPolicy() == mail.TLSOpportunistic {
 		session, err = d.openSession(ctx, mail.NoTLS)
 	}
 	if err != nil {

@@ -180,8 +180,8 @@ func TestRefusalsHaveNoSecrets(t *testing.T) {
 type smtpServer struct {
 	isLocal             bool // it has Debian's address for its own host, and the client does not know its authority
 	implicit, startTLS  bool
-	lacksCertificate    bool // it refuses STARTTLS, and then takes a second connection
-	isRelay             bool // it needs no login, but STARTTLS
+	refusesTLS          string // with this answer, and then takes a second connection
+	isRelay             bool   // it needs no login, but STARTTLS
 	refuseLogin         bool
 	name, login, letter string
 }
@@ -204,10 +204,10 @@ func (s *smtpServer) serve(ln net.Listener, config *tls.Config) {
 		switch verb, rest, _ := strings.Cut(line, " "); {
 		case err != nil, verb == "QUIT": // without an answer, as some servers do
 			return
-		case verb == "EHLO" && s.lacksCertificate:
+		case verb == "EHLO" && s.refusesTLS != "":
 			answer = "250-hello\r\n250-AUTH PLAIN\r\n250 STARTTLS"
-		case verb == "STARTTLS" && s.lacksCertificate:
-			_ = c.PrintfLine("454 TLS not available")
+		case verb == "STARTTLS" && s.refusesTLS != "":
+			_ = c.PrintfLine("%s", s.refusesTLS)
 			_ = conn.Close()
 			s.serve(ln, config)
 			return
@@ -300,13 +300,14 @@ func TestMailToThisHostAdaptsToItsTLS(t *testing.T) {
 	t.Parallel()
 	for name, s := range map[string]*smtpServer{
 		"a relay that demands it": {isLocal: true, startTLS: true, isRelay: true},
-		"a broken certificate":    {isLocal: true, lacksCertificate: true},
+		"a broken certificate":    {isLocal: true, refusesTLS: "454 TLS not available"},
+		"a failed handshake":      {isLocal: true, refusesTLS: "220 go on"},
 	} {
 		if err := s.receive(t, ""); err != nil || s.letter == "" {
 			t.Errorf("%s: got the letter %q and %v", name, s.letter, err)
 		}
 	}
-	if remote := (&smtpServer{lacksCertificate: true}); remote.receive(t, "") == nil || remote.login != "" {
+	if remote := (&smtpServer{refusesTLS: "454 no"}); remote.receive(t, "") == nil || remote.login != "" {
 		t.Errorf("another host has got %q in plain text", remote.login)
 	}
 }
