@@ -64,8 +64,8 @@ func AreTogether(v, theirs *Volume) bool {
 func (p *planner) refuseSeveralGuests() {
 	// The name may also be that of a former group, or of a primary's. No promotion means a volume that never followed.
 	chosen := where(p.all, func(s *series) bool {
-		v := p.byName[s.name]
-		return !s.isSkipped() && v != nil &&
+		v := cmp.Or(p.byName[s.name], &Volume{})
+		return !s.isSkipped() && (v.ID != "" || len(s.backups) > 0) &&
 			(p.Action != openapi.RecoveryPromote || v.Protection.Standby || v.Protection.Primary != nil)
 	})
 	if len(chosen) == 0 || !schedule.Choice(p.Of).IsOfGroup() {
@@ -75,7 +75,7 @@ func (p *planner) refuseSeveralGuests() {
 	guest := []*series{chosen[0]}
 	for i := 0; i < len(guest); i++ {
 		guest = append(guest, where(chosen, func(o *series) bool {
-			return !slices.Contains(guest, o) && (p.areTogetherToday(guest[i], o) || p.wereTogether(guest[i], o))
+			return !slices.Contains(guest, o) && (p.shareTenant(guest[i], o) || p.wereTogether(guest[i], o))
 		})...)
 	}
 	if len(guest) == len(chosen) {
@@ -93,10 +93,16 @@ func (p *planner) refuseSeveralGuests() {
 	}
 }
 
+// shareTenant reports whether two volumes have one owner, or a party in common. For a deleted one, its backups tell.
+func (p *planner) shareTenant(s, o *series) bool {
+	volumeOf := func(s *series) *Volume { return cmp.Or(p.byName[s.name], &Volume{Owner: s.spec.Owner}) }
+	return volumeOf(s).sharesParty(volumeOf(o))
+}
+
 // wereTogether reports whether a backup, or the record of a standby, has two volumes in one group.
 func (p *planner) wereTogether(s, o *series) bool {
 	if p.InPlace {
-		return slices.Contains(p.membersOf(s), o)
+		return slices.Contains(p.membersOf(s), o) || slices.Contains(p.membersOf(o), s)
 	}
 	primary := s.volume.Protection.Primary
 	if primary == nil || primary.Members == nil { // an older release has recorded no parties either

@@ -951,6 +951,25 @@ func TestGroupOfSeveralOwnersIsAmbiguous(t *testing.T) {
 	}
 }
 
+func TestDeletedGuestOfAnotherOwnerIsAmbiguous(t *testing.T) {
+	t.Parallel()
+	s := history("deleted s 0 members=", "b s 0 members=").has(grouped("b", false))
+	s.Backups[1].Spec.Owner, s.Volumes[0].Owner = "bob", "bob"
+	r := Request{Action: openapi.RecoveryRestore, InPlace: true, At: night(2), Of: "group:vm", Target: "t"}
+	if got := summary(t, r, &s.Facts); got != "b:ambiguous deleted:ambiguous" {
+		t.Errorf("got %s, want both to be ambiguous", got)
+	}
+}
+
+func TestRetiredDiskIsNoPartOfItsFormerGuest(t *testing.T) {
+	t.Parallel()
+	s := history("retired s 0 members=", "new t 10 members=").has(local("retired"), grouped("new", false))
+	r := Request{Action: openapi.RecoveryRestore, InPlace: true, At: night(1).Add(time.Hour), Of: "group:vm"}
+	if got := summary(t, r, &s.Facts); got != "new@t retired:not-chosen" {
+		t.Errorf("got %s, want only the new disk", got)
+	}
+}
+
 func TestFormerGroupOfAnotherOwnerIsAmbiguous(t *testing.T) {
 	t.Parallel()
 	s := history("a s 0 members=", "b s 0 members=")

@@ -82,7 +82,7 @@ func (p *planner) isChosen(s *series) bool {
 	// No former group counts for a volume that had left it by the group's moment. And the group of a standby's primary
 	// may be another guest here.
 	hasLeft := slices.ContainsFunc(p.membersOf(s), func(o *series) bool { return p.hasLeft(s, o) && !p.Apart })
-	if s.volume != nil && p.InPlace && (hasLeft || s.volume.Protection.Standby) {
+	if s.volume != nil && p.InPlace && (hasLeft || s.volume.Protection.Standby || p.isSucceeded(s)) {
 		return p.choosesVolume(s.volume)
 	}
 	if s.volume != nil {
@@ -93,6 +93,21 @@ func (p *planner) isChosen(s *series) bool {
 	}
 	return s.name == "" || slices.ContainsFunc(groups, func(together string) bool {
 		return p.chooses(together, s.spec.Owner, s.spec.Groups)
+	})
+}
+
+// isSucceeded reports whether another disk of the same owner has a later moment in the series' former group, and
+// without the series. That shows that a guest's only disk was replaced.
+func (p *planner) isSucceeded(s *series) bool {
+	ours := s.current().backup
+	if ours == nil || ours.Together == "" || ours.Together == s.volume.Protection.Together {
+		return false
+	}
+	return slices.ContainsFunc(p.all, func(o *series) bool {
+		theirs := o.current().backup
+		return theirs != nil && theirs.Together == ours.Together && theirs.Members != nil &&
+			o.spec.Owner == s.spec.Owner && !s.isOfOtherCluster(o) && theirs.TakenAt.After(ours.TakenAt) &&
+			!slices.Contains(o.current().members, s.key)
 	})
 }
 
