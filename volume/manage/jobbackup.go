@@ -157,13 +157,14 @@ func (j *job) follow(ctx context.Context, t *openTarget) ([]*backup.Backup, erro
 	if err == nil && s.Record.Discard {
 		err = t.addPolicies(ctx, s)
 	}
-	if err == nil && s.Record.Together != "" && j.Job.Policy != nil { // a user wants the newest backup
-		err = t.addFrontiers(ctx, s)
+	follow := (*backup.Site).Follow
+	if err == nil && s.Record.Together != "" && j.Job.Policy != nil { // its next job goes on
+		follow, err = (*backup.Site).FollowOnce, t.addFrontiers(ctx, s)
 	}
 	if err != nil {
 		return nil, err
 	}
-	followed, err := s.Follow(ctx)
+	followed, err := follow(s, ctx)
 	if err == nil {
 		t.followGroup(ctx, s)
 	}

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -56,9 +57,38 @@ func (s *Site) undo(ctx context.Context) (history, error) {
 	return s.history(ctx)
 }
 
-// Follow imports the newest backup of its primary, or first one of Record.Frontiers. It returns nil if there is nothing
-// to do.
+// Follow imports the newest backup of its primary, and the stops before it. It returns nil if there is nothing to do.
 func (s *Site) Follow(ctx context.Context) (*Backup, error) {
+	for {
+		b, isStop, err := s.step(ctx)
+		if err != nil || !isStop || b == nil {
+			return b, err
+		}
+	}
+}
+
+// FollowOnce ends at the first stop, because Record.Frontiers are out of date by then.
+func (s *Site) FollowOnce(ctx context.Context) (*Backup, error) {
+	b, _, err := s.step(ctx)
+	return b, err
+}
+
+// step imports one backup. A damaged stop does not keep the standby from the newest backup.
+func (s *Site) step(ctx context.Context) (b *Backup, isStop bool, err error) {
+	b, err = s.follow(ctx, func(runs listing, local history, to *run) (*run, error) {
+		stop, err := s.firstStop(ctx, runs, local, to)
+		isStop = stop != nil
+		return cmp.Or(stop, to), err
+	})
+	if isStop && errors.Is(err, ErrDamaged) {
+		b, err = s.follow(ctx, func(_ listing, _ history, to *run) (*run, error) { return to, nil })
+		return b, false, err
+	}
+	return b, isStop, err
+}
+
+// follow imports the backup that choose returns in place of the newest.
+func (s *Site) follow(ctx context.Context, choose func(listing, history, *run) (*run, error)) (*Backup, error) {
 	local, err := s.undo(ctx)
 	if err != nil {
 		return nil, err
@@ -78,7 +108,9 @@ func (s *Site) Follow(ctx context.Context) (*Backup, error) {
 	if err != nil || to == nil || s.isOwn(to) {
 		return nil, err
 	}
-	to = s.firstFrontier(runs, local.anchor(), to)
+	if to, err = choose(runs, local, to); err != nil {
+		return nil, err
+	}
 	hold := func() {
 		s.holdOnly(ctx, runs, s.Description.VolumeID, func(r *run) bool {
 			return r == to || (r.isBackup() && r.identity == s.Record.Followed)
@@ -119,23 +151,6 @@ func (s *Site) Follow(ctx context.Context) (*Backup, error) {
 		return nil, err
 	}
 	return &Backup{run: to, header: m.header}, s.report(ctx, r)
-}
-
-// firstFrontier returns the first backup on the way to another one that is a frontier of the standby's group, or else
-// that other backup. Across a change of writers, only [Site.next] knows the way.
-func (s *Site) firstFrontier(runs listing, at Snapshot, to *run) *run {
-	since := s.timeOf(at)
-	way := runs.backups().where(func(r *run) bool { return r.time.After(since) && r.name < to.name })
-	isOfOther := func(r *run) bool { return r.volumeID != s.formerPrimary() }
-	if s.Record.Discard || !at.isImported() || isOfOther(to) || slices.ContainsFunc(way, isOfOther) {
-		return to
-	}
-	for _, r := range way {
-		if slices.ContainsFunc(s.Record.Frontiers, r.time.Equal) {
-			return r
-		}
-	}
-	return to
 }
 
 // renewAlarms updates what a standby has reported about the target as a primary. Only a primary's backups would do that

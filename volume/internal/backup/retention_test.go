@@ -67,7 +67,7 @@ func TestArchivedPiecesAreSentAgain(t *testing.T) {
 	w := newWorld(t)
 	v := w.volume()
 	w.stored.Store(w.names(piecesFolder)[0], make([]byte, minArchived))
-	archive := refusing("get", piecesFolder+v.id+"/0000000001", objects.ErrArchived)
+	archive := refusing("get", piecesFolder+v.id+"/"+w.backups()[0].name, objects.ErrArchived)
 	w.must(cmp.Or(v.write().backup(archive), w.restore(archive, w.backups()[1])))
 	w.want(strings.HasPrefix(v.damage, "1 of 2"), "the report is %q", v.damage)
 }

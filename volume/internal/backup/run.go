@@ -136,8 +136,17 @@ func (w *writer) writeFrom(ctx context.Context, from source, parent *manifest) (
 	return m, w.put(ctx, m.object()+doneSuffix, nil)
 }
 
+func (w *writer) lastNumber() int64 { return cmp.Or(w.runs.newest(), &run{}).number }
+
+// nextNumber is above all listed numbers. The clock also lifts it above those of deleted runs, which can come back from
+// a bucket's versions or a folder's snapshot, and would then pass for the newest.
+func (w *writer) nextNumber() int64 {
+	const latest = 9e9 // it leaves room in ten digits
+	return max(w.lastNumber()+1, min(w.now().Unix(), latest))
+}
+
 func (w *writer) newManifest(size int64, parent *manifest) *manifest {
-	r := newRun(w.series(), cmp.Or(w.runs.newest(), &run{}).number+1, w.Description.VolumeID, w.of)
+	r := newRun(w.series(), w.nextNumber(), w.Description.VolumeID, w.of)
 	return &manifest{run: r, contents: contents{[]string{}, []region{}}, header: header{
 		Version: manifestVersion, Object: r.object(), Volume: w.described(), Snapshot: w.of.Name, SnapshotID: w.of.ID,
 		Size: size, Parent: cmp.Or(parent.run, &run{}).identity, Followed: w.Record.Followed, Final: w.final,
@@ -256,7 +265,7 @@ func (w *writer) recheck(ctx context.Context, m, parent *manifest) error {
 	case parent.run != nil && !now.has(parent.name):
 		return fmt.Errorf("the backup %s in target %s was deleted while the next one began: repeat the backup",
 			parent.Snapshot, w.Name)
-	case !now.has(m.name), newest.number >= m.number:
+	case !now.has(m.name), newest.number > w.lastNumber():
 		return fmt.Errorf("target %s has listed only a part of its objects, or another site has made a backup "+
 			"at the same time: repeat the backup", w.Name)
 	case w.allows != nil:

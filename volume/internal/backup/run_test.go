@@ -199,3 +199,21 @@ func TestListsHaveTheTimeOfALateSnapshot(t *testing.T) {
 		}
 	}
 }
+
+// Object lock keeps the versions of deleted objects, and the operator removes the delete markers.
+func TestUndeletedBackupsDoNotPassForTheNewest(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	v := w.volume()
+	w.must(cmp.Or(v.write(0).backup(nil), v.write(1).backup(nil)))
+	versions := map[string][]byte{}
+	for _, name := range w.names("") {
+		versions[name] = w.content(name)
+	}
+	w.stored.Clear()
+	w.must(v.write(2).backup(nil))
+	for name, content := range versions {
+		w.stored.Store(name, content)
+	}
+	w.want(w.wantWhole() == 4 && w.newest(v.name, nil).Snapshot == v.newest, "a restore gets an older backup")
+}

@@ -251,7 +251,7 @@ func TestRestoreInPlaceAndPastDamage(t *testing.T) {
 
 	// Without a base, a restore reads all regions.
 	s.run("volume snapshot rm v@s1")
-	pieces, _ := filepath.Glob(s.folder + "/pieces/*/0000000001_*/000002")
+	pieces, _ := filepath.Glob(s.folder + "/pieces/*/*/000002") // the oldest first
 	s.ok(nil, os.WriteFile(pieces[0], []byte("rot"), 0o600))
 	s.fails("backup restore v@s0 --in-place", "--skip-damage")
 	s.holds("v", "aBC0")

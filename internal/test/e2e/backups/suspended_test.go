@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -48,11 +49,15 @@ func newGatedSite(t *testing.T) gatedSite {
 
 // during suspends a command at the objects whose names match a pattern, calls f, and returns the exit status.
 func (s gatedSite) during(line, pattern string, f func(*e2e.Process)) int {
+	return s.duringMatch(line, regexp.MustCompile(pattern).MatchString, f)
+}
+
+func (s gatedSite) duringMatch(line string, matches func(path string) bool, f func(*e2e.Process)) int {
 	var reached atomic.Bool
 	suspended, resume := context.WithCancel(s.t.Context())
 	defer resume()
 	s.gate.Store(new(func(path string) {
-		if regexp.MustCompile(pattern).MatchString(path) {
+		if matches(path) {
 			reached.Store(true)
 			<-suspended.Done()
 		}
@@ -79,7 +84,9 @@ func TestVolumeChangesDuringABackup(t *testing.T) {
 	if status != 0 {
 		t.Fatal("the backup has failed")
 	}
-	status = s.during("backup create v2", "/runs/.*/0000000002", func(*e2e.Process) {
+	first := s.backups("backup ls")[0].BackupID
+	isOfNextRun := func(path string) bool { return strings.Contains(path, "/runs/") && !strings.Contains(path, first) }
+	status = s.duringMatch("backup create v2", isOfNextRun, func(*e2e.Process) {
 		s.must("volume rm v2 --snapshots --yes")
 	})
 	if all := s.backups("backup verify"); status == 0 || len(all) != 1 {
