@@ -67,7 +67,7 @@ func (j *job) join(ctx context.Context, t *openTarget, b *backup.Backup) (*strin
 	}
 	together, err := t.groupOf(ctx, s)
 	if err == nil && together != b.Together {
-		t.notes.Warnf("The group of %s is called %s here, because another guest has the group %s.",
+		t.notes.Warnf("The group of %s is called %s here, and %s at the other site.",
 			j.volume.Name, together, b.Together)
 	}
 	return &together, err

@@ -226,31 +226,39 @@ func (s *series) spareName() string {
 	return name
 }
 
-// GroupOf returns the group for a standby. That is its primary's, with a suffix if another guest of this cluster has
-// that name. volumes are the cluster's other volumes. One that an unfinished job makes a standby is no other guest yet:
-// its job chooses its group at the end.
+// GroupOf returns the group for a standby. That is the group of its guest's other disks in this cluster, whose name may
+// be from before a switch of sites. The first disk gets its primary's, with a suffix if another guest of this cluster
+// has that name. volumes are the cluster's other volumes. One that an unfinished job makes a standby is no other guest
+// yet: its job chooses its group at the end.
 func GroupOf(primary *openapi.FollowedPrimary, volumes []Volume, jobs []openapi.Job) string {
 	if primary.Together == "" || primary.ClusterID == "" || primary.Members == nil {
 		return primary.Together
 	}
-	isTaken := false
+	var ofMember, ofSite, spare string
 	for i := range volumes {
 		v := &volumes[i]
-		if v.IsDeleted() {
-			continue
-		}
+		together, isMember := v.Protection.Together, slices.Contains(*primary.Members, v.series())
 		isOfSite := v.Protection.Primary != nil && v.Protection.Primary.ClusterID == primary.ClusterID
-		if (isOfSite || slices.Contains(*primary.Members, v.series())) && IsGroupOf(v.Protection.Together, primary) {
-			return v.Protection.Together
-		}
-		if v.Protection.Together == primary.Together && (v.Protection.Primary != nil || !v.becomesStandby(jobs)) {
-			isTaken = true
+		switch {
+		case v.IsDeleted():
+		case isMember && IsGroupOf(together, primary):
+			return together
+		case isMember && v.staysInGroup(primary):
+			ofMember = cmp.Or(ofMember, together)
+		case isOfSite && IsGroupOf(together, primary):
+			ofSite = cmp.Or(ofSite, together)
+		case together == primary.Together && (v.Protection.Primary != nil || !v.becomesStandby(jobs)):
+			spare = SpareName(primary.Together, primary.ClusterID)
 		}
 	}
-	if isTaken {
-		return SpareName(primary.Together, primary.ClusterID)
-	}
-	return primary.Together
+	return cmp.Or(ofMember, ofSite, spare, primary.Together)
+}
+
+// staysInGroup reports whether the volume is a standby that need not move to follow the group of a mate's primary.
+func (v *Volume) staysInGroup(primary *openapi.FollowedPrimary) bool {
+	own := v.Protection.Primary
+	isBeforeSwitch := own == nil || own.ClusterID != primary.ClusterID
+	return v.Protection.Standby && (isBeforeSwitch || (own.Together == primary.Together && own.MovedFrom == nil))
 }
 
 func (v *Volume) becomesStandby(jobs []openapi.Job) bool {
@@ -306,10 +314,15 @@ func (p *planner) planGroups() {
 		}
 		primary := &openapi.FollowedPrimary{Together: b.Together, ClusterID: b.ClusterID, Members: b.Members}
 		others := slices.Concat(byGroup[b.Together], byGroup[SpareName(b.Together, b.ClusterID)])
+		for _, id := range listOf(b.Members) {
+			if o := p.byKey[id]; o != nil && o.volume != nil {
+				others = append(others, *o.volume)
+			}
+		}
 		together := GroupOf(primary, others, p.Jobs)
 		if together != b.Together {
 			s.verdict.Together = together
-			s.warn("its group is called %s here, because another guest has the group %s", together, b.Together)
+			s.warn("its group is called %s here, and %s at the other site", together, b.Together)
 		}
 		has := openapi.Protection{Together: together, Primary: primary}
 		byGroup[together] = append(byGroup[together], Volume{ID: s.id, Protection: has})

@@ -591,6 +591,33 @@ func TestStandbyThatIsBeingImportedTakesNoGroup(t *testing.T) {
 	}
 }
 
+func TestNewStandbyJoinsItsGuestUnderAnyName(t *testing.T) {
+	t.Parallel()
+	in := func(together, cluster string) *openapi.FollowedPrimary {
+		return &openapi.FollowedPrimary{Together: together, ClusterID: cluster, Members: &[]string{"system"}}
+	}
+	for name, c := range map[string]struct {
+		followed *openapi.FollowedPrimary
+		want     string
+	}{
+		"a guest that has switched":    {in("vm-cccc", "aaaa"), "vm"},
+		"one that has yet to follow":   {nil, "vm"},
+		"one that has yet to be moved": {in("vm", "aaaa"), "vm-cccc"},
+	} {
+		mate := grouped("system", false)
+		mate.Protection.Standby, mate.Protection.Primary = true, c.followed
+		s := history("system s 0 members=new together=vm-cccc", "new s 0 members=system together=vm-cccc").has(mate)
+		s.Policies = []openapi.Policy{{Name: "p", Backup: "t", EverySeconds: 86400}}
+		plan, err := Plan(&Request{Action: openapi.RecoveryFollow, Policy: "p", Of: "all"}, &s.Facts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := plan.Items[0]; got.State != openapi.VerdictPlanned || cmp.Or(got.Together, "vm-cccc") != c.want {
+			t.Errorf("%s: got %+v, want the group %s", name, got, c.want)
+		}
+	}
+}
+
 func TestStandbyFollowsOnlyAMoveOfItsPrimary(t *testing.T) {
 	t.Parallel()
 	in := func(together, cluster string, members ...string) *openapi.FollowedPrimary {
