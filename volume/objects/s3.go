@@ -200,7 +200,9 @@ func (s *S3) getPart(ctx context.Context, name string, off int64, p []byte) erro
 	body, size, err := s.get(ctx, name, off, off+int64(len(p))-1)
 	if err == nil {
 		defer body.Close()
-		if _, err = io.ReadFull(body, p); err != nil && size < int64(len(p)) {
+		end := off + int64(len(p))
+		err = s.fill(ctx, name, body, p, func(rest int64) (first, last int64) { return end - rest, end - 1 })
+		if err != nil && size < int64(len(p)) {
 			err = io.EOF
 		}
 	}
@@ -208,6 +210,27 @@ func (s *S3) getPart(ctx context.Context, name string, off int64, p []byte) erro
 		err = fmt.Errorf("%w: it ends before byte %d", ErrShort, off+int64(len(p)))
 	}
 	return s.failed(ctx, "read", name, err)
+}
+
+// fill reads a body into p. If the download breaks off, it asks for the rest, as long as each answer brings data. So a
+// bad link does not pass for a bad object, which always breaks at one place. rangeOf returns the arguments of get.
+func (s *S3) fill(
+	ctx context.Context, name string, body io.Reader, p []byte, rangeOf func(rest int64) (first, last int64),
+) error {
+	n, err := io.ReadFull(body, p)
+	for n > 0 && errors.Is(err, io.ErrUnexpectedEOF) {
+		p = p[n:]
+		first, last := rangeOf(int64(len(p)))
+		rest, size, refused := s.get(ctx, name, first, last)
+		if refused != nil {
+			return err
+		}
+		if n = 0; size == int64(len(p)) { // or else the server has sent another part
+			n, err = io.ReadFull(rest, p)
+		}
+		_ = rest.Close() // it was only read
+	}
+	return err
 }
 
 // Tail implements [Store].
@@ -238,7 +261,7 @@ func (s *S3) tail(ctx context.Context, name string, most int64) ([]byte, error) 
 	}
 	defer body.Close()
 	b := make([]byte, min(most, size))
-	_, err = io.ReadFull(body, b)
+	err = s.fill(ctx, name, body, b, func(rest int64) (first, last int64) { return 0, -rest })
 	return b, s.failed(ctx, "read", name, err)
 }
 

@@ -161,6 +161,39 @@ func refuse(header string) func(http.ResponseWriter, *http.Request) bool {
 	}
 }
 
+// A bad link passes small objects, and breaks each longer download off.
+func TestMinIOBehindALinkThatCutsDownloads(t *testing.T) {
+	t.Parallel()
+	server := miniotest.Start(t)
+	server.MakeBucket(t, "disks")
+	endpoint := before(t, server, nil, func(r *http.Response) error {
+		r.Body = struct {
+			io.Reader
+			io.Closer
+		}{io.LimitReader(r.Body, 100_000), r.Body}
+		return nil
+	})
+	s := newStore(t, Location{Bucket: "disks", Endpoint: endpoint, Region: "us-east-1"}, env(server.Env()...))
+	var want []byte
+	for i := range 100_000 {
+		want = fmt.Append(want, i)
+	}
+	if err := s.Put(t.Context(), "v1/s/1", want); err != nil {
+		t.Fatal(err)
+	}
+
+	if got, err := s.Tail(t.Context(), "v1/s/1", 1<<20); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("Tail: %d bytes, equal: %t; %v", len(got), bytes.Equal(got, want), err)
+	}
+	got := make([]byte, 350_000)
+	if err := s.Get(t.Context(), "v1/s/1", 7, got); err != nil || !bytes.HasPrefix(want[7:], got) {
+		t.Errorf("Get: other data, or %v", err)
+	}
+	if err := s.Get(t.Context(), "v1/s/1", 200_000, got); !errors.Is(err, ErrShort) {
+		t.Errorf("Get beyond the end: %v", err)
+	}
+}
+
 // Servers other than MinIO lack some of its features.
 func TestS3WithFewerFeatures(t *testing.T) {
 	t.Parallel()
