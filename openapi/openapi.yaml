@@ -8774,6 +8774,7 @@ components:
         together: {type: string, maxLength: 128, description: As in `Backup`.}
         cluster_id: {type: string, maxLength: 64, description: As in `Backup`.}
         followed: {type: string, maxLength: 128, description: As in `Backup`.}
+        origin: {type: string, maxLength: 128, description: As in `Backup`.}
         moved_from:
           type: string
           maxLength: 128

@@ -2719,6 +2719,9 @@ type FollowedPrimary struct {
 	// Name The primary's name at the time of that backup.
 	Name string `json:"name,omitempty,omitzero"`
 
+	// Origin As in `Backup`.
+	Origin string `json:"origin,omitempty,omitzero"`
+
 	// Parties As in `Protection`; absent if the backup does not tell. The standby gets them.
 	Parties *[]string `json:"parties,omitempty"`
 

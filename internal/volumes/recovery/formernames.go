@@ -32,9 +32,12 @@ func (p *planner) refuseFormerNames(holders []*series) {
 		}
 	}
 	for _, holder := range holders {
-		if i := slices.IndexFunc(claimants[holder.name], holder.hasLostNameTo); i >= 0 {
+		if heirs := where(claimants[holder.name], holder.hasLostNameTo); len(heirs) > 0 {
+			heir := slices.MaxFunc(heirs, func(a, b *series) int {
+				return a.volume.lastBackup().Compare(b.volume.lastBackup())
+			})
 			holder.fail(NameTaken, "the other site has given its name to the volume that is called %s here: rename "+
-				"both with `graven volume rename` before you start the guest", claimants[holder.name][i].name)
+				"both with `graven volume rename` before you start the guest", heir.name)
 		}
 	}
 }
@@ -43,10 +46,11 @@ func (p *planner) refuseFormerNames(holders []*series) {
 func (s *series) hasLostNameTo(o *series) bool {
 	ours, theirs := s.volume.Protection.Primary, o.volume.Protection.Primary
 	switch {
-	case ours == nil, ours.ClusterID == "", ours.ClusterID != theirs.ClusterID: // two sites may use one name
+	case ours == nil, ours.ClusterID == "", s.id == o.id: // the last are two standbys of one volume
 		return false
-	case s.id == o.id: // two standbys of one volume
-		return false
+	case ours.ClusterID != theirs.ClusterID: // two sites may use one name, but a rebuilt site has a new ID, too
+		isOrigin := func(own Snapshot) bool { return identityOf(own) == theirs.Origin }
+		return slices.ContainsFunc(s.volume.Snapshots, isOrigin) && o.volume.lastBackup().After(s.volume.lastBackup())
 	case ours.Name == SpareName(s.name, s.id): // s has switched to a site that had a volume of its name already
 		return false
 	case ours.Name == s.name: // one of the primaries has been deleted, or has made no backup since its rename

@@ -402,8 +402,8 @@ func (p *planner) refuseBackups(s *series) {
 			"with --except %s", words.Time(s.backups[0].TakenAt), cmp.Or(s.name, s.id))
 	case s.moment == nil:
 	case s.moment.backup.Damaged && !p.SkipDamage && !p.hasSnapshot(s):
-		s.fail(damagedBackup, "its backup of %s is damaged: choose another time with --at, or add --skip-damage; "+
-			"if you have put its objects back, run `graven backup verify %s`", words.Time(s.moment.time), s.id)
+		s.fail(damagedBackup, "its backup of %s was found damaged: `graven backup verify %s` reads it again; if the "+
+			"damage stays, choose another time with --at, or add --skip-damage", words.Time(s.moment.time), s.id)
 	case p.InPlace && p.At.Sub(s.moment.time) > cmp.Or(s.usualLag(s.moment), usualLimit):
 		s.warn("its backup is %s older than the chosen time", roundedUp(p.At.Sub(s.moment.time)))
 	}

@@ -6850,6 +6850,8 @@ export interface components {
             cluster_id?: string;
             /** @description As in `Backup`. */
             followed?: string;
+            /** @description As in `Backup`. */
+            origin?: string;
             /** @description The primary's former group, as long as the standby has yet to leave it. */
             moved_from?: string;
             /** @description As in `Backup`; absent if the backup does not tell. */
