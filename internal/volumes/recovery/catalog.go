@@ -84,7 +84,7 @@ func (p *planner) readTarget() (err error) {
 		byFirstName[s.backups[0].Volume] = append(byFirstName[s.backups[0].Volume], s)
 	}
 	for _, s := range p.all {
-		p.findCopy(s, byFirstName[s.name])
+		p.findCopy(s, byFirstName[s.name], local[s.backups[len(s.backups)-1].VolumeID])
 	}
 	return nil
 }
@@ -258,9 +258,15 @@ func (s *series) meets(o *series, isOfKind func(*openapi.Backup) bool) bool {
 }
 
 // findCopy looks for a volume that an earlier run has restored from the series, also under a former name. renamed
-// has the cluster's series that have begun under the series' name.
-func (p *planner) findCopy(s *series, renamed []*series) {
+// has the cluster's series that have begun under the series' name. adopted, unless nil, has written the series' last
+// backup, and has begun a series of its own at an adoption.
+func (p *planner) findCopy(s *series, renamed []*series, adopted *Volume) {
 	if s.volume != nil || p.makesStandbys() { // a copy follows nothing
+		return
+	}
+	if adopted != nil { // its disk continues its last backup, as a copy's does
+		s.name, s.copied = adopted.Name, s.backups[len(s.backups)-1]
+		s.isReplaced = slices.ContainsFunc(adopted.Snapshots, Snapshot.isBeforeRestore)
 		return
 	}
 	for _, name := range append(p.namesOfCopies(s), namesOf(where(renamed, s.isOfOtherCluster))...) {

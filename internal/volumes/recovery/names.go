@@ -178,6 +178,9 @@ func (p *planner) follows(s, o *series) bool {
 	if s.backups[0].TakenAt.Before(last.TakenAt) {
 		return false
 	}
+	if s.backups[0].VolumeID == last.VolumeID { // an adoption has given a former standby a new series
+		return true
+	}
 	if origin := o.originOf(s); origin != nil {
 		return origin == last || origin == o.current().backup
 	}

@@ -995,6 +995,22 @@ func TestDeletedGuestOfAnotherOwnerIsAmbiguous(t *testing.T) {
 	}
 }
 
+// The volume v was a standby of the series old, and was promoted in cluster bbbb. This cluster has adopted it.
+func TestAdoptedFormerStandbyHasTheBackupsOfBothSeries(t *testing.T) {
+	t.Parallel()
+	s := history("old s 0 name=v", "old t 10 name=v writer=v cluster=bbbb", "v u 20 cluster=cccc").has(local("v"))
+	for minute, want := range map[time.Duration]string{15: "old@t v:namesake", 25: "old:namesake v@u"} {
+		r := Request{Action: openapi.RecoveryRestore, Of: "all", InPlace: true, At: night(1).Add(minute * time.Minute)}
+		if got := strings.ReplaceAll(summary(t, r, &s.Facts), "!", ""); got != want {
+			t.Errorf("minute %d: got %s, want %s", minute, got, want)
+		}
+	}
+	s.ClusterID, s.Volumes = "dddd", nil
+	if got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all"}, &s.Facts); got != "old:namesake v@u" {
+		t.Errorf("in a new cluster: got %s", got)
+	}
+}
+
 func TestRetiredDiskIsNoPartOfItsFormerGuest(t *testing.T) {
 	t.Parallel()
 	s := history("retired s 0 members=", "new t 10 members=").has(local("retired"), grouped("new", false))
