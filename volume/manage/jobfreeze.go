@@ -132,7 +132,7 @@ func (j *job) reportFreeze(ctx context.Context, c *groupMember) {
 	was := cmp.Or(c.volume.Protection, &openapi.Protection{})
 	if c.isThawed && was.ThawError != "" {
 		report.ThawError = new("")
-	} else if text == was.FreezeError {
+	} else if text+was.FreezeError == "" { // a repeated error counts, too: the alarm depends on its time
 		return
 	}
 	if err := (&siteVolume{m: j.Manager, id: c.volume.VolumeID}).Report(ctx, report); err != nil {

@@ -158,6 +158,23 @@ func TestAlarmIsTrueToTheGuest(t *testing.T) {
 	}
 }
 
+func TestFailedFreezeOutlastsItsFirstPolicy(t *testing.T) {
+	t.Parallel()
+	s := newFreezingSite(t)
+	s.put("freeze-fails", "1")
+	s.create("vm1-system", "a", "")
+	s.serve("vm1-system")
+	for i, policies := range []string{"p0", "p0,p1"} {
+		s.run(fmt.Sprintf("policy set p%d --every 7d --keep-last 1 --freeze", i))
+		s.run("volume set vm1-system --policy " + policies)
+		await.Until(t, "the snapshot", func() bool { return len(s.snapshots("vm1-system")) > i && s.hasNoJob() })
+	}
+	s.run("volume set vm1-system --policy p1")
+	if got := s.find("vm1-system").Protection.FreezeError; !strings.Contains(got, "no agent") {
+		t.Errorf("the volume has the error %q, although the freeze of p1 has failed", got)
+	}
+}
+
 func TestNextGatewayLearnsOfAFrozenGuest(t *testing.T) {
 	t.Parallel()
 	s := newFreezingSite(t)
