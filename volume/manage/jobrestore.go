@@ -146,7 +146,7 @@ func (j *job) createFrom(ctx context.Context, t *openTarget, b *backup.Backup, p
 	j.noteLeft(t, b.Volume.Specification(), inherited)
 	o.inherited, o.BlockSize = &inherited, inherited.BlockSizeBytes
 	if inherited.Together != "" || j.request.Standby { // or else the user has chosen the group
-		o.inheritedParties = b.Volume.Parties
+		o.inheritedParties = b.Volume.KnownParties()
 	}
 	o.Spec.Policies = nil // the server takes them from the job; for one of 0.10.0, restore sets them
 	inherits := b.MasterKey != "" && o.Spec.MasterKey == "" && (o.Spec.Encrypt == nil || *o.Spec.Encrypt)

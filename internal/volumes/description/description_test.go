@@ -47,3 +47,16 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestOlderVolumeWithoutGroupsHasNoParty(t *testing.T) {
+	t.Parallel()
+	var d Description
+	d.Spec.Together = "vm"
+	if got := d.KnownParties(); got == nil || len(*got) > 0 {
+		t.Errorf("without groups of clients, the parties are %v, want none", got)
+	}
+	d.Groups = []string{"gateways"}
+	if got := d.KnownParties(); got != nil {
+		t.Errorf("with a group of clients, the parties are %v, want them unknown", *got)
+	}
+}

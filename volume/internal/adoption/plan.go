@@ -181,7 +181,7 @@ func (p *planner) step(v *Volume) (*Step, error) {
 		Replicas:       v.about.Replicas, AckQuorum: v.about.AckQuorum, LogCapacityBytes: v.about.LogBytes,
 	}}
 	s.Request.Copies, s.Request.Inherited = v.about.Copies, new(v.about.Spec)
-	s.Request.InheritedParties = v.about.Parties
+	s.Request.InheritedParties = v.about.KnownParties()
 	if v.about.MinCopies > 1 {
 		s.Request.MinCopies = v.about.MinCopies
 	}

@@ -36,7 +36,7 @@ func (s *Site) followed(ctx context.Context, to *run, h *header) (openapi.Report
 	r.Primary = &openapi.FollowedPrimary{
 		Snapshot: copied.Name, Name: h.Volume.Name, Together: h.Together, Members: h.members(), Partners: h.Partners,
 		Policies: h.Volume.Specification().Policies, ClusterID: h.Cluster, Followed: h.Followed,
-		Parties: h.Volume.Parties, Origin: h.Origin,
+		Parties: h.Volume.KnownParties(), Origin: h.Origin,
 	}
 	if s.Record.Standby {
 		r.Primary.MovedFrom = recovery.MovedFrom(s.Record.Primary, r.Primary, s.Record.Together)
