@@ -40,8 +40,8 @@ type Description struct {
 	Parties *[]string `json:"parties,omitempty"`
 }
 
-// KnownParties returns Parties. An older release has not recorded them, but a volume without groups of clients had none.
-// So the hosts' group, which an admin's recovery adds, joins no guests.
+// KnownParties returns Parties. An older release has not recorded them, but a volume without groups of clients had
+// none. So the hosts' group, which an admin's recovery adds, joins no guests.
 func (d *Description) KnownParties() *[]string {
 	if d.Parties == nil && len(d.Groups) == 0 && d.Spec.Together != "" {
 		return &[]string{}
