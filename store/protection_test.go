@@ -518,6 +518,13 @@ func TestStandbysWithoutACommonMomentAreLate(t *testing.T) {
 		n.standby(&FollowedPrimary{Together: "vm", Partners: []string{partner.VolumeID}}, common, 3, 1)
 		n.alarms(kind, "--force --dry-run`")
 	}
+
+	n := newNights(t, nightly("a", "offsite")) // the other disk has moved to another policy, and is up to date
+	moved := n.standby(nil, 8)
+	fresh := ProtectionReport{Target: "offsite", Newest: &TargetState{Snapshot: "s", TakenAt: n.now}}
+	check(t, n.s.ReportProtection(t.Context(), moved.Name, fresh))
+	n.standby(&FollowedPrimary{Together: "vm"}, 8, 1, 0)
+	n.alarms("policy-late", "--force --dry-run`")
 }
 
 // The slow disk will import one of the moments since its last one, and a forced promotion needs that in both.
@@ -534,7 +541,7 @@ func TestStandbyAwaitsNoDiskWhosePrimaryHasLostThePolicy(t *testing.T) {
 	n := newNights(t, nightly("a", "offsite"))
 	n.standby(nil, 4, 3, 2, 1, 0)
 	n.standby(&FollowedPrimary{Together: "vm", Policies: []string{"other"}}, 4)
-	check(t, equal("the ages of the deleted snapshots", n.deletedAges(), "map[2:true 3:true 4:true]"))
+	check(t, equal("the ages of the deleted snapshots", n.deletedAges(), "map[2:true 3:true]"))
 }
 
 // deletedAges returns the ages in days of the snapshots that a leader wants to delete.

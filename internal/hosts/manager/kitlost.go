@@ -8,7 +8,7 @@ import (
 
 // A new kit replaces the older ones, unless the cluster has lost a key that they have. So etcd lists the keys of all
 // kits, and a removal strikes its key from that list. A name does not stand for a key there: after a loss or a removal,
-// the operator may give the name to a new one. A change that misses the list causes only a needless warning.
+// the operator may give the name to a new one. A removal that misses the list causes only a needless warning.
 
 // kitFilesKey has a list of kitKeyEntry.
 const kitFilesKey = "/graven-cluster/kit-files"

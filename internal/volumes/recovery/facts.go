@@ -152,7 +152,7 @@ func (v *Volume) sharesParty(o *Volume) bool {
 
 // mayShareGroup is sharesParty for standbys, which get no parties from the backups of older releases.
 func (v *Volume) mayShareGroup(o *Volume) bool {
-	return shareParty(v.Owner, v.Groups, o.Owner, o.Groups)
+	return v.sharesParty(o) || shareParty(v.Owner, v.Groups, o.Owner, o.Groups)
 }
 
 // parties returns the groups of clients by which the volume can share its group. If the server does not tell, any can.

@@ -1,6 +1,7 @@
 package protection
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -62,7 +63,7 @@ func (v volume) awaitedByStandbys(group []volume, policy string) (ids []string) 
 	}
 	var lasts []time.Time
 	for _, o := range group {
-		if theirs := o.snapshotsOf(policy); v.keepsPaceWith(o, policy) && len(theirs) > 0 {
+		if theirs := o.snapshotsOf(policy); v.keepsPaceWith(o, policy) && o.mayImport(policy) && len(theirs) > 0 {
 			lasts = append(lasts, theirs[len(theirs)-1].at)
 		}
 	}
@@ -76,9 +77,13 @@ func (v volume) awaitedByStandbys(group []volume, policy string) (ids []string) 
 
 // keepsPaceWith reports whether another volume is a standby whose snapshots count for the group's common one.
 func (v volume) keepsPaceWith(o volume, policy string) bool {
-	primary := o.Site.Primary // a standby keeps a policy that its primary has lost
-	isTaken := primary == nil || len(primary.Policies) == 0 || slices.Contains(primary.Policies, policy)
-	return o.Rec.Standby && !o.Policies[policy].IsZero() && isTaken && !v.hasLost(o)
+	return o.Rec.Standby && !o.Policies[policy].IsZero() && !v.hasLost(o)
+}
+
+// mayImport reports whether a standby can get further snapshots of a policy, which it keeps when its primary loses it.
+func (v volume) mayImport(policy string) bool {
+	primary := v.Site.Primary
+	return primary == nil || len(primary.Policies) == 0 || slices.Contains(primary.Policies, policy)
 }
 
 // drift says since when the standbys of a guest have had no common moment, if that is too long although each imports
@@ -89,11 +94,21 @@ func (t *Table) drift(v volume, group []volume, p *policyRow, now time.Time) str
 		return ""
 	}
 	guest := slices.DeleteFunc(slices.Clone(group), func(o volume) bool {
-		isPartner := o.id == v.id || slices.Contains(v.Site.Primary.Partners, o.series())
-		return !isPartner || !v.keepsPaceWith(o, p.Name) || len(o.snapshotsOf(p.Name)) == 0
+		return !v.keepsPaceWith(o, p.Name) || len(o.snapshotsOf(p.Name)) == 0
 	})
-	id := v.commonOfStandbys(guest, p.Name)
-	since := own[max(0, slices.IndexFunc(own, func(s ownSnapshot) bool { return s.SnapshotID == id }))].at
+	var since time.Time
+	for name := range v.Policies { // a moment of any policy will do
+		for _, s := range v.snapshotsOf(name) {
+			lacksIt := func(o volume) bool { return records.FindSnapshot(o.Snapshots, s.Name) == nil }
+			if !slices.ContainsFunc(guest, lacksIt) {
+				since = view.Latest(since, s.at)
+			}
+		}
+	}
+	if since.IsZero() && len(v.Site.Primary.Partners) == 0 { // no policy has ever taken them together
+		return ""
+	}
+	since = cmp.Or(since, own[0].at)
 
 	// A standby may be twice as late as a primary, and the common moment waits for a second import.
 	isLate := func(o volume) bool { return t.delay(o, p.Name, now) != "" }
