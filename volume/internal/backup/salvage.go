@@ -127,13 +127,29 @@ func (v *verifier) findOlder(ctx context.Context, b *Backup, m *manifest) error 
 	return nil
 }
 
-// ancestors returns the older backups of the same volume, and those of the primary that it has followed. Any other
-// backup of the series has writes that this disk never had.
+// ancestors returns the older backups of the same volume, those of the primary that it has followed, and those from
+// before that primary's first. Any other backup of the series has writes that this disk never had.
 func (m *manifest) ancestors(runs listing) listing {
 	older := runs.backups().where(func(r *run) bool { return r.name < m.name })
-	followed := cmp.Or(older.where(func(r *run) bool { return r.identity == m.Followed }).newest(), m.run)
+	followed := older.where(func(r *run) bool { return r.identity == m.Followed }).newest()
+	primary := cmp.Or(m.Source, &openapi.StandbySource{}).VolumeID // "" before 0.11.0
+	if followed != nil {
+		primary = followed.volumeID
+	}
+	first := m.run
+	if i := slices.IndexFunc(older, func(r *run) bool { return r.volumeID == primary }); i >= 0 {
+		first = older[i]
+	}
 	return older.where(func(r *run) bool {
-		return r.volumeID == m.volumeID || (m.Followed != "" && r.name <= followed.name)
+		switch {
+		case r.volumeID == m.volumeID:
+			return true
+		case m.Followed == "", r.volumeID != primary && r.name > first.name:
+			return false
+		case followed == nil: // it was deleted
+			return m.PromotedAt.IsZero() || !r.time.After(m.PromotedAt)
+		}
+		return r.name <= followed.name
 	})
 }
 

@@ -120,6 +120,26 @@ func TestSalvageGoesBackToTheFormerPrimary(t *testing.T) {
 	w.wantSalvaged(w.target(nil), b, want)
 }
 
+func TestSalvageTakesNothingFromADrill(t *testing.T) {
+	t.Parallel()
+	for _, isFollowedDeleted := range []bool{false, true} {
+		w := newWorld(t)
+		v := w.volume()
+		want := v.disk.clone()
+		w.must(v.rival().write(0, 1).backup(nil))
+		followed := v.write(0).backupWhole()
+		promoted := v.standby()
+		promoted.record.Standby = false
+		b := promoted.write(0).backupWhole()
+		if w.rot(b, 0); isFollowedDeleted {
+			w.must(w.rm(nil, followed))
+		} else {
+			w.rot(followed, 0)
+		}
+		w.wantSalvaged(w.target(nil), b, want)
+	}
+}
+
 func TestSalvageInPlaceKeepsWhatASnapshotHas(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
