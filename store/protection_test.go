@@ -519,6 +519,11 @@ func TestStandbysWithoutACommonMomentAreLate(t *testing.T) {
 		n.alarms(kind, "--force --dry-run`")
 	}
 
+	never := newNights(t, nightly("a", "offsite"))
+	never.now = never.now.AddDate(0, 0, 8)
+	never.standby(&FollowedPrimary{Together: "vm", Partners: []string{never.standby(nil, 1).VolumeID}}, 0)
+	never.alarms("policy-late", "--force --dry-run`")
+
 	n := newNights(t, nightly("a", "offsite")) // the other disk has moved to another policy, and is up to date
 	moved := n.standby(nil, 8)
 	fresh := ProtectionReport{Target: "offsite", Newest: &TargetState{Snapshot: "s", TakenAt: n.now}}

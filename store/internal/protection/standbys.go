@@ -1,7 +1,6 @@
 package protection
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -108,7 +107,11 @@ func (t *Table) drift(v volume, group []volume, p *policyRow, now time.Time) str
 	if since.IsZero() && len(v.Site.Primary.Partners) == 0 { // no policy has ever taken them together
 		return ""
 	}
-	since = cmp.Or(since, own[0].at)
+	if since.IsZero() { // the last common moment is kept, so they never had one
+		for _, o := range guest {
+			since = view.Latest(since, o.Policies[p.Name])
+		}
+	}
 
 	// A standby may be twice as late as a primary, and the common moment waits for a second import.
 	isLate := func(o volume) bool { return t.delay(o, p.Name, now) != "" }
