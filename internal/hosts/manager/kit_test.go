@@ -158,6 +158,27 @@ func TestRestoreTakesWhatTheKitKnowsBeyondTheBackup(t *testing.T) {
 	}
 }
 
+func TestRestoreHandsOutATargetThatWasReplacedSinceTheBackup(t *testing.T) {
+	s, lost, _ := newKitSite(t)
+	archive := Target.Named("archive")
+	lost.give(archive, newTarget(t).Encode())
+	backup := lost.saved().File
+	_, err := lost.TakeSecret(t.Context(), archive)
+	must(t, err)
+	next := newTarget(t).Encode()
+	lost.give(archive, next)
+	k := lost.kit()
+	lost.PowerOff()
+
+	h := s.machine("h2")
+	said, err := h.restoreFrom(t.Context(), k, backup)
+	must(t, err)
+	if said != "" {
+		t.Errorf("the restore warns: %s", said)
+	}
+	h.wantSecret(archive, next)
+}
+
 func TestRepeatedRestoreHandsTheKitsSecretsOut(t *testing.T) {
 	s, lost, _ := newKitSite(t)
 	name, key := MasterKey.Named("k"), masterkey.New()

@@ -73,11 +73,7 @@ func (r *registry) strikeKitKey(ctx context.Context, removed Secret, key string)
 
 // addKitKeys is for a restored etcd, which may be older or newer than the kit. A key that one of them shares, and that
 // the other has changed since, counts only if that other lists it.
-func (r *registry) addKitKeys(ctx context.Context, k *Kit) error {
-	restored, err := r.read(ctx)
-	if err != nil {
-		return err
-	}
+func (r *registry) addKitKeys(ctx context.Context, k *Kit, ofEtcd editions) error {
 	all, err := r.kitKeys(ctx)
 	if err != nil {
 		return err
@@ -85,7 +81,7 @@ func (r *registry) addKitKeys(ctx context.Context, k *Kit) error {
 	isOutdated := func(e kitKeyEntry, own, other editions) bool {
 		return own[e.Secret].Key == e.Key && other[e.Secret].Changes > own[e.Secret].Changes
 	}
-	ofEtcd, ofKit := restored.access.Secrets, k.c.Access.Secrets
+	ofKit := k.c.Access.Secrets
 	all = slices.DeleteFunc(all, func(e kitKeyEntry) bool { return isOutdated(e, ofEtcd, ofKit) })
 	for _, e := range k.allKeys() {
 		if !isOutdated(e, ofKit, ofEtcd) && !slices.ContainsFunc(all, e.hasKeyOf) {

@@ -134,18 +134,38 @@ func (h *Host) learnFrom(ctx context.Context, k *Kit) error {
 	if err != nil || !bytes.Equal(own.Etcd.Cert, k.c.Authorities.Etcd.Cert) {
 		return err
 	}
-	err = h.onMember(ctx, func(ctx context.Context, etcd *registry) error { return etcd.addKitKeys(ctx, k) })
+	var restored access
+	err = h.onMember(ctx, func(ctx context.Context, etcd *registry) error {
+		all, err := etcd.read(ctx)
+		if err != nil {
+			return err
+		}
+		restored = all.access
+		return etcd.addKitKeys(ctx, k, restored.Secrets)
+	})
 	if err != nil {
 		return err
 	}
-	known := access{Revoked: k.c.Access.Revoked, Secrets: maps.Clone(k.c.Access.Secrets)}
-	maps.DeleteFunc(known.Secrets, func(_ Secret, e edition) bool { return e.SHA256 != "" })
+	known := access{Revoked: k.c.Access.Revoked, Secrets: k.removalsSince(restored.Secrets)}
 	if _, err := askAccess[*access](ctx, h, pathAccess, accessRequest{Own: &known}); err != nil {
 		return err
 	}
 	return h.onMember(ctx, func(ctx context.Context, etcd *registry) error {
 		return etcd.putFirst(ctx, kitKey, k.record())
 	})
+}
+
+// removalsSince returns the kit's removed secrets. A name that has got another key since has been removed before that.
+func (k *Kit) removalsSince(former editions) editions {
+	all := editions{}
+	for secret, e := range k.c.Access.Secrets {
+		if e.SHA256 == "" {
+			all[secret] = e
+		} else if was := former[secret]; was.SHA256 != "" && was.Key != e.Key && was.Changes < e.Changes {
+			all[secret] = edition{Changes: e.Changes - 1} // handOut makes the last change
+		}
+	}
+	return all
 }
 
 // addOwnBackup gives a restore the newest backup in a kit's targets. It is for a host that has survived the members,
