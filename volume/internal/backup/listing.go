@@ -23,6 +23,9 @@ const (
 	runsFolder, piecesFolder             = "runs/", "pieces/"
 	doneSuffix, holdSuffix, damageSuffix = ".done", ".hold-", ".damaged-"
 	timeLayout                           = "20060102T150405Z"
+	// droppedSuffix marks an unfinished run that was deleted. It is no doneSuffix, because the manifest can come back
+	// from a bucket's versions.
+	droppedSuffix = ".dropped"
 	// theManifest takes the place of a region's number in the marker of a damaged manifest.
 	theManifest = "manifest"
 )
@@ -73,6 +76,9 @@ func parseRun(series, name string) (_ *run, suffix string) {
 func (r *run) object() string { return runsFolder + r.series + "/" + r.name }
 
 func (r *run) isDone() bool { return slices.Contains(r.markers, doneSuffix) }
+
+// hasEnded reports whether the run sends no more pieces that anybody needs.
+func (r *run) hasEnded() bool { return r.isDone() || slices.Contains(r.markers, droppedSuffix) }
 
 func (r *run) isBackup() bool { return r.exists && r.isDone() }
 

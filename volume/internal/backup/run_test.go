@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -216,4 +217,24 @@ func TestUndeletedBackupsDoNotPassForTheNewest(t *testing.T) {
 		w.stored.Store(name, content)
 	}
 	w.want(w.wantWhole() == 4 && w.newest(v.name, nil).Snapshot == v.newest, "a restore gets an older backup")
+}
+
+func TestUndeletedUnfinishedRunIsNoBackup(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	v := w.volume()
+	w.want(v.write(0).backup(refusing("put", piecesFolder, objects.ErrDenied)) != nil, "the backup has ended")
+	versions := map[string][]byte{}
+	w.must(w.target(func(r request) error {
+		if r.verb == "delete" && w.content(r.name) != nil {
+			versions[r.name] = w.content(r.name)
+		}
+		return nil
+	}).Delete(t.Context(), w.backups(), true, &feedback.Sink{}))
+	w.wantNoGarbage()
+
+	for name, content := range versions {
+		w.stored.Store(name, content)
+	}
+	w.want(w.wantWhole() == 1, "the target lists %d backups, want 1", len(w.backups()))
 }

@@ -131,7 +131,8 @@ func TestSalvageTakesNothingFromADrill(t *testing.T) {
 		promoted := v.standby()
 		promoted.record.Standby = false
 		b := promoted.write(0).backupWhole()
-		if w.rot(b, 0); isFollowedDeleted {
+		w.rot(b, 0)
+		if isFollowedDeleted {
 			w.must(w.rm(nil, followed))
 		} else {
 			w.rot(followed, 0)

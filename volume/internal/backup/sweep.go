@@ -88,7 +88,7 @@ func (t *Target) drop(ctx context.Context, r *run) error {
 	if err := t.remove(ctx, append(names, r.object())...); err != nil || r.isDone() {
 		return err
 	}
-	return t.put(ctx, r.object()+doneSuffix, nil)
+	return t.put(ctx, r.object()+droppedSuffix, nil)
 }
 
 // sweepSettled repeats a sweep that another client has disturbed.
@@ -114,7 +114,7 @@ func (t *Target) sweep(ctx context.Context, series string) error {
 
 	// A run after the newest finished one may still be writing. If the listing was wrongly empty, no run counts as
 	// finished, and nothing is deleted.
-	newestFinished := cmp.Or(runs.where((*run).isDone).newest(), &run{}).name
+	newestFinished := cmp.Or(runs.where((*run).hasEnded).newest(), &run{}).name
 	// A restore may be reading a backup whose manifest has just been deleted. Its pieces are unknown, so those of
 	// that run and of all older runs stay.
 	newestHeld := cmp.Or(runs.where(func(r *run) bool { return !r.exists && t.isHeld(r) }).newest(), &run{}).name
@@ -167,7 +167,7 @@ func (t *Target) survey(ctx context.Context, series string) (listing, pieceSet, 
 		}
 	}
 	after, err := t.list(ctx, series)
-	counts := func(r *run) bool { return r.exists || r.isDone() }
+	counts := func(r *run) bool { return r.exists || r.hasEnded() }
 	same := slices.EqualFunc(before.where(counts), after.where(counts), func(a, b *run) bool {
 		return a.name == b.name && a.exists == b.exists
 	})
