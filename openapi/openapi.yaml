@@ -8774,7 +8774,15 @@ components:
         together: {type: string, maxLength: 128, description: As in `Backup`.}
         cluster_id: {type: string, maxLength: 64, description: As in `Backup`.}
         followed: {type: string, maxLength: 128, description: As in `Backup`.}
-        origin: {type: string, maxLength: 128, description: As in `Backup`.}
+        restored_from:
+          type: array
+          description: The other series that have a backup of the snapshot from which the primary was restored.
+          maxItems: 16
+          items: {type: string, maxLength: 64}
+        first_backup_at:
+          type: string
+          format: date-time
+          description: With `restored_from`, the time of the primary's oldest backup when this standby was made.
         moved_from:
           type: string
           maxLength: 128

@@ -2707,6 +2707,9 @@ type FollowedPrimary struct {
 	// ClusterID As in `Backup`.
 	ClusterID string `json:"cluster_id,omitempty,omitzero"`
 
+	// FirstBackupAt With `restored_from`, the time of the primary's oldest backup when this standby was made.
+	FirstBackupAt time.Time `json:"first_backup_at,omitempty,omitzero"`
+
 	// Followed As in `Backup`.
 	Followed string `json:"followed,omitempty,omitzero"`
 
@@ -2719,15 +2722,15 @@ type FollowedPrimary struct {
 	// Name The primary's name at the time of that backup.
 	Name string `json:"name,omitempty,omitzero"`
 
-	// Origin As in `Backup`.
-	Origin string `json:"origin,omitempty,omitzero"`
-
 	// Parties As in `Protection`; absent if the backup does not tell. The standby gets them.
 	Parties *[]string `json:"parties,omitempty"`
 
 	// Partners As in `Backup`.
 	Partners []string     `json:"partners,omitempty,omitzero"`
 	Policies []PolicyName `json:"policies,omitempty,omitzero"`
+
+	// RestoredFrom The other series that have a backup of the snapshot from which the primary was restored.
+	RestoredFrom []string `json:"restored_from,omitempty,omitzero"`
 
 	// Snapshot The standby's snapshot of that backup.
 	Snapshot string `json:"snapshot"`

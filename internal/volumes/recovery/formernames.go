@@ -37,7 +37,12 @@ func (p *planner) refuseFormerNames(holders []*series) {
 				return a.volume.lastBackup().Compare(b.volume.lastBackup())
 			})
 			holder.fail(NameTaken, "the other site has given its name to the volume that is called %s here: rename "+
-				"both with `graven volume rename` before you start the guest", heir.name)
+				"both with `graven volume rename` before you start the guest; if %[1]s is only a copy for a test, add "+
+				"--except %[1]s", heir.name)
+		}
+		for _, o := range where(claimants[holder.name], holder.isOriginOf) {
+			holder.warn("%s is a restored copy of it, and both have made backups since: check which one the guest has "+
+				"used last", o.name)
 		}
 	}
 }
@@ -49,14 +54,18 @@ func (s *series) hasLostNameTo(o *series) bool {
 	case ours == nil, ours.ClusterID == "", s.id == o.id: // the last are two standbys of one volume
 		return false
 	case ours.ClusterID != theirs.ClusterID: // two sites may use one name, but a rebuilt site has a new ID, too
-		isOrigin := func(own Snapshot) bool { return identityOf(own) == theirs.Origin }
-		return slices.ContainsFunc(s.volume.Snapshots, isOrigin) && o.volume.lastBackup().After(s.volume.lastBackup())
+		// A copy for a test has gone on beside its origin.
+		return s.isOriginOf(o) && !s.volume.lastBackup().After(theirs.FirstBackupAt)
 	case ours.Name == SpareName(s.name, s.id): // s has switched to a site that had a volume of its name already
 		return false
 	case ours.Name == s.name: // one of the primaries has been deleted, or has made no backup since its rename
 		return o.volume.lastBackup().After(s.volume.lastBackup())
 	}
 	return true
+}
+
+func (s *series) isOriginOf(o *series) bool {
+	return slices.Contains(o.volume.Protection.Primary.RestoredFrom, s.id)
 }
 
 // lastBackup returns the time of the newest backup that a volume has made or followed.

@@ -686,8 +686,8 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 	deleted, renamed := follower("old", "v", "v", "A", 1), follower("old", "v", "retired", "A", 2)
 	successor := follower("new", "next", "v", "A", 2)
 	restored := func(n int) Volume {
-		v := follower("new", "v-new", "v", "B", n)
-		v.Protection.Primary.Origin = identityOf(deleted.Snapshots[0])
+		v := follower("new", "v-new", "v", "B", 2)
+		v.Protection.Primary.RestoredFrom, v.Protection.Primary.FirstBackupAt = []string{"old"}, night(n)
 		return v
 	}
 	for name, c := range map[string]struct {
@@ -702,7 +702,7 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 		"only renamed":           {follower("old", "v", "w", "A", 2), follower("x", "x", "x", "A", 2), "old@! x@"},
 		"of two sites":           {deleted, follower("new", "v-new", "v", "B", 2), "new@! old@"},
 		"of a rebuilt site":      {deleted, restored(2), "new@! old:name-taken"},
-		"of an old rehearsal":    {deleted, restored(0), "new@! old@"},
+		"of a copy for a test":   {deleted, restored(0), "new@! old@!"},
 		"a second standby":       {deleted, follower("old", "drill", "v", "A", 2), "old@ old@!"},
 		"on its way home":        {follower("a", "v", "v-a", "A", 2), follower("b", "v-b", "v", "A", 2), "a@ b@!"},
 	} {

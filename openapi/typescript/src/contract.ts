@@ -6850,8 +6850,13 @@ export interface components {
             cluster_id?: string;
             /** @description As in `Backup`. */
             followed?: string;
-            /** @description As in `Backup`. */
-            origin?: string;
+            /** @description The other series that have a backup of the snapshot from which the primary was restored. */
+            restored_from?: string[];
+            /**
+             * Format: date-time
+             * @description With `restored_from`, the time of the primary's oldest backup when this standby was made.
+             */
+            first_backup_at?: string;
             /** @description The primary's former group, as long as the standby has yet to leave it. */
             moved_from?: string;
             /** @description As in `Backup`; absent if the backup does not tell. */

@@ -104,8 +104,9 @@ type FollowedPrimary struct {
 	ClusterID string `json:"cluster_id,omitempty"`
 	// Followed is the identity of the snapshot that the primary had followed last.
 	Followed string `json:"followed,omitempty"`
-	// Origin is the identity of the snapshot from which the primary was restored.
-	Origin string `json:"origin,omitempty"`
+	// RestoredFrom has the series from which the primary may have been restored, and FirstBackupAt when it has begun.
+	RestoredFrom  []string  `json:"restored_from,omitempty"`
+	FirstBackupAt time.Time `json:"first_backup_at,omitzero"`
 	// MovedFrom is the primary's former group, as long as the standby has yet to leave it.
 	MovedFrom *string `json:"moved_from,omitempty"`
 	// Members and Partners are series. Members is nil if the backup does not tell.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/gravenio/graven/internal/fault"
@@ -36,13 +37,37 @@ func (s *Site) followed(ctx context.Context, to *run, h *header) (openapi.Report
 	r.Primary = &openapi.FollowedPrimary{
 		Snapshot: copied.Name, Name: h.Volume.Name, Together: h.Together, Members: h.members(), Partners: h.Partners,
 		Policies: h.Volume.Specification().Policies, ClusterID: h.Cluster, Followed: h.Followed,
-		Parties: h.Volume.KnownParties(), Origin: h.Origin,
+		Parties: h.Volume.KnownParties(),
 	}
 	if s.Record.Standby {
 		r.Primary.MovedFrom = recovery.MovedFrom(s.Record.Primary, r.Primary, s.Record.Together)
 	}
+	err = cmp.Or(err, s.addOrigin(ctx, r.Primary, to.series, h))
 	s.Record.Primary = r.Primary
 	return r, err
+}
+
+// maxOrigins is the limit of the API.
+const maxOrigins = 16
+
+// addOrigin records from which series a primary was restored, because that volume's standby may have the name here
+// under which the guest expects this one. It lists the whole target, and so looks only once.
+func (s *Site) addOrigin(ctx context.Context, p *openapi.FollowedPrimary, own string, h *header) error {
+	if before := s.Record.Primary; before != nil {
+		p.RestoredFrom, p.FirstBackupAt = before.RestoredFrom, before.FirstBackupAt
+		return nil
+	}
+	if h.Origin == "" {
+		return nil
+	}
+	all, err := s.listAll(ctx, runsFolder)
+	for _, series := range slices.Sorted(maps.Keys(all)) {
+		hasOrigin := slices.ContainsFunc(all[series], func(r *run) bool { return r.identity == h.Origin })
+		if hasOrigin && series != own && len(p.RestoredFrom) < maxOrigins && len(all[own]) > 0 {
+			p.RestoredFrom, p.FirstBackupAt = append(p.RestoredFrom, series), all[own][0].time
+		}
+	}
+	return err
 }
 
 // undo makes the disk whole again after an interrupted follow, and returns the snapshots.

@@ -333,3 +333,14 @@ func TestAdoptedStandbyIsFoundByItsID(t *testing.T) {
 		w.want(err == nil && found[0].series == id, "got %v, want the backups of series %s", err, id)
 	}
 }
+
+func TestStandbyRecordsTheOriginOfARestoredPrimary(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	lost, restored := w.volume(), w.emptyVolume()
+	w.must(cmp.Or(w.target(nil).Restore(t.Context(), w.backups()[0], restored.Import), restored.write(0).backup(nil)))
+	begun, standby := w.clock, restored.standby()
+	w.must(cmp.Or(restored.write(1).backup(nil), standby.follow(nil)))
+	got := standby.record.Primary
+	w.want(slices.Equal(got.RestoredFrom, []string{lost.id}) && got.FirstBackupAt.Equal(begun), "got %+v", got)
+}

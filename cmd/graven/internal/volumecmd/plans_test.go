@@ -114,7 +114,7 @@ func TestStandbySkipsNoMomentOfItsGroup(t *testing.T) {
 		for _, s := range second.snapshots("data") {
 			names = append(names, s.Name)
 		}
-		return slices.Contains(names, "four")
+		return slices.Contains(names, "four") && !slices.Contains(names, "unfinished-import")
 	})
 	if want := []string{"one", "three", "four"}; !slices.Equal(names, want) {
 		t.Errorf("the standby has imported %v, want %v", names, want)
