@@ -142,6 +142,30 @@ func TestRestartedGuestIsNotFrozen(t *testing.T) {
 	}
 }
 
+func TestSavedGuestStaysFrozen(t *testing.T) {
+	h := newHost(t)
+	h.link("testdata/tool", "virsh")
+	h.link("testdata/tool", "qm")
+	h.put("list --uuid", "")
+	h.put("domstate --reason u1", "shut off (saved)\n")
+	h.glue("libvirt", "thaw u1:7", "", 1)
+	h.put("domstate --reason u1", "shut off (unknown)\n") // libvirt has been restarted
+	h.put("dominfo u1", "Managed save:   yes\n")
+	h.glue("libvirt", "thaw u1:7", "", 1)
+	h.put("dominfo u1", "Managed save:   no\n")
+	h.glue("libvirt", "thaw u1:7", "", 0)
+
+	h.put("list --uuid", "u1\n")
+	h.put("domid u1", "8\n")
+	h.put("domstate --reason u1", "running (restored)\n")
+	h.glue("libvirt", "thaw u1:7", "", 1) // its agent does not answer yet
+	h.put("domfsthaw u1", "Thawed 1 filesystem(s)")
+	h.glue("libvirt", "thaw u1:7", "", 0)
+
+	h.put("status 100 --verbose", "lock: suspended\nqmpstatus: stopped\nstatus: stopped\n")
+	h.glue("proxmox", "thaw 100:7", "", 1)
+}
+
 func TestHookOfTheManual(t *testing.T) {
 	h := newHost(t)
 	page, err := os.ReadFile("../../docs/volumes/freeze.md")
