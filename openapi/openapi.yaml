@@ -8782,7 +8782,7 @@ components:
         first_backup_at:
           type: string
           format: date-time
-          description: With `restored_from`, the time of the primary's oldest backup when this standby was made.
+          description: With `restored_from`, the time of the primary's first known backup of a snapshot of its own.
         moved_from:
           type: string
           maxLength: 128

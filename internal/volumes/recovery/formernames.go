@@ -55,7 +55,8 @@ func (s *series) hasLostNameTo(o *series) bool {
 		return false
 	case ours.ClusterID != theirs.ClusterID: // two sites may use one name, but a rebuilt site has a new ID, too
 		// A copy for a test has gone on beside its origin.
-		return s.isOriginOf(o) && !s.volume.lastBackup().After(theirs.FirstBackupAt)
+		hasGoneOn := !theirs.FirstBackupAt.IsZero() && s.volume.lastBackup().After(theirs.FirstBackupAt)
+		return s.isOriginOf(o) && !hasGoneOn
 	case ours.Name == SpareName(s.name, s.id): // s has switched to a site that had a volume of its name already
 		return false
 	case ours.Name == s.name: // one of the primaries has been deleted, or has made no backup since its rename

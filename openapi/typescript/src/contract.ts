@@ -6854,7 +6854,7 @@ export interface components {
             restored_from?: string[];
             /**
              * Format: date-time
-             * @description With `restored_from`, the time of the primary's oldest backup when this standby was made.
+             * @description With `restored_from`, the time of the primary's first known backup of a snapshot of its own.
              */
             first_backup_at?: string;
             /** @description The primary's former group, as long as the standby has yet to leave it. */

@@ -42,7 +42,7 @@ func (s *Site) followed(ctx context.Context, to *run, h *header) (openapi.Report
 	if s.Record.Standby {
 		r.Primary.MovedFrom = recovery.MovedFrom(s.Record.Primary, r.Primary, s.Record.Together)
 	}
-	err = cmp.Or(err, s.addOrigin(ctx, r.Primary, to.series, h))
+	err = cmp.Or(err, s.addOrigin(ctx, r.Primary, to, h.Origin))
 	s.Record.Primary = r.Primary
 	return r, err
 }
@@ -52,22 +52,30 @@ const maxOrigins = 16
 
 // addOrigin records from which series a primary was restored, because that volume's standby may have the name here
 // under which the guest expects this one. It lists the whole target, and so looks only once.
-func (s *Site) addOrigin(ctx context.Context, p *openapi.FollowedPrimary, own string, h *header) error {
+func (s *Site) addOrigin(ctx context.Context, p *openapi.FollowedPrimary, to *run, origin string) error {
+	own := listing{to}
 	if before := s.Record.Primary; before != nil {
 		p.RestoredFrom, p.FirstBackupAt = before.RestoredFrom, before.FirstBackupAt
-		return nil
-	}
-	if h.Origin == "" {
-		return nil
-	}
-	all, err := s.listAll(ctx, runsFolder)
-	for _, series := range slices.Sorted(maps.Keys(all)) {
-		hasOrigin := slices.ContainsFunc(all[series], func(r *run) bool { return r.identity == h.Origin })
-		if hasOrigin && series != own && len(p.RestoredFrom) < maxOrigins && len(all[own]) > 0 {
-			p.RestoredFrom, p.FirstBackupAt = append(p.RestoredFrom, series), all[own][0].time
+	} else if origin != "" {
+		all, err := s.listAll(ctx, runsFolder)
+		if err != nil {
+			return err
+		}
+		own = all[to.series]
+		for _, series := range slices.Sorted(maps.Keys(all)) {
+			hasOrigin := slices.ContainsFunc(all[series], func(r *run) bool { return r.identity == origin })
+			if hasOrigin && series != to.series && len(p.RestoredFrom) < maxOrigins {
+				p.RestoredFrom = append(p.RestoredFrom, series)
+			}
 		}
 	}
-	return err
+
+	// A backup of the restored snapshot itself has the time of its original.
+	own = own.where(func(r *run) bool { return r.identity != origin })
+	if len(p.RestoredFrom) > 0 && p.FirstBackupAt.IsZero() && len(own) > 0 {
+		p.FirstBackupAt = own[0].time
+	}
+	return nil
 }
 
 // undo makes the disk whole again after an interrupted follow, and returns the snapshots.

@@ -338,7 +338,8 @@ func TestStandbyRecordsTheOriginOfARestoredPrimary(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	lost, restored := w.volume(), w.emptyVolume()
-	w.must(cmp.Or(w.target(nil).Restore(t.Context(), w.backups()[0], restored.Import), restored.write(0).backup(nil)))
+	w.must(cmp.Or(w.target(nil).Restore(t.Context(), w.backups()[0], restored.Import), restored.backup(nil)))
+	w.must(restored.write(0).backup(nil))
 	begun, standby := w.clock, restored.standby()
 	w.must(cmp.Or(restored.write(1).backup(nil), standby.follow(nil)))
 	got := standby.record.Primary
