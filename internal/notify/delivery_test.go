@@ -73,7 +73,8 @@ func newMailSite(t *testing.T) *site {
 			case verb == "RCPT":
 				box, _, _ := strings.Cut(strings.TrimPrefix(rest, "TO:<"), "@")
 				s.linger("check " + box)
-				if answer = cmp.Or(s.rule(box), answer); answer[0] == '2' {
+				s.note("tries "+box, server)
+				if answer = cmp.Or(s.rule(box), s.rule(box+" from "+server), answer); answer[0] == '2' {
 					to = append(to, box)
 				}
 			case verb == "DATA":
@@ -296,6 +297,25 @@ func TestServerWhoseMailIsRejectedOffersTheDestination(t *testing.T) {
 		s.pass(2*time.Minute, "daemon-down d1")
 		s.want("a", "begin")
 		v.wantProblem("")
+	})
+}
+
+// A relay takes the mail for its own domain from any client.
+func TestServerThatIsRefusedOneMailboxOffersTheDestination(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newMailSite(t)
+		s.setRule("b from first", "554 5.7.1 relay access denied")
+		s.setRule("c", "550 no such user")
+		s.start("first", s.folder)
+		s.pass(time.Minute)
+		s.start("second", s.folder)
+		s.pass(30*time.Minute, "daemon-down d1")
+		s.want("a", "begin")
+		s.want("b", "begin")
+		if n := len(s.got["tries c"]); n > 14 {
+			t.Errorf("two servers have tried a dead mailbox %d times in 30 minutes, want at most 14", n)
+		}
 	})
 }
 

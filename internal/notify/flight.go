@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"maps"
 	"time"
 )
 
@@ -94,6 +95,7 @@ func (s *sender) finish(ctx context.Context, d *Destination, err error) {
 
 	switch f.from.sent(d, f.attempt, err, time.Now()); {
 	case f.from == s.shared:
+		s.refused = maps.Clone(s.shared.refused)
 		s.save(ctx, d, s.id)
 	case f.from == &s.own && !f.isRepeat:
 		s.saveOwn(d)

@@ -364,9 +364,11 @@ func (b *outbox) refuse(d *Destination, news map[string]refusal, now time.Time) 
 	for mailbox, r := range news {
 		b.refused[mailbox] = refusedMailbox{r.text, now.Add(d.retryPause())}
 	}
-	b.isStuck = len(b.refused) >= len(d.receivers()) // as for a client for which it does not relay
+	// A relay may refuse only this server: for all mailboxes, or for those outside its own domain. But only a sender
+	// that stays finds out which message a mailbox filters.
+	b.isStuck = len(b.refused) >= len(d.receivers()) || (len(b.refused) > 0 && len(b.filtered) == 0)
 	for mailbox, r := range news {
-		if r.isPermanent && !b.isStuck {
+		if r.isPermanent && len(b.refused) < len(d.receivers()) {
 			b.refused[mailbox] = refusedMailbox{r.text, now.Add(deadMailboxPauses * d.retryPause())}
 		}
 	}

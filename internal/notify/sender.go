@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -49,6 +50,8 @@ type sender struct {
 
 	flight *flight   // nil unless a message is on its way
 	failed time.Time // when this server's last attempt has failed
+	// refused outlasts another server's turn, so that taking turns tries no dead mailbox more often on each.
+	refused map[string]refusedMailbox
 }
 
 // isAboutEtcd reports whether an incident keeps the servers from agreeing on a sender.
@@ -64,6 +67,7 @@ func (s *sender) run(ctx context.Context) {
 		if next := s.destination.Load(); next != d {
 			d = next
 			s.own.endPauses()
+			s.refused = nil
 			if s.shared != nil {
 				s.shared.endPauses()
 			}
@@ -157,6 +161,8 @@ func (s *sender) isSender(ctx context.Context, d *Destination) bool {
 		return false
 	}
 	s.shared = r.resume(time.Now().Add(-still))
+	maps.DeleteFunc(s.refused, func(_ string, box refusedMailbox) bool { return time.Now().After(box.until) })
+	s.shared.refused = maps.Clone(s.refused)
 	if !s.save(ctx, d, s.id) {
 		s.shared = nil
 	}
