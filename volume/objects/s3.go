@@ -218,7 +218,7 @@ func (s *S3) fill(
 	ctx context.Context, name string, body io.Reader, p []byte, rangeOf func(rest int64) (first, last int64),
 ) error {
 	n, err := io.ReadFull(body, p)
-	for n > 0 && errors.Is(err, io.ErrUnexpectedEOF) {
+	for n > 0 && err != nil && ctx.Err() == nil {
 		p = p[n:]
 		first, last := rangeOf(int64(len(p)))
 		rest, size, refused := s.get(ctx, name, first, last)

@@ -20,7 +20,9 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -158,6 +160,19 @@ func refuse(header string) func(http.ResponseWriter, *http.Request) bool {
 		w.WriteHeader(http.StatusNotImplemented)
 		_, _ = io.WriteString(w, `<Error><Code>NotImplemented</Code><Message>A header is not implemented</Message></Error>`)
 		return true
+	}
+}
+
+// A firewall ends a connection with a reset.
+func TestS3GoesOnAfterAReset(t *testing.T) {
+	t.Parallel()
+	got, rest := make([]byte, 10), io.MultiReader(strings.NewReader("01234"), iotest.ErrReader(syscall.ECONNRESET))
+	s := client(t, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		http.ServeContent(w, r, "", time.Unix(1, 0), strings.NewReader("0123456789"))
+	})), env("AWS_ACCESS_KEY_ID=a", "AWS_SECRET_ACCESS_KEY=b"))
+	err := s.fill(t.Context(), "a", rest, got, func(rest int64) (first, last int64) { return 0, -rest })
+	if err != nil || string(got) != "0123456789" {
+		t.Errorf("got %q and %v", got, err)
 	}
 }
 
