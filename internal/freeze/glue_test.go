@@ -164,6 +164,9 @@ func TestSavedGuestStaysFrozen(t *testing.T) {
 
 	h.put("status 100 --verbose", "lock: suspended\nqmpstatus: stopped\nstatus: stopped\n")
 	h.glue("proxmox", "thaw 100:7", "", 1)
+	h.put("status 100 --verbose", "pid: 8\nqmpstatus: running\nstatus: running\n")
+	h.put("guest cmd 100 fsfreeze-status", "frozen\n")
+	h.glue("proxmox", "thaw 100:7", "", 1)
 }
 
 func TestHookOfTheManual(t *testing.T) {
