@@ -8774,6 +8774,11 @@ components:
         together: {type: string, maxLength: 128, description: As in `Backup`.}
         cluster_id: {type: string, maxLength: 64, description: As in `Backup`.}
         followed: {type: string, maxLength: 128, description: As in `Backup`.}
+        promoted_in:
+          type: string
+          maxLength: 128
+          x-go-type-skip-optional-pointer: false
+          description: The primary's group at its promotion; absent if that is unknown.
         restored_from:
           type: array
           description: The other series that have a backup of the snapshot from which the primary was restored.

@@ -2729,6 +2729,9 @@ type FollowedPrimary struct {
 	Partners []string     `json:"partners,omitempty,omitzero"`
 	Policies []PolicyName `json:"policies,omitempty,omitzero"`
 
+	// PromotedIn The primary's group at its promotion; absent if that is unknown.
+	PromotedIn *string `json:"promoted_in,omitempty"`
+
 	// RestoredFrom The other series that have a backup of the snapshot from which the primary was restored.
 	RestoredFrom []string `json:"restored_from,omitempty,omitzero"`
 

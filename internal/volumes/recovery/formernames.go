@@ -26,25 +26,45 @@ func (p *planner) refuseFormerNames(holders []*series) {
 	}
 	claimants := map[string][]*series{}
 	for _, s := range p.all {
-		if s.volume != nil && s.verdict.Reason != excepted && (s.volume.Protection.Standby || s.wasJustPromoted()) {
+		if s.volume != nil && s.verdict.Reason != excepted && s.volume.Protection.Primary != nil {
 			name := s.volume.NameAtOtherSite()
 			claimants[name] = append(claimants[name], s)
 		}
 	}
 	for _, holder := range holders {
-		if heirs := where(claimants[holder.name], holder.hasLostNameTo); len(heirs) > 0 {
-			heir := slices.MaxFunc(heirs, func(a, b *series) int {
-				return a.volume.lastBackup().Compare(b.volume.lastBackup())
-			})
+		rivals := where(claimants[holder.name], holder.isContemporaryOf)
+		if heirs := where(rivals, holder.hasLostNameTo); len(heirs) > 0 {
+			heir := slices.MaxFunc(heirs, func(a, b *series) int { return a.followedAt().Compare(b.followedAt()) })
 			holder.fail(NameTaken, "the other site has given its name to the volume that is called %s here: rename "+
 				"both with `graven volume rename` before you start the guest; if %[1]s is only a copy for a test, add "+
 				"--except %[1]s", heir.name)
 		}
-		for _, o := range where(claimants[holder.name], holder.isOriginOf) {
+		for _, o := range where(rivals, holder.isOriginOf) {
 			holder.warn("%s is a restored copy of it, and both have made backups since: check which one the guest has "+
 				"used last", o.name)
 		}
 	}
+}
+
+// isContemporaryOf reports whether another volume's record of its primary is recent enough to count against s. A
+// promotion that has refused s has promoted that volume, and may be repeated much later.
+func (s *series) isContemporaryOf(o *series) bool {
+	if o.volume.Protection.Standby || o.wasJustPromoted() {
+		return true
+	}
+	lag := usualLimit
+	for _, policy := range s.policies {
+		lag = max(lag, 2*patienceOf(policy.EverySeconds))
+	}
+	return s.volume.Protection.Standby && s.volume.lastBackup().Sub(o.followedAt()) <= lag
+}
+
+// followedAt returns the time of the last backup that a volume has followed, as far as that is known.
+func (s *series) followedAt() time.Time {
+	if s.volume.Protection.Standby || s.wasJustPromoted() {
+		return s.volume.lastBackup()
+	}
+	return s.pointOfSnapshot(Snapshot{Name: s.volume.Protection.Primary.Snapshot}).time
 }
 
 // hasLostNameTo decides about a volume whose primary had the name of s in the backup that it has followed last.
@@ -60,7 +80,7 @@ func (s *series) hasLostNameTo(o *series) bool {
 	case ours.Name == SpareName(s.name, s.id): // s has switched to a site that had a volume of its name already
 		return false
 	case ours.Name == s.name: // one of the primaries has been deleted, or has made no backup since its rename
-		return o.volume.lastBackup().After(s.volume.lastBackup())
+		return o.followedAt().After(s.volume.lastBackup())
 	}
 	return true
 }

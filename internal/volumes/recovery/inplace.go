@@ -93,9 +93,16 @@ func (p *planner) refuseSeveralGuests() {
 	}
 }
 
-// shareTenant reports whether two volumes have one owner, or a party in common. For a deleted one, its backups tell.
+// shareTenant reports whether two volumes have one owner, or a party in common. For one that is deleted, or
+// in no group, each of its groups of clients counts.
 func (p *planner) shareTenant(s, o *series) bool {
-	volumeOf := func(s *series) *Volume { return cmp.Or(p.byName[s.name], &Volume{Owner: s.spec.Owner}) }
+	volumeOf := func(s *series) *Volume {
+		v := *cmp.Or(p.byName[s.name], &Volume{Owner: s.spec.Owner, Groups: s.spec.Groups})
+		if v.Protection.Together == "" { // it has lost its parties with its group
+			v.Protection.Parties = nil
+		}
+		return &v
+	}
 	return volumeOf(s).sharesParty(volumeOf(o))
 }
 

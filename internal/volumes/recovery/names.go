@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -258,11 +259,18 @@ func GroupOf(primary *openapi.FollowedPrimary, volumes []Volume, jobs []openapi.
 }
 
 // staysInGroup reports whether the volume is a standby that need not move to follow the group of a mate's primary.
+// Before it has followed that site, only the names tell.
 func (v *Volume) staysInGroup(primary *openapi.FollowedPrimary) bool {
-	own := v.Protection.Primary
-	isBeforeSwitch := own == nil || own.ClusterID != primary.ClusterID
-	return v.Protection.Standby && (isBeforeSwitch || (own.Together == primary.Together && own.MovedFrom == nil))
+	has := &v.Protection
+	if own := has.Primary; own != nil && own.ClusterID == primary.ClusterID {
+		return has.Standby && own.Together == primary.Together && own.MovedFrom == nil
+	}
+	return has.Standby && groupSuffix.ReplaceAllString(has.Together, "") ==
+		groupSuffix.ReplaceAllString(primary.Together, "")
 }
+
+// groupSuffix matches what [SpareName] adds.
+var groupSuffix = regexp.MustCompile(`-[0-9a-f]{8}$`)
 
 func (v *Volume) becomesStandby(jobs []openapi.Job) bool {
 	return slices.ContainsFunc(jobs, func(job openapi.Job) bool {
@@ -274,7 +282,7 @@ func (v *Volume) becomesStandby(jobs []openapi.Job) bool {
 // standby's records of its primary, and together is its own group.
 //
 // A standby stays in a group that its user has chosen. After a switch of sites, the new primary's group may be a spare
-// name or a choice of that site, so only the loss of all its former members is a move.
+// name or a choice of that site. So only a change since its promotion is a move, or the loss of all its former members.
 func MovedFrom(before, now *openapi.FollowedPrimary, together string) *string {
 	before = cmp.Or(before, &openapi.FollowedPrimary{ClusterID: now.ClusterID})
 	pending := before.MovedFrom
@@ -288,7 +296,8 @@ func MovedFrom(before, now *openapi.FollowedPrimary, together string) *string {
 	if from == now.Together || (!IsGroupOf(together, former) && !isHome) {
 		return nil
 	}
-	if before.ClusterID != now.ClusterID && pending == nil && from != "" && now.Together != "" {
+	isRegrouped := now.PromotedIn != nil && *now.PromotedIn != now.Together
+	if before.ClusterID != now.ClusterID && !isRegrouped && pending == nil && from != "" && now.Together != "" {
 		members := listOf(before.Members)
 		isMember := func(id string) bool { return slices.Contains(members, id) }
 		if len(members) == 0 || slices.ContainsFunc(listOf(now.Members), isMember) {

@@ -596,23 +596,29 @@ func TestNewStandbyJoinsItsGuestUnderAnyName(t *testing.T) {
 	in := func(together, cluster string) *openapi.FollowedPrimary {
 		return &openapi.FollowedPrimary{Together: together, ClusterID: cluster, Members: &[]string{"system"}}
 	}
+	stranger := grouped("system", false)
+	stranger.Protection.Standby = true
+	if got := GroupOf(in("other", "aaaa"), []Volume{stranger}, nil); got != "other" {
+		t.Errorf("beside a mate that has yet to follow from another guest: got the group %s", got)
+	}
 	for name, c := range map[string]struct {
 		followed *openapi.FollowedPrimary
 		want     string
 	}{
-		"a guest that has switched":    {in("vm-cccc", "aaaa"), "vm"},
+		"a guest that has switched":    {in("vm-cccccccc", "aaaa"), "vm"},
 		"one that has yet to follow":   {nil, "vm"},
-		"one that has yet to be moved": {in("vm", "aaaa"), "vm-cccc"},
+		"one that has yet to be moved": {in("vm", "aaaa"), "vm-cccccccc"},
 	} {
 		mate := grouped("system", false)
 		mate.Protection.Standby, mate.Protection.Primary = true, c.followed
-		s := history("system s 0 members=new together=vm-cccc", "new s 0 members=system together=vm-cccc").has(mate)
+		s := history("system s 0 members=new together=vm-cccccccc",
+			"new s 0 members=system together=vm-cccccccc").has(mate)
 		s.Policies = []openapi.Policy{{Name: "p", Backup: "t", EverySeconds: 86400}}
 		plan, err := Plan(&Request{Action: openapi.RecoveryFollow, Policy: "p", Of: "all"}, &s.Facts)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := plan.Items[0]; got.State != openapi.VerdictPlanned || cmp.Or(got.Together, "vm-cccc") != c.want {
+		if got := plan.Items[0]; got.State != openapi.VerdictPlanned || cmp.Or(got.Together, "vm-cccccccc") != c.want {
 			t.Errorf("%s: got %+v, want the group %s", name, got, c.want)
 		}
 	}
@@ -625,6 +631,11 @@ func TestStandbyFollowsOnlyAMoveOfItsPrimary(t *testing.T) {
 	}
 	pending := in("new", "aaaa")
 	pending.MovedFrom = new("vm")
+	promotedIn := func(together string) *openapi.FollowedPrimary {
+		now := in("new", "bbbb", "x")
+		now.PromotedIn = &together
+		return now
+	}
 	for name, c := range map[string]struct {
 		before, now *openapi.FollowedPrimary
 		together    string
@@ -637,6 +648,8 @@ func TestStandbyFollowsOnlyAMoveOfItsPrimary(t *testing.T) {
 		"the next move":              {pending, in("third", "aaaa"), "new", true},
 		"the move back":              {pending, in("vm", "aaaa"), "new", true},
 		"the other site's name":      {in("vm", "", "x"), in("vm-12345678", "bbbb", "x"), "vm", false},
+		"a choice of the other site": {in("vm", "", "x"), promotedIn("new"), "vm", false},
+		"a move with a former mate":  {in("vm", "", "x"), promotedIn("vm"), "vm", true},
 		"a move after a switch":      {in("vm", "", "x"), in("new", "bbbb"), "vm", true},
 		"a move from the spare name": {in("vm-12345678", "bbbb"), in("new", "bbbb"), "vm", true},
 	} {
@@ -685,6 +698,11 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 	}
 	deleted, renamed := follower("old", "v", "v", "A", 1), follower("old", "v", "retired", "A", 2)
 	successor := follower("new", "next", "v", "A", 2)
+	since := func(n int) Volume { // it was promoted with the backup of night n, and has made its own since
+		v := follower("new", "next", "v", "A", 9)
+		v.Protection.Standby, v.Protection.Primary.Snapshot = false, schedule.SnapshotName("nightly", night(n))
+		return v
+	}
 	restored := func(n int) Volume {
 		v := follower("new", "v-new", "v", "B", 2)
 		v.Protection.Primary.RestoredFrom, v.Protection.Primary.FirstBackupAt = []string{"old"}, night(n)
@@ -703,6 +721,9 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 		"of two sites":           {deleted, follower("new", "v-new", "v", "B", 2), "new@! old@"},
 		"of a rebuilt site":      {deleted, restored(2), "new@! old:name-taken"},
 		"of a copy for a test":   {deleted, restored(0), "new@! old@!"},
+		"repeated later":         {deleted, since(2), "new:present old:name-taken"},
+		"an older namesake":      {deleted, since(0), "new:present old@"},
+		"an old record":          {renamed, since(-9), "new:present old@!"},
 		"a second standby":       {deleted, follower("old", "drill", "v", "A", 2), "old@ old@!"},
 		"on its way home":        {follower("a", "v", "v-a", "A", 2), follower("b", "v-b", "v", "A", 2), "a@ b@!"},
 	} {
@@ -1017,6 +1038,18 @@ func TestRetiredDiskIsNoPartOfItsFormerGuest(t *testing.T) {
 	r := Request{Action: openapi.RecoveryRestore, InPlace: true, At: night(1).Add(time.Hour), Of: "group:vm"}
 	if got := summary(t, r, &s.Facts); got != "new@t retired:not-chosen" {
 		t.Errorf("got %s, want only the new disk", got)
+	}
+
+	for i, host := range []string{"h1", "h2"} {
+		s.Backups[i].Spec.Owner, s.Backups[i].Spec.Groups = host, []string{"pve"}
+		s.Volumes[i].Owner, s.Volumes[i].Groups = host, []string{"pve"}
+	}
+	if got := summary(t, r, &s.Facts); got != "new@t retired:not-chosen" {
+		t.Errorf("with a new disk of another host: got %s", got)
+	}
+	s.Volumes = s.Volumes[1:]
+	if got := summary(t, r, &s.Facts); !strings.HasPrefix(got, "new@t retired@s!") {
+		t.Errorf("with a deleted disk: got %s, want it with a warning", got)
 	}
 }
 

@@ -96,17 +96,17 @@ func (p *planner) isChosen(s *series) bool {
 	})
 }
 
-// isSucceeded reports whether another disk of the same owner has a later moment in the series' former group, and
+// isSucceeded reports whether another disk of the same tenant has a later moment in the series' former group, and
 // without the series. That shows that a guest's only disk was replaced.
 func (p *planner) isSucceeded(s *series) bool {
 	ours := s.current().backup
-	if ours == nil || ours.Together == "" || ours.Together == s.volume.Protection.Together {
+	if ours == nil || ours.Together == "" || ours.Together == cmp.Or(s.volume, &Volume{}).Protection.Together {
 		return false
 	}
 	return slices.ContainsFunc(p.all, func(o *series) bool {
 		theirs := o.current().backup
 		return theirs != nil && theirs.Together == ours.Together && theirs.Members != nil &&
-			o.spec.Owner == s.spec.Owner && !s.isOfOtherCluster(o) && theirs.TakenAt.After(ours.TakenAt) &&
+			p.shareTenant(s, o) && !s.isOfOtherCluster(o) && theirs.TakenAt.After(ours.TakenAt) &&
 			!slices.Contains(o.current().members, s.key)
 	})
 }

@@ -6850,6 +6850,8 @@ export interface components {
             cluster_id?: string;
             /** @description As in `Backup`. */
             followed?: string;
+            /** @description The primary's group at its promotion; absent if that is unknown. */
+            promoted_in?: string;
             /** @description The other series that have a backup of the snapshot from which the primary was restored. */
             restored_from?: string[];
             /**

@@ -104,6 +104,8 @@ type FollowedPrimary struct {
 	ClusterID string `json:"cluster_id,omitempty"`
 	// Followed is the identity of the snapshot that the primary had followed last.
 	Followed string `json:"followed,omitempty"`
+	// PromotedIn is the primary's group at its promotion, or nil.
+	PromotedIn *string `json:"promoted_in,omitempty"`
 	// RestoredFrom has the series from which the primary may have been restored, and FirstBackupAt when it has begun.
 	RestoredFrom  []string  `json:"restored_from,omitempty"`
 	FirstBackupAt time.Time `json:"first_backup_at,omitzero"`

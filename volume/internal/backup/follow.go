@@ -37,7 +37,7 @@ func (s *Site) followed(ctx context.Context, to *run, h *header) (openapi.Report
 	r.Primary = &openapi.FollowedPrimary{
 		Snapshot: copied.Name, Name: h.Volume.Name, Together: h.Together, Members: h.members(), Partners: h.Partners,
 		Policies: h.Volume.Specification().Policies, ClusterID: h.Cluster, Followed: h.Followed,
-		Parties: h.Volume.KnownParties(),
+		Parties: h.Volume.KnownParties(), PromotedIn: h.PromotedIn,
 	}
 	if s.Record.Standby {
 		r.Primary.MovedFrom = recovery.MovedFrom(s.Record.Primary, r.Primary, s.Record.Together)
@@ -106,14 +106,16 @@ func (s *Site) FollowOnce(ctx context.Context) (*Backup, error) {
 	return b, err
 }
 
-// step imports one backup. A damaged stop does not keep the standby from the newest backup.
+var errNoRight = errors.New("the standby may not have the backup")
+
+// step imports one backup. A stop that is damaged, or of a former owner, does not keep the standby from the newest.
 func (s *Site) step(ctx context.Context) (b *Backup, isStop bool, err error) {
 	b, err = s.follow(ctx, func(runs listing, local history, to *run) (*run, error) {
 		stop, err := s.firstStop(ctx, runs, local, to)
 		isStop = stop != nil
 		return cmp.Or(stop, to), err
 	})
-	if isStop && errors.Is(err, ErrDamaged) {
+	if isStop && (errors.Is(err, ErrDamaged) || errors.Is(err, errNoRight)) {
 		b, err = s.follow(ctx, func(_ listing, _ history, to *run) (*run, error) { return to, nil })
 		return b, false, err
 	}
@@ -160,7 +162,7 @@ func (s *Site) follow(ctx context.Context, choose func(listing, history, *run) (
 		return nil, err
 	}
 	if err := s.wantRights(&h); err != nil {
-		return nil, err
+		return nil, fault.Mark(err, errNoRight)
 	}
 	if s.Record.Together != "" {
 		if err := s.report(ctx, openapi.ReportProtectionRequest{Importing: &to.time}); err != nil {

@@ -345,3 +345,15 @@ func TestStandbyRecordsTheOriginOfARestoredPrimary(t *testing.T) {
 	got := standby.record.Primary
 	w.want(slices.Equal(got.RestoredFrom, []string{lost.id}) && got.FirstBackupAt.Equal(begun), "got %+v", got)
 }
+
+func TestFormerPrimaryLearnsTheGroupOfThePromotion(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	b.record.Together = "first"
+	w.must(cmp.Or(a.demote(nil), b.promote(nil)))
+	b.record.Together = "second"
+	w.must(cmp.Or(b.write(0).backup(nil), b.write(1).backup(nil), a.follow(nil)))
+	got := a.record.Primary
+	w.want(got.Together == "second" && *cmp.Or(got.PromotedIn, new("")) == "first", "got %+v", got)
+}

@@ -51,6 +51,8 @@ type header struct {
 	SnapshotAt time.Time `json:"snapshot_at,omitzero"`
 	// PromotedAt is zero if neither a snapshot nor the previous backup tells of a promotion.
 	PromotedAt time.Time `json:"promoted_at,omitzero"`
+	// PromotedIn is the volume's group at that time, or nil.
+	PromotedIn *string `json:"promoted_in,omitempty"`
 	// HandedOver says that the volume had followed a final backup before that promotion.
 	HandedOver bool `json:"handed_over,omitempty"`
 	// Discarded says of a final backup that the user has given its writes up, and not handed them over.

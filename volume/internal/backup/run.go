@@ -117,7 +117,7 @@ func (w *writer) writeFrom(ctx context.Context, from source, parent *manifest) (
 		return nil, err
 	}
 	m := w.newManifest(int64(from.Size()), parent)
-	if m.PromotedAt, err = w.promotedAt(ctx); err != nil {
+	if err := w.addPromotion(ctx, &m.header); err != nil {
 		return nil, err
 	}
 	if err := m.plan(ctx, from, changed, parent, w.staleness()); err != nil {
@@ -157,21 +157,28 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 	}}
 }
 
-// promotedAt returns when the volume's present time as a primary has begun, or zero. The user may delete the snapshot
-// of the promotion, so each backup also takes the time from the one before it.
-func (w *writer) promotedAt(ctx context.Context) (at time.Time, _ error) {
+// addPromotion records when, and in which group, the volume's present time as a primary has begun. The user may delete
+// the snapshot of the promotion, so each backup also takes that from the one before it.
+func (w *writer) addPromotion(ctx context.Context, to *header) error {
 	if last := w.local.last(func(s Snapshot) bool { return s.isPromotion() || s.isImported() }); last.isPromotion() {
-		at = last.Time.UTC()
+		to.PromotedAt = last.Time.UTC()
 	}
+	if w.Record.Followed == "" {
+		return nil
+	}
+	to.PromotedIn = new(w.Record.Together)
 	previous := w.runs.backups().where(w.isOwn).newest()
-	if previous == nil || w.Record.Followed == "" {
-		return at, nil
+	if previous == nil {
+		return nil
 	}
 	h, err := w.header(ctx, previous)
-	if !h.Final && h.Followed == w.Record.Followed && h.PromotedAt.After(at) {
-		at = h.PromotedAt
+	if !h.Final && h.Followed == w.Record.Followed {
+		to.PromotedIn = h.PromotedIn
+		if h.PromotedAt.After(to.PromotedAt) {
+			to.PromotedAt = h.PromotedAt
+		}
 	}
-	return at, unlessDamage(err)
+	return unlessDamage(err)
 }
 
 // isHandedOver reports whether the last backup that the volume has followed was a final one.

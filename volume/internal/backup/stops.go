@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"slices"
 )
 
@@ -41,10 +42,14 @@ func (s *Site) firstStop(ctx context.Context, runs listing, local history, to *r
 func (s *Site) newestOfPartners(ctx context.Context, common listing) (*run, error) {
 	for _, series := range s.Record.Primary.Partners {
 		theirs, err := s.list(ctx, series)
-		if err != nil {
+		if err == nil {
+			theirs, err = s.intact(ctx, theirs)
+		}
+		if errors.Is(err, ErrDenied) {
+			return nil, nil
+		} else if err != nil {
 			return nil, err
 		}
-		theirs = theirs.backups()
 		common = common.where(func(r *run) bool { return slices.ContainsFunc(theirs, r.sharesMoment) })
 	}
 	return common.newest(), nil

@@ -9,7 +9,10 @@ import (
 
 // behindItsPartner returns a standby that lacks three backups, of which the primary's partner has the first two.
 func (w *world) behindItsPartner() (primary, standby *fakeVolume, common Snapshot) {
-	primary, standby = w.pair()
+	primary = w.emptyVolume()
+	primary.owner = "ann"
+	w.must(primary.write(0).backup(nil))
+	standby = primary.standby()
 	slow := w.emptyVolume()
 	standby.record.Primary.Partners = []string{slow.id}
 	for cell := range uint64(2) {
@@ -38,5 +41,14 @@ func TestDamagedStopStopsNoStandby(t *testing.T) {
 	w.must(err)
 	w.stored.Store(runs.firstOf(common).object(), []byte("rot"))
 	w.must(errorOf(b.site(nil).FollowOnce(t.Context())))
+	w.want(b.disk.equals(a.disk), "the standby has not reached the newest backup")
+}
+
+func TestStopOfAFormerOwnerStopsNoStandby(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b, _ := w.behindItsPartner()
+	a.owner, b.owner = "bob", "bob"
+	w.must(cmp.Or(a.write(0).backup(nil), b.follow(nil)))
 	w.want(b.disk.equals(a.disk), "the standby has not reached the newest backup")
 }
