@@ -222,8 +222,8 @@ func (s *S3) fill(
 		p = p[n:]
 		first, last := rangeOf(int64(len(p)))
 		rest, size, refused := s.get(ctx, name, first, last)
-		if refused != nil {
-			return err
+		if refused != nil { // the break decides whether the object counts as unreadable
+			return fmt.Errorf("%w, and the request for the rest failed: %s", err, refused.Error())
 		}
 		if n = 0; size == int64(len(p)) { // or else the server has sent another part
 			n, err = io.ReadFull(rest, p)

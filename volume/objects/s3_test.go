@@ -176,6 +176,17 @@ func TestS3GoesOnAfterAReset(t *testing.T) {
 	}
 }
 
+func TestS3SaysWhyADownloadDoesNotGoOn(t *testing.T) {
+	t.Parallel()
+	s := client(t, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { refuse("Range")(w, r) })),
+		env("AWS_ACCESS_KEY_ID=a", "AWS_SECRET_ACCESS_KEY=b"))
+	err := s.fill(t.Context(), "a", strings.NewReader("01234"), make([]byte, 10),
+		func(rest int64) (first, last int64) { return 0, -rest })
+	if !errors.Is(err, io.ErrUnexpectedEOF) || !strings.Contains(err.Error(), "A header is not implemented") {
+		t.Errorf("got %v, want the break and the refusal", err)
+	}
+}
+
 // A bad link passes small objects, and breaks each longer download off.
 func TestMinIOBehindALinkThatCutsDownloads(t *testing.T) {
 	t.Parallel()
