@@ -164,7 +164,10 @@ func TestSavedGuestStaysFrozen(t *testing.T) {
 
 	h.put("status 100 --verbose", "lock: suspended\nqmpstatus: stopped\nstatus: stopped\n")
 	h.glue("proxmox", "thaw 100:7", "", 1)
-	h.put("status 100 --verbose", "pid: 8\nqmpstatus: running\nstatus: running\n")
+	h.put("status 100 --verbose", "pid: 8\nqmpstatus: running\nstatus: running\nuptime: 2\n")
+	h.glue("proxmox", "thaw 100:7", "", 1) // its agent does not answer yet
+	h.put("status 100 --verbose", "pid: 8\nqmpstatus: running\nstatus: running\nuptime: 30\n")
+	h.glue("proxmox", "thaw 100:7", "lapsed", 0)
 	h.put("guest cmd 100 fsfreeze-status", "frozen\n")
 	h.glue("proxmox", "thaw 100:7", "", 1)
 }
