@@ -179,6 +179,27 @@ func TestRestoreHandsOutATargetThatWasReplacedSinceTheBackup(t *testing.T) {
 	h.wantSecret(archive, next)
 }
 
+func TestRestoreFailsUntilTheClusterHasTakenTheKitsFiles(t *testing.T) {
+	s, lost, target := newKitSite(t)
+	name, key := MasterKey.Named("k"), masterkey.New()
+	lost.give(name, key)
+	backup, k := lost.saved().File, lost.kit()
+	lost.PowerOff()
+
+	h := s.machine("h2")
+	stray, _ := name.File()
+	must(t, h.Machine.MakeDir(filepath.Dir(stray), machine.OnlyRoot))
+	must(t, h.Machine.Write(stray, machine.OnlyRoot, masterkey.New()))
+	_, err := h.restoreFrom(t.Context(), k, backup)
+	wantError(t, err, "has refused a file of the kit")
+	h.wantSecret(far, target.Encode())
+
+	must(t, h.Machine.Remove(stray))
+	_, err = h.restoreFrom(t.Context(), k, backup)
+	must(t, err)
+	h.wantSecret(name, key)
+}
+
 func TestRepeatedRestoreHandsTheKitsSecretsOut(t *testing.T) {
 	s, lost, _ := newKitSite(t)
 	name, key := MasterKey.Named("k"), masterkey.New()

@@ -2,6 +2,7 @@ package manager
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,10 +39,11 @@ func (h *Host) InitFromKit(ctx context.Context, s Setup, p Policy, k *Kit, warn 
 	if err := h.init(ctx, s, p, k); err != nil {
 		return err
 	}
-	if err := h.handOut(ctx, k, warn); err != nil {
-		return err
+	refused := h.handOut(ctx, k, warn)
+	if refused != nil && !isRefusal(refused) {
+		return refused
 	}
-	return h.onMember(ctx, func(ctx context.Context, etcd *registry) error {
+	err := h.onMember(ctx, func(ctx context.Context, etcd *registry) error {
 		if target := k.c.BackupTarget; target != "" && k.c.Files[Target.Named(target)] != nil {
 			if err := etcd.putFirst(ctx, backupTargetKey, target); err != nil {
 				return err
@@ -52,6 +54,7 @@ func (h *Host) InitFromKit(ctx context.Context, s Setup, p Policy, k *Kit, warn 
 		}
 		return etcd.putFirst(ctx, kitKey, k.record())
 	})
+	return cmp.Or(err, refused)
 }
 
 // putFirst leaves a key alone that exists.
@@ -259,8 +262,9 @@ func bestFirst(names []string, now time.Time, warn func(error)) []string {
 	return ordered
 }
 
-// handOut gives the cluster a kit's secrets, except those that the cluster has changed or removed since the kit.
-func (h *Host) handOut(ctx context.Context, k *Kit, warn func(error)) error {
+// handOut gives the cluster a kit's secrets, except those that the cluster has changed or removed since the kit. If the
+// cluster refuses a secret, handOut goes on with the others, and returns the first refusal.
+func (h *Host) handOut(ctx context.Context, k *Kit, warn func(error)) (refused error) {
 	now, err := askAccess[access](ctx, h, pathAccess, accessRequest{})
 	if err != nil {
 		return err
@@ -270,10 +274,14 @@ func (h *Host) handOut(ctx context.Context, k *Kit, warn func(error)) error {
 		if theirs.SHA256 != hashOf(content) && theirs.Changes > k.c.Access.Secrets[secret].Changes {
 			continue
 		}
-		if _, err := h.GiveSecret(ctx, secret, content); isRefusal(err) {
-			warn(err)
-		} else if err != nil {
+		switch _, err := h.GiveSecret(ctx, secret, content); {
+		case err == nil:
+		case !isRefusal(err):
 			return err
+		case refused != nil:
+			warn(err)
+		default:
+			refused = fmt.Errorf("the cluster works, but has refused a file of the kit: %w", err)
 		}
 		delete(now.Secrets, secret)
 	}
@@ -284,5 +292,5 @@ func (h *Host) handOut(ctx context.Context, k *Kit, warn func(error)) error {
 				"add it again from your own copy", secret))
 		}
 	}
-	return nil
+	return refused
 }
