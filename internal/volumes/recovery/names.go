@@ -291,8 +291,8 @@ func MovedFrom(before, now *openapi.FollowedPrimary, together string) *string {
 	}
 	from := *cmp.Or(pending, &before.Together)
 	former := &openapi.FollowedPrimary{Together: from, ClusterID: before.ClusterID}
-	suffix := from[strings.LastIndex(from, "-")+1:]
-	isHome := len(suffix) == 8 && from == SpareName(together, suffix) // the primary has a spare name for our group
+	suffix := strings.TrimPrefix(groupSuffix.FindString(from), "-")
+	isHome := suffix != "" && from == SpareName(together, suffix) // the primary has a spare name for our group
 	if from == now.Together || (!IsGroupOf(together, former) && !isHome) {
 		return nil
 	}

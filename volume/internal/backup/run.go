@@ -157,7 +157,7 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 	}}
 }
 
-// addPromotion records when, and in which group, the volume's present time as a primary has begun. The user may delete
+// addPromotion records when, and in which group, the volume's current term as a primary has begun. The user may delete
 // the snapshot of the promotion, so each backup also takes that from the one before it.
 func (w *writer) addPromotion(ctx context.Context, to *header) error {
 	if last := w.local.last(func(s Snapshot) bool { return s.isPromotion() || s.isImported() }); last.isPromotion() {
