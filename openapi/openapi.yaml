@@ -8787,7 +8787,7 @@ components:
         first_backup_at:
           type: string
           format: date-time
-          description: With `restored_from`, the time of the primary's first known backup of a snapshot of its own.
+          description: The time of the primary's first known backup.
         moved_from:
           type: string
           maxLength: 128

@@ -2707,7 +2707,7 @@ type FollowedPrimary struct {
 	// ClusterID As in `Backup`.
 	ClusterID string `json:"cluster_id,omitempty,omitzero"`
 
-	// FirstBackupAt With `restored_from`, the time of the primary's first known backup of a snapshot of its own.
+	// FirstBackupAt The time of the primary's first known backup.
 	FirstBackupAt time.Time `json:"first_backup_at,omitempty,omitzero"`
 
 	// Followed As in `Backup`.

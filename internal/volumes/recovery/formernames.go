@@ -36,8 +36,8 @@ func (p *planner) refuseFormerNames(holders []*series) {
 		if heirs := where(rivals, holder.hasLostNameTo); len(heirs) > 0 {
 			heir := slices.MaxFunc(heirs, func(a, b *series) int { return a.followedAt().Compare(b.followedAt()) })
 			holder.fail(NameTaken, "the other site has given its name to the volume that is called %s here: rename "+
-				"both with `graven volume rename` before you start the guest; if %[1]s is only a copy for a test, add "+
-				"--except %[1]s", heir.name)
+				"both with `graven volume rename` before you start the guest; if %[1]s is a copy for a test, or of another "+
+				"guest, add --except %[1]s", heir.name)
 		}
 		for _, o := range where(rivals, holder.isOriginOf) {
 			holder.warn("%s is a restored copy of it, and both have made backups since: check which one the guest has "+
@@ -74,9 +74,8 @@ func (s *series) hasLostNameTo(o *series) bool {
 	case ours == nil, ours.ClusterID == "", s.id == o.id: // the last are two standbys of one volume
 		return false
 	case ours.ClusterID != theirs.ClusterID: // two sites may use one name, but a rebuilt site has a new ID, too
-		// A copy for a test has gone on beside its origin.
-		hasGoneOn := !theirs.FirstBackupAt.IsZero() && s.volume.lastBackup().After(theirs.FirstBackupAt)
-		return s.isOriginOf(o) && !hasGoneOn
+		// The volumes of two sites, or a copy for a test and its origin, have made backups side by side.
+		return !theirs.FirstBackupAt.IsZero() && !s.volume.lastBackup().After(theirs.FirstBackupAt)
 	case ours.Name == SpareName(s.name, s.id): // s has switched to a site that had a volume of its name already
 		return false
 	case ours.Name == s.name: // one of the primaries has been deleted, or has made no backup since its rename

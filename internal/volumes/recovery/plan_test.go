@@ -703,9 +703,9 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 		v.Protection.Standby, v.Protection.Primary.Snapshot = false, schedule.SnapshotName("nightly", night(n))
 		return v
 	}
-	restored := func(n int) Volume {
+	begun := func(n int, origins ...string) Volume {
 		v := follower("new", "v-new", "v", "B", 2)
-		v.Protection.Primary.RestoredFrom, v.Protection.Primary.FirstBackupAt = []string{"old"}, night(n)
+		v.Protection.Primary.RestoredFrom, v.Protection.Primary.FirstBackupAt = origins, night(n)
 		return v
 	}
 	for name, c := range map[string]struct {
@@ -719,8 +719,10 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 		"renamed here, too":      {follower("old", "u", "v", "A", 1), follower("new", "v", "v", "A", 2), "new@ old@!"},
 		"only renamed":           {follower("old", "v", "w", "A", 2), follower("x", "x", "x", "A", 2), "old@! x@"},
 		"of two sites":           {deleted, follower("new", "v-new", "v", "B", 2), "new@! old@"},
-		"of a rebuilt site":      {deleted, restored(2), "new@! old:name-taken"},
-		"of a copy for a test":   {deleted, restored(0), "new@! old@!"},
+		"of a rebuilt site":      {deleted, begun(2, "old"), "new@! old:name-taken"},
+		"rebuilt from elsewhere": {deleted, begun(2), "new@! old:name-taken"},
+		"of two working sites":   {deleted, begun(0), "new@! old@"},
+		"of a copy for a test":   {deleted, begun(0, "old"), "new@! old@!"},
 		"repeated later":         {deleted, since(2), "new:present old:name-taken"},
 		"an older namesake":      {deleted, since(0), "new:present old@"},
 		"an old record":          {renamed, since(-9), "new:present old@!"},

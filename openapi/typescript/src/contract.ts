@@ -6856,7 +6856,7 @@ export interface components {
             restored_from?: string[];
             /**
              * Format: date-time
-             * @description With `restored_from`, the time of the primary's first known backup of a snapshot of its own.
+             * @description The time of the primary's first known backup.
              */
             first_backup_at?: string;
             /** @description The primary's former group, as long as the standby has yet to leave it. */

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/recovery"
@@ -50,17 +51,18 @@ func (s *Site) followed(ctx context.Context, to *run, h *header) (openapi.Report
 // maxOrigins is the limit of the API.
 const maxOrigins = 16
 
-// addOrigin records from which series a primary was restored, because that volume's standby may have the name here
-// under which the guest expects this one. It lists the whole target, and so looks only once.
-func (s *Site) addOrigin(ctx context.Context, p *openapi.FollowedPrimary, to *run, origin string) error {
+// addOrigin records when a primary has begun, and from which series it was restored: an earlier volume's standby may
+// have the name here under which the guest expects this one. It lists the target, and so looks only once.
+func (s *Site) addOrigin(ctx context.Context, p *openapi.FollowedPrimary, to *run, origin string) (err error) {
 	own := listing{to}
-	if before := s.Record.Primary; before != nil {
+	switch before := s.Record.Primary; {
+	case before != nil:
 		p.RestoredFrom, p.FirstBackupAt = before.RestoredFrom, before.FirstBackupAt
-	} else if origin != "" {
-		all, err := s.listAll(ctx, runsFolder)
-		if err != nil {
-			return err
-		}
+	case origin == "":
+		own, err = s.list(ctx, to.series)
+	default:
+		var all map[string]listing
+		all, err = s.listAll(ctx, runsFolder)
 		own = all[to.series]
 		for _, series := range slices.Sorted(maps.Keys(all)) {
 			hasOrigin := slices.ContainsFunc(all[series], func(r *run) bool { return r.identity == origin })
@@ -70,12 +72,14 @@ func (s *Site) addOrigin(ctx context.Context, p *openapi.FollowedPrimary, to *ru
 		}
 	}
 
-	// A backup of the restored snapshot itself has the time of its original.
-	own = own.where(func(r *run) bool { return r.identity != origin })
-	if len(p.RestoredFrom) > 0 && p.FirstBackupAt.IsZero() && len(own) > 0 {
+	if p.FirstBackupAt.IsZero() && len(own) > 0 {
 		p.FirstBackupAt = own[0].time
+		// A backup of the restored snapshot has the time of its original, but its number tells when it was written.
+		if written := time.Unix(own[0].number, 0).UTC(); own[0].identity == origin && written.After(own[0].time) {
+			p.FirstBackupAt = written
+		}
 	}
-	return nil
+	return err
 }
 
 // undo makes the disk whole again after an interrupted follow, and returns the snapshots.

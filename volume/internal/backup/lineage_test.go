@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
@@ -338,12 +339,25 @@ func TestStandbyRecordsTheOriginOfARestoredPrimary(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	lost, restored := w.volume(), w.emptyVolume()
+	w.clock = w.clock.Add(time.Hour)
 	w.must(cmp.Or(w.target(nil).Restore(t.Context(), w.backups()[0], restored.Import), restored.backup(nil)))
-	w.must(restored.write(0).backup(nil))
 	begun, standby := w.clock, restored.standby()
-	w.must(cmp.Or(restored.write(1).backup(nil), standby.follow(nil)))
-	got := standby.record.Primary
-	w.want(slices.Equal(got.RestoredFrom, []string{lost.id}) && got.FirstBackupAt.Equal(begun), "got %+v", got)
+	for range 2 { // a short rehearsal backs up only the restored snapshot
+		got := standby.record.Primary
+		w.want(slices.Equal(got.RestoredFrom, []string{lost.id}) && got.FirstBackupAt.Equal(begun), "got %+v", got)
+		w.must(cmp.Or(restored.write(1).backup(nil), standby.follow(nil)))
+	}
+}
+
+// The primary may have been restored from another target, or filled again by hand.
+func TestStandbyRecordsWhenAnyPrimaryHasBegun(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	primary := w.volume()
+	begun := w.backups()[0].time
+	w.must(primary.write(1).backup(nil))
+	got := primary.standby().record.Primary
+	w.want(got.FirstBackupAt.Equal(begun), "got %+v, want %v", got, begun)
 }
 
 func TestFormerPrimaryLearnsTheGroupOfThePromotion(t *testing.T) {
