@@ -36,8 +36,8 @@ func (p *planner) refuseFormerNames(holders []*series) {
 		if heirs := where(rivals, holder.hasLostNameTo); len(heirs) > 0 {
 			heir := slices.MaxFunc(heirs, func(a, b *series) int { return a.followedAt().Compare(b.followedAt()) })
 			holder.fail(NameTaken, "the other site has given its name to the volume that is called %s here: rename "+
-				"both with `graven volume rename` before you start the guest; if %[1]s is a copy for a test, or of another "+
-				"guest, add --except %[1]s", heir.name)
+				"both with `graven volume rename` before you start the guest; if %[1]s is a copy for a test, or of "+
+				"another guest, add --except %[1]s", heir.name)
 		}
 		for _, o := range where(rivals, holder.isOriginOf) {
 			holder.warn("%s is a restored copy of it, and both have made backups since: check which one the guest has "+
