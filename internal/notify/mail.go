@@ -57,7 +57,10 @@ func (d *Destination) sendMail(ctx context.Context, m *message, from Origin, sen
 	defer cancel() // which closes the connection
 	session, err := d.openSession(ctx, d.tlsPolicy())
 	if err != nil && ctx.Err() == nil && replyCode(err) != wrongLogin && d.tlsPolicy() == mail.TLSOpportunistic {
-		session, err = d.openSession(ctx, mail.NoTLS)
+		withTLS := err
+		if session, err = d.openSession(ctx, mail.NoTLS); err != nil && err.Error() != withTLS.Error() {
+			err = fmt.Errorf("%w; a second attempt without TLS: %w", withTLS, err)
+		}
 	}
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
+	"fmt"
 	"io"
 	"mime"
 	"net"
@@ -306,6 +307,10 @@ func TestMailToThisHostAdaptsToItsTLS(t *testing.T) {
 		if err := s.receive(t, ""); err != nil || s.letter == "" {
 			t.Errorf("%s: got the letter %q and %v", name, s.letter, err)
 		}
+	}
+	err := (&smtpServer{isLocal: true, refusesTLS: "454 no certificate", refuseLogin: true}).receive(t, "")
+	if said := fmt.Sprint(err); !strings.Contains(said, "no certificate") || !strings.Contains(said, "535") {
+		t.Errorf("got %q, want the errors of both attempts", said)
 	}
 	if remote := (&smtpServer{refusesTLS: "454 no"}); remote.receive(t, "") == nil || remote.login != "" {
 		t.Errorf("another host has got %q in plain text", remote.login)
