@@ -270,8 +270,12 @@ func (p *planner) planMoments(what string) {
 		unfit := where(p.membersOf(s), func(o *series) bool {
 			return (p.Apart || !p.hasLeft(s, o)) && !o.getsMomentOf(s)
 		})
+		isAlone := func(o *series) bool { return !slices.Contains(s.moment.partners, o.key) }
 		if len(unfit) > 0 && !p.makesStandbys() {
 			s.warn("its disk may not fit that of %s: they don't get the same moment", words.List(namesOf(unfit)))
+		} else if alone := where(unfit, isAlone); len(alone) > 0 && schedule.IsAutomatic(s.moment.snapshot) {
+			s.warn("no policy backs it up together with %s of its group, so a failover has no common moment for "+
+				"them: give their primaries the same policy", words.List(namesOf(alone)))
 		}
 	}
 }

@@ -145,13 +145,23 @@ func (p *planner) claimants(all []*series) []*series {
 	return last
 }
 
-// isBetterThan prefers a series that existed at the chosen time, and then the later one.
+// isBetterThan prefers a series that existed at the chosen time, and then the later one. A copy that has only backed up
+// its restored snapshot has the time of its origin, and may have a rehearsal's options, so the origin is better. The
+// clusters come before the IDs, so that all disks of a guest decide alike.
 func (s *series) isBetterThan(o *series) bool {
-	ours, theirs := s.lastTime(), o.lastTime()
-	if ours.Equal(theirs) {
-		return s.id > o.id
+	if ours, theirs := s.lastTime(), o.lastTime(); !ours.Equal(theirs) {
+		return ours.After(theirs)
 	}
-	return ours.After(theirs)
+	if s.endsAtOrigin() != o.endsAtOrigin() {
+		return o.endsAtOrigin()
+	}
+	return cmp.Or(slices.Compare(s.clusters, o.clusters), cmp.Compare(s.id, o.id)) > 0
+}
+
+// endsAtOrigin reports whether the series' newest point is the snapshot from which its volume was restored.
+func (s *series) endsAtOrigin() bool {
+	b := cmp.Or(s.newest(), &point{}).backup
+	return b != nil && b.Origin != "" && b.Origin == b.Identity
 }
 
 // findLines gives the same line to the series that have had a name one after the other.

@@ -1346,3 +1346,47 @@ func TestDeletedDiskGetsNoStandby(t *testing.T) {
 		}
 	}
 }
+
+func TestStandbysWithoutACommonPolicyGetWhatARestoreGets(t *testing.T) {
+	t.Parallel()
+	follower := func(name, member string, minute int, partners ...string) Volume {
+		v := standby(name, "vm", "ann", 1)
+		v.Snapshots[0].Name = schedule.SnapshotName(name, night(1).Add(time.Duration(minute)*time.Minute))
+		v.Protection.Primary = &openapi.FollowedPrimary{
+			Snapshot: v.Snapshots[0].Name, Name: name, Together: "vm", Members: &[]string{member}, Partners: partners,
+		}
+		return v
+	}
+	const refused = "a:no-common-moment b:no-common-moment"
+	for name, c := range map[string]struct {
+		b    Volume
+		want string
+	}{
+		"minutes apart": {follower("b", "a", 5), "a@auto:a:20270101T020000Z! b@auto:b:20270101T020500Z!"},
+		"hours apart":   {follower("b", "a", 90), refused},
+		"partners":      {follower("b", "a", 5, "a"), refused},
+	} {
+		f := &Facts{Volumes: []Volume{follower("a", "b", 0), c.b}}
+		if got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}, f); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+
+	f := &history("a auto:x:20270101T020000Z 0 members=b", "b auto:y:20270101T020500Z 5 members=a").Facts
+	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Standby: true, Target: "t"}, f)
+	if strings.Count(got, "!") != 2 {
+		t.Errorf("got %s, want a warning for each new standby", got)
+	}
+}
+
+func TestOriginWinsOverACopyWithOnlyItsSnapshot(t *testing.T) {
+	t.Parallel()
+	for _, copied := range []string{"a", "z"} {
+		s := history("m s 0 name=v", copied+" s 0 name=v cluster=bbbb origin=ms")
+		s.Backups[1].Identity = "ms"
+		got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+		if !strings.Contains(got, "m@s") || !strings.Contains(got, copied+":namesake") {
+			t.Errorf("with the copy %s, got %s", copied, got)
+		}
+	}
+}

@@ -58,10 +58,22 @@ func (p *planner) readStandbys(standbys []*series) {
 		}
 		slices.Sort(members)
 		s.members = slices.Compact(members)
+		partners := slices.DeleteFunc(slices.Clone(s.members), func(key string) bool {
+			return s.sharesNoPolicyWith(p.byKey[key])
+		})
 		for _, at := range s.points {
-			at.members, at.partners = s.members, s.members
+			at.members, at.partners = s.members, partners
 		}
 	}
+}
+
+// sharesNoPolicyWith reports whether the primaries of two standbys have said that no policy takes them together.
+func (s *series) sharesNoPolicyWith(o *series) bool {
+	denies := func(one, other *series) bool {
+		primary := one.primaryOf()
+		return primary != nil && one.hasRecordedMember(other) && !slices.Contains(primary.Partners, other.id)
+	}
+	return denies(s, o) && denies(o, s)
 }
 
 // sharedSnapshots returns the snapshots to which a promotion may take the disk. After a time as the primary, that is
