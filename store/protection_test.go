@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/mutate"
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/store/internal/protection"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -216,6 +217,24 @@ func TestPolicyKeepsTheSnapshotsOfBackups(t *testing.T) {
 	n.pass(0)
 	n.has(v, "monday a1 a0")
 	n.alarms("", "")
+}
+
+func TestPolicyKeepsARestoredSnapshotUntilTheFirstBackup(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "offsite"))
+	v := n.volume("a")
+	restored := snapshot(schedule.SnapshotName("a", n.now.AddDate(0, 0, -1)))
+	restored.SnapshotID = uuid.UUID(imported.CopyOf(uuid.New())).String()
+	n.report(v.VolumeID, []Snapshot{restored})
+	n.failing = "backup"
+	for range 4 {
+		n.pass(1)
+	}
+	n.has(v, "a5 a1 a0")
+
+	n.failing = ""
+	n.pass(1)
+	n.has(v, "a1 a0")
 }
 
 func TestPoliciesShareATarget(t *testing.T) {

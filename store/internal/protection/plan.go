@@ -109,7 +109,7 @@ func (t *Table) expired(v volume, group []volume, p *policyRow, now time.Time) (
 	if t.isPaused(p) {
 		return nil
 	}
-	shared := append(v.awaitedByStandbys(group, p.Name), v.commonOfStandbys(group, p.Name))
+	shared := append(v.awaitedByStandbys(group, p.Name), v.commonOfStandbys(group, p.Name), t.unrecordedOrigin(v))
 	for _, s := range t.frontiers(v, group, p) {
 		shared = append(shared, s.SnapshotID)
 	}
@@ -126,6 +126,16 @@ func (t *Table) expired(v volume, group []volume, p *policyRow, now time.Time) (
 		}
 	}
 	return ids
+}
+
+// unrecordedOrigin returns the ID of the snapshot from which a volume was restored, or "" once each of its targets has
+// a backup, which records that. With neither, a repeated restore would take the guest's rest for another cluster's.
+func (t *Table) unrecordedOrigin(v volume) string {
+	isOwed := func(p *policyRow) bool { return p.Backup != "" && v.Targets[p.Backup].SnapshotID == "" }
+	if v.Site.Followed != "" || !slices.ContainsFunc(t.policiesOf(v), isOwed) {
+		return ""
+	}
+	return v.OldestImported()
 }
 
 // isBase reports whether the next backup to a policy's target, or the next follow, starts from a snapshot.
