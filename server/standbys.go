@@ -123,6 +123,9 @@ func (f *standbys) noteSeries(until time.Time) {
 	}
 	volumes, _ := f.s.store.View().VolumesAfter("", math.MaxInt)
 	for i := range volumes {
+		if recovery.IsDrill(protection(volumes[i].Protection)) {
+			continue
+		}
 		series := cmp.Or(deref(volumes[i].Protection).Site.Series, volumes[i].VolumeID)
 		f.seen[series] = until
 	}

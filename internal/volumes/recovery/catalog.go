@@ -45,7 +45,7 @@ func (p *planner) readTarget() (err error) {
 	for i := range p.Facts.Volumes {
 		v := &p.Facts.Volumes[i]
 		clusterOf[v.ID] = p.ClusterID
-		if v.IsDeleted() {
+		if v.IsDeleted() || (p.makesStandbys() && IsDrill(&v.Protection)) {
 			continue
 		}
 		if other := local[v.series()]; other == nil || other.Protection.Standby {

@@ -161,8 +161,11 @@ func (s *series) isBetterThan(o *series) bool {
 // endsAtOrigin reports whether the series' newest point is the snapshot from which its volume was restored.
 func (s *series) endsAtOrigin() bool {
 	b := cmp.Or(s.newest(), &point{}).backup
-	return b != nil && b.Origin != "" && b.Origin == b.Identity
+	return b != nil && isOfOrigin(b)
 }
+
+// isOfOrigin reports whether a backup has the snapshot, and so the time, from which its volume was restored.
+func isOfOrigin(b *openapi.Backup) bool { return b.Origin != "" && b.Origin == b.Identity }
 
 // findLines gives the same line to the series that have had a name one after the other.
 func (p *planner) findLines(all []*series) {
@@ -186,7 +189,8 @@ func (p *planner) findLines(all []*series) {
 // without a cluster have nothing but their times, which count only if nothing says that two clusters share the target.
 func (p *planner) follows(s, o *series) bool {
 	last := o.backups[len(o.backups)-1]
-	if s.backups[0].TakenAt.Before(last.TakenAt) {
+	own := slices.IndexFunc(s.backups, func(b *openapi.Backup) bool { return !isOfOrigin(b) })
+	if own >= 0 && s.backups[own].TakenAt.Before(last.TakenAt) {
 		return false
 	}
 	if s.backups[0].VolumeID == last.VolumeID { // an adoption has given a former standby a new series
@@ -194,6 +198,9 @@ func (p *planner) follows(s, o *series) bool {
 	}
 	if origin := o.originOf(s); origin != nil {
 		return origin == last || origin == o.current().backup
+	}
+	if s.backups[0].TakenAt.Before(last.TakenAt) {
+		return false
 	}
 	mayBeOurs := len(o.clusters) == 0 && !p.CreatedAt.IsZero() && p.CreatedAt.Before(last.TakenAt.Add(time.Second))
 	isTheirs := len(s.clusters) > 0 && !slices.Contains(s.clusters, p.ClusterID)

@@ -1390,3 +1390,15 @@ func TestOriginWinsOverACopyWithOnlyItsSnapshot(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyOfAGroupsOlderMomentSucceedsItsOrigin(t *testing.T) {
+	t.Parallel()
+	s := history("a s 0 partners=b", "a t 5 partners=b", "b s 0 partners=a",
+		"x s 0 name=a partners=y cluster=bbbb origin=as", "x u 9 name=a partners=y cluster=bbbb origin=as",
+		"y s 0 name=b partners=x cluster=bbbb origin=bs", "y u 9 name=b partners=x cluster=bbbb origin=bs")
+	s.Backups[3].Identity, s.Backups[5].Identity = "as", "bs"
+	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+	if want := "a:namesake b:namesake x@u y@u"; strings.ReplaceAll(got, "!", "") != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -302,6 +302,8 @@ func (p *planner) meetCluster(s *series) {
 		s.exists(p.At)
 		if v.Protection.Standby && !p.makesStandbys() {
 			s.warn("it is a standby, which no gateway serves until `graven volume promote` makes it a primary")
+		} else if v.Protection.Standby && len(v.Protection.Policies) == 0 && p.Action == openapi.RecoveryFollow {
+			s.warn("it imports nothing without a policy: `graven volume set %s --policy %s`", v.Name, p.Policy)
 		}
 	case v.Protection.Standby:
 		s.fail(isStandby, "it is a standby: restore its primary, or promote it first")

@@ -153,16 +153,20 @@ func (s *Site) hasBackedUpSince(ctx context.Context, local history, at Snapshot)
 	return runs.backups().firstOf(at) != nil || local.position(local.find(own.identity)) > local.position(at), nil
 }
 
+// CatchUp has standbys follow the other site's final backups, and returns an error unless they may all be promoted.
+func CatchUp(ctx context.Context, sites []*Site) (refusal error) {
+	for _, s := range standbys(sites) { // all of them, so that a forced promotion afterwards has the newest moment
+		refusal = cmp.Or(refusal, s.catchUp(ctx))
+	}
+	return refusal
+}
+
 // Promote makes standbys primaries, once each has followed the other site's final backup. Each writes a backup
 // first, which keeps the other site from doing the same.
 func Promote(ctx context.Context, sites []*Site) (made []*Backup, _ error) {
 	sites = standbys(sites)
-	var refusal error
-	for _, s := range sites { // all of them, so that a forced promotion afterwards has the newest moment
-		refusal = cmp.Or(refusal, s.catchUp(ctx))
-	}
-	if refusal != nil {
-		return nil, refusal
+	if err := CatchUp(ctx, sites); err != nil {
+		return nil, err
 	}
 	for _, s := range sites {
 		of, err := s.take(ctx, promoted)

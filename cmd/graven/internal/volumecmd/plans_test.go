@@ -762,3 +762,56 @@ func TestOlderBackupGivesNoRightsBack(t *testing.T) {
 		t.Errorf("the volume belongs to %s and %v, want bob and the group other", got.Owner, got.Groups)
 	}
 }
+
+func TestPromotionBacksUpTheGroupAndPoliciesOfTheFinalBackup(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second := newSite(t, first)
+	for _, s := range []*site{first, second} {
+		s.run("policy set weekly --every 7d --keep-last 3 --backup offsite")
+		s.run("policy set local --every 7d --keep-last 3")
+	}
+	first.create("data", "a", "--together vm1 --policy weekly")
+	first.awaitBackup("data")
+	second.restores("backup follow weekly --all", "[{data restored}]")
+	first.run("volume set data --together vm2 --policy weekly,local")
+	first.run("volume demote data")
+	second.run("volume promote data")
+
+	all, err := second.m.ListBackups(t.Context(), "offsite", manage.SnapshotName{Volume: "data"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	i := slices.IndexFunc(all, func(b openapi.Backup) bool { return strings.HasPrefix(b.Snapshot, "promoted:") })
+	if b := all[i]; b.Together != "vm2" || !slices.Equal(b.Spec.Policies, []string{"local", "weekly"}) {
+		t.Errorf("the promotion's backup has the group %s and the policies %v", b.Together, b.Spec.Policies)
+	}
+}
+
+func TestCopyForADrillReplacesNoStandby(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second := newSite(t, first)
+	for _, s := range []*site{first, second} {
+		s.run("policy set mirror --every 5s --keep-last 50 --backup offsite")
+	}
+	first.create("v", "a", "--policy mirror")
+	first.awaitBackup("v")
+	second.run("backup restore v --to drill --standby --policy none")
+	if _, said, _ := second.try("backup follow mirror --all --dry-run"); !strings.Contains(said, "imports nothing") {
+		t.Errorf("follow says %q of a standby without a policy", said)
+	}
+	second.run("volume promote drill --force")
+	second.restores("backup follow mirror --all", "[{v restored}]")
+	second.restores("backup follow mirror --all", "[{v exists}]")
+
+	deleted := second.find("v").VolumeID
+	await.Until(t, "the deletion between two imports", func() bool {
+		_, _, status := second.try("volume rm " + deleted + " --yes --snapshots")
+		return status == 0
+	})
+	await.Until(t, "a new standby", func() bool {
+		v, err := second.m.Find(t.Context(), "v")
+		return err == nil && v.Protection != nil && v.Protection.Standby
+	})
+}
