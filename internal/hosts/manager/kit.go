@@ -59,6 +59,16 @@ func (k *Kit) Lacks() []string { return k.lacks }
 // Secrets returns the kit's secrets, sorted.
 func (k *Kit) Secrets() []Secret { return slices.Sorted(maps.Keys(k.c.Files)) }
 
+// Unusable returns an error for each file that no cluster would take, such as a host's own draft.
+func (k *Kit) Unusable() (errs []error) {
+	for _, secret := range k.Secrets() {
+		if _, err := secret.keyIn(k.c.Files[secret]); err != nil {
+			errs = append(errs, fmt.Errorf("no cluster will take the kit's file of %s: %w", secret, err))
+		}
+	}
+	return errs
+}
+
 // Seal writes the kit's file.
 func (k *Kit) Seal(to io.Writer, passphrase string) error {
 	recipient, err := age.NewScryptRecipient(normalPassphrase(passphrase))

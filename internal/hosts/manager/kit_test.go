@@ -200,6 +200,24 @@ func TestRestoreFailsUntilTheClusterHasTakenTheKitsFiles(t *testing.T) {
 	h.wantSecret(name, key)
 }
 
+func TestKitWithAMistypedFileOnlyWarns(t *testing.T) {
+	s, lost, _ := newKitSite(t)
+	draft := Destination.Named("draft")
+	k := lost.kit()
+	k.c.Files[draft] = []byte("urll: x\n")
+	if errs := k.Unusable(); len(errs) != 1 {
+		t.Errorf("the kit's unusable files are %v", errs)
+	}
+	lost.PowerOff()
+
+	var said string
+	h := s.machine("h2")
+	must(t, h.InitFromKit(t.Context(), h.setup(), Policy{}, k, func(err error) { said += err.Error() }))
+	if !strings.Contains(said, draft.String()) {
+		t.Errorf("the warnings are %q", said)
+	}
+}
+
 func TestRepeatedRestoreHandsTheKitsSecretsOut(t *testing.T) {
 	s, lost, _ := newKitSite(t)
 	name, key := MasterKey.Named("k"), masterkey.New()

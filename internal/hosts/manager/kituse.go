@@ -263,7 +263,8 @@ func bestFirst(names []string, now time.Time, warn func(error)) []string {
 }
 
 // handOut gives the cluster a kit's secrets, except those that the cluster has changed or removed since the kit. If the
-// cluster refuses a secret, handOut goes on with the others, and returns the first refusal.
+// cluster refuses a secret, handOut goes on with the others. It returns the first refusal that a repetition can
+// get past, and warns of the rest.
 func (h *Host) handOut(ctx context.Context, k *Kit, warn func(error)) (refused error) {
 	now, err := askAccess[access](ctx, h, pathAccess, accessRequest{})
 	if err != nil {
@@ -274,11 +275,13 @@ func (h *Host) handOut(ctx context.Context, k *Kit, warn func(error)) (refused e
 		if theirs.SHA256 != hashOf(content) && theirs.Changes > k.c.Access.Secrets[secret].Changes {
 			continue
 		}
+		key, unusable := secret.keyIn(content)
+		isForGood := unusable != nil || (theirs.Key != "" && theirs.Key != key)
 		switch _, err := h.GiveSecret(ctx, secret, content); {
 		case err == nil:
 		case !isRefusal(err):
 			return err
-		case refused != nil:
+		case refused != nil, isForGood:
 			warn(err)
 		default:
 			refused = fmt.Errorf("the cluster works, but has refused a file of the kit: %w", err)

@@ -78,6 +78,9 @@ an agent, has.`,
 		if err != nil {
 			return err
 		}
+		for _, err := range k.Unusable() {
+			a.warn(err)
+		}
 		for _, secret := range k.Dropped() {
 			ui.Note(a.Err, "warning: this kit lacks a key of %s that an older kit has, and `graven cluster kit open` "+
 				"extracts: keep that kit while backups or volumes need the key, and then add --forget-lost %s",
