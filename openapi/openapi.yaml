@@ -8804,6 +8804,11 @@ components:
           description: As in `Backup`.
           maxItems: 64
           items: {type: string, maxLength: 64}
+        backed_up:
+          type: array
+          description: The `members` that had a backup in the same target.
+          maxItems: 64
+          items: {type: string, maxLength: 64}
         policies:
           type: array
           maxItems: 64

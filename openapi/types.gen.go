@@ -2704,6 +2704,9 @@ type FlushMode string
 // FollowedPrimary What the backup that a standby has followed last says of its primary. A promotion takes the group and the
 // policies from here, because the target may be lost by then.
 type FollowedPrimary struct {
+	// BackedUp The `members` that had a backup in the same target.
+	BackedUp []string `json:"backed_up,omitempty,omitzero"`
+
 	// ClusterID As in `Backup`.
 	ClusterID string `json:"cluster_id,omitempty,omitzero"`
 

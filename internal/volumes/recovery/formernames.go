@@ -1,8 +1,11 @@
 package recovery
 
 import (
+	"cmp"
 	"slices"
 	"time"
+
+	"github.com/gravenio/graven/openapi"
 )
 
 // A standby follows a volume, and keeps its own name. But a guest finds its disks by their names. If the other site has
@@ -69,12 +72,13 @@ func (s *series) followedAt() time.Time {
 
 // hasLostNameTo decides about a volume whose primary had the name of s in the backup that it has followed last.
 func (s *series) hasLostNameTo(o *series) bool {
-	ours, theirs := s.volume.Protection.Primary, o.volume.Protection.Primary
+	ours, theirs := cmp.Or(s.volume.Protection.Primary, &openapi.FollowedPrimary{}), o.volume.Protection.Primary
 	switch {
-	case ours == nil, ours.ClusterID == "", s.id == o.id: // the last are two standbys of one volume
+	case s.id == o.id: // two standbys of one volume
 		return false
-	case ours.ClusterID != theirs.ClusterID: // two sites may use one name, but a rebuilt site has a new ID, too
-		// The volumes of two sites, or a copy for a test and its origin, have made backups side by side.
+	case ours.ClusterID == "", ours.ClusterID != theirs.ClusterID:
+		// A rebuilt site has a new ID, and older releases record none. But the volumes of two sites, or a copy for a
+		// test and its origin, have made backups side by side.
 		return !theirs.FirstBackupAt.IsZero() && !s.volume.lastBackup().After(theirs.FirstBackupAt)
 	case ours.Name == SpareName(s.name, s.id): // s has switched to a site that had a volume of its name already
 		return false

@@ -708,6 +708,8 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 		v.Protection.Primary.RestoredFrom, v.Protection.Primary.FirstBackupAt = origins, night(n)
 		return v
 	}
+	unrecorded := deleted // it has followed last with an agent of 0.11.0
+	unrecorded.Protection.Primary = nil
 	for name, c := range map[string]struct {
 		one, other Volume
 		want       string
@@ -721,6 +723,8 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 		"of two sites":           {deleted, follower("new", "v-new", "v", "B", 2), "new@! old@"},
 		"of a rebuilt site":      {deleted, begun(2, "old"), "new@! old:name-taken"},
 		"rebuilt from elsewhere": {deleted, begun(2), "new@! old:name-taken"},
+		"of a site of 0.11.0":    {follower("old", "v", "v", "", 1), begun(2), "new@! old:name-taken"},
+		"without a record":       {unrecorded, begun(2), "new@! old:name-taken"},
 		"of two working sites":   {deleted, begun(0), "new@! old@"},
 		"of a copy for a test":   {deleted, begun(0, "old"), "new@! old@!"},
 		"repeated later":         {deleted, since(2), "new:present old:name-taken"},

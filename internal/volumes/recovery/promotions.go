@@ -63,7 +63,7 @@ func (p *planner) addMissingStandbys(standbys []*series) {
 		if s.isOpen() {
 			primary = cmp.Or(s.primaryOf(), &openapi.FollowedPrimary{})
 		}
-		for _, id := range primary.Partners {
+		for _, id := range slices.Concat(primary.Partners, primary.BackedUp) {
 			if known[id] {
 				continue
 			}
@@ -72,6 +72,11 @@ func (p *planner) addMissingStandbys(standbys []*series) {
 			if p.skipUnwanted(o, len(p.Request.Volumes) == 0); o.isOpen() {
 				o.fail(noStandby, "it belongs to the group of %s, and has no standby: `graven backup restore %s --to "+
 					"NAME --standby` makes one from the target; to do without it, add --except %[2]s", s.name, id)
+			}
+		}
+		for _, id := range listOf(primary.Members) {
+			if !known[id] && s.isOpen() && !slices.Contains(p.Except, id) {
+				s.warn("its group also had the disk %s, which has no standby here", id)
 			}
 		}
 	}

@@ -203,6 +203,11 @@ func (p *planner) addMissing(target string) {
 					"to do without it, add --except %s", s.name, target, cmp.Or(o.name, id))
 			}
 		}
+		for _, id := range s.current().members {
+			if isWanted && s.isOpen() && p.byKey[id] == nil && local[id] == nil && !slices.Contains(p.Except, id) {
+				s.warn("its group also had the disk %s, which has no backup in target %s", id, target)
+			}
+		}
 	}
 
 	isLocal := p.cluster == "" || p.cluster == p.ClusterID

@@ -6865,6 +6865,8 @@ export interface components {
             members?: string[];
             /** @description As in `Backup`. */
             partners?: string[];
+            /** @description The `members` that had a backup in the same target. */
+            backed_up?: string[];
             policies?: components["schemas"]["PolicyName"][];
             /** @description As in `Protection`; absent if the backup does not tell. The standby gets them. */
             parties?: string[];

@@ -153,7 +153,7 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 		MasterKey: w.MasterKey, Together: w.Record.Together, Source: w.Record.Source,
 		Policies: w.Policies, Partners: w.partners(), Cluster: w.Record.ClusterID, Members: w.Record.Members,
 		Origin: cmp.Or(parent.Origin, w.origin()), Discarded: w.discards, HandedOver: w.isHandedOver(),
-		SnapshotAt: w.of.lateTime(),
+		SnapshotAt: w.of.lateTime(), BackedUp: w.Record.MembersIn[w.Name],
 	}}
 }
 

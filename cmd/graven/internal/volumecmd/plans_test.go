@@ -815,3 +815,24 @@ func TestCopyForADrillReplacesNoStandby(t *testing.T) {
 		return err == nil && v.Protection != nil && v.Protection.Standby
 	})
 }
+
+func TestFailoverNamesADiskWithAnotherPolicyOrWithout(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second := newSite(t, first)
+	for _, name := range []string{"swap", "data", "system"} {
+		first.create(name, "a", "--together vm")
+		if name != "swap" {
+			first.run("backup create " + name)
+		}
+	}
+	wantSwap := func(line string) {
+		if _, said, _ := second.try(line + " --dry-run"); !strings.Contains(said, first.find("swap").VolumeID) {
+			t.Errorf("%s does not name the disk without a backup: %s", line, said)
+		}
+	}
+	wantSwap("backup restore --all")
+	second.run("backup restore system --to system --standby")
+	wantSwap("volume promote --all --force")
+	second.fails("volume promote --all --force", first.find("data").VolumeID+": it belongs to the group of system")
+}
