@@ -548,7 +548,7 @@ func TestStandbysWithoutACommonMomentAreLate(t *testing.T) {
 	fresh := ProtectionReport{Target: "offsite", Newest: &TargetState{Snapshot: "s", TakenAt: n.now}}
 	check(t, n.s.ReportProtection(t.Context(), moved.Name, fresh))
 	n.standby(&FollowedPrimary{Together: "vm"}, 8, 1, 0)
-	n.alarms("policy-late", "--force --dry-run`")
+	n.alarms("policy-late", "the same policy, or different groups")
 }
 
 // The slow disk will import one of the moments since its last one, and a forced promotion needs that in both.

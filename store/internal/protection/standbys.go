@@ -118,7 +118,10 @@ func (t *Table) drift(v volume, group []volume, p *policyRow, now time.Time) str
 	if own[len(own)-1].at.Sub(since) <= 4*p.Patience() || slices.ContainsFunc(guest, isLate) {
 		return ""
 	}
+	remedy := "see `graven volume promote --of-together " + v.Together + " --force --dry-run`"
+	if len(v.Site.Primary.Partners) == 0 {
+		remedy = "give their primaries the same policy, or different groups"
+	}
 	return "has given the standbys of group " + v.Together + " no common moment since " +
-		since.UTC().Format(time.RFC3339) + ": see `graven volume promote --of-together " + v.Together +
-		" --force --dry-run`"
+		since.UTC().Format(time.RFC3339) + ": " + remedy
 }
