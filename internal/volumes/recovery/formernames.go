@@ -36,7 +36,11 @@ func (p *planner) refuseFormerNames(holders []*series) {
 	}
 	for _, holder := range holders {
 		rivals := where(claimants[holder.name], holder.isContemporaryOf)
-		if heirs := where(rivals, holder.hasLostNameTo); len(heirs) > 0 {
+		heirs := where(rivals, holder.hasLostNameTo)
+		if i := slices.IndexFunc(heirs, func(o *series) bool { return o.id == holder.id }); i >= 0 {
+			holder.fail(NameTaken, "it has the disk of a drill, and the guest's disk is called %s here: rename both "+
+				"with `graven volume rename` before you start the guest", heirs[i].name)
+		} else if len(heirs) > 0 {
 			heir := slices.MaxFunc(heirs, func(a, b *series) int { return a.followedAt().Compare(b.followedAt()) })
 			holder.fail(NameTaken, "the other site has given its name to the volume that is called %s here: rename "+
 				"both with `graven volume rename` before you start the guest; if %[1]s is a copy for a test, or of "+
@@ -75,7 +79,7 @@ func (s *series) hasLostNameTo(o *series) bool {
 	ours, theirs := cmp.Or(s.volume.Protection.Primary, &openapi.FollowedPrimary{}), o.volume.Protection.Primary
 	switch {
 	case s.id == o.id: // two standbys of one volume
-		return false
+		return IsDrill(&s.volume.Protection) && len(o.volume.Protection.Policies) > 0
 	case ours.ClusterID == "", ours.ClusterID != theirs.ClusterID:
 		// A rebuilt site has a new ID, and older releases record none. But the volumes of two sites, or a copy for a
 		// test and its origin, have made backups side by side.

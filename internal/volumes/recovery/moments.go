@@ -150,6 +150,10 @@ func (p *planner) limitOf(s *series) time.Duration {
 	if s.sharesNewestPolicy() { // that policy should have taken a later moment
 		limit = min(limit, s.usualLag(s.newest()))
 	}
+	isOfPolicy := func(o *series) bool { return schedule.IsAutomatic(o.newest().snapshot) || o.newest().isSwitch }
+	if !slices.ContainsFunc(append(s.mates(), s), isOfPolicy) { // a user has backed up each disk since
+		limit = min(limit, usualLimit)
+	}
 	return cmp.Or(seconds(p.MaxStepBackSeconds), limit)
 }
 

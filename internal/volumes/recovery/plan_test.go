@@ -708,6 +708,8 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 		v.Protection.Primary.RestoredFrom, v.Protection.Primary.FirstBackupAt = origins, night(n)
 		return v
 	}
+	drill, beside := promoted(deleted), follower("old", "v-old", "v", "A", 2)
+	drill.Protection.Policies, drill.Protection.Backups = nil, []openapi.NewestBackup{{}}
 	unrecorded := deleted // it has followed last with an agent of 0.11.0
 	unrecorded.Protection.Primary = nil
 	for name, c := range map[string]struct {
@@ -725,6 +727,7 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 		"rebuilt from elsewhere": {deleted, begun(2), "new@! old:name-taken"},
 		"of a site of 0.11.0":    {follower("old", "v", "v", "", 1), begun(2), "new@! old:name-taken"},
 		"without a record":       {unrecorded, begun(2), "new@! old:name-taken"},
+		"a drill under the name": {drill, beside, "old:name-taken old@!"},
 		"of two working sites":   {deleted, begun(0), "new@! old@"},
 		"of a copy for a test":   {deleted, begun(0, "old"), "new@! old@!"},
 		"repeated later":         {deleted, since(2), "new:present old:name-taken"},
@@ -1404,5 +1407,21 @@ func TestCopyOfAGroupsOlderMomentSucceedsItsOrigin(t *testing.T) {
 	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
 	if want := "a:namesake b:namesake x@u y@u"; strings.ReplaceAll(got, "!", "") != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// A user who stops a guest, and backs its disks up one after the other, does not expect those of the last night.
+func TestStepBackFromBackupsByHandNeedsConsent(t *testing.T) {
+	t.Parallel()
+	auto := schedule.SnapshotName("nightly", night(1))
+	s := history("a "+auto+" 0 partners=b", "a x 600 partners=b", "b "+auto+" 0 partners=a", "b y 601 partners=a")
+	for i := range s.Backups {
+		s.Backups[i].Policies = &[]openapi.Policy{nightly()}
+	}
+	for want, isApart := range map[string]bool{"a:large-step-back b:large-step-back": false, "a@x! b@y!": true} {
+		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", Apart: isApart}
+		if got := summary(t, r, &s.Facts); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }
