@@ -41,23 +41,16 @@ type stored struct {
 
 // readTarget adds a series for each in the target. It works on copies of the backups, which it completes.
 func (p *planner) readTarget() (err error) {
-	local, clusterOf := map[string]*Volume{}, map[string]string{}
+	clusterOf := map[string]string{}
 	for i := range p.Facts.Volumes {
-		v := &p.Facts.Volumes[i]
-		clusterOf[v.ID] = p.ClusterID
-		if v.IsDeleted() || (p.makesStandbys() && IsDrill(&v.Protection)) {
-			continue
-		}
-		if other := local[v.series()]; other == nil || other.Protection.Standby {
-			local[v.series()] = v
-		}
+		clusterOf[p.Facts.Volumes[i].ID] = p.ClusterID
 	}
 	backups := slices.Clone(p.Backups)
 	for i := range backups {
 		b := &backups[i]
 		s := p.byKey[b.Series]
 		if s == nil {
-			s = p.add(b.Series, &series{id: b.Series, volume: local[b.Series]})
+			s = p.add(b.Series, &series{id: b.Series, volume: p.volumeOf(b.Series)})
 		}
 		s.backups = append(s.backups, b)
 		s.hasSeveralWriters = s.hasSeveralWriters || b.VolumeID != s.backups[0].VolumeID
@@ -84,7 +77,7 @@ func (p *planner) readTarget() (err error) {
 		byFirstName[s.backups[0].Volume] = append(byFirstName[s.backups[0].Volume], s)
 	}
 	for _, s := range p.all {
-		p.findCopy(s, byFirstName[s.name], local[s.backups[len(s.backups)-1].VolumeID])
+		p.findCopy(s, byFirstName[s.name], p.volumeOf(s.backups[len(s.backups)-1].VolumeID))
 	}
 	return nil
 }

@@ -143,16 +143,6 @@ func IsDeletedDisk(name, volumeID string) bool {
 	return strings.HasSuffix("."+name, ".deleted."+volumeID)
 }
 
-// IsDrill reports whether a volume is a standby without a policy that was promoted by force, and has made no backup. It
-// neither follows its series nor continues it, so it takes the place of no standby.
-func IsDrill(has *openapi.Protection) bool {
-	if has == nil || has.Standby || has.Primary == nil || len(has.Policies) > 0 {
-		return false
-	}
-	isOwn := func(b openapi.NewestBackup) bool { return b.Snapshot != has.Primary.Snapshot }
-	return !slices.ContainsFunc(has.Backups, isOwn)
-}
-
 func (v *Volume) series() string { return cmp.Or(v.Protection.Series, v.ID) }
 
 // sharesParty reports whether two volumes can be in one group: tenants may use the same names for their groups.

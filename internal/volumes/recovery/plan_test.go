@@ -1425,3 +1425,79 @@ func TestStepBackFromBackupsByHandNeedsConsent(t *testing.T) {
 		}
 	}
 }
+
+func TestSpareIsNoDiskOfTheGuest(t *testing.T) {
+	t.Parallel()
+	follower := func(name, series, member string, n int) Volume {
+		v := standby(name, "vm", "ann", n)
+		v.Protection.Series, v.Protection.Followed = series, "x"
+		v.Protection.Backups = []openapi.NewestBackup{{Target: "t", Snapshot: v.Snapshots[0].Name}}
+		v.Protection.Primary = &openapi.FollowedPrimary{
+			Snapshot: v.Snapshots[0].Name, Name: series, Together: "vm", ClusterID: "A",
+			Members: &[]string{member}, Partners: []string{member},
+		}
+		return v
+	}
+	guest := func(isStandby, areSparesStandbys bool) []Volume {
+		all := []Volume{
+			follower("copy-a", "a", "b", 0), follower("copy-b", "b", "a", 0),
+			follower("a", "a", "b", 1), follower("b", "b", "a", 1),
+		}
+		for i := range 2 {
+			all[i].Protection.Policies, all[i].Protection.Standby = nil, areSparesStandbys
+			all[i+2].Protection.Standby = isStandby
+		}
+		return all
+	}
+	split := guest(false, false)
+	split[0].Protection.Policies = []string{"nightly"}
+	const promote, demote = openapi.RecoveryPromote, openapi.RecoveryDemote
+	for name, c := range map[string]struct {
+		volumes []Volume
+		request Request
+		want    string
+	}{
+		"a failover after a drill": {
+			guest(true, false), Request{Action: promote, Of: "all", Force: true}, "newest newest present present",
+		},
+		"a failover before it": {
+			guest(true, true), Request{Action: promote, Of: "all", Force: true}, "newest newest spare spare",
+		},
+		"the drill": {
+			guest(true, true),
+			Request{Action: promote, Volumes: []string{"copy-a", "copy-b"}, Force: true},
+			"not-chosen not-chosen newest newest",
+		},
+		"a demotion": {
+			guest(false, false), Request{Action: demote, Of: "all", Target: "t"}, "switches switches spare spare",
+		},
+		"a demotion in a split": {
+			split, Request{Action: demote, Of: "all", Target: "t"}, "ambiguous group-blocked ambiguous spare",
+		},
+		"a demotion by name": {
+			guest(false, false),
+			Request{Action: demote, Volumes: []string{"copy-a"}},
+			"not-chosen not-chosen spare not-chosen",
+		},
+		"a restore in place": {
+			guest(false, false),
+			Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", InPlace: true, At: night(1)},
+			"newest newest spare spare",
+		},
+	} {
+		s := history("a s 0 partners=b", "b s 0 partners=a").has(c.volumes...)
+		plan, err := Plan(&c.request, &s.Facts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var reasons []string
+		for _, v := range plan.Items {
+			if reasons = append(reasons, v.Reason); strings.Contains(fmt.Sprint(v.Warnings), "may not fit") {
+				t.Errorf("%s: %s has the warnings %v", name, v.Volume, v.Warnings)
+			}
+		}
+		if got := strings.Join(reasons, " "); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}

@@ -174,10 +174,8 @@ func (p *planner) addMissing(target string) {
 	for _, s := range where(p.all, func(s *series) bool { return !s.isSkipped() || s.volume != nil }) {
 		taken[s.name] = true
 	}
-	for i := range p.Facts.Volumes {
-		if v := &p.Facts.Volumes[i]; !v.IsDeleted() {
-			local[v.series()] = v
-		}
+	for id := range p.bySeries {
+		local[id] = p.volumeOf(id)
 	}
 	add := func(id string, isChosen bool) *series {
 		s := p.add(id, &series{id: id, volume: local[id]})
@@ -213,7 +211,14 @@ func (p *planner) addMissing(target string) {
 	isLocal := p.cluster == "" || p.cluster == p.ClusterID
 	for i := range p.Facts.Volumes {
 		v := &p.Facts.Volumes[i]
-		if !p.InPlace || !isLocal || v.IsDeleted() || taken[v.Name] || p.byKey[v.series()] != nil {
+		if !p.InPlace || !isLocal || v.IsDeleted() || taken[v.Name] {
+			continue
+		}
+		if first := local[v.series()]; first != nil && first != v {
+			p.addFurtherVolume(v, first)
+			continue
+		}
+		if p.byKey[v.series()] != nil {
 			continue
 		}
 		switch s := add(v.series(), p.choosesVolume(v)); {

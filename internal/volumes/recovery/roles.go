@@ -25,6 +25,12 @@ func (p *planner) planRoles() error {
 		}
 		p.skipUnwanted(s, p.isChosenForRole(s))
 		if s.isOpen() {
+			p.leaveSpare(s)
+		}
+		if s.isOpen() {
+			p.refuseRival(s)
+		}
+		if s.isOpen() {
 			p.checkRole(s)
 		}
 	}

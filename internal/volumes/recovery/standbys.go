@@ -146,7 +146,7 @@ func (p *planner) isMember(s, o *series) bool {
 	isNamed := len(p.Request.Volumes) > 0 && !o.isSkipped()
 	ours, theirs := s.primaryOf(), cmp.Or(o.volume.Protection.Primary, &openapi.FollowedPrimary{})
 	switch {
-	case s == o, !isNamed && !s.volume.mayShareGroup(o.volume):
+	case s == o, !isNamed && (!s.volume.mayShareGroup(o.volume) || p.hasCloserTwin(s, o)):
 		return false
 	case ours == nil:
 		return true

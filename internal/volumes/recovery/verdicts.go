@@ -34,6 +34,7 @@ const (
 	deletedHere  = "deleted-here"
 	otherCluster = "other-cluster"
 	namesake     = "namesake"
+	spare        = "spare"
 
 	// Failed volumes. A volume that nothing backs up is skipped with noBackup.
 	noBackup       = "no-backup"
@@ -57,10 +58,11 @@ const (
 type planner struct {
 	*Request
 	*Facts
-	all     []*series
-	byKey   map[string]*series // by what points call their members
-	byName  map[string]*Volume
-	byGroup map[string][]*Volume
+	all    []*series
+	byKey  map[string]*series // by what points call their members
+	byName map[string]*Volume
+	// byGroup and bySeries have no deleted volumes, and byGroup has no spares.
+	byGroup, bySeries map[string][]*Volume
 	// cluster is the whole ID for Request.OfCluster, or "".
 	cluster string
 	// isShared says that several clusters are known to have written to the target.
@@ -71,10 +73,15 @@ type planner struct {
 
 func newPlanner(r *Request, f *Facts) *planner {
 	p := &planner{Request: r, Facts: f, byKey: map[string]*series{}, byName: map[string]*Volume{}}
-	p.byGroup = map[string][]*Volume{}
+	p.byGroup, p.bySeries = map[string][]*Volume{}, map[string][]*Volume{}
 	for i := range f.Volumes {
 		v := &f.Volumes[i]
 		if p.byName[v.Name] = v; !v.IsDeleted() {
+			p.bySeries[v.series()] = append(p.bySeries[v.series()], v)
+		}
+	}
+	for i := range f.Volumes {
+		if v := &f.Volumes[i]; !v.IsDeleted() && p.realOf(v) == nil {
 			p.byGroup[v.Protection.Together] = append(p.byGroup[v.Protection.Together], v)
 		}
 	}

@@ -1,0 +1,98 @@
+package recovery
+
+import (
+	"slices"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// A cluster can have several volumes of one series: a user makes a second standby for a drill, promotes it, and leaves
+// it there. Such a *spare* has the series and the group of the real volume, but it is no disk of the guest. It must not
+// be restored or demoted in place of the real volume, nor hold the guest's moment back.
+
+// IsDrill reports whether a volume is a standby without a policy that was promoted by force, and has made no backup. It
+// neither follows its series nor continues it, so it takes the place of no standby.
+func IsDrill(has *openapi.Protection) bool {
+	if has == nil || has.Standby || has.Primary == nil || len(has.Policies) > 0 {
+		return false
+	}
+	isOwn := func(b openapi.NewestBackup) bool { return b.Snapshot != has.Primary.Snapshot }
+	return !slices.ContainsFunc(has.Backups, isOwn)
+}
+
+// realOf returns the volume of which another is a spare, or nil.
+func (p *planner) realOf(v *Volume) *Volume {
+	has := &v.Protection
+	for _, o := range p.bySeries[v.series()] {
+		isIdle := has.Standby && len(has.Policies) == 0 && len(o.Protection.Policies) > 0
+		if o != v && (isIdle || (IsDrill(has) && !IsDrill(&o.Protection))) {
+			return o
+		}
+	}
+	return nil
+}
+
+// volumeOf returns the volume that stands for a series in a restore, or nil. It prefers a primary, and then the volume
+// with the name of the other site.
+func (p *planner) volumeOf(id string) (best *Volume) {
+	for _, v := range p.bySeries[id] {
+		switch {
+		case p.realOf(v) != nil, p.makesStandbys() && IsDrill(&v.Protection):
+		case best == nil, best.Protection.Standby && !v.Protection.Standby:
+			best = v
+		case best.Protection.Standby == v.Protection.Standby && best.NameAtOtherSite() != "":
+			best = v
+		}
+	}
+	return best
+}
+
+// addFurtherVolume gives a verdict to a volume whose series a restore in place gives to another volume.
+func (p *planner) addFurtherVolume(v, first *Volume) {
+	s := p.add(v.ID, &series{id: v.series(), name: v.Name, volume: v})
+	switch p.skipUnwanted(s, p.choosesVolume(v)); {
+	case !s.isOpen():
+	case p.realOf(v) != nil, v.Protection.Standby:
+		s.skip(spare, "it is a further copy of %s, and stays as it is", first.Name)
+	default:
+		s.fail(ambiguous, "%s writes the same series, and gets its backup: restore this volume by its name, or add "+
+			"--except %s", first.Name, v.Name)
+	}
+}
+
+// leaveSpare takes a spare out of a change of roles that also means its real volume. A drill's final backup would hand
+// its disk over to the other site.
+func (p *planner) leaveSpare(s *series) {
+	actual, promotes := p.realOf(s.volume), p.Action == openapi.RecoveryPromote
+	if actual == nil || p.Discard || (promotes && !s.volume.Protection.Standby) {
+		return
+	}
+	switch {
+	case len(p.Request.Volumes) == 0 && p.isChosenForRole(&series{volume: actual}):
+		s.skip(spare, "it is a further copy of %s, and keeps its role", actual.Name)
+		s.isIgnored = true
+	case !s.volume.Protection.Standby:
+		s.fail(spare, "it has the disk of a drill, which must not become the final backup of %s: delete it, or add "+
+			"--discard", actual.Name)
+	}
+}
+
+// refuseRival fails a demotion of many volumes that would write two final backups to one series.
+func (p *planner) refuseRival(s *series) {
+	if p.Action != openapi.RecoveryDemote || p.Discard || len(p.Request.Volumes) > 0 || s.volume.Protection.Standby {
+		return
+	}
+	for _, o := range p.bySeries[s.id] {
+		isExcepted := slices.Contains(p.Except, o.Name) || slices.Contains(p.Except, o.ID)
+		if o != s.volume && !o.Protection.Standby && p.realOf(o) == nil && !isExcepted {
+			s.fail(ambiguous, "%s is a primary of the same series: delete the one that is a copy, or demote it with "+
+				"--discard", o.Name)
+		}
+	}
+}
+
+// hasCloserTwin reports whether o's series has both a spare and a real volume, and s is not of the same kind as o.
+func (p *planner) hasCloserTwin(s, o *series) bool {
+	isSpare := func(v *Volume) bool { return p.realOf(v) != nil }
+	return isSpare(s.volume) != isSpare(o.volume) && slices.ContainsFunc(p.bySeries[o.id], isSpare)
+}
