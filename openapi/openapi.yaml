@@ -8750,7 +8750,7 @@ components:
           items: {type: string, format: date-time}
         members_in:
           type: object
-          description: By target, those members that have a backup there. Only `GET …/protection` has it.
+          description: By target, those members that have a backup there, unless they have the policy `none`. Only `GET …/protection` has it.
           additionalProperties:
             type: array
             items: {type: string}
@@ -8806,7 +8806,7 @@ components:
           items: {type: string, maxLength: 64}
         backed_up:
           type: array
-          description: The `members` that had a backup in the same target.
+          description: The `members` that had a backup in the same target, and not the policy `none`.
           maxItems: 64
           items: {type: string, maxLength: 64}
         policies:

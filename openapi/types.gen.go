@@ -2704,7 +2704,7 @@ type FlushMode string
 // FollowedPrimary What the backup that a standby has followed last says of its primary. A promotion takes the group and the
 // policies from here, because the target may be lost by then.
 type FollowedPrimary struct {
-	// BackedUp The `members` that had a backup in the same target.
+	// BackedUp The `members` that had a backup in the same target, and not the policy `none`.
 	BackedUp []string `json:"backed_up,omitempty,omitzero"`
 
 	// ClusterID As in `Backup`.
@@ -4667,7 +4667,7 @@ type Protection struct {
 	// Members The series of the group's other volumes. Only `GET …/protection` has it.
 	Members *[]string `json:"members,omitempty"`
 
-	// MembersIn By target, those members that have a backup there. Only `GET …/protection` has it.
+	// MembersIn By target, those members that have a backup there, unless they have the policy `none`. Only `GET …/protection` has it.
 	MembersIn      map[string][]string `json:"members_in,omitempty,omitzero"`
 	NextSnapshotAt *time.Time          `json:"next_snapshot_at,omitempty"`
 

@@ -49,7 +49,13 @@ func (t *openTarget) addPolicies(ctx context.Context, s *backup.Site) error {
 	}
 	s.Record.Members, s.Record.Partners, s.Record.ClusterID = has.Members, has.Partners, has.ClusterID
 	s.Record.MembersIn = has.MembersIn
-	for _, name := range s.Record.Policies {
+	return t.describePolicies(ctx, s, s.Record.Policies)
+}
+
+// describePolicies has a site's backups record those of some policies that the cluster has.
+func (t *openTarget) describePolicies(ctx context.Context, s *backup.Site, names []string) error {
+	api := apiclient.ManageOps(t.m.cluster.API)
+	for _, name := range names {
 		p, err := apicall.Answer[openapi.Policy](api.GetPolicyWithResponse(ctx, name))
 		if p.Volumes, p.RetentionPaused = 0, false; err == nil {
 			s.Policies = append(s.Policies, p)

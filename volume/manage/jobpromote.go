@@ -2,12 +2,13 @@ package manage
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/volume/internal/backup"
 )
 
-func (j *job) promote(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
+func (j *job) promote(ctx context.Context, t *openTarget) (made []*backup.Backup, _ error) {
 	sites, err := j.sites(ctx, t)
 	if err != nil {
 		return nil, err
@@ -22,6 +23,9 @@ func (j *job) promote(ctx context.Context, t *openTarget) ([]*backup.Backup, err
 			t.followGroup(ctx, s)
 		}
 	}
+	if err == nil && !j.request.Force {
+		made, err = j.takeOver(ctx, t)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -31,13 +35,25 @@ func (j *job) promote(ctx context.Context, t *openTarget) ([]*backup.Backup, err
 			t.inheritPolicies(ctx, s)
 		}
 	}
-	if j.request.Force {
-		return nil, nil
-	}
+	return made, nil
+}
 
-	// The promotion's backups stay the newest until a policy is due, so they need the new groups and policies.
-	if sites, err = j.sites(ctx, t); err != nil {
+// takeOver promotes standbys that have caught up. Their backups stay the newest until a policy is due, so they record
+// the new groups, and the policies that the volumes get only if this succeeds.
+func (j *job) takeOver(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
+	sites, err := j.sites(ctx, t)
+	if err != nil {
 		return nil, err
+	}
+	for _, s := range sites {
+		if err := t.describePolicies(ctx, s, lackedPolicies(&s.Record)); err != nil {
+			return nil, err
+		}
+		s.Description.Spec.Policies = nil
+		for i := range s.Policies {
+			s.Description.Spec.Policies = append(s.Description.Spec.Policies, s.Policies[i].Name)
+		}
+		slices.Sort(s.Description.Spec.Policies)
 	}
 	return backup.Promote(ctx, sites)
 }

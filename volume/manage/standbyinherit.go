@@ -48,17 +48,21 @@ func (t *openTarget) groupOf(ctx context.Context, s *backup.Site) (string, error
 	return planner.GroupOf(s.Record.Primary, others, jobs), err
 }
 
-// inheritPolicies gives a promoted volume the policies that its primary had last. A standby lacks those that came after
-// it, and those with another target. A standby without any policy is for a drill, and gets none.
+// lackedPolicies returns the policies of a standby's primary that came after the standby, or have another target. A
+// standby without any policy is for a drill, and lacks none.
+func lackedPolicies(has *openapi.Protection) []string {
+	if has.Primary == nil || len(has.Policies) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(has.Primary.Policies), func(policy string) bool {
+		return slices.Contains(has.Policies, policy) || !schedule.IsName(policy)
+	})
+}
+
+// inheritPolicies gives a promoted volume the policies that its primary had last.
 func (t *openTarget) inheritPolicies(ctx context.Context, s *backup.Site) {
 	has, name := &s.Record, s.Description.Name
-	if has.Primary == nil || len(has.Policies) == 0 {
-		return
-	}
-	for _, policy := range has.Primary.Policies {
-		if slices.Contains(has.Policies, policy) || !schedule.IsName(policy) {
-			continue
-		}
+	for _, policy := range lackedPolicies(has) {
 		policies := append(slices.Clone(has.Policies), policy)
 		if err := t.setProtection(ctx, s, openapi.SetProtectionRequest{Policies: &policies}); err != nil {
 			t.notes.Warnf("volume %s lacks the policy %s of its former primary: %v", name, policy, err)

@@ -733,7 +733,7 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 		"repeated later":         {deleted, since(2), "new:present old:name-taken"},
 		"an older namesake":      {deleted, since(0), "new:present old@"},
 		"an old record":          {renamed, since(-9), "new:present old@!"},
-		"a second standby":       {deleted, follower("old", "drill", "v", "A", 2), "old@ old@!"},
+		"a second standby":       {deleted, follower("old", "drill", "v", "A", 2), "old:spare old@"},
 		"on its way home":        {follower("a", "v", "v-a", "A", 2), follower("b", "v-b", "v", "A", 2), "a@ b@!"},
 	} {
 		f := &Facts{Volumes: []Volume{c.one, c.other}}
@@ -1451,6 +1451,8 @@ func TestSpareIsNoDiskOfTheGuest(t *testing.T) {
 	}
 	split := guest(false, false)
 	split[0].Protection.Policies = []string{"nightly"}
+	twins := guest(true, true)
+	twins[0].Protection.Policies, twins[1].Protection.Policies = []string{"nightly"}, []string{"nightly"}
 	const promote, demote = openapi.RecoveryPromote, openapi.RecoveryDemote
 	for name, c := range map[string]struct {
 		volumes []Volume
@@ -1463,6 +1465,7 @@ func TestSpareIsNoDiskOfTheGuest(t *testing.T) {
 		"a failover before it": {
 			guest(true, true), Request{Action: promote, Of: "all", Force: true}, "newest newest spare spare",
 		},
+		"a switch with twins": {twins, Request{Action: promote, Of: "all"}, "switches switches spare spare"},
 		"the drill": {
 			guest(true, true),
 			Request{Action: promote, Volumes: []string{"copy-a", "copy-b"}, Force: true},

@@ -308,6 +308,9 @@ func (p *planner) meetCluster(s *series) {
 	case p.isCopyOfOtherOwner(s, v):
 		s.fail(NameTaken, "the volume of that name belongs to %s, and was restored from another of its backups; this "+
 			"backup belongs to %s: rename that volume, or add --except %s", v.Owner, s.spec.Owner, s.name)
+	case p.makesStandbys() && IsDrill(&v.Protection):
+		s.fail(NameTaken, "it has the disk of a drill, and follows nothing: end the drill with `graven volume demote "+
+			"%s --discard`, and give it a policy; or rename it", v.Name)
 	case !p.InPlace:
 		s.exists(p.At)
 		if v.Protection.Standby && !p.makesStandbys() {

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/gravenio/graven/openapi"
@@ -22,22 +23,47 @@ func IsDrill(has *openapi.Protection) bool {
 
 // realOf returns the volume of which another is a spare, or nil.
 func (p *planner) realOf(v *Volume) *Volume {
-	has := &v.Protection
 	for _, o := range p.bySeries[v.series()] {
-		isIdle := has.Standby && len(has.Policies) == 0 && len(o.Protection.Policies) > 0
-		if o != v && (isIdle || (IsDrill(has) && !IsDrill(&o.Protection))) {
-			return o
+		if o != v && v.isSpareOf(o) {
+			return cmp.Or(p.realOf(o), o)
 		}
 	}
 	return nil
 }
 
+// isSpareOf is a strict order of the volumes of one series, so one of them is no spare.
+func (v *Volume) isSpareOf(o *Volume) bool {
+	ours, theirs := &v.Protection, &o.Protection
+	switch {
+	case IsDrill(theirs):
+		return false
+	case !ours.Standby:
+		return IsDrill(ours)
+	case (len(ours.Policies) > 0) != (len(theirs.Policies) > 0):
+		return len(theirs.Policies) > 0
+	case v.distance() != o.distance():
+		return v.distance() > o.distance()
+	}
+	return theirs.Standby && v.Name > o.Name
+}
+
+// distance is 0 for a volume with its primary's name, 1 for one with the spare name for it, and else 2.
+func (v *Volume) distance() int {
+	switch primary := v.Protection.Primary; {
+	case v.NameAtOtherSite() != "":
+		return 2
+	case primary != nil && primary.Name != "" && primary.Name != v.Name:
+		return 1
+	}
+	return 0
+}
+
 // volumeOf returns the volume that stands for a series in a restore, or nil. It prefers a primary, and then the volume
-// with the name of the other site.
+// with the name of the other site. A drill under that name is the standby itself, which the user will put back.
 func (p *planner) volumeOf(id string) (best *Volume) {
 	for _, v := range p.bySeries[id] {
 		switch {
-		case p.realOf(v) != nil, p.makesStandbys() && IsDrill(&v.Protection):
+		case p.realOf(v) != nil, p.makesStandbys() && IsDrill(&v.Protection) && v.NameAtOtherSite() != "":
 		case best == nil, best.Protection.Standby && !v.Protection.Standby:
 			best = v
 		case best.Protection.Standby == v.Protection.Standby && best.NameAtOtherSite() != "":

@@ -6826,7 +6826,7 @@ export interface components {
              *     has it.
              */
             frontiers?: string[];
-            /** @description By target, those members that have a backup there. Only `GET …/protection` has it. */
+            /** @description By target, those members that have a backup there, unless they have the policy `none`. Only `GET …/protection` has it. */
             members_in?: {
                 [key: string]: string[];
             };
@@ -6865,7 +6865,7 @@ export interface components {
             members?: string[];
             /** @description As in `Backup`. */
             partners?: string[];
-            /** @description The `members` that had a backup in the same target. */
+            /** @description The `members` that had a backup in the same target, and not the policy `none`. */
             backed_up?: string[];
             policies?: components["schemas"]["PolicyName"][];
             /** @description As in `Protection`; absent if the backup does not tell. The standby gets them. */

@@ -47,7 +47,7 @@ func (v volume) isLeftBehind(o volume) bool {
 func (v volume) series() string { return cmp.Or(v.Site.Series, v.id) }
 
 // Members returns the sorted series of the other volumes of a volume's group; an empty list without a group.
-// byTarget has those with a backup in each target.
+// byTarget has those with a backup in each target, except the volumes that have got the policy none since.
 func (v *View) Members(volumeID string) (all []string, byTarget map[string][]string) {
 	v.RLock()
 	defer v.RUnlock()
@@ -59,7 +59,7 @@ func (v *View) Members(volumeID string) (all []string, byTarget map[string][]str
 			}
 			all = append(all, o.series())
 			for name, has := range o.Targets {
-				if !has.TakenAt.IsZero() {
+				if isExempt := o.NoDefault && len(o.Policies) == 0; !has.TakenAt.IsZero() && !isExempt {
 					byTarget[name] = append(byTarget[name], o.series())
 				}
 			}

@@ -777,6 +777,9 @@ func TestPromotionBacksUpTheGroupAndPoliciesOfTheFinalBackup(t *testing.T) {
 	first.run("volume set data --together vm2 --policy weekly,local")
 	first.run("volume demote data")
 	second.run("volume promote data")
+	if got := second.find("data").Protection.Policies; len(got) != 2 {
+		t.Errorf("the promoted volume has the policies %v", got)
+	}
 
 	all, err := second.m.ListBackups(t.Context(), "offsite", manage.SnapshotName{Volume: "data"})
 	if err != nil {
@@ -835,4 +838,32 @@ func TestFailoverNamesADiskWithAnotherPolicyOrWithout(t *testing.T) {
 	second.run("backup restore system --to system --standby")
 	wantSwap("volume promote --all --force")
 	second.fails("volume promote --all --force", first.find("data").VolumeID+": it belongs to the group of system")
+}
+
+func TestFailoverDoesWithoutADiskThatWasExempted(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second := newSite(t, first)
+	first.run("policy set weekly --every 7d --keep-last 3 --backup offsite")
+	first.create("swap", "a", "--together vm --policy weekly")
+	first.awaitBackup("swap")
+	first.run("volume set swap --policy none")
+	first.create("system", "a", "--together vm")
+	first.run("backup create system")
+	second.run("backup restore system --to system --standby")
+	second.run("volume promote --all --force")
+}
+
+func TestDrillOnTheStandbyItselfGetsNoTwin(t *testing.T) {
+	t.Parallel()
+	_, second := mirroredGuest(t)
+	second.run("volume set system --policy none")
+	second.run("volume promote system --force")
+	second.fails("backup follow mirror --all", "demote system --discard")
+	await.Until(t, "the alarm", func() bool {
+		return strings.Contains(second.alarms(openapi.AlarmBackupTarget), "has the disk of a drill")
+	})
+	if list, _ := listVolumes(t.Context(), second.api, order{}, openapi.ListVolumesParams{}); len(list.volumes) != 2 {
+		t.Errorf("the second site has %d volumes, want 2", len(list.volumes))
+	}
 }
