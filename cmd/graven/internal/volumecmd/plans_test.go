@@ -763,10 +763,12 @@ func TestOlderBackupGivesNoRightsBack(t *testing.T) {
 	}
 }
 
-func TestPromotionBacksUpTheGroupAndPoliciesOfTheFinalBackup(t *testing.T) {
-	t.Parallel()
+// changedBeforeTheSwitch returns the site of the standby data. Only the final backup has the primary's new group and
+// its second policy.
+func changedBeforeTheSwitch(t *testing.T) (second *site) {
+	t.Helper()
 	first := newSite(t, nil)
-	second := newSite(t, first)
+	second = newSite(t, first)
 	for _, s := range []*site{first, second} {
 		s.run("policy set weekly --every 7d --keep-last 3 --backup offsite")
 		s.run("policy set local --every 7d --keep-last 3")
@@ -774,8 +776,24 @@ func TestPromotionBacksUpTheGroupAndPoliciesOfTheFinalBackup(t *testing.T) {
 	first.create("data", "a", "--together vm1 --policy weekly")
 	first.awaitBackup("data")
 	second.restores("backup follow weekly --all", "[{data restored}]")
+	second.run("backup restore data --to twin --standby --policy weekly")
 	first.run("volume set data --together vm2 --policy weekly,local")
 	first.run("volume demote data")
+	return second
+}
+
+func TestFailedPromotionGivesNoPolicy(t *testing.T) {
+	t.Parallel()
+	second := changedBeforeTheSwitch(t)
+	second.fails("volume promote data twin", "was not promoted") // after both have caught up
+	if has := second.find("data").Protection; !has.Standby || len(has.Policies) != 1 {
+		t.Errorf("got %+v, want a standby with one policy", has)
+	}
+}
+
+func TestPromotionBacksUpTheGroupAndPoliciesOfTheFinalBackup(t *testing.T) {
+	t.Parallel()
+	second := changedBeforeTheSwitch(t)
 	second.run("volume promote data")
 	if got := second.find("data").Protection.Policies; len(got) != 2 {
 		t.Errorf("the promoted volume has the policies %v", got)
