@@ -541,6 +541,24 @@ func TestErrorsThatArriveAsSuccesses(t *testing.T) {
 	}
 }
 
+func TestRetryAfterBindsNoOtherURL(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newWebSite(t, map[string]Kind{"ops": Webhook})
+		s.setRule("answer", "503 Unavailable\r\nRetry-After: 3600\r\n\r\n")
+		a := s.start("a", s.folder)
+		s.pass(5*time.Minute, "daemon-down d1")
+		a.stop()
+		s.setRule("answer", "")
+		if err := s.folder.Write(&Destination{Name: "ops", Kind: Webhook, URL: "http://127.0.0.1:1/new"}); err != nil {
+			t.Fatal(err)
+		}
+		s.start("b", s.folder)
+		s.pass(time.Minute, "daemon-down d1")
+		s.want("new", "begin daemon-down")
+	})
+}
+
 func TestRetryAfterBindsAllServers(t *testing.T) {
 	t.Parallel()
 	for _, header := range []string{

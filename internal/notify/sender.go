@@ -102,7 +102,7 @@ func (s *sender) lookAtEtcd(d *Destination, all []Incident) {
 		s.cluster = s.o.Origin().ClusterID
 		if content := s.file.adopt(); content != nil {
 			r := decodeRecord(Entry{Value: content})
-			s.own, s.cluster = *r.resume(time.Now()), r.Cluster
+			s.own, s.cluster = *r.resumeFor(d, time.Now()), r.Cluster
 			s.saveOwn(d)
 		}
 	}
@@ -118,6 +118,7 @@ func (s *sender) saveOwn(d *Destination) {
 	} else {
 		content, _ := json.Marshal(record{ // plain types
 			Cluster: s.cluster, At: time.Now(), Notices: told(s.own.notices), delivery: s.own.delivery,
+			URLMark: urlMarkOf(d),
 		})
 		err = s.file.write(content)
 	}
@@ -160,7 +161,7 @@ func (s *sender) isSender(ctx context.Context, d *Destination) bool {
 		s.shared = nil
 		return false
 	}
-	s.shared = r.resume(time.Now().Add(-still))
+	s.shared = r.resumeFor(d, time.Now().Add(-still))
 	maps.DeleteFunc(s.refused, func(_ string, box refusedMailbox) bool { return time.Now().After(box.until) })
 	s.shared.refused = maps.Clone(s.refused)
 	if !s.save(ctx, d, s.id) {
@@ -201,7 +202,7 @@ func (s *sender) save(ctx context.Context, d *Destination, senderID string) (ok 
 	r := record{
 		SenderID: senderID, Sender: s.o.Origin().Server, Kind: d.Kind, Host: d.Host(), Severity: d.Severity,
 		Offered: s.shared.isStuck && senderID != "", At: time.Now(), Serial: decodeRecord(s.newest).Serial + 1,
-		Notices: s.shared.notices, Recent: s.shared.recent, delivery: s.shared.delivery,
+		Notices: s.shared.notices, Recent: s.shared.recent, delivery: s.shared.delivery, URLMark: urlMarkOf(d),
 	}
 	if r.Error == "" && len(r.Waiting) == 0 { // a message about etcd may be stuck, and only this record raises an alarm
 		r.Error, r.FailingSince, r.Offered = s.own.Error, s.own.FailingSince, s.own.isStuck && senderID != ""

@@ -2,7 +2,9 @@ package notify
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -44,6 +46,8 @@ type record struct {
 	Host     string           `json:"host"`
 	Severity openapi.Severity `json:"severity"`
 
+	// URLMark changes with the destination's URL. It is too short to confirm a guess of a secret.
+	URLMark string `json:"url_mark,omitempty"`
 	// Cluster is only in a server's own record.
 	Cluster string `json:"cluster,omitempty"`
 	// Offered says that the sender's last attempt has failed, so that another server may try.
@@ -63,6 +67,17 @@ func decodeRecord(e Entry) (r record) {
 	_ = json.Unmarshal(e.Value, &r)
 	r.Notices = slices.DeleteFunc(r.Notices, func(n *notice) bool { return n == nil || len(n.Alarms) == 0 })
 	return r
+}
+
+func urlMarkOf(d *Destination) string { return fmt.Sprintf("%.2x", sha256.Sum256([]byte(d.URL))) }
+
+// resumeFor is resume without the pauses for which another URL has asked.
+func (r *record) resumeFor(d *Destination, written time.Time) *outbox {
+	b := r.resume(written)
+	if r.URLMark != "" && r.URLMark != urlMarkOf(d) {
+		b.endPauses()
+	}
+	return b
 }
 
 // resume returns the outbox with which the next sender goes on. By its clock, the record was written at a time.
