@@ -8660,8 +8660,10 @@ components:
         cluster_id: {type: string, description: 'The cluster that has written it. Before 0.12.0, only groups record it.'}
         identity: {type: string, description: What its snapshot has in common with all copies of that snapshot.}
         origin: {type: string, description: The `identity` of the backup from which its volume was restored.}
+        salvaged: {type: string, description: 'The snapshot that a restore has left in its volume, if that restore has skipped damage.'}
         followed: {type: string, description: The `identity` of the backup that its volume had followed last.}
         snapshot_at: {type: string, format: date-time, description: 'When the snapshot was really taken, if that is after `taken_at`, which for a policy is the time of its order.'}
+        first_backup_at: {type: string, format: date-time, description: When the first backup of its series was written; absent before 0.12.0.}
         promoted_at: {type: string, format: date-time, description: When its volume had last become a primary.}
         handed_over: {type: boolean, description: It had then followed the final backup of another volume.}
         discarded: {type: boolean, description: 'Its volume has given its writes up, by a demotion with or after this backup.'}
@@ -8787,7 +8789,7 @@ components:
         first_backup_at:
           type: string
           format: date-time
-          description: The time of the primary's first known backup.
+          description: When the primary's first known backup was written.
         moved_from:
           type: string
           maxLength: 128

@@ -1713,6 +1713,9 @@ type Backup struct {
 	// Final The volume was demoted with this backup.
 	Final bool `json:"final,omitempty,omitzero"`
 
+	// FirstBackupAt When the first backup of its series was written; absent before 0.12.0.
+	FirstBackupAt time.Time `json:"first_backup_at,omitempty,omitzero"`
+
 	// Followed The `identity` of the backup that its volume had followed last.
 	Followed string `json:"followed,omitempty,omitzero"`
 
@@ -1739,6 +1742,9 @@ type Backup struct {
 
 	// PromotedAt When its volume had last become a primary.
 	PromotedAt time.Time `json:"promoted_at,omitempty,omitzero"`
+
+	// Salvaged The snapshot that a restore has left in its volume, if that restore has skipped damage.
+	Salvaged string `json:"salvaged,omitempty,omitzero"`
 
 	// Series A UUID in lower-case hexadecimal with dashes.
 	//
@@ -2710,7 +2716,7 @@ type FollowedPrimary struct {
 	// ClusterID As in `Backup`.
 	ClusterID string `json:"cluster_id,omitempty,omitzero"`
 
-	// FirstBackupAt The time of the primary's first known backup.
+	// FirstBackupAt When the primary's first known backup was written.
 	FirstBackupAt time.Time `json:"first_backup_at,omitempty,omitzero"`
 
 	// Followed As in `Backup`.

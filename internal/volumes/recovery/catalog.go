@@ -33,6 +33,8 @@ type stored struct {
 	isSalvaged bool
 	// isReplaced says that this volume was restored in place afterwards, which leaves no record of its moment.
 	isReplaced bool
+	// putBackAt is when the series has taken the name of its origin, if its backups' times don't show that.
+	putBackAt time.Time
 	// line is the same for the series that have had a name one after the other.
 	line int
 	// isContinued says that an earlier restore has chosen the moment.
@@ -68,8 +70,9 @@ func (p *planner) readTarget() (err error) {
 	if p.cluster, err = p.chosenCluster(); err != nil {
 		return err
 	}
+	isTooYoung := p.laterCopies()
 	for _, s := range p.all {
-		s.addPoints(p.At, p.cluster, map[bool]string{true: p.ClusterID}[p.makesStandbys()])
+		s.addPoints(p.At, p.cluster, map[bool]string{true: p.ClusterID}[p.makesStandbys()], isTooYoung)
 	}
 	p.findMembers()
 	byFirstName := map[string][]*series{}
@@ -134,11 +137,11 @@ func (p *planner) chosenCluster() (string, error) {
 }
 
 // addPoints also names the series: as the cluster does, or else as its newest permitted backup does.
-func (s *series) addPoints(at time.Time, cluster, standbyIn string) {
+func (s *series) addPoints(at time.Time, cluster, standbyIn string, isTooYoung map[*openapi.Backup]bool) {
 	states := s.history(standbyIn)
 	permitted := slices.DeleteFunc(slices.Clone(states), func(b *openapi.Backup) bool {
 		isForeign := cluster != "" && b.ClusterID != "" && b.ClusterID != cluster
-		return isForeign || isAfter(b, at)
+		return isForeign || isAfter(b, at) || isTooYoung[b]
 	})
 	if isSplit(permitted) { // the members' backups of two sites can be listed in different orders
 		slices.SortStableFunc(permitted, func(a, b *openapi.Backup) int {
@@ -292,7 +295,7 @@ func (p *planner) namesOfCopies(s *series) []string {
 func (p *planner) matchCopy(s *series, v *Volume) {
 	for _, snapshot := range v.Snapshots {
 		for _, b := range s.backups {
-			isSalvaged := strings.HasPrefix(snapshot.Name, salvaged) && snapshot.Name == SalvagedName(b.Snapshot)
+			isSalvaged := IsSalvaged(snapshot.Name) && snapshot.Name == SalvagedName(b.Snapshot)
 			// A salvaged disk differs from its backup, so its snapshot has an identity of its own.
 			isSame := isSalvaged || b.Identity == "" || b.Identity == identityOf(snapshot)
 			if imported.Is(snapshot.ID) && (isSalvaged || b.Snapshot == snapshot.Name) && isSame {
@@ -308,11 +311,19 @@ func (p *planner) matchCopy(s *series, v *Volume) {
 
 // originOf returns the series' backup from which the volume of another series was restored, or nil.
 func (s *series) originOf(o *series) *openapi.Backup {
+	if len(o.backups) == 0 {
+		return nil
+	}
 	origins := map[string]bool{}
 	for _, b := range o.backups {
 		origins[b.Origin] = b.Origin != ""
 	}
-	if i := slices.IndexFunc(s.backups, func(b *openapi.Backup) bool { return origins[b.Identity] }); i >= 0 {
+	first := o.backups[0]
+	isOrigin := func(b *openapi.Backup) bool { // a group's disks have snapshots of one name
+		isSalvaged := first.Salvaged != "" && b.Volume == first.Volume && SalvagedName(b.Snapshot) == first.Salvaged
+		return origins[b.Identity] || isSalvaged
+	}
+	if i := slices.IndexFunc(s.backups, isOrigin); i >= 0 {
 		return s.backups[i]
 	}
 	return nil

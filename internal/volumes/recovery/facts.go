@@ -57,6 +57,9 @@ const salvaged, maxSnapshotName = "damaged:", 63
 // SalvagedName returns the name of the snapshot that a restore leaves if it has skipped damage.
 func SalvagedName(snapshot string) string { return words.Clip(salvaged+snapshot, maxSnapshotName) }
 
+// IsSalvaged reports whether a snapshot has such a name.
+func IsSalvaged(snapshot string) bool { return strings.HasPrefix(snapshot, salvaged) }
+
 // originalName returns a snapshot's name without the suffix of a spare name.
 func originalName(snapshot string) string { return spareSuffix.ReplaceAllString(snapshot, "") }
 

@@ -87,10 +87,13 @@ func (s *series) hasLostNameTo(o *series) bool {
 	case ours.Name == SpareName(s.name, s.id): // s has switched to a site that had a volume of its name already
 		return false
 	case ours.Name == s.name: // one of the primaries has been deleted, or has made no backup since its rename
-		return o.followedAt().After(s.volume.lastBackup())
+		// One that was put back from an older backup has only the time of that backup so far.
+		return later(o.followedAt(), theirs.FirstBackupAt).After(later(s.volume.lastBackup(), ours.FirstBackupAt))
 	}
 	return true
 }
+
+func later(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
 
 func (s *series) isOriginOf(o *series) bool {
 	return slices.Contains(o.volume.Protection.Primary.RestoredFrom, s.id)

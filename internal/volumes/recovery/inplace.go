@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -28,6 +29,47 @@ func (p *planner) spareGuests() {
 			}
 		}
 		blocking = spared
+	}
+}
+
+// laterCopies returns the backups that only seem old enough for a restore in place. Each has the snapshot from which
+// one of the cluster's volumes was restored after the chosen time, at which the original may have had later data.
+func (p *planner) laterCopies() map[*openapi.Backup]bool {
+	if !p.InPlace || p.At.IsZero() {
+		return nil
+	}
+	hasOriginal, all := map[string]bool{}, map[*openapi.Backup]bool{}
+	for _, s := range p.all {
+		for _, b := range s.backups {
+			hasOriginal[b.Identity] = hasOriginal[b.Identity] || !isOfOrigin(b)
+		}
+	}
+	for _, s := range p.all {
+		b := s.backups[0]
+		isLater := b.FirstBackupAt.IsZero() || b.FirstBackupAt.After(p.At)
+		if s.volume != nil && isOfOrigin(b) && hasOriginal[b.Identity] && isLater && !p.At.Equal(b.TakenAt) {
+			all[b] = true
+		}
+	}
+	return all
+}
+
+// warnOfGuestOfToday is for the disks that are in one group today, and were not at the moments that they get.
+func (p *planner) warnOfGuestOfToday() {
+	planned := where(p.all, func(s *series) bool { return s.isPlanned() && s.verdict.InPlace })
+	byGroup := map[string][]*series{}
+	for _, s := range planned {
+		if v := p.byName[s.name]; v != nil && v.Protection.Together != "" {
+			byGroup[v.Protection.Together] = append(byGroup[v.Protection.Together], s)
+		}
+	}
+	for _, s := range planned {
+		unfit := where(byGroup[cmp.Or(p.byName[s.name], &Volume{}).Protection.Together], func(o *series) bool {
+			return o != s && p.areTogetherToday(s, o) && !slices.Contains(s.moment.members, o.key) && !o.getsMomentOf(s)
+		})
+		if len(unfit) > 0 {
+			s.warn("its disk may not fit that of %s, which has joined its group since", words.List(namesOf(unfit)))
+		}
 	}
 }
 

@@ -38,6 +38,7 @@ func (p *planner) resolveNames() {
 		}
 		// A volume that this run does not choose keeps its name from its predecessors, for a later run.
 		p.findLines(byName[name])
+		p.findPutBack(byName[name])
 		best := p.claimants(where(byName[name], func(s *series) bool {
 			return slices.ContainsFunc(chosen, func(o *series) bool { return o == s || o.line == s.line })
 		}))
@@ -149,13 +150,25 @@ func (p *planner) claimants(all []*series) []*series {
 // its restored snapshot has the time of its origin, and may have a rehearsal's options, so the origin is better. The
 // clusters come before the IDs, so that all disks of a guest decide alike.
 func (s *series) isBetterThan(o *series) bool {
-	if ours, theirs := s.lastTime(), o.lastTime(); !ours.Equal(theirs) {
+	if ours, theirs := later(s.lastTime(), s.putBackAt), later(o.lastTime(), o.putBackAt); !ours.Equal(theirs) {
 		return ours.After(theirs)
 	}
 	if s.endsAtOrigin() != o.endsAtOrigin() {
 		return o.endsAtOrigin()
 	}
 	return cmp.Or(slices.Compare(s.clusters, o.clusters), cmp.Compare(s.id, o.id)) > 0
+}
+
+// findPutBack dates the copies that have replaced their origins within one cluster, and have no snapshot of their own
+// in the target yet. The origin's later backups are those that the user has given up.
+func (p *planner) findPutBack(all []*series) {
+	for _, s := range where(all, (*series).endsAtOrigin) {
+		at := s.newest().backup.FirstBackupAt
+		isOrigin := func(o *series) bool { return o != s && o.sharesCluster(s) && o.originOf(s) != nil }
+		if slices.ContainsFunc(all, isOrigin) && (p.At.IsZero() || !at.After(p.At)) {
+			s.putBackAt = at
+		}
+	}
 }
 
 // endsAtOrigin reports whether the series' newest point is the snapshot from which its volume was restored.
@@ -215,7 +228,7 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*se
 		return o.copied != nil && s.volume == nil && s.sharesCluster(o) && s.isBetterThan(o)
 	})
 	switch {
-	case s.copied != nil: // the volume with the name has its data
+	case s.copied != nil, s.volume != nil && winner.copied != nil: // both series are those of the volume with the name
 	case p.Action == openapi.RecoveryFollow && (isForeign || s.isBetterThan(winner)):
 		s.verdict.State, s.name = "", s.spareName()
 	case isForeign:

@@ -710,6 +710,8 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 	}
 	drill, beside := promoted(deleted), follower("old", "v-old", "v", "A", 2)
 	drill.Protection.Policies, drill.Protection.Backups = nil, []openapi.NewestBackup{{}}
+	putBack := follower("new", "v-new", "v", "A", 0) // it was restored from an older backup in night 2
+	putBack.Protection.Primary.FirstBackupAt = night(2)
 	unrecorded := deleted // it has followed last with an agent of 0.11.0
 	unrecorded.Protection.Primary = nil
 	for name, c := range map[string]struct {
@@ -728,6 +730,7 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 		"of a site of 0.11.0":    {follower("old", "v", "v", "", 1), begun(2), "new@! old:name-taken"},
 		"without a record":       {unrecorded, begun(2), "new@! old:name-taken"},
 		"a drill under the name": {drill, beside, "old:name-taken old@!"},
+		"put back":               {deleted, putBack, "new@! old:name-taken"},
 		"of two working sites":   {deleted, begun(0), "new@! old@"},
 		"of a copy for a test":   {deleted, begun(0, "old"), "new@! old@!"},
 		"repeated later":         {deleted, since(2), "new:present old:name-taken"},
@@ -1502,5 +1505,85 @@ func TestSpareIsNoDiskOfTheGuest(t *testing.T) {
 		if got := strings.Join(reasons, " "); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
+	}
+}
+
+func TestVolumeThatWasPutBackHasItsName(t *testing.T) {
+	t.Parallel()
+	s := history("old s 0 name=v", "old attacked 5 name=v", "new s 0 name=v origin=olds")
+	s.Backups[2].Identity, s.Backups[2].FirstBackupAt = "olds", night(1).Add(9*time.Minute)
+	for want, at := range map[string]time.Time{
+		"new@s old:namesake": {}, "new:namesake old@attacked": night(1).Add(7 * time.Minute),
+	} {
+		got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", At: at}, &s.Facts)
+		if strings.ReplaceAll(got, "!", "") != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestLoneDrillIsNotTheRestoredVolume(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name    string
+		inPlace bool
+		want    string
+	}{{"drill", false, "v@t"}, {"drill", true, "v:ambiguous v@t"}, {"v", false, "v:name-taken"}} {
+		drill := Volume{ID: "d", Name: c.name}
+		drill.Protection = openapi.Protection{Series: "v", Followed: "vs", Primary: &openapi.FollowedPrimary{Name: "v"}}
+		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", InPlace: c.inPlace}
+		if c.inPlace {
+			r.At = night(1).Add(5 * time.Minute)
+		}
+		if got := summary(t, r, &history("v s 0", "v t 5").has(drill).Facts); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+// A user looks for the last good time, and has first restored an earlier one.
+func TestRestoreInPlaceGoesOnToALaterBackupOfTheOrigin(t *testing.T) {
+	t.Parallel()
+	s := history("a s 0 partners=b", "a t 5 partners=b", "b s 0 partners=a", "b t 5 partners=a",
+		"x s 0 name=a partners=y cluster=cccc origin=as", "y s 0 name=b partners=x cluster=cccc origin=bs")
+	for i, origin := range map[int]string{4: "as", 5: "bs"} {
+		s.Backups[i].Identity, s.Backups[i].FirstBackupAt = origin, night(1).Add(20*time.Minute)
+	}
+	s.has(Volume{ID: "x", Name: "a"}, Volume{ID: "y", Name: "b"})
+	for minute, want := range map[time.Duration]string{
+		6: "a@t b@t x:namesake y:namesake", 21: "a:namesake b:namesake x@s y@s",
+	} {
+		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", InPlace: true}
+		r.At = night(1).Add(minute * time.Minute)
+		if got := summary(t, r, &s.Facts); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestSalvagedCopySucceedsItsOrigin(t *testing.T) {
+	t.Parallel()
+	s := history("a s 0 name=v", "b t 5 name=v cluster=bbbb origin=other")
+	s.Backups[1].Salvaged = SalvagedName("s")
+	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+	if want := "a:namesake b@t"; strings.ReplaceAll(got, "!", "") != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// The disk data was replaced in minute 20 by a copy of its backup of minute 0.
+func TestRestoreInPlaceToATimeBeforeADiskWasReplaced(t *testing.T) {
+	t.Parallel()
+	s := history("sys s 0 members= cluster=cccc", "sys t 5 members= cluster=cccc",
+		"data s 0 origin=retireds cluster=cccc").has(grouped("sys", false), grouped("data", false))
+	s.Backups[2].Identity, s.Backups[2].FirstBackupAt = "retireds", night(1).Add(20*time.Minute)
+	r := Request{Action: openapi.RecoveryRestore, Of: "group:vm", Target: "t", InPlace: true}
+	r.At = night(1).Add(6 * time.Minute)
+	if got, want := summary(t, r, &s.Facts), "data@s! sys@t!"; got != want {
+		t.Errorf("without the origin's backups: got %s, want %s", got, want)
+	}
+	s.backUp("retired s 0 cluster=cccc", "retired t 5 cluster=cccc")
+	if got, want := summary(t, r, &s.Facts), "data:too-young retired:not-chosen sys:group-blocked"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

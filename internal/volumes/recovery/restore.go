@@ -65,6 +65,7 @@ func (p *planner) planRestore() error {
 		p.planGroups()
 	}
 	if p.InPlace {
+		p.warnOfGuestOfToday()
 		p.joinGuests()
 	}
 	return nil
@@ -214,7 +215,7 @@ func (p *planner) addMissing(target string) {
 		if !p.InPlace || !isLocal || v.IsDeleted() || taken[v.Name] {
 			continue
 		}
-		if first := local[v.series()]; first != nil && first != v {
+		if first := local[v.series()]; first != v {
 			p.addFurtherVolume(v, first)
 			continue
 		}
@@ -311,6 +312,9 @@ func (p *planner) meetCluster(s *series) {
 	case p.makesStandbys() && IsDrill(&v.Protection):
 		s.fail(NameTaken, "it has the disk of a drill, and follows nothing: end the drill with `graven volume demote "+
 			"%s --discard`, and give it a policy; or rename it", v.Name)
+	case !p.InPlace && s.isOutdatedDrill():
+		s.fail(NameTaken, "it has the disk of a drill, and the target has later backups: rename it, or add "+
+			"--except %s", v.Name)
 	case !p.InPlace:
 		s.exists(p.At)
 		if v.Protection.Standby && !p.makesStandbys() {
@@ -414,7 +418,7 @@ func (p *planner) refuseBackups(s *series) {
 			s.newest().time.UTC().Format(time.RFC3339))
 	case len(s.points) == 0:
 		s.fail(tooYoung, "it has no backup that old, and its oldest is of %s: choose a later time, or leave it out "+
-			"with --except %s", words.Time(s.backups[0].TakenAt), cmp.Or(s.name, s.id))
+			"with --except %s", words.Time(s.oldestTime()), cmp.Or(s.name, s.id))
 	case s.moment == nil:
 	case s.moment.backup.Damaged && !p.SkipDamage && !p.hasSnapshot(s):
 		s.fail(damagedBackup, "its backup of %s was found damaged: `graven backup verify %s` reads it again; if the "+
@@ -422,6 +426,14 @@ func (p *planner) refuseBackups(s *series) {
 	case p.InPlace && p.At.Sub(s.moment.time) > cmp.Or(s.usualLag(s.moment), usualLimit):
 		s.warn("its backup is %s older than the chosen time", roundedUp(p.At.Sub(s.moment.time)))
 	}
+}
+
+// oldestTime returns the earliest time for which a restore in place takes a backup of the series.
+func (s *series) oldestTime() time.Time {
+	if b := s.backups[0]; isOfOrigin(b) && s.volume != nil {
+		return later(b.TakenAt, b.FirstBackupAt)
+	}
+	return s.backups[0].TakenAt
 }
 
 // hasSnapshot reports whether a restore in place can roll the volume back, and so reads no backup.

@@ -3,6 +3,7 @@ package recovery
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/gravenio/graven/openapi"
 )
@@ -19,6 +20,14 @@ func IsDrill(has *openapi.Protection) bool {
 	}
 	isOwn := func(b openapi.NewestBackup) bool { return b.Snapshot != has.Primary.Snapshot }
 	return !slices.ContainsFunc(has.Backups, isOwn)
+}
+
+// isDrillBeside reports whether a drill has a name of its own, so that the series can get a further volume.
+func (v *Volume) isDrillBeside() bool { return IsDrill(&v.Protection) && v.NameAtOtherSite() != "" }
+
+// isOutdatedDrill reports whether the series' volume is a drill, and its primary has made a backup since.
+func (s *series) isOutdatedDrill() bool {
+	return s.volume != nil && IsDrill(&s.volume.Protection) && s.isAfterPromotion(len(s.backups)-1, time.Time{})
 }
 
 // realOf returns the volume of which another is a spare, or nil.
@@ -63,7 +72,7 @@ func (v *Volume) distance() int {
 func (p *planner) volumeOf(id string) (best *Volume) {
 	for _, v := range p.bySeries[id] {
 		switch {
-		case p.realOf(v) != nil, p.makesStandbys() && IsDrill(&v.Protection) && v.NameAtOtherSite() != "":
+		case p.realOf(v) != nil, v.isDrillBeside():
 		case best == nil, best.Protection.Standby && !v.Protection.Standby:
 			best = v
 		case best.Protection.Standby == v.Protection.Standby && best.NameAtOtherSite() != "":
@@ -73,11 +82,15 @@ func (p *planner) volumeOf(id string) (best *Volume) {
 	return best
 }
 
-// addFurtherVolume gives a verdict to a volume whose series a restore in place gives to another volume.
+// addFurtherVolume gives a verdict to a volume whose series a restore in place gives to another volume. first is
+// nil if the restore creates that volume.
 func (p *planner) addFurtherVolume(v, first *Volume) {
 	s := p.add(v.ID, &series{id: v.series(), name: v.Name, volume: v})
 	switch p.skipUnwanted(s, p.choosesVolume(v)); {
 	case !s.isOpen():
+	case first == nil:
+		s.fail(ambiguous, "it was promoted by force, and has made no backup, so it may be a drill's copy of %s: "+
+			"restore it by its name, or add --except %s", v.NameAtOtherSite(), v.Name)
 	case p.realOf(v) != nil, v.Protection.Standby:
 		s.skip(spare, "it is a further copy of %s, and stays as it is", first.Name)
 	default:

@@ -6691,6 +6691,8 @@ export interface components {
             identity?: string;
             /** @description The `identity` of the backup from which its volume was restored. */
             origin?: string;
+            /** @description The snapshot that a restore has left in its volume, if that restore has skipped damage. */
+            salvaged?: string;
             /** @description The `identity` of the backup that its volume had followed last. */
             followed?: string;
             /**
@@ -6698,6 +6700,11 @@ export interface components {
              * @description When the snapshot was really taken, if that is after `taken_at`, which for a policy is the time of its order.
              */
             snapshot_at?: string;
+            /**
+             * Format: date-time
+             * @description When the first backup of its series was written; absent before 0.12.0.
+             */
+            first_backup_at?: string;
             /**
              * Format: date-time
              * @description When its volume had last become a primary.
@@ -6856,7 +6863,7 @@ export interface components {
             restored_from?: string[];
             /**
              * Format: date-time
-             * @description The time of the primary's first known backup.
+             * @description When the primary's first known backup was written.
              */
             first_backup_at?: string;
             /** @description The primary's former group, as long as the standby has yet to leave it. */

@@ -47,6 +47,7 @@ func Listed(backups []*Backup) []openapi.Backup {
 		one.Frozen, one.ClusterID = imported.IsFrozen(b.SnapshotID), b.Cluster
 		one.Identity, one.Origin, one.Followed, one.Discarded = b.identity, b.Origin, b.Followed, b.isDiscarded()
 		one.SnapshotAt, one.PromotedAt, one.HandedOver = b.SnapshotAt, b.PromotedAt, b.HandedOver
+		one.FirstBackupAt, one.Salvaged = b.FirstBackupAt, b.Salvaged
 		if one.Together = b.Together; b.Together != "" {
 			one.Members, one.Partners = b.Members, ifAny(b.Partners)
 		}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/recovery"
@@ -43,7 +42,7 @@ func (s *Site) followed(ctx context.Context, to *run, h *header) (openapi.Report
 	if s.Record.Standby {
 		r.Primary.MovedFrom = recovery.MovedFrom(s.Record.Primary, r.Primary, s.Record.Together)
 	}
-	err = cmp.Or(err, s.addOrigin(ctx, r.Primary, to, h.Origin))
+	err = cmp.Or(err, s.addOrigin(ctx, r.Primary, to, h))
 	s.Record.Primary = r.Primary
 	return r, err
 }
@@ -53,8 +52,8 @@ const maxOrigins = 16
 
 // addOrigin records when a primary has begun, and from which series it was restored: an earlier volume's standby may
 // have the name here under which the guest expects this one. It lists the target, and so looks only once.
-func (s *Site) addOrigin(ctx context.Context, p *openapi.FollowedPrimary, to *run, origin string) (err error) {
-	own := listing{to}
+func (s *Site) addOrigin(ctx context.Context, p *openapi.FollowedPrimary, to *run, h *header) (err error) {
+	own, origin := listing{to}, h.Origin
 	switch before := s.Record.Primary; {
 	case before != nil:
 		p.RestoredFrom, p.FirstBackupAt = before.RestoredFrom, before.FirstBackupAt
@@ -72,12 +71,8 @@ func (s *Site) addOrigin(ctx context.Context, p *openapi.FollowedPrimary, to *ru
 		}
 	}
 
-	if p.FirstBackupAt.IsZero() && len(own) > 0 {
-		p.FirstBackupAt = own[0].time
-		// A backup of the restored snapshot has the time of its original, but its number tells when it was written.
-		if written := time.Unix(own[0].number, 0).UTC(); own[0].identity == origin && written.After(own[0].time) {
-			p.FirstBackupAt = written
-		}
+	if p.FirstBackupAt = cmp.Or(h.FirstBackupAt, p.FirstBackupAt); p.FirstBackupAt.IsZero() && len(own) > 0 {
+		p.FirstBackupAt = own[0].writtenAt() // a backup of an older release
 	}
 	return err
 }

@@ -354,8 +354,9 @@ func TestStandbyRecordsWhenAnyPrimaryHasBegun(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	primary := w.volume()
-	begun := w.backups()[0].time
-	w.must(primary.write(1).backup(nil))
+	first := w.backups()[0]
+	begun := first.writtenAt()
+	w.must(cmp.Or(primary.write(1).backup(nil), w.rm(nil, first)))
 	got := primary.standby().record.Primary
 	w.want(got.FirstBackupAt.Equal(begun), "got %+v, want %v", got, begun)
 }

@@ -49,6 +49,8 @@ type header struct {
 	Final    bool   `json:"final,omitempty"`
 	// SnapshotAt is when a policy's snapshot was really taken, if that is later than the time in its name.
 	SnapshotAt time.Time `json:"snapshot_at,omitzero"`
+	// FirstBackupAt is when the series' first backup was written, which may have expired since.
+	FirstBackupAt time.Time `json:"first_backup_at,omitzero"`
 	// PromotedAt is zero if neither a snapshot nor the previous backup tells of a promotion.
 	PromotedAt time.Time `json:"promoted_at,omitzero"`
 	// PromotedIn is the volume's group at that time, or nil.
@@ -75,6 +77,8 @@ type header struct {
 	Cluster string `json:"cluster_id,omitempty"`
 	// Origin is the identity of the snapshot from which the volume was restored or imported.
 	Origin string `json:"origin,omitempty"`
+	// Salvaged is the name of that snapshot if the restore has skipped damage. No backup has its identity then.
+	Salvaged string `json:"salvaged,omitempty"`
 }
 
 // members returns the group's other volumes, or nil if the backup does not tell. A backup of 0.11.0 has only the

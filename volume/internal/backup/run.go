@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/objects"
@@ -145,6 +146,15 @@ func (w *writer) nextNumber() int64 {
 	return max(w.lastNumber()+1, min(w.now().Unix(), latest))
 }
 
+// writtenAt returns when a run has begun. A restored snapshot has the time of its original, but the number tells,
+// unless an older release has chosen it.
+func (r *run) writtenAt() time.Time {
+	if numbered := time.Unix(r.number, 0).UTC(); numbered.After(r.time) {
+		return numbered
+	}
+	return r.time
+}
+
 func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 	r := newRun(w.series(), w.nextNumber(), w.Description.VolumeID, w.of)
 	return &manifest{run: r, contents: contents{[]string{}, []region{}}, header: header{
@@ -154,6 +164,8 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 		Policies: w.Policies, Partners: w.partners(), Cluster: w.Record.ClusterID, Members: w.Record.Members,
 		Origin: cmp.Or(parent.Origin, w.origin()), Discarded: w.discards, HandedOver: w.isHandedOver(),
 		SnapshotAt: w.of.lateTime(), BackedUp: w.Record.MembersIn[w.Name],
+		FirstBackupAt: cmp.Or(parent.FirstBackupAt, append(slices.Clone(w.runs), r)[0].writtenAt()),
+		Salvaged:      cmp.Or(parent.Salvaged, w.salvaged()),
 	}}
 }
 
@@ -191,6 +203,14 @@ func (w *writer) isHandedOver() bool {
 func (w *writer) origin() string {
 	if i := slices.IndexFunc(w.local, Snapshot.isImported); i >= 0 {
 		return w.local[i].identity()
+	}
+	return ""
+}
+
+// salvaged returns the name of that snapshot if a restore has skipped damage, or "".
+func (w *writer) salvaged() string {
+	if i := slices.IndexFunc(w.local, Snapshot.isImported); i >= 0 && recovery.IsSalvaged(w.local[i].Name) {
+		return w.local[i].Name
 	}
 	return ""
 }
