@@ -269,6 +269,22 @@ func TestPolicyTakesAGroupAtOneMoment(t *testing.T) {
 }
 
 // Two hosts have each created a disk of one guest. A tenant copies their group of clients and their group's name.
+func TestPolicyTakesNoGroupOfWhichADiskHasJustGoneBack(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", ""))
+	back, other := idleWithSnapshot(t, n.s), n.volume("a")
+	finish(t, n.s, makeJob(t, n.s, jobReq("rollback", back)))
+	for _, v := range []*Volume{back, other} {
+		change := ProtectionChange{Together: new("vm1"), Policies: &[]string{"a"}}
+		check(t, n.s.SetProtection(t.Context(), v.Name, change))
+	}
+	n.volume("a")
+	n.stalled = "snapshot"
+	n.pass(0)
+	waiting, _ := n.s.View().Jobs("", MaxJobs, JobFilter{Unfinished: true})
+	check(t, equal("snapshots, with that of the volume without a group", len(waiting), 1))
+}
+
 func TestPolicyJoinsTheGroupsOfOneParty(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, nightly("a", ""))

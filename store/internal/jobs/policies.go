@@ -169,3 +169,18 @@ func (v *View) outwaits(ctx context.Context, err error) (ended bool) {
 	})
 	return ended
 }
+
+// Rewound returns the IDs of the volumes whose rollback or restore in place has ended within a time.
+func (t *Table) Rewound(within time.Duration) map[string]bool {
+	ids := map[string]bool{}
+	t.finished.Scan(func(_ int64, id string) bool {
+		row := t.JobRowOf(id)
+		if kind := row.Rec.Kind; (kind == "rollback" || kind == "restore_in_place") && time.Since(row.Left) < within {
+			for _, v := range row.Rec.Volumes {
+				ids[v.VolumeID] = true
+			}
+		}
+		return true
+	})
+	return ids
+}

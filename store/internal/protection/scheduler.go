@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	caller "github.com/gravenio/graven/identity"
@@ -29,6 +30,9 @@ const (
 	// cancelledPause follows a standby's update that a client has cancelled. A forced promotion needs a moment in which
 	// no disk of a guest is locked, and while the target hangs, each update would begin as the last one ends.
 	cancelledPause = 30 * time.Second
+	// rewoundPause follows the rollback or restore of one disk of a group. The job for the next disk, or the undo after
+	// a failure, is about to begin, and a snapshot in between would make a torn guest the group's newest moment.
+	rewoundPause = 10 * time.Second
 )
 
 // Scheduler creates the jobs of the policies. It remembers only what saves work.
@@ -114,6 +118,8 @@ func (c *Scheduler) plan(now time.Time) (due []order) {
 	slices.SortStableFunc(wanted, func(a, b order) int { return a.rank() - b.rank() })
 	c.tried = map[string]attempt{}
 	verifies := false // one begins in a round, because the view does not count it before the next
+	rewound := sync.OnceValue(func() map[string]bool { return t.jobs.Rewound(rewoundPause) })
+	isRewound := func(id string) bool { return rewound()[id] }
 	for _, o := range wanted {
 		last, queues := before[o.key], o.volumes
 		if c.tried[o.key] = last; jobkind.Of(o.kind).Apart {
@@ -122,6 +128,9 @@ func (c *Scheduler) plan(now time.Time) (due []order) {
 		isBusy := func(id string) bool { return taken[id] || t.jobs.IsBusy(id, o.kind) }
 		if len(due) == perRound || now.Before(last.next) || !t.jobs.HasRoomFor(o.kind, o.target) || t.givesWay(&o) ||
 			slices.ContainsFunc(queues, isBusy) || (verifies && o.kind == jobs.KindVerify) {
+			continue
+		}
+		if o.kind == "snapshot" && len(o.volumes) > 1 && slices.ContainsFunc(o.volumes, isRewound) {
 			continue
 		}
 		verifies = verifies || o.kind == jobs.KindVerify

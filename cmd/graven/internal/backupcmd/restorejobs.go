@@ -138,12 +138,18 @@ func (r *restoreOfMany) runJobs(ctx context.Context) error {
 			todo, o.all, o.total = append(todo, it), o.all+1, o.total+it.Backup.DataBytes
 		}
 	}
+	// A guest's jobs follow each other closely, so that its policy finds no moment between them.
+	slices.SortStableFunc(todo, func(a, b *item) int { return cmp.Compare(a.Group, b.Group) })
+	guests := guestsOf(r.planned.items)
 	var running errgroup.Group
 	running.SetLimit(restoresAtOnce)
 	for _, it := range todo {
 		running.Go(func() error {
 			if err := r.restore(ctx, m.WithFeedback(nil, nil), it, o); err != nil {
 				it.fail(err)
+			}
+			if g := guests[it.Group]; g != nil && g.left.Add(-1) == 0 && ctx.Err() == nil {
+				r.undoParts(ctx, m.WithFeedback(nil, nil), g.items)
 			}
 			o.end(it)
 			return nil
@@ -153,7 +159,6 @@ func (r *restoreOfMany) runJobs(ctx context.Context) error {
 	if o.show(manage.Progress{Step: manage.StepBackup, Ended: true}); ctx.Err() != nil {
 		return fault.WithHint(context.Cause(ctx), "the jobs that have begun go on; %s", r.howToRepeat())
 	}
-	r.undoParts(ctx)
 	r.nameTornGuests(ctx, m)
 	return nil
 }
