@@ -8668,6 +8668,11 @@ components:
         handed_over: {type: boolean, description: It had then followed the final backup of another volume.}
         discarded: {type: boolean, description: 'Its volume has given its writes up, by a demotion with or after this backup.'}
         together: {type: string, description: The volume's group at the time.}
+        backed_up:
+          type: array
+          description: The `members` that had a backup in the same target, and not the policy `none`; absent if unknown.
+          x-go-type-skip-optional-pointer: false
+          items: {type: string}
         members:
           type: array
           description: The series of the group's other volumes at the time; absent before 0.12.0.
@@ -8808,7 +8813,7 @@ components:
           items: {type: string, maxLength: 64}
         backed_up:
           type: array
-          description: The `members` that had a backup in the same target, and not the policy `none`.
+          description: As in `Backup`.
           maxItems: 64
           items: {type: string, maxLength: 64}
         policies:

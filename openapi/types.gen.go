@@ -1695,6 +1695,9 @@ type Backup struct {
 	// AddedBytes The data that it has sent, before compression.
 	AddedBytes int64 `json:"added_bytes"`
 
+	// BackedUp The `members` that had a backup in the same target, and not the policy `none`; absent if unknown.
+	BackedUp *[]string `json:"backed_up,omitempty"`
+
 	// BackupID Jobs take it in place of the snapshot's name.
 	BackupID string `json:"backup_id"`
 
@@ -2710,7 +2713,7 @@ type FlushMode string
 // FollowedPrimary What the backup that a standby has followed last says of its primary. A promotion takes the group and the
 // policies from here, because the target may be lost by then.
 type FollowedPrimary struct {
-	// BackedUp The `members` that had a backup in the same target, and not the policy `none`.
+	// BackedUp As in `Backup`.
 	BackedUp []string `json:"backed_up,omitempty,omitzero"`
 
 	// ClusterID As in `Backup`.

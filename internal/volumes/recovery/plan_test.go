@@ -1587,3 +1587,28 @@ func TestRestoreInPlaceToATimeBeforeADiskWasReplaced(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestExemptedDiskHoldsNoGuestBack(t *testing.T) {
+	t.Parallel()
+	first, last := schedule.SnapshotName("p", night(1)), schedule.SnapshotName("p", night(2))
+	s := history("sys "+first+" 0 partners=swap", "sys "+last+" 1440 members=swap", "swap "+first+" 0 partners=sys")
+	s.Backups[1].BackedUp = &[]string{}
+	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+	if want := "swap@" + first + "! sys@" + last; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestDrillOfAnOlderReleaseIsNoStandby(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{"drill": "v@t", "v": "v:name-taken"} {
+		drill := standby(name, "", "ann", 1)
+		drill.Protection = openapi.Protection{
+			Series: "v", Followed: "vs", Backups: []openapi.NewestBackup{{SnapshotID: drill.Snapshots[0].ID.String()}},
+		}
+		r := Request{Action: openapi.RecoveryRestore, Standby: true, Of: "all", Target: "t"}
+		if got := summary(t, r, &history("v s 0", "v t 5").has(drill).Facts); got != want {
+			t.Errorf("with the name %s: got %s, want %s", name, got, want)
+		}
+	}
+}

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -15,15 +18,35 @@ import (
 // IsDrill reports whether a volume is a standby without a policy that was promoted by force, and has made no backup. It
 // neither follows its series nor continues it, so it takes the place of no standby.
 func IsDrill(has *openapi.Protection) bool {
-	if has == nil || has.Standby || has.Primary == nil || len(has.Policies) > 0 {
+	if has == nil || has.Standby || len(has.Policies) > 0 || (has.Primary == nil && has.Followed == "") {
 		return false
 	}
-	isOwn := func(b openapi.NewestBackup) bool { return b.Snapshot != has.Primary.Snapshot }
-	return !slices.ContainsFunc(has.Backups, isOwn)
+	return !slices.ContainsFunc(has.Backups, func(b openapi.NewestBackup) bool {
+		if has.Primary == nil { // an older release has promoted it
+			id, _ := uuid.Parse(b.SnapshotID) // or else it is no import
+			return !imported.Is(id)
+		}
+		return b.Snapshot != has.Primary.Snapshot
+	})
 }
 
-// isDrillBeside reports whether a drill has a name of its own, so that the series can get a further volume.
-func (v *Volume) isDrillBeside() bool { return IsDrill(&v.Protection) && v.NameAtOtherSite() != "" }
+// originalOf returns the name of the volume of which a drill is a copy, or "" if the drill has that name, or is none.
+func (p *planner) originalOf(v *Volume) string {
+	if !IsDrill(&v.Protection) {
+		return ""
+	}
+	if v.Protection.Primary != nil {
+		return v.NameAtOtherSite()
+	}
+	for _, b := range slices.Backward(p.Backups) {
+		if b.Series == v.series() && b.Volume != "" {
+			copied := Volume{ID: v.ID, Name: v.Name, Protection: v.Protection}
+			copied.Protection.Primary = &openapi.FollowedPrimary{Name: b.Volume}
+			return copied.NameAtOtherSite()
+		}
+	}
+	return ""
+}
 
 // isOutdatedDrill reports whether the series' volume is a drill, and its primary has made a backup since.
 func (s *series) isOutdatedDrill() bool {
@@ -72,7 +95,7 @@ func (v *Volume) distance() int {
 func (p *planner) volumeOf(id string) (best *Volume) {
 	for _, v := range p.bySeries[id] {
 		switch {
-		case p.realOf(v) != nil, v.isDrillBeside():
+		case p.realOf(v) != nil, p.originalOf(v) != "":
 		case best == nil, best.Protection.Standby && !v.Protection.Standby:
 			best = v
 		case best.Protection.Standby == v.Protection.Standby && best.NameAtOtherSite() != "":
@@ -90,7 +113,7 @@ func (p *planner) addFurtherVolume(v, first *Volume) {
 	case !s.isOpen():
 	case first == nil:
 		s.fail(ambiguous, "it was promoted by force, and has made no backup, so it may be a drill's copy of %s: "+
-			"restore it by its name, or add --except %s", v.NameAtOtherSite(), v.Name)
+			"restore it by its name, or add --except %s", p.originalOf(v), v.Name)
 	case p.realOf(v) != nil, v.Protection.Standby:
 		s.skip(spare, "it is a further copy of %s, and stays as it is", first.Name)
 	default:

@@ -201,7 +201,7 @@ func (s *series) result() openapi.Verdict {
 	v.StepBackSeconds = int64(s.stepBack() / time.Second)
 	if at.backup != nil {
 		b := *at.backup
-		b.Spec, b.Policies, b.Partners, b.Members = nil, nil, nil, nil
+		b.Spec, b.Policies, b.Partners, b.Members, b.BackedUp = nil, nil, nil, nil, nil
 		if s.isPlanned() {
 			b.Spec = &s.spec
 		}

@@ -6716,6 +6716,8 @@ export interface components {
             discarded?: boolean;
             /** @description The volume's group at the time. */
             together?: string;
+            /** @description The `members` that had a backup in the same target, and not the policy `none`; absent if unknown. */
+            backed_up?: string[];
             /** @description The series of the group's other volumes at the time; absent before 0.12.0. */
             members?: string[];
             /** @description The series of the members that its policies took at the same moments. */
@@ -6872,7 +6874,7 @@ export interface components {
             members?: string[];
             /** @description As in `Backup`. */
             partners?: string[];
-            /** @description The `members` that had a backup in the same target, and not the policy `none`. */
+            /** @description As in `Backup`. */
             backed_up?: string[];
             policies?: components["schemas"]["PolicyName"][];
             /** @description As in `Protection`; absent if the backup does not tell. The standby gets them. */

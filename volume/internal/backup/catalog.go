@@ -49,7 +49,7 @@ func Listed(backups []*Backup) []openapi.Backup {
 		one.SnapshotAt, one.PromotedAt, one.HandedOver = b.SnapshotAt, b.PromotedAt, b.HandedOver
 		one.FirstBackupAt, one.Salvaged = b.FirstBackupAt, b.Salvaged
 		if one.Together = b.Together; b.Together != "" {
-			one.Members, one.Partners = b.Members, ifAny(b.Partners)
+			one.Members, one.Partners, one.BackedUp = b.Members, ifAny(b.Partners), b.BackedUp
 		}
 		if b.Snapshot == "" {
 			continue

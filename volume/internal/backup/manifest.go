@@ -71,8 +71,9 @@ type header struct {
 	// back up to this target at the same moments.
 	Members  *[]string `json:"members,omitempty"`
 	Partners []string  `json:"partners,omitempty"`
-	// BackedUp are the members that have a backup in this target, at whatever moments.
-	BackedUp []string `json:"backed_up,omitempty"`
+	// BackedUp are the members that have a backup in this target, at whatever moments, and are not exempt. It is nil
+	// if Members is.
+	BackedUp *[]string `json:"backed_up,omitempty"`
 	// Cluster has written the backup. Before 0.12.0, only the volumes of a group have recorded it.
 	Cluster string `json:"cluster_id,omitempty"`
 	// Origin is the identity of the snapshot from which the volume was restored or imported.

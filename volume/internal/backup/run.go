@@ -163,7 +163,7 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 		MasterKey: w.MasterKey, Together: w.Record.Together, Source: w.Record.Source,
 		Policies: w.Policies, Partners: w.partners(), Cluster: w.Record.ClusterID, Members: w.Record.Members,
 		Origin: cmp.Or(parent.Origin, w.origin()), Discarded: w.discards, HandedOver: w.isHandedOver(),
-		SnapshotAt: w.of.lateTime(), BackedUp: w.Record.MembersIn[w.Name],
+		SnapshotAt: w.of.lateTime(), BackedUp: w.backedUp(),
 		FirstBackupAt: cmp.Or(parent.FirstBackupAt, append(slices.Clone(w.runs), r)[0].writtenAt()),
 		Salvaged:      cmp.Or(parent.Salvaged, w.salvaged()),
 	}}
@@ -213,6 +213,13 @@ func (w *writer) salvaged() string {
 		return w.local[i].Name
 	}
 	return ""
+}
+
+func (w *writer) backedUp() *[]string {
+	if w.Record.Members == nil {
+		return nil
+	}
+	return new(append([]string{}, w.Record.MembersIn[w.Name]...))
 }
 
 // partners leaves out those of a policy that makes no backups in this target: a restore would miss them. A switch of
