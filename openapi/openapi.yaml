@@ -8814,6 +8814,7 @@ components:
         backed_up:
           type: array
           description: As in `Backup`.
+          x-go-type-skip-optional-pointer: false
           maxItems: 64
           items: {type: string, maxLength: 64}
         policies:

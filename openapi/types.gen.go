@@ -2714,7 +2714,7 @@ type FlushMode string
 // policies from here, because the target may be lost by then.
 type FollowedPrimary struct {
 	// BackedUp As in `Backup`.
-	BackedUp []string `json:"backed_up,omitempty,omitzero"`
+	BackedUp *[]string `json:"backed_up,omitempty"`
 
 	// ClusterID As in `Backup`.
 	ClusterID string `json:"cluster_id,omitempty,omitzero"`

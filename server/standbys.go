@@ -122,8 +122,12 @@ func (f *standbys) noteSeries(until time.Time) {
 		f.seen = map[string]time.Time{}
 	}
 	volumes, _ := f.s.store.View().VolumesAfter("", math.MaxInt)
+	backsUp := func(name string) bool {
+		p, exists := f.s.policyNamed(name)
+		return !exists || p.Backup != ""
+	}
 	for i := range volumes {
-		if recovery.IsDrill(protection(volumes[i].Protection)) {
+		if recovery.IsDrill(protection(volumes[i].Protection), backsUp) {
 			continue
 		}
 		series := cmp.Or(deref(volumes[i].Protection).Site.Series, volumes[i].VolumeID)

@@ -210,11 +210,8 @@ func (p *planner) findMembers() {
 		for _, at := range s.points {
 			switch b := at.backup; {
 			case b.Members != nil:
-				isExempt := func(id string) bool { // its last backup is from the time when it had a policy
-					return b.BackedUp != nil && schedule.IsAutomatic(b.Snapshot) && p.byKey[id] != nil &&
-						!slices.Contains(*b.BackedUp, id)
-				}
-				at.members = slices.Concat(at.partners, slices.DeleteFunc(slices.Clone(*b.Members), isExempt))
+				isStale := func(id string) bool { return p.byKey[id] != nil && isExempt(id, b.Snapshot, b.BackedUp) }
+				at.members = slices.Concat(at.partners, slices.DeleteFunc(slices.Clone(*b.Members), isStale))
 				slices.Sort(at.members)
 				at.members = slices.Compact(at.members)
 			case b.Together == "":

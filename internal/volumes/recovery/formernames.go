@@ -36,7 +36,7 @@ func (p *planner) refuseFormerNames(holders []*series) {
 	}
 	for _, holder := range holders {
 		rivals := where(claimants[holder.name], holder.isContemporaryOf)
-		heirs := where(rivals, holder.hasLostNameTo)
+		heirs := where(rivals, func(o *series) bool { return p.hasLostName(holder, o) })
 		if i := slices.IndexFunc(heirs, func(o *series) bool { return o.id == holder.id }); i >= 0 {
 			holder.fail(NameTaken, "it has the disk of a drill, and the guest's disk is called %s here: rename both "+
 				"with `graven volume rename` before you start the guest", heirs[i].name)
@@ -74,12 +74,12 @@ func (s *series) followedAt() time.Time {
 	return s.pointOfSnapshot(Snapshot{Name: s.volume.Protection.Primary.Snapshot}).time
 }
 
-// hasLostNameTo decides about a volume whose primary had the name of s in the backup that it has followed last.
-func (s *series) hasLostNameTo(o *series) bool {
+// hasLostName decides about a volume o whose primary had the name of s in the backup that it has followed last.
+func (p *planner) hasLostName(s, o *series) bool {
 	ours, theirs := cmp.Or(s.volume.Protection.Primary, &openapi.FollowedPrimary{}), o.volume.Protection.Primary
 	switch {
 	case s.id == o.id: // two standbys of one volume
-		return IsDrill(&s.volume.Protection) && len(o.volume.Protection.Policies) > 0
+		return p.isDrill(s.volume) && p.usesTarget(o.volume)
 	case ours.ClusterID == "", ours.ClusterID != theirs.ClusterID:
 		// A rebuilt site has a new ID, and older releases record none. But the volumes of two sites, or a copy for a
 		// test and its origin, have made backups side by side.

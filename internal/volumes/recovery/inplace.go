@@ -33,7 +33,7 @@ func (p *planner) spareGuests() {
 }
 
 // laterCopies returns the backups that only seem old enough for a restore in place. Each has the snapshot from which
-// one of the cluster's volumes was restored after the chosen time, at which the original may have had later data.
+// its volume was restored after the chosen time, at which the original may have had later data.
 func (p *planner) laterCopies() map[*openapi.Backup]bool {
 	if !p.InPlace || p.At.IsZero() {
 		return nil
@@ -47,7 +47,7 @@ func (p *planner) laterCopies() map[*openapi.Backup]bool {
 	for _, s := range p.all {
 		b := s.backups[0]
 		isLater := b.FirstBackupAt.IsZero() || b.FirstBackupAt.After(p.At)
-		if s.volume != nil && isOfOrigin(b) && hasOriginal[b.Identity] && isLater && !p.At.Equal(b.TakenAt) {
+		if isOfOrigin(b) && hasOriginal[b.Identity] && isLater && !p.At.Equal(b.TakenAt) {
 			all[b] = true
 		}
 	}

@@ -76,6 +76,12 @@ func (p *planner) momentOf(first *point) []*point {
 	return found
 }
 
+// isExempt reports whether the backup of a policy's snapshot says that a member gets no backups. What the target has of
+// that member is from the time when it had a policy, and must not hold the guest back.
+func isExempt(member, snapshot string, backedUp *[]string) bool {
+	return backedUp != nil && schedule.IsAutomatic(snapshot) && !slices.Contains(*backedUp, member)
+}
+
 // isGuessed reports whether the point is an older one of a standby, which knows only the members of its newest. Such a
 // point must meet them: it may be from before they joined, and then nothing is gained by going back to it.
 func (p *point) isGuessed() bool { return p.backup == nil && p != p.of.newest() }

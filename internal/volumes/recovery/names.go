@@ -128,6 +128,8 @@ func (p *planner) claimants(all []*series) []*series {
 	switch {
 	case len(own) > 0 && (!p.InPlace || len(own[0].points) > 0 || len(copied) == 0):
 		return own[:1]
+	case len(copied) > 1 && p.InPlace: // a copy of a copy has the snapshot of both series
+		return []*series{slices.MaxFunc(copied, func(a, b *series) int { return a.lastTime().Compare(b.lastTime()) })}
 	case len(copied) > 0:
 		return copied[:1]
 	}

@@ -1456,6 +1456,8 @@ func TestSpareIsNoDiskOfTheGuest(t *testing.T) {
 	split[0].Protection.Policies = []string{"nightly"}
 	twins := guest(true, true)
 	twins[0].Protection.Policies, twins[1].Protection.Policies = []string{"nightly"}, []string{"nightly"}
+	withSnapshots := guest(true, false)
+	withSnapshots[0].Protection.Policies = []string{"local"}
 	const promote, demote = openapi.RecoveryPromote, openapi.RecoveryDemote
 	for name, c := range map[string]struct {
 		volumes []Volume
@@ -1464,6 +1466,9 @@ func TestSpareIsNoDiskOfTheGuest(t *testing.T) {
 	}{
 		"a failover after a drill": {
 			guest(true, false), Request{Action: promote, Of: "all", Force: true}, "newest newest present present",
+		},
+		"a drill that takes snapshots": {
+			withSnapshots, Request{Action: promote, Of: "all", Force: true}, "newest newest present present",
 		},
 		"a failover before it": {
 			guest(true, true), Request{Action: promote, Of: "all", Force: true}, "newest newest spare spare",
@@ -1492,6 +1497,7 @@ func TestSpareIsNoDiskOfTheGuest(t *testing.T) {
 		},
 	} {
 		s := history("a s 0 partners=b", "b s 0 partners=a").has(c.volumes...)
+		s.Policies = []openapi.Policy{{Name: "local"}}
 		plan, err := Plan(&c.request, &s.Facts)
 		if err != nil {
 			t.Fatal(err)
@@ -1610,5 +1616,36 @@ func TestDrillOfAnOlderReleaseIsNoStandby(t *testing.T) {
 		if got := summary(t, r, &history("v s 0", "v t 5").has(drill).Facts); got != want {
 			t.Errorf("with the name %s: got %s, want %s", name, got, want)
 		}
+	}
+}
+
+func TestRestoreInPlaceTakesNoCopyOfACopyForALaterTime(t *testing.T) {
+	t.Parallel()
+	s := history("a s 0 name=v", "a t 5 name=v", "b s 0 name=v cluster=bbbb origin=as",
+		"c s 0 name=v cluster=cccc origin=as").has(Volume{ID: "c", Name: "v"})
+	for _, i := range []int{2, 3} {
+		s.Backups[i].Identity, s.Backups[i].FirstBackupAt = "as", night(1).Add(20*time.Minute)
+	}
+	s.Backups = slices.Concat(s.Backups[2:], s.Backups[:2]) // the order of the series is random
+	r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", InPlace: true}
+	r.At = night(1).Add(6 * time.Minute)
+	if got := summary(t, r, &s.Facts); !strings.HasPrefix(got, "a@t b:namesake") {
+		t.Errorf("got %s, want the later backup of the original", got)
+	}
+}
+
+func TestStandbyOfAnExemptedDiskHoldsNoGuestBack(t *testing.T) {
+	t.Parallel()
+	sys, swap := standby("sys", "vm", "ann", 1, 2), standby("swap", "vm", "ann", 1)
+	sys.Protection.Primary = &openapi.FollowedPrimary{
+		Snapshot: sys.Snapshots[1].Name, Together: "vm", Members: &[]string{"swap"}, BackedUp: &[]string{},
+	}
+	swap.Protection.Primary = &openapi.FollowedPrimary{
+		Snapshot: swap.Snapshots[0].Name, Together: "vm", Members: &[]string{"sys"}, Partners: []string{"sys"},
+	}
+	f := &Facts{Policies: []openapi.Policy{nightly()}, Volumes: []Volume{sys, swap}}
+	got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}, f)
+	if want := "swap@" + swap.Snapshots[0].Name + "! sys@" + sys.Snapshots[1].Name; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

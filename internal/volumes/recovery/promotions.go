@@ -63,7 +63,7 @@ func (p *planner) addMissingStandbys(standbys []*series) {
 		if s.isOpen() {
 			primary = cmp.Or(s.primaryOf(), &openapi.FollowedPrimary{})
 		}
-		for _, id := range slices.Concat(primary.Partners, primary.BackedUp) {
+		for _, id := range slices.Concat(primary.Partners, listOf(primary.BackedUp)) {
 			if known[id] {
 				continue
 			}

@@ -309,17 +309,17 @@ func (p *planner) meetCluster(s *series) {
 	case p.isCopyOfOtherOwner(s, v):
 		s.fail(NameTaken, "the volume of that name belongs to %s, and was restored from another of its backups; this "+
 			"backup belongs to %s: rename that volume, or add --except %s", v.Owner, s.spec.Owner, s.name)
-	case p.makesStandbys() && IsDrill(&v.Protection):
+	case p.makesStandbys() && p.isDrill(v):
 		s.fail(NameTaken, "it has the disk of a drill, and follows nothing: end the drill with `graven volume demote "+
 			"%s --discard`, and give it a policy; or rename it", v.Name)
-	case !p.InPlace && s.isOutdatedDrill():
+	case !p.InPlace && p.isOutdatedDrill(s):
 		s.fail(NameTaken, "it has the disk of a drill, and the target has later backups: rename it, or add "+
 			"--except %s", v.Name)
 	case !p.InPlace:
 		s.exists(p.At)
 		if v.Protection.Standby && !p.makesStandbys() {
 			s.warn("it is a standby, which no gateway serves until `graven volume promote` makes it a primary")
-		} else if v.Protection.Standby && len(v.Protection.Policies) == 0 && p.Action == openapi.RecoveryFollow {
+		} else if v.Protection.Standby && !p.usesTarget(v) && p.Action == openapi.RecoveryFollow {
 			s.warn("it imports nothing without a policy: `graven volume set %s --policy %s`", v.Name, p.Policy)
 		}
 	case v.Protection.Standby:
@@ -418,7 +418,7 @@ func (p *planner) refuseBackups(s *series) {
 			s.newest().time.UTC().Format(time.RFC3339))
 	case len(s.points) == 0:
 		s.fail(tooYoung, "it has no backup that old, and its oldest is of %s: choose a later time, or leave it out "+
-			"with --except %s", words.Time(s.oldestTime()), cmp.Or(s.name, s.id))
+			"with --except %s", words.Time(p.oldestTime(s)), cmp.Or(s.name, s.id))
 	case s.moment == nil:
 	case s.moment.backup.Damaged && !p.SkipDamage && !p.hasSnapshot(s):
 		s.fail(damagedBackup, "its backup of %s was found damaged: `graven backup verify %s` reads it again; if the "+
@@ -428,9 +428,9 @@ func (p *planner) refuseBackups(s *series) {
 	}
 }
 
-// oldestTime returns the earliest time for which a restore in place takes a backup of the series.
-func (s *series) oldestTime() time.Time {
-	if b := s.backups[0]; isOfOrigin(b) && s.volume != nil {
+// oldestTime returns the earliest time for which the restore takes a backup of a series.
+func (p *planner) oldestTime(s *series) time.Time {
+	if b := s.backups[0]; isOfOrigin(b) && p.InPlace {
 		return later(b.TakenAt, b.FirstBackupAt)
 	}
 	return s.backups[0].TakenAt

@@ -15,10 +15,11 @@ import (
 // it there. Such a *spare* has the series and the group of the real volume, but it is no disk of the guest. It must not
 // be restored or demoted in place of the real volume, nor hold the guest's moment back.
 
-// IsDrill reports whether a volume is a standby without a policy that was promoted by force, and has made no backup. It
-// neither follows its series nor continues it, so it takes the place of no standby.
-func IsDrill(has *openapi.Protection) bool {
-	if has == nil || has.Standby || len(has.Policies) > 0 || (has.Primary == nil && has.Followed == "") {
+// IsDrill reports whether a volume was promoted by force, has made no backup, and has no policy that makes any. It
+// neither follows its series nor continues it, so it takes the place of no standby. backsUp gets a policy's name.
+func IsDrill(has *openapi.Protection, backsUp func(string) bool) bool {
+	if has == nil || has.Standby || (has.Primary == nil && has.Followed == "") ||
+		slices.ContainsFunc(has.Policies, backsUp) {
 		return false
 	}
 	return !slices.ContainsFunc(has.Backups, func(b openapi.NewestBackup) bool {
@@ -30,9 +31,21 @@ func IsDrill(has *openapi.Protection) bool {
 	})
 }
 
+func (p *planner) isDrill(v *Volume) bool { return v != nil && IsDrill(&v.Protection, p.backsUp) }
+
+// backsUp reports whether a policy has a target, or may have one.
+func (p *planner) backsUp(name string) bool {
+	policy := p.policy(name)
+	return policy == nil || policy.Backup != ""
+}
+
+func (p *planner) usesTarget(v *Volume) bool {
+	return slices.ContainsFunc(v.Protection.Policies, p.backsUp)
+}
+
 // originalOf returns the name of the volume of which a drill is a copy, or "" if the drill has that name, or is none.
 func (p *planner) originalOf(v *Volume) string {
-	if !IsDrill(&v.Protection) {
+	if !p.isDrill(v) {
 		return ""
 	}
 	if v.Protection.Primary != nil {
@@ -49,14 +62,14 @@ func (p *planner) originalOf(v *Volume) string {
 }
 
 // isOutdatedDrill reports whether the series' volume is a drill, and its primary has made a backup since.
-func (s *series) isOutdatedDrill() bool {
-	return s.volume != nil && IsDrill(&s.volume.Protection) && s.isAfterPromotion(len(s.backups)-1, time.Time{})
+func (p *planner) isOutdatedDrill(s *series) bool {
+	return p.isDrill(s.volume) && s.isAfterPromotion(len(s.backups)-1, time.Time{})
 }
 
 // realOf returns the volume of which another is a spare, or nil.
 func (p *planner) realOf(v *Volume) *Volume {
 	for _, o := range p.bySeries[v.series()] {
-		if o != v && v.isSpareOf(o) {
+		if o != v && p.isSpareOf(v, o) {
 			return cmp.Or(p.realOf(o), o)
 		}
 	}
@@ -64,19 +77,18 @@ func (p *planner) realOf(v *Volume) *Volume {
 }
 
 // isSpareOf is a strict order of the volumes of one series, so one of them is no spare.
-func (v *Volume) isSpareOf(o *Volume) bool {
-	ours, theirs := &v.Protection, &o.Protection
+func (p *planner) isSpareOf(v, o *Volume) bool {
 	switch {
-	case IsDrill(theirs):
+	case p.isDrill(o):
 		return false
-	case !ours.Standby:
-		return IsDrill(ours)
-	case (len(ours.Policies) > 0) != (len(theirs.Policies) > 0):
-		return len(theirs.Policies) > 0
+	case !v.Protection.Standby:
+		return p.isDrill(v)
+	case p.usesTarget(v) != p.usesTarget(o):
+		return p.usesTarget(o)
 	case v.distance() != o.distance():
 		return v.distance() > o.distance()
 	}
-	return theirs.Standby && v.Name > o.Name
+	return o.Protection.Standby && v.Name > o.Name
 }
 
 // distance is 0 for a volume with its primary's name, 1 for one with the spare name for it, and else 2.

@@ -111,10 +111,10 @@ type FollowedPrimary struct {
 	FirstBackupAt time.Time `json:"first_backup_at,omitzero"`
 	// MovedFrom is the primary's former group, as long as the standby has yet to leave it.
 	MovedFrom *string `json:"moved_from,omitempty"`
-	// Members, Partners and BackedUp are series. Members is nil if the backup does not tell.
+	// Members, Partners and BackedUp are series. Members and BackedUp are nil if the backup does not tell.
 	Members  *[]string `json:"members,omitempty"`
 	Partners []string  `json:"partners,omitempty"`
-	BackedUp []string  `json:"backed_up,omitempty"`
+	BackedUp *[]string `json:"backed_up,omitempty"`
 	Policies []string  `json:"policies,omitempty"`
 	// Parties is nil if the backup does not tell, or the primary has no group.
 	Parties *[]string `json:"parties,omitempty"`

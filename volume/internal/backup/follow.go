@@ -37,7 +37,7 @@ func (s *Site) followed(ctx context.Context, to *run, h *header) (openapi.Report
 	r.Primary = &openapi.FollowedPrimary{
 		Snapshot: copied.Name, Name: h.Volume.Name, Together: h.Together, Members: h.members(), Partners: h.Partners,
 		Policies: h.Volume.Specification().Policies, ClusterID: h.Cluster, Followed: h.Followed,
-		Parties: h.Volume.KnownParties(), PromotedIn: h.PromotedIn, BackedUp: *cmp.Or(h.BackedUp, new([]string)),
+		Parties: h.Volume.KnownParties(), PromotedIn: h.PromotedIn, BackedUp: h.BackedUp,
 	}
 	if s.Record.Standby {
 		r.Primary.MovedFrom = recovery.MovedFrom(s.Record.Primary, r.Primary, s.Record.Together)

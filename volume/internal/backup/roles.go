@@ -41,6 +41,8 @@ func (s *Site) Demote(ctx context.Context, discard bool) (*Backup, error) {
 	local, err := s.undo(ctx)
 	if err == nil && discard {
 		err = s.checkFallback(ctx)
+	} else if err == nil {
+		err = s.wantNoDrill(ctx, local)
 	}
 	if err != nil {
 		return nil, err
@@ -81,6 +83,29 @@ func (s *Site) Demote(ctx context.Context, discard bool) (*Backup, error) {
 	// The volume has been its own primary so far, and leaves its group if the other site does.
 	own := &openapi.FollowedPrimary{Snapshot: of.Name, Together: s.Record.Together, Members: s.Record.Members}
 	return made, s.report(ctx, openapi.ReportProtectionRequest{Discard: &discard, Primary: own})
+}
+
+// wantNoDrill refuses to hand over a volume that has made no backup since its forced promotion, while another volume
+// has. Its final backup would be the series' newest, and no alarm has warned of the split.
+func (s *Site) wantNoDrill(ctx context.Context, local history) error {
+	promotion := local.lastOfRoles()
+	if !promotion.isPromotion() || !recovery.IsDrill(&s.Record, func(string) bool { return false }) {
+		return nil
+	}
+	runs, err := s.list(ctx, s.series())
+	since := runs.backups().where(func(r *run) bool {
+		return r.identity != s.Record.Followed && r.time.After(promotion.Time)
+	})
+	if err != nil || len(since) == 0 || slices.ContainsFunc(since, s.isOwn) {
+		return err
+	}
+	if givesWay, err := s.mayBeDiscarded(ctx, since.newest()); err != nil || givesWay {
+		return err
+	}
+	name := s.Description.Name
+	return fault.WithHint(fault.Invalidf("volume %s was promoted by force, and only its former primary has made "+
+		"backups since", name), "if that was a drill, add --discard, or delete the volume; to keep its writes, run "+
+		"`graven backup create %s`, and demote the other site's volume with --discard", name)
 }
 
 // writeFinal returns nil if another volume has taken over from a repeated demotion. A new copy of a deleted or damaged

@@ -295,3 +295,13 @@ func TestForcedPromotionKeepsItsNewestBackup(t *testing.T) {
 		w.want(b.newest == w.newestBackup().Snapshot, "after its own backup, the newest is %q", b.newest)
 	}
 }
+
+func TestDrillHandsNothingOver(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	w.must(cmp.Or(w.force(b), a.write(0).backup(nil)))
+	err := b.write(1).demote(nil)
+	w.want(err != nil && !b.record.Standby, "the drill's demotion has ended with %v", err)
+	w.must(b.discard())
+}
