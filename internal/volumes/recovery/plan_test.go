@@ -1581,15 +1581,15 @@ func TestSalvagedCopySucceedsItsOrigin(t *testing.T) {
 func TestRestoreInPlaceToATimeBeforeADiskWasReplaced(t *testing.T) {
 	t.Parallel()
 	s := history("sys s 0 members= cluster=cccc", "sys t 5 members= cluster=cccc",
-		"data s 0 origin=retireds cluster=cccc").has(grouped("sys", false), grouped("data", false))
-	s.Backups[2].Identity, s.Backups[2].FirstBackupAt = "retireds", night(1).Add(20*time.Minute)
+		"data s 0 origin=formers cluster=cccc").has(grouped("sys", false), grouped("data", false))
+	s.Backups[2].Identity, s.Backups[2].FirstBackupAt = "formers", night(1).Add(20*time.Minute)
 	r := Request{Action: openapi.RecoveryRestore, Of: "group:vm", Target: "t", InPlace: true}
 	r.At = night(1).Add(6 * time.Minute)
 	if got, want := summary(t, r, &s.Facts), "data@s! sys@t!"; got != want {
 		t.Errorf("without the origin's backups: got %s, want %s", got, want)
 	}
-	s.backUp("retired s 0 cluster=cccc", "retired t 5 cluster=cccc")
-	if got, want := summary(t, r, &s.Facts), "data:too-young retired:not-chosen sys:group-blocked"; got != want {
+	s.backUp("former s 0 cluster=cccc", "former t 5 cluster=cccc")
+	if got, want := summary(t, r, &s.Facts), "data:too-young former:not-chosen sys:group-blocked"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
