@@ -268,7 +268,6 @@ func TestPolicyTakesAGroupAtOneMoment(t *testing.T) {
 	check(t, equal("jobs", len(waiting), 2), equal("volumes by creator", fmt.Sprint(taken), "map[bob:1 graven:2]"))
 }
 
-// Two hosts have each created a disk of one guest. A tenant copies their group of clients and their group's name.
 func TestPolicyTakesNoGroupOfWhichADiskHasJustGoneBack(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, nightly("a", ""))
@@ -285,6 +284,7 @@ func TestPolicyTakesNoGroupOfWhichADiskHasJustGoneBack(t *testing.T) {
 	check(t, equal("snapshots, with that of the volume without a group", len(waiting), 1))
 }
 
+// Two hosts have each created a disk of one guest. A tenant copies their group of clients and their group's name.
 func TestPolicyJoinsTheGroupsOfOneParty(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, nightly("a", ""))

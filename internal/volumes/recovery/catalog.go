@@ -210,7 +210,7 @@ func (p *planner) findMembers() {
 		for _, at := range s.points {
 			switch b := at.backup; {
 			case b.Members != nil:
-				isStale := func(id string) bool { return p.byKey[id] != nil && isExempt(id, b.Snapshot, b.BackedUp) }
+				isStale := func(id string) bool { return p.byKey[id] != nil && at.exempts(p.byKey[id], b.BackedUp) }
 				at.members = slices.Concat(at.partners, slices.DeleteFunc(slices.Clone(*b.Members), isStale))
 				slices.Sort(at.members)
 				at.members = slices.Compact(at.members)

@@ -14,11 +14,18 @@ import (
 // NameAtOtherSite returns the name of the primary that a volume has followed last. It returns "" if that is the
 // volume's own name, or the spare name for it, or if it is unknown.
 func (v *Volume) NameAtOtherSite() string {
-	primary := v.Protection.Primary
-	if primary == nil || primary.Name == v.Name || primary.Name == SpareName(v.Name, v.series()) {
+	if v.Protection.Primary == nil {
 		return ""
 	}
-	return primary.Name
+	return v.otherName(v.Protection.Primary.Name)
+}
+
+// otherName returns a primary's name, or "" if that is the volume's own name, or the spare name for it.
+func (v *Volume) otherName(primary string) string {
+	if primary == v.Name || primary == SpareName(v.Name, v.series()) {
+		return ""
+	}
+	return primary
 }
 
 // refuseFormerNames fails each of the holders whose name the other site has given to another volume. A user who names

@@ -76,10 +76,17 @@ func (p *planner) momentOf(first *point) []*point {
 	return found
 }
 
-// isExempt reports whether the backup of a policy's snapshot says that a member gets no backups. What the target has of
-// that member is from the time when it had a policy, and must not hold the guest back.
-func isExempt(member, snapshot string, backedUp *[]string) bool {
-	return backedUp != nil && schedule.IsAutomatic(snapshot) && !slices.Contains(*backedUp, member)
+// exempts reports whether a member gets no backups, by the list of the point's backup. What the target has of that
+// member is from the time when it had a policy, and must not hold the guest back. The list also lacks the disks that a
+// user backs up without any policy, so a policy must have gone on without the member.
+func (p *point) exempts(member *series, backedUp *[]string) bool {
+	if backedUp == nil || slices.Contains(*backedUp, member.id) {
+		return false
+	}
+	last := cmp.Or(member.newest(), &point{}).time
+	return slices.ContainsFunc(p.of.points[:p.index+1], func(o *point) bool {
+		return schedule.IsAutomatic(o.snapshot) && (o == p || (o.time.After(last) && member.counterpart(o) == nil))
+	})
 }
 
 // isGuessed reports whether the point is an older one of a standby, which knows only the members of its newest. Such a

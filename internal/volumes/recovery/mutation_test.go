@@ -38,6 +38,18 @@ func TestMutation(t *testing.T) {
 	mutate.Worlds{Test: "TestSim", Most: 5000}.Notice(t, "../../..", mutations())
 }
 
+func TestMutationOfBystanders(t *testing.T) {
+	all := []mutate.Mutation{
+		one("a drill is not its series' volume", "spares.go", `p.realOf(v) != nil, p.originalOf(v) != ""`, "false"),
+		one("a spare keeps its role", "roles.go", "p.leaveSpare(s)", "_ = s"),
+		one("a spare is no disk of the guest", "standbys.go", " || p.hasCloserTwin(s, o)", ""),
+		one("an exempted disk holds no guest back", "moments.go", "if backedUp == nil ||", "if true ||"),
+		one("a rehearsal does not take its original's name", "names.go", "addsNothing(s) != addsNothing(o)",
+			"false && addsNothing(s)"),
+	}
+	mutate.Worlds{Test: "TestBystanders", Most: 1000}.Notice(t, "../../..", all)
+}
+
 func TestMutationOfSites(t *testing.T) {
 	all := []mutate.Mutation{
 		one("discarded writes are left out", "history.go", "!discarded[i] && ", ""),

@@ -26,7 +26,7 @@ import (
 func (p *planner) resolveNames() {
 	byName := map[string][]*series{}
 	for _, s := range p.all {
-		if s.name != "" && (s.isOpen() || s.verdict.Reason == NotChosen) {
+		if s.name != "" && (s.isOpen() || s.verdict.Reason == NotChosen || s.isKept()) {
 			byName[s.name] = append(byName[s.name], s)
 		}
 	}
@@ -40,7 +40,7 @@ func (p *planner) resolveNames() {
 		p.findLines(byName[name])
 		p.findPutBack(byName[name])
 		best := p.claimants(where(byName[name], func(s *series) bool {
-			return slices.ContainsFunc(chosen, func(o *series) bool { return o == s || o.line == s.line })
+			return s.isKept() || slices.ContainsFunc(chosen, func(o *series) bool { return o == s || o.line == s.line })
 		}))
 		for _, s := range chosen {
 			switch {
@@ -66,6 +66,9 @@ func (p *planner) resolveNames() {
 		}
 	}
 }
+
+// isKept reports whether the user has excepted a volume of the cluster by an ID, which leaves it its name.
+func (s *series) isKept() bool { return s.verdict.Reason == excepted && s.volume != nil }
 
 // keepGuestsApart applies the same order to the names of groups, so that no disk joins another cluster's guest.
 func (p *planner) keepGuestsApart() {
@@ -155,8 +158,9 @@ func (s *series) isBetterThan(o *series) bool {
 	if ours, theirs := later(s.lastTime(), s.putBackAt), later(o.lastTime(), o.putBackAt); !ours.Equal(theirs) {
 		return ours.After(theirs)
 	}
-	if s.endsAtOrigin() != o.endsAtOrigin() {
-		return o.endsAtOrigin()
+	addsNothing := func(s *series) bool { return s.endsAtOrigin() || (len(s.points) == 0 && isOfOrigin(s.backups[0])) }
+	if addsNothing(s) != addsNothing(o) {
+		return addsNothing(o)
 	}
 	return cmp.Or(slices.Compare(s.clusters, o.clusters), cmp.Compare(s.id, o.id)) > 0
 }

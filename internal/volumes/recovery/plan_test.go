@@ -1603,6 +1603,14 @@ func TestExemptedDiskHoldsNoGuestBack(t *testing.T) {
 	if want := "swap@" + first + "! sys@" + last; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
+
+	s = history("sys "+first+" 0 partners=swap", "sys "+last+" 1440 members=swap", "sys own 1450 members=swap",
+		"swap "+first+" 0 partners=sys")
+	s.Backups[1].BackedUp, s.Backups[2].BackedUp = &[]string{}, &[]string{}
+	got = summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+	if want := "swap@" + first + "! sys@own"; got != want {
+		t.Errorf("after a backup by hand: got %s, want %s", got, want)
+	}
 }
 
 func TestDrillOfAnOlderReleaseIsNoStandby(t *testing.T) {
@@ -1647,5 +1655,13 @@ func TestStandbyOfAnExemptedDiskHoldsNoGuestBack(t *testing.T) {
 	got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}, f)
 	if want := "swap@" + swap.Snapshots[0].Name + "! sys@" + sys.Snapshots[1].Name; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+
+	own := Snapshot{ID: imported.CopyOf(uuid.New()), Name: "own", Time: night(3)}
+	f.Volumes[0].Snapshots = append(f.Volumes[0].Snapshots, own)
+	sys.Protection.Primary.Snapshot = "own"
+	got = summary(t, Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}, f)
+	if want := "swap@" + swap.Snapshots[0].Name + "! sys@own"; got != want {
+		t.Errorf("after a backup by hand: got %s, want %s", got, want)
 	}
 }

@@ -166,7 +166,7 @@ func (c *checker) restore(cluster string) {
 			c.want(c.is(d, openapi.VerdictPlanned) || isNamed, d, "a volume is restored in place, or fails")
 		}
 		if v.State == openapi.VerdictSkipped {
-			c.checkSkipped(d)
+			c.checkSkipped(d, cluster)
 		}
 		if v.State == openapi.VerdictPlanned {
 			c.checkAge(d)
@@ -179,11 +179,12 @@ func (c *checker) restore(cluster string) {
 	}
 }
 
-func (c *checker) checkSkipped(d *disk) {
+func (c *checker) checkSkipped(d *disk, cluster string) {
 	v, own := c.verdicts[d.id], c.permitted(d)
 	isServed := slices.ContainsFunc(c.disks, func(o *disk) bool {
-		return o != d && c.verdicts[o.id].Volume == v.Volume &&
-			(!c.is(o, openapi.VerdictSkipped) || (c.verdicts[o.id].Reason == NotChosen && o.cluster == d.cluster))
+		keepsName := (c.verdicts[o.id].Reason == NotChosen && o.cluster == d.cluster) ||
+			(c.isExcepted(o) && !o.isDeleted && o.cluster == cluster)
+		return o != d && c.verdicts[o.id].Volume == v.Volume && (!c.is(o, openapi.VerdictSkipped) || keepsName)
 	})
 	switch v.Reason {
 	case excepted:

@@ -53,9 +53,7 @@ func (p *planner) originalOf(v *Volume) string {
 	}
 	for _, b := range slices.Backward(p.Backups) {
 		if b.Series == v.series() && b.Volume != "" {
-			copied := Volume{ID: v.ID, Name: v.Name, Protection: v.Protection}
-			copied.Protection.Primary = &openapi.FollowedPrimary{Name: b.Volume}
-			return copied.NameAtOtherSite()
+			return v.otherName(b.Volume)
 		}
 	}
 	return ""

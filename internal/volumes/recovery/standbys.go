@@ -152,7 +152,7 @@ func (p *planner) isMember(s, o *series) bool {
 		return true
 	case ours.Together == "":
 		return theirs.Together == "" && (isNamed || !schedule.IsAutomatic(originalName(ours.Snapshot)))
-	case isExempt(o.id, originalName(ours.Snapshot), ours.BackedUp) && !slices.Contains(ours.Partners, o.id):
+	case s.newest().exempts(o, ours.BackedUp) && !slices.Contains(ours.Partners, o.id):
 		return false
 	}
 	return ours.Members == nil || slices.Contains(*ours.Members, o.id)

@@ -86,15 +86,20 @@ func (s *Site) Demote(ctx context.Context, discard bool) (*Backup, error) {
 }
 
 // wantNoDrill refuses to hand over a volume that has made no backup since its forced promotion, while another volume
-// has. Its final backup would be the series' newest, and no alarm has warned of the split.
+// has. Its final backup would be the series' newest, and no alarm has warned of the split. A copy with a name of its
+// own and without a policy that makes backups is a drill even before its former primary's next backup.
 func (s *Site) wantNoDrill(ctx context.Context, local history) error {
 	promotion := local.lastOfRoles()
 	if !promotion.isPromotion() || !recovery.IsDrill(&s.Record, func(string) bool { return false }) {
 		return nil
 	}
+	v := recovery.Volume{ID: s.Description.VolumeID, Name: s.Description.Name, Protection: s.Record}
+	isCopy := v.NameAtOtherSite() != "" && !slices.ContainsFunc(s.Policies, func(p openapi.Policy) bool {
+		return p.Backup != ""
+	})
 	runs, err := s.list(ctx, s.series())
 	since := runs.backups().where(func(r *run) bool {
-		return r.identity != s.Record.Followed && r.time.After(promotion.Time)
+		return (isCopy && !s.isOwn(r)) || (r.identity != s.Record.Followed && r.time.After(promotion.Time))
 	})
 	if err != nil || len(since) == 0 || slices.ContainsFunc(since, s.isOwn) {
 		return err
@@ -104,7 +109,7 @@ func (s *Site) wantNoDrill(ctx context.Context, local history) error {
 	}
 	name := s.Description.Name
 	return fault.WithHint(fault.Invalidf("volume %s was promoted by force, and only its former primary has made "+
-		"backups since", name), "if that was a drill, add --discard, or delete the volume; to keep its writes, run "+
+		"backups", name), "if that was a drill, add --discard, or delete the volume; to keep its writes, run "+
 		"`graven backup create %s`, and demote the other site's volume with --discard", name)
 }
 

@@ -305,3 +305,14 @@ func TestDrillHandsNothingOver(t *testing.T) {
 	w.want(err != nil && !b.record.Standby, "the drill's demotion has ended with %v", err)
 	w.must(b.discard())
 }
+
+func TestCopyHandsNothingOverBeforeItsPrimarysNextBackup(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	_, b := w.pair()
+	b.name = "v1-drill"
+	w.must(w.force(b))
+	err := b.write(1).demote(nil)
+	w.want(err != nil && !b.record.Standby, "the drill's demotion has ended with %v", err)
+	w.must(cmp.Or(b.write(2).backup(nil), b.demote(nil)))
+}

@@ -78,10 +78,12 @@ func (w *walk) forces(v *fakeVolume) { w.do(v, "forces", func() error { return w
 func (w *walk) discard(v *fakeVolume) {
 	if !v.record.Standby && w.IntN(4) == 0 {
 		w.do(v, "demotes, unless it is a drill", func() error {
-			if err := v.demote(nil); err != nil && !strings.Contains(err.Error(), "only its former primary") {
-				return err
+			isUnbacked := v.snapshots[len(v.snapshots)-1].isPromotion()
+			err := v.demote(nil)
+			if err != nil && isUnbacked && strings.Contains(err.Error(), "only its former primary") {
+				return nil
 			}
-			return nil
+			return err
 		})
 	}
 	w.do(v, "discards", func() error { return errorOf(v.site(nil).Demote(w.Context(), true)) })
