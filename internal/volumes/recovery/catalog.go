@@ -31,6 +31,8 @@ type stored struct {
 	// restore has skipped damage.
 	copied     *openapi.Backup
 	isSalvaged bool
+	// copiedAt is the time of that restore, or zero if its snapshot has expired.
+	copiedAt time.Time
 	// isReplaced says that this volume was restored in place afterwards, which leaves no record of its moment.
 	isReplaced bool
 	// putBackAt is when the series has taken the name of its origin, if its backups' times don't show that.
@@ -74,14 +76,15 @@ func (p *planner) readTarget() (err error) {
 	for _, s := range p.all {
 		s.addPoints(p.At, p.cluster, map[bool]string{true: p.ClusterID}[p.makesStandbys()], isTooYoung)
 	}
-	p.findMembers()
 	byFirstName := map[string][]*series{}
 	for _, s := range where(p.all, func(s *series) bool { return s.volume != nil }) {
 		byFirstName[s.backups[0].Volume] = append(byFirstName[s.backups[0].Volume], s)
 	}
 	for _, s := range p.all {
 		p.findCopy(s, byFirstName[s.name], p.volumeOf(s.backups[len(s.backups)-1].VolumeID))
+		p.leaveGivenUp(s)
 	}
+	p.findMembers()
 	return nil
 }
 
@@ -300,7 +303,7 @@ func (p *planner) matchCopy(s *series, v *Volume) {
 			// A salvaged disk differs from its backup, so its snapshot has an identity of its own.
 			isSame := isSalvaged || b.Identity == "" || b.Identity == identityOf(snapshot)
 			if imported.Is(snapshot.ID) && (isSalvaged || b.Snapshot == snapshot.Name) && isSame {
-				s.copied, s.isSalvaged = b, isSalvaged
+				s.copied, s.isSalvaged, s.copiedAt = b, isSalvaged, snapshot.Time
 				return
 			}
 		}

@@ -54,6 +54,30 @@ func (p *planner) laterCopies() map[*openapi.Backup]bool {
 	return all
 }
 
+// leaveGivenUp is for a time after a volume was restored from an earlier backup than its origin's last. The volume has
+// never had the later ones. If the origin was a volume of this cluster, the user has given them up. A copy in another
+// cluster may be a rehearsal's, which the user now brings up to date.
+func (p *planner) leaveGivenUp(s *series) {
+	last := s.newest()
+	if !p.InPlace || s.isReplaced || last == nil || last.backup == s.copied || !s.copiedAt.After(last.time) ||
+		p.At.Before(s.copiedAt) {
+		return
+	}
+	kept := slices.IndexFunc(s.points, func(at *point) bool { return at.backup == s.copied })
+	if kept < 0 || !slices.Contains(s.clusters, p.ClusterID) {
+		s.warn("it was restored from the backup of %s, and has never had the backup that it gets",
+			words.Time(s.copied.TakenAt))
+		return
+	}
+	s.warn("its origin has backups until %s, which this volume has never had: for one of them, name its time",
+		words.Time(last.time))
+	points := s.points[:kept+1]
+	s.points, s.bySnapshot, s.unreadable = nil, nil, nil
+	for _, at := range points {
+		s.addPoint(at)
+	}
+}
+
 // warnOfGuestOfToday is for the disks that are in one group today, and were not at the moments that they get.
 func (p *planner) warnOfGuestOfToday() {
 	planned := where(p.all, func(s *series) bool { return s.isPlanned() && s.verdict.InPlace })

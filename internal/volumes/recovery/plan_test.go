@@ -1665,3 +1665,34 @@ func TestStandbyOfAnExemptedDiskHoldsNoGuestBack(t *testing.T) {
 		t.Errorf("after a backup by hand: got %s, want %s", got, want)
 	}
 }
+
+// The user has given the backup t up in minute 20. The restored volume has no backup yet.
+func TestRestoreInPlaceAfterAVolumeWasPutBack(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		cluster string
+		minute  time.Duration
+		want    string
+	}{{"cccc", 21, "a@s!"}, {"cccc", 6, "a@t"}, {"aaaa", 21, "a@t!"}} {
+		s := history("a s 0 name=v cluster="+c.cluster, "a t 5 name=v cluster="+c.cluster)
+		origin := Snapshot{ID: imported.CopyOf(uuid.New()), Name: "s", Time: night(1).Add(20 * time.Minute)}
+		s.Backups[0].Identity = identityOf(origin)
+		s.has(Volume{ID: "x", Name: "v", Snapshots: []Snapshot{origin}})
+		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", InPlace: true}
+		r.At = night(1).Add(c.minute * time.Minute)
+		if got := summary(t, r, &s.Facts); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestSurvivorWithoutAPolicyIsNoDrill(t *testing.T) {
+	t.Parallel()
+	v := Volume{ID: "b", Name: "v"}
+	v.Protection = openapi.Protection{Series: "v", Followed: "vs", Primary: &openapi.FollowedPrimary{Name: "v"}}
+	s := history("v s 0", "v demoted:1 5 discarded").has(v)
+	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+	if got != "v:present" {
+		t.Errorf("got %s", got)
+	}
+}

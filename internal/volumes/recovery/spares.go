@@ -61,7 +61,15 @@ func (p *planner) originalOf(v *Volume) string {
 
 // isOutdatedDrill reports whether the series' volume is a drill, and its primary has made a backup since.
 func (p *planner) isOutdatedDrill(s *series) bool {
-	return p.isDrill(s.volume) && s.isAfterPromotion(len(s.backups)-1, time.Time{})
+	if !p.isDrill(s.volume) {
+		return false
+	}
+	for i := range slices.Backward(s.backups) {
+		if !s.isDiscarded(i) {
+			return s.isAfterPromotion(i, time.Time{})
+		}
+	}
+	return false
 }
 
 // realOf returns the volume of which another is a spare, or nil.

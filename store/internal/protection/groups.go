@@ -47,7 +47,8 @@ func (v volume) isLeftBehind(o volume) bool {
 func (v volume) series() string { return cmp.Or(v.Site.Series, v.id) }
 
 // Members returns the sorted series of the other volumes of a volume's group; an empty list without a group.
-// byTarget has those with a backup in each target, except the volumes that have got the policy none since.
+// byTarget has those with a backup in each target, except the volumes that the user has since taken out of the backups
+// that this volume's policies make there.
 func (v *View) Members(volumeID string) (all []string, byTarget map[string][]string) {
 	v.RLock()
 	defer v.RUnlock()
@@ -59,7 +60,8 @@ func (v *View) Members(volumeID string) (all []string, byTarget map[string][]str
 			}
 			all = append(all, o.series())
 			for name, has := range o.Targets {
-				if isExempt := o.NoDefault && len(o.Policies) == 0; !has.TakenAt.IsZero() && !isExempt {
+				isExempt := (o.NoDefault || len(o.Policies) > 0) && v.t.writesTo(one, name) && !v.t.writesTo(o, name)
+				if !has.TakenAt.IsZero() && !isExempt {
 					byTarget[name] = append(byTarget[name], o.series())
 				}
 			}
@@ -67,6 +69,10 @@ func (v *View) Members(volumeID string) (all []string, byTarget map[string][]str
 	}
 	slices.Sort(all)
 	return slices.Compact(all), byTarget
+}
+
+func (t *Table) writesTo(v volume, target string) bool {
+	return slices.ContainsFunc(t.policiesOf(v), func(p *policyRow) bool { return p.Backup == target })
 }
 
 // Partners returns, by policy, the sorted series of the volumes that are taken at one moment with a volume.
