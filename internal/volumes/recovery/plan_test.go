@@ -1696,3 +1696,13 @@ func TestSurvivorWithoutAPolicyIsNoDrill(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestRestoreMissesADiskWhoseBackupsAreLost(t *testing.T) {
+	t.Parallel()
+	s := history("sys s 0 members=data,swap")
+	s.Backups[0].BackedUp = &[]string{"data"}
+	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+	if want := "data:no-backup sys@s!!"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

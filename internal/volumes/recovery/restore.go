@@ -168,8 +168,8 @@ func (s *series) lastTime() time.Time {
 	return cmp.Or(s.newest(), &point{}).time
 }
 
-// addMissing gives a verdict to the volumes that are asked for, and that the target lacks: the partners of
-// a moment, and the cluster's volumes in a restore in place.
+// addMissing gives a verdict to the volumes that are asked for, and that the target lacks: the members of
+// a moment that have had backups there, and the cluster's volumes in a restore in place.
 func (p *planner) addMissing(target string) {
 	taken, local := map[string]bool{}, map[string]*Volume{}
 	for _, s := range where(p.all, func(s *series) bool { return !s.isSkipped() || s.volume != nil }) {
@@ -193,7 +193,8 @@ func (p *planner) addMissing(target string) {
 		if isWanted && s.isOpen() {
 			p.wantMembersOfOtherCluster(s, target)
 		}
-		for _, id := range s.current().partners {
+		backedUp := listOf(cmp.Or(s.current().backup, &openapi.Backup{}).BackedUp)
+		for _, id := range slices.Concat(s.current().partners, backedUp) {
 			if p.byKey[id] != nil || (!isWanted && !slices.Contains(p.Except, id)) {
 				continue
 			}
