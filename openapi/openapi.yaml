@@ -5369,7 +5369,7 @@ components:
           allOf:
             - $ref: '#/components/schemas/UUID'
         target:
-          description: A backup target. For `demote` and `promote`, the default is that of the volume's policy.
+          description: A backup target. For `demote` and `promote`, the default is that of the volume's policy, or else the only one with its backups.
           allOf:
             - $ref: '#/components/schemas/PolicyName'
         backup:

@@ -3502,7 +3502,7 @@ type JobRequest struct {
 	// of the list of volumes. An agent takes a job in a folder or a bucket only if its settings name that place.
 	Store string `json:"store,omitempty,omitzero"`
 
-	// Target A backup target. For `demote` and `promote`, the default is that of the volume's policy.
+	// Target A backup target. For `demote` and `promote`, the default is that of the volume's policy, or else the only one with its backups.
 	Target PolicyName `json:"target,omitempty,omitzero"`
 
 	// Together As in `SetProtectionRequest`.

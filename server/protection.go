@@ -104,7 +104,7 @@ func (s *Server) targetOfSites(volume string) (string, error) {
 		p, _ := s.policyNamed(name)
 		policies = append(policies, openapi.Policy{Backup: p.Backup})
 	}
-	target, count := recovery.TargetOfSites(policies, has.Site.Target)
+	target, count := recovery.TargetOfSites(policies, protection(&has))
 	if target == "" {
 		return "", invalid("target", "is required, because the policies of volume %s name %d targets", v.Name, count)
 	}

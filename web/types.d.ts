@@ -50,7 +50,8 @@ interface Step {
   check?(): Promise<void>;
   /** Gets the answer of a request that is no job. */
   answered?(body: any): unknown;
-  run?(): Promise<void>;
+  /** Runs in place of the first request. It may return a job that exists already. */
+  run?(): Promise<Job | void>;
 }
 
 /** A step that the server has accepted. */

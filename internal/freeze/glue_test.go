@@ -82,9 +82,9 @@ func TestGlueForProxmox(t *testing.T) {
 
 	h.put("guest cmd 100 fsfreeze-status", "thawed\n")
 	h.glue("proxmox", "freeze 100:7", "", untouched) // its settings can't be read
-	h.put("config 100", "lock: backup\n")
+	h.put("config 100 --current", "lock: backup\n")
 	h.glue("proxmox", "freeze 100:7", "", untouched)
-	h.put("config 100", "agent: 1\n")
+	h.put("config 100 --current", "agent: 1\n")
 	h.put("guest cmd 100 fsfreeze-freeze", `{"error": {"desc": "failed"}}`)
 	h.glue("proxmox", "freeze 100:7", "", 1)
 	h.put("guest cmd 100 fsfreeze-freeze", "0\n")
@@ -94,11 +94,11 @@ func TestGlueForProxmox(t *testing.T) {
 		"1,freeze-fs=0", "enabled=1,freeze-fs-on-backup=0,type=isa", "guest-fsfreeze=no,enabled=1", "1,freeze-fs=Off",
 		"1,freeze-fs=false",
 	} {
-		h.put("config 100", "agent: "+agent+"\n")
+		h.put("config 100 --current", "agent: "+agent+"\n")
 		h.glue("proxmox", "freeze 100:7", "exempt", untouched)
-		h.called("config 100")
+		h.called("config 100 --current")
 	}
-	h.put("config 100", "agent: 1,fstrim_cloned_disks=0,freeze-fs=1\ndescription: agent: 1,freeze-fs=0\n")
+	h.put("config 100 --current", "agent: 1,fstrim_cloned_disks=0,freeze-fs=1\ndescription: agent: 1,freeze-fs=0\n")
 	h.glue("proxmox", "freeze 100:7", "", 0)
 	h.put("guest cmd 100 fsfreeze-status", "frozen\n")
 	h.glue("proxmox", "freeze 100:7", "", untouched)
@@ -159,6 +159,8 @@ func TestSavedGuestStaysFrozen(t *testing.T) {
 	h.put("domid u1", "8\n")
 	h.put("domstate --reason u1", "running (restored)\n")
 	h.glue("libvirt", "thaw u1:7", "", 1) // its agent does not answer yet
+	h.put("domstate --reason u1", "running (unpaused)\n")
+	h.glue("libvirt", "thaw u1:7", "", 1)
 	h.put("domfsthaw u1", "Thawed 1 filesystem(s)")
 	h.glue("libvirt", "thaw u1:7", "", 0)
 
@@ -166,6 +168,8 @@ func TestSavedGuestStaysFrozen(t *testing.T) {
 	h.glue("proxmox", "thaw 100:7", "", 1)
 	h.put("status 100 --verbose", "pid: 8\nqmpstatus: running\nstatus: running\nuptime: 2\n")
 	h.glue("proxmox", "thaw 100:7", "", 1) // its agent does not answer yet
+	h.put("status 100 --verbose", "pid: 8\nqmpstatus: paused\nstatus: running\nuptime: 40\n")
+	h.glue("proxmox", "thaw 100:7", "", 1)
 	h.put("status 100 --verbose", "pid: 8\nqmpstatus: running\nstatus: running\nuptime: 30\n")
 	h.glue("proxmox", "thaw 100:7", "lapsed", 0)
 	h.put("guest cmd 100 fsfreeze-status", "frozen\n")

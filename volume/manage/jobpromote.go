@@ -46,7 +46,7 @@ func (j *job) takeOver(ctx context.Context, t *openTarget) ([]*backup.Backup, er
 		return nil, err
 	}
 	for _, s := range sites {
-		if err := t.describePolicies(ctx, s, lackedPolicies(&s.Record)); err != nil {
+		if err := t.describePolicies(ctx, s, lackedPolicies(s)); err != nil {
 			return nil, err
 		}
 		s.Description.Spec.Policies = nil

@@ -49,9 +49,10 @@ func (t *openTarget) groupOf(ctx context.Context, s *backup.Site) (string, error
 }
 
 // lackedPolicies returns the policies of a standby's primary that came after the standby, or have another target. A
-// standby without any policy is for a drill, and lacks none.
-func lackedPolicies(has *openapi.Protection) []string {
-	if has.Primary == nil || len(has.Policies) == 0 {
+// standby without a policy that has a target is for a drill, and lacks none.
+func lackedPolicies(s *backup.Site) []string {
+	has := &s.Record
+	if has.Primary == nil || !s.HasPolicyWithTarget() {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(has.Primary.Policies), func(policy string) bool {
@@ -62,7 +63,7 @@ func lackedPolicies(has *openapi.Protection) []string {
 // inheritPolicies gives a promoted volume the policies that its primary had last.
 func (t *openTarget) inheritPolicies(ctx context.Context, s *backup.Site) {
 	has, name := &s.Record, s.Description.Name
-	for _, policy := range lackedPolicies(has) {
+	for _, policy := range lackedPolicies(s) {
 		policies := append(slices.Clone(has.Policies), policy)
 		if err := t.setProtection(ctx, s, openapi.SetProtectionRequest{Policies: &policies}); err != nil {
 			t.notes.Warnf("volume %s lacks the policy %s of its former primary: %v", name, policy, err)

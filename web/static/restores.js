@@ -202,7 +202,8 @@ function objection(items) {
   return items.some(isToDo) ? "" : "All these volumes exist, or are being restored. To replace their disks, use graven backup restore --in-place.";
 }
 
-const isToDo = (/** @type {Verdict} */ v) => v.state === "planned" && !v.job_id;
+const isPlanned = (/** @type {Verdict} */ v) => v.state === "planned";
+const isToDo = (/** @type {Verdict} */ v) => isPlanned(v) && !v.job_id;
 
 /** @param {string} target @param {string} [volume] @returns {Promise<Schemas["Backup"][]>} */
 const backupsIn = async (target, volume) =>
@@ -384,12 +385,13 @@ export const restoreForms = {
         disks of a guest get one moment. No existing disk changes.`],
       fields: { of, at, except, plan: planned },
       prepare: (got) => planned.confirm().then(() => addPolicies(got.plan.policies)),
-      steps: (got) => got.plan.items.filter(isToDo).map((/** @type {Verdict} */ v) => ({
+      steps: (got) => got.plan.items.filter(isPlanned).map((/** @type {Verdict} */ v) => ({
         ...job([v.volume], {
           kind: "restore", volume: v.volume, target, backup: restoring(v.backup),
           ...(v.without_group && { without: ["together"] }),
           ...(v.policies && { policies: v.policies }),
         }),
+        ...(v.job_id && { run: () => get(`v1/jobs/${v.job_id}`) }), // an earlier attempt has begun it
         awaitsPlace: true,
         readTarget: () => backupsIn(target, v.backup.series),
       })),

@@ -13,7 +13,7 @@ func (p *planner) planDemotions() {
 		p.refuseUnsplitGuests()
 	}
 	for _, s := range p.open() {
-		if target, count := TargetOfSites(s.policies, s.volume.Protection.Target); cmp.Or(p.Target, target) == "" {
+		if target, count := TargetOfSites(s.policies, &s.volume.Protection); cmp.Or(p.Target, target) == "" {
 			s.fail(ambiguous, "its policies name %d targets: name the one that the other site follows with --target",
 				count)
 		}
@@ -47,9 +47,9 @@ func (p *planner) refuseUnsplitGuests() {
 	}
 }
 
-// TargetOfSites returns the target through which a volume switches sites, or "" if the user must choose. last is the
-// target of its last change of roles, and count how many its policies name.
-func TargetOfSites(policies []openapi.Policy, last string) (target string, count int) {
+// TargetOfSites returns the target through which a volume switches sites, or "" if the user must choose. count is how
+// many its policies name.
+func TargetOfSites(policies []openapi.Policy, has *openapi.Protection) (target string, count int) {
 	var targets []string
 	for i := range policies {
 		if name := policies[i].Backup; name != "" && !slices.Contains(targets, name) {
@@ -59,8 +59,10 @@ func TargetOfSites(policies []openapi.Policy, last string) (target string, count
 	switch {
 	case len(targets) == 1:
 		return targets[0], 1
-	case len(targets) > 1 && !slices.Contains(targets, last): // the other site may no longer follow it
+	case len(targets) > 1 && !slices.Contains(targets, has.Target): // the other site may no longer follow it
 		return "", len(targets)
+	case has.Target == "" && len(has.Backups) == 1: // such as a disk for swapping, whose guest switches
+		return has.Backups[0].Target, 0
 	}
-	return last, len(targets)
+	return has.Target, len(targets)
 }

@@ -274,7 +274,7 @@ func (p *planner) planMoments(what string) {
 				what, at, words.Time(s.newest().time))
 		case len(gone) > 0:
 			s.plan(leftGroup, "it gets its last %s, of %s", what, at)
-			s.warn("it has left the group of %s since, or was deleted", words.List(namesOf(gone)))
+			s.warn("it has left the group of %s since, was deleted, or gets no more backups", words.List(namesOf(gone)))
 		case p.InPlace && s.volume == nil && s.copied == nil && p.isSucceeded(s):
 			s.plan(leftGroup, "it gets its last %s, of %s", what, at)
 			s.warn("it was deleted, and its group has had another disk since")

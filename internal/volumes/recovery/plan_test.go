@@ -551,9 +551,12 @@ func TestFormerTargetOfSwitchesIsNotChosen(t *testing.T) {
 	t.Parallel()
 	policies := []openapi.Policy{{Backup: "offsite"}, {Backup: "vault"}}
 	for last, want := range map[string]string{"vault": "vault", "former": ""} {
-		if got, _ := TargetOfSites(policies, last); got != want {
+		if got, _ := TargetOfSites(policies, &openapi.Protection{Target: last}); got != want {
 			t.Errorf("after a switch through %s: got %q, want %q", last, got, want)
 		}
+	}
+	if got, _ := TargetOfSites(nil, &openapi.Protection{Backups: []openapi.NewestBackup{{Target: "t"}}}); got != "t" {
+		t.Errorf("without a policy: got %q, want the target of its backups", got)
 	}
 }
 
@@ -1704,5 +1707,20 @@ func TestRestoreMissesADiskWhoseBackupsAreLost(t *testing.T) {
 	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
 	if want := "data:no-backup sys@s!!"; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestPlanDemotesNoLoneDrill(t *testing.T) {
+	t.Parallel()
+	drill := Volume{ID: "d", Name: "drill"}
+	drill.Protection = openapi.Protection{
+		Series: "v", Followed: "vs", Target: "t", Primary: &openapi.FollowedPrimary{Name: "v", Snapshot: "s"},
+		Backups: []openapi.NewestBackup{{Snapshot: "s"}},
+	}
+	for discard, want := range map[bool]string{false: "v:spare", true: "v@"} {
+		r := Request{Action: openapi.RecoveryDemote, Of: "all", Discard: discard}
+		if got := summary(t, r, &Facts{Volumes: []Volume{drill}}); got != want {
+			t.Errorf("with discard %v: got %s, want %s", discard, got, want)
+		}
 	}
 }

@@ -399,7 +399,8 @@ func (p *planner) restoreOf(s *series) *openapi.Job {
 func (p *planner) joinJob(s *series, job *openapi.Job) {
 	i := slices.IndexFunc(s.points, func(at *point) bool { return job.Request.Backup == s.id+"@"+at.backup.BackupID })
 	if i < 0 || job.Request.Standby != p.makesStandbys() || (p.InPlace && s.points[i] != s.moment) {
-		s.fail(inUse, "job %s restores another backup to it: wait for that job, or cancel it", job.JobID)
+		s.fail(inUse, "job %s restores to it, perhaps from another backup: wait for that job, or cancel it",
+			job.JobID)
 		return
 	}
 	s.isContinued = s.moment != s.points[i]

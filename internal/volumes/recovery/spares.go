@@ -144,10 +144,14 @@ func (p *planner) addFurtherVolume(v, first *Volume) {
 // its disk over to the other site.
 func (p *planner) leaveSpare(s *series) {
 	actual, promotes := p.realOf(s.volume), p.Action == openapi.RecoveryPromote
-	if actual == nil || p.Discard || (promotes && !s.volume.Protection.Standby) {
+	if p.Discard || (promotes && !s.volume.Protection.Standby) {
 		return
 	}
-	switch {
+	switch original := p.originalOf(s.volume); {
+	case actual == nil && original != "":
+		s.fail(spare, "it may have the disk of a drill, which must not become the final backup of %s: delete it, or "+
+			"add --discard; to keep its writes, first run `graven backup create %s`", original, s.name)
+	case actual == nil:
 	case len(p.Request.Volumes) == 0 && p.isChosenForRole(&series{volume: actual}):
 		s.skip(spare, "it is a further copy of %s, and keeps its role", actual.Name)
 		s.isIgnored = true

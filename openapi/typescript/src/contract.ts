@@ -3318,7 +3318,7 @@ export interface components {
              *     accepts these losses.
              */
             confirms?: components["schemas"]["UUID"];
-            /** @description A backup target. For `demote` and `promote`, the default is that of the volume's policy. */
+            /** @description A backup target. For `demote` and `promote`, the default is that of the volume's policy, or else the only one with its backups. */
             target?: components["schemas"]["PolicyName"];
             /** @description The backup to restore, as `VOLUME` for the newest or as `VOLUME@SNAPSHOT`. */
             backup?: string;
@@ -3456,7 +3456,7 @@ export interface components {
              *     accepts these losses.
              */
             confirms?: components["schemas"]["UUID"];
-            /** @description A backup target. For `demote` and `promote`, the default is that of the volume's policy. */
+            /** @description A backup target. For `demote` and `promote`, the default is that of the volume's policy, or else the only one with its backups. */
             target?: components["schemas"]["PolicyName"];
             /** @description The backup to restore, as `VOLUME` for the newest or as `VOLUME@SNAPSHOT`. */
             backup?: string;

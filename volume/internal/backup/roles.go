@@ -85,6 +85,11 @@ func (s *Site) Demote(ctx context.Context, discard bool) (*Backup, error) {
 	return made, s.report(ctx, openapi.ReportProtectionRequest{Discard: &discard, Primary: own})
 }
 
+// HasPolicyWithTarget reports whether a policy backs the volume up, or has it follow.
+func (s *Site) HasPolicyWithTarget() bool {
+	return slices.ContainsFunc(s.Policies, func(p openapi.Policy) bool { return p.Backup != "" })
+}
+
 // wantNoDrill refuses to hand over a volume that has made no backup since its forced promotion, while another volume
 // has. Its final backup would be the series' newest, and no alarm has warned of the split. A copy with a name of its
 // own and without a policy that makes backups is a drill even before its former primary's next backup.
@@ -94,9 +99,7 @@ func (s *Site) wantNoDrill(ctx context.Context, local history) error {
 		return nil
 	}
 	v := recovery.Volume{ID: s.Description.VolumeID, Name: s.Description.Name, Protection: s.Record}
-	isCopy := v.NameAtOtherSite() != "" && !slices.ContainsFunc(s.Policies, func(p openapi.Policy) bool {
-		return p.Backup != ""
-	})
+	isCopy := v.NameAtOtherSite() != "" && !s.HasPolicyWithTarget()
 	runs, err := s.list(ctx, s.series())
 	since := runs.backups().where(func(r *run) bool {
 		return (isCopy && !s.isOwn(r)) || (r.identity != s.Record.Followed && r.time.After(promotion.Time))

@@ -61,6 +61,19 @@ func TestDashboardKeepsAGuestsDisksTogether(t *testing.T) {
 	do("backup", "restore", "root", "--to", "root")
 	o.refused("outdated", "The plan has changed")
 	o.answer("rest", "Restored volume data", browser.Shows("#ask-plan", "1 planned, 1 exists"))
+
+	// The stub says that an earlier job restores data, and then that this job was cancelled.
+	do("volume", "rm", "root", "--yes", "--snapshots")
+	do("volume", "rm", "data", "--yes", "--snapshots")
+	o.look("begun", o.open("backups"),
+		browser.Holds(`window.trueFetch = fetch, window.fetch = async (url, init) => {
+			if (/jobs.earlier/.test(url)) return Response.json({ kind: "restore", volume: "data", state: "cancelled" });
+			if (!/recovery-plan/.test(url)) return trueFetch(url, init);
+			const plan = await (await trueFetch(url, init)).json();
+			plan.items.find((v) => v.volume === "data" && v.state === "planned").job_id = "earlier";
+			return Response.json(plan);
+		}`), press("restore-many"), browser.Shows("#ask-plan", "2 planned"))
+	o.look("cancelled", browser.Press("#ask-submit"), browser.Shows("#reports", "volume data was cancelled"))
 }
 
 // Each way in which the cluster overtakes a plan would give a guest the disks of two moments.
