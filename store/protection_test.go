@@ -888,3 +888,11 @@ func TestPolicyWaitsForTheEndOfARestoreJob(t *testing.T) {
 	n.pass(0)
 	check(t, equal("backups after the restore", n.done["backup"], 1))
 }
+
+func TestStandbyAwaitsNoExemptedDisk(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "offsite"))
+	swap := n.standby(nil, 4)
+	n.standby(&FollowedPrimary{Together: "vm", Members: &[]string{swap.VolumeID}, BackedUp: &[]string{}}, 4, 3, 2, 1, 0)
+	check(t, equal("the ages of the deleted snapshots", n.deletedAges(), "map[2:true 3:true 4:true]"))
+}

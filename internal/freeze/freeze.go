@@ -105,7 +105,7 @@ func (f *Freezer) check(z *freeze) error {
 
 // hold freezes a guest, and thaws it again.
 func (f *Freezer) hold(ctx context.Context, z *freeze) {
-	printed, err := f.run(ctx, z.Hook, "freeze", z.Name)
+	printed, err := f.runFreeze(ctx, z.subject)
 	mayBeFrozen := !isUntouched(err)
 	if z.freezeError = err; !mayBeFrozen && printed == saysExempt {
 		z.freezeError = fmt.Errorf("guest %s %s", z.Name, textExempt)
@@ -186,7 +186,10 @@ func (f *Freezer) thawLeftovers(ctx context.Context) error {
 		f.Logger.Warn("thawing a guest that an earlier freezer may have left frozen", "guest", n.Name)
 		z := newFreeze(n.subject)
 		z.ending, z.volumes, f.freezes[n.subject] = true, n.Volumes, z
-		f.running.Go(func() { f.thaw(ctx, z) })
+		f.running.Go(func() {
+			f.awaitOrphan(ctx, z.subject)
+			f.thaw(ctx, z)
+		})
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package freeze
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -236,4 +237,20 @@ func TestThawIsRepeatedAlsoByTheNextFreezer(t *testing.T) {
 	if notes, _ := os.ReadDir(h.path("state")); len(notes) > 0 {
 		t.Errorf("the watch has ended before the thaw, with the notes %v", notes)
 	}
+}
+
+// The first freezer stands for one that was killed, and whose hook goes on.
+func TestNextFreezerThawsAfterTheHookOfTheFormerOne(t *testing.T) {
+	h := newHost(t)
+	h.put("freeze-takes", "1")
+	h.put("freeze-ends", "")
+	killed, z := &Freezer{State: h.path("state")}, newFreeze(subject{h.path("hooks/test"), "vm1"})
+	h.must(os.Mkdir(killed.State, 0o700))
+	h.must(os.WriteFile(killed.noteOf(z.subject), fmt.Appendf(nil, `{"hook": %q, "guest": "vm1"}`, z.Hook), 0o600))
+	defer wait.Background(t.Context(), func(context.Context) { _, _ = killed.runFreeze(t.Context(), z.subject) })()
+	await.Until(h, "the hook runs", func() bool { return h.calls() != "" })
+
+	h.start(&Freezer{})
+	h.awaitThawed()
+	h.called("freeze vm1, ended, thaw vm1")
 }

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 )
 
@@ -70,13 +71,14 @@ func (f *Freezer) find(ctx context.Context, volume string) (subject, error) {
 }
 
 // run runs a hook, and returns what it has printed. It kills a hook that hangs, with its children.
-func (f *Freezer) run(ctx context.Context, hook, verb, arg string) (string, error) {
+func (f *Freezer) run(ctx context.Context, hook, verb, arg string, inherited ...*os.File) (string, error) {
 	limit := cmp.Or(f.hookTime, HookTime)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it has not ended within %v", limit))
 	defer cancel()
 	var out, said head
 	cmd := exec.CommandContext(ctx, hook, verb, arg)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &said, time.Second
+	cmd.ExtraFiles = inherited
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	err := cmd.Run()
@@ -90,6 +92,39 @@ func (f *Freezer) run(ctx context.Context, hook, verb, arg string) (string, erro
 	}
 	return printed, fmt.Errorf("hook %s %s %s: %w", filepath.Base(hook), verb, arg, err)
 }
+
+// runFreeze hands the hook a locked file. A hook outlives a freezer that is killed, and the next freezer must not thaw
+// before that hook has frozen the guest.
+func (f *Freezer) runFreeze(ctx context.Context, s subject) (string, error) {
+	lock, err := os.Create(f.lockOf(s))
+	if err != nil {
+		return "", err
+	}
+	defer os.Remove(lock.Name()) //nolint:errcheck // the next freezer waits at most for a hook's time
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		return "", fmt.Errorf("lock %s: %w", lock.Name(), err)
+	}
+	return f.run(ctx, s.Hook, "freeze", s.Name, lock)
+}
+
+// awaitOrphan waits until an earlier freezer's hook has ended, or has had its time.
+func (f *Freezer) awaitOrphan(ctx context.Context, s subject) {
+	lock, err := os.Open(f.lockOf(s))
+	if err != nil {
+		return
+	}
+	defer lock.Close()
+	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(f.hookTime, HookTime))
+	defer cancel()
+	isHeld := func() bool { return syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil }
+	for isHeld() && wait.Sleep(limited, firstPause) == nil {
+		continue
+	}
+	_ = os.Remove(lock.Name()) // or else the next freeze reports that
+}
+
+func (f *Freezer) lockOf(s subject) string { return f.noteOf(s) + ".lock" }
 
 func isUntouched(err error) bool {
 	e, ok := errors.AsType[*exec.ExitError](err)

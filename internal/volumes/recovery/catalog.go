@@ -31,10 +31,12 @@ type stored struct {
 	// restore has skipped damage.
 	copied     *openapi.Backup
 	isSalvaged bool
-	// copiedAt is the time of that restore, or zero if its snapshot has expired.
+	// copiedAt is the time of that restore.
 	copiedAt time.Time
 	// isReplaced says that this volume was restored in place afterwards, which leaves no record of its moment.
 	isReplaced bool
+	// origin is the series from which the series' own volume was restored, or nil.
+	origin *series
 	// putBackAt is when the series has taken the name of its origin, if its backups' times don't show that.
 	putBackAt time.Time
 	// line is the same for the series that have had a name one after the other.
@@ -309,7 +311,7 @@ func (p *planner) matchCopy(s *series, v *Volume) {
 		}
 	}
 	if own := p.byKey[v.series()]; own != nil && own != s {
-		s.copied = s.originOf(own)
+		s.copied, s.copiedAt = s.originOf(own), v.CreatedAt
 	}
 }
 

@@ -16,6 +16,9 @@ func (p *planner) planDemotions() {
 		if target, count := TargetOfSites(s.policies, &s.volume.Protection); cmp.Or(p.Target, target) == "" {
 			s.fail(ambiguous, "its policies name %d targets: name the one that the other site follows with --target",
 				count)
+		} else if theirs := p.otherTargetOfGuest(s, target); p.Target == "" && count == 0 && theirs != "" {
+			s.fail(ambiguous, "it has no policy, and its guest switches through another target than that of its "+
+				"backups: add --target %s", theirs)
 		}
 		if why := s.volume.whyInUse(); why != "" {
 			s.fail(inUse, "%s", why)
@@ -27,6 +30,20 @@ func (p *planner) planDemotions() {
 		s.plan(switches, "it becomes a standby, and writes its final backup")
 	}
 	p.joinGuests()
+}
+
+// otherTargetOfGuest returns a target that a policy of a volume's guest has, if none has the given one.
+func (p *planner) otherTargetOfGuest(s *series, target string) (other string) {
+	for _, v := range p.guestOfToday(s) {
+		switch theirs, count := TargetOfSites(p.byKey[v.ID].policies, &v.Protection); {
+		case count == 0:
+		case theirs == target:
+			return ""
+		default:
+			other = cmp.Or(other, theirs)
+		}
+	}
+	return other
 }
 
 // refuseUnsplitGuests keeps a choice of many volumes from giving up those that have no other primary, since neither

@@ -85,6 +85,7 @@ type Rights func(owner string, groups []string) bool
 type Volume struct {
 	ID, Name, Owner string
 	Groups          []string
+	CreatedAt       time.Time
 	Protection      openapi.Protection
 	// IsInUse says that the volume has a gateway, and IsUnfinished that an import has changed only a part of it.
 	IsInUse, IsUnfinished bool
@@ -105,7 +106,7 @@ type Volume struct {
 func VolumeOf(v *openapi.Volume) Volume {
 	isOfJob := v.Log.Writer != nil && v.Log.Writer.Name == apicall.CommandWriter // such as that of a policy
 	out := Volume{
-		ID: v.VolumeID, Name: v.Name, Owner: v.Log.Owner, Groups: v.Log.Groups,
+		ID: v.VolumeID, Name: v.Name, Owner: v.Log.Owner, Groups: v.Log.Groups, CreatedAt: v.CreatedAt,
 		Protection:   *cmp.Or(v.Protection, &openapi.Protection{}),
 		IsInUse:      (v.State == openapi.VolumeServed && !isOfJob) || v.Publication != nil,
 		IsUnfinished: v.UnfinishedImport != nil,

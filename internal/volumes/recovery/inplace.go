@@ -59,8 +59,13 @@ func (p *planner) laterCopies() map[*openapi.Backup]bool {
 // cluster may be a rehearsal's, which the user now brings up to date.
 func (p *planner) leaveGivenUp(s *series) {
 	last := s.newest()
-	if !p.InPlace || s.isReplaced || last == nil || last.backup == s.copied || !s.copiedAt.After(last.time) ||
+	if !p.InPlace || s.copied == nil || last == nil || last.backup == s.copied || !s.copiedAt.After(last.time) ||
 		p.At.Before(s.copiedAt) {
+		return
+	}
+	wasReplaced := func(snapshot Snapshot) bool { return snapshot.isBeforeRestore() && !snapshot.Time.After(p.At) }
+	if slices.ContainsFunc(p.byName[s.name].Snapshots, wasReplaced) {
+		s.warn("it was restored in place before that time, perhaps from another backup than it gets now")
 		return
 	}
 	kept := slices.IndexFunc(s.points, func(at *point) bool { return at.backup == s.copied })

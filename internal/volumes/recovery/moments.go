@@ -70,23 +70,28 @@ func (p *planner) momentOf(first *point) []*point {
 			}
 		}
 	}
-	if len(found) == 1 && first.isGuessed() {
+	// No user's backup is given up for disks that fit no better. A policy has taken each disk alone before, too.
+	isPointless := first.isBeforeGroup() && !schedule.IsAutomatic(first.of.newest().snapshot)
+	if len(found) == 1 && (first.isGuessed() || isPointless) {
 		return nil
 	}
 	return found
 }
 
 // exempts reports whether a member gets no backups, by the list of the point's backup. What the target has of that
-// member is from the time when it had a policy, and must not hold the guest back. The list also lacks the disks that a
-// user backs up without any policy, so a policy must have gone on without the member.
+// member is from the time when it had a policy, and must not hold the guest back. The list also lacks a disk whose
+// first backup the user is about to make, and a user can still back an exempted disk up with its guest.
 func (p *point) exempts(member *series, backedUp *[]string) bool {
 	if backedUp == nil || slices.Contains(*backedUp, member.id) {
 		return false
 	}
-	last := cmp.Or(member.newest(), &point{}).time
-	return slices.ContainsFunc(p.of.points[:p.index+1], func(o *point) bool {
-		return schedule.IsAutomatic(o.snapshot) && (o == p || (o.time.After(last) && member.counterpart(o) == nil))
-	})
+	hasEarlier := len(member.points) > 0 && member.points[0].time.Before(p.time)
+	return schedule.IsAutomatic(p.snapshot) || (hasEarlier && member.counterpart(p) == nil)
+}
+
+// isBeforeGroup reports whether the point is a backup from before its volume got the group of its newest one.
+func (p *point) isBeforeGroup() bool {
+	return p.backup != nil && p.backup.Together == "" && p.of.newest().backup.Together != ""
 }
 
 // isGuessed reports whether the point is an older one of a standby, which knows only the members of its newest. Such a
@@ -272,6 +277,9 @@ func (p *planner) planMoments(what string) {
 		case s.moment != s.newest():
 			s.plan(GroupMoment, "it gets the %s of %s, the newest that its whole group has; its own newest is of %s",
 				what, at, words.Time(s.newest().time))
+			if s.moment.isBeforeGroup() {
+				s.warn("it was in no group then, so its disk may not fit the other disks of its guest")
+			}
 		case len(gone) > 0:
 			s.plan(leftGroup, "it gets its last %s, of %s", what, at)
 			s.warn("it has left the group of %s since, was deleted, or gets no more backups", words.List(namesOf(gone)))

@@ -234,7 +234,9 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*se
 		return o.copied != nil && s.volume == nil && s.sharesCluster(o) && s.isBetterThan(o)
 	})
 	switch {
-	case s.copied != nil, s.volume != nil && winner.copied != nil: // both series are those of the volume with the name
+	case s.copied != nil: // both series are those of the volume with the name
+		winner.origin = cmp.Or(winner.origin, s)
+	case s.volume != nil && winner.copied != nil:
 	case p.Action == openapi.RecoveryFollow && (isForeign || s.isBetterThan(winner)):
 		s.verdict.State, s.name = "", s.spareName()
 	case isForeign:

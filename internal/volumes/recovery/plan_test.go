@@ -1724,3 +1724,86 @@ func TestPlanDemotesNoLoneDrill(t *testing.T) {
 		}
 	}
 }
+
+func TestRecentGuestKeepsADiskWithASlowerPolicy(t *testing.T) {
+	t.Parallel()
+	s := history("sys t 1439 members=data", "data s 1400 members=sys")
+	s.Backups[0].BackedUp = &[]string{"data"}
+	r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", NewerThanSeconds: 600}
+	if got, want := summary(t, r, &s.Facts), "data@s! sys@t!"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestDiskIsExemptBeforeThePolicysNextRun(t *testing.T) {
+	t.Parallel()
+	first := schedule.SnapshotName("p", night(1))
+	s := history("sys "+first+" 0 partners=swap", "sys own 5 members=swap", "swap "+first+" 0 partners=sys")
+	s.Backups[1].BackedUp = &[]string{}
+	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+	if want := "swap@" + first + "! sys@own"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestStepBackToBeforeAGroupExisted(t *testing.T) {
+	t.Parallel()
+	for snapshot, want := range map[string]string{
+		"own": "a:no-common-moment b@y", schedule.SnapshotName("p", minute(5)): "a@x! b@y",
+	} {
+		s := history("a x 0", "a "+snapshot+" 5 partners=b", "b y 0")
+		got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+		if got != want {
+			t.Errorf("from %s: got %s, want %s", snapshot, got, want)
+		}
+	}
+}
+
+func TestNamedPromotionWarnsOfADiskWithoutAStandby(t *testing.T) {
+	t.Parallel()
+	sys := standby("sys", "vm", "ann", 1)
+	sys.Protection.Primary = &openapi.FollowedPrimary{
+		Snapshot: sys.Snapshots[0].Name, Together: "vm", Members: &[]string{"data"}, Partners: []string{"data"},
+	}
+	r := Request{Action: openapi.RecoveryPromote, Volumes: []string{"sys"}, Force: true}
+	got := summary(t, r, &Facts{Volumes: []Volume{sys}})
+	if want := "data:not-chosen sys@" + sys.Snapshots[0].Name + "!"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// The other site has given the disk a policy again, but here it has none, and so imports nothing.
+func TestDemotedDiskWithoutAPolicyHoldsNoGuestBack(t *testing.T) {
+	t.Parallel()
+	sys, swap := standby("sys", "vm", "ann", 2), standby("swap", "vm", "ann")
+	for _, v := range []*Volume{&sys, &swap} {
+		v.Snapshots = slices.Insert(v.Snapshots, 0, Snapshot{ID: uuid.New(), Name: Demoted + v.Name, Time: night(1)})
+	}
+	sys.Protection.Policies, swap.Protection.Policies = []string{"nightly"}, nil
+	sys.Protection.Primary = &openapi.FollowedPrimary{
+		Snapshot: sys.Snapshots[1].Name, Together: "vm", Members: &[]string{"swap"}, Partners: []string{"swap"},
+		Followed: identityOf(sys.Snapshots[0]),
+	}
+	swap.Protection.Primary = &openapi.FollowedPrimary{
+		Snapshot: swap.Snapshots[0].Name, Together: "vm", Members: &[]string{"sys"},
+	}
+	f := &Facts{Policies: []openapi.Policy{nightly()}, Volumes: []Volume{sys, swap}}
+	got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}, f)
+	if want := "swap@demoted:swap! sys@" + sys.Snapshots[1].Name; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestGuestSwitchesThroughOneTarget(t *testing.T) {
+	t.Parallel()
+	for target, want := range map[string]string{"offsite": "swap@ sys@", "usb": "swap:ambiguous sys:group-blocked"} {
+		sys, swap := grouped("sys", false), grouped("swap", true)
+		sys.Protection.Policies = []string{"nightly"}
+		sys.Protection.Backups = []openapi.NewestBackup{{Target: "offsite"}}
+		swap.Protection.Backups = []openapi.NewestBackup{{Target: target}}
+		f := &Facts{Policies: []openapi.Policy{nightly()}, Volumes: []Volume{sys, swap}}
+		if got := summary(t, Request{Action: openapi.RecoveryDemote, Of: "all"}, f); got != want {
+			t.Errorf("with backups in %s: got %s, want %s", target, got, want)
+		}
+	}
+}

@@ -72,6 +72,9 @@ func (p *planner) addMissingStandbys(standbys []*series) {
 			if p.skipUnwanted(o, len(p.Request.Volumes) == 0); o.isOpen() {
 				o.fail(noStandby, "it belongs to the group of %s, and has no standby: `graven backup restore %s --to "+
 					"NAME --standby` makes one from the target; to do without it, add --except %[2]s", s.name, id)
+			} else if o.verdict.Reason == NotChosen {
+				s.warn("its group also had the disk %s, which has backups, but no standby here: `graven backup "+
+					"restore %[1]s --to NAME --standby` makes one", id)
 			}
 		}
 		for _, id := range listOf(primary.Members) {

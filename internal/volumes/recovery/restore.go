@@ -130,7 +130,7 @@ func (p *planner) skipOld() {
 			isRecent[s] = true
 		}
 		if last.After(after) && s.newest() != nil {
-			for _, key := range s.newest().partners {
+			for _, key := range s.newest().backedUp() {
 				isRecent[p.byKey[key]] = true
 			}
 		}
@@ -188,13 +188,13 @@ func (p *planner) addMissing(target string) {
 	}
 
 	p.addUnfinished(taken, local)
-	for _, s := range where(p.all, func(s *series) bool { return !s.isSkipped() }) {
+	isRestored := func(s *series) bool { return s.verdict.Reason == namesake && s.copied != nil && !p.InPlace }
+	for _, s := range where(p.all, func(s *series) bool { return !s.isSkipped() || isRestored(s) }) {
 		isWanted := !p.Apart && p.Action == openapi.RecoveryRestore && (p.InPlace || s.volume == nil)
 		if isWanted && s.isOpen() {
 			p.wantMembersOfOtherCluster(s, target)
 		}
-		backedUp := listOf(cmp.Or(s.current().backup, &openapi.Backup{}).BackedUp)
-		for _, id := range slices.Concat(s.current().partners, backedUp) {
+		for _, id := range s.current().backedUp() {
 			if p.byKey[id] != nil || (!isWanted && !slices.Contains(p.Except, id)) {
 				continue
 			}
@@ -348,24 +348,30 @@ func (p *planner) isCopyOfOtherOwner(s *series, v *Volume) bool {
 
 // exists leaves a volume as it is. If an earlier run has restored it, that run may have had another purpose: it was a
 // drill, or has brought back the data of an attack.
+// The volume's own series wins the name with its first backup, which must change none of that.
 func (s *series) exists(at time.Time) {
-	wanted := s.moment
+	from := s
+	if s.copied == nil {
+		from = cmp.Or(s.origin, s)
+	}
+	copied, wanted := from.copied, from.moment
 	if s.copied != nil {
-		s.moment = s.pointOf(s.copied)
+		s.moment = s.pointOf(copied)
 	}
 	switch s.verdict.Warnings = nil; {
 	case s.isReplaced:
 		s.moment = nil
-	case s.copied != nil && isAfter(s.copied, at):
+	case copied == nil, from.isReplaced:
+	case isAfter(copied, at):
 		s.fail(otherMoment, "it was restored from the backup of %s, which is after the chosen time: to replace its "+
-			"disk, add --in-place; to keep it, add --except %s", words.Time(s.copied.TakenAt), s.name)
+			"disk, add --in-place; to keep it, add --except %s", words.Time(copied.TakenAt), s.name)
 		return
-	case s.isSalvaged:
+	case from.isSalvaged:
 		s.decide(openapi.VerdictDamaged, present, "an earlier restore has skipped damage")
 		return
-	case s.copied != nil && wanted != nil && wanted.time.After(s.moment.time):
+	case wanted != nil && wanted.time.After(copied.TakenAt):
 		s.warn("it was restored from the backup of %s, and the target has one of %s: to replace its disk, add "+
-			"--in-place and --at", words.Time(s.moment.time), words.Time(wanted.time))
+			"--in-place and --at", words.Time(copied.TakenAt), words.Time(wanted.time))
 	}
 	s.decide(openapi.VerdictExists, present, "the cluster has it, and it stays as it is")
 }

@@ -58,6 +58,11 @@ type point struct {
 	backup *openapi.Backup
 }
 
+// backedUp returns the members of which the target should have backups.
+func (p *point) backedUp() []string {
+	return slices.Concat(p.partners, listOf(cmp.Or(p.backup, &openapi.Backup{}).BackedUp))
+}
+
 // group has the series that get one moment.
 type group struct{ members []*series }
 

@@ -140,6 +140,11 @@ func (s *series) pointOfSnapshot(snapshot Snapshot) *point {
 	return at
 }
 
+// hasStayedDemoted reports whether a standby has imported nothing since its own demotion.
+func (s *series) hasStayedDemoted() bool {
+	return s.newest() != nil && s.newest().isFinal && s.newest().cluster == ThisCluster
+}
+
 // isMember decides about a volume that the standby's record lists, that is in its group here, or that the user has
 // named with it. What the primaries have said counts. But a user can take volumes together that have no group.
 func (p *planner) isMember(s, o *series) bool {
@@ -147,6 +152,8 @@ func (p *planner) isMember(s, o *series) bool {
 	ours, theirs := s.primaryOf(), cmp.Or(o.volume.Protection.Primary, &openapi.FollowedPrimary{})
 	switch {
 	case s == o, !isNamed && (!s.volume.mayShareGroup(o.volume) || p.hasCloserTwin(s, o)):
+		return false
+	case o.hasStayedDemoted() && p.usesTarget(s.volume) && !p.usesTarget(o.volume):
 		return false
 	case ours == nil:
 		return true

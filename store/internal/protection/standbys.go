@@ -76,7 +76,17 @@ func (v volume) awaitedByStandbys(group []volume, policy string) (ids []string) 
 
 // keepsPaceWith reports whether another volume is a standby whose snapshots count for the group's common one.
 func (v volume) keepsPaceWith(o volume, policy string) bool {
-	return o.Rec.Standby && !o.Policies[policy].IsZero() && !v.hasLost(o)
+	return o.Rec.Standby && !o.Policies[policy].IsZero() && !v.hasLost(o) && !v.exempts(o)
+}
+
+// exempts reports whether a standby's primary has said that the primary of another standby gets no more backups.
+func (v volume) exempts(o volume) bool {
+	primary := v.Site.Primary
+	if primary == nil || primary.Members == nil || primary.BackedUp == nil {
+		return false
+	}
+	return slices.Contains(*primary.Members, o.series()) &&
+		!slices.Contains(slices.Concat(*primary.BackedUp, primary.Partners), o.series())
 }
 
 // mayImport reports whether a standby can get further snapshots of a policy, which it keeps when its primary loses it.

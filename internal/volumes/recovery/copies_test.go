@@ -1,0 +1,73 @@
+package recovery
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/openapi"
+)
+
+func minute(n time.Duration) time.Time { return night(1).Add(n * time.Minute) }
+
+// restored adds the volume x, which was restored as v from the first backup in minute 20.
+func (s *script) restored(snapshot string) *Volume {
+	origin := Snapshot{ID: imported.CopyOf(uuid.New()), Name: snapshot, Time: minute(20)}
+	s.Backups[0].Identity = identityOf(origin)
+	s.has(Volume{ID: "x", Name: "v", CreatedAt: origin.Time, Snapshots: []Snapshot{origin}})
+	return &s.Volumes[len(s.Volumes)-1]
+}
+
+func TestFirstBackupOfARestoredVolumeChangesNoVerdict(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		lines    []string
+		snapshot string
+		request  Request
+		want     string
+	}{
+		"an earlier time": {
+			[]string{"a t 5 name=v"}, "t", Request{At: minute(1)}, "a:namesake x:other-moment",
+		},
+		"skipped damage": {[]string{"a s 0 name=v"}, SalvagedName("s"), Request{}, "a:namesake x:present damaged"},
+		"a later backup": {[]string{"a s 0 name=v", "a t 5 name=v"}, "s", Request{}, "a:namesake x:present!"},
+		"a lost disk":    {[]string{"a s 0 name=v partners=b"}, "s", Request{}, "a:namesake b:no-backup x:present"},
+		"the same with its remedy": {
+			[]string{"a s 0 name=v partners=b"}, "s", Request{Except: []string{"b"}}, "a:namesake b:excepted x:present",
+		},
+	} {
+		s := history(c.lines...).backUp("x u 21 name=v cluster=cccc")
+		s.restored(c.snapshot)
+		c.request.Action, c.request.Of, c.request.Target = openapi.RecoveryRestore, "all", "t"
+		got := summary(t, c.request, &s.Facts)
+		if plan, _ := Plan(&c.request, &s.Facts); plan.Items[len(plan.Items)-1].State == openapi.VerdictDamaged {
+			got += " damaged"
+		}
+		if got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+// The user has given the backup t up, and restores to minute 21.
+func TestRepeatedRestoreInPlaceTakesNothingThatWasGivenUp(t *testing.T) {
+	t.Parallel()
+	r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", InPlace: true, At: minute(21)}
+	for replacedAt, want := range map[time.Time]string{minute(22): "a@s!", minute(21).Add(-time.Second): "a@t!"} {
+		s := history("a s 0 name=v cluster=cccc", "a t 5 name=v cluster=cccc")
+		v := s.restored("s")
+		v.Snapshots = append(v.Snapshots, Snapshot{Name: BeforeRestore + "1", Time: replacedAt})
+		if got := summary(t, r, &s.Facts); got != want {
+			t.Errorf("after a restore in place at %v: got %s, want %s", replacedAt, got, want)
+		}
+	}
+
+	s := history("a s 0 name=v cluster=cccc", "a t 5 name=v cluster=cccc", "x u 30 name=v cluster=cccc")
+	s.restored("s").Snapshots = nil
+	s.Backups[2].Origin = s.Backups[0].Identity
+	if got, want := summary(t, r, &s.Facts), "a@s! x:namesake"; got != want {
+		t.Errorf("without the restored snapshot: got %s, want %s", got, want)
+	}
+}
