@@ -48,7 +48,8 @@ func (j *job) snapshotFrozen(ctx context.Context, group []*groupMember) error {
 
 	err := snapshotTogether(ctx, group)
 	if doubt := j.thaw(ctx, served); doubt != nil && err == nil {
-		err = errors.Join(doubt, inParallel(group, func(c *groupMember) error { return c.discard(ctx) }))
+		// The first error decides whether the job is repeated, which it must be while a frozen snapshot remains.
+		err = errors.Join(inParallel(group, func(c *groupMember) error { return c.discard(ctx) }), doubt)
 	}
 	if err != nil && len(frozen) > 0 && !slices.ContainsFunc(group, (*groupMember).mayExist) {
 		for _, c := range frozen { // a freeze may have lapsed

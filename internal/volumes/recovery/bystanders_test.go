@@ -43,6 +43,7 @@ func TestBystanders(t *testing.T) {
 		}
 		if !c.isOld && !slices.ContainsFunc(c.disks, func(d *disk) bool { return d.cluster != "aaaa" }) {
 			c.compare(inPlace, c.facts("aaaa"), c.addRehearsal)
+			c.compareFirstBackups(restore)
 		}
 	}
 }
@@ -186,18 +187,50 @@ func (c *checker) addRehearsal(f *Facts) []string {
 		if v.State != openapi.VerdictPlanned || (isGone && slices.Contains(c.request.Except, v.Series)) {
 			continue
 		}
-		b := *v.Backup
-		b.Series, b.VolumeID, b.ClusterID, b.Volume = "copy-"+b.Series, "copy-"+b.Series, "dddd", v.Volume
-		b.Origin, b.FirstBackupAt, b.Partners = b.Identity, site.Now, nil
-		if b.Members != nil {
-			members := slices.Clone(*b.Members)
-			for i := range members {
-				members[i] = "copy-" + members[i]
-			}
-			b.Members = &members
-		}
-		b.Spec = &openapi.VolumeSpec{Together: b.Together, Policies: []string{"nightly"}}
-		f.Backups = append(f.Backups, b)
+		f.Backups = append(f.Backups, firstBackup(v, site))
 	}
 	return nil
+}
+
+// firstBackup returns the backup of the snapshot that a site has restored.
+func firstBackup(v openapi.Verdict, site *Facts) openapi.Backup {
+	b := *v.Backup
+	b.Series, b.VolumeID, b.ClusterID, b.Volume = "copy-"+b.Series, "copy-"+b.Series, site.ClusterID, v.Volume
+	b.Origin, b.FirstBackupAt, b.Partners = b.Identity, site.Now, nil
+	if b.Members != nil {
+		members := slices.Clone(*b.Members)
+		for i := range members {
+			members[i] = "copy-" + members[i]
+		}
+		b.Members = &members
+	}
+	b.Spec = &openapi.VolumeSpec{Together: b.Together, Policies: []string{"nightly"}}
+	return b
+}
+
+// compareFirstBackups restores a site, and then plans for the same cluster before and after its first backups.
+func (c *checker) compareFirstBackups(r Request) {
+	f := c.facts("cccc")
+	plan, _ := Plan(&Request{Action: openapi.RecoveryRestore, Target: "offsite", Of: "all"}, f)
+	var first []openapi.Backup
+	for _, v := range plan.Items {
+		if v.State != openapi.VerdictPlanned || c.IntN(4) == 0 {
+			continue
+		}
+		d, b := c.where(func(d *disk) bool { return d.id == v.Series })[0], firstBackup(v, f)
+		has := openapi.Protection{Together: b.Together, Policies: []string{"nightly"}}
+		origin := d.snapshot(b.TakenAt.Day())
+		copied := Volume{ID: b.Series, Name: b.Volume, Protection: has, Snapshots: []Snapshot{origin}}
+		f.Volumes = append(f.Volumes, copied)
+		first = append(first, b)
+	}
+	if c.IntN(2) == 0 {
+		r.At = night(1 + c.IntN(c.nights)).Add(time.Hour)
+	}
+	c.compare(r, f, func(f *Facts) []string {
+		if c.request.Of == "all" { // a volume's own backup may put it into another group
+			f.Backups = append(f.Backups, first...)
+		}
+		return nil
+	})
 }

@@ -241,7 +241,7 @@ func (p *planner) refuseLargeGap(s *series) {
 		if gap <= max(usualLimit, seconds(p.MaxStepBackSeconds)) {
 			continue
 		}
-		for _, one := range where(slices.Concat(s.group.members, o.group.members), (*series).isOpen) {
+		for _, one := range where(slices.Concat(s.mates(), o.mates(), []*series{s, o}), (*series).isOpen) {
 			one.fail(noCommonMoment, "%s and %s of its group have no snapshot in common, and would be %s apart: %s",
 				s.name, o.name, roundedUp(gap), apartRemedy)
 		}

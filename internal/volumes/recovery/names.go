@@ -68,7 +68,9 @@ func (p *planner) resolveNames() {
 }
 
 // isKept reports whether the user has excepted a volume of the cluster by an ID, which leaves it its name.
-func (s *series) isKept() bool { return s.verdict.Reason == excepted && s.volume != nil }
+func (s *series) isKept() bool {
+	return s.verdict.Reason == excepted && (s.volume != nil || s.copied != nil)
+}
 
 // keepGuestsApart applies the same order to the names of groups, so that no disk joins another cluster's guest.
 func (p *planner) keepGuestsApart() {

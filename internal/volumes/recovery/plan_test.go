@@ -1723,6 +1723,10 @@ func TestPlanDemotesNoLoneDrill(t *testing.T) {
 			t.Errorf("with discard %v: got %s, want %s", discard, got, want)
 		}
 	}
+	named := Request{Action: openapi.RecoveryDemote, Volumes: []string{"drill"}}
+	if got := summary(t, named, &Facts{Volumes: []Volume{drill}}); got != "v@!" {
+		t.Errorf("by its name: got %s, want a warning, since only its job can read the target", got)
+	}
 }
 
 func TestRecentGuestKeepsADiskWithASlowerPolicy(t *testing.T) {
@@ -1805,5 +1809,22 @@ func TestGuestSwitchesThroughOneTarget(t *testing.T) {
 		if got := summary(t, Request{Action: openapi.RecoveryDemote, Of: "all"}, f); got != want {
 			t.Errorf("with backups in %s: got %s, want %s", target, got, want)
 		}
+	}
+}
+
+func TestStandbyOfADiskThatHasJoinedWithAnotherPolicy(t *testing.T) {
+	t.Parallel()
+	sys, data := standby("sys", "vm", "ann", 1), standby("data", "vm", "ann")
+	data.Snapshots = []Snapshot{{ID: imported.CopyOf(uuid.New()), Name: schedule.SnapshotName("other", minute(5))}}
+	sys.Protection.Primary = &openapi.FollowedPrimary{
+		Snapshot: sys.Snapshots[0].Name, Together: "vm", Members: &[]string{},
+	}
+	data.Protection.Primary = &openapi.FollowedPrimary{
+		Snapshot: data.Snapshots[0].Name, Together: "vm", Members: &[]string{"sys"},
+	}
+	f := &Facts{Policies: []openapi.Policy{nightly()}, Volumes: []Volume{sys, data}}
+	got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}, f)
+	if want := "data@" + data.Snapshots[0].Name + "! sys@" + sys.Snapshots[0].Name; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -355,13 +355,13 @@ func (s *series) exists(at time.Time) {
 		from = cmp.Or(s.origin, s)
 	}
 	copied, wanted := from.copied, from.moment
-	if s.copied != nil {
-		s.moment = s.pointOf(copied)
+	if copied != nil {
+		from.moment = from.pointOf(copied)
 	}
 	switch s.verdict.Warnings = nil; {
-	case s.isReplaced:
-		s.moment = nil
-	case copied == nil, from.isReplaced:
+	case from.isReplaced:
+		from.moment = nil
+	case copied == nil:
 	case isAfter(copied, at):
 		s.fail(otherMoment, "it was restored from the backup of %s, which is after the chosen time: to replace its "+
 			"disk, add --in-place; to keep it, add --except %s", words.Time(copied.TakenAt), s.name)

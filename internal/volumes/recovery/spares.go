@@ -148,9 +148,11 @@ func (p *planner) leaveSpare(s *series) {
 		return
 	}
 	switch original := p.originalOf(s.volume); {
+	case actual == nil && original != "" && len(p.Request.Volumes) > 0:
+		s.warn("it may be a drill's copy of %s, so its demotion fails unless the other site has given way", original)
 	case actual == nil && original != "":
-		s.fail(spare, "it may have the disk of a drill, which must not become the final backup of %s: delete it, or "+
-			"add --discard; to keep its writes, first run `graven backup create %s`", original, s.name)
+		s.fail(spare, "it was promoted by force, and has made no backup, so it may be a drill's copy of %s: to keep "+
+			"its writes, first run `graven backup create %s`; to end a drill, add --discard", original, s.name)
 	case actual == nil:
 	case len(p.Request.Volumes) == 0 && p.isChosenForRole(&series{volume: actual}):
 		s.skip(spare, "it is a further copy of %s, and keeps its role", actual.Name)

@@ -67,13 +67,12 @@ func (p *planner) readStandbys(standbys []*series) {
 	}
 }
 
-// sharesNoPolicyWith reports whether the primaries of two standbys have said that no policy takes them together.
+// sharesNoPolicyWith reports whether the primaries of two standbys have said that no policy takes them together. The
+// earlier record may not know the other disk yet.
 func (s *series) sharesNoPolicyWith(o *series) bool {
-	denies := func(one, other *series) bool {
-		primary := one.primaryOf()
-		return primary != nil && one.hasRecordedMember(other) && !slices.Contains(primary.Partners, other.id)
-	}
-	return denies(s, o) && denies(o, s)
+	ours, theirs := s.primaryOf(), o.primaryOf()
+	return ours != nil && theirs != nil && (s.hasRecordedMember(o) || o.hasRecordedMember(s)) &&
+		!slices.Contains(ours.Partners, o.id) && !slices.Contains(theirs.Partners, s.id)
 }
 
 // sharedSnapshots returns the snapshots to which a promotion may take the disk. After a time as the primary, that is
