@@ -8670,7 +8670,7 @@ components:
         together: {type: string, description: The volume's group at the time.}
         backed_up:
           type: array
-          description: The `members` that had a backup in the same target, unless only this volume still had a policy for it; absent if unknown.
+          description: The `members` that had a backup in the same target, as in `members_in` of `Protection`; absent if unknown.
           x-go-type-skip-optional-pointer: false
           items: {type: string}
         members:
@@ -8757,7 +8757,7 @@ components:
           items: {type: string, format: date-time}
         members_in:
           type: object
-          description: By target, those members that have a backup there, unless only this volume still has a policy for it. Only `GET …/protection` has it.
+          description: By target, those members that have a backup there, unless they have got only policies without a target, or `none`, while this volume has a policy for it. Only `GET …/protection` has it.
           additionalProperties:
             type: array
             items: {type: string}

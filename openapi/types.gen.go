@@ -1695,7 +1695,7 @@ type Backup struct {
 	// AddedBytes The data that it has sent, before compression.
 	AddedBytes int64 `json:"added_bytes"`
 
-	// BackedUp The `members` that had a backup in the same target, unless only this volume still had a policy for it; absent if unknown.
+	// BackedUp The `members` that had a backup in the same target, as in `members_in` of `Protection`; absent if unknown.
 	BackedUp *[]string `json:"backed_up,omitempty"`
 
 	// BackupID Jobs take it in place of the snapshot's name.
@@ -4676,7 +4676,7 @@ type Protection struct {
 	// Members The series of the group's other volumes. Only `GET …/protection` has it.
 	Members *[]string `json:"members,omitempty"`
 
-	// MembersIn By target, those members that have a backup there, unless only this volume still has a policy for it. Only `GET …/protection` has it.
+	// MembersIn By target, those members that have a backup there, unless they have got only policies without a target, or `none`, while this volume has a policy for it. Only `GET …/protection` has it.
 	MembersIn      map[string][]string `json:"members_in,omitempty,omitzero"`
 	NextSnapshotAt *time.Time          `json:"next_snapshot_at,omitempty"`
 

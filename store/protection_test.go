@@ -268,9 +268,9 @@ func TestPolicyTakesAGroupAtOneMoment(t *testing.T) {
 	check(t, equal("jobs", len(waiting), 2), equal("volumes by creator", fmt.Sprint(taken), "map[bob:1 graven:2]"))
 }
 
-func TestMemberWhosePoliciesLeaveATargetIsNotAwaitedThere(t *testing.T) {
+func TestMemberThatGetsNoMoreBackupsIsNotAwaited(t *testing.T) {
 	t.Parallel()
-	n := newNights(t, nightly("a", "offsite"), nightly("local", ""))
+	n := newNights(t, nightly("a", "offsite"), nightly("local", ""), nightly("far", "vault"))
 	sys, swap := n.volume("a"), n.volume("a")
 	for _, v := range []*Volume{sys, swap} {
 		check(t, n.s.SetProtection(t.Context(), v.Name, ProtectionChange{Together: new("vm1")}))
@@ -280,7 +280,8 @@ func TestMemberWhosePoliciesLeaveATargetIsNotAwaitedThere(t *testing.T) {
 		_, byTarget := n.s.View().Members(sys.VolumeID)
 		return len(byTarget["offsite"])
 	}
-	check(t, equal("members with one policy", awaited(), 1), protect(t.Context(), n.s, swap, "local"))
+	check(t, equal("members with one policy", awaited(), 1), protect(t.Context(), n.s, swap, "far"))
+	check(t, equal("members with another target", awaited(), 1), protect(t.Context(), n.s, swap, "local"))
 	check(t, equal("members without backups", awaited(), 0), protect(t.Context(), n.s, sys, "local"))
 	check(t, equal("members that the user backs up", awaited(), 1))
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
@@ -84,4 +86,26 @@ func (s apiSource) Snapshots(ctx context.Context, volumeID string) ([]openapi.Sn
 		return nil, nil
 	}
 	return list.Items, err
+}
+
+// holdsAtOnce is how many series HoldBackups changes at a time.
+const holdsAtOnce = 16
+
+// HoldBackups keeps policies from deleting the backups of a plan while its jobs wait: a job holds its backup only once
+// it has begun. ids has a backup's ID by its series, or "" to release that series. This cluster has one such hold in a
+// series, which lasts a week. HoldBackups needs the target's file, and holds nothing in a target that it can only read.
+func (m *Manager) HoldBackups(ctx context.Context, target string, ids map[string]string) error {
+	_, err := m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
+		var cluster planner.Facts
+		if err := (apiSource{m}).Identify(ctx, &cluster); err != nil {
+			return nil, err
+		}
+		var running errgroup.Group
+		running.SetLimit(holdsAtOnce)
+		for series, id := range ids {
+			running.Go(func() error { return t.Hold(ctx, series, id, "plan"+cluster.ClusterID) })
+		}
+		return nil, running.Wait()
+	})
+	return err
 }

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -69,5 +70,21 @@ func TestRepeatedRestoreInPlaceTakesNothingThatWasGivenUp(t *testing.T) {
 	s.Backups[2].Origin = s.Backups[0].Identity
 	if got, want := summary(t, r, &s.Facts), "a@s! x:namesake"; got != want {
 		t.Errorf("without the restored snapshot: got %s, want %s", got, want)
+	}
+}
+
+func TestRestOfAGuestAfterItsRestoredBackupHasExpired(t *testing.T) {
+	t.Parallel()
+	for _, hasBackup := range []bool{false, true} {
+		s := history("a t 5 name=v partners=b", "b t 5 partners=a")
+		origin := Snapshot{ID: imported.CopyOf(uuid.New()), Name: "s"}
+		s.has(Volume{ID: "x", Name: "v", Protection: openapi.Protection{Together: "vm"}, Snapshots: []Snapshot{origin}})
+		if hasBackup {
+			s.backUp("x u 6 name=v members= cluster=cccc origin=as").Volumes[0].Snapshots = nil
+		}
+		got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+		if !strings.Contains(got, "b:other-moment") {
+			t.Errorf("with a backup %v: got %s, want the other disk refused", hasBackup, got)
+		}
 	}
 }

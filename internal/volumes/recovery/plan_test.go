@@ -1828,3 +1828,14 @@ func TestStandbyOfADiskThatHasJoinedWithAnotherPolicy(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestRepeatedFailoverTakesTheExceptionOfTheFirst(t *testing.T) {
+	t.Parallel()
+	sys := standby("sys", "vm", "ann", 1)
+	sys.Protection.Standby, sys.Protection.Backups = false, []openapi.NewestBackup{{Snapshot: "later"}}
+	sys.Protection.Primary = &openapi.FollowedPrimary{Together: "vm", Members: &[]string{"data"}}
+	r := Request{Action: openapi.RecoveryPromote, Of: "all", Force: true, Except: []string{"data"}}
+	if got := summary(t, r, &Facts{Volumes: []Volume{sys}}); got != "sys:present" {
+		t.Errorf("got %s", got)
+	}
+}

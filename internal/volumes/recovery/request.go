@@ -75,7 +75,9 @@ func Plan(r *Request, f *Facts) (*openapi.RecoveryPlan, error) {
 
 	// A mistyped exception would let a restore replace the disk that it should have spared.
 	for _, name := range r.Except {
-		isKnown := slices.ContainsFunc(p.all, func(s *series) bool { return s.isCalled(name) })
+		isKnown := slices.ContainsFunc(p.all, func(s *series) bool {
+			return s.isCalled(name) || (s.volume != nil && s.hasRecordedMember(&series{id: name}))
+		})
 		if !isKnown && p.byName[name] == nil {
 			return nil, &RequestError{"except", "names no volume or series: " + name}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
@@ -32,6 +33,7 @@ func (p *planner) planRestore() error {
 	}
 	p.skipOld()
 	p.skipOwn()
+	p.refuseLostOrigins()
 	p.resolveNames()
 	p.addMissing(target)
 	for _, s := range p.open() {
@@ -450,6 +452,34 @@ func (p *planner) hasSnapshot(s *series) bool {
 	return slices.ContainsFunc(v.Snapshots, func(snapshot Snapshot) bool {
 		return b.Identity == identityOf(snapshot) || (b.Identity == "" && b.Snapshot == snapshot.Name)
 	})
+}
+
+// refuseLostOrigins fails the rest of a guest if one of its disks may have been restored from a backup that has expired
+// since. Nothing tells that disk from one of another guest, beside which the rest would be skipped.
+func (p *planner) refuseLostOrigins() {
+	if p.makesStandbys() || p.cluster != "" {
+		return
+	}
+	hasOrigin := map[string]bool{}
+	for _, s := range where(p.all, func(s *series) bool { return s.copied != nil }) {
+		hasOrigin[s.name] = true
+	}
+	mayBeRestored := func(o *series) bool {
+		v := p.byName[o.name]
+		if v == nil || o.volume != nil || hasOrigin[o.name] || v.series() != v.ID || len(o.clusters) == 0 {
+			return false
+		}
+		own := cmp.Or(p.byKey[v.ID], &series{})
+		return slices.ContainsFunc(own.backups, func(b *openapi.Backup) bool { return b.Origin != "" }) ||
+			slices.ContainsFunc(v.Snapshots, func(s Snapshot) bool { return imported.Is(s.ID) })
+	}
+	for _, s := range p.open() {
+		restored := where(p.membersOf(s), mayBeRestored)
+		if p.byName[s.name] == nil && len(restored) > 0 && !slices.Contains(s.clusters, p.ClusterID) {
+			s.fail(otherMoment, "%s of its group may have been restored from a backup that has expired: remove %[1]s "+
+				"and repeat the command; if that is another guest's disk, add --except %s", restored[0].name, s.id)
+		}
+	}
 }
 
 // continueGroups gives the rest of a group the moment with which its restore has begun, although the target may have a

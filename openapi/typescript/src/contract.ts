@@ -6716,7 +6716,7 @@ export interface components {
             discarded?: boolean;
             /** @description The volume's group at the time. */
             together?: string;
-            /** @description The `members` that had a backup in the same target, unless only this volume still had a policy for it; absent if unknown. */
+            /** @description The `members` that had a backup in the same target, as in `members_in` of `Protection`; absent if unknown. */
             backed_up?: string[];
             /** @description The series of the group's other volumes at the time; absent before 0.12.0. */
             members?: string[];
@@ -6835,7 +6835,7 @@ export interface components {
              *     has it.
              */
             frontiers?: string[];
-            /** @description By target, those members that have a backup there, unless only this volume still has a policy for it. Only `GET …/protection` has it. */
+            /** @description By target, those members that have a backup there, unless they have got only policies without a target, or `none`, while this volume has a policy for it. Only `GET …/protection` has it. */
             members_in?: {
                 [key: string]: string[];
             };

@@ -47,8 +47,8 @@ func (v volume) isLeftBehind(o volume) bool {
 func (v volume) series() string { return cmp.Or(v.Site.Series, v.id) }
 
 // Members returns the sorted series of the other volumes of a volume's group; an empty list without a group.
-// byTarget has those with a backup in each target, except the volumes that the user has since taken out of the backups
-// that this volume's policies make there.
+// byTarget has those with a backup in each target, except the volumes that the user has since exempted from all backups
+// while this volume's policy goes on. A volume that has only moved to another target has data that its guest needs.
 func (v *View) Members(volumeID string) (all []string, byTarget map[string][]string) {
 	v.RLock()
 	defer v.RUnlock()
@@ -59,9 +59,9 @@ func (v *View) Members(volumeID string) (all []string, byTarget map[string][]str
 				continue
 			}
 			all = append(all, o.series())
+			isExempt := (o.NoDefault || len(o.Policies) > 0) && len(v.t.targetsOf(o)) == 0
 			for name, has := range o.Targets {
-				isExempt := (o.NoDefault || len(o.Policies) > 0) && v.t.writesTo(one, name) && !v.t.writesTo(o, name)
-				if !has.TakenAt.IsZero() && !isExempt {
+				if !has.TakenAt.IsZero() && (!isExempt || !slices.Contains(v.t.targetsOf(one), name)) {
 					byTarget[name] = append(byTarget[name], o.series())
 				}
 			}
@@ -71,8 +71,14 @@ func (v *View) Members(volumeID string) (all []string, byTarget map[string][]str
 	return slices.Compact(all), byTarget
 }
 
-func (t *Table) writesTo(v volume, target string) bool {
-	return slices.ContainsFunc(t.policiesOf(v), func(p *policyRow) bool { return p.Backup == target })
+// targetsOf returns the targets of a volume's policies.
+func (t *Table) targetsOf(v volume) (names []string) {
+	for _, p := range t.policiesOf(v) {
+		if p.Backup != "" {
+			names = append(names, p.Backup)
+		}
+	}
+	return names
 }
 
 // Partners returns, by policy, the sorted series of the volumes that are taken at one moment with a volume.

@@ -55,3 +55,10 @@ func (t *Target) holdOnly(ctx context.Context, runs listing, holder string, want
 		}
 	}
 }
+
+// Hold leaves a holder its hold on one backup of a series, or on none for the ID "".
+func (t *Target) Hold(ctx context.Context, series, backupID, holder string) error {
+	runs, err := t.list(ctx, series)
+	t.holdOnly(ctx, runs, holder, func(r *run) bool { return r.id == backupID })
+	return err
+}

@@ -111,9 +111,9 @@ func (s *Site) wantNoDrill(ctx context.Context, local history) error {
 		return err
 	}
 	name := s.Description.Name
-	return fault.WithHint(fault.Invalidf("volume %s was promoted by force, and only its former primary has made "+
-		"backups", name), "if that was a drill, add --discard, or delete the volume; to keep its writes, run "+
-		"`graven backup create %s`, and demote the other site's volume with --discard", name)
+	return fault.WithHint(fault.Invalidf("volume %s has made no backup since its forced promotion, and its former "+
+		"primary has not given way", name), "if that was a drill, add --discard, or delete the volume; to keep its "+
+		"writes, run `graven backup create %s`, and demote the other site's volume with --discard", name)
 }
 
 // writeFinal returns nil if another volume has taken over from a repeated demotion. A new copy of a deleted or damaged

@@ -80,7 +80,7 @@ func (w *walk) discard(v *fakeVolume) {
 		w.do(v, "demotes, unless it is a drill", func() error {
 			isUnbacked := v.snapshots[len(v.snapshots)-1].isPromotion()
 			err := v.demote(nil)
-			if err != nil && isUnbacked && strings.Contains(err.Error(), "only its former primary") {
+			if err != nil && isUnbacked && strings.Contains(err.Error(), "has not given way") {
 				return nil
 			}
 			return err

@@ -29,6 +29,8 @@ const (
 	// The restores themselves can make a pool slow for a while, and such a pool gets no new log. So a volume without a
 	// place is tried again, until no job has copied data for placeTime.
 	placeTime, placePause = 90 * time.Second, 5 * time.Second
+	// holdTime is how long the command tries to hold its backups, or to release them.
+	holdTime = 30 * time.Second
 )
 
 // overall is the one progress bar of many jobs.
@@ -141,6 +143,7 @@ func (r *restoreOfMany) runJobs(ctx context.Context) error {
 	// A guest's jobs follow each other closely, so that its policy finds no moment between them.
 	slices.SortStableFunc(todo, func(a, b *item) int { return cmp.Compare(a.Group, b.Group) })
 	guests := guestsOf(r.planned.items)
+	r.hold(ctx, m, todo)
 	var running errgroup.Group
 	running.SetLimit(restoresAtOnce)
 	for _, it := range todo {
@@ -160,7 +163,24 @@ func (r *restoreOfMany) runJobs(ctx context.Context) error {
 		return fault.WithHint(context.Cause(ctx), "the jobs that have begun go on; %s", r.howToRepeat())
 	}
 	r.nameTornGuests(ctx, m)
+	r.hold(ctx, m, r.planned.items)
 	return nil
+}
+
+// hold keeps the backups of the planned items from expiring, and releases those of the items that exist. A failed item
+// keeps its hold for the command's repetition. A host without the target's file does without holds.
+func (r *restoreOfMany) hold(ctx context.Context, m *manage.Manager, items []*item) {
+	ids := map[string]string{}
+	for _, it := range items {
+		if it.isPlanned() {
+			ids[it.Series] = it.Backup.BackupID
+		} else if it.State != openapi.VerdictFailed {
+			ids[it.Series] = ""
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, holdTime)
+	defer cancel()
+	_ = m.WithFeedback(nil, nil).HoldBackups(ctx, r.target, ids) // perhaps only the agents reach the target
 }
 
 func (r *restoreOfMany) restore(ctx context.Context, m *manage.Manager, it *item, o *overall) error {

@@ -885,3 +885,36 @@ func TestDrillOnTheStandbyItselfGetsNoTwin(t *testing.T) {
 		t.Errorf("the second site has %d volumes, want 2", len(list.volumes))
 	}
 }
+
+// A policy must not delete a planned backup before its job begins, nor before the user has repeated a failed run.
+func TestRestoreHoldsTheBackupsOfItsPlan(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, nil)
+	series := map[string]string{}
+	for _, name := range []string{"lost", "whole"} {
+		s.create(name, "a", "")
+		s.run("backup create " + name)
+		series[name] = s.find(name).VolumeID
+		s.run("volume rm " + name + " --yes --snapshots")
+	}
+	holds := func() (names []string) {
+		for name, id := range series {
+			if found, _ := filepath.Glob(filepath.Join(s.folder, "runs", id, "*.hold-*")); len(found) > 0 {
+				names = append(names, name)
+			}
+		}
+		return names
+	}
+
+	pieces := filepath.Join(s.folder, "pieces", series["lost"])
+	s.ok(nil, os.Rename(pieces, pieces+"-away"))
+	restore := "backup restore --all --targets " + s.Targets()
+	s.restores(restore, "[{lost failed} {whole restored}]")
+	if got := holds(); !slices.Equal(got, []string{"lost"}) {
+		t.Errorf("the backups of %v are held, want only that of the failed volume", got)
+	}
+	s.restores(restore+" --skip-damage", "[{lost damaged} {whole exists}]")
+	if got := holds(); len(got) > 0 {
+		t.Errorf("the backups of %v are still held", got)
+	}
+}
