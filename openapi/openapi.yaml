@@ -8757,7 +8757,7 @@ components:
           items: {type: string, format: date-time}
         members_in:
           type: object
-          description: By target, those members that have a backup there, unless they have got only policies without a target, or `none`, while this volume has a policy for it. Only `GET …/protection` has it.
+          description: By target, those members that have a backup there, unless they have got only policies without a target, or `none`, and this volume has not. Only `GET …/protection` has it.
           additionalProperties:
             type: array
             items: {type: string}

@@ -4676,7 +4676,7 @@ type Protection struct {
 	// Members The series of the group's other volumes. Only `GET …/protection` has it.
 	Members *[]string `json:"members,omitempty"`
 
-	// MembersIn By target, those members that have a backup there, unless they have got only policies without a target, or `none`, while this volume has a policy for it. Only `GET …/protection` has it.
+	// MembersIn By target, those members that have a backup there, unless they have got only policies without a target, or `none`, and this volume has not. Only `GET …/protection` has it.
 	MembersIn      map[string][]string `json:"members_in,omitempty,omitzero"`
 	NextSnapshotAt *time.Time          `json:"next_snapshot_at,omitempty"`
 

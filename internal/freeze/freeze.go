@@ -137,8 +137,9 @@ func (f *Freezer) hold(ctx context.Context, z *freeze) {
 // thaw tries until it succeeds. If ctx ends first, the note stays for the next freezer.
 func (f *Freezer) thaw(ctx context.Context, z *freeze) {
 	try := func() error {
+		orphan := f.wantNoOrphan(z.subject)
 		printed, err := f.run(context.WithoutCancel(ctx), z.Hook, "thaw", z.Name)
-		if err == nil {
+		if err = cmp.Or(err, orphan); err == nil {
 			z.hasLapsed = printed == saysLapsed && z.freezeError == nil
 			f.forget(z)
 		} else {
@@ -186,10 +187,7 @@ func (f *Freezer) thawLeftovers(ctx context.Context) error {
 		f.Logger.Warn("thawing a guest that an earlier freezer may have left frozen", "guest", n.Name)
 		z := newFreeze(n.subject)
 		z.ending, z.volumes, f.freezes[n.subject] = true, n.Volumes, z
-		f.running.Go(func() {
-			f.awaitOrphan(ctx, z.subject)
-			f.thaw(ctx, z)
-		})
+		f.running.Go(func() { f.thaw(ctx, z) })
 	}
 	return err
 }

@@ -242,7 +242,7 @@ func TestThawIsRepeatedAlsoByTheNextFreezer(t *testing.T) {
 // The first freezer stands for one that was killed, and whose hook goes on.
 func TestNextFreezerThawsAfterTheHookOfTheFormerOne(t *testing.T) {
 	h := newHost(t)
-	h.put("freeze-takes", "1")
+	h.put("freeze-takes", "2")
 	h.put("freeze-ends", "")
 	killed, z := &Freezer{State: h.path("state")}, newFreeze(subject{h.path("hooks/test"), "vm1"})
 	h.must(os.Mkdir(killed.State, 0o700))
@@ -250,7 +250,9 @@ func TestNextFreezerThawsAfterTheHookOfTheFormerOne(t *testing.T) {
 	defer wait.Background(t.Context(), func(context.Context) { _, _ = killed.runFreeze(t.Context(), z.subject) })()
 	await.Until(h, "the hook runs", func() bool { return h.calls() != "" })
 
-	h.start(&Freezer{})
+	h.start(&Freezer{hookTime: 900 * time.Millisecond})
 	h.awaitThawed()
-	h.called("freeze vm1, ended, thaw vm1")
+	if _, after, _ := strings.Cut(h.calls(), "ended"); !strings.Contains(after, "thaw vm1") {
+		t.Errorf("the hook was called for %q, want a thaw after the freeze's end", h.calls())
+	}
 }

@@ -14,7 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 )
 
@@ -93,14 +92,14 @@ func (f *Freezer) run(ctx context.Context, hook, verb, arg string, inherited ...
 	return printed, fmt.Errorf("hook %s %s %s: %w", filepath.Base(hook), verb, arg, err)
 }
 
-// runFreeze hands the hook a locked file. A hook outlives a freezer that is killed, and the next freezer must not thaw
-// before that hook has frozen the guest.
+// runFreeze hands the hook a locked file. A hook outlives a freezer that is killed, and the next freezer must thaw
+// after that hook has frozen the guest.
 func (f *Freezer) runFreeze(ctx context.Context, s subject) (string, error) {
 	lock, err := os.Create(f.lockOf(s))
 	if err != nil {
 		return "", err
 	}
-	defer os.Remove(lock.Name()) //nolint:errcheck // the next freezer waits at most for a hook's time
+	defer os.Remove(lock.Name()) //nolint:errcheck // the thaw tries that again
 	defer lock.Close()
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		return "", fmt.Errorf("lock %s: %w", lock.Name(), err)
@@ -108,20 +107,17 @@ func (f *Freezer) runFreeze(ctx context.Context, s subject) (string, error) {
 	return f.run(ctx, s.Hook, "freeze", s.Name, lock)
 }
 
-// awaitOrphan waits until an earlier freezer's hook has ended, or has had its time.
-func (f *Freezer) awaitOrphan(ctx context.Context, s subject) {
+// wantNoOrphan fails while the hook of an earlier freezer may still freeze a guest.
+func (f *Freezer) wantNoOrphan(s subject) error {
 	lock, err := os.Open(f.lockOf(s))
 	if err != nil {
-		return
+		return nil //nolint:nilerr // no hook has that file
 	}
 	defer lock.Close()
-	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(f.hookTime, HookTime))
-	defer cancel()
-	isHeld := func() bool { return syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil }
-	for isHeld() && wait.Sleep(limited, firstPause) == nil {
-		continue
+	if syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
+		return fmt.Errorf("the freeze of an earlier freezer has not ended: end the process that has %s", lock.Name())
 	}
-	_ = os.Remove(lock.Name()) // or else the next freeze reports that
+	return os.Remove(lock.Name())
 }
 
 func (f *Freezer) lockOf(s subject) string { return f.noteOf(s) + ".lock" }

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -86,5 +87,43 @@ func TestRestOfAGuestAfterItsRestoredBackupHasExpired(t *testing.T) {
 		if !strings.Contains(got, "b:other-moment") {
 			t.Errorf("with a backup %v: got %s, want the other disk refused", hasBackup, got)
 		}
+	}
+}
+
+func TestRebuiltGuestNeedsNoFormerBackups(t *testing.T) {
+	t.Parallel()
+	s := history("a s 0 name=v partners=b", "x u 21 name=v cluster=cccc partners=y", "y u 21 cluster=cccc partners=x")
+	s.restored("s").Protection.Together = "vm"
+	s.has(grouped("y", false))
+	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+	if want := "a:namesake x:present y:present"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestDiskFromATemplateHasLostNoOrigin(t *testing.T) {
+	t.Parallel()
+	s := history("template s 0 cluster=cccc", "a t 5 name=v partners=b", "b t 5 partners=a",
+		"x u 21 name=v members= cluster=cccc")
+	s.restored("s").Protection.Together = "vm"
+	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "group:vm", Target: "t"}, &s.Facts)
+	if want := "a:other-cluster b:other-cluster template:not-chosen x:present"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// A first run has restored only v, and the user has removed it to choose an earlier time.
+func TestRemovedCopyTearsNoGuest(t *testing.T) {
+	t.Parallel()
+	s := history("a s 0 name=v partners=b", "b s 0 partners=a", "a t 5 name=v partners=b",
+		"x u 21 name=v members= cluster=cccc origin=at")
+	slices.SortStableFunc(s.Backups, func(a, b openapi.Backup) int { return strings.Compare(a.Series, b.Series) })
+	r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}
+	if got, want := summary(t, r, &s.Facts), "a:namesake b:ambiguous x:ambiguous"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	r.Except = []string{"x"}
+	if got, want := summary(t, r, &s.Facts), "a@s b@s x:excepted"; got != want {
+		t.Errorf("with the remedy: got %s, want %s", got, want)
 	}
 }

@@ -18,7 +18,9 @@ func (p *planner) planDemotions() {
 				count)
 		} else if theirs := p.otherTargetOfGuest(s, target); p.Target == "" && count == 0 && theirs != "" {
 			s.fail(ambiguous, "it has no policy, and its guest switches through another target than that of its "+
-				"backups: add --target %s", theirs)
+				"backups: demote that guest with --of-together %s --target %s", s.volume.Protection.Together, theirs)
+		} else if count == 1 && p.Target != "" && p.Target != target {
+			s.warn("its policy has the target %s, so its promotion needs --target %s, too", target, p.Target)
 		}
 		if why := s.volume.whyInUse(); why != "" {
 			s.fail(inUse, "%s", why)

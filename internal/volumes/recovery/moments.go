@@ -48,7 +48,7 @@ func (p *planner) momentOf(first *point) []*point {
 	}
 	for i := 0; i < len(found); i++ {
 		at := found[i]
-		if at.of.hasMissedGuest {
+		if at.of.hasMissedGuest || p.isPointless(at) {
 			return nil
 		}
 		for _, key := range at.members {
@@ -70,12 +70,24 @@ func (p *planner) momentOf(first *point) []*point {
 			}
 		}
 	}
-	// No user's backup is given up for disks that fit no better. A policy has taken each disk alone before, too.
-	isPointless := first.isBeforeGroup() && !schedule.IsAutomatic(first.of.newest().snapshot)
-	if len(found) == 1 && (first.isGuessed() || isPointless) {
+	if len(found) == 1 && first.isGuessed() {
 		return nil
 	}
 	return found
+}
+
+// isPointless reports whether a step back would give a user's backup up for a point that lacks a disk for which that
+// backup waits. The disks would fit no better. A policy's backup may be given up: such a guest ran without the disk, or
+// was taken disk by disk, before.
+func (p *planner) isPointless(at *point) bool {
+	last := at.of.newest()
+	return at.backup != nil && !schedule.IsAutomatic(last.snapshot) &&
+		slices.ContainsFunc(last.partners, func(key string) bool {
+			o := p.byKey[key]
+			isAwaited := o != nil && !o.isIgnored && len(o.points) > 0 &&
+				(o.moment == nil || o.moment.rank.Before(last.rank))
+			return isAwaited && !slices.Contains(at.members, key)
+		})
 }
 
 // exempts reports whether a member gets no backups, by the list of the point's backup. What the target has of that

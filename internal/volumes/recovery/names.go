@@ -248,6 +248,11 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*se
 				"`graven backup restore %s --to NAME` restores it", s.clusters[0], s.name, winner.id, o.reference())
 		}
 	case p.Action == openapi.RecoveryFollow:
+	case p.tearsGuest(s, winner, mates):
+		for _, o := range append(mates, winner) {
+			o.fail(ambiguous, "a deleted copy of %s has later backups, which don't fit the rest of its guest: for "+
+				"the guest's own moment, add --except %s; for the copy, add --apart", s.name, winner.id)
+		}
 	case isPredecessorHere:
 		s.fail(NameTaken, "an earlier volume of that name was restored: rename that volume, or add --except %s", s.id)
 	case winner.verdict.Reason == NotChosen && !shareParty(s.spec.Owner, s.spec.Groups, winner.spec.Owner,
@@ -261,6 +266,14 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*se
 		winner.warn("another volume of that name has backups until %s, and is left out: "+
 			"`graven backup restore %s --to NAME` restores it", words.Time(s.newest().time), s.reference())
 	}
+}
+
+// tearsGuest reports whether a series has lost its name to a deleted copy that has never been in its guest.
+func (p *planner) tearsGuest(s, winner *series, mates []*series) bool {
+	isApart := func(o *series) bool { return o.volume == nil && !slices.Contains(winner.current().members, o.key) }
+	origin := s.originOf(winner)
+	return !p.Apart && winner.isOpen() && winner.volume == nil && origin != nil && len(mates) > 0 &&
+		len(where(mates, isApart)) == len(mates) && (origin != s.current().backup || !winner.endsAtOrigin())
 }
 
 // spareName returns the name of a standby whose primary's name is taken.

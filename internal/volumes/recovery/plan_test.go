@@ -1179,7 +1179,7 @@ func TestDemotionLeavesAGuestWithTwoTargetsAlone(t *testing.T) {
 		has := &f.Volumes[i].Protection
 		has.Backups, has.Policies = []openapi.NewestBackup{{Target: "offsite"}}, policies
 	}
-	for target, want := range map[string]string{"": "a:group-blocked b:ambiguous c@", "offsite": "a@ b@ c@"} {
+	for target, want := range map[string]string{"": "a:group-blocked b:ambiguous c@", "offsite": "a@ b@ c@!"} {
 		r := Request{Action: openapi.RecoveryDemote, Of: "all", Target: target}
 		if got := summary(t, r, f); got != want || Check(&r) != nil {
 			t.Errorf("with target %q: got %s, %v", target, got, Check(&r))
@@ -1761,6 +1761,11 @@ func TestStepBackToBeforeAGroupExisted(t *testing.T) {
 			t.Errorf("from %s: got %s, want %s", snapshot, got, want)
 		}
 	}
+	s := history("a x 0 members=", "a own 5 partners=b", "b other 6 partners=a")
+	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+	if want := "a:no-common-moment b:no-common-moment"; got != want {
+		t.Errorf("with a group of one disk: got %s, want %s", got, want)
+	}
 }
 
 func TestNamedPromotionWarnsOfADiskWithoutAStandby(t *testing.T) {
@@ -1808,6 +1813,10 @@ func TestGuestSwitchesThroughOneTarget(t *testing.T) {
 		f := &Facts{Policies: []openapi.Policy{nightly()}, Volumes: []Volume{sys, swap}}
 		if got := summary(t, Request{Action: openapi.RecoveryDemote, Of: "all"}, f); got != want {
 			t.Errorf("with backups in %s: got %s, want %s", target, got, want)
+		}
+		elsewhere := Request{Action: openapi.RecoveryDemote, Of: "all", Target: "usb"}
+		if got := summary(t, elsewhere, f); got != "swap@ sys@!" {
+			t.Errorf("through a target of no policy: got %s, want a warning", got)
 		}
 	}
 }

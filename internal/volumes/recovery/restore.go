@@ -192,7 +192,8 @@ func (p *planner) addMissing(target string) {
 	p.addUnfinished(taken, local)
 	isRestored := func(s *series) bool { return s.verdict.Reason == namesake && s.copied != nil && !p.InPlace }
 	for _, s := range where(p.all, func(s *series) bool { return !s.isSkipped() || isRestored(s) }) {
-		isWanted := !p.Apart && p.Action == openapi.RecoveryRestore && (p.InPlace || s.volume == nil)
+		isWhole := isRestored(s) && p.isWholeAgain(s)
+		isWanted := !p.Apart && p.Action == openapi.RecoveryRestore && (p.InPlace || s.volume == nil) && !isWhole
 		if isWanted && s.isOpen() {
 			p.wantMembersOfOtherCluster(s, target)
 		}
@@ -233,6 +234,16 @@ func (p *planner) addMissing(target string) {
 			s.fail(noBackup, "target %s has no backup of it: to keep its present disk, add --except %s", target, v.Name)
 		}
 	}
+}
+
+// isWholeAgain reports whether the guest of a restored series has a disk for each member that the target lacks. The
+// user may have deleted the former backups of a restored disk.
+func (p *planner) isWholeAgain(s *series) bool {
+	missing := slices.DeleteFunc(s.current().backedUp(), func(id string) bool { return p.byKey[id] != nil })
+	withoutOrigin := slices.DeleteFunc(p.guestOfToday(s), func(v *Volume) bool {
+		return slices.ContainsFunc(p.all, func(o *series) bool { return o.copied != nil && o.name == v.Name })
+	})
+	return len(withoutOrigin) >= len(missing)
 }
 
 // wantMembersOfOtherCluster fails the disks of a series' guest that the chosen cluster has never backed up.
@@ -460,24 +471,35 @@ func (p *planner) refuseLostOrigins() {
 	if p.makesStandbys() || p.cluster != "" {
 		return
 	}
-	hasOrigin := map[string]bool{}
-	for _, s := range where(p.all, func(s *series) bool { return s.copied != nil }) {
-		hasOrigin[s.name] = true
+	isListed := map[string]bool{} // by the identities of originals
+	for i := range p.Backups {
+		b := &p.Backups[i]
+		isListed[b.Identity] = isListed[b.Identity] || !isOfOrigin(b)
 	}
 	mayBeRestored := func(o *series) bool {
 		v := p.byName[o.name]
-		if v == nil || o.volume != nil || hasOrigin[o.name] || v.series() != v.ID || len(o.clusters) == 0 {
+		if v == nil || o.volume != nil || o.copied != nil || v.series() != v.ID || len(o.clusters) == 0 {
 			return false
 		}
-		own := cmp.Or(p.byKey[v.ID], &series{})
-		return slices.ContainsFunc(own.backups, func(b *openapi.Backup) bool { return b.Origin != "" }) ||
-			slices.ContainsFunc(v.Snapshots, func(s Snapshot) bool { return imported.Is(s.ID) })
+		var origins []string
+		for _, b := range cmp.Or(p.byKey[v.ID], &series{}).backups {
+			if b.Origin != "" {
+				origins = append(origins, b.Origin)
+			}
+		}
+		for _, snapshot := range v.Snapshots {
+			if imported.Is(snapshot.ID) {
+				origins = append(origins, identityOf(snapshot))
+			}
+		}
+		return len(origins) > 0 && !slices.ContainsFunc(origins, func(id string) bool { return isListed[id] })
 	}
 	for _, s := range p.open() {
 		restored := where(p.membersOf(s), mayBeRestored)
 		if p.byName[s.name] == nil && len(restored) > 0 && !slices.Contains(s.clusters, p.ClusterID) {
-			s.fail(otherMoment, "%s of its group may have been restored from a backup that has expired: remove %[1]s "+
-				"and repeat the command; if that is another guest's disk, add --except %s", restored[0].name, s.id)
+			s.fail(otherMoment, "%s of its group may have been restored from a backup that has expired: if that "+
+				"volume is another guest's disk, add --except %s; otherwise rename it, and add --of-cluster %.8s",
+				restored[0].name, s.id, restored[0].clusters[0])
 		}
 	}
 }

@@ -60,7 +60,9 @@ type point struct {
 
 // backedUp returns the members of which the target should have backups.
 func (p *point) backedUp() []string {
-	return slices.Concat(p.partners, listOf(cmp.Or(p.backup, &openapi.Backup{}).BackedUp))
+	all := slices.Concat(p.partners, listOf(cmp.Or(p.backup, &openapi.Backup{}).BackedUp))
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // group has the series that get one moment.

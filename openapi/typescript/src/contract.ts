@@ -6835,7 +6835,7 @@ export interface components {
              *     has it.
              */
             frontiers?: string[];
-            /** @description By target, those members that have a backup there, unless they have got only policies without a target, or `none`, while this volume has a policy for it. Only `GET …/protection` has it. */
+            /** @description By target, those members that have a backup there, unless they have got only policies without a target, or `none`, and this volume has not. Only `GET …/protection` has it. */
             members_in?: {
                 [key: string]: string[];
             };

@@ -47,8 +47,8 @@ func (v volume) isLeftBehind(o volume) bool {
 func (v volume) series() string { return cmp.Or(v.Site.Series, v.id) }
 
 // Members returns the sorted series of the other volumes of a volume's group; an empty list without a group.
-// byTarget has those with a backup in each target, except the volumes that the user has since exempted from all backups
-// while this volume's policy goes on. A volume that has only moved to another target has data that its guest needs.
+// byTarget has those with a backup in each target, except the volumes that the user has since exempted from all
+// backups. If that holds for this volume, too, the user backs the whole guest up by hand.
 func (v *View) Members(volumeID string) (all []string, byTarget map[string][]string) {
 	v.RLock()
 	defer v.RUnlock()
@@ -59,9 +59,9 @@ func (v *View) Members(volumeID string) (all []string, byTarget map[string][]str
 				continue
 			}
 			all = append(all, o.series())
-			isExempt := (o.NoDefault || len(o.Policies) > 0) && len(v.t.targetsOf(o)) == 0
+			isExempt := v.t.isExempt(o) && !v.t.isExempt(one)
 			for name, has := range o.Targets {
-				if !has.TakenAt.IsZero() && (!isExempt || !slices.Contains(v.t.targetsOf(one), name)) {
+				if !has.TakenAt.IsZero() && !isExempt {
 					byTarget[name] = append(byTarget[name], o.series())
 				}
 			}
@@ -71,14 +71,11 @@ func (v *View) Members(volumeID string) (all []string, byTarget map[string][]str
 	return slices.Compact(all), byTarget
 }
 
-// targetsOf returns the targets of a volume's policies.
-func (t *Table) targetsOf(v volume) (names []string) {
-	for _, p := range t.policiesOf(v) {
-		if p.Backup != "" {
-			names = append(names, p.Backup)
-		}
-	}
-	return names
+// isExempt reports whether a volume has the policy none, or only policies without a target. A volume that has moved to
+// another target still has data that its guest needs.
+func (t *Table) isExempt(v volume) bool {
+	hasTarget := slices.ContainsFunc(t.policiesOf(v), func(p *policyRow) bool { return p.Backup != "" })
+	return (v.NoDefault || len(v.Policies) > 0) && !hasTarget
 }
 
 // Partners returns, by policy, the sorted series of the volumes that are taken at one moment with a volume.

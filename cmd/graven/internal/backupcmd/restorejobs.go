@@ -17,6 +17,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/jobclient"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -143,7 +144,6 @@ func (r *restoreOfMany) runJobs(ctx context.Context) error {
 	// A guest's jobs follow each other closely, so that its policy finds no moment between them.
 	slices.SortStableFunc(todo, func(a, b *item) int { return cmp.Compare(a.Group, b.Group) })
 	guests := guestsOf(r.planned.items)
-	r.hold(ctx, m, todo)
 	var running errgroup.Group
 	running.SetLimit(restoresAtOnce)
 	for _, it := range todo {
@@ -163,18 +163,27 @@ func (r *restoreOfMany) runJobs(ctx context.Context) error {
 		return fault.WithHint(context.Cause(ctx), "the jobs that have begun go on; %s", r.howToRepeat())
 	}
 	r.nameTornGuests(ctx, m)
-	r.hold(ctx, m, r.planned.items)
+	if !slices.ContainsFunc(r.planned.items, func(it *item) bool { return it.State == openapi.VerdictFailed }) {
+		r.hold(ctx, false)
+	}
 	return nil
 }
 
-// hold keeps the backups of the planned items from expiring, and releases those of the items that exist. A failed item
-// keeps its hold for the command's repetition. A host without the target's file does without holds.
-func (r *restoreOfMany) hold(ctx context.Context, m *manage.Manager, items []*item) {
+// hold keeps the plan's backups from expiring, or releases them. A repetition after a failure needs all of them: it
+// knows a restored volume by its backup. A host without the target's file does without holds.
+func (r *restoreOfMany) hold(ctx context.Context, holds bool) {
+	m, err := r.manager()
+	if err != nil {
+		return
+	}
 	ids := map[string]string{}
-	for _, it := range items {
-		if it.isPlanned() {
+	for _, it := range r.planned.items {
+		if holds && it.Backup.BackupID != "" {
 			ids[it.Series] = it.Backup.BackupID
-		} else if it.State != openapi.VerdictFailed {
+		}
+	}
+	for _, it := range slices.Concat(r.planned.items, r.planned.skipped) { // a copy may have got its origin's name
+		if !holds && it.Backup.BackupID != "" && it.Reason != recovery.NotChosen {
 			ids[it.Series] = ""
 		}
 	}

@@ -909,9 +909,15 @@ func TestRestoreHoldsTheBackupsOfItsPlan(t *testing.T) {
 	pieces := filepath.Join(s.folder, "pieces", series["lost"])
 	s.ok(nil, os.Rename(pieces, pieces+"-away"))
 	restore := "backup restore --all --targets " + s.Targets()
+	s.create("whole", "b", "")
+	s.restores(restore, "[{lost failed} {whole failed}]")
+	if got := holds(); len(got) != 2 {
+		t.Errorf("the backups of %v are held, want also that of the volume whose name is taken", got)
+	}
+	s.run("volume rm whole --yes --snapshots")
 	s.restores(restore, "[{lost failed} {whole restored}]")
-	if got := holds(); !slices.Equal(got, []string{"lost"}) {
-		t.Errorf("the backups of %v are held, want only that of the failed volume", got)
+	if got := holds(); len(got) != 2 {
+		t.Errorf("the backups of %v are held, want all until the restore has succeeded", got)
 	}
 	s.restores(restore+" --skip-damage", "[{lost damaged} {whole exists}]")
 	if got := holds(); len(got) > 0 {
