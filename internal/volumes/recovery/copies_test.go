@@ -83,9 +83,11 @@ func TestRestOfAGuestAfterItsRestoredBackupHasExpired(t *testing.T) {
 		if hasBackup {
 			s.backUp("x u 6 name=v members= cluster=cccc origin=as").Volumes[0].Snapshots = nil
 		}
-		got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
-		if !strings.Contains(got, "b:other-moment") {
-			t.Errorf("with a backup %v: got %s, want the other disk refused", hasBackup, got)
+		for _, cluster := range []string{"", "aaaa"} {
+			r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", OfCluster: cluster}
+			if got := summary(t, r, &s.Facts); !strings.Contains(got, "b:other-moment") {
+				t.Errorf("with a backup %v, of %q: got %s, want the other disk refused", hasBackup, cluster, got)
+			}
 		}
 	}
 }
@@ -125,5 +127,19 @@ func TestRemovedCopyTearsNoGuest(t *testing.T) {
 	r.Except = []string{"x"}
 	if got, want := summary(t, r, &s.Facts), "a@s b@s x:excepted"; got != want {
 		t.Errorf("with the remedy: got %s, want %s", got, want)
+	}
+}
+
+// A first attempt has restored the backup t of a lost site, and the user has deleted that volume.
+func TestDeletedCopyHidesNoBackupOfItsOrigin(t *testing.T) {
+	t.Parallel()
+	for at, want := range map[time.Time]string{
+		minute(1): "a@s x:other-cluster", minute(11): "a@u x:other-cluster", {}: "a:other-cluster x@own!",
+	} {
+		s := history("a s 0 name=v", "a t 5 name=v", "a u 10 name=v", "x own 21 name=v cluster=cccc origin=at")
+		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", At: at}
+		if got := summary(t, r, &s.Facts); got != want {
+			t.Errorf("at %v: got %s, want %s", at, got, want)
+		}
 	}
 }

@@ -143,6 +143,11 @@ func (p *planner) claimants(all []*series) []*series {
 		isLater := func(o *series) bool { return o.line == s.line && o.isBetterThan(s) }
 		return !slices.ContainsFunc(all, isLater)
 	})
+	// A deleted copy may be of an attempt with the wrong time. Without a backup that old, it gives way to its origin.
+	isOriginOf := func(s *series) func(*series) bool {
+		return func(o *series) bool { return o != s && len(o.points) > 0 && o.originOf(s) != nil }
+	}
+	last = where(last, func(s *series) bool { return len(s.points) > 0 || !slices.ContainsFunc(last, isOriginOf(s)) })
 	local := where(last, func(s *series) bool { return slices.Contains(s.clusters, p.ClusterID) })
 	if p.cluster != "" { // a series without a cluster may be of any
 		local = where(last, func(s *series) bool { return len(s.clusters) > 0 })
@@ -241,18 +246,22 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*se
 	case s.volume != nil && winner.copied != nil:
 	case p.Action == openapi.RecoveryFollow && (isForeign || s.isBetterThan(winner)):
 		s.verdict.State, s.name = "", s.spareName()
+	case p.tearsGuest(s, winner, mates):
+		for _, o := range append(mates, winner) {
+			o.fail(ambiguous, "a deleted copy of %s has later backups, which don't fit the rest of its guest: for "+
+				"the guest's own moment, add --except %s; for the copy, add --apart", s.name, winner.id)
+		}
 	case isForeign:
+		if origin := s.originOf(winner); origin != nil && winner.volume == nil && origin != s.current().backup {
+			winner.warn("it was restored from the backup of %s, and deleted; for its origin's later backups, add "+
+				"--of-cluster %.8s", words.Time(origin.TakenAt), s.clusters[0])
+		}
 		// The other disks of that cluster's guest must not join this cluster's guest.
 		for _, o := range append(where(mates, func(o *series) bool { return o.volume == nil }), s) {
 			o.skip(otherCluster, "it belongs to cluster %s, whose volume %s has the name of series %s: "+
 				"`graven backup restore %s --to NAME` restores it", s.clusters[0], s.name, winner.id, o.reference())
 		}
 	case p.Action == openapi.RecoveryFollow:
-	case p.tearsGuest(s, winner, mates):
-		for _, o := range append(mates, winner) {
-			o.fail(ambiguous, "a deleted copy of %s has later backups, which don't fit the rest of its guest: for "+
-				"the guest's own moment, add --except %s; for the copy, add --apart", s.name, winner.id)
-		}
 	case isPredecessorHere:
 		s.fail(NameTaken, "an earlier volume of that name was restored: rename that volume, or add --except %s", s.id)
 	case winner.verdict.Reason == NotChosen && !shareParty(s.spec.Owner, s.spec.Groups, winner.spec.Owner,
@@ -272,7 +281,8 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*se
 func (p *planner) tearsGuest(s, winner *series, mates []*series) bool {
 	isApart := func(o *series) bool { return o.volume == nil && !slices.Contains(winner.current().members, o.key) }
 	origin := s.originOf(winner)
-	return !p.Apart && winner.isOpen() && winner.volume == nil && origin != nil && len(mates) > 0 &&
+	return p.Action == openapi.RecoveryRestore && !p.Apart && winner.isOpen() && winner.volume == nil &&
+		origin != nil && len(mates) > 0 &&
 		len(where(mates, isApart)) == len(mates) && (origin != s.current().backup || !winner.endsAtOrigin())
 }
 

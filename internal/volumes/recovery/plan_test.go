@@ -1848,3 +1848,15 @@ func TestRepeatedFailoverTakesTheExceptionOfTheFirst(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestFailoverMissesADiskWhileAnImportIsUnreported(t *testing.T) {
+	t.Parallel()
+	sys := standby("sys", "vm", "ann", 1, 2)
+	sys.Protection.Primary = &openapi.FollowedPrimary{
+		Snapshot: sys.Snapshots[0].Name, Together: "vm", Members: &[]string{"data"}, Partners: []string{"data"},
+	}
+	got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}, &Facts{Volumes: []Volume{sys}})
+	if want := "data:no-standby sys@" + sys.Snapshots[1].Name; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -59,10 +59,7 @@ func (p *planner) addMissingStandbys(standbys []*series) {
 		}
 	}
 	for _, s := range slices.Concat(standbys, where(p.all, (*series).wasJustPromoted)) {
-		primary := s.volume.Protection.Primary
-		if s.isOpen() {
-			primary = cmp.Or(s.primaryOf(), &openapi.FollowedPrimary{})
-		}
+		primary := cmp.Or(s.volume.Protection.Primary, &openapi.FollowedPrimary{}) // even if an import is ahead of it
 		for _, id := range slices.Concat(primary.Partners, listOf(primary.BackedUp)) {
 			if known[id] {
 				continue

@@ -468,7 +468,7 @@ func (p *planner) hasSnapshot(s *series) bool {
 // refuseLostOrigins fails the rest of a guest if one of its disks may have been restored from a backup that has expired
 // since. Nothing tells that disk from one of another guest, beside which the rest would be skipped.
 func (p *planner) refuseLostOrigins() {
-	if p.makesStandbys() || p.cluster != "" {
+	if p.makesStandbys() {
 		return
 	}
 	isListed := map[string]bool{} // by the identities of originals
