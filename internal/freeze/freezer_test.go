@@ -250,7 +250,7 @@ func TestNextFreezerThawsAfterTheHookOfTheFormerOne(t *testing.T) {
 	defer wait.Background(t.Context(), func(context.Context) { _, _ = killed.runFreeze(t.Context(), z.subject) })()
 	await.Until(h, "the hook runs", func() bool { return h.calls() != "" })
 
-	h.start(&Freezer{hookTime: 900 * time.Millisecond})
+	h.start(&Freezer{})
 	h.awaitThawed()
 	if _, after, _ := strings.Cut(h.calls(), "ended"); !strings.Contains(after, "thaw vm1") {
 		t.Errorf("the hook was called for %q, want a thaw after the freeze's end", h.calls())
