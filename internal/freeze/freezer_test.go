@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -236,6 +237,26 @@ func TestThawIsRepeatedAlsoByTheNextFreezer(t *testing.T) {
 	}))
 	if notes, _ := os.ReadDir(h.path("state")); len(notes) > 0 {
 		t.Errorf("the watch has ended before the thaw, with the notes %v", notes)
+	}
+}
+
+// A hook may leave a child with its descriptors, such as the master of an SSH connection.
+func TestChildOfAFormerHookEndsNoFreezesForGood(t *testing.T) {
+	h := newHost(t)
+	f, s := &Freezer{State: t.TempDir()}, subject{h.path("hooks/test"), "vm1"}
+	lock, err := os.Create(f.lockOf(s))
+	h.must(err)
+	defer lock.Close()
+	h.must(syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
+	if f.wantNoOrphan(s) == nil {
+		t.Error("a hook that has just begun counts as ended")
+	}
+	h.must(os.Chtimes(lock.Name(), time.Time{}, time.Now().Add(-2*time.Hour)))
+	h.must(f.wantNoOrphan(s))
+
+	h.must(os.Symlink(f.lockOf(s), f.lockOf(s)))
+	if f.wantNoOrphan(s) == nil {
+		t.Error("a lock that can't be read counts as free")
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,6 +23,9 @@ const (
 	DefaultHooks = "/etc/graven/freeze.d"
 	// HookTime limits each run of a hook.
 	HookTime = 20 * time.Second
+	// orphanTime is how long the hook of a killed freezer may still freeze its guest. After that, the lock is probably
+	// with a child that the hook has left behind, and must not end the guest's freezes for good.
+	orphanTime = time.Hour
 	// untouched is the exit status by which a hook says that its freeze has changed nothing.
 	untouched = 75
 	// A hook prints saysExempt with that status if the guest shall not be frozen. Its thaw prints saysLapsed if
@@ -110,11 +114,18 @@ func (f *Freezer) runFreeze(ctx context.Context, s subject) (string, error) {
 // wantNoOrphan fails while the hook of an earlier freezer may still freeze a guest.
 func (f *Freezer) wantNoOrphan(s subject) error {
 	lock, err := os.Open(f.lockOf(s))
-	if err != nil {
-		return nil //nolint:nilerr // no hook has that file
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
 	}
 	defer lock.Close()
-	if syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
+	info, err := lock.Stat()
+	if err != nil {
+		return err
+	}
+	isRecent := time.Since(info.ModTime()) < orphanTime
+	if isRecent && syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
 		return fmt.Errorf("the freeze of an earlier freezer has not ended: end the process that has %s", lock.Name())
 	}
 	return os.Remove(lock.Name())
