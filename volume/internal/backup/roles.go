@@ -104,16 +104,47 @@ func (s *Site) wantNoDrill(ctx context.Context, local history) error {
 	since := runs.backups().where(func(r *run) bool {
 		return (isCopy && !s.isOwn(r)) || (r.identity != s.Record.Followed && r.time.After(promotion.Time))
 	})
-	if err != nil || len(since) == 0 || slices.ContainsFunc(since, s.isOwn) {
+	if err != nil || slices.ContainsFunc(since, s.isOwn) {
 		return err
 	}
-	if givesWay, err := s.mayBeDiscarded(ctx, since.newest()); err != nil || givesWay {
+	if len(since) == 0 {
+		if goesOn, err := s.guestGoesOnElsewhere(ctx, promotion.Time); err != nil || !goesOn {
+			return err
+		}
+	} else if givesWay, err := s.mayBeDiscarded(ctx, since.newest()); err != nil || givesWay {
 		return err
 	}
 	name := s.Description.Name
 	return fault.WithHint(fault.Invalidf("volume %s has made no backup since its forced promotion, and its former "+
 		"primary has not given way", name), "if that was a drill, add --discard, or delete the volume; to keep its "+
 		"writes, run `graven backup create %s`, and demote the other site's volume with --discard", name)
+}
+
+// guestGoesOnElsewhere reports whether the former primary's site has backed up another disk of its guest since a time,
+// and has not demoted that disk. A slow disk of a drill would otherwise be handed over without the others.
+func (s *Site) guestGoesOnElsewhere(ctx context.Context, since time.Time) (bool, error) {
+	primary := s.Record.Primary
+	if primary == nil || primary.Members == nil || primary.ClusterID == "" || primary.ClusterID == s.Record.ClusterID {
+		return false, nil
+	}
+	for _, series := range *primary.Members {
+		runs, err := s.list(ctx, series)
+		if err != nil {
+			return false, err
+		}
+		last := runs.backups().newest()
+		if last == nil || !last.time.After(since) {
+			continue
+		}
+		h, err := s.header(ctx, last)
+		if err := unlessDamage(err); err != nil {
+			return false, err
+		}
+		if h.Cluster == primary.ClusterID && !h.Final {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // writeFinal returns nil if another volume has taken over from a repeated demotion. A new copy of a deleted or damaged

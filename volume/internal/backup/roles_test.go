@@ -316,3 +316,25 @@ func TestCopyHandsNothingOverBeforeItsPrimarysNextBackup(t *testing.T) {
 	w.want(err != nil && !b.record.Standby, "the drill's demotion has ended with %v", err)
 	w.must(cmp.Or(b.write(2).backup(nil), b.demote(nil)))
 }
+
+// The disks of a guest make their backups one after the other.
+func TestDrillHandsNoDiskOverWhileItsGuestGoesOn(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		cluster           string
+		demotes, isADrill bool
+	}{{"first", false, true}, {"first", true, false}, {"second", false, false}} {
+		w := newWorld(t)
+		member, slow := w.emptyVolume(), w.emptyVolume()
+		member.record.ClusterID, slow.record.ClusterID = c.cluster, "first"
+		slow.record.Members = &[]string{member.id}
+		w.must(cmp.Or(member.write(0).backup(nil), slow.write(0).backup(nil)))
+		b := slow.standby()
+		w.must(cmp.Or(w.force(b), member.write(1).backup(nil)))
+		if c.demotes {
+			w.must(member.demote(nil))
+		}
+		err := b.write(1).demote(nil)
+		w.want((err != nil) == c.isADrill && b.record.Standby != c.isADrill, "%+v: got %v", c, err)
+	}
+}
