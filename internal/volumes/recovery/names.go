@@ -243,6 +243,7 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*se
 	switch {
 	case s.copied != nil: // both series are those of the volume with the name
 		winner.origin = cmp.Or(winner.origin, s)
+		s.skip(namesake, "the cluster's volume was restored from this series, and has backups of its own")
 	case s.volume != nil && winner.copied != nil:
 	case p.Action == openapi.RecoveryFollow && (isForeign || s.isBetterThan(winner)):
 		s.verdict.State, s.name = "", s.spareName()

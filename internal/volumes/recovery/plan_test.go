@@ -876,9 +876,9 @@ func TestCopyThatWasRestoredInPlaceGivesNoMoment(t *testing.T) {
 		}
 	}
 	s.has(Volume{ID: "copy", Name: "a", Snapshots: []Snapshot{(&disk{id: "a"}).snapshot(2), {Name: BeforeRestore}}})
-	for _, at := range []time.Time{{}, night(1)} {
+	for at, warning := range map[time.Time]string{{}: "", night(1): "!"} {
 		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", At: at}
-		if got := summary(t, r, &s.Facts); got != "a:present b:other-moment" {
+		if got := summary(t, r, &s.Facts); got != "a:present"+warning+" b:other-moment" {
 			t.Errorf("at %v: got %s", at, got)
 		}
 	}

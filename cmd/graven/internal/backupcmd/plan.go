@@ -159,7 +159,9 @@ func (p *plan) explain(a *ui.App) (failed []string) {
 		if cause != "" && names[cause] == nil {
 			causes = append(causes, cause)
 		}
-		names[cause] = append(names[cause], it.Volume)
+		if !slices.Contains(names[cause], it.Volume) { // several series can have one name
+			names[cause] = append(names[cause], it.Volume)
+		}
 	}
 	for _, cause := range causes {
 		ui.Note(a.Err, "%s", ui.Printable(fmt.Sprintf("%s: %s", strings.Join(names[cause], ", "), cause)))

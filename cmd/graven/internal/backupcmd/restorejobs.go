@@ -172,10 +172,6 @@ func (r *restoreOfMany) runJobs(ctx context.Context) error {
 // hold keeps the plan's backups from expiring, or releases them. A repetition after a failure needs all of them: it
 // knows a restored volume by its backup. A host without the target's file does without holds.
 func (r *restoreOfMany) hold(ctx context.Context, holds bool) {
-	m, err := r.manager()
-	if err != nil {
-		return
-	}
 	ids := map[string]string{}
 	for _, it := range r.planned.items {
 		if holds && it.Backup.BackupID != "" {
@@ -187,9 +183,19 @@ func (r *restoreOfMany) hold(ctx context.Context, holds bool) {
 			ids[it.Series] = ""
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, holdTime)
+	limited, cancel := context.WithTimeout(ctx, holdTime)
 	defer cancel()
-	_ = m.WithFeedback(nil, nil).HoldBackups(ctx, r.target, ids) // perhaps only the agents reach the target
+	m, err := r.withFile(limited)
+	if m != nil {
+		err = cmp.Or(m.WithFeedback(nil, nil).HoldBackups(limited, r.target, ids), limited.Err())
+	}
+	switch {
+	case err == nil, ctx.Err() != nil:
+	case holds:
+		ui.Note(r.Err, "warning: a policy may delete a planned backup before its job begins: %v", err)
+	default:
+		ui.Note(r.Err, "warning: the restored backups may not expire for a week: %v", err)
+	}
 }
 
 func (r *restoreOfMany) restore(ctx context.Context, m *manage.Manager, it *item, o *overall) error {
