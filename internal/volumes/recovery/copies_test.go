@@ -135,8 +135,10 @@ func TestDeletedCopyHidesNoBackupOfItsOrigin(t *testing.T) {
 	t.Parallel()
 	for at, want := range map[time.Time]string{
 		minute(1): "a@s x:other-cluster", minute(11): "a@u x:other-cluster", {}: "a:other-cluster x@own!",
+		minute(16): "a:other-cluster x:too-young", // the copy had data of its own then, whose backups have expired
 	} {
 		s := history("a s 0 name=v", "a t 5 name=v", "a u 10 name=v", "x own 21 name=v cluster=cccc origin=at")
+		s.Backups[3].FirstBackupAt = minute(15)
 		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", At: at}
 		if got := summary(t, r, &s.Facts); got != want {
 			t.Errorf("at %v: got %s, want %s", at, got, want)

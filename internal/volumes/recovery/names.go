@@ -143,11 +143,7 @@ func (p *planner) claimants(all []*series) []*series {
 		isLater := func(o *series) bool { return o.line == s.line && o.isBetterThan(s) }
 		return !slices.ContainsFunc(all, isLater)
 	})
-	// A deleted copy may be of an attempt with the wrong time. Without a backup that old, it gives way to its origin.
-	isOriginOf := func(s *series) func(*series) bool {
-		return func(o *series) bool { return o != s && len(o.points) > 0 && o.originOf(s) != nil }
-	}
-	last = where(last, func(s *series) bool { return len(s.points) > 0 || !slices.ContainsFunc(last, isOriginOf(s)) })
+	last = where(last, func(s *series) bool { return !p.givesWayToOrigin(s, last) })
 	local := where(last, func(s *series) bool { return slices.Contains(s.clusters, p.ClusterID) })
 	if p.cluster != "" { // a series without a cluster may be of any
 		local = where(last, func(s *series) bool { return len(s.clusters) > 0 })
@@ -156,6 +152,13 @@ func (p *planner) claimants(all []*series) []*series {
 		return local
 	}
 	return last
+}
+
+// givesWayToOrigin is for a deleted copy, which may be of an attempt with the wrong time. Its origin stands for it at a
+// time before its first backup. Later the copy had data of its own, even if the backups of that time have expired.
+func (p *planner) givesWayToOrigin(s *series, others []*series) bool {
+	isOrigin := func(o *series) bool { return o != s && len(o.points) > 0 && o.originOf(s) != nil }
+	return len(s.points) == 0 && p.At.Before(s.backups[0].FirstBackupAt) && slices.ContainsFunc(others, isOrigin)
 }
 
 // isBetterThan prefers a series that existed at the chosen time, and then the later one. A copy that has only backed up
