@@ -380,3 +380,26 @@ func TestSurvivingHostTakesNoOldBackupWhileItsTargetFails(t *testing.T) {
 	r.FromBackup, r.Confirm = true, func(Source) error { return nil }
 	must(t, other.RestoreFromKit(t.Context(), r, k))
 }
+
+func TestKitWarnsOfWhatOnlyAKitOfTheLastReleaseHas(t *testing.T) {
+	_, h, _ := newKitSite(t)
+	file, _ := MasterKey.Named("own").File()
+	asReleased := func() {
+		h.kit()
+		_, err := h.etcdClient().Delete(t.Context(), kitFilesKey)
+		must(t, err)
+	}
+	asReleased()
+	must(t, h.writeSecret(file, masterkey.New()))
+	if got := h.kit().Dropped(); len(got) > 0 {
+		t.Errorf("a kit that has more than the former one lacks %v", got)
+	}
+
+	asReleased()
+	must(t, os.Remove(h.Machine.Path(file)))
+	h.kit()
+	k := h.kit()
+	if got := k.Dropped(); !slices.Equal(got, []Secret{UnlistedKeys}) || !k.ForgetDropped("0.11.0") {
+		t.Errorf("the second kit without a key lacks %v", got)
+	}
+}

@@ -13,6 +13,10 @@ import (
 // kitFilesKey has a list of kitKeyEntry.
 const kitFilesKey = "/graven-cluster/kit-files"
 
+// UnlistedKeys stands for the keys of a kit of 0.11.0 that has something which a later kit lacks. That release has
+// recorded only hashes, which don't tell a lost key from a changed destination.
+const UnlistedKeys Secret = "kit/0.11.0"
+
 // kitKeyEntry is a target's key or a master key that a kit has.
 type kitKeyEntry struct {
 	Secret Secret `json:"secret"`
@@ -94,15 +98,36 @@ func (r *registry) addKitKeys(ctx context.Context, k *Kit, ofEtcd editions) erro
 // lostKeys returns the keys of older kits that a new one lacks, and that no command has removed.
 func (h *Host) lostKeys(ctx context.Context, k *Kit) (former []kitKeyEntry, _ error) {
 	err := h.onMember(ctx, func(ctx context.Context, etcd *registry) (err error) {
-		former, err = etcd.kitKeys(ctx)
+		if former, err = etcd.kitKeys(ctx); err == nil && former == nil {
+			former, err = etcd.unlistedKeys(ctx, k)
+		}
 		return err
 	})
 	kept := k.keys()
 	return slices.DeleteFunc(former, func(e kitKeyEntry) bool { return slices.ContainsFunc(kept, e.hasKeyOf) }), err
 }
 
+// unlistedKeys returns an entry for UnlistedKeys if the recorded kit is of 0.11.0, and has more than a new one.
+func (r *registry) unlistedKeys(ctx context.Context, k *Kit) ([]kitKeyEntry, error) {
+	listed, err := r.Get(ctx, kitFilesKey)
+	if err != nil || len(listed.Kvs) > 0 {
+		return nil, err
+	}
+	got, err := r.Get(ctx, kitKey)
+	if err != nil || len(got.Kvs) == 0 {
+		return nil, err
+	}
+	var recorded []string
+	err = json.Unmarshal(got.Kvs[0].Value, &recorded)
+	has := k.c.marks()
+	if err == nil && !slices.ContainsFunc(recorded, func(mark string) bool { return has[mark] == "" }) {
+		return nil, nil
+	}
+	return []kitKeyEntry{{Secret: UnlistedKeys, Key: string(UnlistedKeys)}}, nil
+}
+
 // Dropped returns the targets and master keys whose keys only older kits have, as after the loss of a host with their
-// only files. This kit may have another key under such a name.
+// only files, and perhaps UnlistedKeys. This kit may have another key under such a name.
 func (k *Kit) Dropped() (names []Secret) {
 	for _, e := range k.c.Lost {
 		names = append(names, e.Secret)

@@ -82,9 +82,8 @@ an agent, has.`,
 			a.warn(err)
 		}
 		for _, secret := range k.Dropped() {
-			ui.Note(a.Err, "warning: this kit lacks a key of %s that an older kit has, and `graven cluster kit open` "+
-				"extracts: keep that kit while backups or volumes need the key, and then add --forget-lost %s",
-				secret, path.Base(string(secret)))
+			ui.Note(a.Err, "warning: %s: keep that kit while backups or volumes need the key, and then add "+
+				"--forget-lost %s", describeLoss(secret), path.Base(string(secret)))
 		}
 		if lacks := a.lacksOf(ctx, h, k); len(lacks) > 0 {
 			return cmp.Or(a.showKit(k, file), fault.WithHint(
@@ -100,6 +99,14 @@ an agent, has.`,
 		return a.showKit(k, file)
 	})
 	return cmd
+}
+
+func describeLoss(secret manager.Secret) string {
+	if secret == manager.UnlistedKeys {
+		return "this kit may lack a key that the last kit of 0.11.0 has, and `graven cluster kit open` lists"
+	}
+	return "this kit lacks a key of " + secret.String() + " that an older kit has, and `graven cluster kit open` " +
+		"extracts"
 }
 
 // lacksOf adds the targets of which only an agent knows to what a kit lacks. A kit needs no API server.
@@ -125,7 +132,7 @@ func strayTargets(all []openapi.Target, has, dropped []manager.Secret, lacks []s
 		case slices.Contains(has, secret), slices.ContainsFunc(lacks, isNamed):
 		case len(t.Daemons)+len(t.Errors) > 0:
 			names = append(names, secret.String()+" (only in an agent's own folder)")
-		case slices.Contains(dropped, secret):
+		case slices.Contains(dropped, secret), slices.Contains(dropped, manager.UnlistedKeys):
 			names = append(names, secret.String()+" (which a policy uses, and no host has any more)")
 		}
 	}

@@ -120,4 +120,7 @@ func TestKitLacksTheTargetsThatOnlyAgentsHave(t *testing.T) {
 	if len(got) != 2 || !strings.HasPrefix(got[0], "target lost") || !strings.HasPrefix(got[1], "target un (only in") {
 		t.Errorf("the kit lacks %q", got)
 	}
+	if got := strayTargets(all[:1], nil, []manager.Secret{manager.UnlistedKeys}, nil); len(got) != 1 {
+		t.Errorf("after a kit of 0.11.0, the kit lacks %q", got)
+	}
 }
