@@ -39,6 +39,8 @@ type stored struct {
 	origin *series
 	// putBackAt is when the series has taken the name of its origin, if its backups' times don't show that.
 	putBackAt time.Time
+	// isGivenUp says that a copy of another series has taken the name in this series' cluster.
+	isGivenUp bool
 	// line is the same for the series that have had a name one after the other.
 	line int
 	// isContinued says that an earlier restore has chosen the moment.

@@ -145,3 +145,24 @@ func TestDeletedCopyHidesNoBackupOfItsOrigin(t *testing.T) {
 		}
 	}
 }
+
+// The cluster cccc has had x under the name v, and then y, which was restored from an older backup of a lost site.
+func TestVolumeThatACopyHasReplacedIsGivenUp(t *testing.T) {
+	t.Parallel()
+	for _, replaced := range []string{"x t 5 origin=at", "x own 11 origin=at", "x own 11"} {
+		for cluster, want := range map[string]string{
+			"cccc": "a:other-cluster x:namesake y@s!!", "dddd": "a:ambiguous x:other-cluster y:ambiguous",
+		} {
+			const here = " name=v cluster=cccc"
+			s := history("a s 0 name=v", "a t 5 name=v", replaced+here, "y s 0 origin=as"+here)
+			x, y := &s.Backups[2], &s.Backups[3]
+			x.Identity, x.FirstBackupAt = "a"+x.Snapshot, minute(10)
+			y.Identity, y.FirstBackupAt = y.Origin, minute(20)
+			s.ClusterID = cluster
+			r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}
+			if got := summary(t, r, &s.Facts); got != want {
+				t.Errorf("after %q, in cluster %s: got %s, want %s", replaced, cluster, got, want)
+			}
+		}
+	}
+}

@@ -37,8 +37,8 @@ func (p *planner) resolveNames() {
 			continue
 		}
 		// A volume that this run does not choose keeps its name from its predecessors, for a later run.
-		p.findLines(byName[name])
 		p.findPutBack(byName[name])
+		p.findLines(byName[name])
 		best := p.claimants(where(byName[name], func(s *series) bool {
 			return s.isKept() || slices.ContainsFunc(chosen, func(o *series) bool { return o == s || o.line == s.line })
 		}))
@@ -139,6 +139,7 @@ func (p *planner) claimants(all []*series) []*series {
 		return copied[:1]
 	}
 
+	all = where(all, func(s *series) bool { return !s.isGivenUp })
 	last := where(all, func(s *series) bool {
 		isLater := func(o *series) bool { return o.line == s.line && o.isBetterThan(s) }
 		return !slices.ContainsFunc(all, isLater)
@@ -175,17 +176,28 @@ func (s *series) isBetterThan(o *series) bool {
 	return cmp.Or(slices.Compare(s.clusters, o.clusters), cmp.Compare(s.id, o.id)) > 0
 }
 
-// findPutBack dates the copies that have replaced their origins within one cluster, and have no snapshot of their own
-// in the target yet. The origin's later backups are those that the user has given up.
+// findPutBack is for the copies that have no snapshot of their own in the target yet, and so only the times of their
+// origins. The user has given up the volumes that had the name in such a copy's cluster before, whatever their times.
 func (p *planner) findPutBack(all []*series) {
 	for _, s := range where(all, (*series).endsAtOrigin) {
 		at := s.newest().backup.FirstBackupAt
-		isOrigin := func(o *series) bool { return o != s && o.sharesCluster(s) && o.originOf(s) != nil }
-		if slices.ContainsFunc(all, isOrigin) && (p.At.IsZero() || !at.After(p.At)) {
-			s.putBackAt = at
+		if !p.At.IsZero() && at.After(p.At) {
+			continue
+		}
+		for _, o := range all {
+			theirs := cmp.Or(cmp.Or(o.newest(), &point{}).backup, o.backups[0])
+			switch {
+			case o == s:
+			case o.sharesCluster(s) && o.originOf(s) != nil:
+				s.putBackAt = at
+			case s.meets(o, s.hasName) && at.After(later(o.lastTime(), theirs.FirstBackupAt)):
+				o.isGivenUp = true
+			}
 		}
 	}
 }
+
+func (s *series) hasName(b *openapi.Backup) bool { return b.Volume == s.name }
 
 // endsAtOrigin reports whether the series' newest point is the snapshot from which its volume was restored.
 func (s *series) endsAtOrigin() bool {
@@ -201,8 +213,8 @@ func (p *planner) findLines(all []*series) {
 	for i, s := range all {
 		s.line = i
 		for _, o := range all[:i] {
-			hasName := func(b *openapi.Backup) bool { return b.Volume == s.name }
-			if o.line == s.line || (!s.meets(o, hasName) && !p.follows(s, o) && !p.follows(o, s)) {
+			follows := func(s, o *series) bool { return !s.isGivenUp && p.follows(s, o) }
+			if o.line == s.line || (!s.meets(o, s.hasName) && !follows(s, o) && !follows(o, s)) {
 				continue
 			}
 			former := s.line
