@@ -715,22 +715,36 @@ sub is_temporary { return $_[0]->{name} =~ /\Avm-[0-9]+-(?:state-|fleece-[0-9]+\
 # means_none has the words that Graven's commands take for no policy.
 sub means_none { return scalar($_[0] =~ /\A(?:none|off|unlimited)\z/) }
 
+sub group_of { return (($_[0] // {})->{protection} // {})->{together} // '' }
+sub is_chosen_group { return $_[0] !~ /\A(?:pve-[0-9]+(?:\.[a-z0-9]+)?)?\z/ }
+
+# chosen_group returns the group that an operator has given to all grouped disks of a disk's guest, or nothing.
+sub chosen_group {
+    my ($scfg, $disk, $records) = @_;
+    my @others = grep { $_->{name} ne $disk->{volume} && (disk_name($scfg, $_->{name}) // '') =~ /\A[a-z]+-$disk->{vmid}-/ } @$records;
+    my @groups = uniq grep { length } map { group_of($_) } grep { !($_->{protection} // {})->{standby} } @others;
+    return @groups == 1 && is_chosen_group($groups[0]) ? $groups[0] =~ /\A(.+)\z/s : ();
+}
+
 # group_flags makes the disks of one guest a group, whichever policy they get. A group that an operator has chosen
-# stays, unless the storage sets the policies.
+# stays, unless the storage sets the policies. A disk without a group, or from another guest, joins it.
 sub group_flags {
-    my ($scfg, $disk, $record) = @_;
-    my $present = (($record // {})->{protection} // {})->{together} // '';
+    my ($scfg, $disk, $record, $records) = @_;
+    my $present = group_of($record);
     my $policies = $scfg->{graven_policy} // '';
-    return if !length $policies && (!$record || $present !~ /\A(?:pve-[0-9]+(?:\.[a-z0-9]+)?)?\z/);
-    my $group = join '.', "pve-$disk->{vmid}", ($scfg->{graven_cluster} // '') =~ /\A([a-z0-9]+)\z/;
-    my $wanted = is_temporary($disk) || means_none($policies) ? '' : $group;
+    return if !length $policies && (!$record || (is_chosen_group($present) && !$disk->{is_reassigned}));
+    my $wanted = '';
+    if (!is_temporary($disk) && !means_none($policies)) {
+        my $may_join = !length $policies && (!length $present || $disk->{is_reassigned});
+        ($wanted) = $may_join ? chosen_group($scfg, $disk, $records) : ();
+        $wanted //= join '.', "pve-$disk->{vmid}", ($scfg->{graven_cluster} // '') =~ /\A([a-z0-9]+)\z/;
+    }
     return $record && $present eq $wanted ? () : "--together=$wanted";
 }
 
 # policy_flags is limit_flags for the storage's policies. Only an explicit "none" keeps the default policy away.
 sub policy_flags {
     my ($scfg, $disk, $record) = @_;
-    return if $disk->{is_template};
     my $option = is_temporary($disk) ? 'none' : $scfg->{graven_policy} // '';
     my ($policies) = $option =~ /\A([a-z0-9._,-]+)\z/ or return;
     my $wanted = join(',', sort { $a cmp $b } uniq grep { length && !means_none($_) } split /,/, $policies);
@@ -739,15 +753,17 @@ sub policy_flags {
     return $present && join(',', @{ $present->{policies} // [] }) eq $wanted ? () : "--policy=$wanted";
 }
 
-# pass_settings gives a disk its group, and the storage's limits and policies. With the volume's record, it sets only
-# what differs. A disk that is not in use gets no more than it needs under a default policy. Each setting has a command
-# of its own, so that a full group or a missing policy stops no other.
+# pass_settings gives a disk its group, and the storage's limits and policies. With the records of the volumes, it sets
+# only what differs. A disk gets limits when it is used, and policies when its guest is: a detached disk with the former
+# policy would hold that guest back. Before, it gets no more than it needs under a default policy. Each setting has a
+# command of its own, so that a full group or a missing policy stops no other.
 sub pass_settings {
-    my ($scfg, $disk, $record, $is_used) = @_;
-    my @policy = grep { $is_used || $_ eq '--policy=' } policy_flags($scfg, $disk, $record);
-    my @limits = $is_used ? limit_flags($scfg, $disk, $record && ($record->{limits} // {})) : ();
+    my ($scfg, $disk, %has) = @_;
+    my $record = $has{record};
+    my @policy = grep { $has{is_used} || $has{guest_is_used} || $_ eq '--policy=' } policy_flags($scfg, $disk, $record);
+    my @limits = $has{is_used} ? limit_flags($scfg, $disk, $record && ($record->{limits} // {})) : ();
     my $errors = '';
-    for my $flags (grep { @$_ } [group_flags($scfg, $disk, $record)], \@policy, \@limits) {
+    for my $flags (grep { @$_ } [group_flags($scfg, $disk, $record, $has{records})], \@policy, \@limits) {
         my $volume = $disk->{volume};
         my (undef, $problem) = try_graven($volume, ['volume', 'set', $volume, @$flags], timeout => STATUS_TIME);
         $errors .= $problem->{text} if $problem;
@@ -760,8 +776,12 @@ sub pass_settings {
 # settle is for a disk that is new, or has a new owner. The default policy comes ten seconds after a creation.
 sub settle {
     my ($scfg, $disk) = @_;
-    eval { pass_settings($scfg, $disk, find_volume($disk->{volume}, timeout => STATUS_TIME)); 1 }
-        or warn "disk $disk->{name} gets its group later: $@";
+    eval {
+        my $records = graven($disk->{volume}, ['volume', 'ls'], timeout => STATUS_TIME)->{items};
+        my ($record) = grep { $_->{name} eq $disk->{volume} } @$records;
+        pass_settings($scfg, $disk, record => $record, records => $records);
+        1;
+    } or warn "disk $disk->{name} " . ($disk->{is_reassigned} ? "may keep its former guest's group" : 'gets its group later') . ": $@";
     return;
 }
 
@@ -778,6 +798,7 @@ sub unprotect {
 sub follow_settings {
     my ($scfg, $records) = @_;
     my ($begun, %is_used) = (time, map { $_ => 1 } remembered_volumes('state'));
+    my %guest_is_used = map { owner_of($_) => 1 } grep { defined disk_name($scfg, $_) } keys %is_used;
     PVE::Cluster::cfs_update();
     my ($guests, $node) = (PVE::Cluster::get_vmlist()->{ids}, PVE::INotify::nodename());
     for my $record (@$records) {
@@ -787,7 +808,8 @@ sub follow_settings {
         my $guest = $guests->{ $disk->{vmid} };
         my $is_used = $is_used{ $record->{name} };
         next if !$is_used && (!$guest || $guest->{node} ne $node || $record->{state} eq 'deleting');
-        eval { pass_settings($scfg, $disk, $record, $is_used); 1 } or warn $@;
+        my %has = (record => $record, records => $records, is_used => $is_used, guest_is_used => $guest_is_used{ $disk->{vmid} });
+        eval { pass_settings($scfg, $disk, %has); 1 } or warn $@;
     }
     return;
 }
@@ -980,7 +1002,7 @@ sub rename_volume {
     my $new = disk($scfg, $name || $class->find_free_diskname($storeid, $scfg, $vmid));
     die "the disk of a template can't be renamed, nor a disk to a template's name\n" if $disk->{is_template} || $new->{is_template};
     without_gateway($disk, sub { rename_to($disk, $new) });
-    settle($scfg, $new);
+    settle($scfg, { %$new, is_reassigned => $new->{vmid} != $disk->{vmid} });
     return "$storeid:" . volname($disk->{base}, $new->{name});
 }
 
@@ -1061,7 +1083,7 @@ sub activate_volume {
     my $disk = disk($scfg, $volname);
     serve($disk);
     eval { complete_template($disk); 1 } or warn $@;    # a disk that is served here needs no control plane
-    eval { pass_settings($scfg, $disk, undef, 1); 1 } or warn "disk $disk->{name} gets its limits and policies later: $@";
+    eval { pass_settings($scfg, $disk, is_used => 1); 1 } or warn "disk $disk->{name} gets its limits and policies later: $@";
     return 1;
 }
 

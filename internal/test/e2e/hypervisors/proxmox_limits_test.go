@@ -104,7 +104,7 @@ func TestProxmoxUnderADefaultPolicy(t *testing.T) {
 	await.Until(t, "the default policy", func() bool { return protection("vm-101-disk-8") == "[nightly]" })
 	has("vm-100-disk-0", "[nightly]pve-100")
 	n.poll()
-	has("vm-101-disk-8", "[nightly]pve-101")
+	has("vm-101-disk-8", "[nightly]mine")
 	has("vm-101-disk-7", "[nightly]mine")
 	for _, v := range e2e.Decoded[openapi.VolumeList](t, e2e.Must(t, "--api", p.API, "volume", "ls", "-ojson")).Items {
 		if strings.HasPrefix(v.Name, "view.") || v.Name == "vm-101-state-old" || slices.Contains(temporary, v.Name) {
@@ -115,6 +115,42 @@ func TestProxmoxUnderADefaultPolicy(t *testing.T) {
 
 	n.call("rename_volume", "gv:vm-101-disk-8", 100, "vm-100-disk-8")
 	has("vm-100-disk-8", "[nightly]pve-100")
+}
+
+func TestProxmoxKeepsAGuestWhole(t *testing.T) {
+	p := newProxmox(t, e2e.LongLease)
+	n, storage := p.node("a", 15), p.storages["gv"]
+	p.vms[100], p.vms[101], p.vms[102] = "a", "a", "a"
+	graven := func(line string) { e2e.Must(t, append(strings.Fields(line), "--api", p.API)...) }
+	has := func(volume, want string) {
+		t.Helper()
+		got := cmp.Or(p.Volume(volume).Protection, &openapi.Protection{})
+		if fmt.Sprint(got.Policies, got.Together) != want {
+			t.Errorf("%s has %+v, want %s", volume, got, want)
+		}
+	}
+
+	t.Log("a group that the operator has chosen follows its guest")
+	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-0", 1024)
+	graven("volume set vm-100-disk-0 --together shop")
+	for _, name := range []string{"vm-100-disk-1", "vm-100-disk-2"} {
+		n.call("vdisk_alloc", "gv", 100, "raw", name, 1024)
+		has(name, "[]shop")
+	}
+	n.call("rename_volume", "gv:vm-100-disk-2", 101, "vm-101-disk-0")
+	has("vm-101-disk-0", "[]pve-101")
+
+	t.Log("a running guest's detached disk, and a template, follow the storage's policy")
+	n.call("vdisk_create_base", "gv:vm-101-disk-0")
+	n.call("vdisk_alloc", "gv", 102, "raw", "vm-102-disk-0", 1024)
+	n.activate("gv:vm-100-disk-0")
+	n.activate("gv:base-101-disk-0")
+	graven("policy set nightly --every=1d --keep-last=1")
+	storage["graven_policy"] = "nightly"
+	n.poll()
+	has("vm-100-disk-1", "[nightly]pve-100")
+	has("base-101-disk-0", "[nightly]pve-101")
+	has("vm-102-disk-0", "[]pve-102")
 }
 
 func TestProxmoxGroupsOfTwoClusters(t *testing.T) {
