@@ -166,3 +166,14 @@ func TestVolumeThatACopyHasReplacedIsGivenUp(t *testing.T) {
 		}
 	}
 }
+
+// A rebuilt site has renamed the disk b, and has then deleted the guest.
+func TestRenamedCopyStandsForItsOrigin(t *testing.T) {
+	t.Parallel()
+	s := history("a s 0 name=v partners=b", "b s 0 partners=a", "x u 21 name=v partners=y cluster=cccc origin=as",
+		"y u 21 partners=x cluster=cccc origin=bs")
+	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+	if want := "a:namesake b:namesake x@u y@u"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -180,11 +180,29 @@ func (p *planner) limitOf(s *series) time.Duration {
 	if s.sharesNewestPolicy() { // that policy should have taken a later moment
 		limit = min(limit, s.usualLag(s.newest()))
 	}
+	if s.hasLostPolicyOf(s.moment) { // the user expects no more of it than of the present one
+		limit = min(limit, cmp.Or(s.usualLag(s.newest()), usualLimit))
+	}
 	isOfPolicy := func(o *series) bool { return schedule.IsAutomatic(o.newest().snapshot) || o.newest().isSwitch }
 	if !slices.ContainsFunc(append(s.mates(), s), isOfPolicy) { // a user has backed up each disk since
 		limit = min(limit, usualLimit)
 	}
 	return cmp.Or(seconds(p.MaxStepBackSeconds), limit)
+}
+
+// hasLostPolicyOf reports whether the volume, or a standby's primary, is known to have other policies by now than the
+// one that has taken a point.
+func (s *series) hasLostPolicyOf(at *point) bool {
+	var names []string
+	if at.backup != nil {
+		for _, p := range s.policies {
+			names = append(names, p.Name)
+		}
+	} else if primary := s.primaryOf(); primary != nil {
+		names = primary.Policies
+	}
+	name, _ := schedule.ParseSnapshot(at.snapshot)
+	return name != "" && len(names) > 0 && !slices.Contains(names, name)
 }
 
 // sharesNewestPolicy reports whether the whole group has the policy of the series' newest point.

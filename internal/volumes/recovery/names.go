@@ -250,6 +250,7 @@ func (p *planner) follows(s, o *series) bool {
 
 // settleLoser decides what the loss of its name means for a series and for its group.
 func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*series) {
+	p.skipRenamedMates(s, winner)
 	mates := where(s.mates(), (*series).isOpen)
 	isReplaced := func(o *series) bool { return p.InPlace && p.byName[o.name] != nil }
 	isPredecessorHere := slices.ContainsFunc(namesakes, func(o *series) bool {
@@ -290,6 +291,22 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*se
 	case len(s.points) > 0 && (s.lastTime().After(winner.backups[0].TakenAt) || len(s.clusters) == 0):
 		winner.warn("another volume of that name has backups until %s, and is left out: "+
 			"`graven backup restore %s --to NAME` restores it", words.Time(s.newest().time), s.reference())
+	}
+}
+
+// skipRenamedMates is for a guest that was restored, and whose disks may have other names in the guest of the copy.
+func (p *planner) skipRenamedMates(s, winner *series) {
+	if p.Action != openapi.RecoveryRestore || s.copied != nil || s.originOf(winner) == nil {
+		return
+	}
+	isGone := func(o *series) bool { return o.isOpen() && o.volume == nil && o.copied == nil }
+	for _, o := range where(s.mates(), isGone) {
+		for _, key := range winner.current().members {
+			if c := p.byKey[key]; c != nil && c != o && o.originOf(c) != nil {
+				o.skip(namesake, "its guest has a copy of it, which is called %s: `graven backup restore %s --to "+
+					"NAME` restores it", c.name, o.reference())
+			}
+		}
 	}
 }
 

@@ -845,6 +845,36 @@ func TestStepBackIsLimitedByTheGuestsQuickerPolicy(t *testing.T) {
 	}
 }
 
+// Disk a has moved to a quicker policy, and b has stayed behind.
+func TestFormerPolicyPermitsNoStepBack(t *testing.T) {
+	t.Parallel()
+	mirror := openapi.Policy{Name: "mirror", EverySeconds: 60}
+	const common, later = "auto:nightly:20270101T020000Z", "auto:mirror:20270101T120000Z"
+	const want = "a:large-step-back b:large-step-back"
+	f := &history("a "+common+" 0 partners=b", "a "+later+" 600 members=b", "b "+common+" 0 partners=a").Facts
+	f.Backups[1].Policies, f.Backups[2].Policies = &[]openapi.Policy{mirror}, &[]openapi.Policy{nightly()}
+	if got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, f); got != want {
+		t.Errorf("the restore: got %s, want %s", got, want)
+	}
+
+	standby := func(name, member, policy string, snapshots ...string) Volume {
+		v := grouped(name, false)
+		v.Protection.Standby, v.Protection.Policies = true, []string{"nightly"}
+		for _, snapshot := range snapshots {
+			v.Snapshots = append(v.Snapshots, Snapshot{ID: imported.CopyOf(uuid.UUID{1}), Name: snapshot})
+			v.Protection.Primary = &openapi.FollowedPrimary{
+				Snapshot: snapshot, Together: "vm", Members: &[]string{member}, Policies: []string{policy},
+			}
+		}
+		return v
+	}
+	f = &Facts{Policies: []openapi.Policy{mirror, nightly()}}
+	f.Volumes = []Volume{standby("a", "b", "mirror", common, later), standby("b", "a", "nightly", common)}
+	if got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}, f); got != want {
+		t.Errorf("the failover: got %s, want %s", got, want)
+	}
+}
+
 func TestRestoreNamesACopyOfAnotherMoment(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
