@@ -51,6 +51,9 @@ func (d *Destination) problemIn(body []byte) string {
 		return "does not know this check: correct the URL"
 	case text == "ok (rate limited)":
 		return "has ignored the request, because it gets too many: raise the delay"
+	case strings.HasPrefix(text, "webhook message delivery failed"),
+		strings.HasPrefix(text, "microsoft teams endpoint"):
+		return "Microsoft Teams has not taken the message"
 	case string(result.OK) == "false", string(result.Success) == "false":
 		return "its JSON reports a failure: check the URL and the token"
 	case isPage && d.Kind != Webhook && d.Kind != Heartbeat: // these two may be any URL

@@ -523,6 +523,8 @@ func TestErrorsThatArriveAsSuccesses(t *testing.T) {
 		{Heartbeat, "OK (rate limited)\n", "too many"},
 		{Heartbeat, `{"ok":false,"msg":"no such monitor"}`, "reports a failure"},
 		{Slack, `{"success": false}`, "reports a failure"},
+		{Slack, "Webhook message delivery failed with error: x", "Teams"},
+		{Webhook, "Microsoft Teams endpoint returned HTTP error 429 with ContextId x", "Teams"},
 		{Alertmanager, "\n<!DOCTYPE html><title>Sign in</title>", "web page"},
 		{Webhook, `{"ok":1}`, ""},
 		{Webhook, `{"success":"true"}`, ""},
