@@ -92,8 +92,8 @@ func (s apiSource) Snapshots(ctx context.Context, volumeID string) ([]openapi.Sn
 const holdsAtOnce = 16
 
 // HoldBackups keeps policies from deleting the backups of a plan while its jobs wait: a job holds its backup only once
-// it has begun. ids has a backup's ID by its series, or "" to release that series. This cluster has one such hold in a
-// series, which lasts a week. HoldBackups needs the target's file, and holds nothing in a target that it can only read.
+// it has begun. ids has a backup's ID by its series, or "" to release that series. A hold lasts a week, also beside
+// later ones. HoldBackups needs the target's file, and holds nothing in a target that it can only read.
 func (m *Manager) HoldBackups(ctx context.Context, target string, ids map[string]string) error {
 	_, err := m.inTarget(ctx, target, func(t *openTarget) ([]*backup.Backup, error) {
 		var cluster planner.Facts

@@ -56,9 +56,13 @@ func (t *Target) holdOnly(ctx context.Context, runs listing, holder string, want
 	}
 }
 
-// Hold leaves a holder its hold on one backup of a series, or on none for the ID "".
+// Hold adds a holder's hold on one backup of a series, or removes all its holds there for the ID "". Earlier holds
+// stay, because a repeated restore may return to the moment of its first run.
 func (t *Target) Hold(ctx context.Context, series, backupID, holder string) error {
 	runs, err := t.list(ctx, series)
-	t.holdOnly(ctx, runs, holder, func(r *run) bool { return r.id == backupID })
+	if backupID != "" {
+		runs = runs.where(func(r *run) bool { return r.id == backupID })
+	}
+	t.holdOnly(ctx, runs, holder, func(*run) bool { return backupID != "" })
 	return err
 }

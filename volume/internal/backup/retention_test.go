@@ -219,3 +219,18 @@ func TestGroupKeepsACommonMomentOfEachPeriod(t *testing.T) {
 			c, len(all), common)
 	}
 }
+
+// A repeated restore may plan a later backup for a disk that fails again, and then need the earlier one.
+func TestRepeatedPlanKeepsItsEarlierHolds(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	v := w.volume()
+	for range 2 {
+		w.must(w.target(nil).Hold(t.Context(), v.id, w.newestBackup().id, "plan"))
+		w.must(v.write(0).backupKeeping(1, nil))
+	}
+	w.want(len(w.backups()) == 3, "%d backups are left, want two held ones and the newest", len(w.backups()))
+	w.must(w.target(nil).Hold(t.Context(), v.id, "", "plan"))
+	w.must(v.write(0).backupKeeping(1, nil))
+	w.want(len(w.backups()) == 1, "%d backups are left after the release", len(w.backups()))
+}
