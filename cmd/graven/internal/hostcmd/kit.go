@@ -11,6 +11,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -200,14 +201,21 @@ func (a app) openKit(ctx context.Context, file, source string) (*manager.Kit, er
 
 func (a app) newPassphrase(ctx context.Context, source string) (string, error) {
 	typed, err := a.passphrase(ctx, source, "Choose a passphrase: ")
-	if n := len([]rune(typed)); err == nil && n < minPassphrase {
+	n := utf8.RuneCountInString(typed)
+	if !utf8.ValidString(typed) { // a code page has a byte for each character
+		n = len(typed)
+	}
+	if err == nil && n < minPassphrase {
 		err = fault.Invalidf("the passphrase has %d characters: must have at least %d", n, minPassphrase)
 	}
 	if err == nil && !utf8.ValidString(typed) {
 		a.warn(errors.New("the passphrase is not in UTF-8, and is read as Windows-1252: " +
 			"check with `graven cluster kit open` that the typed words open the kit"))
 	}
-	if err == nil && strings.ContainsAny(typed, "\r\n") {
+	if err == nil && strings.ContainsFunc(typed, func(r rune) bool { return r < ' ' && !unicode.IsSpace(r) }) {
+		a.warn(errors.New("the passphrase has control characters, like UTF-16 without a byte-order mark, so only " +
+			"such a file opens the kit, and no typed words: keep the file, or make the kit again with UTF-8"))
+	} else if err == nil && strings.ContainsAny(typed, "\r\n") {
 		a.warn(errors.New("the passphrase has several lines, so only such a file opens the kit, and no typed words: " +
 			"keep the file, or make the kit again with one line"))
 	}

@@ -98,9 +98,13 @@ func TestKitLacksANewKeyUnderARemovedName(t *testing.T) {
 	h.awaitWholeKit(t)
 }
 
-func TestPassphraseOfSeveralLinesGetsAWarning(t *testing.T) {
+func TestPassphraseThatNobodyCanTypeGetsAWarning(t *testing.T) {
 	t.Parallel()
-	for text, warns := range map[string]bool{"correct horse battery\r\n": false, "correct horse\nbattery\n": true} {
+	for text, warns := range map[string]bool{
+		"correct horse battery\r\n": false, "correct horse\nbattery\n": true,
+		strings.Repeat("\x21\x04", 12):             true, // Cyrillic in UTF-16
+		strings.Repeat("\xe1\x98\xa2", 4) + "\x89": true, // 13 Greek letters in code page 737
+	} {
 		var said strings.Builder
 		a := app{App: &ui.App{Streams: ui.Streams{In: strings.NewReader(text), Err: &said}}}
 		if _, err := a.newPassphrase(t.Context(), "-"); err != nil || (said.Len() > 0) != warns {
