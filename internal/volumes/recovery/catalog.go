@@ -37,8 +37,8 @@ type stored struct {
 	isReplaced bool
 	// origin is the series from which the series' own volume was restored, or nil.
 	origin *series
-	// putBackAt is when the series has taken the name of its origin, if its backups' times don't show that.
-	putBackAt time.Time
+	// namedAt is when the series has taken its name from another, if its points' times don't show that.
+	namedAt time.Time
 	// isGivenUp says that a copy of another series has taken the name in this series' cluster.
 	isGivenUp bool
 	// line is the same for the series that have had a name one after the other.

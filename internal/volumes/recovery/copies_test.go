@@ -177,3 +177,29 @@ func TestRenamedCopyStandsForItsOrigin(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+// The volume x has had the name since minute 15, and its backups from before minute 300 have expired.
+func TestExpiredBackupsGiveANameToNoOtherVolume(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		ofA, want string
+		at, first time.Time
+		inPlace   bool
+	}{
+		{ofA: "cccc", at: minute(16), first: minute(15), want: "a:namesake x:too-young"},
+		{ofA: "cccc", at: minute(11), first: minute(15), want: "a@t x:namesake"},
+		{ofA: "cccc", at: minute(200), want: "a@t! x:namesake"}, // an older release does not tell
+		{ofA: "aaaa", inPlace: true, at: minute(16), first: minute(15), want: "a:namesake x:too-young"},
+		{ofA: "aaaa", inPlace: true, at: minute(11), first: minute(15), want: "a@t x:namesake"},
+	} {
+		s := history("a s 0 name=v cluster="+c.ofA, "a t 5 name=v cluster="+c.ofA, "x u 300 name=v cluster=cccc")
+		s.Backups[2].FirstBackupAt = c.first
+		if c.inPlace {
+			s.has(Volume{ID: "x", Name: "v", CreatedAt: minute(14)}).Backups[2].Origin = "as"
+		}
+		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", At: c.at, InPlace: c.inPlace}
+		if got := summary(t, r, &s.Facts); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}

@@ -38,6 +38,9 @@ func (p *planner) resolveNames() {
 		}
 		// A volume that this run does not choose keeps its name from its predecessors, for a later run.
 		p.findPutBack(byName[name])
+		for _, s := range where(byName[name], func(s *series) bool { return len(s.points) == 0 && p.hadBegun(s) }) {
+			s.namedAt = s.backups[0].FirstBackupAt
+		}
 		p.findLines(byName[name])
 		best := p.claimants(where(byName[name], func(s *series) bool {
 			return s.isKept() || slices.ContainsFunc(chosen, func(o *series) bool { return o == s || o.line == s.line })
@@ -131,7 +134,7 @@ func (p *planner) claimants(all []*series) []*series {
 	own := where(all, func(s *series) bool { return s.volume != nil })
 	copied := where(all, func(s *series) bool { return s.copied != nil })
 	switch {
-	case len(own) > 0 && (!p.InPlace || len(own[0].points) > 0 || len(copied) == 0):
+	case len(own) > 0 && (!p.InPlace || p.hadBegun(own[0]) || len(copied) == 0):
 		return own[:1]
 	case len(copied) > 1 && p.InPlace: // a copy of a copy has the snapshot of both series
 		return []*series{slices.MaxFunc(copied, func(a, b *series) int { return a.lastTime().Compare(b.lastTime()) })}
@@ -155,18 +158,25 @@ func (p *planner) claimants(all []*series) []*series {
 	return last
 }
 
+// hadBegun reports whether a series had a backup at the chosen time. If that backup has expired, no other volume may
+// stand for it.
+func (p *planner) hadBegun(s *series) bool {
+	first := s.backups[0].FirstBackupAt
+	return len(s.points) > 0 || (!first.IsZero() && !first.After(p.At))
+}
+
 // givesWayToOrigin is for a deleted copy, which may be of an attempt with the wrong time. Its origin stands for it at a
-// time before its first backup. Later the copy had data of its own, even if the backups of that time have expired.
+// time before its first backup.
 func (p *planner) givesWayToOrigin(s *series, others []*series) bool {
 	isOrigin := func(o *series) bool { return o != s && len(o.points) > 0 && o.originOf(s) != nil }
-	return len(s.points) == 0 && p.At.Before(s.backups[0].FirstBackupAt) && slices.ContainsFunc(others, isOrigin)
+	return !p.hadBegun(s) && slices.ContainsFunc(others, isOrigin)
 }
 
 // isBetterThan prefers a series that existed at the chosen time, and then the later one. A copy that has only backed up
 // its restored snapshot has the time of its origin, and may have a rehearsal's options, so the origin is better. The
 // clusters come before the IDs, so that all disks of a guest decide alike.
 func (s *series) isBetterThan(o *series) bool {
-	if ours, theirs := later(s.lastTime(), s.putBackAt), later(o.lastTime(), o.putBackAt); !ours.Equal(theirs) {
+	if ours, theirs := later(s.lastTime(), s.namedAt), later(o.lastTime(), o.namedAt); !ours.Equal(theirs) {
 		return ours.After(theirs)
 	}
 	addsNothing := func(s *series) bool { return s.endsAtOrigin() || (len(s.points) == 0 && isOfOrigin(s.backups[0])) }
@@ -189,7 +199,7 @@ func (p *planner) findPutBack(all []*series) {
 			switch {
 			case o == s:
 			case o.sharesCluster(s) && o.originOf(s) != nil:
-				s.putBackAt = at
+				s.namedAt = at
 			case s.meets(o, s.hasName) && at.After(later(o.lastTime(), theirs.FirstBackupAt)):
 				o.isGivenUp = true
 			}
@@ -288,10 +298,21 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*se
 	case slices.ContainsFunc(mates, isReplaced), len(mates) > 0 && winner.spec.Together != s.spec.Together:
 		s.fail(NameTaken, "its group needs it, but its name belongs to series %s: restore it with "+
 			"`graven backup restore %s --to NAME`, and add --except %s", winner.id, s.reference(), s.id)
+	case len(s.points) == 0 && p.wasSilent(winner):
+		winner.warn("a later volume of that name may have existed at the chosen time, but its oldest backup is of "+
+			"%s: `graven backup ls %s` lists its backups", words.Time(s.backups[0].TakenAt), s.id)
 	case len(s.points) > 0 && (s.lastTime().After(winner.backups[0].TakenAt) || len(s.clusters) == 0):
 		winner.warn("another volume of that name has backups until %s, and is left out: "+
 			"`graven backup restore %s --to NAME` restores it", words.Time(s.newest().time), s.reference())
 	}
+}
+
+// wasSilent reports whether a deleted volume had missed backups by the chosen time. The next volume of its name may
+// have existed then, and older releases have not recorded when a series began.
+func (p *planner) wasSilent(s *series) bool {
+	last := s.newest()
+	return last != nil && s.volume == nil && s.copied == nil &&
+		p.At.Sub(last.time) > cmp.Or(s.usualLag(last), usualLimit)
 }
 
 // skipRenamedMates is for a guest that was restored, and whose disks may have other names in the guest of the copy.
