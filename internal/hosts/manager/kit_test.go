@@ -381,25 +381,22 @@ func TestSurvivingHostTakesNoOldBackupWhileItsTargetFails(t *testing.T) {
 	must(t, other.RestoreFromKit(t.Context(), r, k))
 }
 
-func TestKitWarnsOfWhatOnlyAKitOfTheLastReleaseHas(t *testing.T) {
+func TestKitWarnsOfWhatAKitOfTheLastReleaseMayHave(t *testing.T) {
 	_, h, _ := newKitSite(t)
-	file, _ := MasterKey.Named("own").File()
-	asReleased := func() {
-		h.kit()
-		_, err := h.etcdClient().Delete(t.Context(), kitFilesKey)
-		must(t, err)
-	}
-	asReleased()
-	must(t, h.writeSecret(file, masterkey.New()))
+	h.kit()
 	if got := h.kit().Dropped(); len(got) > 0 {
-		t.Errorf("a kit that has more than the former one lacks %v", got)
+		t.Errorf("after a kit of this release, a kit lacks %v", got)
 	}
 
-	asReleased()
-	must(t, os.Remove(h.Machine.Path(file)))
+	_, err := h.etcdClient().Delete(t.Context(), kitFilesKey)
+	must(t, err)
 	h.kit()
 	k := h.kit()
 	if got := k.Dropped(); !slices.Equal(got, []Secret{UnlistedKeys}) || !k.ForgetDropped("0.11.0") {
-		t.Errorf("the second kit without a key lacks %v", got)
+		t.Errorf("the second kit after one of 0.11.0 lacks %v", got)
+	}
+	must(t, h.RecordKit(t.Context(), k))
+	if got := h.kit().Dropped(); len(got) > 0 {
+		t.Errorf("after --forget-lost, a kit lacks %v", got)
 	}
 }

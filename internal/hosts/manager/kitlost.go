@@ -13,8 +13,8 @@ import (
 // kitFilesKey has a list of kitKeyEntry.
 const kitFilesKey = "/graven-cluster/kit-files"
 
-// UnlistedKeys stands for the keys of a kit of 0.11.0 that has something which a later kit lacks. That release has
-// recorded only hashes, which don't tell a lost key from a changed destination.
+// UnlistedKeys stands for the keys of a kit of 0.11.0. That release has recorded nothing of a file that only one host
+// had, so any later kit may lack one.
 const UnlistedKeys Secret = "kit/0.11.0"
 
 // kitKeyEntry is a target's key or a master key that a kit has.
@@ -99,7 +99,7 @@ func (r *registry) addKitKeys(ctx context.Context, k *Kit, ofEtcd editions) erro
 func (h *Host) lostKeys(ctx context.Context, k *Kit) (former []kitKeyEntry, _ error) {
 	err := h.onMember(ctx, func(ctx context.Context, etcd *registry) (err error) {
 		if former, err = etcd.kitKeys(ctx); err == nil && former == nil {
-			former, err = etcd.unlistedKeys(ctx, k)
+			former, err = etcd.unlistedKeys(ctx)
 		}
 		return err
 	})
@@ -107,8 +107,8 @@ func (h *Host) lostKeys(ctx context.Context, k *Kit) (former []kitKeyEntry, _ er
 	return slices.DeleteFunc(former, func(e kitKeyEntry) bool { return slices.ContainsFunc(kept, e.hasKeyOf) }), err
 }
 
-// unlistedKeys returns an entry for UnlistedKeys if the recorded kit is of 0.11.0, and has more than a new one.
-func (r *registry) unlistedKeys(ctx context.Context, k *Kit) ([]kitKeyEntry, error) {
+// unlistedKeys returns an entry for UnlistedKeys if the recorded kit is of 0.11.0.
+func (r *registry) unlistedKeys(ctx context.Context) ([]kitKeyEntry, error) {
 	listed, err := r.Get(ctx, kitFilesKey)
 	if err != nil || len(listed.Kvs) > 0 {
 		return nil, err
@@ -116,12 +116,6 @@ func (r *registry) unlistedKeys(ctx context.Context, k *Kit) ([]kitKeyEntry, err
 	got, err := r.Get(ctx, kitKey)
 	if err != nil || len(got.Kvs) == 0 {
 		return nil, err
-	}
-	var recorded []string
-	err = json.Unmarshal(got.Kvs[0].Value, &recorded)
-	has := k.c.marks()
-	if err == nil && !slices.ContainsFunc(recorded, func(mark string) bool { return has[mark] == "" }) {
-		return nil, nil
 	}
 	return []kitKeyEntry{{Secret: UnlistedKeys, Key: string(UnlistedKeys)}}, nil
 }

@@ -104,7 +104,7 @@ an agent, has.`,
 
 func describeLoss(secret manager.Secret) string {
 	if secret == manager.UnlistedKeys {
-		return "this kit may lack a key that the last kit of 0.11.0 has, and `graven cluster kit open` lists"
+		return "this kit may lack a key of a kit of 0.11.0, whose files `graven cluster kit open` lists"
 	}
 	return "this kit lacks a key of " + secret.String() + " that an older kit has, and `graven cluster kit open` " +
 		"extracts"
