@@ -718,11 +718,19 @@ sub means_none { return scalar($_[0] =~ /\A(?:none|off|unlimited)\z/) }
 sub group_of { return (($_[0] // {})->{protection} // {})->{together} // '' }
 sub is_chosen_group { return $_[0] !~ /\A(?:pve-[0-9]+(?:\.[a-z0-9]+)?)?\z/ }
 
+# is_of_other_site is true for a standby. Beside a guest of this site with its number, a standby's group has a suffix,
+# also during its first import and after its promotion.
+sub is_of_other_site {
+    my ($record) = @_;
+    my $has = $record->{protection} // {};
+    return $has->{standby} || (group_of($record) =~ /-[0-9a-f]{8}\z/ && ($has->{primary} || group_of($record) =~ /\Apve-[0-9]+[.-]/));
+}
+
 # chosen_group returns the group that an operator has given to all grouped disks of a disk's guest, or nothing.
 sub chosen_group {
     my ($scfg, $disk, $records) = @_;
     my @others = grep { $_->{name} ne $disk->{volume} && (disk_name($scfg, $_->{name}) // '') =~ /\A[a-z]+-$disk->{vmid}-/ } @$records;
-    my @groups = uniq grep { length } map { group_of($_) } grep { !($_->{protection} // {})->{standby} } @others;
+    my @groups = uniq grep { length } map { group_of($_) } grep { !is_of_other_site($_) } @others;
     return @groups == 1 && is_chosen_group($groups[0]) ? $groups[0] =~ /\A(.+)\z/s : ();
 }
 
@@ -804,10 +812,11 @@ sub follow_settings {
     for my $record (@$records) {
         last if time - $begun >= STATUS_TIME;    # the next call continues
         my $disk = disk($scfg, disk_name($scfg, $record->{name}) // next);
-        next if $record->{protection} && $record->{protection}{standby};    # it belongs to another site's guest
         my $guest = $guests->{ $disk->{vmid} };
         my $is_used = $is_used{ $record->{name} };
         next if !$is_used && (!$guest || $guest->{node} ne $node || $record->{state} eq 'deleting');
+        next if $record->{protection} && $record->{protection}{standby};    # even if this node has served it before
+        next if !$is_used && (is_of_other_site($record) || $record->{unfinished_import});
         my %has = (record => $record, records => $records, is_used => $is_used, guest_is_used => $guest_is_used{ $disk->{vmid} });
         eval { pass_settings($scfg, $disk, %has); 1 } or warn $@;
     }

@@ -146,8 +146,10 @@ func TestProxmoxKeepsAGuestWhole(t *testing.T) {
 	n.activate("gv:vm-100-disk-0")
 	n.activate("gv:base-101-disk-0")
 	graven("policy set nightly --every=1d --keep-last=1")
+	graven("volume create --size 1MiB --capacity 64MiB --replicas 1 vm-100-disk-0-0123abcd --together pve-100-4567cdef")
 	storage["graven_policy"] = "nightly"
 	n.poll()
+	has("vm-100-disk-0-0123abcd", "[]pve-100-4567cdef") // of another site's guest
 	has("vm-100-disk-1", "[nightly]pve-100")
 	has("base-101-disk-0", "[nightly]pve-101")
 	has("vm-102-disk-0", "[]pve-102")
