@@ -203,3 +203,16 @@ func TestExpiredBackupsGiveANameToNoOtherVolume(t *testing.T) {
 		}
 	}
 }
+
+// The origin in another cluster has gone on since the copy was made.
+func TestCopyIsWarnedOfItsOriginsLaterBackup(t *testing.T) {
+	t.Parallel()
+	s := history("a s 0 name=v", "a t 25 name=v")
+	s.restored("s")
+	for at, want := range map[time.Time]string{minute(21): "a@s", minute(26): "a@t!"} {
+		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", InPlace: true, At: at}
+		if got := summary(t, r, &s.Facts); got != want {
+			t.Errorf("at %v: got %s, want %s", at, got, want)
+		}
+	}
+}

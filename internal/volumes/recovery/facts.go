@@ -76,6 +76,9 @@ type Facts struct {
 	Backups, Unfinished []openapi.Backup
 	Jobs                []openapi.Job // the unfinished ones
 	Volumes             []Volume
+	// OfForced has the backups of the targets through which the volumes that were promoted by force switch, as far as
+	// they could be read. Only a planned promotion needs them.
+	OfForced map[string][]openapi.Backup
 }
 
 // Rights reports whether the caller may use a volume with an owner and groups.
@@ -235,7 +238,26 @@ func PlanFrom(ctx context.Context, from Source, r *Request, now time.Time) (*ope
 			}
 		}
 	}
+	if r.Action == openapi.RecoveryPromote && !r.Force {
+		f.readForced(ctx, from, concerned)
+	}
 	return Plan(r, f)
+}
+
+// readForced sets OfForced. A target that fails stops no other guest's switch: the plan warns of its volumes.
+func (f *Facts) readForced(ctx context.Context, from Source, concerned map[string]bool) {
+	targets := map[string]bool{}
+	for i := range f.Volumes {
+		if v := &f.Volumes[i]; concerned[v.Name] && v.wasForced() && v.Protection.Target != "" {
+			targets[v.Protection.Target] = true
+		}
+	}
+	f.OfForced = map[string][]openapi.Backup{}
+	for target := range targets {
+		if list, err := from.Backups(ctx, target); err == nil {
+			f.OfForced[target] = list.Items
+		}
+	}
 }
 
 // Read returns the facts without the snapshots. It takes the jobs before the volumes, so that it misses no restore

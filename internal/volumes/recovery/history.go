@@ -152,6 +152,29 @@ func (s *series) history(standbyIn string) []*openapi.Backup {
 // HasHandedOver reports whether another writer has taken over in a planned switch since a backup.
 func HasHandedOver(all []openapi.Backup, i int) bool { return seriesOf(all, nil).hasHandedOver(i) }
 
+// MissedHandover returns why a primary lacks the writes that another site has handed over, or "". The user may have
+// forgotten to end a drill. all has the backups of the volume's series.
+func MissedHandover(all []openapi.Backup, v *Volume) string {
+	others := slices.DeleteFunc(slices.Clone(all), func(b openapi.Backup) bool { return b.VolumeID == v.ID })
+	if !v.wasForced() || len(others) == 0 {
+		return ""
+	}
+	last := &others[len(others)-1]
+	if !last.Final || last.Discarded || last.Identity == v.Protection.Followed {
+		return ""
+	}
+	return fmt.Sprintf("it was promoted by force, and lacks the writes that another site has handed over on %s: to "+
+		"end a drill, run `graven volume demote %s --discard`, and repeat this command; to keep this disk, demote the "+
+		"other site's volume with --discard", words.Time(last.TakenAt), v.Name)
+}
+
+// wasForced reports whether a volume is a primary, and may have followed no final backup before.
+func (v *Volume) wasForced() bool {
+	has := &v.Protection
+	isHandedOver := has.Primary != nil && strings.HasPrefix(has.Primary.Snapshot, Demoted)
+	return !has.Standby && has.Followed != "" && !isHandedOver
+}
+
 // hasHandedOver reports whether a later term has begun with a handover. The user may have deleted the final backup.
 func (s *series) hasHandedOver(i int) bool {
 	for j := i + 1; j < len(s.backups); j++ {

@@ -59,7 +59,7 @@ func (p *planner) laterCopies() map[*openapi.Backup]bool {
 // cluster may be a rehearsal's, which the user now brings up to date.
 func (p *planner) leaveGivenUp(s *series) {
 	last := s.newest()
-	if !p.InPlace || s.copied == nil || last == nil || last.backup == s.copied || !s.copiedAt.After(last.time) ||
+	if !p.InPlace || s.copied == nil || last == nil || last.backup == s.copied || s.copiedAt.IsZero() ||
 		p.At.Before(s.copiedAt) {
 		return
 	}
@@ -69,7 +69,7 @@ func (p *planner) leaveGivenUp(s *series) {
 		return
 	}
 	kept := slices.IndexFunc(s.points, func(at *point) bool { return at.backup == s.copied })
-	if kept < 0 || !slices.Contains(s.clusters, p.ClusterID) {
+	if kept < 0 || !slices.Contains(s.clusters, p.ClusterID) || !s.copiedAt.After(last.time) {
 		s.warn("it was restored from the backup of %s, and has never had the backup that it gets",
 			words.Time(s.copied.TakenAt))
 		return

@@ -190,19 +190,19 @@ func (p *planner) limitOf(s *series) time.Duration {
 	return cmp.Or(seconds(p.MaxStepBackSeconds), limit)
 }
 
-// hasLostPolicyOf reports whether the volume, or a standby's primary, is known to have other policies by now than the
-// one that has taken a point.
+// hasLostPolicyOf reports whether the volume, or a standby's primary, is known to lack by now the policy that has taken
+// a point.
 func (s *series) hasLostPolicyOf(at *point) bool {
-	var names []string
-	if at.backup != nil {
-		for _, p := range s.policies {
-			names = append(names, p.Name)
-		}
-	} else if primary := s.primaryOf(); primary != nil {
-		names = primary.Policies
-	}
 	name, _ := schedule.ParseSnapshot(at.snapshot)
-	return name != "" && len(names) > 0 && !slices.Contains(names, name)
+	if name == "" {
+		return false
+	}
+	if last := s.newest().backup; last != nil { // the backups of older releases may list no policies
+		isKept := slices.ContainsFunc(s.policies, func(p openapi.Policy) bool { return p.Name == name })
+		return !isKept && (len(s.policies) > 0 || (last.Members != nil && !schedule.IsAutomatic(last.Snapshot)))
+	}
+	primary := s.primaryOf()
+	return primary != nil && !slices.Contains(primary.Policies, name)
 }
 
 // sharesNewestPolicy reports whether the whole group has the policy of the series' newest point.

@@ -856,6 +856,10 @@ func TestFormerPolicyPermitsNoStepBack(t *testing.T) {
 	if got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, f); got != want {
 		t.Errorf("the restore: got %s, want %s", got, want)
 	}
+	f.Backups[1].Snapshot, f.Backups[1].Policies = "by-hand", nil
+	if got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, f); got != want {
+		t.Errorf("without any policy: got %s, want %s", got, want)
+	}
 
 	standby := func(name, member, policy string, snapshots ...string) Volume {
 		v := grouped(name, false)

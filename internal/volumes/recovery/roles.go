@@ -118,12 +118,28 @@ func (p *planner) checkRole(s *series) {
 	case promotes && s.volume.becomesStandby(p.Jobs):
 		s.fail(unfinished, stillImported)
 	case promotes && hasBackup:
-		s.decide(openapi.VerdictExists, present, "it is a primary already")
+		p.keepPrimary(s)
 	case hasBackup:
 	case !promotes && wantsBackups:
 		s.fail(noBackup, "it has no backup yet, so the other site lacks it: wait for its policy, or add --except %s",
 			s.name)
 	default:
 		s.skip(noBackup, "it has no backup, and so no second site")
+	}
+}
+
+// keepPrimary refuses to end a planned switch in the disk of a drill.
+func (p *planner) keepPrimary(s *series) {
+	s.decide(openapi.VerdictExists, present, "it is a primary already")
+	if p.Force || !s.volume.wasForced() {
+		return
+	}
+	target := s.volume.Protection.Target
+	all, isRead := p.OfForced[target]
+	all = slices.DeleteFunc(slices.Clone(all), func(b openapi.Backup) bool { return b.Series != s.id })
+	if why := MissedHandover(all, s.volume); why != "" {
+		s.fail(missedSwitch, "%s", why)
+	} else if !isRead {
+		s.warn("it was promoted by force, and lacks whatever the other site has written since")
 	}
 }

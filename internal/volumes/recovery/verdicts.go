@@ -40,6 +40,7 @@ const (
 	noBackup       = "no-backup"
 	noStandby      = "no-standby"
 	noSplit        = "no-split"
+	missedSwitch   = "missed-switch"
 	tooYoung       = "too-young"
 	damagedBackup  = "damaged-backup"
 	noCommonMoment = "no-common-moment"

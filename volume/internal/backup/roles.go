@@ -98,8 +98,7 @@ func (s *Site) wantNoDrill(ctx context.Context, local history) error {
 	if !promotion.isPromotion() || !recovery.IsDrill(&s.Record, func(string) bool { return false }) {
 		return nil
 	}
-	v := recovery.Volume{ID: s.Description.VolumeID, Name: s.Description.Name, Protection: s.Record}
-	isCopy := v.NameAtOtherSite() != "" && !s.HasPolicyWithTarget()
+	isCopy := s.planned(local).NameAtOtherSite() != "" && !s.HasPolicyWithTarget()
 	runs, err := s.list(ctx, s.series())
 	since := runs.backups().where(func(r *run) bool {
 		return (isCopy && !s.isOwn(r)) || (r.identity != s.Record.Followed && r.time.After(promotion.Time))
@@ -140,7 +139,7 @@ func (s *Site) guestGoesOnElsewhere(ctx context.Context, since time.Time) (bool,
 		if err := unlessDamage(err); err != nil {
 			return false, err
 		}
-		if h.Cluster == primary.ClusterID && !h.Final {
+		if isDemoted := h.Final; h.Cluster == primary.ClusterID && !isDemoted {
 			return true, nil
 		}
 	}
@@ -222,7 +221,30 @@ func CatchUp(ctx context.Context, sites []*Site) (refusal error) {
 	for _, s := range standbys(sites) { // all of them, so that a forced promotion afterwards has the newest moment
 		refusal = cmp.Or(refusal, s.catchUp(ctx))
 	}
+	for _, s := range sites {
+		if !s.Record.Standby && s.Record.Followed != "" {
+			refusal = cmp.Or(refusal, s.wantNoMissedHandover(ctx))
+		}
+	}
 	return refusal
+}
+
+func (s *Site) wantNoMissedHandover(ctx context.Context) error {
+	all, err := s.List(ctx, Query{Volume: s.series()})
+	if why := recovery.MissedHandover(Listed(all), s.planned(nil)); err == nil && why != "" {
+		return fault.Invalidf("volume %s is a primary already, but %s", s.Description.Name, why)
+	}
+	return err
+}
+
+// planned returns the volume as plans know it.
+func (s *Site) planned(local history) *recovery.Volume {
+	d := &s.Description
+	v := &recovery.Volume{ID: d.VolumeID, Name: d.Name, Owner: d.Owner, Groups: d.Groups, Protection: s.Record}
+	for _, snapshot := range local {
+		v.Snapshots = append(v.Snapshots, recovery.Snapshot(snapshot))
+	}
+	return v
 }
 
 // Promote makes standbys primaries, once each has followed the other site's final backup. Each writes a backup
@@ -425,13 +447,9 @@ func planForce(disks []standbyDisk, maxStepBack time.Duration) (map[string]strin
 	}
 	facts := &recovery.Facts{}
 	for _, s := range disks {
-		d := &s.Description
-		v := recovery.Volume{ID: d.VolumeID, Name: d.Name, Owner: d.Owner, Groups: d.Groups, Protection: s.Record}
+		v := s.planned(s.local)
 		v.IsWritten = len(s.equal) == 0
-		for _, snapshot := range s.local {
-			v.Snapshots = append(v.Snapshots, recovery.Snapshot(snapshot))
-		}
-		r.Volumes, facts.Volumes = append(r.Volumes, d.VolumeID), append(facts.Volumes, v)
+		r.Volumes, facts.Volumes = append(r.Volumes, v.ID), append(facts.Volumes, *v)
 		facts.Policies = append(facts.Policies, s.Policies...)
 	}
 	plan, err := recovery.Plan(r, facts)

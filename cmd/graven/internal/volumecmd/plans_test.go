@@ -872,6 +872,33 @@ func TestFailoverDoesWithoutADiskThatWasExempted(t *testing.T) {
 	second.run("volume promote --all --force")
 }
 
+func TestPlannedSwitchEndsInNoDrill(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second := newSite(t, first)
+	first.create("v", "a", "")
+	first.run("backup create v")
+	second.run("backup restore v --to v --standby")
+	second.run("volume promote v --force")
+	second.run("volume promote --all") // the first site may be lost
+
+	first.run("volume demote v")
+	for _, choice := range []string{"--all", "v"} {
+		second.fails("volume promote "+choice, "demote v --discard")
+	}
+	second.run("volume demote v --discard")
+	second.run("volume promote --all")
+	second.run("volume promote v")
+
+	second.run("volume demote v")
+	first.run("volume promote v")
+	first.run("backup create v")
+	second.run("volume promote v --force")
+	first.run("volume demote v --discard") // a failover
+	second.run("volume promote --all")
+	second.run("volume promote v")
+}
+
 func TestDrillOnTheStandbyItselfGetsNoTwin(t *testing.T) {
 	t.Parallel()
 	_, second := mirroredGuest(t)
