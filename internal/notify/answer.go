@@ -5,13 +5,19 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/gravenio/graven/internal/files/textfile"
 )
 
 // maxRetryAfter keeps one wrong answer from silencing a destination for days.
 const maxRetryAfter = time.Hour
+
+// beginsWithFailure is for JSON that is too long to be read whole.
+var beginsWithFailure = regexp.MustCompile(`^\{\s*"(ok|success)"\s*:\s*false`)
 
 // judge returns an error unless an answer says that the message has arrived. The error repeats nothing of the body,
 // which may have a secret.
@@ -22,7 +28,8 @@ func (d *Destination) judge(answer *http.Response, body []byte) error {
 	case 2:
 		if problem := d.problemIn(bytes.TrimSpace(body)); problem != "" {
 			err = fmt.Errorf("%w, but %s", err, problem)
-			return &failure{error: err, retryAfter: retryAfter(answer.Header), isSuspect: true}
+			isThrottled := bytes.Contains(body, []byte("HTTP error 429")) // Microsoft Teams
+			return &failure{error: err, retryAfter: retryAfter(answer.Header), isSuspect: !isThrottled}
 		}
 		return nil
 	case 3:
@@ -44,8 +51,8 @@ func (d *Destination) judge(answer *http.Response, body []byte) error {
 func (d *Destination) problemIn(body []byte) string {
 	var result struct{ OK, Success json.RawMessage } // services also put numbers and texts there
 	_ = json.Unmarshal(body, &result)                // most bodies are no JSON
-	text := strings.ToLower(string(body))
-	isPage := strings.HasPrefix(text, "<!doctype html") || strings.HasPrefix(text, "<html")
+	text := strings.ToLower(textfile.Word(string(body)))
+	isPage := strings.HasPrefix(text, "<")
 	switch {
 	case text == "ok (not found)": // Healthchecks
 		return "does not know this check: correct the URL"
@@ -54,7 +61,7 @@ func (d *Destination) problemIn(body []byte) string {
 	case strings.HasPrefix(text, "webhook message delivery failed"),
 		strings.HasPrefix(text, "microsoft teams endpoint"):
 		return "Microsoft Teams has not taken the message"
-	case string(result.OK) == "false", string(result.Success) == "false":
+	case string(result.OK) == "false", string(result.Success) == "false", beginsWithFailure.MatchString(text):
 		return "its JSON reports a failure: check the URL and the token"
 	case isPage && d.Kind != Webhook && d.Kind != Heartbeat: // these two may be any URL
 		return "with a web page, such as a proxy's for signing in: check the URL and the credentials"

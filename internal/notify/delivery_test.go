@@ -526,6 +526,8 @@ func TestErrorsThatArriveAsSuccesses(t *testing.T) {
 		{Slack, "Webhook message delivery failed with error: x", "Teams"},
 		{Webhook, "Microsoft Teams endpoint returned HTTP error 429 with ContextId x", "Teams"},
 		{Alertmanager, "\n<!DOCTYPE html><title>Sign in</title>", "web page"},
+		{Slack, "\uFEFF<!-- a licence --><html>", "web page"},
+		{Slack, `{"ok": false, "error": "` + strings.Repeat("x", 5000) + `"}`, "reports a failure"},
 		{Webhook, `{"ok":1}`, ""},
 		{Webhook, `{"success":"true"}`, ""},
 		{Webhook, `{"success":{"id":7}}`, ""},

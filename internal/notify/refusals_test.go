@@ -36,6 +36,7 @@ func TestFailureOfAllMessagesLosesNone(t *testing.T) {
 		{"answer", "500 Error", 20 * time.Minute},
 		{"policy-late", "500 Error", 3 * time.Minute}, // by chance
 		{"policy-late", "503 Unavailable", 10 * time.Minute},
+		{"policy-late", "200 OK\r\n\r\nMicrosoft Teams endpoint returned HTTP error 429", 10 * time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newWebSite(t, map[string]Kind{"ops": Webhook})
