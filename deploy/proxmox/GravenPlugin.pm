@@ -806,7 +806,7 @@ sub unprotect {
 sub follow_settings {
     my ($scfg, $records) = @_;
     my ($begun, %is_used) = (time, map { $_ => 1 } remembered_volumes('state'));
-    my %guest_is_used = map { owner_of($_) => 1 } grep { defined disk_name($scfg, $_) } keys %is_used;
+    my %guest_is_used = map { $_ => 1 } grep { defined } map { owner_of($_) } keys %is_used;    # on any storage
     PVE::Cluster::cfs_update();
     my ($guests, $node) = (PVE::Cluster::get_vmlist()->{ids}, PVE::INotify::nodename());
     for my $record (@$records) {

@@ -121,6 +121,7 @@ func TestProxmoxKeepsAGuestWhole(t *testing.T) {
 	p := newProxmox(t, e2e.LongLease)
 	n, storage := p.node("a", 15), p.storages["gv"]
 	p.vms[100], p.vms[101], p.vms[102] = "a", "a", "a"
+	storage["graven_replicas"], p.takesRisks = 1, true // so that the pools have room for all
 	graven := func(line string) { e2e.Must(t, append(strings.Fields(line), "--api", p.API)...) }
 	has := func(volume, want string) {
 		t.Helper()
@@ -153,6 +154,13 @@ func TestProxmoxKeepsAGuestWhole(t *testing.T) {
 	has("vm-100-disk-1", "[nightly]pve-100")
 	has("base-101-disk-0", "[nightly]pve-101")
 	has("vm-102-disk-0", "[]pve-102")
+
+	t.Log("a guest may run from another storage")
+	p.storages["other"] = map[string]any{"type": "graven", "graven_prefix": "o", "graven_log_size": 64}
+	n.call("vdisk_alloc", "other", 102, "raw", "vm-102-disk-1", 1024)
+	n.activate("other:vm-102-disk-1")
+	n.poll()
+	has("vm-102-disk-0", "[nightly]pve-102")
 }
 
 func TestProxmoxGroupsOfTwoClusters(t *testing.T) {
