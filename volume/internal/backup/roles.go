@@ -131,16 +131,19 @@ func (s *Site) guestGoesOnElsewhere(ctx context.Context, since time.Time) (bool,
 		if err != nil {
 			return false, err
 		}
-		last := runs.backups().newest()
-		if last == nil || !last.time.After(since) {
-			continue
-		}
-		h, err := s.header(ctx, last)
-		if err := unlessDamage(err); err != nil {
-			return false, err
-		}
-		if isDemoted := h.Final; h.Cluster == primary.ClusterID && !isDemoted {
-			return true, nil
+		isSeen := map[string]bool{} // by writers
+		for _, r := range slices.Backward(runs.backups()) {
+			if isSeen[r.volumeID] || !r.time.After(since) {
+				continue
+			}
+			isSeen[r.volumeID] = true
+			h, err := s.header(ctx, r)
+			if err := unlessDamage(err); err != nil {
+				return false, err
+			}
+			if isDemoted := h.Final; h.Cluster == primary.ClusterID && !isDemoted {
+				return true, nil
+			}
 		}
 	}
 	return false, nil

@@ -333,6 +333,10 @@ func TestDrillHandsNoDiskOverWhileItsGuestGoesOn(t *testing.T) {
 		w.must(cmp.Or(w.force(b), member.write(1).backup(nil)))
 		if c.demotes {
 			w.must(member.demote(nil))
+		} else { // the member's standby has a policy
+			rival := member.rival()
+			rival.record.ClusterID = "second"
+			w.must(rival.write(2).backup(nil))
 		}
 		err := b.write(1).demote(nil)
 		w.want((err != nil) == c.isADrill && b.record.Standby != c.isADrill, "%+v: got %v", c, err)
