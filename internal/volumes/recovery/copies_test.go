@@ -216,3 +216,14 @@ func TestCopyIsWarnedOfItsOriginsLaterBackup(t *testing.T) {
 		}
 	}
 }
+
+// The copy was put back a minute ago, from a backup that is older than --newer-than.
+func TestCopyThatWasJustPutBackIsNotTooOld(t *testing.T) {
+	t.Parallel()
+	s := history("a s 0 name=v", "a t 50 name=v", "x s 0 name=v origin=as")
+	s.Now, s.Backups[2].Identity, s.Backups[2].FirstBackupAt = minute(60), "as", minute(59)
+	r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", NewerThanSeconds: 1800}
+	if got, want := summary(t, r, &s.Facts), "a:namesake x@s!"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -124,6 +124,9 @@ func (p *planner) skipOld() {
 	isRecent := map[*series]bool{}
 	for _, s := range p.all {
 		last := s.lastTime()
+		if s.endsAtOrigin() && !s.newest().backup.FirstBackupAt.After(p.latest()) { // it has only its origin's time
+			last = later(last, s.newest().backup.FirstBackupAt)
+		}
 		if last.IsZero() || last.After(after) {
 			isRecent[s] = true
 		}

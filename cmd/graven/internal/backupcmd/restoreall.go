@@ -56,10 +56,10 @@ func (r *restoreOfMany) run(ctx context.Context) (err error) {
 	}
 	lack := r.checkRoom(ctx) // a dry run still prints the plan, which shows what to leave out
 	if !r.dryRun {
-		r.hold(ctx, true)
 		if lack != nil {
 			return lack
 		}
+		r.hold(ctx, true)
 		if err := r.follow(ctx); err != nil {
 			return err
 		}

@@ -936,6 +936,10 @@ func TestRestoreHoldsTheBackupsOfItsPlan(t *testing.T) {
 	pieces := filepath.Join(s.folder, "pieces", series["lost"])
 	s.ok(nil, os.Rename(pieces, pieces+"-away"))
 	restore := "backup restore --all --targets " + s.Targets()
+	s.fails(restore+" --replicas 5", "nothing was changed")
+	if got := holds(); len(got) > 0 {
+		t.Errorf("a refused restore holds the backups of %v", got)
+	}
 	s.create("whole", "b", "")
 	s.restores(restore, "[{lost failed} {whole failed}]")
 	if got := holds(); len(got) != 2 {
