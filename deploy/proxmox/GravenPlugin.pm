@@ -718,19 +718,21 @@ sub means_none { return scalar($_[0] =~ /\A(?:none|off|unlimited)\z/) }
 sub group_of { return (($_[0] // {})->{protection} // {})->{together} // '' }
 sub is_chosen_group { return $_[0] !~ /\A(?:pve-[0-9]+(?:\.[a-z0-9]+)?)?\z/ }
 
-# is_of_other_site is true for a standby. Beside a guest of this site with its number, a standby's group has a suffix,
-# also during its first import and after its promotion.
+# is_of_other_site is true for a standby. Beside a guest of this site with its number, a standby has that guest's group
+# with a suffix, also during its first import and after its promotion.
 sub is_of_other_site {
     my ($record) = @_;
-    my $has = $record->{protection} // {};
-    return $has->{standby} || (group_of($record) =~ /-[0-9a-f]{8}\z/ && ($has->{primary} || group_of($record) =~ /\Apve-[0-9]+[.-]/));
+    my $vmid = owner_of($record->{name});
+    return ($record->{protection} // {})->{standby} || group_of($record) =~ /\Apve-$vmid(?:\.[a-z0-9]+)?-[0-9a-f]{8}\z/;
 }
 
 # chosen_group returns the group that an operator has given to all grouped disks of a disk's guest, or nothing.
 sub chosen_group {
     my ($scfg, $disk, $records) = @_;
     my @others = grep { $_->{name} ne $disk->{volume} && (disk_name($scfg, $_->{name}) // '') =~ /\A[a-z]+-$disk->{vmid}-/ } @$records;
-    my @groups = uniq grep { length } map { group_of($_) } grep { !is_of_other_site($_) } @others;
+    my @own = grep { !is_of_other_site($_) } @others;
+    @own = grep { !($_->{protection} // {})->{standby} } @others if !@own;    # that guest may have taken over
+    my @groups = uniq grep { length } map { group_of($_) } @own;
     return @groups == 1 && is_chosen_group($groups[0]) ? $groups[0] =~ /\A(.+)\z/s : ();
 }
 

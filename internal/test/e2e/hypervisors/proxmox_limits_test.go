@@ -133,10 +133,11 @@ func TestProxmoxKeepsAGuestWhole(t *testing.T) {
 
 	t.Log("a group that the operator has chosen follows its guest")
 	n.call("vdisk_alloc", "gv", 100, "raw", "vm-100-disk-0", 1024)
-	graven("volume set vm-100-disk-0 --together shop")
+	const chosen = "pve-7-0123abcd" // as after a failover, and a change of the guest's number
+	graven("volume set vm-100-disk-0 --together " + chosen)
 	for _, name := range []string{"vm-100-disk-1", "vm-100-disk-2"} {
 		n.call("vdisk_alloc", "gv", 100, "raw", name, 1024)
-		has(name, "[]shop")
+		has(name, "[]"+chosen)
 	}
 	n.call("rename_volume", "gv:vm-100-disk-2", 101, "vm-101-disk-0")
 	has("vm-101-disk-0", "[]pve-101")
