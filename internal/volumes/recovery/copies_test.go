@@ -227,3 +227,41 @@ func TestCopyThatWasJustPutBackIsNotTooOld(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+// The volume x has begun under another name, while a still had the name v.
+func TestLaterNameBlocksNoEarlierTime(t *testing.T) {
+	t.Parallel()
+	s := history("a s 50 name=v", "a t 200 name=v", "x u 300 name=v")
+	s.Backups[2].FirstBackupAt = minute(60)
+	r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", At: minute(100)}
+	if got, want := summary(t, r, &s.Facts), "a@s x:namesake"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// The volume v was promoted by force in minute 10, and the standby w belongs to its guest.
+func TestPlannedPromotionMeetsAForcedOne(t *testing.T) {
+	t.Parallel()
+	const final, blocked = "v demoted:1 ", "v:missed-switch w:group-blocked"
+	for _, c := range []struct {
+		record, want string
+		backups      []string
+	}{
+		{"s", blocked, []string{final + "20"}},
+		{Demoted + "own", blocked, []string{final + "20"}},
+		{"s", blocked, []string{final + "20", "v demoted:2 30 writer=copy discarded"}},
+		{"s", "v:present w@", []string{final + "20 discarded"}},
+		{"s", "v:present w@", []string{final + "5"}}, // the user has done without that backup
+	} {
+		s := history("v s 0").backUp(c.backups...)
+		v, w := grouped("v", false), grouped("w", false)
+		v.ID, v.Snapshots = "here", []Snapshot{{Name: Promoted + "1", Time: minute(10)}}
+		v.Protection.Series, v.Protection.Target, w.Protection.Standby = "v", "t", true
+		v.Protection.Primary = &openapi.FollowedPrimary{Snapshot: c.record}
+		v.Protection.Backups = []openapi.NewestBackup{{Snapshot: "s"}}
+		f := &Facts{Volumes: []Volume{v, w}, OfForced: map[string][]openapi.Backup{"t": s.Backups}}
+		if got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all"}, f); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}

@@ -248,7 +248,7 @@ func PlanFrom(ctx context.Context, from Source, r *Request, now time.Time) (*ope
 func (f *Facts) readForced(ctx context.Context, from Source, concerned map[string]bool) {
 	targets := map[string]bool{}
 	for i := range f.Volumes {
-		if v := &f.Volumes[i]; concerned[v.Name] && v.wasForced() && v.Protection.Target != "" {
+		if v := &f.Volumes[i]; concerned[v.Name] && v.WasForced() && v.Protection.Target != "" {
 			targets[v.Protection.Target] = true
 		}
 	}

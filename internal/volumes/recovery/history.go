@@ -152,27 +152,37 @@ func (s *series) history(standbyIn string) []*openapi.Backup {
 // HasHandedOver reports whether another writer has taken over in a planned switch since a backup.
 func HasHandedOver(all []openapi.Backup, i int) bool { return seriesOf(all, nil).hasHandedOver(i) }
 
-// MissedHandover returns why a primary lacks the writes that another site has handed over, or "". The user may have
-// forgotten to end a drill. all has the backups of the volume's series.
+// MissedHandover returns why a primary lacks the writes that another site has handed over since its forced promotion,
+// or "". The user may have forgotten to end a drill. all has the backups of the volume's series.
 func MissedHandover(all []openapi.Backup, v *Volume) string {
-	others := slices.DeleteFunc(slices.Clone(all), func(b openapi.Backup) bool { return b.VolumeID == v.ID })
-	if !v.wasForced() || len(others) == 0 {
+	if !v.WasForced() {
 		return ""
 	}
-	last := &others[len(others)-1]
-	if !last.Final || last.Discarded || last.Identity == v.Protection.Followed {
-		return ""
+	// The lists have whole seconds, and the promotion's snapshot has the precise time.
+	later := slices.Clone(all)
+	for i := range later {
+		later[i].TakenAt = later[i].TakenAt.Add(time.Second)
 	}
-	return fmt.Sprintf("it was promoted by force, and lacks the writes that another site has handed over on %s: to "+
-		"end a drill, run `graven volume demote %s --discard`, and repeat this command; to keep this disk, demote the "+
-		"other site's volume with --discard", words.Time(last.TakenAt), v.Name)
+	s := seriesOf(later, v)
+	for i := range all {
+		b := &all[i]
+		isOpen := b.Final && !b.Discarded && b.VolumeID != v.ID && b.Identity != v.Protection.Followed
+		if isOpen && s.lastOf(b.VolumeID) == i && s.isAfterPromotion(i, time.Time{}) {
+			return fmt.Sprintf("it was promoted by force, and lacks the writes that another site has handed over on "+
+				"%s: to end a drill, run `graven volume demote %s --discard`, and repeat this command; to keep this "+
+				"disk, demote the other site's volume with --discard, or add --except %[2]s", words.Time(b.TakenAt),
+				v.Name)
+		}
+	}
+	return ""
 }
 
-// wasForced reports whether a volume is a primary, and may have followed no final backup before.
-func (v *Volume) wasForced() bool {
-	has := &v.Protection
-	isHandedOver := has.Primary != nil && strings.HasPrefix(has.Primary.Snapshot, Demoted)
-	return !has.Standby && has.Followed != "" && !isHandedOver
+// WasForced reports whether a volume has been a standby, and may have followed no final backup before its promotion.
+// The record of its own demotion names no cluster.
+func (v *Volume) WasForced() bool {
+	has, primary := &v.Protection, v.Protection.Primary
+	isHandedOver := primary != nil && primary.ClusterID != "" && strings.HasPrefix(primary.Snapshot, Demoted)
+	return !has.Standby && (has.Followed != "" || primary != nil) && !isHandedOver
 }
 
 // hasHandedOver reports whether a later term has begun with a handover. The user may have deleted the final backup.

@@ -38,9 +38,7 @@ func (p *planner) resolveNames() {
 		}
 		// A volume that this run does not choose keeps its name from its predecessors, for a later run.
 		p.findPutBack(byName[name])
-		for _, s := range where(byName[name], func(s *series) bool { return len(s.points) == 0 && p.hadBegun(s) }) {
-			s.namedAt = s.backups[0].FirstBackupAt
-		}
+		p.findExpired(byName[name])
 		p.findLines(byName[name])
 		best := p.claimants(where(byName[name], func(s *series) bool {
 			return s.isKept() || slices.ContainsFunc(chosen, func(o *series) bool { return o == s || o.line == s.line })
@@ -184,6 +182,19 @@ func (s *series) isBetterThan(o *series) bool {
 		return addsNothing(o)
 	}
 	return cmp.Or(slices.Compare(s.clusters, o.clusters), cmp.Compare(s.id, o.id)) > 0
+}
+
+// findExpired dates the series that had the name at the chosen time, and whose backups of that time have expired.
+func (p *planner) findExpired(all []*series) {
+	for _, s := range where(all, func(s *series) bool { return len(s.points) == 0 && p.hadBegun(s) }) {
+		hadItThen := func(o *series) bool { // s has begun under another name
+			last := o.backups[len(o.backups)-1]
+			return len(o.points) > 0 && o.sharesCluster(s) && s.hasName(last) && last.TakenAt.After(p.At)
+		}
+		if !slices.ContainsFunc(all, hadItThen) {
+			s.namedAt = s.backups[0].FirstBackupAt
+		}
+	}
 }
 
 // findPutBack is for the copies that have no snapshot of their own in the target yet, and so only the times of their

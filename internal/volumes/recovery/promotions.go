@@ -15,6 +15,12 @@ func (p *planner) planPromotions() {
 	standbys := p.open()
 	p.readStandbys(standbys)
 	p.addMissingStandbys(standbys)
+	for _, s := range where(standbys, func(s *series) bool { return s.isOpen() && !p.Apart }) {
+		drills := where(p.membersOf(s), func(o *series) bool { return o.verdict.Reason == missedSwitch })
+		if len(drills) > 0 {
+			s.fail(groupBlocked, "it was left alone, because %s of its group has failed", drills[0].name)
+		}
+	}
 	guests := p.guestsOf(standbys)
 	for _, guest := range guests {
 		p.refuseLockedGuest(guest)

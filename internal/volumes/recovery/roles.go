@@ -131,7 +131,7 @@ func (p *planner) checkRole(s *series) {
 // keepPrimary refuses to end a planned switch in the disk of a drill.
 func (p *planner) keepPrimary(s *series) {
 	s.decide(openapi.VerdictExists, present, "it is a primary already")
-	if p.Force || !s.volume.wasForced() {
+	if p.Force || !s.volume.WasForced() {
 		return
 	}
 	target := s.volume.Protection.Target
@@ -139,7 +139,7 @@ func (p *planner) keepPrimary(s *series) {
 	all = slices.DeleteFunc(slices.Clone(all), func(b openapi.Backup) bool { return b.Series != s.id })
 	if why := MissedHandover(all, s.volume); why != "" {
 		s.fail(missedSwitch, "%s", why)
-	} else if !isRead {
+	} else if !isRead && target != "" {
 		s.warn("it was promoted by force, and lacks whatever the other site has written since")
 	}
 }

@@ -225,7 +225,7 @@ func CatchUp(ctx context.Context, sites []*Site) (refusal error) {
 		refusal = cmp.Or(refusal, s.catchUp(ctx))
 	}
 	for _, s := range sites {
-		if !s.Record.Standby && s.Record.Followed != "" {
+		if s.planned(nil).WasForced() {
 			refusal = cmp.Or(refusal, s.wantNoMissedHandover(ctx))
 		}
 	}
@@ -233,9 +233,13 @@ func CatchUp(ctx context.Context, sites []*Site) (refusal error) {
 }
 
 func (s *Site) wantNoMissedHandover(ctx context.Context) error {
+	local, err := s.history(ctx)
+	if err != nil {
+		return err
+	}
 	all, err := s.List(ctx, Query{Volume: s.series()})
-	if why := recovery.MissedHandover(Listed(all), s.planned(nil)); err == nil && why != "" {
-		return fault.Invalidf("volume %s is a primary already, but %s", s.Description.Name, why)
+	if why := recovery.MissedHandover(Listed(all), s.planned(local)); err == nil && why != "" {
+		return fmt.Errorf("volume %s is a primary already, but %s", s.Description.Name, why)
 	}
 	return err
 }
