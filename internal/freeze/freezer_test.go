@@ -241,7 +241,7 @@ func TestThawIsRepeatedAlsoByTheNextFreezer(t *testing.T) {
 }
 
 // A hook may leave a child with its descriptors, such as the master of an SSH connection.
-func TestChildOfAFormerHookEndsNoFreezesForGood(t *testing.T) {
+func TestFreezesOutliveTheChildOfAFormerHook(t *testing.T) {
 	h := newHost(t)
 	f, s := &Freezer{State: t.TempDir()}, subject{h.path("hooks/test"), "vm1"}
 	lock, err := os.Create(f.lockOf(s))

@@ -24,7 +24,7 @@ const (
 	// HookTime limits each run of a hook.
 	HookTime = 20 * time.Second
 	// orphanTime is how long the hook of a killed freezer may still freeze its guest. After that, the lock is probably
-	// with a child that the hook has left behind, and must not end the guest's freezes for good.
+	// with a child that the hook has left behind, and must not end the guest's freezes permanently.
 	orphanTime = time.Hour
 	// untouched is the exit status by which a hook says that its freeze has changed nothing.
 	untouched = 75
