@@ -202,7 +202,10 @@ func (s *series) hasLostPolicyOf(at *point) bool {
 		return !isKept && (len(s.policies) > 0 || (last.Members != nil && !schedule.IsAutomatic(last.Snapshot)))
 	}
 	primary := s.primaryOf()
-	return primary != nil && !slices.Contains(primary.Policies, name)
+	if primary == nil || slices.Contains(primary.Policies, name) {
+		return false
+	}
+	return len(primary.Policies) > 0 || (primary.Members != nil && !schedule.IsAutomatic(primary.Snapshot))
 }
 
 // sharesNewestPolicy reports whether the whole group has the policy of the series' newest point.

@@ -877,6 +877,11 @@ func TestFormerPolicyPermitsNoStepBack(t *testing.T) {
 	if got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}, f); got != want {
 		t.Errorf("the failover: got %s, want %s", got, want)
 	}
+	f.Volumes[0].Protection.Primary.Policies, f.Volumes[1].Protection.Primary.Policies = nil, nil
+	got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}, f)
+	if strings.Contains(got, "large-step-back") {
+		t.Errorf("backups that list no policies: got %s, want the usual lag of the common policy", got)
+	}
 }
 
 func TestRestoreNamesACopyOfAnotherMoment(t *testing.T) {
