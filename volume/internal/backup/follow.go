@@ -17,7 +17,7 @@ const splitAdvice = "on the site whose writes you give up, run `graven volume de
 
 // Join makes a volume that was restored from a backup a standby of the backup's series.
 func (s *Site) Join(ctx context.Context, b *Backup) error {
-	s.hold(ctx, b.run, s.Description.VolumeID)
+	_, _ = s.hold(ctx, b.run, s.Description.VolumeID) // without it, the next import may read the whole disk
 	r, err := s.followed(ctx, b.run, &b.header)
 	if r.Standby, r.Series = new(true), &b.series; err != nil {
 		return err
@@ -146,7 +146,7 @@ func (s *Site) follow(ctx context.Context, choose func(listing, history, *run) (
 		return nil, err
 	}
 	hold := func() {
-		s.holdOnly(ctx, runs, s.Description.VolumeID, func(r *run) bool {
+		_ = s.holdOnly(ctx, runs, s.Description.VolumeID, func(r *run) bool {
 			return r == to || (r.isBackup() && r.identity == s.Record.Followed)
 		})
 	}

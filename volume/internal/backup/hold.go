@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -28,25 +30,33 @@ func (t *Target) isHeld(r *run) bool {
 	return slices.ContainsFunc(r.holds(), func(hold string) bool { return t.timeLeft(hold) > 0 })
 }
 
-// hold returns the name of a hold that lasts for days. It ignores a failure, since a client that can't write must
-// be able to restore.
-func (t *Target) hold(ctx context.Context, r *run, holder string) string {
+// hold returns the name of a hold that lasts for days, also if it could not write it. A refusal is no error, since a
+// client that can't write must be able to restore.
+func (t *Target) hold(ctx context.Context, r *run, holder string) (string, error) {
 	for _, hold := range r.holds() {
 		if strings.HasSuffix(hold, holder) && t.timeLeft(hold) > holdTime/2 {
-			return r.object() + holdSuffix + hold
+			return r.object() + holdSuffix + hold, nil
 		}
 	}
 	name := fmt.Sprintf("%s%s%d-%s", r.object(), holdSuffix, t.now().Add(holdTime).Unix(), holder)
-	_ = t.store.Put(ctx, name, nil)
-	return name
+	if err := t.failed(t.store.Put(ctx, name, nil)); !errors.Is(err, ErrDenied) {
+		return name, err
+	}
+	return name, nil
 }
 
-// holdOnly leaves a holder the holds on some runs, and removes its other holds.
-func (t *Target) holdOnly(ctx context.Context, runs listing, holder string, wanted func(*run) bool) {
+// holdOnly leaves a holder the holds on some runs, and removes its other holds. It goes on after a hold that it can't
+// write, and keeps the earlier holds of that run.
+func (t *Target) holdOnly(ctx context.Context, runs listing, holder string, wanted func(*run) bool) (first error) {
 	for _, r := range runs {
 		var kept string
+		var err error
 		if wanted(r) {
-			kept = t.hold(ctx, r, holder)
+			kept, err = t.hold(ctx, r, holder)
+		}
+		if err != nil {
+			first = cmp.Or(first, err)
+			continue
 		}
 		for _, hold := range r.holds() {
 			if name := r.object() + holdSuffix + hold; strings.HasSuffix(hold, holder) && name != kept {
@@ -54,6 +64,7 @@ func (t *Target) holdOnly(ctx context.Context, runs listing, holder string, want
 			}
 		}
 	}
+	return first
 }
 
 // Hold adds a holder's hold on one backup of a series, or removes all its holds there for the ID "". Earlier holds
@@ -63,6 +74,5 @@ func (t *Target) Hold(ctx context.Context, series, backupID, holder string) erro
 	if backupID != "" {
 		runs = runs.where(func(r *run) bool { return r.id == backupID })
 	}
-	t.holdOnly(ctx, runs, holder, func(*run) bool { return backupID != "" })
-	return err
+	return cmp.Or(err, t.holdOnly(ctx, runs, holder, func(*run) bool { return backupID != "" }))
 }

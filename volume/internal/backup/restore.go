@@ -38,7 +38,8 @@ func (t *Target) WriteImage(ctx context.Context, b *Backup, out io.Writer) error
 func (t *Target) holding(ctx context.Context, b *Backup, use func(*manifest) error) error {
 	var holds []string
 	for _, r := range append(listing{b.run}, b.donors...) {
-		holds = append(holds, t.hold(ctx, r, uuid.NewString()))
+		hold, _ := t.hold(ctx, r, uuid.NewString()) // a full target must not stop a restore
+		holds = append(holds, hold)
 	}
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTime)

@@ -234,3 +234,12 @@ func TestRepeatedPlanKeepsItsEarlierHolds(t *testing.T) {
 	w.must(v.write(0).backupKeeping(1, nil))
 	w.want(len(w.backups()) == 1, "%d backups are left after the release", len(w.backups()))
 }
+
+func TestHoldFailsUnlessTheClientMayOnlyRead(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	v, id := w.volume(), w.newestBackup().id
+	w.must(w.target(refusing("put", "", objects.ErrDenied)).Hold(t.Context(), v.id, id, "plan"))
+	err := w.target(refusing("put", "", objects.ErrFull)).Hold(t.Context(), v.id, id, "plan")
+	w.want(errors.Is(err, errFull), "a hold in a full target has returned %v", err)
+}

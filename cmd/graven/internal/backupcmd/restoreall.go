@@ -59,7 +59,6 @@ func (r *restoreOfMany) run(ctx context.Context) (err error) {
 		if lack != nil {
 			return lack
 		}
-		r.hold(ctx, true)
 		if err := r.follow(ctx); err != nil {
 			return err
 		}
@@ -78,6 +77,7 @@ func (r *restoreOfMany) follow(ctx context.Context) error {
 	if err := r.addPolicies(ctx); err != nil {
 		return err
 	}
+	r.hold(ctx, true)
 	return r.runJobs(ctx)
 }
 
