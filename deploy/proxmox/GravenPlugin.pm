@@ -712,6 +712,9 @@ sub limit_flags {
 # Saved RAM, a backup's fleecing image and the cloud-init drive are no part of a guest's data.
 sub is_temporary { return $_[0]->{name} =~ /\Avm-[0-9]+-(?:state-|fleece-[0-9]+\z|cloudinit\z)/ }
 
+# The CSI drivers for Proxmox VE give the claims of all pods one owner, which is no guest.
+sub is_claim { return $_[0]->{name} =~ /\Avm-[0-9]+-pvc-/ }
+
 # means_none has the words that Graven's commands take for no policy.
 sub means_none { return scalar($_[0] =~ /\A(?:none|off|unlimited)\z/) }
 
@@ -743,6 +746,7 @@ sub group_flags {
     my $present = group_of($record);
     my $policies = $scfg->{graven_policy} // '';
     return if !length $policies && (!$record || (is_chosen_group($present) && !$disk->{is_reassigned}));
+    return if is_claim($disk);
     my $wanted = '';
     if (!is_temporary($disk) && !means_none($policies)) {
         my $may_join = !length $policies && (!length $present || $disk->{is_reassigned});

@@ -142,6 +142,10 @@ func TestProxmoxKeepsAGuestWhole(t *testing.T) {
 	n.call("rename_volume", "gv:vm-100-disk-2", 101, "vm-101-disk-0")
 	has("vm-101-disk-0", "[]pve-101")
 
+	t.Log("the claims of a CSI driver are no guest")
+	n.call("vdisk_alloc", "gv", 9999, "raw", "vm-9999-pvc-0a", 1024)
+	has("vm-9999-pvc-0a", "[]")
+
 	t.Log("a running guest's detached disk, and a template, follow the storage's policy")
 	n.call("vdisk_create_base", "gv:vm-101-disk-0")
 	n.call("vdisk_alloc", "gv", 102, "raw", "vm-102-disk-0", 1024)
