@@ -41,8 +41,9 @@ func (v viewSource) Policies(context.Context) (all []openapi.Policy, _ error) {
 	return all, nil
 }
 
-func (v viewSource) Backups(ctx context.Context, target string) (openapi.BackupList, error) {
-	answer, err := manageOps{v.s}.ListBackups(ctx, manageops.ListBackupsRequestObject{Target: target})
+func (v viewSource) Backups(ctx context.Context, target, series string) (openapi.BackupList, error) {
+	r := manageops.ListBackupsRequestObject{Target: target, Params: openapi.ListBackupsParams{Volume: series}}
+	answer, err := manageOps{v.s}.ListBackups(ctx, r)
 	list, _ := answer.(manageops.ListBackups200JSONResponse)
 	return openapi.BackupList(list), err
 }

@@ -142,7 +142,7 @@ type newBackups struct {
 	all []openapi.Backup
 }
 
-func (n newBackups) Backups(context.Context, string) (openapi.BackupList, error) {
+func (n newBackups) Backups(context.Context, string, string) (openapi.BackupList, error) {
 	return openapi.BackupList{Items: n.all}, nil
 }
 

@@ -47,14 +47,15 @@ func (s apiSource) Policies(ctx context.Context) ([]openapi.Policy, error) {
 	return list.Items, err
 }
 
-func (s apiSource) Backups(ctx context.Context, target string) (openapi.BackupList, error) {
+func (s apiSource) Backups(ctx context.Context, target, series string) (openapi.BackupList, error) {
 	_, err := s.m.targets.Read(target)
 	if s.m.targets != "" && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
-		return s.m.listWhole(ctx, target, backup.Query{})
+		return s.m.listWhole(ctx, target, backup.Query{Volume: series})
 	}
 	api := apiclient.ManageOps(s.m.cluster.API)
 	ctx = apiclient.WithTimeout(ctx, 10*time.Minute) // the agent reads a part of each manifest
-	return apicall.Answer[openapi.BackupList](api.ListBackupsWithResponse(ctx, target, nil))
+	params := &openapi.ListBackupsParams{Volume: series}
+	return apicall.Answer[openapi.BackupList](api.ListBackupsWithResponse(ctx, target, params))
 }
 
 func (s apiSource) UnfinishedJobs(ctx context.Context) ([]openapi.Job, error) {

@@ -1,6 +1,8 @@
 package recovery
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -259,9 +261,78 @@ func TestPlannedPromotionMeetsAForcedOne(t *testing.T) {
 		v.Protection.Series, v.Protection.Target, w.Protection.Standby = "v", "t", true
 		v.Protection.Primary = &openapi.FollowedPrimary{Snapshot: c.record}
 		v.Protection.Backups = []openapi.NewestBackup{{Snapshot: "s"}}
-		f := &Facts{Volumes: []Volume{v, w}, OfForced: map[string][]openapi.Backup{"t": s.Backups}}
+		f := &Facts{Volumes: []Volume{v, w}, OfForced: map[string][]Listing{v.ID: {{Backups: s.Backups}}}}
 		if got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all"}, f); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+// twoGuests is a cluster whose volume v was promoted by force. The standby w belongs to its guest, and x to none.
+type twoGuests struct {
+	Source
+	volumes []openapi.Volume
+	backups []openapi.Backup
+	failure error
+	asked   []string
+}
+
+func (*twoGuests) Identify(context.Context, *Facts) error                { return nil }
+func (*twoGuests) UnfinishedJobs(context.Context) ([]openapi.Job, error) { return nil, nil }
+func (c *twoGuests) Volumes(context.Context) ([]openapi.Volume, error)   { return c.volumes, nil }
+
+func (*twoGuests) Policies(context.Context) ([]openapi.Policy, error) {
+	return []openapi.Policy{{Name: "mirror", Backup: "t"}}, nil
+}
+
+func (*twoGuests) Snapshots(context.Context, string) ([]openapi.Snapshot, error) {
+	return []openapi.Snapshot{{SnapshotID: uuid.NewString(), Name: Promoted + "1", CreatedAt: minute(10)}}, nil
+}
+
+func (c *twoGuests) Backups(ctx context.Context, target, series string) (openapi.BackupList, error) {
+	if _, isLimited := ctx.Deadline(); isLimited {
+		c.asked = append(c.asked, target+"/"+series)
+	}
+	return openapi.BackupList{Items: c.backups}, c.failure
+}
+
+func TestPlannedPromotionReadsTheSeriesOfAForcedOne(t *testing.T) {
+	t.Parallel()
+	const blocked, free = "missed-switch group-blocked switches", "present switches switches"
+	away, final := errors.New("no route"), history("v s 0", "v demoted:1 20").Backups
+	early := history("v s 0", "v own 11 writer=v-id", "v demoted:1 12").Backups
+	early[2].TakenAt = minute(5)
+	for name, c := range map[string]struct {
+		twoGuests
+		policies     []string
+		target, want string
+	}{
+		"no switch":                 {twoGuests{}, []string{"mirror"}, "t", free},
+		"the target is away":        {twoGuests{failure: away}, []string{"mirror"}, "t", blocked},
+		"a former target is lost":   {twoGuests{failure: away}, nil, "t", free},
+		"only a policy has it":      {twoGuests{backups: final}, []string{"mirror"}, "", blocked},
+		"the other clock is behind": {twoGuests{backups: early}, []string{"mirror"}, "t", blocked},
+	} {
+		for _, name := range []string{"v", "w", "x"} {
+			has := &openapi.Protection{Series: name, Together: "vm", Standby: true, Policies: c.policies}
+			c.volumes = append(c.volumes, openapi.Volume{VolumeID: name + "-id", Name: name, Protection: has})
+		}
+		v := c.volumes[0].Protection
+		v.Standby, v.Target, v.Primary = false, c.target, &openapi.FollowedPrimary{Snapshot: "s"}
+		v.Backups, c.volumes[2].Protection.Together = []openapi.NewestBackup{{Snapshot: "own"}}, ""
+
+		r := &Request{Action: openapi.RecoveryPromote, Of: "all"}
+		plan, err := PlanFrom(t.Context(), &c.twoGuests, r, minute(30))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := plan.Items[0].Reason + " " + plan.Items[1].Reason + " " + plan.Items[2].Reason
+		said := plan.Items[0].Detail + strings.Join(plan.Items[0].Warnings, "")
+		if got != c.want || strings.Contains(said, "no route") != (c.failure != nil) {
+			t.Errorf("%s: got %s (%s), want %s", name, got, said, c.want)
+		}
+		if !slices.Equal(c.asked, []string{"t/v"}) {
+			t.Errorf("%s: the plan has listed %v with a time limit, want only the series", name, c.asked)
 		}
 	}
 }

@@ -76,9 +76,16 @@ type Facts struct {
 	Backups, Unfinished []openapi.Backup
 	Jobs                []openapi.Job // the unfinished ones
 	Volumes             []Volume
-	// OfForced has the backups of the targets through which the volumes that were promoted by force switch, as far as
-	// they could be read. Only a planned promotion needs them.
-	OfForced map[string][]openapi.Backup
+	// OfForced has the backups of each volume that was promoted by force, by the volume's ID. Only a planned promotion
+	// needs them.
+	OfForced map[string][]Listing
+}
+
+// Listing has the backups of one series in one target, or says why they could not be read.
+type Listing struct {
+	Target  string
+	Backups []openapi.Backup
+	Err     error
 }
 
 // Rights reports whether the caller may use a volume with an owner and groups.
@@ -198,7 +205,8 @@ type Source interface {
 	// Identify sets ClusterID, CreatedAt and Owns.
 	Identify(ctx context.Context, f *Facts) error
 	Policies(ctx context.Context) ([]openapi.Policy, error)
-	Backups(ctx context.Context, target string) (openapi.BackupList, error)
+	// Backups lists one series, or the whole target for the series "".
+	Backups(ctx context.Context, target, series string) (openapi.BackupList, error)
 	UnfinishedJobs(ctx context.Context) ([]openapi.Job, error)
 	Volumes(ctx context.Context) ([]openapi.Volume, error)
 	// Snapshots returns none for a volume that is gone.
@@ -244,20 +252,49 @@ func PlanFrom(ctx context.Context, from Source, r *Request, now time.Time) (*ope
 	return Plan(r, f)
 }
 
-// readForced sets OfForced. A target that fails stops no other guest's switch: the plan warns of its volumes.
+// seriesTime limits the listing of one series. The guests of a planned switch are stopped while it runs.
+const seriesTime = time.Minute
+
+// readForced sets OfForced. A target that fails is asked only once, and stops no other guest's switch.
 func (f *Facts) readForced(ctx context.Context, from Source, concerned map[string]bool) {
-	targets := map[string]bool{}
+	f.OfForced = map[string][]Listing{}
+	failures := map[string]error{}
 	for i := range f.Volumes {
-		if v := &f.Volumes[i]; concerned[v.Name] && v.WasForced() && v.Protection.Target != "" {
-			targets[v.Protection.Target] = true
+		v := &f.Volumes[i]
+		if !concerned[v.Name] || !v.WasForced() {
+			continue
+		}
+		for _, target := range f.switchTargets(v) {
+			var list openapi.BackupList
+			if failures[target] == nil {
+				limited, cancel := context.WithTimeout(ctx, seriesTime)
+				list, failures[target] = from.Backups(limited, target, v.series())
+				cancel()
+			}
+			f.OfForced[v.ID] = append(f.OfForced[v.ID], Listing{target, list.Items, failures[target]})
 		}
 	}
-	f.OfForced = map[string][]openapi.Backup{}
-	for target := range targets {
-		if list, err := from.Backups(ctx, target); err == nil {
-			f.OfForced[target] = list.Items
+}
+
+// switchTargets returns the targets through which another site may hand a volume over.
+func (f *Facts) switchTargets(v *Volume) []string {
+	targets := f.policyTargets(v)
+	if last := v.Protection.Target; slices.Contains(targets, last) {
+		return []string{last}
+	} else if last != "" {
+		return append(targets, last)
+	}
+	return targets
+}
+
+// policyTargets returns the targets that a volume's policies name.
+func (f *Facts) policyTargets(v *Volume) (targets []string) {
+	for _, p := range f.Policies {
+		if p.Backup != "" && slices.Contains(v.Protection.Policies, p.Name) && !slices.Contains(targets, p.Backup) {
+			targets = append(targets, p.Backup)
 		}
 	}
+	return targets
 }
 
 // Read returns the facts without the snapshots. It takes the jobs before the volumes, so that it misses no restore
@@ -272,7 +309,7 @@ func Read(ctx context.Context, from Source, r *Request, now time.Time) (_ *Facts
 		if err != nil {
 			return nil, err
 		}
-		list, err := from.Backups(ctx, target)
+		list, err := from.Backups(ctx, target, "")
 		if f.Backups, f.Unfinished = list.Items, list.Unfinished; err != nil {
 			return nil, err
 		}

@@ -167,7 +167,7 @@ func MissedHandover(all []openapi.Backup, v *Volume) string {
 	for i := range all {
 		b := &all[i]
 		isOpen := b.Final && !b.Discarded && b.VolumeID != v.ID && b.Identity != v.Protection.Followed
-		if isOpen && s.lastOf(b.VolumeID) == i && s.isAfterPromotion(i, time.Time{}) {
+		if isOpen && s.lastOf(b.VolumeID) == i && (s.followsPresentTerm(i) || s.isAfterPromotion(i, time.Time{})) {
 			return fmt.Sprintf("it was promoted by force, and lacks the writes that another site has handed over on "+
 				"%s: to end a drill, run `graven volume demote %s --discard`, and repeat this command; to keep this "+
 				"disk, demote the other site's volume with --discard, or add --except %[2]s", words.Time(b.TakenAt),
@@ -177,12 +177,27 @@ func MissedHandover(all []openapi.Backup, v *Volume) string {
 	return ""
 }
 
+// followsPresentTerm reports whether the cluster's primary has written to the series before a backup, and since its
+// promotion. The order of a series holds even if two sites' clocks differ.
+func (s *series) followsPresentTerm(i int) bool {
+	own := (&series{stored: stored{backups: s.backups[:i]}}).lastOf(s.volume.ID)
+	if own < 0 {
+		return false
+	}
+	b := s.backups[own]
+	return !b.Final && b.Followed == s.volume.Protection.Followed && s.isAfterPromotion(own, time.Time{})
+}
+
 // WasForced reports whether a volume has been a standby, and may have followed no final backup before its promotion.
-// The record of its own demotion names no cluster.
 func (v *Volume) WasForced() bool {
-	has, primary := &v.Protection, v.Protection.Primary
-	isHandedOver := primary != nil && primary.ClusterID != "" && strings.HasPrefix(primary.Snapshot, Demoted)
-	return !has.Standby && (has.Followed != "" || primary != nil) && !isHandedOver
+	has := &v.Protection
+	return !has.Standby && (has.Followed != "" || has.Primary != nil) && !IsHandedOver(has)
+}
+
+// IsHandedOver reports whether the last backup that a volume has followed was a final one. The record of its own
+// demotion names no cluster.
+func IsHandedOver(has *openapi.Protection) bool {
+	return has.Primary != nil && has.Primary.ClusterID != "" && strings.HasPrefix(has.Primary.Snapshot, Demoted)
 }
 
 // hasHandedOver reports whether a later term has begun with a handover. The user may have deleted the final backup.

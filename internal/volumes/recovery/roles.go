@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -128,18 +129,22 @@ func (p *planner) checkRole(s *series) {
 	}
 }
 
-// keepPrimary refuses to end a planned switch in the disk of a drill.
+// keepPrimary refuses to end a planned switch in the disk of a drill. A target that no policy of the volume names may
+// have been lost with the other site, and so must not fail each later promotion.
 func (p *planner) keepPrimary(s *series) {
 	s.decide(openapi.VerdictExists, present, "it is a primary already")
-	if p.Force || !s.volume.WasForced() {
-		return
-	}
-	target := s.volume.Protection.Target
-	all, isRead := p.OfForced[target]
-	all = slices.DeleteFunc(slices.Clone(all), func(b openapi.Backup) bool { return b.Series != s.id })
-	if why := MissedHandover(all, s.volume); why != "" {
-		s.fail(missedSwitch, "%s", why)
-	} else if !isRead && target != "" {
-		s.warn("it was promoted by force, and lacks whatever the other site has written since")
+	for _, l := range p.OfForced[s.volume.ID] {
+		unknown := fmt.Sprintf("it was promoted by force, and target %s does not tell whether the other site has "+
+			"handed over its writes since (%v)", l.Target, l.Err)
+		switch why := MissedHandover(l.Backups, s.volume); {
+		case why != "":
+			s.fail(missedSwitch, "%s", why)
+			return
+		case l.Err == nil:
+		case slices.Contains(p.policyTargets(s.volume), l.Target):
+			s.fail(missedSwitch, "%s: repeat the command when the target works, or add --except %s", unknown, s.name)
+		default:
+			s.warn("%s", unknown)
+		}
 	}
 }

@@ -141,7 +141,7 @@ func (s *Site) guestGoesOnElsewhere(ctx context.Context, since time.Time) (bool,
 			if err := unlessDamage(err); err != nil {
 				return false, err
 			}
-			if isDemoted := h.Final; h.Cluster == primary.ClusterID && !isDemoted {
+			if h.Cluster == primary.ClusterID && !h.Final {
 				return true, nil
 			}
 		}

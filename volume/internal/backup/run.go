@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
@@ -162,7 +161,7 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 		Size: size, Parent: cmp.Or(parent.run, &run{}).identity, Followed: w.Record.Followed, Final: w.final,
 		MasterKey: w.MasterKey, Together: w.Record.Together, Source: w.Record.Source,
 		Policies: w.Policies, Partners: w.partners(), Cluster: w.Record.ClusterID, Members: w.Record.Members,
-		Origin: cmp.Or(parent.Origin, w.origin()), Discarded: w.discards, HandedOver: w.isHandedOver(),
+		Origin: cmp.Or(parent.Origin, w.origin()), Discarded: w.discards, HandedOver: recovery.IsHandedOver(&w.Record),
 		SnapshotAt: w.of.lateTime(), BackedUp: w.backedUp(),
 		FirstBackupAt: cmp.Or(parent.FirstBackupAt, append(slices.Clone(w.runs), r)[0].writtenAt()),
 		Salvaged:      cmp.Or(parent.Salvaged, w.salvaged()),
@@ -191,12 +190,6 @@ func (w *writer) addPromotion(ctx context.Context, to *header) error {
 		}
 	}
 	return unlessDamage(err)
-}
-
-// isHandedOver reports whether the last backup that the volume has followed was a final one.
-func (w *writer) isHandedOver() bool {
-	primary := w.Record.Primary
-	return primary != nil && primary.ClusterID != "" && strings.HasPrefix(primary.Snapshot, demoted)
 }
 
 // origin returns the identity of the volume's oldest imported snapshot, or "".
