@@ -20,8 +20,9 @@ ACTIONLINT := $(call tool,workflows) actionlint
 NFPM := "$$($(call tool,packages) -n nfpm)"
 LINT := $(TOOLS)/lint/bin/golangci-lint
 # The linter's cache keeps findings with the paths of the checkout that was linted first, and exclusions then read the
-# wrong files. So each checkout has its own cache.
-export GOLANGCI_LINT_CACHE := $(TOOLS)/lint-cache
+# wrong files. So each path of a checkout has its own cache, which also serves the next clone in that place.
+CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/graven
+export GOLANGCI_LINT_CACHE := $(CACHE)/lint/$(firstword $(shell pwd | cksum))
 LINUX_VERSION := 6.12
 LINUX := $(TOOLS)/linux-$(LINUX_VERSION)
 DEBIAN := $(TOOLS)/debian-12
@@ -37,7 +38,7 @@ TSC := $(CLIENT)/node_modules/.bin/tsc
 STAGE_RESULTS :=
 TEST_RESULTS := $(or $(STAGE_RESULTS),$(TOOLS)/results)
 # Programs of earlier releases, which tests build once for all clones. No variable with this prefix is exported: graven warns of those that it does not know.
-GRAVEN_RELEASES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/graven/releases
+GRAVEN_RELEASES ?= $(CACHE)/releases
 # For tests that must not be skipped.
 REQUIRE = GRAVEN_REQUIRE=all GRAVEN_RELEASES='$(GRAVEN_RELEASES)'
 # It leaves out a suite whose inputs have passed on this machine: see internal/test/passed.
