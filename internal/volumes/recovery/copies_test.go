@@ -336,3 +336,44 @@ func TestPlannedPromotionReadsTheSeriesOfAForcedOne(t *testing.T) {
 		}
 	}
 }
+
+func TestHandoverOfAnOlderReleaseIsNotForced(t *testing.T) {
+	t.Parallel()
+	final := Snapshot{ID: imported.CopyOf(uuid.UUID{1}), Name: Demoted + "1"}
+	for _, c := range []struct {
+		primary   *openapi.FollowedPrimary
+		snapshots []Snapshot
+		want      bool
+	}{
+		{&openapi.FollowedPrimary{Snapshot: final.Name, Name: "v"}, nil, false},
+		{&openapi.FollowedPrimary{Snapshot: final.Name}, nil, true}, // its own demotion
+		{nil, []Snapshot{final}, false},
+		{nil, []Snapshot{{ID: final.ID, Name: "s"}}, true},
+	} {
+		v := Volume{Protection: openapi.Protection{Followed: identityOf(final), Primary: c.primary}}
+		if v.Snapshots = c.snapshots; v.WasForced() != c.want {
+			t.Errorf("%+v: got %t", c, !c.want)
+		}
+	}
+}
+
+// The volume v was promoted by force in minute 10, and has no policy. The standby x has followed until a minute.
+func TestFailoverMeetsAForgottenDrill(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		until      time.Duration
+		site, want string
+	}{{20, "aaaa", "v:missed-switch x@s"}, {5, "aaaa", "v:present! x@s"}, {20, "bbbb", "v:present! x@s"}} {
+		v, x := local("v"), local("x")
+		v.Snapshots = []Snapshot{{Name: Promoted + "1", Time: minute(10)}}
+		v.Protection.Primary = &openapi.FollowedPrimary{Snapshot: "s", ClusterID: "aaaa"}
+		v.Protection.Backups = []openapi.NewestBackup{{Snapshot: "s"}}
+		x.Snapshots = []Snapshot{{ID: imported.CopyOf(uuid.UUID{1}), Name: "s"}}
+		x.Protection.Standby, x.Protection.Primary = true, &openapi.FollowedPrimary{Snapshot: "s", ClusterID: c.site}
+		x.Protection.Backups = []openapi.NewestBackup{{Snapshot: "s", TakenAt: new(minute(c.until))}}
+		r := Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}
+		if got := summary(t, r, &Facts{Volumes: []Volume{v, x}}); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}

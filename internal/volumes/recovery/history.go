@@ -168,10 +168,10 @@ func MissedHandover(all []openapi.Backup, v *Volume) string {
 		b := &all[i]
 		isOpen := b.Final && !b.Discarded && b.VolumeID != v.ID && b.Identity != v.Protection.Followed
 		if isOpen && s.lastOf(b.VolumeID) == i && (s.followsPresentTerm(i) || s.isAfterPromotion(i, time.Time{})) {
-			return fmt.Sprintf("it was promoted by force, and lacks the writes that another site has handed over on "+
-				"%s: to end a drill, run `graven volume demote %s --discard`, and repeat this command; to keep this "+
-				"disk, demote the other site's volume with --discard, or add --except %[2]s", words.Time(b.TakenAt),
-				v.Name)
+			return fmt.Sprintf("it was promoted by force, and another site has handed its own disk over on %s: to "+
+				"keep the disk of this site, as after a failover, demote the other site's volume with --discard, or "+
+				"add --except %s; to give up the writes of this site, as after a drill, run `graven volume demote "+
+				"%[2]s --discard` here; then repeat this command", words.Time(b.TakenAt), v.Name)
 		}
 	}
 	return ""
@@ -189,15 +189,21 @@ func (s *series) followsPresentTerm(i int) bool {
 }
 
 // WasForced reports whether a volume has been a standby, and may have followed no final backup before its promotion.
+// After a promotion by 0.11.0, only the snapshots tell.
 func (v *Volume) WasForced() bool {
 	has := &v.Protection
-	return !has.Standby && (has.Followed != "" || has.Primary != nil) && !IsHandedOver(has)
+	isFinal := func(s Snapshot) bool { return identityOf(s) == has.Followed && strings.HasPrefix(s.Name, Demoted) }
+	if has.Primary == nil {
+		return !has.Standby && has.Followed != "" && !slices.ContainsFunc(v.Snapshots, isFinal)
+	}
+	return !has.Standby && !IsHandedOver(has)
 }
 
 // IsHandedOver reports whether the last backup that a volume has followed was a final one. The record of its own
-// demotion names no cluster.
+// demotion names neither a volume nor a cluster.
 func IsHandedOver(has *openapi.Protection) bool {
-	return has.Primary != nil && has.Primary.ClusterID != "" && strings.HasPrefix(has.Primary.Snapshot, Demoted)
+	p := has.Primary
+	return p != nil && p.Name+p.ClusterID != "" && strings.HasPrefix(p.Snapshot, Demoted)
 }
 
 // hasHandedOver reports whether a later term has begun with a handover. The user may have deleted the final backup.
@@ -341,14 +347,22 @@ func (s *series) survivorOf(end int) int {
 	return s.lastOfOthers(end)
 }
 
+// promotedAt returns the time of the volume's last promotion, or zero if no snapshot tells.
+func (v *Volume) promotedAt() time.Time {
+	for _, snapshot := range slices.Backward(v.Snapshots) {
+		if strings.HasPrefix(snapshot.Name, Promoted) && !imported.Is(snapshot.ID) {
+			return snapshot.Time
+		}
+	}
+	return time.Time{}
+}
+
 // isAfterPromotion reports whether a backup is from the present term of the cluster's primary. That term has begun
 // after a time, which may be zero.
 func (s *series) isAfterPromotion(i int, after time.Time) bool {
 	has := &s.volume.Protection
-	for _, snapshot := range slices.Backward(s.volume.Snapshots) {
-		if strings.HasPrefix(snapshot.Name, Promoted) && !imported.Is(snapshot.ID) && snapshot.Time.After(after) {
-			return s.backups[i].TakenAt.After(snapshot.Time)
-		}
+	if at := s.volume.promotedAt(); at.After(after) {
+		return s.backups[i].TakenAt.After(at)
 	}
 	if has.Followed == "" {
 		return s.volume.ID == s.id // it has never been a standby

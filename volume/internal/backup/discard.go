@@ -74,6 +74,22 @@ func (s *Site) discardFinal(ctx context.Context, final *Backup) error {
 	return s.markDiscarded(ctx, listing{final.run})
 }
 
+// discardOpenFinal is for a standby that was demoted without --discard, and has followed a forced primary since. While
+// that primary goes on, the standby's final backup is no offer to it any more.
+func (s *Site) discardOpenFinal(ctx context.Context) error {
+	all, err := s.List(ctx, Query{Volume: s.series()})
+	own := writtenBy(all, []string{s.Description.VolumeID})
+	theirs := writtenBy(all, []string{s.formerPrimary()})
+	if err != nil || len(own) == 0 || len(theirs) == 0 {
+		return err
+	}
+	final, newest := own[len(own)-1], theirs[len(theirs)-1]
+	if !final.Final || final.isDiscarded() || newest.Final || newest.HandedOver {
+		return nil
+	}
+	return s.discardFinal(ctx, final)
+}
+
 // finishFollowing imports the last backup of the primary that a standby is told to leave. If the standby did that
 // later, it would take that primary for the site that goes on. A lost site's last backup may be unreadable.
 func (s *Site) finishFollowing(ctx context.Context) {

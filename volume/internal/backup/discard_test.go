@@ -285,3 +285,17 @@ func TestDrillDoesNotHideAFallback(t *testing.T) {
 	w.must(cmp.Or(b.write(2).backup(nil), w.force(c)))
 	w.want(b.discard() != nil, "the series goes back to the lost site")
 }
+
+// The former site has no writes of its own after a failover, and so follows even without --discard.
+func TestIdleSiteGivesWayAfterItHasFollowed(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	w.must(cmp.Or(w.force(b), b.write(2).backup(nil), a.demote(nil), b.write(3).backup(nil), a.follow(nil)))
+	w.want(a.disk.equals(b.disk), "the former site does not follow")
+	check := func() error { return CatchUp(t.Context(), []*Site{b.site(nil)}) }
+	w.want(check() != nil, "a promotion has passed over the former site's final backup")
+	w.must(cmp.Or(a.discard(), check(), b.write(4).backup(nil), a.follow(nil)))
+	w.want(a.disk.equals(b.disk), "the former site does not follow after it has given way")
+	w.wantNewest("after it has given way", nil, b.disk)
+}

@@ -64,6 +64,9 @@ func (s *Site) Demote(ctx context.Context, discard bool) (*Backup, error) {
 	if of.isImported() {
 		if discard {
 			s.finishFollowing(ctx)
+			if err := s.discardOpenFinal(ctx); err != nil {
+				return nil, err
+			}
 		}
 		return nil, s.report(ctx, openapi.ReportProtectionRequest{Discard: &discard})
 	}
@@ -79,6 +82,9 @@ func (s *Site) Demote(ctx context.Context, discard bool) (*Backup, error) {
 	}
 	if discard {
 		s.Feedback.Infof("Snapshot %s keeps the present disk.", of.Name)
+	} else if s.Record.Split != "" {
+		s.Feedback.Warnf("another site also has a primary of volume %s, and can't take this disk over before it gives "+
+			"way; if that site goes on with its own disk, repeat this command with --discard", s.Description.Name)
 	}
 	// The volume has been its own primary so far, and leaves its group if the other site does.
 	own := &openapi.FollowedPrimary{Snapshot: of.Name, Together: s.Record.Together, Members: s.Record.Members}
