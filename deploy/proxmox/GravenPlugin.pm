@@ -746,9 +746,9 @@ sub group_flags {
     my $present = group_of($record);
     my $policies = $scfg->{graven_policy} // '';
     return if !length $policies && (!$record || (is_chosen_group($present) && !$disk->{is_reassigned}));
-    return if is_claim($disk);
+    return if is_claim($disk) && is_chosen_group($present);
     my $wanted = '';
-    if (!is_temporary($disk) && !means_none($policies)) {
+    if (!is_temporary($disk) && !is_claim($disk) && !means_none($policies)) {
         my $may_join = !length $policies && (!length $present || $disk->{is_reassigned});
         ($wanted) = $may_join ? chosen_group($scfg, $disk, $records) : ();
         $wanted //= join '.', "pve-$disk->{vmid}", ($scfg->{graven_cluster} // '') =~ /\A([a-z0-9]+)\z/;

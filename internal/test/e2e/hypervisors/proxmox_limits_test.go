@@ -145,6 +145,10 @@ func TestProxmoxKeepsAGuestWhole(t *testing.T) {
 	t.Log("the claims of a CSI driver are no guest")
 	n.call("vdisk_alloc", "gv", 9999, "raw", "vm-9999-pvc-0a", 1024)
 	has("vm-9999-pvc-0a", "[]")
+	graven("volume set vm-9999-pvc-0a --together pve-9999") // as by 0.11.0
+	n.activate("gv:vm-9999-pvc-0a")
+	n.poll()
+	has("vm-9999-pvc-0a", "[]")
 
 	t.Log("a running guest's detached disk, and a template, follow the storage's policy")
 	n.call("vdisk_create_base", "gv:vm-101-disk-0")
