@@ -254,12 +254,17 @@ func TestPlannedPromotionMeetsAForcedOne(t *testing.T) {
 		{"s", blocked, []string{final + "20", "v demoted:2 30 writer=copy discarded"}},
 		{"s", "v:present w@", []string{final + "20 discarded"}},
 		{"s", "v:present w@", []string{final + "5"}}, // the user has done without that backup
+		{"tidied", blocked, []string{final + "20"}},
+		{"tidied", "v:present w@", []string{final + "5", "v own 10 writer=here forced=gone"}},
 	} {
 		s := history("v s 0").backUp(c.backups...)
 		v, w := grouped("v", false), grouped("w", false)
 		v.ID, v.Snapshots = "here", []Snapshot{{Name: Promoted + "1", Time: minute(10)}}
 		v.Protection.Series, v.Protection.Target, w.Protection.Standby = "v", "t", true
 		v.Protection.Primary = &openapi.FollowedPrimary{Snapshot: c.record}
+		if c.record == "tidied" { // neither the promotion's snapshot nor the followed backup is left
+			v.Snapshots, v.Protection.Followed = nil, "gone"
+		}
 		v.Protection.Backups = []openapi.NewestBackup{{Snapshot: "s"}}
 		f := &Facts{Volumes: []Volume{v, w}, OfForced: map[string][]Listing{v.ID: {{Backups: s.Backups}}}}
 		if got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all"}, f); got != c.want {

@@ -167,7 +167,7 @@ func MissedHandover(all []openapi.Backup, v *Volume) string {
 	for i := range all {
 		b := &all[i]
 		isOpen := b.Final && !b.Discarded && b.VolumeID != v.ID && b.Identity != v.Protection.Followed
-		if isOpen && s.lastOf(b.VolumeID) == i && (s.followsPresentTerm(i) || s.isAfterPromotion(i, time.Time{})) {
+		if isOpen && s.lastOf(b.VolumeID) == i && s.mayFollowPromotion(i) {
 			return fmt.Sprintf("it was promoted by force, and another site has handed its own disk over on %s: to "+
 				"keep the disk of this site, as after a failover, demote the other site's volume with --discard, or "+
 				"add --except %s; to give up the writes of this site, as after a drill, run `graven volume demote "+
@@ -177,15 +177,30 @@ func MissedHandover(all []openapi.Backup, v *Volume) string {
 	return ""
 }
 
-// followsPresentTerm reports whether the cluster's primary has written to the series before a backup, and since its
-// promotion. The order of a series holds even if two sites' clocks differ.
-func (s *series) followsPresentTerm(i int) bool {
-	own := (&series{stored: stored{backups: s.backups[:i]}}).lastOf(s.volume.ID)
-	if own < 0 {
-		return false
+// mayFollowPromotion is false only for another writer's backup that is known to be from before the promotion of the
+// cluster's primary. The user may have deleted that promotion's snapshot. The order of a series holds even if two
+// sites' clocks differ.
+func (s *series) mayFollowPromotion(i int) bool {
+	has, at := &s.volume.Protection, s.volume.promotedAt()
+	for j, b := range slices.Backward(s.backups) {
+		if b.VolumeID != s.volume.ID {
+			continue
+		}
+		if b.Final || b.Followed != has.Followed || b.TakenAt.Before(at) { // of an earlier term
+			break
+		}
+		if j < i {
+			return true
+		}
+		if b.PromotedAt.After(at) {
+			at = b.PromotedAt
+		}
 	}
-	b := s.backups[own]
-	return !b.Final && b.Followed == s.volume.Protection.Followed && s.isAfterPromotion(own, time.Time{})
+	if !at.IsZero() {
+		return s.backups[i].TakenAt.After(at)
+	}
+	followed := slices.IndexFunc(s.backups, func(b *openapi.Backup) bool { return b.Identity == has.Followed })
+	return followed < i && (followed >= 0 || !s.hasHandedOver(i))
 }
 
 // WasForced reports whether a volume has been a standby, and may have followed no final backup before its promotion.

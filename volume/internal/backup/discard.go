@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/recovery"
@@ -74,20 +75,21 @@ func (s *Site) discardFinal(ctx context.Context, final *Backup) error {
 	return s.markDiscarded(ctx, listing{final.run})
 }
 
-// discardOpenFinal is for a standby that was demoted without --discard, and has followed a forced primary since. While
-// that primary goes on, the standby's final backup is no offer to it any more.
-func (s *Site) discardOpenFinal(ctx context.Context) error {
+// discardOpenTerm is for a standby that was demoted without --discard, and has followed a forced primary since. While
+// that primary goes on, the standby's last backup must count neither as a handover nor as that of a second primary.
+func (s *Site) discardOpenTerm(ctx context.Context) error {
 	all, err := s.List(ctx, Query{Volume: s.series()})
 	own := writtenBy(all, []string{s.Description.VolumeID})
 	theirs := writtenBy(all, []string{s.formerPrimary()})
 	if err != nil || len(own) == 0 || len(theirs) == 0 {
 		return err
 	}
-	final, newest := own[len(own)-1], theirs[len(theirs)-1]
-	if !final.Final || final.isDiscarded() || newest.Final || newest.HandedOver {
+	last, newest := own[len(own)-1], theirs[len(theirs)-1]
+	isBeside := !newest.PromotedAt.IsZero() && last.writtenAt().Add(time.Second).After(newest.PromotedAt)
+	if last.isDiscarded() || newest.Final || newest.HandedOver || (!last.Final && !isBeside) {
 		return nil
 	}
-	return s.discardFinal(ctx, final)
+	return s.discardFinal(ctx, last)
 }
 
 // finishFollowing imports the last backup of the primary that a standby is told to leave. If the standby did that

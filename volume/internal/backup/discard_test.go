@@ -10,6 +10,7 @@ import (
 	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/objects"
 )
 
 // newest returns the backup that a restore takes, in the cluster of a volume or in a new one.
@@ -298,4 +299,16 @@ func TestIdleSiteGivesWayAfterItHasFollowed(t *testing.T) {
 	w.must(cmp.Or(a.discard(), check(), b.write(4).backup(nil), a.follow(nil)))
 	w.want(a.disk.equals(b.disk), "the former site does not follow after it has given way")
 	w.wantNewest("after it has given way", nil, b.disk)
+}
+
+func TestIdleSiteGivesWayWithoutAFinalBackup(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	w.must(cmp.Or(w.force(b), b.write(2).backup(nil), errorOf(a.site(nil).take(t.Context(), "idle"))))
+	w.must(cmp.Or(a.backup(nil), b.write(3).backup(nil)))
+	w.want(b.record.Split != "", "the split has raised no alarm")
+	w.want(a.demote(refusing("put", "", objects.ErrDenied)) != nil, "the demotion has written its final backup")
+	w.must(cmp.Or(a.follow(nil), a.discard(), b.write(4).backup(nil)))
+	w.want(b.record.Split == "", "the alarm has stayed: %s", b.record.Split)
 }

@@ -64,7 +64,7 @@ func (s *Site) Demote(ctx context.Context, discard bool) (*Backup, error) {
 	if of.isImported() {
 		if discard {
 			s.finishFollowing(ctx)
-			if err := s.discardOpenFinal(ctx); err != nil {
+			if err := s.discardOpenTerm(ctx); err != nil {
 				return nil, err
 			}
 		}
