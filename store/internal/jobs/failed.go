@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/jobkind"
@@ -73,13 +75,30 @@ func (t *Table) detailOf(id string, rec *schema.JobRecord) string {
 	case !exists, rec.Attempts == 0:
 		return rec.Detail
 	}
-	return rec.Detail + cmp.Or(formerDiskOf(v, id, rec), roomKeptBy(v, rec.Kind))
+	former := imported.OwnSnapshot(imported.BeforeRestore, id, rec.CreatedAt)
+	if jobkind.Of(rec.Kind).Undoes && hasLaterImport(v, former, rec) {
+		return rec.Detail
+	}
+	return rec.Detail + cmp.Or(formerDiskOf(v, former, rec), roomKeptBy(v, rec.Kind))
+}
+
+// hasLaterImport reports whether the volume's disk has been replaced since a restore, or is being replaced. Advice to
+// go back to the disk before that restore would then drop the writes between the two.
+func hasLaterImport(v *view.VolumeRow, former string, rec *schema.JobRecord) bool {
+	const skew = time.Minute // between the clocks of an agent and an API server
+	own := slices.IndexFunc(v.Snapshots, func(s schema.Snapshot) bool { return s.Name == former })
+	return slices.ContainsFunc(v.Snapshots[own+1:], func(s schema.Snapshot) bool {
+		id, _ := uuid.Parse(s.SnapshotID) // it was checked when it was reported
+		if imported.IsMark(id) {
+			return s.CreatedAt.After(rec.EndedAt.Add(skew))
+		}
+		return own >= 0 && strings.HasPrefix(s.Name, imported.BeforeRestore)
+	})
 }
 
 // formerDiskOf names the snapshot of a restore in place that was not undone. The mark of its import would not do: it
 // may have what an earlier owner has restored, or have given the former disk up for room, or be gone.
-func formerDiskOf(v *view.VolumeRow, id string, rec *schema.JobRecord) string {
-	former := imported.OwnSnapshot(imported.BeforeRestore, id, rec.CreatedAt)
+func formerDiskOf(v *view.VolumeRow, former string, rec *schema.JobRecord) string {
 	if !slices.ContainsFunc(v.Snapshots, func(s schema.Snapshot) bool { return s.Name == former }) {
 		return ""
 	}
