@@ -3040,7 +3040,7 @@ paths:
           schema: {type: array, maxItems: 1000, items: {type: string, maxLength: 128}}
         - name: target
           in: query
-          description: For `restore`, the target's name. For `demote`, the target that the jobs name, if they do.
+          description: For `restore`, the target's name. For `demote` and `promote`, the target that the jobs name, if any.
           schema: {type: string, maxLength: 40}
         - name: policy
           in: query

@@ -7655,7 +7655,7 @@ type PlanRecoveryParams struct {
 	// Except Volumes to leave out, by their names or series. They hold no group back.
 	Except []string `form:"except,omitempty" json:"except,omitempty,omitzero"`
 
-	// Target For `restore`, the target's name. For `demote`, the target that the jobs name, if they do.
+	// Target For `restore`, the target's name. For `demote` and `promote`, the target that the jobs name, if any.
 	Target string `form:"target,omitempty" json:"target,omitempty,omitzero"`
 
 	// Policy For `follow`, the policy of the standbys, which names the target.

@@ -247,7 +247,7 @@ func PlanFrom(ctx context.Context, from Source, r *Request, now time.Time) (*ope
 		}
 	}
 	if r.Action == openapi.RecoveryPromote && !r.Force {
-		f.readForced(ctx, from, concerned)
+		f.readForced(ctx, from, r, concerned)
 	}
 	return Plan(r, f)
 }
@@ -256,7 +256,7 @@ func PlanFrom(ctx context.Context, from Source, r *Request, now time.Time) (*ope
 const seriesTime = time.Minute
 
 // readForced sets OfForced. A target that fails is asked only once, and stops no other guest's switch.
-func (f *Facts) readForced(ctx context.Context, from Source, concerned map[string]bool) {
+func (f *Facts) readForced(ctx context.Context, from Source, r *Request, concerned map[string]bool) {
 	f.OfForced = map[string][]Listing{}
 	failures := map[string]error{}
 	for i := range f.Volumes {
@@ -264,7 +264,7 @@ func (f *Facts) readForced(ctx context.Context, from Source, concerned map[strin
 		if !concerned[v.Name] || !v.WasForced() {
 			continue
 		}
-		for _, target := range f.switchTargets(v) {
+		for _, target := range f.switchTargets(v, r.Target) {
 			var list openapi.BackupList
 			if failures[target] == nil {
 				limited, cancel := context.WithTimeout(ctx, seriesTime)
@@ -276,13 +276,13 @@ func (f *Facts) readForced(ctx context.Context, from Source, concerned map[strin
 	}
 }
 
-// switchTargets returns the targets through which another site may hand a volume over.
-func (f *Facts) switchTargets(v *Volume) []string {
+// switchTargets returns the targets through which another site may hand a volume over. chosen may be "".
+func (f *Facts) switchTargets(v *Volume, chosen string) []string {
 	targets := f.policyTargets(v)
-	if last := v.Protection.Target; slices.Contains(targets, last) {
-		return []string{last}
-	} else if last != "" {
-		return append(targets, last)
+	for _, other := range []string{chosen, v.Protection.Target} {
+		if other != "" && !slices.Contains(targets, other) {
+			targets = append(targets, other)
+		}
 	}
 	return targets
 }

@@ -34,7 +34,7 @@ func Check(r *Request) error {
 		{isNamed && (usesTarget(r) || r.Of != ""), "volumes", "is only for a promotion or a demotion without of"},
 		{!isNamed && !schedule.Choice(r.Of).IsValid(), "of", "must be all, group:NAME or owner:NAME"},
 		{restores && r.Target == "", "target", "is required for a restore"},
-		{(follows || promotes) && r.Target != "", "target", "is only for a restore or a demotion"},
+		{(follows || r.Force) && r.Target != "", "target", "is not for the action follow, nor with force"},
 		{r.Target != "" && !schedule.IsName(r.Target), "target", schedule.NameRule},
 		{follows != (r.Policy != ""), "policy", "is required for the action follow, and for no other action"},
 		{!restores && r.OfCluster != "", "of_cluster", onlyRestores},

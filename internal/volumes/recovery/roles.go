@@ -142,9 +142,13 @@ func (p *planner) keepPrimary(s *series) {
 	}
 }
 
-// checkMissedHandover only warns of a target that no policy of the volume names. That target may have been lost with
-// the other site, and so must not fail each later promotion.
+// checkMissedHandover only warns if it can't read a target that the switch would not use. That target may have been
+// lost with the other site, and so must not fail each later promotion.
 func (p *planner) checkMissedHandover(s *series) {
+	needed := p.policyTargets(s.volume)
+	if last := s.volume.Protection.Target; p.Target != "" || slices.Contains(needed, last) {
+		needed = []string{cmp.Or(p.Target, last)}
+	}
 	for _, l := range p.OfForced[s.volume.ID] {
 		unknown := fmt.Sprintf("it may have been promoted for a drill, and target %s does not tell whether the other "+
 			"site has handed over its writes since (%v)", l.Target, l.Err)
@@ -153,7 +157,7 @@ func (p *planner) checkMissedHandover(s *series) {
 			s.fail(missedSwitch, "%s", why)
 			return
 		case l.Err == nil:
-		case slices.Contains(p.policyTargets(s.volume), l.Target):
+		case slices.Contains(needed, l.Target):
 			s.fail(missedSwitch, "%s: repeat the command when the target works, or add --except %s", unknown, s.name)
 		default:
 			s.warn("%s", unknown)

@@ -12069,7 +12069,7 @@ export interface operations {
                 volumes?: string[];
                 /** @description Volumes to leave out, by their names or series. They hold no group back. */
                 except?: string[];
-                /** @description For `restore`, the target's name. For `demote`, the target that the jobs name, if they do. */
+                /** @description For `restore`, the target's name. For `demote` and `promote`, the target that the jobs name, if any. */
                 target?: string;
                 /** @description For `follow`, the policy of the standbys, which names the target. */
                 policy?: string;

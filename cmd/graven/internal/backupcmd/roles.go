@@ -83,7 +83,7 @@ func (c *call) changeRoles(cmd *cobra.Command, r *openapi.JobRequest, f *planFla
 		if err := cmp.Or(err, wantNamesOrChoice(args, choice, "NAME"), f.into(want)); err != nil {
 			return err
 		}
-		if r.MaxStepBackSeconds = want.MaxStepBackSeconds; r.Kind == openapi.JobDemote {
+		if r.MaxStepBackSeconds = want.MaxStepBackSeconds; !r.Force {
 			want.Target = c.target
 		}
 
