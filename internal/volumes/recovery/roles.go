@@ -1,8 +1,6 @@
 package recovery
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -128,67 +126,4 @@ func (p *planner) checkRole(s *series) {
 	default:
 		s.skip(noBackup, "it has no backup, and so no second site")
 	}
-}
-
-// keepPrimary refuses to end a switch or a failover in the disk of a drill.
-func (p *planner) keepPrimary(s *series) {
-	s.decide(openapi.VerdictExists, present, "it is a primary already")
-	switch {
-	case !s.volume.WasForced():
-	case p.Force:
-		p.checkForgottenDrill(s)
-	default:
-		p.checkMissedHandover(s)
-	}
-}
-
-// checkMissedHandover only warns if it can't read a target that the switch would not use. That target may have been
-// lost with the other site, and so must not fail each later promotion.
-func (p *planner) checkMissedHandover(s *series) {
-	needed := p.policyTargets(s.volume)
-	if last := s.volume.Protection.Target; p.Target != "" || slices.Contains(needed, last) {
-		needed = []string{cmp.Or(p.Target, last)}
-	}
-	for _, l := range p.OfForced[s.volume.ID] {
-		unknown := fmt.Sprintf("it may have been promoted for a drill, and target %s does not tell whether the other "+
-			"site has handed over its writes since (%v)", l.Target, l.Err)
-		switch why := MissedHandover(l.Backups, s.volume); {
-		case why != "":
-			s.fail(missedSwitch, "%s", why)
-			return
-		case l.Err == nil:
-		case slices.Contains(needed, l.Target):
-			s.fail(missedSwitch, "%s: repeat the command when the target works, or add --except %s", unknown, s.name)
-		default:
-			s.warn("%s", unknown)
-		}
-	}
-}
-
-// checkForgottenDrill is for a failover, which asks no target. The command may be a repetition, so a volume fails only
-// if its former site is known to have outlived its promotion.
-func (p *planner) checkForgottenDrill(s *series) {
-	v := s.volume
-	if !p.isDrill(v) && v.Protection.Split == "" {
-		return
-	}
-	why := "it was promoted by force before, and lacks whatever the other site has written since"
-	remedy := fmt.Sprintf("to get that site's last backup, run `graven volume demote %s --discard`, and promote the "+
-		"volume first without --force, and then with it", s.name)
-	if p.isDrill(v) && len(p.Request.Volumes) == 0 && p.hasOutlived(v) {
-		s.fail(missedSwitch, "%s: %s; to keep its disk, add --except %s", why, remedy, s.name)
-		return
-	}
-	s.warn("%s; if that was a drill: %s", why, remedy)
-}
-
-// hasOutlived reports whether a standby has a backup that a volume's former site has made after the volume's promotion.
-func (p *planner) hasOutlived(v *Volume) bool {
-	site, since := cmp.Or(v.Protection.Primary, &openapi.FollowedPrimary{}).ClusterID, v.promotedAt()
-	isLater := func(b openapi.NewestBackup) bool { return b.TakenAt != nil && b.TakenAt.After(since) }
-	return site != "" && !since.IsZero() && slices.ContainsFunc(p.Facts.Volumes, func(o Volume) bool {
-		has := &o.Protection
-		return has.Standby && has.Primary != nil && has.Primary.ClusterID == site &&
-			slices.ContainsFunc(has.Backups, isLater)
-	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/volumes/imported"
