@@ -71,7 +71,7 @@ func mutations() ([]mutate.Mutation, map[string]string) {
 			"{Standby: new(true)}", "{}", "made, s.report(ctx, openapi.ReportProtectionRequest{",
 			"made, s.report(ctx, openapi.ReportProtectionRequest{Standby: new(true), "),
 		never("a repeated demotion keeps its snapshot", "SwitchesWithKills", "roles.go", "last.isDemotion()"),
-		rule("a promotion needs a final backup", "SwitchesWithKills", "roles.go", " || !h.Final:", ":"),
+		rule("a promotion needs a final backup", "SwitchesWithKills", "roles.go", "|| !h.Final:", "|| h.Size < 0:"),
 		never("a promotion has followed that backup", "PromotionWhileTheOtherSiteReturns", "roles.go",
 			"other.identity != s.Record.Followed"),
 		rule("a promotion writes a backup", "KilledPromotion", "roles.go",
