@@ -14,48 +14,52 @@ import (
 // A promotion finds a volume that is a primary already if the command is repeated, but also if the user has forgotten
 // to end a drill. The guest would then start on the drill's disk. This file tells the two apart.
 
-// keepPrimary refuses to end a switch or a failover in the disk of a drill.
+// keepPrimary refuses to end a switch or a failover in the disk of a drill. A volume that makes backups may as well
+// have had a real failover, and only gets a warning unless its former site has been demoted.
 func (p *planner) keepPrimary(s *series) {
 	s.decide(openapi.VerdictExists, present, "it is a primary already")
 	switch v := s.volume; {
-	case !v.WasForced():
-	case !p.Force:
+	case !v.WasForced(), p.isBesideGuest(v):
+	case p.Force: // a failover asks no target, and this one may be a repetition
+		p.nameDrill(s, p.hasOutlived(v))
+	default:
 		p.checkTargets(s)
-	case p.isDrill(v) && p.hasOutlived(v):
-		p.refuseDrill(s)
-	case p.isDrill(v), v.Protection.Split != "": // a failover asks no target, and this one may be a repetition
-		s.warn("%s; if that was a drill: %s", forcedBefore, endOfDrill(v))
 	}
 }
 
-const forcedBefore = "it was promoted by force before, and lacks whatever the other site has written since"
-
-func endOfDrill(v *Volume) string {
-	return fmt.Sprintf("to get that site's last backup, run `graven volume demote %s --discard`, and promote the "+
-		"volume again, first without --force", v.Name)
+// nameDrill fails a drill whose former site is known to have gone on, unless the user has named it. Else it warns.
+func (p *planner) nameDrill(s *series, isOutlived bool) {
+	if why := forcedBefore(s.volume); isOutlived && p.isDrill(s.volume) && len(p.Request.Volumes) == 0 {
+		s.fail(missedSwitch, "%s; to keep its disk, add --except %s", why, s.name)
+	} else {
+		s.warn("%s", why)
+	}
 }
 
-// refuseDrill is for a drill whose former site has gone on. A user who names the volume gets only a warning.
-func (p *planner) refuseDrill(s *series) {
-	if len(p.Request.Volumes) > 0 {
-		s.warn("%s; %s", forcedBefore, endOfDrill(s.volume))
-		return
+func forcedBefore(v *Volume) string {
+	when := "before"
+	if at := v.promotedAt(); !at.IsZero() {
+		when = "on " + words.Time(at)
 	}
-	s.fail(missedSwitch, "%s: %s; to keep its disk, add --except %s", forcedBefore, endOfDrill(s.volume), s.name)
+	return fmt.Sprintf("it was promoted by force %s, and lacks whatever the other site has written since; if that "+
+		"was a drill, run `graven volume demote %s --discard`, and promote the volume again, first without --force",
+		when, v.Name)
 }
 
 // checkTargets looks for what another site has written since a volume's forced promotion.
 func (p *planner) checkTargets(s *series) {
 	v, all := s.volume, p.OfForced[s.volume.ID]
+	var isOutlived bool
 	for _, l := range all {
-		if why := MissedHandover(l.Backups, v); why != "" {
+		why, refuses := Missed(l.Backups, v)
+		if refuses {
 			s.fail(missedSwitch, "%s", why)
 			return
 		}
+		isOutlived = isOutlived || why != ""
 	}
-	if p.isDrill(v) && slices.ContainsFunc(all, func(l Listing) bool { return goesOnElsewhere(l.Backups, v) }) {
-		p.refuseDrill(s)
-		return
+	if isOutlived {
+		p.nameDrill(s, true)
 	}
 	for _, l := range all {
 		unknown := fmt.Sprintf("target %s does not tell whether another site has handed writes over since its "+
@@ -82,16 +86,14 @@ func (p *planner) needsAnswerOf(target string, v *Volume) bool {
 	return slices.Contains(targets, target)
 }
 
-// goesOnElsewhere reports whether the writer that a volume has followed last has made a backup since the volume's
-// promotion, and has not given way.
-func goesOnElsewhere(all []openapi.Backup, v *Volume) bool {
-	s := seriesOf(all, v)
-	i := s.lastOf(cmp.Or(v.Protection.Source, &openapi.StandbySource{}).VolumeID)
-	return i >= 0 && !all[i].Final && !all[i].Discarded && s.mayFollowPromotion(i)
-}
-
 // hasOutlived reports whether a standby has a backup that a volume's former site has made after the volume's promotion.
+// That proves nothing if the volume's guest makes its backups here by now: that site has then returned from a failover.
 func (p *planner) hasOutlived(v *Volume) bool {
+	if slices.ContainsFunc(p.byGroup[v.Protection.Together], func(o *Volume) bool {
+		return AreTogether(v, o) && !o.Protection.Standby && !p.isDrill(o) && o.Protection.Split == ""
+	}) {
+		return false
+	}
 	site, since := cmp.Or(v.Protection.Primary, &openapi.FollowedPrimary{}).ClusterID, v.promotedAt()
 	isLater := func(b openapi.NewestBackup) bool { return b.TakenAt != nil && b.TakenAt.After(since) }
 	return site != "" && !since.IsZero() && slices.ContainsFunc(p.Facts.Volumes, func(o Volume) bool {
@@ -101,29 +103,34 @@ func (p *planner) hasOutlived(v *Volume) bool {
 	})
 }
 
-// MissedHandover returns why a primary lacks the writes that another site has handed over since its forced promotion,
-// or "". The user may have forgotten to end a drill. all has the backups of the volume's series.
-func MissedHandover(all []openapi.Backup, v *Volume) string {
+// Missed returns which writes of another site a primary lacks since its forced promotion, or "". refuses says that this
+// site has handed them over, so that a planned promotion must fail. all has the backups of the volume's series.
+func Missed(all []openapi.Backup, v *Volume) (why string, refuses bool) {
 	if !v.WasForced() {
-		return ""
+		return "", false
 	}
 	// The lists have whole seconds, and the promotion's snapshot has the precise time.
 	later := slices.Clone(all)
 	for i := range later {
 		later[i].TakenAt = later[i].TakenAt.Add(time.Second)
 	}
-	s := seriesOf(later, v)
+	s, former := seriesOf(later, v), cmp.Or(v.Protection.Source, &openapi.StandbySource{}).VolumeID
 	for i := range all {
-		b := &all[i]
-		isOpen := b.Final && !b.Discarded && b.VolumeID != v.ID && b.Identity != v.Protection.Followed
-		if isOpen && s.lastOf(b.VolumeID) == i && s.mayFollowPromotion(i) {
+		switch b := &all[i]; {
+		case b.Discarded, b.VolumeID == v.ID, b.Identity == v.Protection.Followed:
+		case s.lastOf(b.VolumeID) != i, !s.mayFollowPromotion(i):
+		case b.Final && b.FirstBackupAt.IsZero() && s.lastOf(v.ID) > i: // 0.11.0 does not record --discard
+			why = forcedBefore(v)
+		case b.Final:
 			return fmt.Sprintf("it was promoted by force, and another site has handed its own disk over on %s: to "+
 				"keep the disk of this site, as after a failover, demote the other site's volume with --discard, or "+
 				"add --except %s; to give up the writes of this site, as after a drill, run `graven volume demote "+
-				"%[2]s --discard` here; then repeat this command", words.Time(b.TakenAt), v.Name)
+				"%[2]s --discard` here; then repeat this command", words.Time(b.TakenAt), v.Name), true
+		case b.VolumeID == former:
+			why = forcedBefore(v)
 		}
 	}
-	return ""
+	return why, false
 }
 
 // mayFollowPromotion is false only for another writer's backup that is known to be from before the promotion of the

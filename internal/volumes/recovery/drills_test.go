@@ -161,5 +161,72 @@ func TestFailoverMeetsAForgottenDrill(t *testing.T) {
 		if got := summary(t, r, &Facts{Volumes: []Volume{v, x}}); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
+
+		sys := grouped("sys", false) // the rest of the guest makes backups here, so v is a disk for swapping
+		v.Protection.Together, sys.Protection.Backups = "vm", []openapi.NewestBackup{{Snapshot: "own"}}
+		if got := summary(t, r, &Facts{Volumes: []Volume{sys, v, x}}); got != "sys:present v:present! x@s" {
+			t.Errorf("%+v, after a real failover: got %s", c, got)
+		}
+	}
+}
+
+// The standby v of the series s has the guest's disk, and the volume copy was promoted from another standby.
+func TestPromotedCopyFailsNoSwitch(t *testing.T) {
+	t.Parallel()
+	for _, policies := range [][]string{nil, {"mirror"}} {
+		v, other := local("v"), local("copy")
+		for _, o := range []*Volume{&v, &other} {
+			o.Protection.Series, o.Protection.Backups = "s", []openapi.NewestBackup{{Snapshot: "s"}}
+			o.Protection.Primary = &openapi.FollowedPrimary{Snapshot: "s", Name: "v"}
+		}
+		v.Protection.Standby, v.Protection.Policies, other.Protection.Policies = true, policies, policies
+		f := &Facts{Volumes: []Volume{v, other}}
+		f.OfForced = map[string][]Listing{"copy": {{Backups: history("s demoted:1 20").Backups}}}
+		if got := summary(t, Request{Action: openapi.RecoveryPromote, Of: "all"}, f); got != "s:present s@" {
+			t.Errorf("with the policies %v: got %s", policies, got)
+		}
+	}
+}
+
+// The volume was promoted by force in minute 10, after it had followed v.
+func TestMissedWrites(t *testing.T) {
+	t.Parallel()
+	const own = "v own 30 writer=here forced=vs"
+	for _, c := range []struct {
+		backups []string
+		isOlder bool // the other site has 0.11.0
+		want    string
+	}{
+		{[]string{"v t 5", own}, false, ""},
+		{[]string{"v t 20", own}, false, "warns"},
+		{[]string{"v t 20 writer=copy", own}, false, ""},
+		{[]string{"v demoted:1 20", own}, false, "refuses"},
+		{[]string{"v demoted:1 20", own}, true, "warns"},
+		{[]string{"v demoted:1 20"}, true, "refuses"},
+	} {
+		all := history("v s 0").backUp(c.backups...).Backups
+		for i := range all {
+			all[i].PromotedAt = time.Time{} // the snapshot tells
+		}
+		if !c.isOlder {
+			all[1].FirstBackupAt = minute(0)
+		}
+		v := &Volume{ID: "here", Snapshots: []Snapshot{{Name: Promoted + "1", Time: minute(10)}}}
+		v.Protection.Followed, v.Protection.Source = "vs", &openapi.StandbySource{VolumeID: "v"}
+		why, refuses := Missed(all, v)
+		if refuses != (c.want == "refuses") || (why == "") != (c.want == "") {
+			t.Errorf("%+v: got %q and %t", c, why, refuses)
+		}
+	}
+}
+
+func TestFailoverWarnsOfADrillWithAPolicy(t *testing.T) {
+	t.Parallel()
+	v := local("v")
+	v.Protection.Followed, v.Protection.Policies = "s", []string{"mirror"}
+	v.Protection.Backups = []openapi.NewestBackup{{Snapshot: "own"}}
+	r := Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}
+	if got := summary(t, r, &Facts{Volumes: []Volume{v}}); got != "v:present!" {
+		t.Errorf("got %s", got)
 	}
 }

@@ -1883,7 +1883,7 @@ func TestRepeatedFailoverTakesTheExceptionOfTheFirst(t *testing.T) {
 	sys.Protection.Standby, sys.Protection.Backups = false, []openapi.NewestBackup{{Snapshot: "later"}}
 	sys.Protection.Primary = &openapi.FollowedPrimary{Together: "vm", Members: &[]string{"data"}}
 	r := Request{Action: openapi.RecoveryPromote, Of: "all", Force: true, Except: []string{"data"}}
-	if got := summary(t, r, &Facts{Volumes: []Volume{sys}}); got != "sys:present" {
+	if got := summary(t, r, &Facts{Volumes: []Volume{sys}}); got != "sys:present!" {
 		t.Errorf("got %s", got)
 	}
 }

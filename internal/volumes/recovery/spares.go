@@ -163,6 +163,16 @@ func (p *planner) leaveSpare(s *series) {
 	}
 }
 
+// isBesideGuest reports whether a guest starts on another volume of a promoted copy's series.
+func (p *planner) isBesideGuest(v *Volume) bool {
+	return slices.ContainsFunc(p.bySeries[v.series()], func(o *Volume) bool {
+		if o == v || p.isSpareOf(o, v) {
+			return false
+		}
+		return o.distance() < v.distance() || (o.distance() == v.distance() && p.isSpareOf(v, o))
+	})
+}
+
 // refuseRival fails a demotion of many volumes that would write two final backups to one series.
 func (p *planner) refuseRival(s *series) {
 	if p.Action != openapi.RecoveryDemote || p.Discard || len(p.Request.Volumes) > 0 || s.volume.Protection.Standby {

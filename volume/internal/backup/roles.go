@@ -244,10 +244,16 @@ func (s *Site) wantNoMissedHandover(ctx context.Context) error {
 		return err
 	}
 	all, err := s.List(ctx, Query{Volume: s.series()})
-	if why := recovery.MissedHandover(Listed(all), s.planned(local)); err == nil && why != "" {
-		return fmt.Errorf("volume %s is a primary already, but %s", s.Description.Name, why)
+	if err != nil {
+		return err
 	}
-	return err
+	why, refuses := recovery.Missed(Listed(all), s.planned(local))
+	if refuses {
+		return fmt.Errorf("volume %s is a primary already, but %s", s.Description.Name, why)
+	} else if why != "" {
+		s.Feedback.Warnf("volume %s is a primary already, but %s", s.Description.Name, why)
+	}
+	return nil
 }
 
 // planned returns the volume as plans know it.

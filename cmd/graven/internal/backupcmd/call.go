@@ -27,6 +27,7 @@ type call struct {
 	*ui.App
 	target string
 	noWait bool
+	warned map[string]bool
 }
 
 // newCall adds the flags that choose the target.

@@ -79,7 +79,7 @@ type plan struct {
 	policies       []openapi.Policy
 }
 
-// plan prints the plan's warnings.
+// plan prints those of the plan's warnings that no earlier plan of the command has had.
 func (c *call) plan(ctx context.Context, r *recovery.Request) (*plan, error) {
 	m, err := c.manager()
 	if err != nil {
@@ -90,11 +90,17 @@ func (c *call) plan(ctx context.Context, r *recovery.Request) (*plan, error) {
 		return nil, inFlags(err)
 	}
 
+	if c.warned == nil {
+		c.warned = map[string]bool{}
+	}
 	p := &plan{items: []*item{}, skipped: []*item{}, policies: made.Policies}
 	for i := range made.Items {
 		it := &item{Verdict: made.Items[i], Backup: *cmp.Or(made.Items[i].Backup, &openapi.Backup{})}
 		for _, text := range it.Warnings {
-			ui.Note(c.Err, "warning: %s", ui.Printable("volume "+it.Volume+": "+text))
+			if text = "volume " + it.Volume + ": " + text; !c.warned[text] {
+				c.warned[text] = true
+				ui.Note(c.Err, "warning: %s", ui.Printable(text))
+			}
 		}
 		switch it.State {
 		case openapi.VerdictSkipped:
