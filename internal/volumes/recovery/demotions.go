@@ -14,7 +14,7 @@ func (p *planner) planDemotions() {
 	}
 	for _, s := range p.open() {
 		if target, count := TargetOfSites(s.policies, &s.volume.Protection); cmp.Or(p.Target, target) == "" {
-			s.fail(ambiguous, "its policies name %d targets: name the one that the other site follows with --target",
+			s.fail(noTarget, "its policies name %d targets: name the one that the other site follows with --target",
 				count)
 		} else if theirs := p.otherTargetOfGuest(s, target); p.Target == "" && count == 0 && theirs != "" {
 			s.fail(ambiguous, "it has no policy, and its guest switches through another target than that of its "+

@@ -1218,7 +1218,7 @@ func TestDemotionLeavesAGuestWithTwoTargetsAlone(t *testing.T) {
 		has := &f.Volumes[i].Protection
 		has.Backups, has.Policies = []openapi.NewestBackup{{Target: "offsite"}}, policies
 	}
-	for target, want := range map[string]string{"": "a:group-blocked b:ambiguous c@", "offsite": "a@ b@ c@!"} {
+	for target, want := range map[string]string{"": "a:group-blocked b:no-target c@", "offsite": "a@ b@ c@!"} {
 		r := Request{Action: openapi.RecoveryDemote, Of: "all", Target: target}
 		if got := summary(t, r, f); got != want || Check(&r) != nil {
 			t.Errorf("with target %q: got %s, %v", target, got, Check(&r))

@@ -40,6 +40,7 @@ const (
 	noBackup       = "no-backup"
 	noStandby      = "no-standby"
 	noSplit        = "no-split"
+	noTarget       = "no-target"
 	missedSwitch   = "missed-switch"
 	tooYoung       = "too-young"
 	damagedBackup  = "damaged-backup"
@@ -53,6 +54,11 @@ const (
 	unfinished     = "unfinished"
 	groupBlocked   = "group-blocked"
 )
+
+// OnlyPlansRefuse reports whether a change of roles has failed for a reason that the volume's job may not see.
+func OnlyPlansRefuse(v *openapi.Verdict) bool {
+	return v.State == openapi.VerdictFailed && slices.Contains([]string{missedSwitch, spare, ambiguous}, v.Reason)
+}
 
 // planner has the state of one plan. Each step looks only at the series that are still open, and gives its verdict to
 // those that it takes out. So no step can drop a volume.

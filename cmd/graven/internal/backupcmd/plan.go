@@ -122,10 +122,11 @@ func inFlags(err error) error {
 	case !ok:
 		return err
 	case broken.Member == "volumes":
-		return fault.WithHint(errors.New("an argument "+broken.Rule), "`graven volume ls` lists the volumes")
+		return fault.WithHint(fault.Mark(errors.New("an argument "+broken.Rule), broken),
+			"`graven volume ls` lists the volumes")
 	}
 	flag := strings.ReplaceAll(strings.TrimSuffix(broken.Member, "_seconds"), "_", "-")
-	return fault.Invalidf("--%s %s", flag, broken.Rule)
+	return fault.Mark(fault.Invalidf("--%s %s", flag, broken.Rule), broken)
 }
 
 // rows returns the volumes of a table. Those that the command line does not choose would hide the others.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -92,12 +93,32 @@ func (c *call) changeRoles(cmd *cobra.Command, r *openapi.JobRequest, f *planFla
 		if choice != "" || asksPlan || r.Force {
 			return c.changePlanned(cmd.Context(), *r, want, f.dryRun, role)
 		}
+		if err := c.checkNamed(cmd.Context(), want); err != nil {
+			return err
+		}
 		made, err := c.changeRole(cmd.Context(), *r, args)
 		if err != nil || c.noWait {
 			return err
 		}
 		return c.showRole(args, role, made, &plan{})
 	}
+}
+
+// checkNamed prints the warnings of the plan for named volumes, and refuses what their job would not see: a job knows
+// only its own volumes and one target. The job's errors stay the answer for all else, such as an unknown name.
+func (c *call) checkNamed(ctx context.Context, want *recovery.Request) error {
+	p, err := c.plan(ctx, want)
+	refusal, isRefused := errors.AsType[*openapi.ProblemError](err)
+	switch _, isInvalid := errors.AsType[*recovery.RequestError](err); {
+	case isInvalid:
+	case isRefused && refusal.Problem.Status == http.StatusForbidden: // the caller may still create the job
+		ui.Note(c.Err, "warning: only the job checks the volumes, because no plan was made: %v", err)
+	case err != nil:
+		return err
+	case slices.ContainsFunc(p.items, func(it *item) bool { return recovery.OnlyPlansRefuse(&it.Verdict) }):
+		return c.outcomeOfRoles(p)
+	}
+	return nil
 }
 
 // changePlanned goes on after a guest that fails, because the other guests are needed, too.

@@ -955,3 +955,18 @@ func TestRestoreHoldsTheBackupsOfItsPlan(t *testing.T) {
 		t.Errorf("the backups of %v are still held", got)
 	}
 }
+
+func TestNamedPromotionFollowsItsPlan(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second := newSite(t, first)
+	first.create("v", "a", "")
+	first.run("backup create v")
+	second.run("backup restore v --to v --standby")
+	second.run("volume promote v --force")
+	first.run("volume demote v --target offsite")
+
+	second.ok(second.m.InitTarget(t.Context(), "vault", t.TempDir()))
+	second.fails("volume promote v --target vault", "another site has handed its own disk over")
+	second.fails("volume promote nobody --target offsite", "nobody")
+}
