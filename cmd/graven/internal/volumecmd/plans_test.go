@@ -967,6 +967,6 @@ func TestNamedPromotionFollowsItsPlan(t *testing.T) {
 	first.run("volume demote v --target offsite")
 
 	second.ok(second.m.InitTarget(t.Context(), "vault", t.TempDir()))
-	second.fails("volume promote v --target vault", "another site has handed its own disk over")
+	second.fails("volume promote v --target vault --targets "+second.Targets(), "has handed its own disk over")
 	second.fails("volume promote nobody --target offsite", "nobody")
 }
