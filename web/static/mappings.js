@@ -23,7 +23,7 @@ const commands = (/** @type {string[]} */ ...lines) => el("code", { class: "comm
 // showCommands stays on the page until it is dismissed, since no later answer has the key.
 /** @param {Volume} v @param {string} host @param {Schemas["Mapping"]} m */
 function showCommands(v, host, m) {
-  const key = m.key ? ` --dhchap-secret=${m.key}` : "";
+  const key = m.key ? ` -S ${m.key}` : "";
   const portals = m.paths.map(({ address }) => {
     const [, ip, port] = address.match(/^\[?(.*?)\]?:(\d+)$/);
     return `-t tcp -a ${ip} -s ${port} --ctrl-loss-tmo=-1${key}`;

@@ -155,9 +155,9 @@ func (c *Challenge) Check(reply []byte, k Key, host, subsystem string) error {
 	case !isMessage(reply, typeCHAP, idReply, messageSize+sha256.Size) || le.Uint16(reply[4:]) != c.Transaction:
 		return errors.New("the host's reply is malformed")
 	case !hmac.Equal(reply[messageSize:][:sha256.Size], c.response(k, host, subsystem)):
-		return errors.New("the host has a wrong key: check its --dhchap-secret")
+		return errors.New("the host has a wrong key: check the key after -S")
 	case reply[8] != 0:
-		return errors.New("the host asks the target to authenticate, too: connect without --dhchap-ctrl-secret")
+		return errors.New("the host asks the target to authenticate, too: connect without the controller's key, -C")
 	}
 	return nil
 }

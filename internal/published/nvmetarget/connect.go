@@ -125,7 +125,7 @@ func (q *queue) joinForIO(id uint16, known func()) error {
 	return c.serveIO()
 }
 
-var errNoKey = errors.New("the host has not authenticated: connect with --dhchap-secret; if its kernel lacks " +
+var errNoKey = errors.New("the host has not authenticated: connect with -S KEY; if its kernel lacks " +
 	"NVMe authentication, as Debian 12's does, unmap the volume, and map it with --no-key")
 
 // admit answers a Connect, and authenticates the host if its mapping has a key. It calls prepare when the host has

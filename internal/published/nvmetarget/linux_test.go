@@ -57,7 +57,7 @@ func (l *linux) resize(size uint64) {
 func (l *linux) options() string {
 	m := l.mappings[0]
 	return fmt.Sprintf("-t tcp -a 127.0.0.1 -s %d --hostnqn %s --hostid %s --ctrl-loss-tmo=-1 --reconnect-delay=1 "+
-		"--dhchap-secret %s", m.Portals[0].Port(), m.Host, m.ID, m.Key.Text())
+		"-S %s", m.Portals[0].Port(), m.Host, m.ID, m.Key.Text())
 }
 
 func (l *linux) connectAll(flags string) {

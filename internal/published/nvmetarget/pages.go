@@ -87,8 +87,8 @@ func identifyNamespace(m *Mapping, size uint64) []byte {
 	b[24] = 1<<1 | 1<<4 // NSFEAT: the atomic and the preferred sizes are valid
 	b[30] = 1           // NMIC: it is shared
 
-	// NAWUN, NAWUPF, NABSN, NABSPF; NPWG, NPWA, NPDG, NPDA
-	for _, at := range []int{34, 36, 40, 44, 64, 66, 68, 70} {
+	// NAWUN, NAWUPF, NABSN, NABSPF; NPWG, NPWA, NPDG, NPDA, NOWS
+	for _, at := range []int{34, 36, 40, 44, 64, 66, 68, 70, 72} {
 		le.PutUint16(b[at:], uint16(atomicSize/m.BlockSize-1))
 	}
 	le.PutUint32(b[92:], anaGroup) // ANAGRPID

@@ -508,3 +508,14 @@ func TestShutdownAfterTheEndOfTheIOQueue(t *testing.T) {
 		w.must(c.Admin.Start(set, nil).Wait())
 	}
 }
+
+// Linux before 6.11 calls a disk misaligned whose optimal write is no multiple of its granule.
+func TestOptimalWriteIsAMultipleOfTheGranule(t *testing.T) {
+	t.Parallel()
+	for _, m := range []Mapping{{BlockSize: 512}, {BlockSize: 4096}} {
+		b := identifyNamespace(&m, diskSize)
+		if granule, optimal := le.Uint16(b[64:])+1, le.Uint16(b[72:])+1; optimal%granule != 0 {
+			t.Errorf("with blocks of %d bytes, NOWS is %d blocks, and NPWG %d", m.BlockSize, optimal, granule)
+		}
+	}
+}

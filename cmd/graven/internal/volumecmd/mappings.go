@@ -138,7 +138,7 @@ func connectText(m *openapi.Mapping, volumeID string) string {
 		ip, port, _ := net.SplitHostPort(p.Address) // the server has checked it
 		line := fmt.Sprintf("-t tcp -a %s -s %s --ctrl-loss-tmo=-1", ip, port)
 		if m.Key != "" {
-			line += " --dhchap-secret=" + m.Key
+			line += " -S " + m.Key // nvme-cli 2 and 3 have different long names for it
 		}
 		portals = append(portals, line)
 	}

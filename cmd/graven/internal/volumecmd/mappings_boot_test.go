@@ -38,7 +38,7 @@ func TestBootPassesTheKeyAndRetries(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), disk.Tool(t, "sh"), "-c", line)
 	cmd.Dir = folder
 	out, err := cmd.Output()
-	rest := " --ctrl-loss-tmo=-1 --dhchap-secret=" + m.Key + "\n"
+	rest := " --ctrl-loss-tmo=-1 -S " + m.Key + "\n"
 	want := "connect-all -t tcp -a 127.0.0.1 -s 1" + rest + "connect-all -t tcp -a ::1 -s 2" + rest
 	if string(out) != want || err == nil {
 		t.Errorf("the unit has run\n%swith the result %v, want\n%sand a failure", out, err, want)
@@ -52,7 +52,7 @@ func TestDashboardHasTheSameCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := openapi.Mapping{Key: "${m.key}", Paths: []openapi.MappingPath{{Address: "${ip}:${port}"}}}
-	text := strings.ReplaceAll(connectText(&m, "${v.volume_id}"), " --dhchap-secret=${m.key}", "")
+	text := strings.ReplaceAll(connectText(&m, "${v.volume_id}"), " -S ${m.key}", "")
 	for line := range strings.Lines(text) {
 		line = strings.TrimPrefix(strings.TrimSpace(line), "nvme connect-all ")
 		if !strings.HasPrefix(line, "On that host") && !strings.Contains(string(script), line) {

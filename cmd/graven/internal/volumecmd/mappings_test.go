@@ -190,7 +190,7 @@ func TestMappedVolumeIsShownAndGrows(t *testing.T) {
 	m := s.mapTo("v", "h7", "")
 	text, _, _ := s.try("volume map v h7")
 	want := strings.Replace("nvme connect-all -t tcp -a "+m.Paths[0].Address, ":", " -s ", 1)
-	if !strings.Contains(text, want+" --ctrl-loss-tmo=-1 --dhchap-secret="+m.Key+"\n") {
+	if !strings.Contains(text, want+" --ctrl-loss-tmo=-1 -S "+m.Key+"\n") {
 		t.Errorf("a repetition lacks %q with the first key:\n%s", want, text)
 	}
 	d := connectAll(t, m)

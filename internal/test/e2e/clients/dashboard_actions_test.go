@@ -208,7 +208,7 @@ func TestDashboardActsOnAnIncident(t *testing.T) {
 		t.Errorf("web is still published: %+v", p)
 	}
 
-	o.answer("map", "--dhchap-secret=DHHC-1:00:", o.open("volumes/db"), press("map"), fill("host", " kvm3 "),
+	o.answer("map", "-S DHHC-1:00:", o.open("volumes/db"), press("map"), fill("host", " kvm3 "),
 		fill("nqn", "nqn.<b>"))
 	unmap := []step{browser.Shows("#data", "NVMe path 127.0.0.1:"), press("unmap"), fill("confirm", "db")}
 	o.answer("unmap", "grep -h "+o.Volume("db").VolumeID+" /sys/class/nvme", unmap...)

@@ -218,5 +218,5 @@ func TestDashboardKeepsTheKeyOfAMappingBesideOtherNotices(t *testing.T) {
 		press("backup"), browser.Has("#reports .bad + .bad"))
 	o.look("mapped", press("map"), fill("host", "kvm"), fill("nqn", "nqn.1"), browser.Press("#ask-submit"),
 		reports("Mapped volume db"))
-	restorer{o}.wantNotice("--dhchap-secret=")
+	restorer{o}.wantNotice("-S ")
 }
