@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"strings"
 
 	"github.com/gravenio/graven/internal/files/atomicfile"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/files/textfile"
 )
 
@@ -20,7 +20,7 @@ func AddToken(path string, e Entry) error {
 		return fmt.Errorf("identity: %w", err)
 	}
 	defer unlock()
-	text, err := os.ReadFile(path)
+	text, err := smallfile.Read(path, smallfile.MaxText)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("identity: %w", err)
 	}
@@ -39,7 +39,7 @@ func RemoveTokens(path, name string) (int, error) {
 		return 0, fmt.Errorf("identity: %w", err)
 	}
 	defer unlock()
-	text, err := os.ReadFile(path)
+	text, err := smallfile.Read(path, smallfile.MaxText)
 	if err != nil {
 		return 0, fmt.Errorf("identity: %w", err)
 	}

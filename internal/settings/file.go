@@ -6,19 +6,19 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/files/textfile"
 )
 
 // ReadFile returns the settings in a YAML file by their names. It refuses keys that are not among the known ones, because
 // a misspelt one would have no effect; if known is nil, it takes every key.
 func ReadFile(path string, known []string) (map[string]Value, error) {
-	b, err := os.ReadFile(path)
+	b, err := smallfile.Read(path, smallfile.MaxText)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("config file %s does not exist", path)
 	}

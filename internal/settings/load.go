@@ -3,10 +3,11 @@ package settings
 import (
 	"fmt"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/gravenio/graven/internal/files/smallfile"
 )
 
 // Sources are the places from which commands and the library read settings. A variable overrides the file.
@@ -89,7 +90,7 @@ func environmentIn(file string) []string {
 	if !strings.HasSuffix(file, ".env") {
 		return nil
 	}
-	b, err := os.ReadFile(file)
+	b, err := smallfile.Read(file, smallfile.MaxText)
 	if _, notYAML := Parse(b, file, nil); err != nil || notYAML == nil {
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"google.golang.org/grpc"
 
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/hosts/machine"
 )
 
@@ -20,6 +21,9 @@ const readyAnyway = 10 * time.Second
 
 // RunEtcd runs a member of etcd with etcd's own configuration file, until ctx ends.
 func RunEtcd(ctx context.Context, file string, ready func()) error {
+	if _, err := smallfile.Read(file, smallfile.MaxText); err != nil { // etcd would read a file of any size
+		return err
+	}
 	config, err := embed.ConfigFromFile(file)
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)

@@ -44,6 +44,7 @@ func Table() []Package {
 		}, Tests: []string{"cmd/graven/internal/authcmd"}},
 		// The commands that run as services: `server`, `agent`, `dev` and `csi`.
 		{Path: "cmd/graven/internal/servicecmd", Imports: []string{
+			"internal/files/smallfile",
 			"agent", "apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui",
 			"csi", "identity", "internal/fault", "internal/hosts/systemctl", "internal/kube", "internal/kube/shares",
 			"internal/labels", "internal/logopen", "internal/network/ports", "internal/notify",
@@ -121,6 +122,7 @@ func Table() []Package {
 		}},
 		// The hook for libvirt, and the commands that tell a guest a new size.
 		{Path: "cmd/graven/internal/hypervisor", Imports: []string{
+			"internal/files/smallfile",
 			"cmd/graven/internal/ui", "internal/fault", "internal/files/atomicfile", "internal/freeze",
 			"internal/network/qmp", "internal/settings", "internal/socket", "openapi",
 		}},
@@ -665,7 +667,7 @@ func Table() []Package {
 		}},
 		// Certificates, tokens and roles of callers, and a certificate authority.
 		{Path: "identity", Imports: []string{
-			"internal/files/atomicfile", "internal/files/textfile", "internal/revocation",
+			"internal/files/atomicfile", "internal/files/smallfile", "internal/files/textfile", "internal/revocation",
 		}},
 		// The list of revoked certificates and tokens.
 		{Path: "internal/revocation", Imports: []string{"internal/files/textfile"}},
@@ -674,7 +676,7 @@ func Table() []Package {
 		// A client of QEMU's monitor.
 		{Path: "internal/network/qmp"},
 		// Settings from environment variables and YAML files.
-		{Path: "internal/settings", Imports: []string{"internal/files/textfile"}},
+		{Path: "internal/settings", Imports: []string{"internal/files/smallfile", "internal/files/textfile"}},
 		// Tells operators of incidents, by mail and by webhooks.
 		{Path: "internal/notify", Imports: []string{
 			"internal/fault", "internal/files/secretfolder", "internal/files/smallfile", "internal/files/textfile",

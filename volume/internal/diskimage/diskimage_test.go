@@ -128,7 +128,7 @@ func TestProbe(t *testing.T) {
 			if err := os.Truncate(path, size); err != nil {
 				t.Fatal(err)
 			}
-			return Probe(t.Context(), path, format, size)
+			return Probe(t.Context(), path, format, size, 16<<40)
 		}
 		if f, err := probe(int64(len(file))); err != nil || f.Size != 8<<20 || f.Data < 3<<20 || f.Surplus {
 			t.Errorf("%s: %+v, %v", how, f, err)
@@ -141,7 +141,7 @@ func TestProbe(t *testing.T) {
 		}
 	}
 	path, file := made(t, "qemu-img create -f qcow2 -b disk -F raw out")
-	if _, err := Probe(t.Context(), path, "qcow2", int64(len(file))); !errors.As(err, new(*NeedsError)) {
+	if _, err := Probe(t.Context(), path, "qcow2", int64(len(file)), 16<<40); !errors.As(err, new(*NeedsError)) {
 		t.Errorf("with a backing file: %v", err)
 	}
 }
@@ -158,7 +158,7 @@ func TestProbeShortLastCluster(t *testing.T) {
 		"qemu-img convert -O qcow2 -o preallocation=metadata disk out":                  nil,
 	} {
 		path, file := made(t, script)
-		if _, err := Probe(t.Context(), path, "qcow2", int64(len(file))); !errors.Is(err, want) {
+		if _, err := Probe(t.Context(), path, "qcow2", int64(len(file)), 16<<40); !errors.Is(err, want) {
 			t.Errorf("%s: %v, want %v", script, err, want)
 		}
 	}
@@ -205,4 +205,19 @@ func FuzzBegin(f *testing.F) {
 		NeedsLargeSectors(file)
 		IdentifyEnd(file[max(0, len(file)-Sector):], int64(len(file)))
 	})
+}
+
+// The tables of such a disk take qemu-img a long time. This image's are damaged, so reading them would show.
+func TestProbeReadsNoTableOfAHugeDisk(t *testing.T) {
+	t.Parallel()
+	disk.Tool(t, "qemu-img")
+	path, file := made(t, "qemu-img create -q -f qcow2 out 17T")
+	table := binary.BigEndian.Uint64(file[40:])
+	binary.BigEndian.PutUint64(file[table:], 1<<63|1<<40)
+	if err := os.WriteFile(path, file, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := Probe(t.Context(), path, "qcow2", int64(len(file)), 16<<40); err != nil || got.Size != 17<<40 {
+		t.Errorf("got %+v and %v, want only the size", got, err)
+	}
 }

@@ -28,12 +28,16 @@ type Facts struct {
 	Surplus bool
 }
 
-// Probe reads all tables of an image in a format of qemu-img. The file has an absolute path, and size bytes.
-func Probe(ctx context.Context, path, format string, size int64) (Facts, error) {
+// Probe reads all tables of an image in a format of qemu-img. The file has an absolute path, and size bytes. Of a
+// disk with more than maxDisk bytes, Probe returns only the size, because its tables can take minutes.
+func Probe(ctx context.Context, path, format string, size, maxDisk int64) (Facts, error) {
 	p := probe{path: path, format: format}
 	for _, step := range []func(context.Context) error{p.info, p.check, p.extents} {
 		if err := step(ctx); err != nil {
 			return Facts{}, cmp.Or(context.Cause(ctx), err)
+		}
+		if p.Size > maxDisk {
+			return Facts{Size: p.Size}, nil
 		}
 	}
 	if p.last > size { // `qemu-img check` passes a qcow2 image that ends within its last cluster

@@ -25,7 +25,7 @@ import (
 
 // probe takes the size from qemu-img, and has it check the image.
 func (im *Image) probe(ctx context.Context, named bool) error {
-	facts, err := diskimage.Probe(ctx, im.path, im.Format, int64(im.Size))
+	facts, err := diskimage.Probe(ctx, im.path, im.Format, int64(im.Size), format.MaxSize)
 	if other, ok := errors.AsType[*diskimage.NeedsError](err); ok {
 		return im.needs(other.File)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/settings"
@@ -64,7 +65,8 @@ func (a app) tokenHost(cmd *cobra.Command, file string) (*manager.Host, error) {
 func (a app) revocationHost(cmd *cobra.Command, dir string) (*manager.Host, error) {
 	if h := a.host(); h != nil {
 		own, _ := h.Machine.Read(machine.CAFile) // or else they differ
-		if named, err := os.ReadFile(filepath.Join(dir, CACertName)); err == nil && bytes.Equal(own, named) {
+		named, err := smallfile.Read(filepath.Join(dir, CACertName), smallfile.MaxText)
+		if err == nil && bytes.Equal(own, named) {
 			return h, nil
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/atomicfile"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/revocation"
@@ -135,7 +136,7 @@ func readList(authorities string) (l revocation.List, _ error) {
 	if _, err := os.Stat(authorities); err != nil {
 		return l, noAuthority(err)
 	}
-	text, err := os.ReadFile(revocation.FileOf(authorities))
+	text, err := smallfile.Read(revocation.FileOf(authorities), smallfile.MaxText)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return l, err
 	}

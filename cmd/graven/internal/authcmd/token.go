@@ -3,7 +3,6 @@ package authcmd
 import (
 	"encoding/hex"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/words"
 )
@@ -124,7 +124,7 @@ func (a app) tokens(cmd *cobra.Command, file string) ([]identity.Entry, error) {
 	if h != nil && !cmd.Flags().Changed("file") {
 		return h.Tokens(cmd.Context())
 	}
-	text, err := os.ReadFile(file)
+	text, err := smallfile.Read(file, smallfile.MaxText)
 	if err != nil {
 		return nil, err
 	}

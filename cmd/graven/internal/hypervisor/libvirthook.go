@@ -18,6 +18,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/wait"
@@ -149,7 +150,7 @@ func (h *libvirtHook) graven(ctx context.Context, volume string, args ...string)
 	cmd := exec.CommandContext(ctx, self, slices.Concat([]string{"volume"}, args, []string{"-o", "json", "--", volume})...)
 	cmd.Args[0], cmd.Env = "graven", append([]string{settings.DirectFirst + "=yes"}, os.Environ()...)
 	for _, file := range []string{"volume.env", "volume-" + volume + ".env"} {
-		b, err := os.ReadFile(filepath.Join(h.root, "etc/graven", file))
+		b, err := smallfile.Read(filepath.Join(h.root, "etc/graven", file), smallfile.MaxText)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return "", err
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/authcmd"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/files/smallfile"
 )
 
 // devRenew is how long a certificate of a development cluster must still be valid at a start; else
@@ -51,7 +52,7 @@ func (d *DevTLS) Party(name string, roles ...identity.Role) (identity.Files, err
 }
 
 func validFor(path string) (time.Duration, error) {
-	b, err := os.ReadFile(path)
+	b, err := smallfile.Read(path, smallfile.MaxText)
 	if err != nil {
 		return 0, err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/subprocess"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -77,7 +78,7 @@ func NewHostedGateway(a *ui.App) *cobra.Command {
 
 func host(ctx context.Context, a *ui.App) error {
 	var order hostedOrder
-	if err := json.NewDecoder(a.In).Decode(&order); err != nil {
+	if err := json.NewDecoder(io.LimitReader(a.In, smallfile.MaxText)).Decode(&order); err != nil {
 		return fault.Invalidf("only agents run this command; `graven volume publish` has them do so")
 	}
 	_ = os.WriteFile("/proc/self/comm", []byte("graven-gateway"), 0) // for top, which would show "exe"

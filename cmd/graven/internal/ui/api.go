@@ -3,12 +3,12 @@ package ui
 import (
 	"context"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/openapi"
 )
@@ -52,7 +52,7 @@ func (a *App) Dialer() (*apiclient.Client, error) {
 const APIFileUsage = "`FILE` with further URLs of the API, which is read for each request, and may be absent"
 
 func (a *App) serversInFile() []string {
-	text, _ := os.ReadFile(a.APIFile) // the known servers remain
+	text, _ := smallfile.Read(a.APIFile, smallfile.MaxText) // the known servers remain
 	return textfile.List(string(text))
 }
 

@@ -56,13 +56,12 @@ func (q *Question) Ask(ctx context.Context, text string) (answer string, ok bool
 }
 
 func (q *Question) read() {
-	in := bufio.NewReader(q.In)
-	for {
-		text, err := in.ReadString('\n')
+	defer close(q.lines) // an end of input is an empty answer, and so is an endless line
+	for in := bufio.NewReader(q.In); ; {
+		text, err := in.ReadSlice('\n')
 		if err != nil {
-			close(q.lines) // an end of input is an empty answer
 			return
 		}
-		q.lines <- strings.TrimRight(text, "\r\n")
+		q.lines <- strings.TrimRight(string(text), "\r\n")
 	}
 }

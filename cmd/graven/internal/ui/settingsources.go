@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/spf13/viper"
 
+	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/settings"
 )
 
@@ -20,9 +22,12 @@ import (
 func givenSettings(flags *pflag.FlagSet, env map[string]settings.Value, file string, known []string) (map[string]settings.Value, error) {
 	v := viper.NewWithOptions(viper.WithDecoderRegistry(configDecoder{file, known}))
 	if file != "" {
-		v.SetConfigFile(file)
 		v.SetConfigType("yaml") // whatever the file's name ends with
-		if err := v.ReadInConfig(); err != nil {
+		text, err := smallfile.Read(file, smallfile.MaxText)
+		if err == nil {
+			err = v.ReadConfig(bytes.NewReader(text))
+		}
+		if err != nil {
 			return nil, configError(file, err)
 		}
 	}
