@@ -22,7 +22,7 @@ var synonyms = map[string][]string{
 	"read":     {"cat"},
 	"resize":   {"extend", "grow", "shrink"},
 	"rm":       {"del", "delete", "destroy", "remove"},
-	"rollback": {"restore", "revert"},
+	"rollback": {"revert"},
 	"serve":    {"attach", "map", "mount", "run", "start"},
 	"show":     {"describe", "get", "info", "inspect"},
 	"snapshot": {"snap", "snaps", "snapshots"},
@@ -30,6 +30,13 @@ var synonyms = map[string][]string{
 	"support":  {"bundle", "report", "sos"},
 	"volume":   {"disk", "disks", "volumes"},
 	"version":  {"about"},
+}
+
+// destructive are the names of the commands that can destroy data, or take it from its users; read-only.
+var destructive = []string{
+	"adopt", "cancel", "demote", "destroy", "detach", "evict", "forget", "format", "import", "leave", "recover",
+	"release", "remove", "resize", "restore", "retire", "revoke", "rm", "rollback", "takeover", "trim", "unmap",
+	"unpublish",
 }
 
 // stopWords are what users try in order to end a process; read-only.
@@ -46,6 +53,9 @@ func notOffered(cmd *cobra.Command, word string) string {
 		return "a daemon is a process: run `systemctl stop graven-agent` on its host; for more than a few minutes, first `graven daemon drain ID`"
 	case stop && !cmd.HasParent():
 		return "Ctrl-C or SIGTERM stops a gateway, an agent, a server or `graven dev`; the units are graven-volume@NAME, graven-agent and graven-server"
+	case word == "restore" && (cmd.Name() == "volume" || cmd.Name() == "snapshot" || !cmd.HasParent()):
+		return "`graven backup restore` restores a backup, and `graven volume clone` makes a volume of a snapshot; " +
+			"`graven volume rollback` and `graven cluster restore` replace the present state"
 	case cmd.Name() == "log" && (word == "resize" || slices.Contains(synonyms["resize"], word)):
 		return "a log keeps its capacity: `graven log trim` frees space in it, and `graven volume resize` grows a volume's disk"
 	}
@@ -53,7 +63,8 @@ func notOffered(cmd *cobra.Command, word string) string {
 }
 
 // suggestions returns the commands that a user may have meant by an unknown word: commands with a
-// similar name, synonyms, and `log rm` for a verb that comes first, as in `delete log`.
+// similar name, synonyms, and `log rm` for a verb that comes first, as in `delete log`. A similar name is
+// only a guess, so it never leads to destructive commands alone: `mv` is as near to `rm` as `rn` is.
 func suggestions(cmd *cobra.Command, args []string) []string {
 	args = strings.Fields(strings.ToLower(strings.Join(args, " ")))
 	if len(args) == 0 {
@@ -66,6 +77,9 @@ func suggestions(cmd *cobra.Command, args []string) []string {
 	}
 	cmd.SuggestionsMinimumDistance = 2
 	found := cmd.SuggestionsFor(args[0])
+	if !slices.ContainsFunc(found, func(name string) bool { return !slices.Contains(destructive, name) }) {
+		found = nil
+	}
 	if cmd.HasParent() && slices.ContainsFunc(cmd.Commands(), func(c *cobra.Command) bool { return isCalled(c, args[0]) }) {
 		found = nil // get is a synonym of show, and not set misspelt
 	}
