@@ -82,7 +82,10 @@ func (f folder) do(ctx context.Context, request func() error) error {
 func (f folder) Put(ctx context.Context, name string, b []byte) error {
 	return f.do(ctx, func() error {
 		if name == markerFile {
-			return rewriteMarker(f.path, b)
+			// The folder's new owner may only replace the marker that root has written.
+			if err := rewriteMarker(f.path, b); !errors.Is(err, fs.ErrPermission) || !ownsFolder(f.path) {
+				return err
+			}
 		}
 		defer handOver(f.path, name)
 		return f.Folder.Put(ctx, name, b)

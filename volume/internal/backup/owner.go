@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,17 +11,23 @@ import (
 	"path"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/volume/objects"
 )
 
 // Root runs the commands, another user runs the agents, and both need all files in a target's folder. So root gives its
 // files to that user. NFS with root_squash refuses that, and root's reads, too; there root makes its requests as that
 // user. If root can do neither, the marker gets the folder's permissions, and each object gets those of the marker.
+//
+// A folder that only root may write is of no use to the packaged agent, so a new target gives it to that agent's user.
+// If root keeps the folder, the marker and the key's check stay readable, so that a chown of the folder suffices later.
 
 const (
 	markerFile = "graven-store"
@@ -60,11 +67,45 @@ func agentsOf(dir string) account {
 	if !isHidden && !isCommon {
 		return owner
 	}
+	return cmp.Or(packagedAgent(), owner)
+}
+
+// packagedAgent returns the account of the package's services, or zero if this host has none.
+func packagedAgent() (a account) {
 	if packaged, err := user.Lookup("graven"); err == nil {
-		owner.uid, _ = strconv.Atoi(packaged.Uid) // numbers on Linux
-		owner.gid, _ = strconv.Atoi(packaged.Gid)
+		a.uid, _ = strconv.Atoi(packaged.Uid) // numbers on Linux
+		a.gid, _ = strconv.Atoi(packaged.Gid)
 	}
-	return owner
+	return a
+}
+
+// ownObjects are the entries at the top of a target's folder; read-only.
+var ownObjects = []string{markerFile, keyCheck, probeObject, runsFolder, piecesFolder, EtcdFolder}
+
+// claimForAgents gives the packaged agent a folder that only root may write. It refuses a folder with other files,
+// which the agents must not be able to replace.
+func claimForAgents(dir string) error {
+	var st syscall.Stat_t
+	agents := packagedAgent()
+	isRoots := syscall.Stat(dir, &st) == nil && st.Uid == 0 && sharedMode(st.Mode) == 0
+	if os.Geteuid() != 0 || agents.uid == 0 || !isRoots {
+		return nil
+	}
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		isOwn := func(name string) bool { return strings.HasPrefix(e.Name(), path.Clean(name)) }
+		if e.Name() != "lost+found" && !slices.ContainsFunc(ownObjects, isOwn) {
+			err = fmt.Errorf("it has other files, such as %s", e.Name())
+		}
+	}
+	if err == nil {
+		err = os.Chown(dir, agents.uid, agents.gid)
+	}
+	if err != nil {
+		return fault.WithHint(fmt.Errorf("only root may write to %s, and the agents can't get it: %w", dir, err),
+			"name an empty folder, or give this one to the user graven, and repeat the command")
+	}
+	return nil
 }
 
 // sharedMode returns the mode of a folder for all who may write to a file or folder with this mode, or 0 if only its
@@ -100,7 +141,14 @@ func offerToAgents(dir string) {
 		_ = root.Lchown(markerFile, -1, int(top.Gid))
 		_ = root.Chmod(markerFile, mode&0o666)
 	}
-	handOver(dir, keyCheck)
+	for _, top := range ownObjects[1:] {
+		_ = fs.WalkDir(root.FS(), path.Clean(top), func(name string, e fs.DirEntry, err error) error {
+			if err == nil && e.Type().IsRegular() { // the target may have no such object yet
+				handOver(dir, name)
+			}
+			return nil
+		})
+	}
 }
 
 // handOver lets the target's other users use an object and its folders. A file system that refuses this has its own
@@ -112,7 +160,8 @@ func handOver(dir, name string) {
 	if os.Geteuid() == 0 {
 		agents = agentsOf(dir)
 	}
-	if shared == 0 && agents.uid == 0 {
+	staysRoots := shared == 0 && agents.uid == 0 && os.Geteuid() == 0 && (name == markerFile || name == keyCheck)
+	if shared == 0 && agents.uid == 0 && !staysRoots {
 		return
 	}
 	root, err := os.OpenRoot(dir)
@@ -121,6 +170,10 @@ func handOver(dir, name string) {
 	}
 	defer root.Close()
 
+	if staysRoots {
+		_ = root.Chmod(name, 0o644) // neither has a secret
+		return
+	}
 	for mode := shared & 0o666; name != "."; name, mode = path.Dir(name), shared {
 		if shared == 0 {
 			_ = root.Lchown(name, agents.uid, agents.gid)
@@ -147,4 +200,9 @@ func rewriteMarker(dir string, content []byte) error {
 		_, err = file.WriteAt(present[:n], 0)
 	}
 	return errors.Join(err, file.Sync(), file.Close())
+}
+
+func ownsFolder(dir string) bool {
+	var st syscall.Stat_t
+	return syscall.Stat(dir, &st) == nil && int(st.Uid) == os.Geteuid()
 }

@@ -22,6 +22,9 @@ func useShare(t *testing.T, dir string) {
 	w, ctx, files := newWorld(t), t.Context(), targetfile.Folder(dir+"/targets")
 	f, err := Init(ctx, files, "t", dir+"/share")
 	w.must(err)
+	if os.Getenv("BACKUP_TEST_ONLY_INIT") != "" {
+		return
+	}
 	target, err := Open(ctx, f)
 	w.must(err)
 	defer target.Close()
@@ -95,6 +98,37 @@ func TestSquashedRoot(t *testing.T) {
 			w.must(syscall.Stat(dir+"/share/"+keyCheck, &st))
 			if c.root == squashed && c.owner == agent {
 				w.want(st.Uid == agent && st.Mode&0o777 == 0o600, "a file has owner %d and mode %o", st.Uid, st.Mode)
+			}
+		})
+	}
+}
+
+// Root has made the folder, as `sudo mkdir` does. The processes see a user graven, or else root mends the folder.
+func TestRootsFolderServesTheAgents(t *testing.T) {
+	const agent = "4242"
+	for name, c := range map[string]struct{ users, remedy string }{
+		"with the package": {"graven:x:" + agent + ":" + agent + "::/:\n", ":"},
+		"after chown":      {"", "chown " + agent + " share"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, dir, unshare := newWorld(t), t.TempDir(), tools.Tool(t, "unshare")
+			tools.Tool(t, "setpriv")
+			if os.Geteuid() != 0 || exec.CommandContext(t.Context(), unshare, "--mount", "true").Run() != nil {
+				t.Skip("only root can act as two users")
+			}
+			w.must(os.WriteFile(dir+"/passwd", []byte(c.users), 0o600))
+			program, err := os.Open(os.Args[0]) // the agent may not enter its folder
+			w.must(err)
+			defer program.Close()
+			const use = " /proc/self/fd/3 -test.run=^TestSquashedRoot$\n"
+			script := "mount --bind passwd /etc/passwd; mkdir -m 755 share; BACKUP_TEST_ONLY_INIT=1" + use +
+				c.remedy + "; chmod -R a+rX targets; chmod 755 . ..\n" +
+				"setpriv --reuid=" + agent + " --regid=" + agent + " --clear-groups" + use
+			cmd := exec.CommandContext(t.Context(), unshare, "--mount", tools.Tool(t, "sh"), "-ec", script)
+			cmd.Dir, cmd.ExtraFiles = dir, []*os.File{program}
+			cmd.Env = append(os.Environ(), "BACKUP_TEST_SHARE="+dir)
+			if out, err := cmd.CombinedOutput(); err != nil {
+				t.Fatalf("%v\n%s", err, out)
 			}
 		})
 	}

@@ -103,7 +103,11 @@ func TestRenewalKeepsAFolderShared(t *testing.T) {
 		for _, name := range []string{markerFile, keyCheck} {
 			info, err := os.Stat(filepath.Join(dir, name))
 			w.must(err)
-			w.want(info.Mode() == mode, "%s has the mode %v, want %v", name, info.Mode(), mode)
+			want := mode
+			if mode == 0o600 && name == keyCheck && os.Geteuid() == 0 && agentsOf(dir).uid == 0 {
+				want = 0o644 // for the folder's next owner
+			}
+			w.want(info.Mode() == want, "%s has the mode %v, want %v", name, info.Mode(), want)
 		}
 	}
 }

@@ -44,7 +44,8 @@ func (t *Target) failed(err error) error {
 			"give the target more room, or delete backups with `graven backup rm`")
 	case errors.Is(err, syscall.EROFS), errors.Is(err, fs.ErrPermission):
 		return fault.WithHint(fault.Mark(named, ErrDenied),
-			"an agent must own the folder, and its unit must name it in ReadWritePaths")
+			"give the folder to the agents' user, and as root "+repeatInit+"; the agent's unit must name the folder "+
+				"in ReadWritePaths", t.Name)
 	case errors.Is(err, objects.ErrDenied), errors.Is(err, objects.ErrForeign), errors.Is(err, objects.ErrRefused),
 		errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.EISDIR):
 		return fault.Mark(named, ErrDenied)

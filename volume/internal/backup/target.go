@@ -75,11 +75,15 @@ func InitWithCA(ctx context.Context, files targetfile.Folder, name, url, ca stri
 	f, err := files.Read(name)
 	isNew := errors.Is(err, fs.ErrNotExist)
 	if isNew {
-		if err = wantUnused(ctx, where, ca, files.Path(name)); err == nil {
-			f, err = newFile(ctx, name, where, ca)
-		}
+		err = wantUnused(ctx, where, ca, files.Path(name))
 	} else if err == nil && f.URL != where.String() {
 		err = fault.Invalidf("%s describes a target in another place: choose another name", files.Path(name))
+	}
+	if err == nil && where.Dir != "" {
+		err = doInTime(ctx, func() error { return claimForAgents(where.Dir) })
+	}
+	if err == nil && isNew {
+		f, err = newFile(ctx, name, where, ca)
 	}
 	if err != nil {
 		return nil, err
