@@ -45,6 +45,20 @@ func (e EtcdBackups) List(ctx context.Context) (names []string, _ error) {
 	return names, err
 }
 
+// ListAll returns the sorted names of all clusters' backups, by the values of Cluster.
+func (e EtcdBackups) ListAll(ctx context.Context) (map[string][]string, error) {
+	all := map[string][]string{}
+	err := e.use(ctx, func(t *backup.Target) error {
+		files, err := t.Files(ctx, path.Clean(backup.EtcdFolder))
+		for _, file := range files {
+			cluster := path.Base(path.Dir(file))
+			all[cluster] = append(all[cluster], path.Base(file))
+		}
+		return err
+	})
+	return all, err
+}
+
 // Add writes a backup. Of those whose names sort before it, it keeps the last few.
 func (e EtcdBackups) Add(ctx context.Context, name string, content io.Reader, older int) error {
 	return e.use(ctx, func(t *backup.Target) error {

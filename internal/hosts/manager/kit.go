@@ -46,6 +46,8 @@ type kitContent struct {
 	Hosts        []record `json:"hosts"`
 	Policy       Policy   `json:"policy"`
 	BackupTarget string   `json:"backup_target,omitempty"`
+	// Generation is the cluster's. The kits of 0.12.0 lack it, as do the folders of that release's backups.
+	Generation int64 `json:"generation,omitempty"`
 	// Lost names the keys that only older kits have; see Dropped.
 	Lost []kitKeyEntry `json:"lost,omitempty"`
 }

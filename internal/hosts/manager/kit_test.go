@@ -251,12 +251,12 @@ func TestKitTakesNoBackupFromTheFuture(t *testing.T) {
 	now, file := time.Now().UTC(), newTarget(t).Encode()
 	k := &Kit{c: kitContent{Files: map[Secret][]byte{far: file}}}
 	add := func(text string, age time.Duration) {
-		to := offsiteIn("far", file, k.c.Authorities)
+		to := offsiteIn("far", file, k.c.Authorities, 0)
 		must(t, to.Add(t.Context(), now.Add(-age).Format(backupName), strings.NewReader(text), keptBackups-1))
 	}
 	want := func(text string) {
 		t.Helper()
-		name, err := k.fetchBackup(t.Context(), t.TempDir(), "far", now, func(err error) { t.Log(err) })
+		name, err := k.fetchBackup(t.Context(), t.TempDir(), Restore{Warn: func(err error) { t.Log(err) }}, 0, now)
 		must(t, err)
 		if got, _ := os.ReadFile(name); string(got) != text {
 			t.Errorf("the restore takes the backup %q, want %q", got, text)
@@ -398,5 +398,73 @@ func TestKitWarnsOfWhatAKitOfTheLastReleaseMayHave(t *testing.T) {
 	must(t, h.RecordKit(t.Context(), k))
 	if got := h.kit().Dropped(); len(got) > 0 {
 		t.Errorf("after --forget-lost, a kit lacks %v", got)
+	}
+}
+
+// The spare host can't reach the real cluster, so both go on, and both send backups of etcd.
+func TestRehearsalExpiresNoBackupOfTheRealCluster(t *testing.T) {
+	s, first, _ := newKitSite(t)
+	k := first.kit()
+	first.put("k", "real")
+	must(t, first.CopyBackup(t.Context(), first.backUp(), "far"))
+	first.PowerOff()
+
+	twin := s.machine("h2")
+	_, err := twin.restoreFrom(t.Context(), k, "")
+	must(t, err)
+	twin.put("k", "rehearsal")
+	for range keptBackups + 1 {
+		twin.ahead.Add(int64(2 * time.Second)) // the names of backups have whole seconds
+		must(t, twin.CopyBackup(t.Context(), twin.backUp(), "far"))
+	}
+	twin.PowerOff()
+
+	h := s.machine("h3")
+	_, err = h.restoreFrom(t.Context(), k, "")
+	wantError(t, err, "generation 0 (the kit's)", fmt.Sprint("generation ", twin.state().Generation))
+	r := Restore{Generation: new(int64(0)), Setup: h.setup(), Confirm: func(Source) error { return nil }}
+	r.Warn = func(err error) { t.Log(err) }
+	must(t, h.RestoreFromKit(t.Context(), r, k))
+	if got := h.get("k"); got != "real" {
+		t.Fatalf("etcd has %q, which is not of the real cluster", got)
+	}
+
+	h.put("k", "restored")
+	must(t, h.CopyBackup(t.Context(), h.backUp(), "far"))
+	k = h.kit()
+	h.PowerOff()
+	last := s.machine("h4")
+	_, err = last.restoreFrom(t.Context(), k, "")
+	must(t, err)
+	if got := last.get("k"); got != "restored" {
+		t.Errorf("with a new kit, etcd has %q", got)
+	}
+}
+
+func TestKitTakesNoGenerationByAGuess(t *testing.T) {
+	t.Parallel()
+	now, file := time.Now().UTC(), newTarget(t).Encode()
+	k := &Kit{c: kitContent{Files: map[Secret][]byte{far: file}}}
+	for i, generation := range []int64{0, 7} {
+		name := now.Add(time.Duration(i-2) * time.Hour).Format(backupName)
+		to := offsiteIn("far", file, k.c.Authorities, generation)
+		must(t, to.Add(t.Context(), name, strings.NewReader(fmt.Sprint(generation)), 0)) // it keeps no older backup
+	}
+	for _, c := range []struct {
+		known int64
+		named *int64
+		want  string // "" for a refusal
+	}{
+		{0, nil, ""},
+		{7, nil, "7"},
+		{9, nil, ""},
+		{0, new(int64(0)), "0"},
+		{0, new(int64(7)), "7"},
+		{7, new(int64(8)), ""},
+	} {
+		name, err := k.fetchBackup(t.Context(), t.TempDir(), Restore{Generation: c.named}, c.known, now)
+		if got, _ := os.ReadFile(name); string(got) != c.want || errors.Is(err, errGeneration) != (c.want == "") {
+			t.Errorf("%+v: got %q and %v", c, got, err)
+		}
 	}
 }

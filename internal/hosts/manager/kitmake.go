@@ -38,6 +38,9 @@ func (c *kitContent) marks() marks {
 	if c.BackupTarget != "" {
 		add(c.BackupTarget, "the target of etcd's backups")
 	}
+	if c.BackupTarget != "" && c.Generation != 0 {
+		add(fmt.Sprint(c.Generation), "the last restore of etcd")
+	}
 	for _, e := range c.Access.Revoked.Entries() {
 		switch {
 		case e.Kind == revocation.KindHost:
@@ -58,7 +61,12 @@ func (h *Host) kitNow(ctx context.Context, etcd *registry) (c kitContent, _ erro
 	if err != nil {
 		return c, err
 	}
+	st, err := h.loadJoined()
+	if err != nil {
+		return c, err
+	}
 	c = kitContent{V: kitVersion, Made: h.now().UTC(), Access: all.access, Policy: all.policy}
+	c.Generation = st.Generation
 	for _, one := range all.hosts() {
 		c.Hosts = append(c.Hosts, record{Self: one.Self, Key: one.Key})
 	}

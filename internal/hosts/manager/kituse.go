@@ -7,10 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -91,17 +89,13 @@ func (h *Host) RestoreFromKit(ctx context.Context, r Restore, k *Kit) error {
 		return err
 	}
 	defer func() { _ = m.Remove(kitDir) }() // the next restore replaces it anyway
-	needed := k.c.BackupTarget
-	if r.FromBackup {
-		needed = ""
-	}
 	err := k.Extract(m.Path(kitDir))
 	switch {
 	case err != nil, r.File != "":
 	case m.Has(machine.StateFile):
-		h.addOwnBackup(ctx, &r, k, needed)
+		h.addOwnBackup(ctx, &r, k)
 	default:
-		r.File, err = k.fetchBackup(ctx, m.Path(kitDir), needed, h.now(), r.Warn)
+		r.File, err = k.fetchBackup(ctx, m.Path(kitDir), r, k.c.Generation, h.now())
 	}
 	if err != nil {
 		return err
@@ -174,12 +168,12 @@ func (k *Kit) removalsSince(former editions) editions {
 // addOwnBackup gives a restore the newest backup in a kit's targets. It is for a host that has survived the members,
 // and has old backups or none. The kit may be another cluster's, so the backup must know the host. If the needed
 // target can't be listed, the restore takes only a recent backup of the hosts.
-func (h *Host) addOwnBackup(ctx context.Context, r *Restore, k *Kit, needed string) {
+func (h *Host) addOwnBackup(ctx context.Context, r *Restore, k *Kit) {
 	st, err := h.loadJoined()
 	if err != nil || st.Seat.Serving || k.c.BackupTarget == "" {
 		return
 	}
-	file, err := k.fetchBackup(ctx, h.Machine.Path(kitDir), needed, h.now(), r.Warn)
+	file, err := k.fetchBackup(ctx, h.Machine.Path(kitDir), *r, st.Generation, h.now())
 	if err == nil {
 		err = h.wantOwnRecord(st, file)
 	}
@@ -191,7 +185,8 @@ func (h *Host) addOwnBackup(ctx context.Context, r *Restore, k *Kit, needed stri
 	r.Warn(fmt.Errorf("only the hosts' backups count: %w", err))
 	confirm := r.Confirm
 	r.Confirm = func(s Source) error {
-		if errors.Is(err, errUnlisted) && h.now().Sub(s.Time) > 2*st.Policy.BackupEvery() {
+		isOld := h.now().Sub(s.Time) > 2*st.Policy.BackupEvery()
+		if errors.Is(err, errGeneration) || (errors.Is(err, errUnlisted) && isOld) {
 			return err
 		}
 		return confirm(s)
@@ -211,55 +206,6 @@ func (h *Host) wantOwnRecord(st *state, file string) error {
 			filepath.Base(file))
 	}
 	return err
-}
-
-var errUnlisted = errors.New("can't look for backups of etcd")
-
-// fetchBackup copies the newest backup of etcd that can be read to a folder, and returns its file. It fails if it can't
-// list the needed target, which may be "": the backups in a former target can be years old.
-func (k *Kit) fetchBackup(ctx context.Context, dir, needed string, now time.Time, warn func(error)) (string, error) {
-	from := map[string]offsite{} // by the backup's name
-	for secret, content := range k.c.Files {
-		if kind, name := secret.split(); kind == Target {
-			o := offsiteIn(name, content, k.c.Authorities)
-			names, err := o.List(ctx)
-			if err != nil && name == needed {
-				return "", fault.WithHint(fmt.Errorf("%w: %w", errUnlisted, err),
-					"make target %s available, such as by mounting its folder; if it is lost, name a backup's file, "+
-						"or add --from-backup for an older backup", name)
-			} else if err != nil {
-				warn(fmt.Errorf("%w: %w", errUnlisted, err))
-			}
-			for _, name := range names {
-				from[name] = o
-			}
-		}
-	}
-	for _, name := range bestFirst(slices.Sorted(maps.Keys(from)), now, warn) {
-		f, err := os.OpenFile(filepath.Join(dir, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-		if err != nil {
-			return "", err
-		}
-		if err = errors.Join(from[name].Read(ctx, name, f), f.Close()); err == nil {
-			return f.Name(), nil
-		}
-		warn(fmt.Errorf("can't use the backup %s: %w", name, err))
-	}
-	return "", fault.WithHint(errors.New("no target of the kit has a usable backup of this cluster's etcd"),
-		"name a backup's file; without any, begin with `graven cluster init --kit`")
-}
-
-// bestFirst reverses the sorted names of backups, but puts those from the future last. A target never deletes such a
-// backup of a wrong clock, and it would count as the newest.
-func bestFirst(names []string, now time.Time, warn func(error)) []string {
-	past, _ := slices.BinarySearch(names, now.UTC().Add(maxClockSkew).Format(backupName))
-	if past > 0 && past < len(names) {
-		warn(fmt.Errorf("the backup %s is from the future, so an earlier one is taken: check this host's clock",
-			names[len(names)-1]))
-	}
-	ordered := slices.Concat(names[past:], names[:past])
-	slices.Reverse(ordered)
-	return ordered
 }
 
 // handOut gives the cluster a kit's secrets, except those that the cluster has changed or removed since the kit. If the

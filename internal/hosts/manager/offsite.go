@@ -22,9 +22,14 @@ const (
 // offsite has etcd's backups in a target.
 type offsite = manage.EtcdBackups
 
-// offsiteIn tells clusters apart by etcd's authority, which a cluster that began with a kit does not inherit.
-func offsiteIn(target string, file []byte, a authorities) offsite {
-	return offsite{Target: target, File: file, Cluster: hashOf(a.Etcd.Cert)[:32]}
+// offsiteIn tells clusters apart by etcd's authority, which a cluster that began with a kit does not inherit, and by
+// the generation. The former generation may still run, as beside a rehearsal, and its backups must not expire.
+func offsiteIn(target string, file []byte, a authorities, generation int64) offsite {
+	cluster := hashOf(a.Etcd.Cert)[:32]
+	if generation != 0 {
+		cluster += fmt.Sprint("-", generation)
+	}
+	return offsite{Target: target, File: file, Cluster: cluster}
 }
 
 func (r *registry) backupTarget(ctx context.Context) (string, error) {
@@ -97,7 +102,11 @@ func (h *Host) CopyBackup(ctx context.Context, b Backup, target string) error {
 	if err != nil {
 		return err
 	}
-	to, name := offsiteIn(target, file, a), filepath.Base(b.File)
+	st, err := h.loadJoined()
+	if err != nil {
+		return err
+	}
+	to, name := offsiteIn(target, file, a, st.Generation), filepath.Base(b.File)
 	if names, err := to.List(ctx); err != nil || slices.Contains(names, name) {
 		return err
 	}

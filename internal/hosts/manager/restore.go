@@ -35,6 +35,8 @@ type Restore struct {
 	// this host's member if that is newer and FromBackup is not set.
 	File       string
 	FromBackup bool
+	// Generation, unless nil, chooses among the backups in a kit's targets.
+	Generation *int64
 	// Authority is a copy of the authorities' folder, for a host that lacks it.
 	Authority string
 	// Setup is for a host that is not part of a cluster.

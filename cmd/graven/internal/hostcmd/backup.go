@@ -64,6 +64,8 @@ host can't reach. Repeat the command if it was interrupted.`,
 		"take the newest backup, even if this host's member has newer data, etcd works, or a kit's target is lost")
 	cmd.Flags().StringVar(&r.Authority, "authority", "", "`FOLDER` with a copy of "+machine.AuthorityDir+", for a host that was not a member")
 	openKit := a.kitFlags(cmd.Flags(), "take the authority, the keys and a backup by this recovery kit's `FILE`")
+	generation := cmd.Flags().Int64("generation", 0,
+		"with --kit: take the backups of the generation with this `NUMBER`, if etcd was restored since the kit")
 	host.register(cmd.Flags())
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "don't ask for a confirmation")
 	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, args []string) error {
@@ -76,6 +78,12 @@ host can't reach. Repeat the command if it was interrupted.`,
 		}
 		if r.Authority != "" && cmd.Flags().Changed("kit") {
 			return fault.Invalidf("--authority and --kit exclude each other")
+		}
+		if cmd.Flags().Changed("generation") {
+			r.Generation = generation
+		}
+		if r.Generation != nil && (r.File != "" || !cmd.Flags().Changed("kit")) {
+			return fault.Invalidf("--generation chooses among a kit's backups: add --kit, and name no file")
 		}
 		k, err := openKit(cmd.Context())
 		if err != nil {
