@@ -55,6 +55,17 @@ func (c *kitContent) marks() marks {
 	return all
 }
 
+// marksOfKeys returns the marks of the present targets and master keys.
+func (c *kitContent) marksOfKeys() marks {
+	all := marks{}
+	for secret, e := range c.Access.Secrets {
+		if kind, _ := secret.split(); kind != Destination && e.SHA256 != "" {
+			all[markOfFile(secret, e.SHA256)] = secret.String()
+		}
+	}
+	return all
+}
+
 // kitNow returns what a kit would have now, without the files.
 func (h *Host) kitNow(ctx context.Context, etcd *registry) (c kitContent, _ error) {
 	all, err := etcd.read(ctx)
@@ -184,8 +195,8 @@ func (m marks) namesBeyond(has []string) []string {
 	return names[:min(len(names), maxKitLacks)]
 }
 
-// reportKit compares the recorded kit with the cluster. Users without a kit may keep their own copies of the cluster's
-// secrets, so they hear only of a key that the loss of one host would destroy.
+// reportKit compares the recorded kit with the cluster. Users without a kit hear only of the keys without which data
+// can't be read: nothing else shows that they have a copy outside the cluster.
 func (s *service) reportKit(ctx context.Context, etcd *registry, last, next *hostreport.Report) error {
 	got, err := etcd.Get(ctx, kitKey)
 	if err != nil {
@@ -203,7 +214,7 @@ func (s *service) reportKit(ctx context.Context, etcd *registry, last, next *hos
 	if len(got.Kvs) > 0 {
 		_ = json.Unmarshal(got.Kvs[0].Value, &recorded) // or else it lacks everything
 	} else {
-		recorded = slices.Collect(maps.Keys(needed))
+		needed = now.marksOfKeys()
 		files = slices.DeleteFunc(files, func(u hostreport.Unshared) bool {
 			kind, _ := Secret(u.Secret).split()
 			return kind == Destination

@@ -34,6 +34,7 @@ The file gets a new key, and the S3 keys from AWS_ACCESS_KEY_ID and
 AWS_SECRET_ACCESS_KEY, or from ~/.aws/credentials.
 
 Keep a copy of the file outside the cluster: no backup can be read without it.
+At a terminal, the command prints the key, so that you can save it at once.
 Agents use the target as soon as their hosts have the file, for example from
 ` + "`graven cluster target add`" + `. For another cluster, copy the file, and don't
 repeat this command.`,
@@ -60,6 +61,9 @@ repeat this command.`,
 			return err
 		}
 		ui.Note(a.Err, "note: keep a copy of %s outside the cluster: no backup can be read without it", file)
+		if ui.IsTerminal(a.Err) { // a script's log must not get the key
+			showKey(a, name)
+		}
 		return a.ShowValue(map[string]any{"name": name, "url": url, "file": file}, func(t *ui.Table) {
 			t.Row("target", name)
 			t.Row("place", url)
@@ -67,6 +71,17 @@ repeat this command.`,
 		})
 	}
 	return cmd
+}
+
+// showKey prints what a password manager needs to keep of a target's file. New S3 keys can be made at any time.
+func showKey(a *ui.App, name string) {
+	if f, err := a.Targets().Read(name); err == nil { // the command has just written it
+		ui.Note(a.Err, "note: save these lines now, such as in a password manager; as %s.yaml, they open the backups:",
+			name)
+		for _, line := range []string{"url: " + f.URL, "store-id: " + f.StoreID, "identity: " + f.Identity} {
+			ui.Note(a.Err, "  %s", line)
+		}
+	}
 }
 
 // readCA returns "" without a path.

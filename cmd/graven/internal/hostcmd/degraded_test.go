@@ -166,6 +166,7 @@ func (s *shop) backUpOrigin() {
 	files := targetfile.Folder(s.t.TempDir())
 	s.do("target init nas " + s.t.TempDir() + " --targets " + string(files))
 	s.do("cluster target add " + files.Path("nas"))
+	s.do("cluster kit create " + strings.Join(newKitFile(s.t), " "))
 	await.Until(s.t, "all agents offer the target", func() bool {
 		var all struct{ Items []struct{ Daemons []string } }
 		return s.get(&all, "target", "ls") && len(all.Items) == 1 && len(all.Items[0].Daemons) == 3

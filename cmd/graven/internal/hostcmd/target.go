@@ -27,7 +27,10 @@ func (a app) newTargetAdd() *cobra.Command {
 		Long: `Give a target to all hosts: this host's ` + targetfile.Default.Path("NAME") + `, or any
 other file, after which the target is named. Repeat the command after you have
 changed the file's S3 keys. If the target is a folder, each host also lets its
-agent's service write there.`,
+agent's service write there.
+
+Then create a recovery kit. Until a kit has the target's key, the cluster raises
+the alarm kit-outdated.`,
 		Example: `  graven cluster target add offsite
   graven cluster target add /media/safe/offsite.yaml`,
 		Args: ui.Exactly("NAME|FILE"),
@@ -46,6 +49,8 @@ agent's service write there.`,
 				return err
 			}
 			a.WarnLate(late)
+			ui.Note(a.Err, "note: the last step is `graven cluster kit create FILE` on a member's host: without a kit "+
+				"outside the cluster, the key of all backups is lost with the hosts")
 			return a.ShowValue(map[string]any{"target": name}, func(t *ui.Table) { t.Row("added", name) })
 		}),
 	}
