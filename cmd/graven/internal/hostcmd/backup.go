@@ -2,6 +2,7 @@ package hostcmd
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -28,7 +29,8 @@ that sign grants, but no data of volumes.`,
 			}
 			if target, _ := h.BackupTarget(cmd.Context(), nil); target != "" { // an older manager has none
 				if err := h.CopyBackup(cmd.Context(), b, target); err != nil {
-					ui.Note(a.Err, "warning: target %s has not got this backup: %s", target, err)
+					err = fmt.Errorf("%s is saved, but target %s has not got it: %w", b.File, target, err)
+					return fault.DefaultHint(err, "make the target available, and repeat the command")
 				}
 			}
 			return a.ShowValue(b, func(t *ui.Table) { t.Row(b.File) })

@@ -69,16 +69,31 @@ func TestKitLacksTheTargetOfAnotherHost(t *testing.T) {
 	h1.awaitWholeKit(t)
 }
 
-func TestRemovalWarnsOfAnOnlyKey(t *testing.T) {
+func TestRemovalLosesNoOnlyKey(t *testing.T) {
 	network := hosttest.NewNetwork()
 	h1, h2 := newCluster(t, network), newHost(t, network, 2)
 	h2.cluster.Must(t, append([]string{"cluster", "join", h1.cluster.Must(t, "cluster", "add", "h2")}, h2.flags...)...)
 	h2.initTarget(t, "far")
 	h1.awaitKitLacks(t, "target far (only on h2)")
-	_, said, _ := h1.cluster.Output(t, "cluster", "remove", "h2")
-	if !strings.Contains(said, "only h2 has target far") {
-		t.Errorf("the removal says: %s", said)
+	h1.wantFailure(t, ui.ExitFailed, "only h2 has target far", "remove", "h2")
+	h2.cluster.Must(t, "cluster", "target", "add", "far")
+	h1.awaitKitLacks(t, "target far")
+	h1.cluster.Must(t, "cluster", "remove", "h2")
+}
+
+func TestBackupOfEtcdFailsWithoutItsTarget(t *testing.T) {
+	h := newCluster(t, hosttest.NewNetwork())
+	h.initTarget(t, "far")
+	h.cluster.Must(t, "cluster", "target", "add", "far")
+	h.cluster.Must(t, "cluster", "set", "--backup-target", "far")
+	file, err := targetfile.Folder(h.Path(string(targetfile.Default))).Read("far")
+	if err == nil {
+		err = os.Remove(strings.TrimPrefix(file.URL, "file://") + "/key-check")
 	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.wantFailure(t, ui.ExitFailed, "target far has not got it", "backup")
 }
 
 func TestKitLacksANewKeyUnderARemovedName(t *testing.T) {
@@ -127,4 +142,17 @@ func TestKitLacksTheTargetsThatOnlyAgentsHave(t *testing.T) {
 	if got := strayTargets(all[:1], nil, []manager.Secret{manager.UnlistedKeys}, nil); len(got) != 1 {
 		t.Errorf("after a kit of 0.11.0, the kit lacks %q", got)
 	}
+}
+
+// All hosts have the keys, so one fire destroys them.
+func TestKeysOnAllHostsNeedAKit(t *testing.T) {
+	h := newCluster(t, hosttest.NewNetwork())
+	h.initTarget(t, "far")
+	if _, said, _ := h.cluster.Output(t, "cluster", "target", "add", "far"); !strings.Contains(said, "kit create") {
+		t.Errorf("the command does not name the last step: %s", said)
+	}
+	h.createKey(t, "first")
+	h.awaitKitLacks(t, "master key first, target far")
+	h.createKit(t)
+	h.awaitWholeKit(t)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -150,9 +151,8 @@ func (r *removal) giveUp(ctx context.Context) error {
 
 // drain empties a host that runs no guests.
 func (r *removal) drain(ctx context.Context) error {
-	for _, file := range r.target.Unshared { // the alarm kit-outdated ends with the host
-		ui.Note(r.Err, "warning: only %s has %s, and no recovery kit gets it afterwards: keep a copy before you "+
-			"erase the host", r.target.Name, ui.Printable(fmt.Sprint(file)))
+	if err := r.checkNoOnlyKey(ctx); err != nil {
+		return err
 	}
 	if err := r.announcePaths(ctx); err != nil {
 		return err
@@ -161,6 +161,23 @@ func (r *removal) drain(ctx context.Context) error {
 		return err
 	}
 	return r.drainAgent(ctx)
+}
+
+// checkNoOnlyKey refuses a host that may have the only copy of a key. The alarm kit-outdated would end with the host.
+func (r *removal) checkNoOnlyKey(ctx context.Context) error {
+	c, err := r.host.List(ctx)
+	if err != nil {
+		return err
+	}
+	for _, file := range r.target.Unshared {
+		if count(c, func(l manager.Listed) bool { return slices.Contains(l.Unshared, file) }) > 1 {
+			continue
+		}
+		return fault.WithHint(fmt.Errorf("only %s has %s, which no recovery kit could get afterwards", r.target.Name,
+			file), "hand the file to the cluster there, with `graven cluster target add`, "+
+			"`graven master-key create --from` or `graven notify add`; or move it to a safe place")
+	}
+	return nil
 }
 
 // retire removes a host that works.
