@@ -178,6 +178,7 @@ func (j *job) inheritedFrom(ctx context.Context, t *openTarget, b *backup.Backup
 		}
 		if known := planner.VolumeOf(original); !known.IsDeleted() {
 			former.Together, former.Claim = "", ""
+			j.leavePolicies(b, &former)
 		}
 		if original.Limits.Locked || former.Limits.Locked { // an admin's present decision counts
 			former.Limits = openapi.SetVolumeLimitsRequest(original.Limits)
@@ -199,6 +200,14 @@ func (j *job) inheritedFrom(ctx context.Context, t *openTarget, b *backup.Backup
 			"name no limits, or ask an admin", b.Volume.Name)
 	}
 	return inherited, nil
+}
+
+// leavePolicies is for a copy beside the volume that has the place of the backup's volume. Such a copy mostly tests the
+// backup. Its first backup would be a full one, which no policy deletes once the copy is gone.
+func (j *job) leavePolicies(b *backup.Backup, former *spec.Spec) {
+	if !j.request.Standby && j.volume.Name != b.Volume.Name && len(j.request.Policies) == 0 {
+		former.Policies, former.DefaultPolicy = nil, new(false)
+	}
 }
 
 // takeLastRights is for a volume that is gone. Whoever had lost it by its last backup gets no rights on its copy from
@@ -225,7 +234,7 @@ func (j *job) takeLastRights(ctx context.Context, t *openTarget, b *backup.Backu
 	return nil
 }
 
-// noteLeft names the group and the claim that stay with another volume, since the user may want to replace that volume.
+// noteLeft names the options that stay with another volume, since the user may want to replace that volume.
 func (j *job) noteLeft(t *openTarget, ofBackup, inherited spec.Spec) {
 	var flags string
 	isWanted := func(option, named string) bool { return named == "" && !slices.Contains(j.request.Without, option) }
@@ -235,17 +244,20 @@ func (j *job) noteLeft(t *openTarget, ofBackup, inherited spec.Spec) {
 	if ofBackup.Claim != inherited.Claim && isWanted("claim", j.request.Claim) {
 		flags += " --claim " + ofBackup.Claim
 	}
+	if len(ofBackup.Policies) > len(inherited.Policies) && isWanted("policy", strings.Join(j.request.Policies, ",")) {
+		flags += " --policy " + strings.Join(ofBackup.Policies, ",")
+	}
 	if flags != "" && !j.request.Standby {
 		t.notes.Notef("volume %s does not get%s, which another volume has; if it replaces that volume, move that "+
 			"with `graven volume set`", j.volume.Name, flags)
 	}
 }
 
-// leaveToSuccessor takes the group and the claim from a copy if another volume of the cluster has the place of the
+// leaveToSuccessor takes the group, the claim and the policies from a copy if another volume has the place of the
 // backup's volume: that of the same series after a failover, or a namesake, as after the restore of a site. A restore
 // under the backup's own name is no copy, and a restore of many volumes must not list them all for each.
 func (j *job) leaveToSuccessor(ctx context.Context, b *backup.Backup, former *spec.Spec) error {
-	if j.request.Standby || j.volume.Name == b.Volume.Name || former.Together+former.Claim == "" {
+	if j.request.Standby || j.volume.Name == b.Volume.Name {
 		return nil
 	}
 	all, err := apiSource{j.Manager}.Volumes(ctx)
@@ -256,6 +268,7 @@ func (j *job) leaveToSuccessor(ctx context.Context, b *backup.Backup, former *sp
 		if v.IsDeleted() || (!isOfSeries && v.Name != b.Volume.Name) {
 			continue
 		}
+		j.leavePolicies(b, former)
 		if isOfSeries || v.Protection.Together == former.Together {
 			former.Together = ""
 		}

@@ -53,7 +53,8 @@ prints the plan, with a reason for each volume. The command fails if a chosen
 volume is left out. Repeat the command to continue it.
 
 A new volume has the options of the backup's volume, as far as this cluster
-allows. A flag replaces an option, and its value none removes the option.
+allows. A flag replaces an option, and its value none removes the option. A copy
+beside the original gets no policy, so a test makes no backups of its own.
 
 With --standby, no gateway may serve the new volume. Its policy then imports
 each later backup, until ` + "`graven volume promote`" + ` makes it the primary.`,
