@@ -56,16 +56,19 @@ func (e *RefusedError) Unwrap() error { return ErrRefused }
 const (
 	newPool     = "move the file " + PoolFile + " out of the agent's folder, or format the pool's device, and keep the store disk, which has the data of volumes"
 	asNewDaemon = "start with a new ID and a new pool: " + newPool + "; `graven store release` hands it to the new ID"
+	rejoin      = "let a host of `graven cluster` join again with a new pool (\"Replace a pool\" in " +
+		"docs/operate/pools.md); on other hosts, remove this daemon (`graven daemon rm`) and " + asNewDaemon
+	olderPool = "the pool is an older copy and may lack acknowledged records: restore the newest one, or " + rejoin
 )
 
 // advice is what to do about each problem that ends an agent; read-only.
 var advice = map[openapi.ProblemType]string{
 	openapi.ProblemStaleIncarnation: "another process with this ID and pool was started later: keep the one with the newest data, stop the other and delete its pool",
 	openapi.ProblemPoolCloned:       "another process serves a copy of this pool under the same ID: keep the one with the newest data, stop the other and delete its pool",
-	openapi.ProblemPoolWiped:        "start it with the pool that the ID is bound to, or under a new ID; if that pool is permanently lost, remove the daemon (`graven daemon rm`) first",
+	openapi.ProblemPoolWiped:        "start it with the pool that the ID is bound to; if that pool is lost, " + rejoin,
 	openapi.ProblemPoolMismatch:     "start it under the ID that this pool is bound to",
 	openapi.ProblemIncarnationAhead: "the pool's superblock is damaged, or another program wrote to it: check the pool (`graven pool check`), or " + asNewDaemon,
-	openapi.ProblemPoolRolledBack:   "the pool is an older copy and may lack acknowledged records: restore the newest one, or remove this daemon (`graven daemon rm`) and " + asNewDaemon,
+	openapi.ProblemPoolRolledBack:   olderPool,
 	openapi.ProblemAddressInUse:     "stop the other daemon or choose another address to listen on",
 	openapi.ProblemDaemonGone:       "the daemon was deleted: " + asNewDaemon,
 	openapi.ProblemInvalidRequest:   "correct the options of the agent",

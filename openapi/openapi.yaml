@@ -71,6 +71,7 @@ info:
     | `urn:graven:problem:last-copies` | 409 | without this daemon a log would have too few complete replicas to be opened, or a volume no complete copy; recover or delete these first |
     | `urn:graven:problem:key-in-use` | 409 | the control plane signs grants with this key, or is about to; rotate the keys first |
     | `urn:graven:problem:log-in-use` | 409 | another writer has the log open; `writer` names it; wait, or open with `takeover` |
+    | `urn:graven:problem:daemon-of-host` | 409 | the daemon belongs to a host of `graven cluster`, and can be deleted only with that host, by `graven cluster remove` |
     | `urn:graven:problem:log-of-volume` | 409 | the log belongs to a volume, and can be opened only by its gateway and deleted only with the volume |
     | `urn:graven:problem:name-taken` | 409 | another log or volume has this name |
     | `urn:graven:problem:other-host` | 409 | the volume is on another host, which `detail` names; `graven volume takeover` takes it from there |
@@ -267,6 +268,14 @@ paths:
             With `lost`: delete the daemon although the remaining copy of a volume has damaged or missing objects, which the daemon's disk may
             have intact. Reads of their blocks fail until the blocks are written again.
           schema: {type: boolean, default: false}
+        - name: Graven-Removes-Host
+          in: header
+          x-go-name: RemovesHost
+          x-go-type-skip-optional-pointer: false
+          description: |
+            The caller also removes the daemon's host from `graven cluster`, as `graven cluster remove` does. Otherwise the daemon of such a
+            host is refused with `daemon-of-host`, because the host would keep its seat in etcd and its certificates.
+          schema: {type: boolean, default: false}
         - $ref: '#/components/parameters/IfMatch'
       responses:
         '204':
@@ -274,8 +283,8 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: The daemon is live, has reserved or condemned replicas, or a log or a volume could not be opened without it.
-          x-problem-types: [daemon-in-use, last-copies, conflict]
+          description: The daemon is live, belongs to a host of `graven cluster`, has reserved or condemned replicas, or a log or a volume could not be opened without it.
+          x-problem-types: [daemon-in-use, daemon-of-host, last-copies, conflict]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -9254,6 +9263,9 @@ components:
             API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: a server of 0.1.0 lets log commands
             destroy volumes, and a server older than 0.4.0 prevents clones.
           items: {type: string}
+        managed:
+          type: boolean
+          description: Whether `graven cluster` manages the hosts.
         ready:
           type: boolean
           description: Whether `/readyz` answers 200.
@@ -9735,6 +9747,7 @@ components:
         - urn:graven:problem:last-copies
         - urn:graven:problem:key-in-use
         - urn:graven:problem:log-in-use
+        - urn:graven:problem:daemon-of-host
         - urn:graven:problem:log-of-volume
         - urn:graven:problem:name-taken
         - urn:graven:problem:not-served
@@ -9778,7 +9791,7 @@ components:
         - urn:graven:problem:quota-exceeded
         - urn:graven:problem:key-unusable
         - urn:graven:problem:key-unavailable
-      x-enum-varnames: [ProblemBlank, ProblemInvalidRequest, ProblemTTLTooShort, ProblemUnauthenticated, ProblemTokenInvalid, ProblemTokenExpired, ProblemForbidden, ProblemForeignDaemon, ProblemForeignLog, ProblemForbiddenOrigin, ProblemNotFound, ProblemLeaseExpired, ProblemMethodNotAllowed, ProblemAddressInUse, ProblemConflict, ProblemDaemonInUse, ProblemSetBehind, ProblemLastCopies, ProblemKeyInUse, ProblemLogInUse, ProblemLogOfVolume, ProblemNameTaken, ProblemNotServed, ProblemOtherHost, ProblemGatewaySilent, ProblemNoPlacement, ProblemIncarnationAhead, ProblemPoolCloned, ProblemPoolMismatch, ProblemPoolRolledBack, ProblemPoolWiped, ProblemReplacementAbandoned, ProblemReplacementInProgress, ProblemStaleIncarnation, ProblemSuperseded, ProblemDaemonGone, ProblemEventsGap, ProblemPreconditionFailed, ProblemTooLarge, ProblemUnsupportedMediaType, ProblemIdempotencyMismatch, ProblemRateLimited, ProblemEtcdNoSpace, ProblemUnavailable, ProblemJobConflict, ProblemJobLost, ProblemJobFailed, ProblemJobCancelled, ProblemJobExpired, ProblemOutcomeUnknown, ProblemJobsUnavailable, ProblemLosesData, ProblemStoreFull, ProblemVolumeDamaged, ProblemTooManyJobs, ProblemStoreUnreachable, ProblemTransferFailed, ProblemRangeNotSatisfiable, ProblemUploadIncomplete, ProblemNotADisk, ProblemQuotaExceeded, ProblemKeyUnusable, ProblemKeyUnavailable]
+      x-enum-varnames: [ProblemBlank, ProblemInvalidRequest, ProblemTTLTooShort, ProblemUnauthenticated, ProblemTokenInvalid, ProblemTokenExpired, ProblemForbidden, ProblemForeignDaemon, ProblemForeignLog, ProblemForbiddenOrigin, ProblemNotFound, ProblemLeaseExpired, ProblemMethodNotAllowed, ProblemAddressInUse, ProblemConflict, ProblemDaemonInUse, ProblemSetBehind, ProblemLastCopies, ProblemKeyInUse, ProblemLogInUse, ProblemDaemonOfHost, ProblemLogOfVolume, ProblemNameTaken, ProblemNotServed, ProblemOtherHost, ProblemGatewaySilent, ProblemNoPlacement, ProblemIncarnationAhead, ProblemPoolCloned, ProblemPoolMismatch, ProblemPoolRolledBack, ProblemPoolWiped, ProblemReplacementAbandoned, ProblemReplacementInProgress, ProblemStaleIncarnation, ProblemSuperseded, ProblemDaemonGone, ProblemEventsGap, ProblemPreconditionFailed, ProblemTooLarge, ProblemUnsupportedMediaType, ProblemIdempotencyMismatch, ProblemRateLimited, ProblemEtcdNoSpace, ProblemUnavailable, ProblemJobConflict, ProblemJobLost, ProblemJobFailed, ProblemJobCancelled, ProblemJobExpired, ProblemOutcomeUnknown, ProblemJobsUnavailable, ProblemLosesData, ProblemStoreFull, ProblemVolumeDamaged, ProblemTooManyJobs, ProblemStoreUnreachable, ProblemTransferFailed, ProblemRangeNotSatisfiable, ProblemUploadIncomplete, ProblemNotADisk, ProblemQuotaExceeded, ProblemKeyUnusable, ProblemKeyUnavailable]
     Problem:
       type: object
       description: An error (RFC 9457).

@@ -771,6 +771,25 @@ func (siw *ServerInterfaceWrapper) DeleteDaemon(w http.ResponseWriter, r *http.R
 
 	headers := r.Header
 
+	// ------------- Optional header parameter "Graven-Removes-Host" -------------
+	if valueList, found := headers[http.CanonicalHeaderKey("Graven-Removes-Host")]; found {
+		var RemovesHost bool
+		n := len(valueList)
+		if n != 1 {
+			siw.ErrorHandlerFunc(w, r, &TooManyValuesForParamError{ParamName: "Graven-Removes-Host", Count: n})
+			return
+		}
+
+		err = runtime.BindStyledParameterWithOptions("simple", "Graven-Removes-Host", valueList[0], &RemovesHost, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "boolean", Format: ""})
+		if err != nil {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "Graven-Removes-Host", Err: err})
+			return
+		}
+
+		params.RemovesHost = &RemovesHost
+
+	}
+
 	// ------------- Optional header parameter "If-Match" -------------
 	if valueList, found := headers[http.CanonicalHeaderKey("If-Match")]; found {
 		var IfMatch IfMatch

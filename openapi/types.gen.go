@@ -989,6 +989,7 @@ const (
 	ProblemConflict              ProblemType = "urn:graven:problem:conflict"
 	ProblemDaemonGone            ProblemType = "urn:graven:problem:daemon-gone"
 	ProblemDaemonInUse           ProblemType = "urn:graven:problem:daemon-in-use"
+	ProblemDaemonOfHost          ProblemType = "urn:graven:problem:daemon-of-host"
 	ProblemEtcdNoSpace           ProblemType = "urn:graven:problem:etcd-no-space"
 	ProblemEventsGap             ProblemType = "urn:graven:problem:events-gap"
 	ProblemForbidden             ProblemType = "urn:graven:problem:forbidden"
@@ -1061,6 +1062,8 @@ func (e ProblemType) Valid() bool {
 	case ProblemDaemonGone:
 		return true
 	case ProblemDaemonInUse:
+		return true
+	case ProblemDaemonOfHost:
 		return true
 	case ProblemEtcdNoSpace:
 		return true
@@ -3369,7 +3372,7 @@ type JobReport struct {
 // | `delete_backup` | `target` | `snapshot`, `all` | | yes |
 // | `follow` | `target` | | yes | yes |
 // | `demote` | | `target`, `discard` | yes | |
-// | `promote` | | `target`, `force`, `max_step_back_seconds`, `volumes` | yes | |
+// | `promote` | | `target`, `force`, `max_step_back_seconds`, `of_cluster`, `volumes` | yes | |
 //
 // `volumes` replaces `volume`. `delete_backup` needs `snapshot` or `all`. Only an upload creates an `import`.
 //
@@ -3462,6 +3465,10 @@ type JobRequest struct {
 
 	// NewLog Replace the volume's log, of which no replica may be left.
 	NewLog bool `json:"new_log,omitempty,omitzero"`
+
+	// OfCluster `this` confirms the disks of this site. Without it, a promotion fails for a volume that may have the disk of a drill: a primary that
+	// was promoted by force before, or a standby that has not followed since it has discarded its writes.
+	OfCluster string `json:"of_cluster,omitempty,omitzero"`
 
 	// Options Options of a volume as a user has typed them, by the names of their flags. The server reads them as the command
 	// line does, and treats each as the member that it stands for. A request must not also have that member.
@@ -6079,6 +6086,9 @@ type Status struct {
 	// Maintenance Whether one host may be restarted or upgraded now. Logs that need all of their replicas for a write are not considered.
 	Maintenance *Maintenance `json:"maintenance,omitempty"`
 
+	// Managed Whether `graven cluster` manages the hosts.
+	Managed bool `json:"managed,omitempty,omitzero"`
+
 	// OlderServers API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: a server of 0.1.0 lets log commands
 	// destroy volumes, and a server older than 0.4.0 prevents clones.
 	OlderServers []string       `json:"older_servers,omitempty,omitzero"`
@@ -7398,6 +7408,10 @@ type DeleteDaemonParams struct {
 	// have intact. Reads of their blocks fail until the blocks are written again.
 	AcceptDataLoss *bool `form:"accept_data_loss,omitempty" json:"accept_data_loss,omitempty"`
 
+	// RemovesHost The caller also removes the daemon's host from `graven cluster`, as `graven cluster remove` does. Otherwise the daemon of such a
+	// host is refused with `daemon-of-host`, because the host would keep its seat in etcd and its certificates.
+	RemovesHost *bool `json:"Graven-Removes-Host,omitempty"`
+
 	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
 	// every version; a weak tag (`W/"42"`) matches none.
 	IfMatch *IfMatch `json:"If-Match,omitempty"`
@@ -7661,7 +7675,8 @@ type PlanRecoveryParams struct {
 	// Policy For `follow`, the policy of the standbys, which names the target.
 	Policy string `form:"policy,omitempty" json:"policy,omitempty,omitzero"`
 
-	// OfCluster For `restore`, only the backups of the cluster whose ID begins like this.
+	// OfCluster For `restore`, only the backups of the cluster whose ID begins like this, or of `this` cluster. For `promote`, `this` keeps the disks
+	// that were promoted by force before. A volume that several sites may have written fails without it.
 	OfCluster string `form:"of_cluster,omitempty" json:"of_cluster,omitempty,omitzero"`
 
 	// At For `restore`, no backup after this time.

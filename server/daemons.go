@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/gravenio/graven/openapi"
@@ -152,6 +154,9 @@ func (s *Server) GetDaemon(_ context.Context, r openapi.GetDaemonRequestObject) 
 
 // DeleteDaemon implements openapi.StrictServerInterface.
 func (s *Server) DeleteDaemon(ctx context.Context, r openapi.DeleteDaemonRequestObject) (openapi.DeleteDaemonResponseObject, error) {
+	if err := s.wantNoHost(ctx, r); err != nil {
+		return nil, err
+	}
 	err := ifMatch(s.generation(), r.Params.IfMatch, func(version *int64) error {
 		if !deref(r.Params.Lost) {
 			return s.store.DeleteDaemon(ctx, r.DaemonID, false, written(version))
@@ -162,6 +167,24 @@ func (s *Server) DeleteDaemon(ctx context.Context, r openapi.DeleteDaemonRequest
 		return nil, err
 	}
 	return openapi.DeleteDaemon204Response{}, nil
+}
+
+var errDaemonOfHost = errors.New("its host would keep its certificates, and its seat in etcd")
+
+// wantNoHost refuses to delete the daemon of a host that would stay in `graven cluster`.
+func (s *Server) wantNoHost(ctx context.Context, r openapi.DeleteDaemonRequestObject) error {
+	if deref(r.Params.RemovesHost) {
+		return nil
+	}
+	host, err := s.store.HostOfDaemon(ctx, r.DaemonID)
+	if err != nil || host == "" {
+		return err
+	}
+	if deref(r.Params.Lost) {
+		host += " --lost"
+	}
+	return fmt.Errorf("daemon %s was not removed, because %w: run `graven cluster remove %s` on another host",
+		r.DaemonID, errDaemonOfHost, host)
 }
 
 // DrainDaemon implements openapi.StrictServerInterface.

@@ -96,6 +96,8 @@ func kindOf(t openapi.ProblemType) kind {
 		return kind{http.StatusConflict, "The request conflicts with the object's present state"}
 	case openapi.ProblemDaemonInUse:
 		return kind{http.StatusConflict, "The daemon is in use"}
+	case openapi.ProblemDaemonOfHost:
+		return kind{http.StatusConflict, "The daemon belongs to a host"}
 	case openapi.ProblemSetBehind:
 		return kind{http.StatusConflict, "The replicas name a newer replica set than etcd"}
 	case openapi.ProblemLastCopies:
@@ -240,6 +242,7 @@ func typeOf(err error) openapi.ProblemType {
 		{store.ErrForeignLog, openapi.ProblemForeignLog},
 		{store.ErrGone, openapi.ProblemDaemonGone},
 		{store.ErrDaemonBusy, openapi.ProblemDaemonInUse},
+		{errDaemonOfHost, openapi.ProblemDaemonOfHost},
 		{store.ErrSetBehind, openapi.ProblemSetBehind},
 		{store.ErrLastCopies, openapi.ProblemLastCopies},
 		{store.ErrOperatorEnded, openapi.ProblemConflict},

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/hostreport"
 	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/hosts/seats"
 )
@@ -26,7 +27,7 @@ import (
 const (
 	keyPrefix = "/graven-hosts/"
 	policyKey = keyPrefix + "policy"
-	hostKeys  = keyPrefix + "host/"
+	hostKeys  = hostreport.HostKeys
 )
 
 // status is a host's part in the cluster; "" for a host that has never joined.

@@ -3202,7 +3202,7 @@ export interface components {
          *     | `delete_backup` | `target` | `snapshot`, `all` | | yes |
          *     | `follow` | `target` | | yes | yes |
          *     | `demote` | | `target`, `discard` | yes | |
-         *     | `promote` | | `target`, `force`, `max_step_back_seconds`, `volumes` | yes | |
+         *     | `promote` | | `target`, `force`, `max_step_back_seconds`, `of_cluster`, `volumes` | yes | |
          *
          *     `volumes` replaces `volume`. `delete_backup` needs `snapshot` or `all`. Only an upload creates an `import`.
          * @example {
@@ -3339,6 +3339,11 @@ export interface components {
              * @description As for [a plan](#operation/planRecovery). A forced promotion fails if it needs a larger step.
              */
             max_step_back_seconds?: number;
+            /**
+             * @description `this` confirms the disks of this site. Without it, a promotion fails for a volume that may have the disk of a drill: a primary that
+             *     was promoted by force before, or a standby that has not followed since it has discarded its writes.
+             */
+            of_cluster?: string;
             /** @description The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds. */
             by_caller?: boolean;
             upload?: components["schemas"]["JobUpload"];
@@ -3477,6 +3482,11 @@ export interface components {
              * @description As for [a plan](#operation/planRecovery). A forced promotion fails if it needs a larger step.
              */
             max_step_back_seconds?: number;
+            /**
+             * @description `this` confirms the disks of this site. Without it, a promotion fails for a volume that may have the disk of a drill: a primary that
+             *     was promoted by force before, or a standby that has not followed since it has discarded its writes.
+             */
+            of_cluster?: string;
             /** @description The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds. */
             by_caller?: boolean;
             /** @description As in `JobRequest`. */
@@ -7241,6 +7251,8 @@ export interface components {
              *     destroy volumes, and a server older than 0.4.0 prevents clones.
              */
             older_servers?: string[];
+            /** @description Whether `graven cluster` manages the hosts. */
+            managed?: boolean;
             /** @description Whether `/readyz` answers 200. */
             ready: boolean;
             /** @description The client of this request. A server without identities takes every client for an admin without a name. */
@@ -7568,7 +7580,7 @@ export interface components {
          */
         EventKind: "daemon" | "log" | "volume" | "operator" | "journal" | "job";
         /** @enum {string} */
-        ProblemType: "about:blank" | "urn:graven:problem:invalid-request" | "urn:graven:problem:ttl-too-short" | "urn:graven:problem:unauthenticated" | "urn:graven:problem:token-invalid" | "urn:graven:problem:token-expired" | "urn:graven:problem:forbidden" | "urn:graven:problem:foreign-daemon" | "urn:graven:problem:foreign-log" | "urn:graven:problem:forbidden-origin" | "urn:graven:problem:not-found" | "urn:graven:problem:lease-expired" | "urn:graven:problem:method-not-allowed" | "urn:graven:problem:address-in-use" | "urn:graven:problem:conflict" | "urn:graven:problem:daemon-in-use" | "urn:graven:problem:set-behind" | "urn:graven:problem:last-copies" | "urn:graven:problem:key-in-use" | "urn:graven:problem:log-in-use" | "urn:graven:problem:log-of-volume" | "urn:graven:problem:name-taken" | "urn:graven:problem:not-served" | "urn:graven:problem:other-host" | "urn:graven:problem:gateway-silent" | "urn:graven:problem:no-placement" | "urn:graven:problem:incarnation-ahead" | "urn:graven:problem:pool-cloned" | "urn:graven:problem:pool-mismatch" | "urn:graven:problem:pool-rolled-back" | "urn:graven:problem:pool-wiped" | "urn:graven:problem:replacement-abandoned" | "urn:graven:problem:replacement-in-progress" | "urn:graven:problem:stale-incarnation" | "urn:graven:problem:superseded" | "urn:graven:problem:daemon-gone" | "urn:graven:problem:events-gap" | "urn:graven:problem:precondition-failed" | "urn:graven:problem:too-large" | "urn:graven:problem:unsupported-media-type" | "urn:graven:problem:idempotency-mismatch" | "urn:graven:problem:rate-limited" | "urn:graven:problem:etcd-no-space" | "urn:graven:problem:unavailable" | "urn:graven:problem:job-conflict" | "urn:graven:problem:job-lost" | "urn:graven:problem:job-failed" | "urn:graven:problem:job-cancelled" | "urn:graven:problem:job-expired" | "urn:graven:problem:outcome-unknown" | "urn:graven:problem:jobs-unavailable" | "urn:graven:problem:loses-data" | "urn:graven:problem:store-full" | "urn:graven:problem:volume-damaged" | "urn:graven:problem:too-many-jobs" | "urn:graven:problem:store-unreachable" | "urn:graven:problem:transfer-failed" | "urn:graven:problem:range-not-satisfiable" | "urn:graven:problem:upload-incomplete" | "urn:graven:problem:not-a-disk" | "urn:graven:problem:quota-exceeded" | "urn:graven:problem:key-unusable" | "urn:graven:problem:key-unavailable";
+        ProblemType: "about:blank" | "urn:graven:problem:invalid-request" | "urn:graven:problem:ttl-too-short" | "urn:graven:problem:unauthenticated" | "urn:graven:problem:token-invalid" | "urn:graven:problem:token-expired" | "urn:graven:problem:forbidden" | "urn:graven:problem:foreign-daemon" | "urn:graven:problem:foreign-log" | "urn:graven:problem:forbidden-origin" | "urn:graven:problem:not-found" | "urn:graven:problem:lease-expired" | "urn:graven:problem:method-not-allowed" | "urn:graven:problem:address-in-use" | "urn:graven:problem:conflict" | "urn:graven:problem:daemon-in-use" | "urn:graven:problem:set-behind" | "urn:graven:problem:last-copies" | "urn:graven:problem:key-in-use" | "urn:graven:problem:log-in-use" | "urn:graven:problem:daemon-of-host" | "urn:graven:problem:log-of-volume" | "urn:graven:problem:name-taken" | "urn:graven:problem:not-served" | "urn:graven:problem:other-host" | "urn:graven:problem:gateway-silent" | "urn:graven:problem:no-placement" | "urn:graven:problem:incarnation-ahead" | "urn:graven:problem:pool-cloned" | "urn:graven:problem:pool-mismatch" | "urn:graven:problem:pool-rolled-back" | "urn:graven:problem:pool-wiped" | "urn:graven:problem:replacement-abandoned" | "urn:graven:problem:replacement-in-progress" | "urn:graven:problem:stale-incarnation" | "urn:graven:problem:superseded" | "urn:graven:problem:daemon-gone" | "urn:graven:problem:events-gap" | "urn:graven:problem:precondition-failed" | "urn:graven:problem:too-large" | "urn:graven:problem:unsupported-media-type" | "urn:graven:problem:idempotency-mismatch" | "urn:graven:problem:rate-limited" | "urn:graven:problem:etcd-no-space" | "urn:graven:problem:unavailable" | "urn:graven:problem:job-conflict" | "urn:graven:problem:job-lost" | "urn:graven:problem:job-failed" | "urn:graven:problem:job-cancelled" | "urn:graven:problem:job-expired" | "urn:graven:problem:outcome-unknown" | "urn:graven:problem:jobs-unavailable" | "urn:graven:problem:loses-data" | "urn:graven:problem:store-full" | "urn:graven:problem:volume-damaged" | "urn:graven:problem:too-many-jobs" | "urn:graven:problem:store-unreachable" | "urn:graven:problem:transfer-failed" | "urn:graven:problem:range-not-satisfiable" | "urn:graven:problem:upload-incomplete" | "urn:graven:problem:not-a-disk" | "urn:graven:problem:quota-exceeded" | "urn:graven:problem:key-unusable" | "urn:graven:problem:key-unavailable";
         /**
          * @description An error (RFC 9457).
          * @example {
@@ -7990,6 +8002,11 @@ export interface operations {
             };
             header?: {
                 /**
+                 * @description The caller also removes the daemon's host from `graven cluster`, as `graven cluster remove` does. Otherwise the daemon of such a
+                 *     host is refused with `daemon-of-host`, because the host would keep its seat in etcd and its certificates.
+                 */
+                "Graven-Removes-Host"?: boolean;
+                /**
                  * @description An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
                  *     every version; a weak tag (`W/"42"`) matches none.
                  * @example "42"
@@ -8016,7 +8033,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description The daemon is live, has reserved or condemned replicas, or a log or a volume could not be opened without it. */
+            /** @description The daemon is live, belongs to a host of `graven cluster`, has reserved or condemned replicas, or a log or a volume could not be opened without it. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -12073,7 +12090,10 @@ export interface operations {
                 target?: string;
                 /** @description For `follow`, the policy of the standbys, which names the target. */
                 policy?: string;
-                /** @description For `restore`, only the backups of the cluster whose ID begins like this. */
+                /**
+                 * @description For `restore`, only the backups of the cluster whose ID begins like this, or of `this` cluster. For `promote`, `this` keeps the disks
+                 *     that were promoted by force before. A volume that several sites may have written fails without it.
+                 */
                 of_cluster?: string;
                 /** @description For `restore`, no backup after this time. */
                 at?: string;

@@ -71,7 +71,8 @@ func (d Disks) survey(ctx context.Context, text string, set *openapi.CopySet) *V
 		client := copies.NewClient(copies.ClientOptions{Disk: at.DiskID, Copy: at.CopyID, Address: at.Address, Grant: grants[partid.Of(at.CopyID)], TLS: d.TLS})
 		defer func() { _ = client.Close() }() // it was only read
 		if at.State != openapi.CopyOK && at.State != openapi.CopyDraining {
-			failed = fmt.Errorf("its copy on %s is %s: start that agent with its disk, or remove it with `graven daemon rm`", at.DaemonID, at.State)
+			failed = fmt.Errorf("its copy on %s is %s: start that agent with its disk, or give it up with "+
+				"`graven cluster remove`, or in a deployment by hand with `graven daemon rm`", at.DaemonID, at.State)
 			continue
 		}
 		if _, err := all.list(ctx, client, text+"/"); err != nil {

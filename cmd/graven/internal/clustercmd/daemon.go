@@ -229,7 +229,10 @@ func newDaemonRm(a *ui.App) *cobra.Command {
 its replicas and copies of volumes on other daemons. It is refused if that would
 make a log unavailable, or if the daemon may have the only complete copy of a
 volume. The remaining copies are audited first, which takes some seconds. If the
-host returns, its agent stops and leaves its pool unchanged.`,
+host returns, its agent stops and leaves its pool unchanged.
+
+The daemon of a host that ` + "`graven cluster`" + ` has set up is refused: remove it with
+its host, by ` + "`graven cluster remove`" + `.`,
 		Example: `  graven daemon rm d4
   graven daemon rm d4 --lost  # its host is permanently lost`,
 		Args: ui.Exactly("DAEMON"),

@@ -82,6 +82,7 @@ func (d *doctor) server(ctx context.Context, url string, api *openapi.ClientWith
 	}
 	d.ok(check, "ready, version %s", release.Number(s.Version))
 	d.masterKeys(ctx, url, api)
+	d.isManaged = d.isManaged || s.Managed
 	return s.ClusterID
 }
 
@@ -130,13 +131,16 @@ func (d *doctor) daemons(ctx context.Context, api *openapi.ClientWithResponses, 
 }
 
 func (d *doctor) daemon(of *openapi.Daemon, err error) {
-	check := "daemon " + of.DaemonID
+	check, remove := "daemon "+of.DaemonID, "graven daemon rm "
+	if d.isManaged { // it takes a daemon's ID for the host
+		remove = "graven cluster remove "
+	}
 	switch {
 	case err == nil:
 		d.ok(check, "answers at %s", clustercmd.DaemonAddress(of))
 	case of.State == openapi.DaemonDown:
 		d.fail(check, fmt.Errorf("is down, and does not answer at %s: %w", clustercmd.DaemonAddress(of), err),
-			"start its agent; if its host is permanently lost, give it up with `graven daemon rm "+of.DaemonID+" --lost`")
+			"start its agent; if its host is permanently lost, give it up with `"+remove+of.DaemonID+" --lost`")
 	default:
 		d.fail(check, fmt.Errorf("can't be used at %s: %w", clustercmd.DaemonAddress(of), err),
 			"start its agent if it does not run; or correct its --advertise, its certificate, or the network and firewall between this host and it")

@@ -1,6 +1,8 @@
 package doctorcmd
 
 import (
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -48,5 +50,14 @@ func TestDoctorDaemons(t *testing.T) {
 	err = Greet(t.Context(), reach.Options(replog.Options{}).Dial, d1.JSON200, format.ID(uuid.MustParse(s.JSON200.ClusterID)))
 	if err == nil || err.Error() != "daemon d1 answers there" {
 		t.Errorf("d1 at the address of d3: %v", err)
+	}
+}
+
+func TestDoctorAdvisesTheRemovalOfAHost(t *testing.T) {
+	t.Parallel()
+	d := &doctor{App: &ui.App{}, isManaged: true}
+	d.daemon(&openapi.Daemon{DaemonID: "h2", State: openapi.DaemonDown}, errors.New("no answer"))
+	if got := fmt.Sprint(d.checks); !strings.Contains(got, "`graven cluster remove h2 --lost`") {
+		t.Errorf("got %s", got)
 	}
 }

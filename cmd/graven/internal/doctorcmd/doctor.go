@@ -45,6 +45,8 @@ type doctor struct {
 	*ui.App
 	checks  []doctorCheck
 	creates string // the ID of an agent that will create its pool
+	// isManaged says that `graven cluster` manages the hosts.
+	isManaged bool
 }
 
 func (d *doctor) ok(check, format string, args ...any) {

@@ -114,7 +114,8 @@ func (r *removal) run(ctx context.Context, name string) error {
 	var found bool
 	switch r.target, found = c.Find(name); {
 	case !found:
-		return fault.WithHint(fmt.Errorf("the cluster has no host %s", name), "`graven cluster ls` lists the hosts")
+		return fault.WithHint(fmt.Errorf("the cluster has no host %s", name),
+			"`graven cluster ls` lists the hosts; `graven daemon rm` removes an agent that belongs to none of them")
 	case r.target.Name == own:
 		return fault.WithHint(fmt.Errorf("%s can't remove itself", name), "run `graven cluster leave`")
 	case r.target.State == manager.StateInvited:
@@ -235,5 +236,7 @@ func (r *removal) removeDaemon(ctx context.Context) error {
 	if err != nil {
 		return fault.DefaultHint(err, "stop the service graven-agent on "+r.target.Name+", and repeat the command")
 	}
-	return clustercmd.RemoveDaemon(ctx, r.App, r.client, id, &openapi.DeleteDaemonParams{Lost: ui.Optional(r.lost), AcceptDataLoss: ui.Optional(r.acceptLoss)})
+	return clustercmd.RemoveDaemon(ctx, r.App, r.client, id, &openapi.DeleteDaemonParams{
+		Lost: ui.Optional(r.lost), AcceptDataLoss: ui.Optional(r.acceptLoss), RemovesHost: new(true),
+	})
 }
