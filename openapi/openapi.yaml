@@ -3057,7 +3057,9 @@ paths:
           schema: {type: string, maxLength: 40}
         - name: of_cluster
           in: query
-          description: For `restore`, only the backups of the cluster whose ID begins like this.
+          description: |
+            For `restore`, only the backups of the cluster whose ID begins like this, or of `this` cluster. For `promote`, `this` keeps the disks
+            that were promoted by force before. A volume that several sites may have written fails without it.
           schema: {type: string, maxLength: 64}
         - name: at
           in: query
@@ -5302,7 +5304,7 @@ components:
         | `delete_backup` | `target` | `snapshot`, `all` | | yes |
         | `follow` | `target` | | yes | yes |
         | `demote` | | `target`, `discard` | yes | |
-        | `promote` | | `target`, `force`, `max_step_back_seconds`, `volumes` | yes | |
+        | `promote` | | `target`, `force`, `max_step_back_seconds`, `of_cluster`, `volumes` | yes | |
 
         `volumes` replaces `volume`. `delete_backup` needs `snapshot` or `all`. Only an upload creates an `import`.
       required: &jobRequestRequired [kind]
@@ -5404,6 +5406,12 @@ components:
           minimum: 0
           maximum: 3153600000
           description: As for [a plan](#operation/planRecovery). A forced promotion fails if it needs a larger step.
+        of_cluster:
+          type: string
+          pattern: '^this$'
+          description: |
+            `this` confirms the disks of this site. Without it, a promotion fails for a volume that may have the disk of a drill: a primary that
+            was promoted by force before, or a standby that has not followed since it has discarded its writes.
         by_caller:
           type: boolean
           description: The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds.

@@ -11,12 +11,14 @@ import (
 
 // newest returns the backup that a name means, of those that the target has for it. If several sites have written
 // them, the cluster's volume of that name decides. forStandby says that the backup begins a standby.
-func (t *openTarget) newest(ctx context.Context, found []*backup.Backup, name string, forStandby bool) *backup.Backup {
+func (t *openTarget) newest(
+	ctx context.Context, found []*backup.Backup, name string, forStandby bool,
+) (*backup.Backup, error) {
 	var here planner.Here
 	if backup.HasSeveralWriters(found) {
 		soon, cancel := context.WithTimeout(ctx, reportTime)
 		defer cancel()
-		here.Volume, _ = t.primaryOf(soon, name, found[0].Public().Series) // without a cluster, the user gets a warning
+		here.Volume, _ = t.primaryOf(soon, name, found[0].Public().Series) // without a cluster, the user must choose
 		var facts planner.Facts
 		if forStandby && t.m.cluster.API != nil && (apiSource{t.m}).Identify(soon, &facts) == nil {
 			here.StandbyIn = facts.ClusterID
@@ -25,12 +27,12 @@ func (t *openTarget) newest(ctx context.Context, found []*backup.Backup, name st
 	return t.newestFor(found, name, here)
 }
 
-func (t *openTarget) newestFor(found []*backup.Backup, name string, here planner.Here) *backup.Backup {
-	b, doubt := backup.Newest(found, name, here)
-	if doubt != "" {
-		t.notes.Warnf("volume %s: %s", cmp.Or(b.Volume.Name, name), doubt)
+func (t *openTarget) newestFor(found []*backup.Backup, name string, here planner.Here) (*backup.Backup, error) {
+	b, warning, err := backup.Newest(found, name, here)
+	if warning != "" {
+		t.notes.Warnf("volume %s: %s", cmp.Or(b.Volume.Name, name), warning)
 	}
-	return b
+	return b, err
 }
 
 // primaryOf returns the cluster's volume with a name or an ID if it is a primary of a series, and else nil.

@@ -136,7 +136,10 @@ func (m *Manager) exportBackup(
 		if err != nil {
 			return nil, err
 		}
-		b := t.newest(ctx, found, of.Volume, false)
+		b, err := t.newest(ctx, found, of.Volume, false)
+		if err != nil {
+			return nil, err
+		}
 		if skipsDamage {
 			err = t.salvage(ctx, b)
 		}

@@ -42,7 +42,10 @@ func (m *Manager) ServeBackup(
 		if err != nil {
 			return nil, err
 		}
-		b := t.newest(ctx, found, of.Volume, false)
+		b, err := t.newest(ctx, found, of.Volume, false)
+		if err != nil {
+			return nil, err
+		}
 		// A cluster that does not answer must not delay the first read.
 		defer wait.Background(ctx, func(ctx context.Context) {
 			if b.Volume.Name == of.Volume {

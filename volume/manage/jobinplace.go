@@ -24,7 +24,10 @@ func (j *job) restoreInPlace(ctx context.Context, t *openTarget) ([]*backup.Back
 	if here.Volume, err = t.primaryOf(ctx, j.volume.VolumeID, found[0].Public().Series); err != nil {
 		return nil, err
 	}
-	b := t.newestFor(found, name, here)
+	b, err := t.newestFor(found, name, here)
+	if err != nil {
+		return nil, err
+	}
 	s, err := t.site(ctx, j.volume.VolumeID, false)
 	if err != nil {
 		return nil, err

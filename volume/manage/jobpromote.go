@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	planner "github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/volume/internal/backup"
 )
 
@@ -67,6 +68,8 @@ func (j *job) sites(ctx context.Context, t *openTarget) (all []*backup.Site, _ e
 		if err != nil {
 			return nil, err
 		}
+		// An earlier owner of the job may have promoted the volume.
+		s.KeepsDisk = j.request.OfCluster == planner.ThisCluster || (j.again() && !s.Record.Standby)
 		all = append(all, s)
 	}
 	return all, nil

@@ -87,16 +87,20 @@ func (j *job) restoreDisk(ctx context.Context, t *openTarget) (*backup.Backup, e
 		return nil, err
 	}
 
-	b, from := t.newest(ctx, found, name, j.request.Standby), backup.Position(0)
+	b, unclear := t.newest(ctx, found, name, j.request.Standby)
+	var from backup.Position
 	for _, s := range left {
 		at := backup.Position(imported.Identity(s.ID))
 		switch i := slices.IndexFunc(found, func(b *backup.Backup) bool { return b.Has(at) || b.IsOf(s.ID) }); {
 		case i < 0:
 		case imported.IsMark(s.ID):
-			b, from = found[i], at
+			b, from, unclear = found[i], at, nil
 		default:
 			return found[i], nil
 		}
+	}
+	if unclear != nil {
+		return nil, unclear
 	}
 	if j.request.SkipDamage {
 		if err := t.salvage(ctx, b); err != nil {

@@ -252,10 +252,24 @@ const DAMAGED = "This backup is damaged. Choose an older one, or use graven back
 
 const writerOf = (/** @type {Schemas["Backup"]} */ b) => `${b.volume} (${b.volume_id.slice(0, 8)})`;
 
+const isContested = (/** @type {Offered} */ b) => b.verdict?.reason === "two-sites";
+
+// siteChoice asks for the cluster whose backups count. It proposes none, since the newest backup may be a stale site's.
+/** @param {Offered[]} all the newest first @param {string} ownCluster */
+function siteChoice(all, ownCluster) {
+  const sites = [...Map.groupBy(all.filter((b) => b.cluster_id), (b) => b.cluster_id)].map(([id, [b]]) => [
+    id, `${id === ownCluster ? "This cluster" : "Cluster"} ${id.slice(0, 8)}, until ${new Date(b.taken_at).toLocaleString()}`,
+  ]);
+  const site = choice("site", "Site", [["", "Not chosen"], ...sites]);
+  site.row.hidden = sites.length < 2 && !all.some(isContested);
+  return site;
+}
+
 // doubts returns why the user may have meant another site's backup.
 /** @param {Offered} b */
 function doubts(b) {
   if (!b.verdict) return [];
+  if (isContested(b)) return [`several sites have written the volume, and this backup is of ${writerOf(b)}`];
   const { backup: newest, warnings = [] } = b.verdict;
   const origin = `several sites have backed the volume up, and this backup is of ${writerOf(b)}`;
   if (!newest || newest.backup_id === b.backup_id) return [origin, ...warnings];
@@ -349,6 +363,12 @@ export const restoreForms = {
       (target) => judgedBackupsIn(target, v?.protection.series ?? v?.volume_id));
     const { cluster_id: ownCluster } = await get("v1/status");
     const fields = { ...backupOf(all, ownCluster, v && writerFor(v, all)), name: volumeName() };
+    const site = siteChoice(all.filter(isContested), ownCluster);
+    function wantSite() {
+      const b = fields.backup.value();
+      const isNamed = !isContested(b) || !b.cluster_id || b.cluster_id === site.value();
+      return isNamed ? "" : `Several sites have written this volume, and this backup is of cluster ${b.cluster_id.slice(0, 8)}. Choose that site, or another backup.`;
+    }
     const row = el("div", { id: "ask-plan" });
     const update = () => row.replaceChildren(...oneVolume(fields.backup.value(), fields.name.value()));
     for (const f of Object.values(fields)) {
@@ -357,8 +377,12 @@ export const restoreForms = {
     update();
     return {
       title: `Restore a backup ${item ? `from ${item}` : `of ${v.name}`}`, submit: "Restore",
-      text: ["The backup becomes a new volume, with the options that the backup records. No existing volume changes.", ...failures],
-      fields: { ...fields, plan: { field: fields.name.field, row, value: () => null }, spec: specification(() => "as in the backup") },
+      text: [`The backup becomes a new volume, with the options that the backup records. A copy beside the original gets no
+        policy. No existing volume changes.`, ...failures],
+      fields: {
+        ...fields, site: { ...site, refusal: wantSite }, plan: { field: fields.name.field, row, value: () => null },
+        spec: specification(() => "as in the backup"),
+      },
       steps: ({ backup: b, name, spec: options }) =>
         [job([name], { kind: "restore", volume: name, target: b.target, backup: restoring(b), options })],
       done: (what) => `Restored ${what}.`,
@@ -366,24 +390,25 @@ export const restoreForms = {
   },
 
   async "restore-many"({ item: target }) {
-    const [{ all }, { caller }] = await Promise.all([listBackups([target], backupsIn), get("v1/status")]);
+    const [{ all }, { caller, cluster_id: ownCluster }] = await Promise.all([listBackups([target], backupsIn), get("v1/status")]);
     const groups = [...new Set(all.map((b) => b.together).filter(Boolean))].sort();
     const of = choice("of", "Volumes", [...groups.map((g) => [`group:${g}`, `The group ${g}`]), ["all", "All in the target"]]);
     const at = input("at", "No backup after", { type: "datetime-local", required: false, step: 1, max: "9999-12-31T23:59:59" });
     const except = input("except", "Leave out", { required: false, placeholder: "names, with commas" });
+    const site = siteChoice(all, ownCluster);
     async function load() {
       if (at.field.validity.rangeOverflow) throw new Error("The year must have four digits.");
       return get("v1/recovery-plan", {
         action: "restore", target, of: of.value(), at: at.value() && new Date(at.value()).toISOString(),
-        except: except.value().split(/[\s,]+/),
+        except: except.value().split(/[\s,]+/), of_cluster: site.value(),
       }, TARGET_MS);
     }
-    const planned = plan([of, at, except], load, target, caller);
+    const planned = plan([of, at, except, site], load, target, caller);
     return {
       title: `Restore a group from ${target}`, submit: "Restore as planned",
       text: [`Each missing volume comes back under its name, even one that you have deleted, unless you leave it out. The
         disks of a guest get one moment. No existing disk changes.`],
-      fields: { of, at, except, plan: planned },
+      fields: { of, at, except, site, plan: planned },
       prepare: (got) => planned.confirm().then(() => addPolicies(got.plan.policies)),
       steps: (got) => got.plan.items.filter(isPlanned).map((/** @type {Verdict} */ v) => ({
         ...job([v.volume], {

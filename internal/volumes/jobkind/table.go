@@ -144,7 +144,7 @@ var table = []Kind{
 		Exclusive: true, HasTarget: true,
 	},
 	{
-		Name: "promote", Takes: "target force max_step_back_seconds",
+		Name: "promote", Takes: "target force max_step_back_seconds of_cluster",
 		Does:  "makes a standby the primary",
 		Calls: "unwrapVolumeKeys reserveGrowth reportProtection setProtection",
 		Group: true, Exclusive: true, HasTarget: true,

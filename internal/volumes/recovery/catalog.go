@@ -23,8 +23,12 @@ type stored struct {
 	// clusters have written the backups, as far as these tell.
 	clusters          []string
 	hasSeveralWriters bool
-	// doubtful has the series' states if a user may mean another backup than that of its moment.
-	doubtful []*openapi.Backup
+	// contenders has the series' states if a user may mean another backup than that of its moment. isSplit says that
+	// two sites have written the newest of these.
+	contenders []*openapi.Backup
+	isSplit    bool
+	// originDoubt says why the user must choose between a copy and its origin, and how.
+	originDoubt string
 	// unreadable is the newest permitted backup if its manifest is damaged.
 	unreadable *openapi.Backup
 	// copied is the backup from which the volume with the series' name was restored, or nil. isSalvaged says that this
@@ -150,15 +154,16 @@ func (s *series) addPoints(at time.Time, cluster, standbyIn string, isTooYoung m
 		isForeign := cluster != "" && b.ClusterID != "" && b.ClusterID != cluster
 		return isForeign || isAfter(b, at) || isTooYoung[b]
 	})
-	if isSplit(permitted) { // the members' backups of two sites can be listed in different orders
+	if s.isSplit = isSplit(permitted); s.isSplit { // the members can list two sites' backups in different orders
 		slices.SortStableFunc(permitted, func(a, b *openapi.Backup) int {
 			return cmp.Or(a.TakenAt.Compare(b.TakenAt), cmp.Compare(b.ClusterID, a.ClusterID))
 		})
-		s.warn(twoSites)
+		s.contenders = permitted
 	} else if cluster != "" && len(s.clusters) > 1 {
 		s.warn("another cluster has written backups of it, too, which may be newer")
+		s.contenders = permitted
 	} else if s.hasSeveralWriters || len(states) < len(s.backups) {
-		s.doubtful = states
+		s.contenders = states
 	}
 
 	for _, b := range slices.Backward(s.backups) {

@@ -34,7 +34,7 @@ func TestFirstBackupOfARestoredVolumeChangesNoVerdict(t *testing.T) {
 			[]string{"a t 5 name=v"}, "t", Request{At: minute(1)}, "a:namesake x:other-moment",
 		},
 		"skipped damage": {[]string{"a s 0 name=v"}, SalvagedName("s"), Request{}, "a:namesake x:present damaged"},
-		"a later backup": {[]string{"a s 0 name=v", "a t 5 name=v"}, "s", Request{}, "a:namesake x:present!"},
+		"a later backup": {[]string{"a s 0 name=v", "a t 5 name=v"}, "s", Request{}, "a:namesake x:other-moment"},
 		"a lost disk":    {[]string{"a s 0 name=v partners=b"}, "s", Request{}, "a:namesake b:no-backup x:present"},
 		"the same with its remedy": {
 			[]string{"a s 0 name=v partners=b"}, "s", Request{Except: []string{"b"}}, "a:namesake b:excepted x:present",
@@ -57,11 +57,11 @@ func TestFirstBackupOfARestoredVolumeChangesNoVerdict(t *testing.T) {
 func TestRepeatedRestoreInPlaceTakesNothingThatWasGivenUp(t *testing.T) {
 	t.Parallel()
 	r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", InPlace: true, At: minute(21)}
-	for replacedAt, want := range map[time.Time]string{minute(22): "a@s!", minute(21).Add(-time.Second): "a@t!"} {
+	for replacedAt, want := range map[time.Time]string{minute(22): "?a@s!", minute(21).Add(-time.Second): "?a@t!"} {
 		s := history("a s 0 name=v cluster=cccc", "a t 5 name=v cluster=cccc")
 		v := s.restored("s")
 		v.Snapshots = append(v.Snapshots, Snapshot{Name: BeforeRestore + "1", Time: replacedAt})
-		if got := summary(t, r, &s.Facts); got != want {
+		if got := advised(t, r, &s.Facts); got != want {
 			t.Errorf("after a restore in place at %v: got %s, want %s", replacedAt, got, want)
 		}
 	}
@@ -69,7 +69,7 @@ func TestRepeatedRestoreInPlaceTakesNothingThatWasGivenUp(t *testing.T) {
 	s := history("a s 0 name=v cluster=cccc", "a t 5 name=v cluster=cccc", "x u 30 name=v cluster=cccc")
 	s.restored("s").Snapshots = nil
 	s.Backups[2].Origin = s.Backups[0].Identity
-	if got, want := summary(t, r, &s.Facts), "a@s! x:namesake"; got != want {
+	if got, want := advised(t, r, &s.Facts), "?a@s! x:namesake"; got != want {
 		t.Errorf("without the restored snapshot: got %s, want %s", got, want)
 	}
 }
@@ -134,13 +134,13 @@ func TestRemovedCopyTearsNoGuest(t *testing.T) {
 func TestDeletedCopyHidesNoBackupOfItsOrigin(t *testing.T) {
 	t.Parallel()
 	for at, want := range map[time.Time]string{
-		minute(1): "a@s x:other-cluster", minute(11): "a@u x:other-cluster", {}: "a:other-cluster x@own!",
+		minute(1): "a@s x:other-cluster", minute(11): "a@u x:other-cluster", {}: "?a:other-cluster x@own",
 		minute(16): "a:other-cluster x:too-young", // the copy had data of its own then, whose backups have expired
 	} {
 		s := history("a s 0 name=v", "a t 5 name=v", "a u 10 name=v", "x own 21 name=v cluster=cccc origin=at")
 		s.Backups[3].FirstBackupAt = minute(15)
 		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", At: at}
-		if got := summary(t, r, &s.Facts); got != want {
+		if got := advised(t, r, &s.Facts); got != want {
 			t.Errorf("at %v: got %s, want %s", at, got, want)
 		}
 	}
@@ -151,7 +151,7 @@ func TestVolumeThatACopyHasReplacedIsGivenUp(t *testing.T) {
 	t.Parallel()
 	for _, replaced := range []string{"x t 5 origin=at", "x own 11 origin=at", "x own 11"} {
 		for cluster, want := range map[string]string{
-			"cccc": "a:other-cluster x:namesake y@s!!", "dddd": "a:ambiguous x:other-cluster y:ambiguous",
+			"cccc": "?a:other-cluster x:namesake y@s!", "dddd": "a:ambiguous x:other-cluster y:ambiguous",
 		} {
 			const here = " name=v cluster=cccc"
 			s := history("a s 0 name=v", "a t 5 name=v", replaced+here, "y s 0 origin=as"+here)
@@ -160,7 +160,7 @@ func TestVolumeThatACopyHasReplacedIsGivenUp(t *testing.T) {
 			y.Identity, y.FirstBackupAt = y.Origin, minute(20)
 			s.ClusterID = cluster
 			r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}
-			if got := summary(t, r, &s.Facts); got != want {
+			if got := advised(t, r, &s.Facts); got != want {
 				t.Errorf("after %q, in cluster %s: got %s, want %s", replaced, cluster, got, want)
 			}
 		}
@@ -205,13 +205,13 @@ func TestExpiredBackupsGiveANameToNoOtherVolume(t *testing.T) {
 }
 
 // The origin in another cluster has gone on since the copy was made.
-func TestCopyIsWarnedOfItsOriginsLaterBackup(t *testing.T) {
+func TestCopyGetsItsOriginsLaterBackupOnlyByChoice(t *testing.T) {
 	t.Parallel()
 	s := history("a s 0 name=v", "a t 25 name=v")
 	s.restored("s")
-	for at, want := range map[time.Time]string{minute(21): "a@s", minute(26): "a@t!"} {
+	for at, want := range map[time.Time]string{minute(21): "a@s", minute(26): "?a@t!"} {
 		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", InPlace: true, At: at}
-		if got := summary(t, r, &s.Facts); got != want {
+		if got := advised(t, r, &s.Facts); got != want {
 			t.Errorf("at %v: got %s, want %s", at, got, want)
 		}
 	}

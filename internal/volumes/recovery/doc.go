@@ -17,6 +17,7 @@
 //   - A step back beyond the limit fails, unless the request permits it.
 //   - A restore in place replaces all disks of a guest, or none.
 //   - A name that volumes of two clusters have is never given by a guess. names.go has the order.
+//   - If several sites have written a volume, only the request chooses among them. sites.go and drills.go refuse.
 //   - The plan for an interrupted restore gives the remaining volumes the moment that the others have got.
 //
 // # What it assumes

@@ -90,9 +90,9 @@ func TestPlannedPromotionReadsTheSeriesOfAForcedOne(t *testing.T) {
 	}{
 		"no switch":                 {twoGuests{}, []string{"mirror"}, "t", free},
 		"the target is away":        {twoGuests{failure: away}, []string{"mirror"}, "t", blocked},
-		"a former target is lost":   {twoGuests{failure: away}, nil, "t", free},
+		"a former target is lost":   {twoGuests{failure: away}, nil, "t", blocked},
 		"through a second target":   {twoGuests{backups: final}, []string{"mirror", "weekly"}, "u", blocked},
-		"a second target is away":   {twoGuests{failure: away}, []string{"mirror", "weekly"}, "u", free},
+		"a second target is away":   {twoGuests{failure: away}, []string{"mirror", "weekly"}, "u", blocked},
 		"a drill's site goes on":    {twoGuests{backups: history("v s 0", "v t 20").Backups}, nil, "t", blocked},
 		"its site is silent":        {twoGuests{backups: history("v s 0", "v t 5").Backups}, nil, "t", free},
 		"only a policy has it":      {twoGuests{backups: final}, []string{"mirror"}, "", blocked},
@@ -143,29 +143,30 @@ func TestHandoverOfAnOlderReleaseIsNotForced(t *testing.T) {
 	}
 }
 
-// The volume v was promoted by force in minute 10, and has no policy. The standby x has followed until a minute.
+// The volume v was promoted by force, or has ended its drill without following since. x is a standby.
 func TestFailoverMeetsAForgottenDrill(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		until      time.Duration
-		site, want string
-	}{{20, "aaaa", "v:missed-switch x@s"}, {5, "aaaa", "v:present! x@s"}, {20, "bbbb", "v:present! x@s"}} {
+	for name, c := range map[string]struct {
+		has  openapi.Protection
+		kept string
+	}{
+		"without backups": {openapi.Protection{Backups: []openapi.NewestBackup{{Snapshot: "s"}}}, "v:present"},
+		"with a policy": {
+			openapi.Protection{Policies: []string{"mirror"}, Backups: []openapi.NewestBackup{{Snapshot: "own"}}},
+			"v:present",
+		},
+		"just discarded": {openapi.Protection{Standby: true, Discard: true}, "v@"},
+	} {
 		v, x := local("v"), local("x")
-		v.Snapshots = []Snapshot{{Name: Promoted + "1", Time: minute(10)}}
+		v.Protection = c.has
 		v.Protection.Primary = &openapi.FollowedPrimary{Snapshot: "s", ClusterID: "aaaa"}
-		v.Protection.Backups = []openapi.NewestBackup{{Snapshot: "s"}}
 		x.Snapshots = []Snapshot{{ID: imported.CopyOf(uuid.UUID{1}), Name: "s"}}
-		x.Protection.Standby, x.Protection.Primary = true, &openapi.FollowedPrimary{Snapshot: "s", ClusterID: c.site}
-		x.Protection.Backups = []openapi.NewestBackup{{Snapshot: "s", TakenAt: new(minute(c.until))}}
-		r := Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}
-		if got := summary(t, r, &Facts{Volumes: []Volume{v, x}}); got != c.want {
-			t.Errorf("%+v: got %s", c, got)
-		}
-
-		sys := grouped("sys", false) // the rest of the guest makes backups here, so v is a disk for swapping
-		v.Protection.Together, sys.Protection.Backups = "vm", []openapi.NewestBackup{{Snapshot: "own"}}
-		if got := summary(t, r, &Facts{Volumes: []Volume{sys, v, x}}); got != "sys:present v:present! x@s" {
-			t.Errorf("%+v, after a real failover: got %s", c, got)
+		x.Protection.Standby, x.Protection.Primary = true, v.Protection.Primary
+		for cluster, want := range map[string]string{"": "v:missed-switch x@s", ThisCluster: c.kept + " x@s"} {
+			r := Request{Action: openapi.RecoveryPromote, Of: "all", Force: true, OfCluster: cluster}
+			if got := summary(t, r, &Facts{Volumes: []Volume{v, x}}); got != want {
+				t.Errorf("%s, with the cluster %q: got %s, want %s", name, cluster, got, want)
+			}
 		}
 	}
 }
@@ -217,16 +218,5 @@ func TestMissedWrites(t *testing.T) {
 		if refuses != (c.want == "refuses") || (why == "") != (c.want == "") {
 			t.Errorf("%+v: got %q and %t", c, why, refuses)
 		}
-	}
-}
-
-func TestFailoverWarnsOfADrillWithAPolicy(t *testing.T) {
-	t.Parallel()
-	v := local("v")
-	v.Protection.Followed, v.Protection.Policies = "s", []string{"mirror"}
-	v.Protection.Backups = []openapi.NewestBackup{{Snapshot: "own"}}
-	r := Request{Action: openapi.RecoveryPromote, Of: "all", Force: true}
-	if got := summary(t, r, &Facts{Volumes: []Volume{v}}); got != "v:present!" {
-		t.Errorf("got %s", got)
 	}
 }

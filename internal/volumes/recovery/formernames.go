@@ -53,9 +53,9 @@ func (p *planner) refuseFormerNames(holders []*series) {
 				"both with `graven volume rename` before you start the guest; if %[1]s is a copy for a test, or of "+
 				"another guest, add --except %[1]s", heir.name)
 		}
-		for _, o := range where(rivals, holder.isOriginOf) {
-			holder.warn("%s is a restored copy of it, and both have made backups since: check which one the guest has "+
-				"used last", o.name)
+		if copies := where(rivals, holder.isOriginOf); len(copies) > 0 && !holder.hasFailed() {
+			holder.fail(twoSites, "%s is a restored copy of it, and both have made backups since: leave out the "+
+				"volume that the guest does not use with --except, or name the volumes", copies[0].name)
 		}
 	}
 }

@@ -48,10 +48,19 @@ func States(all []openapi.Backup, here Here) (indexes []int) {
 	return indexes
 }
 
-// Doubt returns why a user may have meant another backup than one of the States, or "".
-func Doubt(all []openapi.Backup, here Here, i int) string {
+// Contest describes the sites if a user may have meant another site's backup than one of the States, or returns "".
+func Contest(all []openapi.Backup, here Here, i int) string {
 	s := seriesOf(all, here.Volume)
-	return s.doubt(s.backups[i], s.history(here.StandbyIn), time.Time{})
+	if states := s.history(here.StandbyIn); s.isContested(s.backups[i], states, time.Time{}) {
+		return describeSites(states, time.Time{})
+	}
+	return ""
+}
+
+// GivenUp returns a warning if a site has discarded later backups than one of the States, and else "".
+func GivenUp(all []openapi.Backup, here Here, i int) string {
+	s := seriesOf(all, here.Volume)
+	return s.givenUp(s.backups[i], time.Time{})
 }
 
 // Successor returns the index of the backup that a standby follows when its primary, or the standby itself, has given
@@ -209,16 +218,9 @@ func (s *series) ranBeside(b *openapi.Backup, states []*openapi.Backup) bool {
 	return false
 }
 
-// doubt returns why a user who restores to a time, which may be zero, may have meant another backup than b.
-func (s *series) doubt(b *openapi.Backup, states []*openapi.Backup, at time.Time) string {
+// givenUp returns a warning if a site has discarded backups between b and a time, which may be zero.
+func (s *series) givenUp(b *openapi.Backup, at time.Time) string {
 	isKnown := s.volume != nil && !s.volume.Protection.Standby
-	if !isKnown && (s.ranBeside(b, states) || isSplit(states[:slices.Index(states, b)+1])) {
-		return twoSites
-	}
-	if other := s.forcedFrom(b); !isKnown && other != nil && slices.Contains(states, other) {
-		return fmt.Sprintf("it gets a backup of a standby that was promoted by force on %s; if that was a drill, "+
-			"restore %s@%s", words.Time(b.PromotedAt), s.id, other.BackupID)
-	}
 	for i, later := range slices.Backward(s.backups) {
 		isNewer := later.TakenAt.After(b.TakenAt) && (at.IsZero() || !later.TakenAt.After(at))
 		if isNewer && !isKnown && s.isDiscarded(i) {
@@ -228,9 +230,6 @@ func (s *series) doubt(b *openapi.Backup, states []*openapi.Backup, at time.Time
 	}
 	return ""
 }
-
-const twoSites = "two sites have written it, and it gets the newest backup of either: compare them with " +
-	"`graven backup ls`, and name another, or choose a site with --of-cluster"
 
 // IsDiscarded reports whether a site has given up the writes of a backup. all has the backups of one series.
 func IsDiscarded(all []openapi.Backup, i int) bool { return seriesOf(all, nil).isDiscarded(i) }

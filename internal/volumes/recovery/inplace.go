@@ -65,17 +65,17 @@ func (p *planner) leaveGivenUp(s *series) {
 	}
 	wasReplaced := func(snapshot Snapshot) bool { return snapshot.isBeforeRestore() && !snapshot.Time.After(p.At) }
 	if slices.ContainsFunc(p.byName[s.name].Snapshots, wasReplaced) {
-		s.warn("it was restored in place before that time, perhaps from another backup than it gets now")
+		p.doubtOrigin(s, "it was restored in place before that time, perhaps from another backup than it gets now")
 		return
 	}
 	kept := slices.IndexFunc(s.points, func(at *point) bool { return at.backup == s.copied })
 	if kept < 0 || !slices.Contains(s.clusters, p.ClusterID) || !s.copiedAt.After(last.time) {
-		s.warn("it was restored from the backup of %s, and has never had the backup that it gets",
+		p.doubtOrigin(s, "it was restored from the backup of %s, and has never had the backup that it gets",
 			words.Time(s.copied.TakenAt))
 		return
 	}
-	s.warn("its origin has backups until %s, which this volume has never had: for one of them, name its time",
-		words.Time(last.time))
+	p.doubtOrigin(s, "it gets the backup from which it was restored, and none of its origin's later backups, until "+
+		"%s, unless you name the time of such a backup", words.Time(last.time))
 	points := s.points[:kept+1]
 	s.points, s.bySnapshot, s.unreadable = nil, nil, nil
 	for _, at := range points {

@@ -298,9 +298,9 @@ func roundedUp(d time.Duration) string {
 func (p *planner) planMoments(what string) {
 	open := p.open()
 	for _, s := range open {
-		if b := s.moment.backup; slices.Contains(s.doubtful, b) {
-			if doubt := s.doubt(b, s.doubtful, p.At); doubt != "" {
-				s.warn("%s", doubt)
+		if b := s.moment.backup; slices.Contains(s.contenders, b) {
+			if text := s.givenUp(b, p.At); text != "" {
+				s.warn("%s", text)
 			}
 		}
 		gone := where(p.membersOf(s), func(o *series) bool { return p.hasLeft(s, o) && !p.Apart })

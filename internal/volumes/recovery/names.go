@@ -290,8 +290,9 @@ func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*se
 		}
 	case isForeign:
 		if origin := s.originOf(winner); origin != nil && winner.volume == nil && origin != s.current().backup {
-			winner.warn("it was restored from the backup of %s, and deleted; for its origin's later backups, add "+
-				"--of-cluster %.8s", words.Time(origin.TakenAt), s.clusters[0])
+			winner.originDoubt = fmt.Sprintf("it was restored from the backup of %s, and deleted: for its own "+
+				"backups, add --of-cluster %s; for its origin's later backups, add --of-cluster %s",
+				words.Time(origin.TakenAt), winner.site(), s.site())
 		}
 		// The other disks of that cluster's guest must not join this cluster's guest.
 		for _, o := range append(where(mates, func(o *series) bool { return o.volume == nil }), s) {

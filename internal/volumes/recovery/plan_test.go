@@ -152,10 +152,10 @@ func TestRestorePlans(t *testing.T) {
 			history("a s 0", "a t 5 writer=drill", "a demoted:1 6 writer=drill discarded"), Request{}, "a@s!",
 		},
 		"a drill that nobody has ended": {
-			history("a s 0", "a t 5 writer=drill cluster=bbbb forced=as"), Request{}, "a@t!",
+			history("a s 0", "a t 5 writer=drill cluster=bbbb forced=as"), Request{}, "a:two-sites",
 		},
 		"a time in a drill": {
-			history("a s 0", "a t 5 writer=drill", "a u 50"), Request{At: inPlace.At}, "a@t!",
+			history("a s 0", "a t 5 writer=drill", "a u 50"), Request{At: inPlace.At}, "a:two-sites",
 		},
 		"a new standby after a drill in this cluster": {
 			history("a s 0", "a t 5 writer=drill cluster=cccc forced=as"), Request{Standby: true}, "a@s",
@@ -296,7 +296,7 @@ func TestRestorePlans(t *testing.T) {
 		},
 		"a group from one of two sites": {
 			history("a s 0 partners=b", "a s 0 partners=b writer=x cluster=bbbb",
-				"b s 0 partners=a writer=y cluster=bbbb", "b s 0 partners=a"), Request{}, "a@s! b@s!",
+				"b s 0 partners=a writer=y cluster=bbbb", "b s 0 partners=a"), Request{}, "a:two-sites b:two-sites",
 		},
 		"two clusters, one after the other": {
 			history("a s 0 name=v", "b t 5 name=v cluster=bbbb"), Request{}, "a:ambiguous b:ambiguous",
@@ -430,7 +430,7 @@ func TestPromotionOfDisksFromTwoSites(t *testing.T) {
 	}{
 		{"first", "a@09 b@09", []int{8, 9}},
 		{"second", "a:no-common-moment b:no-common-moment", []int{8, 9}},
-		{"second", "a@08! b@08!", []int{8}},
+		{"second", "a:no-common-moment b:no-common-moment", []int{8}},
 	} {
 		f := &Facts{Volumes: []Volume{standby("a", "vm", "ann", 8, 9), standby("b", "vm", "ann", c.nights...)}}
 		f.Policies = []openapi.Policy{nightly()}
@@ -735,7 +735,7 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 		"a drill under the name": {drill, beside, "old:name-taken old@!"},
 		"put back":               {deleted, putBack, "new@! old:name-taken"},
 		"of two working sites":   {deleted, begun(0), "new@! old@"},
-		"of a copy for a test":   {deleted, begun(0, "old"), "new@! old@!"},
+		"of a copy for a test":   {deleted, begun(0, "old"), "new@! old:two-sites"},
 		"repeated later":         {deleted, since(2), "new:present old:name-taken"},
 		"an older namesake":      {deleted, since(0), "new:present old@"},
 		"an old record":          {renamed, since(-9), "new:present old@!"},
@@ -889,7 +889,7 @@ func TestRestoreNamesACopyOfAnotherMoment(t *testing.T) {
 	for _, c := range []struct {
 		copied, last int // nights
 		want         string
-	}{{2, 2, "a:present"}, {1, 1, "a:present"}, {1, 2, "a:present!"}, {2, 1, "a:other-moment"}} {
+	}{{2, 2, "a:present"}, {1, 1, "a:present"}, {1, 2, "a:other-moment"}, {2, 1, "a:other-moment"}} {
 		d, s := &disk{id: "a"}, history()
 		for n := 1; n <= 2; n++ {
 			s.backUp(fmt.Sprint("a ", d.snapshot(n).Name, " ", (n-1)*24*60))
@@ -915,9 +915,9 @@ func TestCopyThatWasRestoredInPlaceGivesNoMoment(t *testing.T) {
 		}
 	}
 	s.has(Volume{ID: "copy", Name: "a", Snapshots: []Snapshot{(&disk{id: "a"}).snapshot(2), {Name: BeforeRestore}}})
-	for at, warning := range map[time.Time]string{{}: "", night(1): "!"} {
+	for at, reason := range map[time.Time]string{{}: present, night(1): otherMoment} {
 		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", At: at}
-		if got := summary(t, r, &s.Facts); got != "a:present"+warning+" b:other-moment" {
+		if got := summary(t, r, &s.Facts); got != "a:"+reason+" b:other-moment" {
 			t.Errorf("at %v: got %s", at, got)
 		}
 	}
@@ -955,7 +955,8 @@ func TestGuestThatASecondSiteHasBackedUpInPart(t *testing.T) {
 		r    Request
 		want string
 	}{
-		{Request{}, "a@s b@s"},
+		{Request{}, "a:two-sites b:group-blocked"},
+		{Request{OfCluster: "aaaa"}, "a@s! b@s"},
 		{Request{OfCluster: "bbbb"}, "a@t! b:no-backup"},
 		{Request{OfCluster: "bbbb", Except: []string{"b"}}, "a@t! b:other-cluster"},
 	} {
@@ -1715,14 +1716,14 @@ func TestRestoreInPlaceAfterAVolumeWasPutBack(t *testing.T) {
 		cluster string
 		minute  time.Duration
 		want    string
-	}{{"cccc", 21, "a@s!"}, {"cccc", 6, "a@t"}, {"aaaa", 21, "a@t!"}} {
+	}{{"cccc", 21, "?a@s!"}, {"cccc", 6, "a@t"}, {"aaaa", 21, "?a@t!"}} {
 		s := history("a s 0 name=v cluster="+c.cluster, "a t 5 name=v cluster="+c.cluster)
 		origin := Snapshot{ID: imported.CopyOf(uuid.New()), Name: "s", Time: night(1).Add(20 * time.Minute)}
 		s.Backups[0].Identity = identityOf(origin)
 		s.has(Volume{ID: "x", Name: "v", Snapshots: []Snapshot{origin}})
 		r := Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t", InPlace: true}
 		r.At = night(1).Add(c.minute * time.Minute)
-		if got := summary(t, r, &s.Facts); got != c.want {
+		if got := advised(t, r, &s.Facts); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}
@@ -1883,7 +1884,8 @@ func TestRepeatedFailoverTakesTheExceptionOfTheFirst(t *testing.T) {
 	sys.Protection.Standby, sys.Protection.Backups = false, []openapi.NewestBackup{{Snapshot: "later"}}
 	sys.Protection.Primary = &openapi.FollowedPrimary{Together: "vm", Members: &[]string{"data"}}
 	r := Request{Action: openapi.RecoveryPromote, Of: "all", Force: true, Except: []string{"data"}}
-	if got := summary(t, r, &Facts{Volumes: []Volume{sys}}); got != "sys:present!" {
+	r.OfCluster = ThisCluster
+	if got := summary(t, r, &Facts{Volumes: []Volume{sys}}); got != "sys:present" {
 		t.Errorf("got %s", got)
 	}
 }

@@ -16,7 +16,9 @@ func (p *planner) planPromotions() {
 	p.readStandbys(standbys)
 	p.addMissingStandbys(standbys)
 	for _, s := range where(standbys, func(s *series) bool { return s.isOpen() && !p.Apart }) {
-		drills := where(p.membersOf(s), func(o *series) bool { return o.verdict.Reason == missedSwitch })
+		drills := where(p.membersOf(s), func(o *series) bool {
+			return o.verdict.Reason == missedSwitch || o.verdict.Reason == twoSites
+		})
 		if len(drills) > 0 {
 			s.fail(groupBlocked, "it was left alone, because %s of its group has failed", drills[0].name)
 		}
@@ -33,9 +35,6 @@ func (p *planner) planPromotions() {
 		for _, s := range where(guest, func(s *series) bool { return !s.hasFailed() }) {
 			if g.add(s); s.isOpen() {
 				s.plan(switches, "it becomes the primary if the target has the other site's final backup")
-			}
-			if p.Force && s.volume.Protection.Discard {
-				s.warn("it has not followed since `demote --discard`, so it keeps the writes that were to be given up")
 			}
 			if name := s.volume.NameAtOtherSite(); name != "" {
 				s.warn("the other site calls it %s", name)
@@ -124,9 +123,13 @@ func (p *planner) guestsOf(standbys []*series) (guests [][]*series) {
 	return guests
 }
 
-// refuseLockedGuest fails all disks of a guest if one is locked, because one job promotes them.
+// refuseLockedGuest fails all disks of a guest if one is locked, or has discarded writes: one job promotes them.
 func (p *planner) refuseLockedGuest(guest []*series) {
 	for _, s := range guest {
+		if p.Force && s.volume.Protection.Discard {
+			p.wantThisSite(s, "it has not followed since `demote --discard`, so it has the writes that were to be "+
+				"given up: repeat the command without --force, which imports the other site's newest backup")
+		}
 		p.refuseLocked(s)
 	}
 	if locked := where(guest, (*series).hasFailed); len(locked) > 0 {
@@ -201,17 +204,14 @@ func (s *series) checkSites() {
 		return
 	}
 	for _, o := range s.mates() {
-		switch theirs := o.primaryOf(); {
-		case theirs == nil, theirs.ClusterID == "", theirs.ClusterID == ours.ClusterID:
-		case s.moment == s.newest() && o.moment == o.newest():
-			for _, one := range where(s.group.members, (*series).isOpen) {
-				one.fail(noCommonMoment, "%s and %s of its group have the disks of two different sites: %s", s.name,
-					o.name, apartRemedy)
-			}
-			return
-		default:
-			s.warn("%s of its group follows another site; if both sites were written, the disks may not fit", o.name)
+		if theirs := o.primaryOf(); theirs == nil || theirs.ClusterID == "" || theirs.ClusterID == ours.ClusterID {
+			continue
 		}
+		for _, one := range where(s.group.members, (*series).isOpen) {
+			one.fail(noCommonMoment, "%s and %s of its group follow two different sites: %s", s.name, o.name,
+				apartRemedy)
+		}
+		return
 	}
 }
 

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -44,7 +45,7 @@ func (p *planner) meetCluster(s *series) {
 		s.fail(NameTaken, "it has the disk of a drill, and the target has later backups: rename it, or add "+
 			"--except %s", v.Name)
 	case !p.InPlace:
-		s.exists(p.At)
+		p.keep(s)
 		if v.Protection.Standby && !p.makesStandbys() {
 			s.warn("it is a standby, which no gateway serves until `graven volume promote` makes it a primary")
 		} else if v.Protection.Standby && !p.usesTarget(v) && p.Action == openapi.RecoveryFollow {
@@ -73,11 +74,11 @@ func (p *planner) isCopyOfOtherOwner(s *series, v *Volume) bool {
 		!shareParty(v.Owner, teams, s.spec.Owner, s.spec.Groups)
 }
 
-// exists leaves a volume as it is. If an earlier run has restored it, that run may have had another purpose: it was a
+// keep leaves a volume as it is. If an earlier run has restored it, that run may have had another purpose: it was a
 // drill, or has brought back the data of an attack.
 // The volume's own series wins the name with its first backup, which must change none of that.
-func (s *series) exists(at time.Time) {
-	from := s
+func (p *planner) keep(s *series) {
+	from, at := s, p.At
 	if s.copied == nil {
 		from = cmp.Or(s.origin, s)
 	}
@@ -85,11 +86,12 @@ func (s *series) exists(at time.Time) {
 	if copied != nil {
 		from.moment = from.pointOf(copied)
 	}
+	var doubt string
 	switch s.verdict.Warnings = nil; {
 	case from.isReplaced:
 		if from.moment = nil; copied != nil && isAfter(copied, at) { // that restore may have been undone
-			s.warn("it was restored from the backup of %s, which is after the chosen time, and then in place, to an "+
-				"unknown moment", words.Time(copied.TakenAt))
+			doubt = fmt.Sprintf("it was restored from the backup of %s, which is after the chosen time, and then in "+
+				"place, to an unknown moment", words.Time(copied.TakenAt))
 		}
 	case copied == nil:
 	case isAfter(copied, at):
@@ -100,8 +102,15 @@ func (s *series) exists(at time.Time) {
 		s.decide(openapi.VerdictDamaged, present, "an earlier restore has skipped damage")
 		return
 	case wanted != nil && wanted.time.After(copied.TakenAt):
-		s.warn("it was restored from the backup of %s, and the target has one of %s: to replace its disk, add "+
-			"--in-place and --at", words.Time(copied.TakenAt), words.Time(wanted.time))
+		doubt = fmt.Sprintf("it was restored from the backup of %s, and the target has one of %s",
+			words.Time(copied.TakenAt), words.Time(wanted.time))
+	}
+	if doubt != "" && (p.cluster == "" || p.cluster != p.ClusterID) {
+		s.fail(otherMoment, "%s: to replace its disk, add --in-place, --at and --of-cluster %s; to keep it, add --at "+
+			"%s, or leave its guest out with --except", doubt, from.site(), copied.TakenAt.UTC().Format(time.RFC3339))
+		return
+	} else if doubt != "" {
+		s.warn("%s", doubt)
 	}
 	s.decide(openapi.VerdictExists, present, "the cluster has it, and it stays as it is")
 }

@@ -44,8 +44,10 @@ func (p *planner) planRestore() error {
 		for _, s := range p.open() {
 			s.moment = cmp.Or(s.moment, s.newest())
 		}
+		p.refuseSites()
 	} else {
 		p.continueGroups()
+		p.refuseSites()
 		p.refuseMoments()
 	}
 	if p.InPlace {

@@ -353,6 +353,7 @@ func (c *checker) repeatFailOver(f *Facts) {
 			v.Snapshots = append(slices.Clone(v.Snapshots), Snapshot{Name: Promoted + "x", Time: night(41)})
 		}
 	}
+	c.request.OfCluster = ThisCluster
 	c.plan(after)
 
 	for _, d := range c.where(func(d *disk) bool { return d.cluster == "aaaa" && len(d.backedUp) > 0 }) {

@@ -152,3 +152,44 @@ func (w *sites) check() (broken string) {
 	}
 	return ""
 }
+
+func TestOnlyTheUserChoosesASite(t *testing.T) {
+	t.Parallel()
+	const failover = "v t 10 writer=b cluster=bbbb forced=vs"
+	for name, c := range map[string]struct {
+		*script
+		want, named string
+	}{
+		"the former site is lost":     {history("v s 0", failover), "v:two-sites", "v@t"},
+		"the former site has returned": {history("v s 0", failover, "v stale 20"), "v:two-sites", "v@t"},
+		"its backups from before have expired": {history(failover, "v stale 20"), "v:two-sites", "v@t"},
+		"the former site has given way": {
+			history("v s 0", failover, "v demoted:1 20 discarded"), "v@t", "v@t",
+		},
+		"only one disk of a guest shows it": {
+			history("v s 0 partners=w", failover+" partners=w", "w s 0 partners=v"),
+			"v:two-sites w:group-blocked", "v@t w:no-backup",
+		},
+	} {
+		for cluster, want := range map[string]string{"": c.want, "bbbb": c.named} {
+			r := Request{Action: openapi.RecoveryRestore, Of: "all", OfCluster: cluster}
+			if got := summary(t, r, &c.Facts); strings.ReplaceAll(got, "!", "") != want {
+				t.Errorf("%s, with the cluster %q: got %s, want %s", name, cluster, got, want)
+			}
+		}
+	}
+}
+
+// advised is summary, after it has followed the first advice to name a site. A "?" stands for that refusal.
+func advised(t *testing.T, r Request, f *Facts) string {
+	t.Helper()
+	plan, _ := Plan(&r, f) // summary reports an error
+	for i := range plan.Items {
+		_, site, ok := strings.Cut(plan.Items[i].Detail, "add --of-cluster ")
+		if ok && plan.Items[i].Reason == twoSites {
+			r.OfCluster = site[:4]
+			return "?" + summary(t, r, f)
+		}
+	}
+	return summary(t, r, f)
+}

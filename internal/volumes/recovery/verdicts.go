@@ -48,6 +48,7 @@ const (
 	largeStep      = "large-step-back"
 	otherMoment    = "other-moment"
 	ambiguous      = "ambiguous"
+	twoSites       = "two-sites"
 	NameTaken      = "name-taken"
 	inUse          = "in-use"
 	isStandby      = "standby"

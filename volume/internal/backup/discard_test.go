@@ -22,7 +22,7 @@ func (w *world) newest(name string, in *fakeVolume) *Backup {
 			here.Volume.Snapshots = append(here.Volume.Snapshots, recovery.Snapshot(s))
 		}
 	}
-	b, _ := Newest(w.backups(), name, here)
+	b, _, _ := Newest(w.backups(), name, here)
 	return b
 }
 
@@ -106,8 +106,8 @@ func TestPrimaryIsRestoredWithoutADrillOfItsName(t *testing.T) {
 	a, b := w.pair()
 	w.must(cmp.Or(w.force(b), b.write(0).backup(nil)))
 	w.wantNewest("at the primary", a, a.disk)
-	_, doubt := Newest(w.backups(), "v1", recovery.Here{})
-	w.want(doubt != "", "a new cluster gets the drill without a warning")
+	_, _, err := Newest(w.backups(), "v1", recovery.Here{})
+	w.want(err != nil, "a new cluster gets the drill")
 }
 
 func TestDiscardedBackupsStaySoWithoutTheFinalOne(t *testing.T) {

@@ -118,8 +118,8 @@ func TestRestoreOfAFormerPrimary(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.pair()
 	w.must(cmp.Or(w.force(b), b.write(0).backup(nil)))
-	got, doubt := Newest(w.backups(), a.id, recovery.Here{})
-	w.want(got.volumeID == b.id && doubt != "", "the series means its first writer: %q", doubt)
+	got, _, err := Newest(w.backups(), a.id, recovery.Here{})
+	w.want(got.volumeID == b.id && err != nil, "the series means its first writer: %v", err)
 
 	w = newWorld(t)
 	a, b = w.pair()
@@ -129,8 +129,10 @@ func TestRestoreOfAFormerPrimary(t *testing.T) {
 
 	w.must(cmp.Or(a.follow(nil), b.write(1).backup(nil), w.force(a), a.write(2).backup(nil)))
 	for _, name := range []string{b.name, b.id} {
-		got, doubt = Newest(w.backups(), name, recovery.Here{})
-		w.want(got.volumeID == b.id && doubt != "", "by %s, a restore is silent about the failover", name)
+		got, warning, err := Newest(w.backups(), name, recovery.Here{})
+		isNamed := name == b.id
+		w.want(got.volumeID == b.id && (warning != "") == isNamed && (err == nil) == isNamed,
+			"by %s, a restore has the warning %q and the error %v", name, warning, err)
 	}
 }
 

@@ -250,10 +250,16 @@ func (s *Site) wantNoMissedHandover(ctx context.Context) error {
 	why, refuses := recovery.Missed(Listed(all), s.planned(local))
 	if refuses {
 		return fmt.Errorf("volume %s is a primary already, but %s", s.Description.Name, why)
-	} else if why != "" {
-		s.Feedback.Warnf("volume %s is a primary already, but %s", s.Description.Name, why)
 	}
-	return nil
+	return s.wantThisSite(why)
+}
+
+// wantThisSite refuses a primary that may lack another site's writes, for a reason other than "".
+func (s *Site) wantThisSite(why string) error {
+	if why == "" || s.KeepsDisk {
+		return nil
+	}
+	return fault.Invalidf("volume %s is a primary already, but %s; %s", s.Description.Name, why, recovery.KeepRemedy)
 }
 
 // planned returns the volume as plans know it.
@@ -406,6 +412,11 @@ func makePrimaries(ctx context.Context, sites []*Site) error {
 // Force makes standbys primaries without their target. It rolls the disks of a guest back to their newest common
 // snapshot; by at most maxStepBack, unless that is zero. On a primary, it only clears the alarm of a split.
 func Force(ctx context.Context, all []*Site, maxStepBack time.Duration) (err error) {
+	for _, s := range all {
+		if err := s.wantNotForced(ctx); err != nil {
+			return err
+		}
+	}
 	sites := standbys(all)
 	disks := make([]standbyDisk, len(sites))
 	for i, s := range sites {
@@ -424,6 +435,18 @@ func Force(ctx context.Context, all []*Site, maxStepBack time.Duration) (err err
 		return err
 	}
 	return makePrimaries(ctx, all)
+}
+
+// wantNotForced refuses a primary that was promoted by force before.
+func (s *Site) wantNotForced(ctx context.Context) error {
+	if !s.planned(nil).WasForced() {
+		return nil
+	}
+	local, err := s.history(ctx)
+	if v := s.planned(local); err == nil && v.WasForced() {
+		return s.wantThisSite(recovery.ForcedBefore(v))
+	}
+	return err
 }
 
 // markPromotion also takes the snapshot on a primary whose demotion the control plane has forgotten.
@@ -466,6 +489,9 @@ func planForce(disks []standbyDisk, maxStepBack time.Duration) (map[string]strin
 	}
 	facts := &recovery.Facts{}
 	for _, s := range disks {
+		if s.KeepsDisk {
+			r.OfCluster = recovery.ThisCluster
+		}
 		v := s.planned(s.local)
 		v.IsWritten = len(s.equal) == 0
 		r.Volumes, facts.Volumes = append(r.Volumes, v.ID), append(facts.Volumes, *v)

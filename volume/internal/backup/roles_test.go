@@ -172,7 +172,7 @@ func TestNoFinalBackupAfterTheHandover(t *testing.T) {
 			w.must(w.target(nil).put(t.Context(), final.object(), []byte("noise")))
 		}
 		w.must(cmp.Or(a.demote(nil), a.follow(nil), c.follow(nil)))
-		newest, _ := Newest(w.backups(), "v1", recovery.Here{})
+		newest, _, _ := Newest(w.backups(), "v1", recovery.Here{})
 		w.want(newest.volumeID == b.id, "%s: a restore gets the former primary's disk", fate)
 		w.want(a.disk.equals(b.disk) && c.disk.equals(b.disk), "%s: a standby lacks the new primary's writes", fate)
 		w.want(c.promote(nil) != nil, "%s: there are two primaries", fate)
@@ -191,7 +191,7 @@ func TestRolledBackDrillIsDiscarded(t *testing.T) {
 			b.snapshots = slices.DeleteFunc(b.snapshots, Snapshot.isPromotion)
 		}
 		w.must(errorOf(b.site(nil).Demote(t.Context(), true)))
-		newest, _ := Newest(w.backups(), "v1", recovery.Here{})
+		newest, _, _ := Newest(w.backups(), "v1", recovery.Here{})
 		w.want(newest.volumeID != b.id, "deleted snapshot %v: a restore gets the drill's writes", deletesSnapshot)
 	}
 }

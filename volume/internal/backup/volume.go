@@ -116,6 +116,8 @@ type Site struct {
 	Feedback *feedback.Sink
 	// Caller is the user who has asked for the operation; zero for a policy.
 	Caller caller.Principal
+	// KeepsDisk says that the user of a promotion wants this site's disk, even if that may be a drill's.
+	KeepsDisk bool
 }
 
 func (s *Site) series() string { return cmp.Or(s.Record.Series, s.Description.VolumeID) }

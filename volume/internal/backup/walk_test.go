@@ -98,7 +98,7 @@ func (w *walk) addStandby() {
 	s.record.ClusterID = string(rune('A' + w.sites))
 	w.sites, w.standbys = w.sites+1, append(w.standbys, s)
 	w.do(s, "joins", func() error {
-		b, _ := Newest(w.backups(), "v1", recovery.Here{StandbyIn: s.record.ClusterID})
+		b, _, _ := Newest(w.backups(), "v1", recovery.Here{StandbyIn: s.record.ClusterID})
 		return cmp.Or(w.target(nil).Restore(w.Context(), b, s.Import), s.site(nil).Join(w.Context(), b))
 	})
 }
@@ -237,7 +237,7 @@ func (w *walk) check() {
 		}
 	}
 	for _, name := range []string{"v1", own.series} {
-		got, _ := Newest(all, name, recovery.Here{})
+		got, _, _ := Newest(all, name, recovery.Here{})
 		w.expect(got == own, "a restore gets an old backup")
 	}
 	w.expect(w.newest("v1", w.primary).name == own.name, "the primary's cluster gets an old backup")

@@ -99,10 +99,11 @@ func (t *Target) WarnOfFormerSeries(ctx context.Context, q Query, deleted *Backu
 	}
 }
 
-// Newest returns, of what FindExactly has found, the newest state of the named volume, and why the user may have meant
-// another. If the cluster has that volume as a primary, its past decides. Otherwise it is the volume's own newest
-// backup, unless the volume has handed over. What a site has discarded counts only if the site's own ID is named.
-func Newest(found []*Backup, volume string, here recovery.Here) (_ *Backup, doubt string) {
+// Newest returns, of what FindExactly has found, the newest state of the named volume, and a warning. If the cluster
+// has that volume as a primary, its past decides. Otherwise it is the volume's own newest backup, unless the volume has
+// handed over. What a site has discarded counts only if the site's own ID is named. If the name may mean another site's
+// backup, the backup comes with an error that lists the choices.
+func Newest(found []*Backup, volume string, here recovery.Here) (_ *Backup, warning string, _ error) {
 	// The series is also the ID of its first writer, but lists and errors offer it in place of an ambiguous name.
 	if own := writtenBy(found, []string{volume}); len(own) > 0 && volume == own[0].series {
 		volume = own[len(own)-1].Volume.Name
@@ -110,7 +111,7 @@ func Newest(found []*Backup, volume string, here recovery.Here) (_ *Backup, doub
 	return newestOf(found, volume, here)
 }
 
-func newestOf(found []*Backup, volume string, here recovery.Here) (_ *Backup, doubt string) {
+func newestOf(found []*Backup, volume string, here recovery.Here) (_ *Backup, warning string, _ error) {
 	listed := Listed(found)
 	var states []*Backup
 	for _, i := range recovery.States(listed, here) {
@@ -120,15 +121,15 @@ func newestOf(found []*Backup, volume string, here recovery.Here) (_ *Backup, do
 
 	if own := writtenBy(found, []string{volume}); here.Volume == nil && len(own) > 0 && volume != own[0].series {
 		if last := own[len(own)-1]; goesOn(last) || last.isDiscarded() {
-			return last, laterThan(last, states)
+			return last, laterThan(last, states), nil
 		}
 	}
 	if len(states) == 0 { // such as a backup that the user has named
 		last := found[len(found)-1]
 		if last.isDiscarded() {
-			doubt = "its site has given this backup up with `demote --discard`"
+			warning = "its site has given this backup up with `demote --discard`"
 		}
-		return last, doubt
+		return last, warning, nil
 	}
 
 	b := states[len(states)-1]
@@ -136,10 +137,15 @@ func newestOf(found []*Backup, volume string, here recovery.Here) (_ *Backup, do
 	if n := len(own); here.Volume == nil && n > 0 && goesOn(own[n-1]) && !hasGivenWay(found, own[n-1]) {
 		b = own[n-1]
 	}
-	return b, cmp.Or(laterThan(b, states), recovery.Doubt(listed, here, slices.Index(found, b)))
+	i := slices.Index(found, b)
+	if why := cmp.Or(recovery.Contest(listed, here, i), laterThan(b, states)); why != "" {
+		return b, "", fault.Invalidf("volume %s: %s; name the backup that you want, such as %s@%s",
+			cmp.Or(b.Volume.Name, volume), why, b.series, b.id)
+	}
+	return b, recovery.GivenUp(listed, here, i), nil
 }
 
-// laterThan returns a warning if a backup is not the newest of some states, and else "".
+// laterThan describes the later backups if a backup is not the newest of some states, and else "".
 func laterThan(b *Backup, states []*Backup) string {
 	if len(states) == 0 || states[len(states)-1].name <= b.name {
 		return ""
@@ -169,7 +175,7 @@ func (t *Target) MayFollow(ctx context.Context, q Query, b *Backup) error {
 	if err != nil {
 		return err
 	}
-	if newest, _ := newestOf(series, b.volumeID, recovery.Here{}); q.permits(newest) {
+	if newest, _, _ := newestOf(series, b.volumeID, recovery.Here{}); q.permits(newest) {
 		return nil
 	}
 	return fault.Invalidf("volume %s has another owner now, so you can't follow it: restore the backup without "+

@@ -55,7 +55,10 @@ the standby has it, and the command says how old it is. Several volumes are
 rolled back to their newest common snapshot, so name a guest's disks together.
 --all, --of-together and --of-owner do that for each group. A disk that has left
 its group holds no other disk back, and a large step back needs --max-step-back.
---dry-run prints the plan.`,
+--dry-run prints the plan.
+
+A volume that was promoted by force before may have the disk of a forgotten
+drill, so it fails until you end the drill, or add --of-cluster this.`,
 		Example: `  graven volume promote v1
   graven volume promote data wal --force
   graven volume promote --all --force --dry-run`,
@@ -63,6 +66,8 @@ its group holds no other disk back, and a large step back needs --max-step-back.
 	}
 	c, r := newCall(a, cmd, thePolicysTarget), openapi.JobRequest{Kind: openapi.JobPromote}
 	cmd.Flags().BoolVar(&r.Force, "force", false, "do without the other site's newest writes")
+	cmd.Flags().StringVar(&r.OfCluster, "of-cluster", "",
+		"with the `ID` \"this\": keep the disks that were promoted by force before, although they may be a drill's")
 	c.noWaitFlag(cmd)
 	f := &planFlags{FlagSet: cmd.Flags()}
 	f.addConsent()
@@ -79,7 +84,7 @@ func (c *call) changeRoles(cmd *cobra.Command, r *openapi.JobRequest, f *planFla
 		choice, err := readChoice()
 		want := &recovery.Request{
 			Action: openapi.RecoveryAction(r.Kind), Of: string(choice), Volumes: args, Force: r.Force,
-			Discard: r.Discard,
+			Discard: r.Discard, OfCluster: r.OfCluster,
 		}
 		if err := cmp.Or(err, wantNamesOrChoice(args, choice, "NAME"), f.into(want)); err != nil {
 			return err
@@ -298,7 +303,7 @@ func (c *call) changeRole(ctx context.Context, r openapi.JobRequest, names []str
 			return nil, err
 		}
 	}
-	made, err := c.job(apiclient.Optional(ctx, "max_step_back_seconds"), r)
+	made, err := c.job(apiclient.Optional(ctx, "max_step_back_seconds", "of_cluster"), r)
 	if openapi.IsProblem(err, openapi.ProblemLogInUse) {
 		err = fault.WithHint(err, "if the gateway is a service, `systemctl stop graven-volume@%s` stops it", names[0])
 	}
