@@ -259,6 +259,36 @@ func TestDashboardWarnsOfAnotherClustersNamesake(t *testing.T) {
 		browser.Shows("#ask-plan", "another cluster has made this backup"))
 }
 
+// The second site has had a failover, and the first site has returned with a stale disk. Both are lost by now.
+func TestDashboardAsksForTheSite(t *testing.T) {
+	o := newRestorer(t)
+	second := e2e.StartDev(t, t.TempDir(), "--pool-size", "256MiB", "--targets", filepath.Join(o.Data, "targets"))
+	there := func(line string) string { return e2e.Must(t, append(strings.Fields(line), "--api", second.API)...) }
+	o.do("volume create db --size 1MiB --capacity 64MiB")
+	o.do("backup create db")
+	await.Until(t, "the second site has the target", func() bool {
+		return strings.Contains(there("target ls"), "d1,d2,d3")
+	})
+	there("backup restore db --to db --standby")
+	there("volume promote db --force")
+	there("volume resize db 2MiB")
+	there("backup create db")
+	o.do("backup create db")
+	await.Until(t, "db is deleted", func() bool {
+		_, _, status := e2e.Run(t, nil, "volume", "rm", "db", "--yes", "--snapshots", "--api", o.API)
+		return status == 0
+	})
+	site := e2e.Decoded[openapi.Status](t, there("status -o json")).ClusterID
+
+	o.refused("one", "Several sites have written", press("restore"), browser.Has("#ask[open]"), enter("name", "copy"))
+	o.look("many", browser.Press("#ask-cancel"), press("restore-many"), browser.Shows("#ask-plan", "1 failed"),
+		enter("site", site), browser.Shows("#ask-plan", "1 planned"))
+	o.answer("restore", "Restored volume db")
+	if size := e2e.Decoded[openapi.Volume](t, o.do("volume show db -o json")).SizeBytes; size != 2<<20 {
+		t.Errorf("the volume has %d bytes, so it has the stale disk", size)
+	}
+}
+
 func TestDashboardRestoreOfAnOlderBackupGivesTheLastPolicy(t *testing.T) {
 	o := newRestorer(t)
 	o.do("policy set former --every 7d --keep-last 3")
