@@ -271,6 +271,7 @@ func (p *planner) follows(s, o *series) bool {
 // settleLoser decides what the loss of its name means for a series and for its group.
 func (p *planner) settleLoser(s, winner *series, isForeign bool, namesakes []*series) {
 	p.skipRenamedMates(s, winner)
+	p.doubtSuccession(s, winner)
 	mates := where(s.mates(), (*series).isOpen)
 	isReplaced := func(o *series) bool { return p.InPlace && p.byName[o.name] != nil }
 	isPredecessorHere := slices.ContainsFunc(namesakes, func(o *series) bool {

@@ -752,7 +752,7 @@ func TestStandbyOfAFormerVolumeIsNotPromotedUnderItsName(t *testing.T) {
 func TestBackupWithoutAClusterMayBeOurs(t *testing.T) {
 	t.Parallel()
 	f := &history("a s 0 name=v cluster=", "b t 5 name=v cluster=bbbb").Facts
-	cases := map[string]time.Time{"a:ambiguous b:ambiguous": night(0), "a:namesake b@t!": night(2)}
+	cases := map[string]time.Time{"a:ambiguous b:ambiguous": night(0), "a:namesake b:two-sites": night(2)}
 	for want, createdAt := range cases {
 		f.CreatedAt = createdAt
 		if got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, f); got != want {
@@ -1450,8 +1450,8 @@ func TestCopyOfAGroupsOlderMomentSucceedsItsOrigin(t *testing.T) {
 		"x s 0 name=a partners=y cluster=bbbb origin=as", "x u 9 name=a partners=y cluster=bbbb origin=as",
 		"y s 0 name=b partners=x cluster=bbbb origin=bs", "y u 9 name=b partners=x cluster=bbbb origin=bs")
 	s.Backups[3].Identity, s.Backups[5].Identity = "as", "bs"
-	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
-	if want := "a:namesake b:namesake x@u y@u"; strings.ReplaceAll(got, "!", "") != want {
+	got := advised(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+	if want := "?a:other-cluster b:other-cluster x@u y@u"; strings.ReplaceAll(got, "!", "") != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -1614,8 +1614,8 @@ func TestSalvagedCopySucceedsItsOrigin(t *testing.T) {
 	t.Parallel()
 	s := history("a s 0 name=v", "b t 5 name=v cluster=bbbb origin=other")
 	s.Backups[1].Salvaged = SalvagedName("s")
-	got := summary(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
-	if want := "a:namesake b@t"; strings.ReplaceAll(got, "!", "") != want {
+	got := advised(t, Request{Action: openapi.RecoveryRestore, Of: "all", Target: "t"}, &s.Facts)
+	if want := "?a:other-cluster b@t"; strings.ReplaceAll(got, "!", "") != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

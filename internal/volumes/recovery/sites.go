@@ -53,6 +53,24 @@ func (p *planner) doubtOrigin(s *series, format string, args ...any) {
 	}
 }
 
+// doubtSuccession is for a series that has lost its name to a later one, which may be of a rehearsal, or of an
+// unrelated cluster.
+func (p *planner) doubtSuccession(s, winner *series) {
+	isHere := winner.volume != nil || winner.copied != nil || slices.Contains(winner.clusters, p.ClusterID)
+	if isHere || p.cluster != "" || p.Action != openapi.RecoveryRestore || len(s.points) == 0 {
+		return
+	}
+	switch {
+	case s.isOfOtherCluster(winner) && s.originOf(winner) != nil:
+		winner.originDoubt = fmt.Sprintf("it is a restored copy of another cluster's volume, and may be that of a "+
+			"rehearsal: for the copy, add --of-cluster %s; for its origin, add --of-cluster %s",
+			winner.site(), s.site())
+	case len(s.clusters) == 0:
+		winner.originDoubt = fmt.Sprintf("several volumes have had that name, perhaps in two clusters (%s): leave one "+
+			"series out with --except", describe([]*series{s, winner}))
+	}
+}
+
 // site returns a value of Request.OfCluster that chooses the series.
 func (s *series) site() string {
 	if len(s.clusters) == 0 {

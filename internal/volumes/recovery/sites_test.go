@@ -193,3 +193,27 @@ func advised(t *testing.T, r Request, f *Facts) string {
 	}
 	return summary(t, r, f)
 }
+
+// A rehearsal has restored the last backup of v, and has made its own. So has a site that was rebuilt.
+func TestOnlyTheUserChoosesBetweenACopyAndItsOrigin(t *testing.T) {
+	t.Parallel()
+	copied := history("a s 0 name=v", "x u 21 name=v cluster=bbbb origin=as")
+	unknown := history("a s 0 name=v cluster=", "x u 21 name=v cluster=")
+	for _, c := range []struct {
+		*script
+		r    Request
+		want string
+	}{
+		{copied, Request{}, "a:namesake x:two-sites"},
+		{copied, Request{OfCluster: "aaaa"}, "a@s x:other-cluster"},
+		{copied, Request{OfCluster: "bbbb"}, "a:other-cluster x@u"},
+		{unknown, Request{}, "a:namesake x:two-sites"},
+		{unknown, Request{Except: []string{"a"}}, "a:excepted x@u"},
+		{unknown, Request{Except: []string{"x"}}, "a@s x:excepted"},
+	} {
+		c.r.Action, c.r.Of = openapi.RecoveryRestore, "all"
+		if got := summary(t, c.r, &c.Facts); got != c.want {
+			t.Errorf("%+v: got %s, want %s", c.r, got, c.want)
+		}
+	}
+}

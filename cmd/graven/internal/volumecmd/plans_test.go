@@ -434,7 +434,8 @@ func TestSiteIsRestoredASecondTime(t *testing.T) {
 	nextSecond(t)
 	second.run("backup create v")
 
-	third.restores("backup restore --all", "[{v restored}]")
+	third.fails("backup restore --all", "may be that of a rehearsal")
+	third.restores("backup restore --all --of-cluster "+second.clusterID(), "[{v restored}]")
 	third.holds("v", "b")
 	if all, _ := third.m.ListBackups(t.Context(), "offsite", manage.SnapshotName{}); len(all) != 2 {
 		t.Errorf("the target has %d backups, want 2", len(all))

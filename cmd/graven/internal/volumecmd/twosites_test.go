@@ -11,6 +11,13 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
+// clusterID returns as much of the ID as lists and errors show.
+func (s *site) clusterID() string {
+	status, err := apicall.Answer[openapi.Status](s.api.GetStatusWithResponse(s.t.Context()))
+	s.ok(nil, err)
+	return status.ClusterID[:8]
+}
+
 func TestRestoreAfterAFailoverTakesNoStaleDisk(t *testing.T) {
 	t.Parallel()
 	former := newSite(t, nil)
@@ -26,10 +33,8 @@ func TestRestoreAfterAFailoverTakesNoStaleDisk(t *testing.T) {
 
 	fresh.restores("backup restore --all", "[{v failed}]")
 	fresh.fails("backup restore v --to copy", "several sites have written it")
-	status, err := apicall.Answer[openapi.Status](second.api.GetStatusWithResponse(t.Context()))
-	fresh.ok(nil, err)
-	fresh.fails("backup restore --all --dry-run", "cluster "+status.ClusterID[:8])
-	fresh.restores("backup restore --all --of-cluster "+status.ClusterID[:8], "[{v restored}]")
+	fresh.fails("backup restore --all --dry-run", "cluster "+second.clusterID())
+	fresh.restores("backup restore --all --of-cluster "+second.clusterID(), "[{v restored}]")
 	fresh.holds("v", "b")
 	fresh.run("backup restore " + second.find("v").VolumeID + " --to copy")
 	fresh.holds("copy", "b")
