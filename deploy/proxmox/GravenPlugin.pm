@@ -580,6 +580,10 @@ sub properties {
             type => 'string',
             pattern => '[a-z0-9]{1,8}',
         },
+        graven_existing => {
+            description => 'The disks that Graven has under this prefix belong to this Proxmox cluster.',
+            type => 'boolean',
+        },
         graven_store => {
             description => "Store of new disks: cluster://, an S3 URL or a shared folder. Default: that of Graven's servers.",
             type => 'string',
@@ -647,7 +651,7 @@ sub options {
         graven_prefix => { optional => 1, fixed => 1 },
         map { $_ => { optional => 1 } } qw(graven_store graven_replicas graven_log_size nodes disable content bwlimit),
             qw(graven_iops graven_bandwidth graven_burst graven_policy graven_encrypt graven_master_key graven_options),
-            qw(graven_cluster),
+            qw(graven_cluster graven_existing),
     };
 }
 
@@ -659,6 +663,11 @@ sub on_add_hook {
         die "storage $storeid would have the same disks as storage $id: give it another --graven_prefix\n";
     }
     graven(undef, ['status']);
+    # Another Proxmox cluster's guests may have the numbers of ours, and destroying a guest could delete their disks.
+    my ($found) = grep { disk_name($scfg, $_) } map { $_->{name} } @{ graven(undef, ['volume', 'ls'])->{items} };
+    die "storage $storeid would have the existing disk $found, which another Proxmox cluster may use:"
+        . " give it another --graven_prefix, or --graven_existing 1 if such disks are this cluster's\n"
+        if $found && !$scfg->{graven_existing};
     return;
 }
 

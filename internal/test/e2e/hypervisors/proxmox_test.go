@@ -251,6 +251,12 @@ func TestProxmoxStorage(t *testing.T) {
 	second["graven_prefix"], second["graven_store"], second["graven_replicas"] = "h", filepath.Join(t.TempDir(), "a; $store"), 2
 	p.check(os.Mkdir(second["graven_store"].(string), 0o700))
 	n.call("on_add_hook", "hv", second)
+	e2e.Must(t, "volume", "create", "far.vm-100-disk-0", "--size", "1MiB", "--log-capacity", "64MiB", "--api", p.API)
+	taken := map[string]any{"type": "graven", "graven_prefix": "far"}
+	n.refuses("another Proxmox cluster may use", "on_add_hook", "fv", taken)
+	taken["graven_existing"] = 1
+	n.call("on_add_hook", "fv", taken)
+	e2e.Must(t, "volume", "rm", "far.vm-100-disk-0", "--yes", "--api", p.API)
 	p.storages["hv"], p.takesRisks = second, true
 	if id := n.call("get_identity", second, "hv").(string); len(id) != 36 || !strings.Contains(e2e.Must(t, "status", "--api", p.API, "-o", "json"), id) {
 		t.Errorf("identity %q", id)
