@@ -24,8 +24,9 @@ const (
 	lookEvery    = 10 * time.Second
 )
 
-// LostNodes marks nodes as out of service, so that Kubernetes starts their pods elsewhere. Without that, those of a StatefulSet wait for an operator. It
-// marks only a node whose attached volumes are all Graven's, since other drivers may not fence it.
+// LostNodes marks nodes as out of service, so that Kubernetes starts their pods elsewhere. Without that, those of a
+// StatefulSet wait for an operator. It marks no node that has attached another driver's volume, or whose pods write to
+// other storage than Graven's, since nothing may fence the node there.
 type LostNodes struct {
 	Controller *Controller
 	Kubernetes string // the URL of its API
@@ -132,6 +133,13 @@ func (l *LostNodes) mark(ctx context.Context, n *kubeNode) error {
 		}
 	}
 
+	if volume, err := l.unfenced(ctx, n.Metadata.Name); err != nil {
+		return err
+	} else if volume != "" {
+		l.Logger.Warn("a silent node stays in service, since a pod may still write to storage that Graven can't fence; "+
+			"if the node is off, give it the taint "+outOfService, "node", n.Metadata.Name, "volume", volume)
+		return nil
+	}
 	if hasShare {
 		up, down, err := l.agentsOn(ctx, n, ids[Name])
 		if err != nil {

@@ -43,9 +43,11 @@ gateways:
 shares:
   # Starts an NFS server for each claim of a file system with ReadWriteMany.
   enabled: true
-  # The networks or addresses from which the servers admit clients, such as [10.0.0.0/24]. By default all.
-  # A change restarts the running servers.
+  # A server admits the nodes that have its claim attached. These further networks or addresses may use every share,
+  # such as [10.0.0.9] for a router that hides the nodes' addresses. A change restarts the running servers.
   clients: []
+  # Also keeps pods from the servers by NetworkPolicies. Turn it off if the network plugin's policies can't admit nodes.
+  networkPolicy: true
   resources: {requests: {cpu: 50m, memory: 128Mi}}
   nodeSelector: {}
   tolerations: []

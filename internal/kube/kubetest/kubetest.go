@@ -80,7 +80,7 @@ func merge(object, patch kube.Fields) kube.Fields {
 }
 
 func keyOf(urlPath string) string {
-	_, key, _ := strings.Cut(urlPath, "/v1/")
+	_, key, _ := strings.Cut(strings.Replace(urlPath, "/v2/", "/v1/", 1), "/v1/")
 	return strings.TrimPrefix(key, "namespaces/graven/")
 }
 

@@ -6,13 +6,16 @@
 // PersistentVolume and a claim of its own. So Kubernetes moves the server, and the CSI driver fences its former node,
 // as for any other pod. The nodes mount the address of a Service, which outlasts the server.
 //
+// A server admits only the nodes that have its share attached, by their addresses; so does the share's NetworkPolicy.
+//
 // An object that is deleted comes back within 30 s, and the Service gets its former address. The objects go with the
 // share's PersistentVolume. A server is restarted when its variable CONFIGURATION differs from the template's,
 // or when it does not run and the template has changed.
 //
 // # What it assumes
 //
-// The namespace has the PodTemplate graven-share, whose containers mount a volume named export.
+// The namespace has the PodTemplate graven-share, whose containers mount a volume named export, and follow the
+// pod's annotation graven.io/clients.
 //
 // # Concurrency
 //

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -43,7 +44,8 @@ type Servers struct {
 type attachment struct {
 	Metadata kube.Meta
 	Spec     struct {
-		Source struct{ PersistentVolumeName string }
+		NodeName string
+		Source   struct{ PersistentVolumeName string }
 	}
 	Status struct{ AttachmentMetadata map[string]string }
 }
@@ -59,14 +61,19 @@ func (s *Servers) Start(ctx context.Context, volume string) (string, error) {
 	if pv == nil {
 		return "", fmt.Errorf("no PersistentVolume has the volumeHandle %s", volume)
 	}
-	return s.serve(ctx, pv, addressOf(users))
+	return s.serve(ctx, pv, users)
 }
 
-// Release stops the server of a share, unless a node still uses it.
+// Release stops the server of a share. If nodes still use the share, the server goes on, and admits only these.
 func (s *Servers) Release(ctx context.Context, volume string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, users, err := s.look(ctx, volume); err != nil || len(users) > 0 {
+	pv, users, err := s.look(ctx, volume)
+	if err != nil {
+		return err
+	}
+	if len(users) > 0 {
+		_, err := s.serve(ctx, pv, users)
 		return err
 	}
 	return s.Kube.Delete(ctx, s.Kube.Own("apps/v1", "statefulsets", nameOf(volume)))
@@ -88,17 +95,20 @@ func (s *Servers) keep(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	byVolume, err := s.users(ctx)
-	for name, users := range byVolume {
-		address := addressOf(users)
-		if address == "" {
+	if err != nil || addressOf(slices.Concat(slices.Collect(maps.Values(byVolume))...)) == "" {
+		return err
+	}
+	all, err := kube.List[kube.PersistentVolume](ctx, s.Kube, kube.Path("v1", "persistentvolumes"))
+	kept := map[string]bool{}
+	for _, some := range all {
+		volume := some.Spec.CSI.VolumeHandle
+		if some.Spec.CSI.Driver != kube.Driver || addressOf(byVolume[some.Metadata.Name]) == "" || kept[volume] {
 			continue
 		}
-		pv, failed := kube.Get[kube.PersistentVolume](ctx, s.Kube, kube.Path("v1", "persistentvolumes", name))
-		if failed == nil {
-			_, failed = s.serve(ctx, pv, address)
-			failed = errors.Join(failed, s.grow(ctx, pv))
-		}
-		err = errors.Join(err, failed)
+		kept[volume] = true
+		pv, users := usersOf(volume, all, byVolume)
+		_, failed := s.serve(ctx, pv, users)
+		err = errors.Join(err, failed, s.grow(ctx, pv))
 	}
 	return err
 }
@@ -116,16 +126,22 @@ func (s *Servers) users(ctx context.Context) (map[string][]attachment, error) {
 	return byVolume, err
 }
 
-// look returns a share's PersistentVolume or nil, and its users. If several name the share, such as a released one
-// and its successor, it returns one that is in use, and the users of all.
+// look reads what usersOf needs, and returns its result.
 func (s *Servers) look(ctx context.Context, volume string) (*kube.PersistentVolume, []attachment, error) {
 	all, err := kube.List[kube.PersistentVolume](ctx, s.Kube, kube.Path("v1", "persistentvolumes"))
 	if err != nil {
 		return nil, nil, err
 	}
 	byVolume, err := s.users(ctx)
-	var found *kube.PersistentVolume
-	var users []attachment
+	found, users := usersOf(volume, all, byVolume)
+	return found, users, err
+}
+
+// usersOf returns a share's PersistentVolume or nil, and its users. If several name the share, such as a released one
+// and its successor, it returns one that is in use, and the users of all.
+func usersOf(
+	volume string, all []kube.PersistentVolume, byVolume map[string][]attachment,
+) (found *kube.PersistentVolume, users []attachment) {
 	for i, pv := range all {
 		if pv.Spec.CSI.Driver != kube.Driver || pv.Spec.CSI.VolumeHandle != volume {
 			continue
@@ -135,7 +151,7 @@ func (s *Servers) look(ctx context.Context, volume string) (*kube.PersistentVolu
 		}
 		users = append(users, byVolume[pv.Metadata.Name]...)
 	}
-	return found, users, err
+	return found, users
 }
 
 // addressOf returns the address that nodes have mounted, or "".
@@ -150,18 +166,23 @@ func nameOf(volume string) string {
 	return fmt.Sprintf("%s-%.8x", template, sha256.Sum256([]byte(volume)))
 }
 
-// serve makes all objects of a share. A new Service gets the address, unless that is "".
-func (s *Servers) serve(ctx context.Context, pv *kube.PersistentVolume, address string) (string, error) {
+// serve makes all objects of a share. A new Service gets the address that the users have mounted.
+func (s *Servers) serve(ctx context.Context, pv *kube.PersistentVolume, users []attachment) (string, error) {
 	volume, of := pv.Spec.CSI.VolumeHandle, pv.Spec.ClaimRef
 	name := nameOf(volume)
-	one := share{s.Kube, s.Logger, pv, kube.Meta{
+	clients, err := s.clientsOf(ctx, users)
+	if err != nil {
+		return "", fmt.Errorf("find the nodes that use volume %s: %w", volume, err)
+	}
+	one := share{s.Kube, s.Logger, pv, clients, kube.Meta{
 		Name: name, Owners: pv.Metadata.AsOwner("v1", "PersistentVolume"),
 		Labels:      map[string]string{"app": template, "graven.io/share": name},
 		Annotations: map[string]string{"graven.io/volume": volume, "graven.io/claim": of.Namespace + "/" + of.Name},
 	}}
-	address, err := one.makeService(ctx, address)
+	address, err := one.makeService(ctx, addressOf(users))
 	// A failure of the claim must not keep the server from its configuration.
-	if err := errors.Join(err, one.makeDisk(ctx), one.makeClaim(ctx), one.makeServer(ctx)); err != nil {
+	err = errors.Join(err, one.makePolicy(ctx), one.makeDisk(ctx), one.makeClaim(ctx), one.makeServer(ctx))
+	if err != nil {
 		return "", fmt.Errorf("start the NFS server of volume %s: %w", volume, err)
 	}
 	return address, nil
@@ -170,9 +191,10 @@ func (s *Servers) serve(ctx context.Context, pv *kube.PersistentVolume, address 
 // share is the objects of one share.
 type share struct {
 	*kube.Client
-	logger *slog.Logger
-	export *kube.PersistentVolume // of the user's claim
-	meta   kube.Meta
+	logger  *slog.Logger
+	export  *kube.PersistentVolume // of the user's claim
+	clients []netip.Addr
+	meta    kube.Meta
 }
 
 func (s share) makeService(ctx context.Context, address string) (string, error) {
@@ -268,7 +290,7 @@ func (s share) makeServer(ctx context.Context) error {
 	text, _ := json.Marshal(pod) // it came as JSON
 	mark := fmt.Sprintf("%.8x", sha256.Sum256(text))
 	ofPod := kube.Meta{Labels: s.meta.Labels, Annotations: maps.Clone(s.meta.Annotations)}
-	ofPod.Annotations[templateKey] = mark
+	ofPod.Annotations[templateKey], ofPod.Annotations[clientsKey] = mark, s.clientsText()
 	err = s.Apply(ctx, s.Own("apps/v1", "statefulsets", s.meta.Name), kube.New("apps/v1", "StatefulSet", s.meta,
 		kube.Fields{"spec": kube.Fields{
 			"replicas": 1, "serviceName": s.meta.Name, "selector": kube.Fields{"matchLabels": s.meta.Labels},
@@ -297,6 +319,7 @@ func (p *serverPod) runs() bool {
 
 // reconfigure deletes the server's pod if that has another configuration, which says who may use the share. It also
 // deletes a pod of another template that does not run, since a wrong image or placement would keep it for ever.
+// Any other pod gets the present list of clients.
 func (s share) reconfigure(ctx context.Context, configuration, mark string) error {
 	path := s.Own("v1", "pods", s.meta.Name+"-0")
 	found, err := kube.Find[serverPod](ctx, s.Client, path)
@@ -305,7 +328,11 @@ func (s share) reconfigure(ctx context.Context, configuration, mark string) erro
 	}
 	isStuck := !found.runs() && found.Metadata.Annotations[templateKey] != mark
 	if !isStuck && configurationOf(found.Spec) == configuration {
-		return nil
+		if found.Metadata.Annotations[clientsKey] == s.clientsText() {
+			return nil
+		}
+		notes := map[string]string{clientsKey: s.clientsText()}
+		return s.Amend(ctx, path, kube.Fields{"metadata": kube.Meta{Annotations: notes}})
 	}
 	s.logger.Info("restarting an NFS server with the chart's new values", "volume", s.export.Spec.CSI.VolumeHandle)
 	return s.Delete(ctx, path)

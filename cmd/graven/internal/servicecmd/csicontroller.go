@@ -34,8 +34,9 @@ It must reach a volume's store only if no agent does.
 
 With --lost-after, it marks a node as out of service when neither Kubernetes nor
 Graven can reach the node, so that its pods start elsewhere. It does not mark a
-node that has volumes of other drivers. It marks a node that uses a share only
-if the node's agent is down, or if the node has no agent and has lost a gateway.`,
+node whose pods write to other storage, such as NFS or a hostPath. It marks a
+node that uses a share only if the node's agent is down, or if the node has no
+agent and has lost a gateway.`,
 		Example: `  graven csi controller --endpoint /csi/csi.sock --lost-after 1m`,
 		Args:    ui.Exactly(),
 	}

@@ -16,6 +16,9 @@ rules:
   - {apiGroups: [storage.k8s.io], resources: [storageclasses, csinodes, volumeattributesclasses], verbs: [get, list, watch]}
   - {apiGroups: [storage.k8s.io], resources: [volumeattachments], verbs: [get, list, watch, patch]}
   - {apiGroups: [storage.k8s.io], resources: [volumeattachments/status], verbs: [patch]}
+  {{- if (.Values.shares).enabled }}
+  - {apiGroups: [cilium.io], resources: [ciliumnodes], verbs: [get]} # the addresses of a share's clients
+  {{- end }}
   {{- if include "graven.snapshots" . }}
   - {apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshotclasses], verbs: [get, list, watch]}
   - {apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshots, volumesnapshotcontents], verbs: [get, list, watch, update, patch]}
@@ -53,7 +56,8 @@ rules:
   {{- if (.Values.shares).enabled }}
   - {apiGroups: [""], resources: [podtemplates], resourceNames: [graven-share], verbs: [get]}
   - {apiGroups: [""], resources: [services, persistentvolumeclaims], verbs: [get, create, patch]}
-  - {apiGroups: [""], resources: [pods], verbs: [delete]} # a server whose configuration has changed
+  - {apiGroups: [""], resources: [pods], verbs: [patch, delete]} # a server whose clients or configuration have changed
+  - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [get, create, patch, delete]}
   - {apiGroups: [apps], resources: [statefulsets], verbs: [create, patch, delete]}
   {{- end }}
   {{- if .Values.capacity.enabled }}

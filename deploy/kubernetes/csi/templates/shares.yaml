@@ -51,6 +51,9 @@ template:
           # RecoverySkipIp, which omits the address. Here a copy of the library does so: its format prints no character
           # of the address. The loop renames the records of earlier servers, also those in v4old, which Ganesha would
           # forget if it were restarted repeatedly within its grace period.
+          #
+          # The controller lists the nodes that have the claim attached in the pod's annotation. Ganesha reads its exports
+          # again on SIGHUP.
           - |
             mkdir -p /export/.graven-nfs/v4recov/node0 /tmp/lib
             cd /export/.graven-nfs
@@ -69,7 +72,19 @@ template:
               echo "the image has an unknown Ganesha, whose clients could lose their locks: use the chart's release" >&2
               exit 1
             fi
-            printf %s "$CONFIGURATION" >/tmp/ganesha.conf
+            until [ -s /run/share/clients ]; do sleep 1; done
+            configure() {
+              clients=$(cat /run/share/clients)
+              printf %s "$CONFIGURATION" | sed "s/NODES/$clients/" >/tmp/ganesha.next
+              mv /tmp/ganesha.next /tmp/ganesha.conf
+            }
+            configure
+            while sleep 1; do
+              if [ -s /tmp/ganesha.pid ] && [ -s /run/share/clients ] && [ "$(cat /run/share/clients)" != "$clients" ]; then
+                configure
+                kill -HUP "$(cat /tmp/ganesha.pid)"
+              fi
+            done &
             LD_LIBRARY_PATH=/tmp/lib exec ganesha.nfsd -F -L STDOUT -f /tmp/ganesha.conf -p /tmp/ganesha.pid
         env:
           - name: CONFIGURATION
@@ -83,7 +98,7 @@ template:
               EXPORT {
                 Export_Id = 1; Path = /export; Pseudo = /share; Filesystem_Id = 1.1; SecType = sys; Squash = None;
                 FSAL { Name = VFS; }
-                CLIENT { Clients = {{ $clients | default (list "*") | join ", " }}; Access_Type = RW; }
+                CLIENT { Clients = {{ prepend $clients "NODES" | join ", " }}; Access_Type = RW; }
               }
               EXPORT {
                 Export_Id = 2; Path = "/export/.graven-nfs"; Pseudo = "/share/.graven-nfs"; Access_Type = None;
@@ -100,6 +115,40 @@ template:
                 - for i in $(seq 30); do grep -qs ':0801 [0-9A-F:]* 01 ' /proc/net/tcp* || break; sleep 2; done
         ports: [{name: nfs, containerPort: 2049}]
         startupProbe: {tcpSocket: {port: nfs}, periodSeconds: 2, timeoutSeconds: 10, failureThreshold: 300}
-        volumeMounts: [{name: export, mountPath: /export}]
-    volumes: [{name: export, emptyDir: {}}]
+        volumeMounts: [{name: export, mountPath: /export}, {name: clients, mountPath: /run/share}]
+    volumes:
+      - {name: export, emptyDir: {}}
+      - name: clients
+        downwardAPI: {items: [{path: clients, fieldRef: {fieldPath: "metadata.annotations['graven.io/clients']"}}]}
+{{- if ne (toString $shares.networkPolicy) "false" }}
+---
+# Keeps pods from the servers. For each share, the controller adds a policy that admits its nodes.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: graven-share, namespace: {{ quote .Release.Namespace }}}
+spec:
+  podSelector: {matchLabels: {app: graven-share}}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 2049}]
+      from:
+        # OpenShift's name for the nodes' own network. It has no pods.
+        - namespaceSelector: {matchLabels: {policy-group.network.openshift.io/host-network: ""}}
+        {{- range $shares.clients }}
+        {{- /* Kubernetes takes no IPv4 address in the form of IPv6. */}}
+        {{- $address := regexReplaceAll "^::ffff:([0-9]+[.][0-9.]+)(/128)?$" . "${1}" }}
+        {{- $length := contains ":" $address | ternary "/128" "/32" }}
+        - ipBlock: {cidr: "{{ $address }}{{ if not (contains "/" $address) }}{{ $length }}{{ end }}"}
+        {{- end }}
+{{- if .Capabilities.APIVersions.Has "cilium.io/v2/CiliumNetworkPolicy" }}
+---
+# With Cilium, an ipBlock matches no node.
+apiVersion: cilium.io/v2
+kind: CiliumNetworkPolicy
+metadata: {name: graven-share, namespace: {{ quote .Release.Namespace }}}
+spec:
+  endpointSelector: {matchLabels: {app: graven-share}}
+  ingress: [{fromEntities: [host, remote-node], toPorts: [{ports: [{port: "2049", protocol: TCP}]}]}]
+{{- end }}
+{{- end }}
 {{- end }}

@@ -36,9 +36,13 @@ func TestChartValues(t *testing.T) {
 	l.Want("iops: 2000000 bandwidth: none burst: none", "echo 'volumeAttributesClasses: {a: {iops: 2000000}}' | "+
 		"helm template"+chart+required+" -f - | grep -A2 ' iops:' | xargs")
 	inside := "helm template" + chart + required + " --set cluster.enabled=true"
-	l.Want("fd00::1, 10.0.0.0/8, ::ffff:10.0.0.1", inside+
+	l.Want("NODES, fd00::1, 10.0.0.0/8, ::ffff:10.0.0.1", inside+
 		" --set 'shares.clients={fd00::1/128,10.0.0.0/8,::ffff:10.0.0.1}' | "+
 		`sed -n 's/.*Clients = \([^;]*\);.*/\1/p'`)
+	l.Want("NODES", inside+` | sed -n 's/.*Clients = \([^;]*\);.*/\1/p'`)
+	l.Want("fd00::1/128 10.0.0.0/8 10.0.0.1/32", inside+" --set 'shares.clients={fd00::1,10.0.0.0/8,::ffff:10.0.0.1}'"+
+		` | sed -n 's/.*ipBlock: {cidr: \(.*\)}/\1/p' | xargs`)
+	l.Want("1", inside+" | grep -c '^kind: NetworkPolicy'")
 	l.Want(`\[\{operator: Exists, effect: NoExecute\}\]`, inside+" --set-json 'cluster.tolerations=[]'"+
 		" -s templates/cluster.yaml | sed -n '/^kind: PodTemplate/,/^---/s/^ *tolerations: //p'")
 	for values, place := range map[string]string{

@@ -23,7 +23,9 @@ type failover struct {
 func TestKubeletFailover(t *testing.T) {
 	c := startInside(t)
 	c.Step("install")
-	c.Run(strings.Replace(c.Blocks(insidePage, "Install")[0], "--wait", "--wait --set cluster.poolSize=3GiB", 1))
+	// kube-proxy gives the clients of a Service the router's address.
+	const values = "--wait --set cluster.poolSize=3GiB,shares.clients={" + lab.Address + "}"
+	c.Run(strings.Replace(c.Blocks(insidePage, "Install")[0], "--wait", values, 1))
 	c.awaitHealthy("n1 n2 n3")
 	f := c.withGuests()
 	f.followOn(insidePage, "Use it")
