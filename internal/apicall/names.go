@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
 // WriterName names the writer of a log, with its process and host.
 func WriterName(w *openapi.Writer) string {
-	return fmt.Sprintf("%s (process %d on %s)", cmp.Or(w.Name, "unnamed"), w.PID, w.Host)
+	return words.Printable(fmt.Sprintf("%s (process %d on %s)", cmp.Or(w.Name, "unnamed"), w.PID, w.Host))
 }
 
 // CloneNames returns the names of a volume's clones.

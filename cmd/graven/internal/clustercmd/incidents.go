@@ -17,7 +17,8 @@ const troubleshootingPage = "docs/operate/troubleshooting.md"
 // incidentRows shows the incidents, or that there are none.
 func incidentRows(t *ui.Table, s *openapi.Status, now time.Time) {
 	if s.Summary != "" && (len(s.Incidents) == 0 || s.Incidents[0].Severity == openapi.SeverityInfo) {
-		t.Row(ui.Printable(s.Summary) + "\n")
+		t.Row(s.Summary)
+		t.Row()
 	}
 	for i := range s.Incidents {
 		in := &s.Incidents[i]
@@ -50,7 +51,8 @@ func incidentRows(t *ui.Table, s *openapi.Status, now time.Time) {
 		fmt.Fprintln(t)
 	}
 	if more := s.IncidentCount - len(s.Incidents); more > 0 {
-		t.Row(fmt.Sprintf("and %d more, which are less serious\n", more))
+		t.Row(fmt.Sprintf("and %d more, which are less serious", more))
+		t.Row()
 	}
 }
 

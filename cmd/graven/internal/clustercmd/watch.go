@@ -193,7 +193,7 @@ func asEvents(daemons []openapi.Daemon, volumes []openapi.Volume, logs []openapi
 
 func (w *watcher) print(e openapi.Event) error {
 	if w.app.Output == ui.OutputJSON {
-		return json.NewEncoder(w.app.Out).Encode(e)
+		return json.NewEncoder(ui.JSONWriter{Writer: w.app.Out}).Encode(e)
 	}
 	w.names.learn(&e)
 	text := w.names.in(eventText(&e))
@@ -207,8 +207,7 @@ func (w *watcher) print(e openapi.Event) error {
 	if e.Journal != nil {
 		at = e.Journal.At // the entry may be old
 	}
-	_, err := fmt.Fprintf(w.app.Out, "%s  %-6d  %s\n", words.TimeIn(at, w.app.Zone()), e.Revision, text)
-	return err
+	return ui.Line(w.app.Out, "%s  %-6d  %s", words.TimeIn(at, w.app.Zone()), e.Revision, text)
 }
 
 // isNew reports whether the line differs from the last line about the same object. It does not

@@ -24,7 +24,7 @@ type lossQuestion struct {
 func (q *lossQuestion) ask(ctx context.Context, l core.Loss) bool {
 	q.before()
 	g := q.givenUp(&l)
-	ui.Note(q.Err, "%s", g.text(q.log))
+	ui.Note(q.Err, "%s", ui.Lines(g.text(q.log)))
 	if l.Trim > l.Last.LSN {
 		q.refuse(&logopen.RefusedLoss{Text: fmt.Sprintf("log %s begins at LSN %d, but the replica on %s ends before that: another replica is needed; nothing was changed",
 			q.log, l.Trim, g.Chosen)})
@@ -83,7 +83,7 @@ func (g *givenUp) text(log string) string {
 	fmt.Fprintf(&b, "It begins at LSN %d, and can continue with the replica on %s, which ends at LSN %d of epoch %d.\n", g.TrimLSN, g.Chosen, g.LSN, g.Epoch)
 	fmt.Fprintf(&b, "Later records are lost, even if these replicas return:\n")
 	for _, u := range g.Unknown {
-		fmt.Fprintf(&b, "  %s (replica %s): %s\n", u.DaemonID, u.ReplicaID, u.Detail)
+		fmt.Fprintf(&b, "  %s (replica %s): %s\n", u.DaemonID, u.ReplicaID, ui.Printable(u.Detail))
 	}
 	b.WriteString("An earlier writer that still runs can no longer commit anything.")
 	return b.String()

@@ -2,10 +2,11 @@ package logcmd
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"sync"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 // replicaNotes is a slog.Handler that shows the user what a writer logs about the log's
@@ -64,8 +65,7 @@ func (n *replicaNotes) Handle(_ context.Context, rec slog.Record) error {
 		return nil
 	}
 	n.last = text
-	_, err := fmt.Fprintf(n.out, "note: %s\n", n.names.explain(text))
-	return err
+	return ui.Line(n.out, "note: %s", n.names.explain(text))
 }
 
 // refused reports whether the last record was that a replica can't be replaced.

@@ -140,7 +140,7 @@ func findingText(f *pmemlog.Finding) string {
 	if !f.Replica.IsZero() && !strings.Contains(f.What, f.Replica.String()) {
 		place = fmt.Sprintf("replica %s: %s", f.Replica, place)
 	}
-	text := fmt.Sprintf("%-7s %s: %s\n", f.Severity, place, f.What)
+	text := fmt.Sprintf("%-7s %s: %s\n", f.Severity, place, ui.Printable(f.What))
 	if f.Advice != "" {
 		text += fmt.Sprintf("%-7s do: %s\n", "", f.Advice)
 	}

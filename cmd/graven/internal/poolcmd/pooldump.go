@@ -291,7 +291,7 @@ type dumpText struct {
 }
 
 func (d *dumpText) line(key, format string, args ...any) {
-	fmt.Fprintf(d.out, "%-14s %s\n", key, fmt.Sprintf(format, args...))
+	ui.Note(d.out, "%-14s %s", key, fmt.Sprintf(format, args...))
 }
 
 func (d *dumpText) replica(r *dumpReplica) {

@@ -81,7 +81,7 @@ func givenUpReplica(ctx context.Context, a *ui.App, path, text string) (pmemlog.
 		if err != nil {
 			return err
 		}
-		ui.Note(a.Err, "%s", givenUpText(v, &view))
+		ui.Note(a.Err, "%s", ui.Lines(givenUpText(v, &view)))
 		return nil
 	})
 	return r, kind, err

@@ -22,6 +22,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
 )
@@ -201,7 +202,7 @@ func runDev(ctx context.Context, a *ui.App, fl devFlags) (err error) {
 func (d *dev) say(w io.Writer, format string, args ...any) {
 	d.print.Lock()
 	defer d.print.Unlock()
-	fmt.Fprintf(w, format+"\n", args...)
+	fmt.Fprintln(w, words.PrintableBut(fmt.Sprintf(format, args...), "\n"))
 }
 
 // run starts the parts in order, waits, and stops them in reverse order.

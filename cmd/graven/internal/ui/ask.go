@@ -41,7 +41,7 @@ func (q *Question) Confirm(ctx context.Context, do, done, what, want string) err
 // Ask writes the text and reads a line, which is empty at the end of the input. It returns not ok
 // if ctx ends first; the read then goes on in the background, unused.
 func (q *Question) Ask(ctx context.Context, text string) (answer string, ok bool) {
-	fmt.Fprint(q.Out, text)
+	fmt.Fprint(q.Out, Printable(text))
 	if q.lines == nil {
 		q.lines = make(chan string)
 		go q.read()

@@ -17,7 +17,8 @@ type Bar struct {
 
 // Bytes shows a task that counts bytes. left is 0 if it is unknown.
 func (b *Bar) Bytes(text string, done, left int64) {
-	line := b.meter.line(manage.Progress{Text: text, Done: done, Left: left}, time.Now(), b.App.width())
+	progress := manage.Progress{Text: Printable(text), Done: done, Left: left}
+	line := b.meter.line(progress, time.Now(), b.App.width())
 	if line != b.shown {
 		b.shown = line
 		fmt.Fprint(b.App.Err, eraseLine+line)

@@ -41,12 +41,16 @@ func ExitStatus(err error) int {
 // Report writes an error, the origin of the flags that it names, and what to do next.
 func Report(w io.Writer, command, origin string, err error) {
 	var problem *openapi.ProblemError
-	fmt.Fprintf(w, "error: %s%s\n", err, origin)
-	if errors.As(err, &problem) {
+	text := err.Error()
+	if errors.As(err, &problem) { // a server's text has no line breaks of its own
+		text = strings.ReplaceAll(text, problem.Problem.Detail, Printable(problem.Problem.Detail))
+	}
+	Note(w, "error: %s%s", indented(text), origin)
+	if problem != nil {
 		reportDetails(w, &problem.Problem)
 	}
 	if h := HintFor(command, err); h != "" {
-		fmt.Fprintf(w, "hint: %s\n", h)
+		Note(w, "hint: %s", indented(h))
 	}
 }
 
@@ -74,19 +78,19 @@ func hintByKind(command string, err error) string {
 func reportDetails(w io.Writer, p *openapi.Problem) {
 	for _, f := range p.Fields {
 		if !strings.Contains(p.Detail, f.Rule) {
-			fmt.Fprintf(w, "  %s: %s\n", f.Name, f.Rule)
+			Note(w, "  %s: %s", f.Name, f.Rule)
 		}
 	}
 	if c := p.Placement; c != nil {
-		fmt.Fprintf(w, "  %s requested; %d of %s qualify, in %s; rule not met: %s\n",
+		Note(w, "  %s requested; %d of %s qualify, in %s; rule not met: %s",
 			words.Count(uint64(c.Replicas), "replica"), c.Eligible, words.Count(uint64(c.Daemons), "daemon"),
 			words.Count(uint64(c.Domains), "failure domain"), c.Rule)
 		for _, rule := range slices.Sorted(maps.Keys(c.Removed)) {
-			fmt.Fprintf(w, "  excluded by rule %s: %d\n", rule, c.Removed[rule])
+			Note(w, "  excluded by rule %s: %d", rule, c.Removed[rule])
 		}
 	}
 	if o := p.Writer; o != nil && (o.Host != "" || o.PID != 0) { // a job's lock is no process
-		fmt.Fprintf(w, "  writer: %s, epoch %d, since %s\n", apicall.WriterName(o), o.Epoch, words.Time(o.Since))
+		Note(w, "  writer: %s, epoch %d, since %s", apicall.WriterName(o), o.Epoch, words.Time(o.Since))
 	}
 }
 
@@ -221,7 +225,7 @@ func reportJSON(w io.Writer, command, origin string, err error) {
 		}
 		line = p
 	}
-	out := json.NewEncoder(w)
+	out := json.NewEncoder(JSONWriter{w})
 	out.SetEscapeHTML(false)
 	_ = out.Encode(line)
 }

@@ -27,7 +27,7 @@ func (a *App) ShowJSON(body []byte) error {
 		return fmt.Errorf("the API's answer is not valid JSON: %w", err)
 	}
 	b.WriteByte('\n')
-	_, err := a.Out.Write(b.Bytes())
+	_, err := JSONWriter{a.Out}.Write(b.Bytes())
 	return err
 }
 
@@ -53,19 +53,22 @@ type Table struct {
 	Zone *time.Location // of times
 }
 
-// Write adds raw text to the table. Tabs separate its cells.
-func (t *Table) Write(p []byte) (int, error) { return t.w.Write(p) }
+// Write adds text to the table. Tabs separate its cells, and line breaks its rows.
+func (t *Table) Write(p []byte) (int, error) {
+	_, err := io.WriteString(t.w, words.PrintableBut(string(p), "\t\n"))
+	return len(p), err
+}
 
 // Flush prints the rows so far. Later rows are aligned independently of them.
 func (t *Table) Flush() error { return t.w.Flush() }
 
-// Row prints one line; an empty cell becomes a dash, so that columns can be cut.
+// Row prints one line, and escapes its cells. An empty cell becomes a dash, so that columns can be cut.
 func (t *Table) Row(cells ...any) {
 	for i, c := range cells {
 		if i > 0 {
 			_, _ = io.WriteString(t.w, "\t")
 		}
-		_, _ = io.WriteString(t.w, cmp.Or(fmt.Sprint(c), "-"))
+		_, _ = io.WriteString(t.w, cmp.Or(escape(c, fmt.Sprint(c)), "-"))
 	}
 	_, _ = io.WriteString(t.w, "\n")
 }

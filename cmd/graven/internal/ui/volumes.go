@@ -64,11 +64,11 @@ func (a *App) VolumesWith(o manage.Options) (*manage.Manager, error) {
 func (a *App) Notify(n manage.Notice) {
 	switch {
 	case n.Level == manage.LevelWarning:
-		Note(a.Err, "warning: %s", n.Text)
+		Note(a.Err, "warning: %s", indented(n.Text))
 	case n.Level == manage.LevelNote:
-		Note(a.Err, "note: %s", n.Text)
+		Note(a.Err, "note: %s", indented(n.Text))
 	case n.Level == manage.LevelInfo, a.Output != OutputJSON:
-		Note(a.Err, "%s", n.Text)
+		Note(a.Err, "%s", indented(n.Text))
 	}
 }
 

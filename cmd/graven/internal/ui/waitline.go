@@ -29,7 +29,7 @@ func (w *WaitLine) Progress(text string) {
 	}
 	w.shown = text
 	if IsTerminal(w.App.Err) {
-		_, _ = io.WriteString(w.App.Err, eraseLine+text) // not part of the result
+		_, _ = io.WriteString(w.App.Err, eraseLine+Printable(text)) // not part of the result
 		return
 	}
 	Note(w.App.Err, "%s", text)

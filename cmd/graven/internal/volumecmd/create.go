@@ -196,7 +196,7 @@ func create(ctx context.Context, a *ui.App, transport ui.TransportFlags, name st
 	case apicall.InCluster(v):
 		ui.Note(a.Err, "\nThe store is %s.", copiesPlace(v))
 	case o.From.Volume == "":
-		ui.Note(a.Err, "\nThe store is %s.", storeText(r.Place))
+		ui.Note(a.Err, "\nThe store is %s.", ui.Lines(storeText(r.Place)))
 	}
 	return nil
 }

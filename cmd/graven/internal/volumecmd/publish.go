@@ -70,7 +70,7 @@ cluster file system does: ext4 or XFS on two machines destroys its data.`,
 		return a.ShowValue(map[string]any{"volume": r.Volume, "uri": at.URI(), "shared": r.Shared, "publication": r.Publication}, func(t *ui.Table) {
 			t.Row(fmt.Sprintf("volume %s is published at %s, %s", r.Volume, at.URI(), sharingText(r.Shared)))
 			t.Row("Its gateway is on agent " + r.Publication.DaemonID + ". Clients can connect to " + proxiesText(&r.Publication) + ".")
-			t.Row(strings.TrimSuffix(at.Clients(), "\n"))
+			t.Row(ui.Lines(strings.TrimSuffix(at.Clients(), "\n")))
 		})
 	})
 }

@@ -85,7 +85,8 @@ func rollBackGroup(ctx context.Context, a *ui.App, transport ui.TransportFlags, 
 		if !ui.IsTerminal(a.In) {
 			return fault.Invalidf("rolling volumes back needs a confirmation: run the command at a terminal, or with --yes")
 		}
-		ui.Note(a.Err, "%s\nAll later writes are lost, unless other snapshots have them.", strings.Join(lines, "\n"))
+		ui.Note(a.Err, "%s\nAll later writes are lost, unless other snapshots have them.",
+			ui.Lines(strings.Join(lines, "\n")))
 		if err := a.ConfirmTo(ctx, "roll them back", "changed", "first volume's name", volumes[0]); err != nil {
 			return err
 		}

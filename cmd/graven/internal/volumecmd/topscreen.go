@@ -128,7 +128,7 @@ func alignedLines(volumes []openapi.Volume, columns []openapi.VolumeOrder) []str
 	for i := range volumes {
 		fmt.Fprint(table, "\n", volumes[i].Name)
 		for _, c := range columns[1:] {
-			fmt.Fprint(table, "\t", cmp.Or(topCell(&volumes[i], c), "-"))
+			fmt.Fprint(table, "\t", cmp.Or(ui.Printable(topCell(&volumes[i], c)), "-"))
 		}
 	}
 	table.Flush()
