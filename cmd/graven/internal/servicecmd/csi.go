@@ -23,6 +23,7 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/hosts/systemctl"
 	"github.com/gravenio/graven/internal/volumes/limits"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/kernel"
 )
 
@@ -138,7 +139,9 @@ func (h HostDisks) run(ctx context.Context, answer any, args ...string) error {
 		return fmt.Errorf("graven volume %s was not done in time; %s on the node says why: %w",
 			args[0], attach.LogOf(args[1]), context.Cause(ctx))
 	}
-	if p, ok := ui.LastProblem(said.Bytes()); ok {
+	if p, ok := ui.LastProblem(said.Bytes()); ok && args[0] == "detach" && p.Type == openapi.ProblemNotFound {
+		return nil // a node that returns may clean up after a volume that is deleted
+	} else if ok {
 		return errors.New(strings.TrimSuffix(p.Detail+": "+p.Hint, ": "))
 	}
 	return fmt.Errorf("graven volume %s, for which the host needs Graven's package: %w: %s", args[0], err, bytes.TrimSpace(said.Bytes()))

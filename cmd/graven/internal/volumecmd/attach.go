@@ -1,10 +1,15 @@
 package volumecmd
 
 import (
+	"context"
+	"time"
+
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/attach"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/kernel"
 )
 
@@ -69,7 +74,7 @@ func newDetach(a *ui.App) *cobra.Command {
 		Short: "Detach a volume's block device from this host",
 		Long: `Remove the block device that ` + "`graven volume attach`" + ` has created, and stop the
 services that were started for it. Unmount the disk first. It is no error if the
-volume is not attached.`,
+volume is not attached, unless the cluster has no volume of that name.`,
 		Example: `  graven volume detach v1
   graven volume detach v1 --force  # its gateway will not come back`,
 		Args: ui.Exactly("NAME"),
@@ -85,6 +90,9 @@ volume is not attached.`,
 			return err
 		}
 		if device == "" {
+			if err := checkNotMistyped(cmd.Context(), a, args[0]); err != nil {
+				return err
+			}
 			ui.Note(a.Err, "Volume %s is not attached to this host. Nothing was changed.", args[0])
 		}
 		return a.ShowValue(map[string]any{"volume": args[0], "detached": device}, func(t *ui.Table) {
@@ -94,4 +102,18 @@ volume is not attached.`,
 		})
 	}
 	return cmd
+}
+
+// checkNotMistyped fails only if the API says that it has no such volume, because a detach must work without the API.
+func checkNotMistyped(ctx context.Context, a *ui.App, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	api, err := a.Client()
+	if err == nil {
+		_, err = apicall.FindVolume(ctx, api, name)
+	}
+	if !openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return nil
+	}
+	return err
 }

@@ -3,6 +3,7 @@ package volumecmd
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -74,8 +75,27 @@ func clientsText(all *openapi.VolumeClients) string {
 	return cmp.Or(strings.Join(texts, ", "), "none")
 }
 
+// hasClient reports whether a volume lists a client, in any state.
+func hasClient(all *openapi.VolumeClients, name string) bool {
+	named := func(c openapi.VolumeClient) bool { return c.Name == name }
+	return slices.ContainsFunc(all.Items, named) || slices.Contains(all.Dormant, name)
+}
+
+func mayUse(c openapi.VolumeClient) bool {
+	return c.State == openapi.ClientWriter || c.State == openapi.ClientJoining
+}
+
+func noClientError(v *openapi.Volume, name string) error {
+	return fmt.Errorf("volume %s has no client %q; its clients: %s", v.Name, name, clientsText(v.Clients))
+}
+
 func onClient(a *ui.App, action openapi.ClientAction, cmd *cobra.Command) *cobra.Command {
 	cmd.Args = ui.Exactly("NAME", "CLIENT")
+	force, hint := false, "check the name; a machine that the volume does not list needs no admission"
+	if action == openapi.ClientEvict {
+		cmd.Flags().BoolVar(&force, "force", false, "also evict a name that the volume does not list, before it connects")
+		hint = "check the name; --force refuses a machine of that name before it connects"
+	}
 	return withTimeout(a, cmd, func(ctx context.Context, m *manage.Manager, args []string) error {
 		client := strings.TrimSpace(args[1])
 		if client == "" {
@@ -85,9 +105,8 @@ func onClient(a *ui.App, action openapi.ClientAction, cmd *cobra.Command) *cobra
 		if err != nil {
 			return err
 		}
-		named := func(c openapi.VolumeClient) bool { return c.Name == client }
-		if v.Clients != nil && !slices.ContainsFunc(v.Clients.Items, named) && !slices.Contains(v.Clients.Dormant, client) {
-			ui.Note(a.Err, "warning: volume %s has no client %q; its clients: %s", v.Name, client, clientsText(v.Clients))
+		if v.Clients != nil && !force && !hasClient(v.Clients, client) {
+			return fault.WithHint(noClientError(v, client), "%s", hint)
 		}
 		all, err := m.ChangeClient(ctx, v.VolumeID, action, client)
 		if err != nil {

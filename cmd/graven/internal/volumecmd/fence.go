@@ -58,7 +58,8 @@ func NewFence(a *ui.App) *cobra.Command {
 type fenceRequest struct {
 	action, node string
 	volumes      []string
-	loginTimeout string // in seconds; "" for the default
+	nodes        []string // the names of all machines that may use the volumes; nil if they are not known
+	loginTimeout string   // in seconds; "" for the default
 }
 
 // parseFence reads lines of NAME=VALUE. Pacemaker sends further names.
@@ -68,10 +69,12 @@ func parseFence(text string) fenceRequest {
 		name, value, _ := strings.Cut(line, "=")
 		given[strings.TrimSpace(name)] = strings.Trim(strings.TrimSpace(value), `"`)
 	}
-	volumes := strings.FieldsFunc(given["volumes"], func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+	list := func(name string) []string {
+		return strings.FieldsFunc(given[name], func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+	}
 	return fenceRequest{
 		action: strings.ToLower(given["action"]), node: cmp.Or(given["plug"], given["port"], given["nodename"]),
-		volumes: volumes, loginTimeout: given["login_timeout"],
+		volumes: list("volumes"), nodes: list("nodes"), loginTimeout: given["login_timeout"],
 	}
 }
 
@@ -121,22 +124,21 @@ func (r fenceRequest) run(ctx context.Context, a *ui.App) error {
 		return err
 	}
 	status, end := "OFF", time.Now().Add(patience)
+	var failed error
 	for _, name := range r.volumes {
 		evicted, err := r.runOn(ctx, m, name)
 		for apiIsUnavailable(err) && time.Now().Before(end) && wait.Sleep(ctx, fencePause) == nil {
 			evicted, err = r.runOn(ctx, m, name) // after a boot, Pacemaker may be up before the API
 		}
-		if err != nil {
-			return err
-		}
+		failed = errors.Join(failed, err) // the other volumes are fenced all the same
 		if !evicted {
 			status = "ON"
 		}
 	}
-	if r.action == "status" {
-		_, err = fmt.Fprintln(a.Out, "Status:", status)
+	if r.action == "status" && failed == nil {
+		_, failed = fmt.Fprintln(a.Out, "Status:", status)
 	}
-	return err
+	return failed
 }
 
 func (r fenceRequest) runOn(ctx context.Context, m *manage.Manager, name string) (evicted bool, _ error) {
@@ -150,9 +152,41 @@ func (r fenceRequest) runOn(ctx context.Context, m *manage.Manager, name string)
 	evicted = slices.ContainsFunc(v.Clients.Items, func(c openapi.VolumeClient) bool { return c.Name == r.node && c.State == openapi.ClientEvicted })
 	switch {
 	case r.action == "off", r.action == "status" && evicted: // the record is no proof until the gateway has confirmed it
-		_, err = m.ChangeClient(ctx, v.VolumeID, openapi.ClientEvict, r.node)
+		err = r.evict(ctx, m, v)
 	case r.action == "on":
 		_, err = m.ChangeClient(ctx, v.VolumeID, openapi.ClientAdmit, r.node)
 	}
 	return evicted, err
+}
+
+// evict fails if the node may still use the volume under another name. It records no name that matches nothing, since
+// Pacemaker's next attempt would match that record.
+func (r fenceRequest) evict(ctx context.Context, m *manage.Manager, v *openapi.Volume) error {
+	const hint = "give the node's name as a client in pcmk_host_map; to fence a node that is not connected, " +
+		"list the names of all clients in the parameter nodes"
+	strangers := slices.Clone(v.Clients.Dormant) // they may use the volume, and are not known to be other nodes
+	for _, c := range v.Clients.Items {
+		if mayUse(c) {
+			strangers = append(strangers, c.Name)
+		}
+	}
+	strangers = slices.DeleteFunc(strangers, func(name string) bool {
+		return name == r.node || slices.Contains(r.nodes, name)
+	})
+	isAbsent := slices.Contains(r.nodes, r.node) && len(strangers) == 0
+	if !hasClient(v.Clients, r.node) && !isAbsent {
+		return fault.WithHint(noClientError(v, r.node), hint)
+	}
+
+	if _, err := m.ChangeClient(ctx, v.VolumeID, openapi.ClientEvict, r.node); err != nil {
+		return err
+	}
+	for _, name := range strangers {
+		one, other := strings.ToLower(name)+".", strings.ToLower(r.node)+"."
+		if strings.HasPrefix(one, other) || strings.HasPrefix(other, one) {
+			return fault.WithHint(fmt.Errorf("client %q still has volume %s, and may be node %s", name, v.Name, r.node),
+				hint)
+		}
+	}
+	return nil
 }

@@ -15,6 +15,10 @@
       <content type="string"/>
       <shortdesc lang="en">The node's name as a client of the volumes</shortdesc>
     </parameter>
+    <parameter name="nodes" unique="0" required="0">
+      <content type="string"/>
+      <shortdesc lang="en">Names of all clients of the volumes, separated by commas; needed to fence a node that is not connected</shortdesc>
+    </parameter>
     <parameter name="login_timeout" unique="0" required="0">
       <content type="second"/>
       <shortdesc lang="en">Seconds to wait for an unavailable API (default 50 for off and on, otherwise 15)</shortdesc>

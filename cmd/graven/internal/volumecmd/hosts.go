@@ -2,6 +2,7 @@ package volumecmd
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/google/uuid"
@@ -91,8 +92,8 @@ func newRelease(a *ui.App) *cobra.Command {
 		Use:   "release NAME",
 		Short: "Remove this host from a volume's host list",
 		Long: `Remove this host from a volume's list of hosts, after its guest and its gateway
-were stopped here. Any host can then have the volume. It is no error if the host
-is not listed.
+were stopped here. Any host can then have the volume. It is no error if this
+host is not listed. But --hostname must name a listed host, if there is any.
 
 Release a host that is lost before you roll back, import into, shrink, recover,
 rename or delete its volume.
@@ -121,13 +122,34 @@ does nothing if the volume has returned to this host in the meantime.` + onPubli
 		if err != nil {
 			return err
 		}
-		r, err := m.RemoveHost(cmd.Context(), args[0], host, entry)
+		var r *manage.HostsResult
+		if _, isSetting := a.Given["hostname"]; cmd.Flags().Changed("hostname") && !isSetting && entry == "" {
+			r, err = releaseNamed(cmd.Context(), m, args[0], host)
+		} else {
+			r, err = m.RemoveHost(cmd.Context(), args[0], host, entry)
+		}
 		if err != nil {
 			return err
 		}
 		return showHosts(a, r)
 	}
 	return cmd
+}
+
+// releaseNamed releases a host whose name the user has typed. It fails if that leaves the volume to another name.
+func releaseNamed(ctx context.Context, m *manage.Manager, name, host string) (*manage.HostsResult, error) {
+	v, err := m.Find(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	if all := v.Clients; v.Publication != nil && all != nil && len(all.Items) > 0 && !hasClient(all, host) {
+		return nil, noClientError(v, host)
+	}
+	r, err := m.RemoveHost(ctx, v.VolumeID, host, "")
+	if err == nil && r.Clients == nil && r.EntryID == "" && len(r.Hosts) > 0 {
+		return nil, fmt.Errorf("volume %s does not list host %q, and stays with %s", v.Name, host, listedText(r.Hosts))
+	}
+	return r, err
 }
 
 // hostsResult is what the commands for a volume's hosts print.

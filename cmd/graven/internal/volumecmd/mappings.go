@@ -118,7 +118,7 @@ share. The data travels in clear text, even that of an encrypted volume.`,
 		}
 		return a.ShowValue(map[string]any{"volume": r.Volume, "host": host, "mapping": r.Mapping}, func(t *ui.Table) {
 			t.Row(fmt.Sprintf("volume %s is mapped to host %s", r.Volume, host))
-			t.Row(connectText(&r.Mapping, r.VolumeID))
+			t.Row(ui.Lines(connectText(&r.Mapping, r.VolumeID)))
 		})
 	})
 }
@@ -200,6 +200,7 @@ that is still connected gets I/O errors. The volume stays published.`,
 		if err != nil {
 			return err
 		}
+		// Also without a mapping, because the gateway may have yet to confirm an earlier command.
 		if _, err := m.Unmap(ctx, v.VolumeID, host); err != nil {
 			return err
 		}
@@ -207,12 +208,17 @@ that is still connected gets I/O errors. The volume stays published.`,
 		for _, c := range mappedClients(v) {
 			others = append(others, c.Name)
 		}
-		if len(others) > 0 && !slices.Contains(others, host) {
-			ui.Note(a.Err, "warning: volume %s had no mapping for host %q, and stays mapped to %s", v.Name, host,
-				strings.Join(others, ", "))
+		hasLostIt := func(c openapi.VolumeClient) bool { return c.Name == host && !mayUse(c) }
+		if !slices.Contains(others, host) && (v.Clients == nil || !slices.ContainsFunc(v.Clients.Items, hasLostIt)) {
+			return fault.WithHint(fmt.Errorf("volume %s has no mapping for host %q, and stays mapped to %s", v.Name,
+				host, cmp.Or(strings.Join(others, ", "), "no host")),
+				"check the name. If an earlier command has ended the mapping, that is in effect now. %s",
+				disconnectText(v.VolumeID))
 		}
-		text := fmt.Sprintf("volume %s is not mapped to host %s\n%s", v.Name, host, disconnectText(v.VolumeID))
-		return a.ShowValue(map[string]any{"volume": v.Name, "host": host}, func(t *ui.Table) { t.Row(text) })
+		return a.ShowValue(map[string]any{"volume": v.Name, "host": host}, func(t *ui.Table) {
+			t.Row(fmt.Sprintf("volume %s is not mapped to host %s", v.Name, host))
+			t.Row(ui.Lines(disconnectText(v.VolumeID)))
+		})
 	})
 }
 

@@ -62,8 +62,8 @@ func TestUnmapSaysHowToDisconnectAllMappings(t *testing.T) {
 	s := newMappedSite(t)
 	m := s.mapTo("v", "h7", "")
 	out, _, _ := s.try("volume unmap v h7")
-	if again, _, _ := s.try("volume unmap v h7"); again != out {
-		t.Errorf("the repetition prints %q, want %q", again, out)
+	if _, again, _ := s.try("volume unmap v h7"); !strings.HasSuffix(again, out[strings.Index(out, "grep"):]) {
+		t.Errorf("the repetition prints %q, want the line of %q", again, out)
 	}
 	later := s.mapTo("v", "h7", "")
 	line := regexp.MustCompile(`.*nvme disconnect.*`).FindString(out)

@@ -325,7 +325,7 @@ func TestMapRefusesWrongInput(t *testing.T) {
 	} {
 		s.fails(line, text)
 	}
-	if _, said, status := s.try("volume unmap v h9"); status != 0 || !strings.Contains(said, "stays mapped to h7") {
+	if _, said, status := s.try("volume unmap v h9"); status != 1 || !strings.Contains(said, "stays mapped to h7") {
 		t.Errorf("unmap of another host: exit status %d: %s", status, said)
 	}
 }

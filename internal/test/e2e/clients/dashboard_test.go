@@ -91,7 +91,7 @@ func TestDashboardShowsClientsAndParts(t *testing.T) {
 	ctx := browser.Start(t)
 	c := e2e.StartDev(t, t.TempDir(), "--pool-size", "512MiB", "--part-size", "8MiB")
 	e2e.Must(t, "volume", "create", "db", "--size", "10GiB", "--capacity", "64MiB", "--shared", "--api", c.API)
-	e2e.Must(t, "volume", "evict", "db", "<b>h2</b>", "--api", c.API)
+	e2e.Must(t, "volume", "evict", "db", "<b>h2</b>", "--force", "--api", c.API)
 	uri := e2e.Decoded[struct{ URI string }](t, e2e.Must(t, "volume", "publish", "db", "-o", "json", "--api", c.API)).URI
 	e2e.StartProgram(t, nil, disk.Tool(t, "qemu-io"), "-f", "raw", "-c", "write -P 1 0 100M", "-c", "sleep 600000", uri)
 	onBothScreens(ctx, t, "published", chromedp.Navigate(c.API+"/#/volumes/db"), browser.Shows("#detail", "shared, 1 client"),

@@ -90,7 +90,7 @@ func TestSpeedOfNVMe(t *testing.T) {
 		f(byNBD(conn))
 		h.OK(link.Close())
 		h.Graven("volume", "release", "v1", "--hostname", "127.0.0.1")
-		h.Graven("volume", "admit", "v1", "127.0.0.1")
+		e2e.Run(t, nil, "volume", "admit", "v1", "127.0.0.1", "--api", h.API) // it fails if the client is not listed
 	}
 	overNVMe := func(f func(starter)) {
 		d := h.mapped()

@@ -38,7 +38,7 @@ func TestProxyWithoutAPIFindsTheNextGateway(t *testing.T) {
 			if h.ToAPI[proxy].Hold(true); !hosting {
 				h.OK(h.Agent(v.Publication.DaemonID).Kill())
 			} else {
-				h.Graven("volume", "evict", "v1", "another") // only the next gateway can confirm that
+				h.Graven("volume", "evict", "v1", "another", "--force") // only the next gateway can confirm that
 			}
 			h.Served(v.Log.Epoch)
 			g.write(true)

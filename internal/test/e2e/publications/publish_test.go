@@ -85,7 +85,7 @@ func TestPublishedVolumeOutlastsItsAgents(t *testing.T) {
 func TestPublicationOutlastsItsCluster(t *testing.T) {
 	h := e2e.NewPublishedSite(t, e2e.ShortLease)
 	h.Graven("volume", "publish", "v1")
-	h.Graven("volume", "evict", "v1", e2e.ClientName(2))
+	h.Graven("volume", "evict", "v1", e2e.ClientName(2), "--force")
 	for n, end := range []func(*fleet.Process) error{(*fleet.Process).Stop, (*fleet.Process).Kill} {
 		h.OK(connectTo(h, 0).Put(0, uint64(n+1)))
 		for _, a := range h.Agents() {
@@ -162,7 +162,7 @@ func TestPublicationOutlastsARestore(t *testing.T) {
 		_, _, status := e2e.Run(t, nil, "volume", "publish", "v1", "--api", h.API)
 		return status == 0
 	})
-	h.Graven("volume", "evict", "v1", e2e.ClientName(1))
+	h.Graven("volume", "evict", "v1", e2e.ClientName(1), "--force")
 	c := connectTo(h, 0)
 	restore(backup, func() {})
 	h.Served(0)
@@ -173,7 +173,7 @@ func TestPublicationOutlastsARestore(t *testing.T) {
 
 	backup = backUp("published")
 	for range 10 { // etcd's revision must fall
-		h.Graven("volume", "evict", "v1", e2e.ClientName(2))
+		h.Graven("volume", "evict", "v1", e2e.ClientName(2), "--force")
 	}
 	h.Fail(0)
 	v := h.Served(0)

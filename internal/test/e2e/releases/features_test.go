@@ -211,5 +211,9 @@ func (w *volumesWriter) writePublished(name string, flags ...string) {
 	w.snapshot(name, "first", 0)
 	w.run(append([]string{"volume", "publish", name}, flags...)...)
 	w.write(name, 64, syscall.SIGKILL)
-	w.run("volume", "evict", name, "h8")
+	evict := []string{"volume", "evict", name, "h8"}
+	if strings.Contains(e2e.Output(w.t, w.program, "volume", "evict", "--help"), "--force") { // from 0.13.0 on
+		evict = append(evict, "--force")
+	}
+	w.run(evict...)
 }

@@ -124,7 +124,7 @@ func (h host) unfence() {
 	h.T.Helper()
 	h.Run(`graven volume create both --size 16MiB --replicas 2 --capacity 64MiB
 		graven volume publish both --shared
-		printf 'action=off\nvolumes=both\nplug=vm-h1\n' | fence_graven
+		printf 'action=off\nvolumes=both\nnodes=vm-h1\nplug=vm-h1\n' | fence_graven
 		printf 'action=on\nvolumes=both\nplug=vm-h1\n' >/run/unfence
 		printf '[Unit]\nWants=graven-disk@both.service\n[Service]\nType=oneshot\nStandardInput=file:/run/unfence\n%s\n' \
 			ExecStart=/usr/sbin/fence_graven >/run/systemd/system/pacemaker.service
