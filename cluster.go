@@ -48,7 +48,8 @@ type Config struct {
 	// NoEnvironment ignores the variables and the file.
 	NoEnvironment bool
 
-	// Via is the transport of records: auto (RDMA if both ends support it, else TCP), tcp, or verbs. The default is auto.
+	// Via is the transport of records: any (RDMA if both ends support it, else TCP), tcp, or verbs. RDMA is not
+	// encrypted, so the default, auto, is tcp in a cluster with TLS, and otherwise any.
 	Via string
 	// TCPSpin is how long an append that waits alone polls the TCP connections to the daemons before it sleeps, such as 20 µs.
 	// That saves the time of waking up if this program and the daemons have free CPUs. It has no effect with TLS. The default is 0.
@@ -94,7 +95,7 @@ func (c *Config) complete(g given) error {
 	}
 	c.API, c.Via, c.Name = cmp.Or(c.API, defaultAPI), strings.ToLower(cmp.Or(c.Via, string(verbs.Auto))), cmp.Or(c.Name, filepath.Base(os.Args[0]))
 	if !slices.Contains(verbs.Modes(), verbs.Mode(c.Via)) {
-		return fmt.Errorf("graven: Config.Via is %q: must be auto, tcp or verbs", c.Via)
+		return fmt.Errorf("graven: Config.Via is %q: must be auto, any, tcp or verbs", c.Via)
 	}
 	if err := parse(g, "tcp-spin", &c.TCPSpin, words.ParseDuration); err != nil {
 		return err

@@ -2,6 +2,7 @@ package verbs
 
 import (
 	"context"
+	"crypto/tls"
 	"io"
 	"log/slog"
 	"net"
@@ -59,12 +60,19 @@ func TestCardContract(t *testing.T) {
 // serve runs a listener with lanes until the test ends, and returns its address.
 func serve(tb testing.TB, at string, host rdmaio.Host, o HostOptions) string {
 	tb.Helper()
+	return serveWith(tb, nil, at, host, o)
+}
+
+func serveWith(tb testing.TB, secured *tls.Config, at string, host rdmaio.Host, o HostOptions) string {
+	tb.Helper()
 	ln, err := net.Listen("tcp", net.JoinHostPort(at, "0"))
 	if err != nil {
 		tb.Fatal(err)
 	}
 	o.Logger = slog.New(slog.NewTextHandler(io.Discard, nil))
-	l, err := tcp.NewListener(ln, host, tcp.Options{Lanes: NewHost(o), Logger: o.Logger, BusyEvery: 20 * time.Millisecond})
+	l, err := tcp.NewListener(ln, host, tcp.Options{
+		TLS: secured, Lanes: NewHost(o), Logger: o.Logger, BusyEvery: 20 * time.Millisecond,
+	})
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -17,13 +17,14 @@ type Mode string
 
 // The modes.
 const (
-	Auto  Mode = "auto"  // RDMA if both sides support it, else TCP
+	Auto  Mode = "auto"  // TCP if the connection has TLS, because RDMA is not encrypted; otherwise as Any
+	Any   Mode = "any"   // RDMA if both sides support it, else TCP
 	TCP   Mode = "tcp"   // only TCP
 	Verbs Mode = "verbs" // RDMA, or the session fails
 )
 
 // Modes returns all modes.
-func Modes() []Mode { return []Mode{Auto, TCP, Verbs} }
+func Modes() []Mode { return []Mode{Auto, Any, TCP, Verbs} }
 
 // Cards opens the card that has an IP address.
 type Cards func(at netip.Addr) (card.Card, error)
@@ -52,7 +53,7 @@ func (o Options) withDefaults() Options {
 
 func (o *Options) validate() error {
 	switch o.Mode {
-	case Auto, TCP, Verbs:
+	case Auto, Any, TCP, Verbs:
 	default:
 		return fmt.Errorf("verbs: Mode is %q, must be one of %v", o.Mode, Modes())
 	}

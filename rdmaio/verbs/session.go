@@ -152,10 +152,16 @@ func (s *session) pushed(err error) error {
 	return nil
 }
 
+var errClearText = errors.New("this cluster has TLS, and RDMA is not encrypted: --via any allows it")
+
 // Fence implements [rdmaio.Session]. It then opens a lane.
 func (s *session) Fence(ctx context.Context) (format.Report, error) {
 	if s.hello.Mirror == nil || s.d.opts.Mode == TCP {
 		s.goByTCP(nil)
+		return s.conn.Fence(ctx)
+	}
+	if o := &s.d.opts; o.Mode == Auto && (o.TCP.TLS != nil || o.TCP.DialTLS != nil) {
+		s.goByTCP(errClearText)
 		return s.conn.Fence(ctx)
 	}
 	s.mu.Lock()

@@ -2,6 +2,7 @@ package verbs
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/gravenio/graven/internal/test/softcard"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/card"
+	"github.com/gravenio/graven/rdmaio/tcp"
 )
 
 // Posts beside a fence arrive after it, whether the fence then opens a lane or not.
@@ -88,5 +90,28 @@ func TestCardIsLookedForAgain(t *testing.T) {
 		}
 		b.fabric.Set(softcard.Faults{})
 		now = now.Add(cardBackoff * time.Duration(epoch))
+	}
+}
+
+// RDMA is not encrypted, so a session with TLS takes a lane only if its user has asked for that.
+func TestTLSGetsALaneOnlyByChoice(t *testing.T) {
+	t.Parallel()
+	key, err := tcp.NewKey()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for mode, want := range map[Mode]string{"": "tcp", Auto: "tcp", Verbs: "verbs", Any: "verbs"} {
+		near := &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the listener is the test's own
+		b := newBed(t, Options{Mode: mode, TCP: tcp.Options{TLS: near}})
+		far := &tls.Config{Certificates: []tls.Certificate{key.Certificate()}}
+		b.address = serveWith(t, far, "127.0.0.1", b.replica, HostOptions{Cards: b.fabric.Open})
+		t.Run(string(mode), func(t *testing.T) {
+			b.T = t
+			s, _ := b.dial(1)
+			_, err := s.Fence(t.Context())
+			if route := s.Route(); err != nil || route.Transport != want || (route.Why != nil) != (want == "tcp") {
+				t.Errorf("%+v, want %s; error: %v", route, want, err)
+			}
+		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/gravenio/graven/internal/published/agentside"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/volume/manage"
 )
 
@@ -27,7 +28,7 @@ const (
 // nbdFlags say how an agent serves published volumes.
 type nbdFlags struct {
 	listen, advertise, gatewayListen string
-	nvme                             string
+	nvme, via                        string
 	gateways                         int32
 	noDeferral, noStaging            bool
 	memory                           ui.Size
@@ -39,6 +40,7 @@ func (fl *nbdFlags) register(f *pflag.FlagSet) {
 	f.Int32Var(&fl.gateways, "gateways", defaultGateways, "with --nbd-listen: how many gateways of published volumes to run at most, `N`; 0 to be only a proxy")
 	f.StringVar(&fl.gatewayListen, "gateway-listen", ":10810-11833", "`PORTS` at which other agents reach these gateways, as [ADDRESS]:PORT[-PORT]; without an address, the one by which this host reaches the daemons")
 	f.StringVar(&fl.nvme, nvmeSetting, "", nvmeHelp)
+	ui.ViaFlag(f, &fl.via, verbs.Auto, "from the gateways of published volumes")
 	ui.NoDeferralFlag(f, &fl.noDeferral)
 	ui.NoStagingFlag(f, &fl.noStaging)
 	ui.MemoryBudgetFlag(f, &fl.memory)
@@ -73,6 +75,9 @@ func (fl *AgentFlags) checkNBD(a *ui.App) error {
 	}
 	if err := new(ports.Range).Set(fl.nbd.gatewayListen); err != nil {
 		return fault.Invalidf("--gateway-listen is %q: %s", fl.nbd.gatewayListen, err)
+	}
+	if err := ui.OneOf("via", fl.nbd.via, verbs.Modes()...); err != nil {
+		return err
 	}
 	if err := limits.CheckMemoryBudget(int64(fl.nbd.memory)); err != nil {
 		return err
@@ -113,11 +118,13 @@ func (fl *AgentFlags) publisher(
 			Proxy: openapi.Proxy{Address: net.JoinHostPort(fl.nbdHost(), port), TLS: o.TLS != nil}, Gateways: fl.nbd.gateways, Stores: agent.StoreURLs(),
 		}
 		o.Gateway = func(ctx context.Context, as agentside.Assignment) error {
-			return runHosted(ctx, a, hostedOrder{Level: fl.level, Spin: fl.spin, NoDeferral: fl.nbd.noDeferral, Options: manage.HostOptions{
+			order := hostedOrder{Level: fl.level, Via: fl.nbd.via, Spin: fl.spin, NoDeferral: fl.nbd.noDeferral}
+			order.Options = manage.HostOptions{
 				Agent: agent, VolumeID: as.VolumeID, EntryID: as.EntryID, Socket: as.Socket, Listen: fl.nbd.gatewayListen, TLS: o.TLS != nil,
 				PageCache: fl.Store.pageCache, NoStaging: fl.nbd.noStaging, MemoryBudget: int64(fl.nbd.memory),
 				Watermark: as.Watermark,
-			}})
+			}
+			return runHosted(ctx, a, order)
 		}
 		log.Info("serving published volumes over NBD", "addr", o.Announce.Proxy.Address)
 		return agentside.Run(ctx, o)

@@ -28,6 +28,7 @@ const hostedStopTime = 2 * time.Second
 type hostedOrder struct {
 	Options manage.HostOptions
 	Level   string
+	Via     string
 	Spin    ui.SpinFlags
 
 	NoDeferral bool
@@ -83,7 +84,7 @@ func host(ctx context.Context, a *ui.App) error {
 	}
 	_ = os.WriteFile("/proc/self/comm", []byte("graven-gateway"), 0) // for top, which would show "exe"
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("500"), 0)   // if memory is short, the agent matters more
-	o, err := a.VolumeOptions(ui.TransportFlags{Spin: order.Spin})
+	o, err := a.VolumeOptions(ui.TransportFlags{Via: order.Via, Spin: order.Spin})
 	if err != nil {
 		return err
 	}

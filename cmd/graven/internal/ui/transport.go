@@ -33,11 +33,17 @@ const maxSpin = time.Second
 // Commands that write little use TCP by default: RDMA reserves memory for a log's whole capacity
 // at once, not as it fills.
 func (w *TransportFlags) Register(f *pflag.FlagSet, usual verbs.Mode) {
-	f.StringVar(&w.Via, "via", string(usual), "`TRANSPORT` of records to the daemons: auto (RDMA if both ends support it, else TCP), tcp, or verbs (RDMA, or fail)")
+	ViaFlag(f, &w.Via, usual, "to the daemons")
 	w.Spin.Register(f)
 	for _, name := range []string{"via", rdmaSpin, TCPSpin} {
 		_ = f.SetAnnotation(name, SettingKey, nil)
 	}
+}
+
+// ViaFlag adds --via. which says which records it concerns.
+func ViaFlag(f *pflag.FlagSet, via *string, usual verbs.Mode, which string) {
+	f.StringVar(via, "via", string(usual), "`TRANSPORT` of records "+which+": tcp, verbs (RDMA, which is not "+
+		"encrypted), any (RDMA if both ends support it, else TCP), or auto (tcp with TLS, else any)")
 }
 
 // Names of the flags.
