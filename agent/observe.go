@@ -2,17 +2,13 @@ package agent
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
-	"net/url"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	"golang.org/x/net/netutil"
 
 	"github.com/gravenio/graven/internal/network/httplog"
 
@@ -48,31 +44,13 @@ func (a *Agent) answerHealth(w http.ResponseWriter, _ *http.Request) {
 	fmt.Fprintln(w, h.State, h.Reason)
 }
 
-// LocalOnly refuses requests whose Host is not a loopback address. It prevents DNS
-// rebinding: a web page that reads from this machine through its user's browser. A request
-// without Host, as load balancers send by HTTP/1.0, does not come from a browser.
-func LocalOnly(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		host := (&url.URL{Host: r.Host}).Hostname()
-		if ip := net.ParseIP(host); r.Host != "" && !strings.EqualFold(host, "localhost") && (ip == nil || !ip.IsLoopback()) {
-			http.Error(w, fmt.Sprintf("Host %.100q is refused: use localhost, 127.0.0.1 or [::1]", r.Host), http.StatusForbidden)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
 // listenForReaders listens for clients that read metrics, and limits their connections.
-func listenForReaders(address string, secured *tls.Config) (net.Listener, error) {
-	ln, err := listen("MetricsListen", address)
+func (a *Agent) listenForReaders() (net.Listener, error) {
+	ln, err := listen("MetricsListen", a.opts.MetricsListen)
 	if err != nil {
 		return nil, err
 	}
-	ln = netutil.LimitListener(ln, maxReaders)
-	if secured != nil {
-		ln = tls.NewListener(ln, secured)
-	}
-	return ln, nil
+	return a.protect(ln, maxReaders, a.opts.MetricsTLS), nil
 }
 
 // observe serves HTTP on ln until ctx ends.
@@ -81,8 +59,8 @@ func (a *Agent) observe(ctx context.Context, ln net.Listener) error {
 		Handler: a.observability(), ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: maxHeaders, ErrorLog: httplog.New(a.log),
 	}
-	if at, ok := ln.Addr().(*net.TCPAddr); ok && at.IP.IsLoopback() && a.opts.MetricsTLS == nil {
-		srv.Handler = LocalOnly(srv.Handler)
+	if a.opts.MetricsTLS == nil {
+		srv.Handler = a.underOwnNames(srv.Handler)
 	}
 	stop := context.AfterFunc(ctx, func() { _ = srv.Close() }) // no answer here is worth waiting for
 	defer stop()

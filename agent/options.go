@@ -161,7 +161,7 @@ type Options struct {
 	Version string
 
 	// MetricsListen is the address that serves /metrics and /healthz, host:port; empty for
-	// none. On loopback without TLS, requests must have a loopback address as their Host.
+	// none. Without TLS, the Host of a request must be an IP address or one of this agent's names.
 	MetricsListen string
 
 	// MetricsTLS configures TLS for MetricsListen; nil for none.

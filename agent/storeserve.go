@@ -8,8 +8,6 @@ import (
 	"net"
 	"net/http"
 
-	"golang.org/x/net/netutil"
-
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/internal/network/httplog"
 	"github.com/gravenio/graven/rdmaio/tcp"
@@ -24,17 +22,20 @@ func (a *Agent) listenForGateways() (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	ln = netutil.LimitListener(ln, maxGateways*len(a.store.all))
+	var secured *tls.Config
 	if a.opts.TLS != nil {
-		ln = tls.NewListener(ln, tcp.ServerTLS(a.opts.TLS))
+		secured = tcp.ServerTLS(a.opts.TLS)
 	}
-	return ln, nil
+	return a.protect(ln, maxGateways*len(a.store.all), secured), nil
 }
 
 // serve serves HTTP on ln until ctx ends, and then lets running requests end.
 func (s *storeDisks) serve(ctx context.Context, ln net.Listener) error {
 	srv := &http.Server{
 		Handler: s, ReadHeaderTimeout: readTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaders, ErrorLog: httplog.New(s.a.log),
+	}
+	if s.a.opts.TLS == nil {
+		srv.Handler = s.a.underOwnNames(s)
 	}
 	ended := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {

@@ -37,7 +37,7 @@ func (a *Agent) newWork(ctx context.Context) (*work, error) {
 		return nil, fmt.Errorf("agent: TCP: %w", err)
 	}
 	if a.opts.MetricsListen != "" {
-		if w.http, err = listenForReaders(a.opts.MetricsListen, a.opts.MetricsTLS); err != nil {
+		if w.http, err = a.listenForReaders(); err != nil {
 			_ = ln.Close()
 			return nil, err
 		}
@@ -53,7 +53,8 @@ func (a *Agent) newWork(ctx context.Context) (*work, error) {
 		}
 	}
 	if a.opts.TLS == nil {
-		a.log.Warn("TLS is off: clients are not authenticated, and anyone who can connect can read", "addr", w.listener.Addr())
+		a.log.Warn("TLS is off: clients are not authenticated, and anyone who can connect can read, except for this "+
+			"machine's other users", "addr", w.listener.Addr())
 	}
 	a.mu.Lock()
 	a.addr = w.listener.Addr()

@@ -41,6 +41,7 @@ var kinds = [...]error{
 	33:           ErrGrantClientKey,
 
 	34: ErrLane,
+	35: ErrUser,
 }
 
 // firstPrecise is the first number of the errors that are also one of a lower number. The more

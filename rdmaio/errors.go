@@ -31,6 +31,7 @@ var (
 	ErrTLS            = errors.New("rdmaio: one side uses TLS and the other does not")
 	ErrUntrusted      = errors.New("rdmaio: the daemon's certificate is not trusted")
 	ErrLane           = errors.New("rdmaio: no RDMA lane")
+	ErrUser           = errors.New("rdmaio: the daemon does not admit this user of its machine")
 )
 
 // ErrTest marks the refusal of a connection that a daemon makes to itself or another one, to test an address. It has no

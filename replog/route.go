@@ -84,11 +84,13 @@ func (p *peer) noteMissingRDMA(why error) {
 	}
 }
 
-// noteRefusedConnection notes that the daemon refused the connection because of TLS or a key. While the
-// log is being opened, another attempt would fail in the same way. A writer that is open keeps
+// noteRefusedConnection notes that the daemon refused the connection because of TLS, a key or the user.
+// While the log is being opened, another attempt would fail in the same way. A writer that is open keeps
 // trying, since its daemons may be switching to other settings one by one.
 func (p *peer) noteRefusedConnection(why error) {
-	for _, kind := range [...]error{rdmaio.ErrTLS, rdmaio.ErrUntrusted, rdmaio.ErrGrantNoKey, rdmaio.ErrGrantClientKey} {
+	for _, kind := range [...]error{
+		rdmaio.ErrTLS, rdmaio.ErrUntrusted, rdmaio.ErrGrantNoKey, rdmaio.ErrGrantClientKey, rdmaio.ErrUser,
+	} {
 		if errors.Is(why, kind) {
 			p.refuseOpen(why)
 			return

@@ -49,8 +49,10 @@ func TestLoopbackOnly(t *testing.T) {
 		}
 	}
 	open := bare(t, server.Options{})
-	if a := open.do(http.MethodGet, "/healthz", "", "Host", "graven.example"); a.status != http.StatusOK {
-		t.Errorf("a server for others: %d %s", a.status, a.body)
+	for host, want := range map[string]int{"site.example": 403, "10.0.0.9:7070": 200, "[fd00::9]": 200, "localhost": 200} {
+		if a := open.do(http.MethodGet, "/healthz", "", "Host", host); a.status != want {
+			t.Errorf("Host %s, without Hosts and authentication: %d %s, want %d", host, a.status, a.body, want)
+		}
 	}
 }
 

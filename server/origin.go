@@ -7,6 +7,9 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/gravenio/graven/internal/network/localuser"
+	"github.com/gravenio/graven/openapi"
 )
 
 // originError refuses a request that another site's web page could have sent.
@@ -43,6 +46,9 @@ func (s *Server) checkOrigin(r *http.Request) error {
 		return &originError{"Origin", origin, loopbackNames}
 	case len(s.o.Hosts) > 0 && !isLoopback(r.Host) && !isServerAddress(r) && !slices.Contains(s.o.Hosts, hostOf(r.Host)):
 		return &originError{"Host", r.Host, strings.Join(s.o.Hosts, ", ")}
+	// A page under another site's name gets neither a token nor a session of TLS with this server.
+	case len(s.o.Hosts) == 0 && s.o.Identities == nil && !isLoopback(r.Host) && net.ParseIP(hostOf(r.Host)) == nil:
+		return &originError{"Host", r.Host, "localhost, IP addresses, and the names in its setting --hosts"}
 	}
 	// Browsers add a client certificate to a page's request on their own, but never a token.
 	if s.allowsOrigin(origin) && (s.o.Identities == nil || r.Header.Get("Authorization") != "") {
@@ -54,6 +60,12 @@ func (s *Server) checkOrigin(r *http.Request) error {
 		return &originError{"Origin", origin, "requests from its own web page, and with a token from the sites in --origins"}
 	}
 	return nil
+}
+
+// tellStranger answers a user of this machine whom a server without authentication refuses.
+func tellStranger(conn net.Conn, cause error) {
+	p := problemOf(contentErrorf(openapi.ProblemForbidden, "%s", cause))
+	localuser.Forbid(conn, openapi.ProblemMediaType, append(encoded(p), '\n'))
 }
 
 // newCrossOrigin allows requests from pages under the server's own host names, with any

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/network/httplog"
+	"github.com/gravenio/graven/internal/network/localuser"
 	"github.com/gravenio/graven/internal/notify"
 	"github.com/gravenio/graven/store"
 	"github.com/prometheus/client_golang/prometheus"
@@ -40,7 +41,8 @@ type Options struct {
 	// Version is shown in /v1/status.
 	Version string
 	// Identities authenticates clients, and the contract's roles apply. If nil, the server
-	// does not authenticate clients and treats every client as an admin.
+	// does not authenticate clients and treats every client as an admin; of this machine's
+	// users, Run then admits only root, and the process's own user and group.
 	Identities *identity.Authenticator
 	// TLS is the TLS configuration of Run's connections; if nil, they are plain HTTP. Run
 	// offers HTTP/2 and HTTP/1.1 unless TLS names other protocols. To authenticate clients
@@ -55,7 +57,8 @@ type Options struct {
 	MembersPort string
 	// Hosts are the names and IP addresses under which browsers reach the server, without
 	// ports. The server refuses requests with another Host, except loopback names. If
-	// empty, it accepts every Host.
+	// empty, a server with Identities accepts every Host, and any other server only
+	// localhost and IP addresses.
 	Hosts []string
 	// Origins are other sites whose web pages may use the API, such as https://ui.example.com; "*"
 	// allows every site. If clients are authenticated, such a page must send a token.
@@ -204,6 +207,9 @@ func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 		MaxHeaderBytes:    maxHeaders,
 		ConnContext:       withConnection,
 		ErrorLog:          httplog.New(s.o.Logger),
+	}
+	if s.o.Identities == nil {
+		ln = localuser.Guard{Tell: tellStranger, Logger: s.o.Logger}.Listener(ln)
 	}
 	ln = netutil.LimitListener(ln, maxConnections)
 	if s.o.TLS != nil {

@@ -49,8 +49,7 @@ const (
 )
 
 // StartEmbedded starts etcd in the folder, which it creates if necessary, and returns when etcd
-// serves. Without TLS, any local process that can connect to its loopback ports can read and write
-// all data.
+// serves. Without TLS, it serves only gRPC, and only to root and the process's own user and group.
 func StartEmbedded(ctx context.Context, dir string, o EmbeddedOptions) (*Embedded, error) {
 	return etcd.StartEmbedded(ctx, dir, o)
 }

@@ -3,7 +3,7 @@ package store
 import (
 	"context"
 	"errors"
-	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -116,7 +116,7 @@ func TestFolderInUse(t *testing.T) {
 
 func TestOccupiedPort(t *testing.T) {
 	t.Parallel()
-	port := etcd.ServerOf(shared.etcd).Clients[0].Addr().(*net.TCPAddr).Port
+	port := int(netip.MustParseAddrPort(strings.TrimPrefix(shared.etcd.Endpoint(), "http://")).Port())
 	_, err := StartEmbedded(t.Context(), t.TempDir(), EmbeddedOptions{ClientPort: port, Logger: quiet()})
 	if err == nil || !strings.Contains(err.Error(), "address already in use") {
 		t.Errorf("StartEmbedded on an occupied port: %v", err)

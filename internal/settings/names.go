@@ -13,8 +13,8 @@ func Names() []string {
 		follow-members freeze-socket
 		gateway-listen gateways hostname hosts id insecure io-flusher job-store jobs jwt-audience
 		jwt-groups-claim jwt-issuer jwt-keys jwt-roles-claim label listen local-time log-level map-only-snapshots
-		master-keys media memory-budget metrics-listen migration-listen nbd-advertise nbd-listen no-deferral
-		no-staging nvme-listen origins
+		master-keys media memory-budget metrics-listen metrics-user migration-listen nbd-advertise nbd-listen
+		no-deferral no-staging nvme-listen origins
 		output page-cache part-size pool pool-size rate-limit rdma-addr rdma-spin read-cache read-cache-size
 		recover-bytes replace-after scrub-every scrub-rate socket socket-user store-advertise store-dir store-full
 		store-keep-free store-listen store-size store-weight targets tcp-spin thin tls tls-ca tls-cert tls-key

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/network/localuser"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/rdmaio"
 )
@@ -38,6 +39,7 @@ type Listener struct {
 }
 
 // NewListener returns a listener that owns ln: Run closes it. It accepts nothing before Run.
+// Without TLS it refuses this machine's users, except root and the process's own user and group.
 func NewListener(ln net.Listener, host rdmaio.Host, opts Options) (*Listener, error) {
 	opts = opts.withDefaults()
 	if err := opts.validate(); err != nil {
@@ -45,6 +47,10 @@ func NewListener(ln net.Listener, host rdmaio.Host, opts Options) (*Listener, er
 	}
 	if opts.TLS != nil {
 		opts.TLS = ServerTLS(opts.TLS)
+	} else {
+		ln = localuser.Guard{Logger: opts.Logger, Tell: func(conn net.Conn, cause error) {
+			sendError(conn, newReplies(conn, opts.speaks.lowest, opts.BusyEvery), refuse(rdmaio.ErrUser, "%s", cause))
+		}}.Listener(ln)
 	}
 	l := &Listener{ln: ln, host: host, opts: opts, conns: map[net.Conn]struct{}{}}
 	l.bufs.New = func() any { return new([maxBytes]byte) }

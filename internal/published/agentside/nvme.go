@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/network/localuser"
 	"github.com/gravenio/graven/internal/published/nvmetarget"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
@@ -83,6 +84,9 @@ func (p *portal) listen(ctx context.Context, at NVMe) (stop func(), address stri
 	ln, err := net.Listen("tcp", at.Listen)
 	if err != nil {
 		return func() {}, "", err
+	}
+	if p.TLS == nil { // NVMe has no text for a refusal, so only the log has the cause
+		ln = localuser.Guard{Logger: p.Logger}.Listener(ln)
 	}
 	bound, _ := netip.ParseAddrPort(ln.Addr().String()) // that of a TCP listener is valid
 	if bound.Addr().IsUnspecified() {

@@ -15,6 +15,7 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/network/localuser"
 	"github.com/gravenio/graven/internal/published/nbdproxy"
 	"github.com/gravenio/graven/internal/published/nvmetarget"
 	"github.com/gravenio/graven/internal/wait"
@@ -69,6 +70,8 @@ func Run(ctx context.Context, o Options) (err error) {
 			return err
 		}
 		proxy.TLS, proxy.Identify, proxy.Revocations = withTLS12(proxy.TLS), r.identify, o.TLS
+	} else {
+		o.Listener = localuser.Guard{Tell: nbdproxy.Refuse, Logger: o.Logger}.Listener(o.Listener)
 	}
 	g := &gateways{Options: &o, routes: r, running: map[string]bool{}}
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/network/nbdwire"
 	"github.com/gravenio/graven/internal/network/rawsock"
 	"github.com/gravenio/graven/internal/wait"
 )
@@ -72,6 +73,22 @@ func Serve(ctx context.Context, ln net.Listener, o Options) {
 		defer leave()
 		(&session{proxy: p, conn: conn, client: c, known: known}).serve(ctx)
 	})
+}
+
+// Refuse answers each of a client's options with the cause of its refusal, until the client gives up.
+func Refuse(conn net.Conn, cause error) {
+	if _, err := nbdwire.Greet(conn, conn); err != nil {
+		return
+	}
+	for {
+		m, err := readOption(conn)
+		if err != nil || m.option == nbdwire.OptAbort || m.option == nbdwire.OptExportName { // that has no refusal
+			return
+		}
+		if _, err := conn.Write(message{m.option, nbdwire.RepErrPolicy, []byte(cause.Error())}.asReply()); err != nil {
+			return
+		}
+	}
 }
 
 func (p *proxy) warn(c Client, why error) {

@@ -140,6 +140,7 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/cmdtest", Harness: true, Imports: []string{"cmd/graven/internal/ui", "openapi"}},
 		// What all commands share: streams, global flags, settings, the API client, tables, errors and hints.
 		{Path: "cmd/graven/internal/ui", Imports: []string{
+			"internal/network/localuser",
 			".", "agent", "apiclient", "cmd/graven/internal/procs", "identity", "internal/apicall", "internal/fault",
 			"internal/files/smallfile", "internal/files/textfile", "internal/hosts/supervisor",
 			"internal/hosts/systemctl", "internal/labels", "internal/logopen", "internal/settings",
@@ -225,6 +226,7 @@ func Table() []Package {
 		}},
 		// The agent: registers its pool, serves the replicas in it, and carries out removals and recoveries.
 		{Path: "agent", Imports: []string{
+			"internal/network/localuser",
 			"internal/apicall", "internal/promise",
 			"apiclient", "grant", "identity", "internal/files/atomicfile", "internal/labels",
 			"internal/network/httplog", "internal/release", "openapi", "pmemlog", "pmemlog/format", "pmemlog/media",
@@ -303,6 +305,7 @@ func Table() []Package {
 		}, Tests: []string{"apiclient"}},
 		// An agent's routes to published volumes, and the gateways that it runs.
 		{Path: "internal/published/agentside", Imports: []string{
+			"internal/network/localuser",
 			"apiclient", "identity", "internal/apicall", "internal/published/gatewayconn",
 			"internal/network/nvmewire", "internal/published/nbdproxy", "internal/published/nvmetarget",
 			"internal/published/roster", "openapi",
@@ -475,6 +478,7 @@ func Table() []Package {
 		}},
 		// The HTTP API, as the contract describes it, and the causes of alarms.
 		{Path: "server", Imports: []string{
+			"internal/network/localuser",
 			"identity", "internal/apicall", "internal/fault", "internal/files/textfile", "internal/hostreport",
 			"internal/labels", "internal/network/httplog", "internal/network/transfer", "internal/notify",
 			"internal/published/roster", "internal/revocation", "internal/volumes/damagetext",
@@ -563,7 +567,7 @@ func Table() []Package {
 		// The transaction: its deadline, retries, reads, journal entries and commit.
 		{Path: "store/internal/txn", Imports: []string{"identity", "store/internal/etcd", "store/internal/schema"}},
 		// The connection to etcd: dialing, failover between members, retries, leases, and the embedded member.
-		{Path: "store/internal/etcd", Imports: []string{"identity"}},
+		{Path: "store/internal/etcd", Imports: []string{"internal/network/localuser", "identity"}},
 		// The keys in etcd, and the records with their encodings.
 		{Path: "store/internal/schema", Imports: []string{
 			"internal/volumes/schedule",
@@ -614,6 +618,7 @@ func Table() []Package {
 		}},
 		// Sessions between writers and replicas over TCP, and their wire protocol.
 		{Path: "rdmaio/tcp", Imports: []string{
+			"internal/network/localuser",
 			"internal/network/rawsock", "pmemlog/crc32c", "pmemlog/format", "rdmaio", "rdmaio/card",
 		}},
 		// A replica in memory, for tests of sessions.
@@ -671,6 +676,8 @@ func Table() []Package {
 		}},
 		// The list of revoked certificates and tokens.
 		{Path: "internal/revocation", Imports: []string{"internal/files/textfile"}},
+		// Keeps a machine's other users away from listeners without authentication.
+		{Path: "internal/network/localuser"},
 		// The log of an HTTP server's errors outside of any request.
 		{Path: "internal/network/httplog"},
 		// A client of QEMU's monitor.
@@ -766,6 +773,8 @@ func Table() []Package {
 		{Path: "internal/test/lint", Harness: true},
 		// Runs tests against a weakened source.
 		{Path: "internal/test/mutate", Harness: true, Imports: []string{"internal/test/testseed"}},
+		// Connections of another user.
+		{Path: "internal/test/stranger", Harness: true},
 		// Reserved ports.
 		{Path: "internal/test/testport", Harness: true},
 		// Seeds of random tests.

@@ -28,7 +28,7 @@ var ErrFolderInUse = errors.New("store: etcd folder is in use by another process
 
 // EmbeddedOptions configure StartEmbedded. The zero value uses the defaults.
 type EmbeddedOptions struct {
-	// ClientPort and PeerPort are ports on 127.0.0.1; 0 means a free one.
+	// ClientPort and PeerPort are ports on 127.0.0.1; 0 means a free one. Without TLS, PeerPort is not opened.
 	ClientPort, PeerPort int
 	// QuotaBytes is the maximum size of the database; etcd's default if 0.
 	QuotaBytes int64
@@ -50,10 +50,11 @@ type Embedded struct {
 	// Lease is for store.Options.Lease.
 	Lease pb.LeaseClient
 
-	etcd   *embed.Etcd
-	scheme string
-	lock   *os.File
-	close  sync.Once
+	etcd      *embed.Etcd
+	endpoint  string
+	stopPlain func() // see servePlain
+	lock      *os.File
+	close     sync.Once
 
 	using  sync.RWMutex
 	closed bool
@@ -77,8 +78,7 @@ func (m maintenance) Status(ctx context.Context, endpoint string) (*clientv3.Sta
 }
 
 // StartEmbedded starts etcd in the folder, which it creates if necessary, and returns when etcd
-// serves. Without TLS, any local process that can connect to its loopback ports can read and write
-// all data.
+// serves. Without TLS, it serves only gRPC, and only to root and the process's own user and group.
 func StartEmbedded(ctx context.Context, dir string, o EmbeddedOptions) (*Embedded, error) {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
@@ -87,17 +87,26 @@ func StartEmbedded(ctx context.Context, dir string, o EmbeddedOptions) (*Embedde
 	if err != nil {
 		return nil, err
 	}
-	etcd, err := embed.StartEtcd(ServerConfig(o, dir))
+	config := ServerConfig(o, dir)
+	if o.TLS.Empty() {
+		config.ListenClientUrls, config.ListenPeerUrls = nil, nil // see servePlain
+	}
+	etcd, err := embed.StartEtcd(config)
 	if err != nil {
 		_ = lock.Close()
 		return nil, fmt.Errorf("store: start etcd in %s: %w", dir, err)
 	}
-	e := &Embedded{etcd: etcd, scheme: o.scheme(), lock: lock}
+	e := &Embedded{etcd: etcd, stopPlain: func() {}, lock: lock}
 	select {
 	case <-etcd.Server.ReadyNotify():
 	case err = <-etcd.Err():
 	case <-ctx.Done():
 		err = context.Cause(ctx)
+	}
+	if !o.TLS.Empty() {
+		e.endpoint = "https://" + etcd.Clients[0].Addr().String()
+	} else if err == nil {
+		err = e.servePlain(config, o.Logger)
 	}
 	if err != nil {
 		_ = e.Close()
@@ -165,9 +174,7 @@ func lockFolder(dir string) (*os.File, error) {
 func ServerOf(e *Embedded) *embed.Etcd { return e.etcd }
 
 // Endpoint is the URL for etcd's own tools.
-func (e *Embedded) Endpoint() string {
-	return e.scheme + "://" + e.etcd.Clients[0].Addr().String()
-}
+func (e *Embedded) Endpoint() string { return e.endpoint }
 
 // Err delivers the error after which etcd has stopped.
 func (e *Embedded) Err() <-chan error { return e.etcd.Err() }
@@ -183,6 +190,7 @@ func (e *Embedded) Close() error {
 		if e.Client != nil {
 			err = e.Client.Close()
 		}
+		e.stopPlain()
 		e.etcd.Close()
 		err = errors.Join(err, e.lock.Close())
 	})

@@ -74,6 +74,7 @@ commit.`,
 	f.BoolVar(&fl.trim, "trim", false, "trim the oldest committed records when the log gets full")
 	f.BoolVar(&fl.takeover, "takeover", false, "fence a live writer of the log and take its place")
 	f.BoolVarP(&fl.verbose, "verbose", "v", false, "also show where the time has gone, and the slowest appends")
+	a.MetricsUserFlag(f)
 	fl.transport.Register(f, verbs.Auto)
 	ui.DurationVar(f, &fl.quorumTimeout, "quorum-timeout", 0, "fail after this time without an ack quorum, such as 5s; 0 waits")
 	ui.DurationVar(f, &fl.replaceAfter, "replace-after", fl.replaceAfter, "replace a replica that is unavailable, or far behind, for this time; 0 or less for never")

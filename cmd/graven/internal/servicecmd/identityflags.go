@@ -41,7 +41,8 @@ func (fl *IdentityFlags) flags(f *pflag.FlagSet) {
 	f.StringVar(&fl.EtcdTLS.CA, "etcd-ca", "", "PEM `FILE` with the certificate authority of etcd")
 	f.StringVar(&fl.EtcdTLS.Cert, "etcd-cert", "", "PEM `FILE` with the client certificate for etcd")
 	f.StringVar(&fl.EtcdTLS.Key, "etcd-key", "", "PEM `FILE` with the private key of --etcd-cert")
-	f.StringSliceVar(&fl.hosts, "hosts", nil, "host names and addresses at which browsers may use the server (default any)")
+	f.StringSliceVar(&fl.hosts, "hosts", nil, "host names and addresses under which the server answers (default any, "+
+		"but without authentication only localhost and IP addresses)")
 	originsFlag(f, &fl.origins)
 	f.IntVar(&fl.rate, "rate-limit", defaultRate, "requests a second that each client may send; 0 for no limit")
 	insecureFlag(f, &fl.insecure)

@@ -89,8 +89,9 @@ cluster, behind any load balancer.
 With --tls-cert and --tls-key the server uses TLS, and clients authenticate
 with a certificate of --tls-ca, a token of --tokens, or a JSON Web Token.
 Without TLS, the server listens on loopback only, unless --insecure is set.
-Without TLS and tokens, every client is an admin. docs/operate/security.md
-describes roles and rights.`,
+Without TLS and tokens, every client is an admin, and of this machine's users
+only root and the server's own user and group may connect.
+docs/operate/security.md describes roles and rights.`,
 		Example: `  graven server --etcd-endpoints http://10.0.0.1:2379,http://10.0.0.2:2379
   graven server --etcd-endpoints http://127.0.0.1:2379 --listen 127.0.0.1:7070
   graven server --etcd-endpoints https://10.0.0.1:2379 \

@@ -47,6 +47,7 @@ type App struct {
 
 	args            []string // the command line
 	targets         string   // see TargetsFlag
+	metricsUser     string   // see MetricsUserFlag
 	adminFileDenied bool     // AdminFile would apply if this user could read it
 
 	handlers map[*cobra.Command]func(args []string, err error) error // see OnError

@@ -5,14 +5,17 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os/user"
 	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/network/localuser"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
 )
@@ -92,10 +95,21 @@ func CheckMetricsAddress(address string) error {
 	return nil
 }
 
+// MetricsUserFlag adds --metrics-user. The process's group would give Prometheus far more than the metrics.
+func (a *App) MetricsUserFlag(f *pflag.FlagSet) {
+	f.StringVar(&a.metricsUser, "metrics-user", "", "another `USER` who may read the metrics, such as prometheus")
+}
+
 // ServeMetrics serves the metrics on /metrics until stop is called.
 func (a *App) ServeMetrics(address string, metrics ...prometheus.Collector) (stop func(), err error) {
 	if address == "" {
 		return func() {}, nil
+	}
+	guard := localuser.Guard{Tell: localuser.TellHTTP, Advice: "name another user with --metrics-user"}
+	if a.metricsUser != "" {
+		if guard.Also, err = user.Lookup(a.metricsUser); err != nil {
+			return nil, fault.Invalidf("--metrics-user is %q, and this host has no such user", a.metricsUser)
+		}
 	}
 	registry := prometheus.NewRegistry()
 	for _, m := range metrics {
@@ -112,7 +126,7 @@ func (a *App) ServeMetrics(address string, metrics ...prometheus.Collector) (sto
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	srv := &http.Server{Handler: agent.LocalOnly(mux), ReadTimeout: 5 * time.Second, WriteTimeout: time.Minute}
 	done := make(chan error, 1)
-	go func() { done <- srv.Serve(ln) }()
+	go func() { done <- srv.Serve(guard.Listener(ln)) }()
 	return func() {
 		_ = srv.Close()
 		if err := <-done; !errors.Is(err, http.ErrServerClosed) {

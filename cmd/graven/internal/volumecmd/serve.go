@@ -79,6 +79,7 @@ it here, if the other host has no gateway and the volume is not pinned there.`,
 	f.StringVar(&fl.socketUser, "socket-user", "", "another `USER` who may open the socket, such as libvirt-qemu")
 	f.Var(&fl.migration, "migration-listen", "where the other host of a live migration reads, as [ADDRESS]:PORT[-PORT]; without an address, the one by which this host reaches the daemons")
 	f.StringVar(&fl.metrics, "metrics-listen", "", "`HOST:PORT` on this machine to serve /metrics on")
+	a.MetricsUserFlag(f)
 	ui.DurationVar(f, &fl.replaceAfter, "replace-after", fl.replaceAfter, "replace a replica that is unavailable, or far behind, for this time; 0 or less for never")
 	ui.AllowNegative(f, "replace-after")
 	f.Var(&fl.collectRate, "collect-rate", "rate of garbage collection in the store while the guest is idle, in bytes a second")
@@ -187,7 +188,7 @@ func sayReady(a *ui.App, s manage.Served) error {
 			t.Row(more)
 		}
 		if !ui.IsService() {
-			t.Row(socket.Export{Volume: s.Volume, Socket: s.Socket}.Clients())
+			t.Row(ui.Lines(socket.Export{Volume: s.Volume, Socket: s.Socket}.Clients()))
 			t.Row("Ctrl-C stops the gateway.")
 		}
 	})
