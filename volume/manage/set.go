@@ -68,6 +68,9 @@ func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *Record
 	if err == nil && o.Store == "" {
 		reconcileIfPossible(ctx, c, &v)
 	}
+	if err == nil && o.Groups != nil {
+		err = o.Groups.check(&v)
+	}
 	if err == nil && o.Log != (LogChange{}) {
 		err = m.setLog(ctx, c, &v, o.Log)
 	}
@@ -118,17 +121,19 @@ func setProtection(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, r
 }
 
 func changeGroups(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, change *GroupsChange) (err error) {
-	change.noteAbsent(c, v)
 	v.Log, err = apicall.ChangeGroups(ctx, c.API, v.Log.LogID, change.Add, change.Remove)
 	return err
 }
 
-func (change *GroupsChange) noteAbsent(c *gateway.Cluster, v *openapi.Volume) {
+// check refuses to remove a group that the volume does not have: after a typo, the right one would keep its rights.
+func (change *GroupsChange) check(v *openapi.Volume) error {
 	for _, name := range change.Remove {
 		if !slices.Contains(v.Log.Groups, name) {
-			c.Feedback.Notef("volume %s does not have the group %q", v.Name, name)
+			err := fmt.Errorf("volume %s does not have the group %q, so nothing was changed", v.Name, name)
+			return fault.WithHint(err, "`graven volume show %s` lists its groups", v.Name)
 		}
 	}
+	return nil
 }
 
 func checkBlockSize(c *gateway.Cluster, v *openapi.Volume, to int32) error {

@@ -60,9 +60,6 @@ func setAtOnce(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, o Set
 	}
 
 	noteCopyPolicy(c, v, openapi.SetCopyPolicyRequest{Copies: o.Copies})
-	if now.Groups != nil {
-		now.Groups.noteAbsent(c, v)
-	}
 	*v = changed
 	return left, nil
 }

@@ -64,6 +64,7 @@ quota set --group team --volumes none --size none
 quota set --group ../team --volumes 1
 quota set --volumes 1
 volume set archive --remove-group team,typo
+volume set archive --remove-group team
 quota ls
 quota rm --group team
 quota rm --group team
