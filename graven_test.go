@@ -121,7 +121,7 @@ func TestConfig(t *testing.T) { // not in parallel: it changes the environment
 		"a token that is none":        {graven.Config{Token: "two words"}, "one word"},
 		"no token file":               {graven.Config{TokenFile: file + "x"}, "no such file"},
 		"no certificate":              {graven.Config{Cert: file + "x", Key: file + "x"}, "no such file"},
-		"an unknown transport":        {graven.Config{Via: "udp"}, "auto, tcp or verbs"},
+		"an unknown transport":        {graven.Config{Via: "udp"}, "auto, any, tcp or verbs"},
 		"polling for too long":        {graven.Config{TCPSpin: time.Hour}, "must be 0 to 1s"},
 		"a URL that is none":          {graven.Config{API: "ftp://h"}, "address"},
 	} {

@@ -136,8 +136,8 @@ func (l *LostNodes) mark(ctx context.Context, n *kubeNode) error {
 	if volume, err := l.unfenced(ctx, n.Metadata.Name); err != nil {
 		return err
 	} else if volume != "" {
-		l.Logger.Warn("a silent node stays in service, since a pod may still write to storage that Graven can't fence; "+
-			"if the node is off, give it the taint "+outOfService, "node", n.Metadata.Name, "volume", volume)
+		l.Logger.Warn("a silent node stays in service, since a pod may still write to storage that Graven can't "+
+			"fence; if the node is off, give it the taint "+outOfService, "node", n.Metadata.Name, "volume", volume)
 		return nil
 	}
 	if hasShare {

@@ -109,7 +109,8 @@ func (l *LostNodes) isSafeClaim(ctx context.Context, namespace, name string) (bo
 			Local, HostPath, NodeAffinity *struct{}
 		}
 	}
-	c, err := kube.Find[claim](ctx, l.client(), kube.Path("v1", "namespaces", namespace, "persistentvolumeclaims", name))
+	path := kube.Path("v1", "namespaces", namespace, "persistentvolumeclaims", name)
+	c, err := kube.Find[claim](ctx, l.client(), path)
 	if c == nil || c.Spec.VolumeName == "" {
 		return c != nil, err
 	}

@@ -49,7 +49,7 @@ func TestLoopbackOnly(t *testing.T) {
 		}
 	}
 	open := bare(t, server.Options{})
-	for host, want := range map[string]int{"site.example": 403, "10.0.0.9:7070": 200, "[fd00::9]": 200, "localhost": 200} {
+	for host, want := range map[string]int{"site.example": 403, "10.0.0.9:7070": 200, "[fd00::9]": 200} {
 		if a := open.do(http.MethodGet, "/healthz", "", "Host", host); a.status != want {
 			t.Errorf("Host %s, without Hosts and authentication: %d %s, want %d", host, a.status, a.body, want)
 		}

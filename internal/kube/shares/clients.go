@@ -113,8 +113,8 @@ func (s share) clientsText() string {
 	return text
 }
 
-// makePolicy lets the clients through the chart's NetworkPolicy, which isolates all servers. Without the chart's policy,
-// the share's own would isolate its server, so it is deleted.
+// makePolicy lets the clients through the chart's NetworkPolicy, which isolates all servers. Without the chart's
+// policy, the share's own would isolate its server, so it is deleted.
 func (s share) makePolicy(ctx context.Context) error {
 	const api = "networking.k8s.io/v1"
 	path := s.Own(api, "networkpolicies", s.meta.Name)

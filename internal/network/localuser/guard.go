@@ -25,8 +25,8 @@ var errClosed = errors.New("the client's socket is closed or on another machine,
 
 // Guard says how a listener refuses other users.
 type Guard struct {
-	// Tell sends a peer the cause of its refusal. The guard sets a deadline, and closes the connection. Without Tell, the
-	// peer learns no cause.
+	// Tell sends a peer the cause of its refusal. The guard sets a deadline, and closes the connection. Without Tell,
+	// the peer learns no cause.
 	Tell func(conn net.Conn, cause error)
 	// Also is a further user who is admitted, or nil.
 	Also *user.User

@@ -172,7 +172,8 @@ func TestListenerTellsTheCauseAndGoesOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer answer.Body.Close()
-	if text, _ := io.ReadAll(answer.Body); answer.StatusCode != 403 || !strings.Contains(string(text), stranger.Refusal) {
+	text, _ := io.ReadAll(answer.Body)
+	if answer.StatusCode != 403 || !strings.Contains(string(text), stranger.Refusal) {
 		t.Errorf("%s: %s, want 403 with the cause", answer.Status, text)
 	}
 	own, err := net.Dial("tcp", ln.Addr().String())

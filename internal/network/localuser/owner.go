@@ -66,7 +66,8 @@ func askKernel(at, peer netip.AddrPort) owner {
 	}
 	var answer diagAnswer
 	// If the connection is gone, the kernel answers with any socket that listens at its address.
-	if _, err := binary.Decode(answers[0].Data, binary.NativeEndian, &answer); err != nil || answer.State == stateListen {
+	_, err = binary.Decode(answers[0].Data, binary.NativeEndian, &answer)
+	if err != nil || answer.State == stateListen {
 		return owner{}
 	}
 	return owner{answer.UID, answer.Inode}

@@ -130,7 +130,8 @@ func TestStatusWithControlCharacters(t *testing.T) {
 	s := scene.New(t, 3, store.Options{})
 	s.Volumes("v1", "d1 d2 d3", "h1")
 	s.Report("v1", store.VolumeReport{StoreError: "磁盘\x1b[2J\nalarms\tnone\u202e"})
-	if out := statusOf(s, "--alarms"); strings.ContainsAny(out, "\x1b\u202e") || strings.Count(out, "磁盘 [2J alarms none") != 2 {
+	out := statusOf(s, "--alarms")
+	if strings.ContainsAny(out, "\x1b\u202e") || strings.Count(out, `磁盘\x1b[2J\nalarms\tnone\u202e`) != 2 {
 		t.Errorf("%q", out)
 	}
 }

@@ -140,6 +140,9 @@ func ProblemHint(p *openapi.Problem) string {
 	case openapi.ProblemTokenInvalid, openapi.ProblemTokenExpired:
 		return "get a new token for this cluster, from `graven token new` or your identity provider, and name its file with --token-file"
 	case openapi.ProblemForbidden:
+		if strings.Contains(p.Detail, "without authentication") {
+			return "" // the text has the remedy
+		}
 		return "ask an administrator, or use a certificate or token with that role"
 	case openapi.ProblemForeignLog:
 		return rightsHint(p)

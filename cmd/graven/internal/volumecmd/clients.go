@@ -93,7 +93,7 @@ func onClient(a *ui.App, action openapi.ClientAction, cmd *cobra.Command) *cobra
 	cmd.Args = ui.Exactly("NAME", "CLIENT")
 	force, hint := false, "check the name; a machine that the volume does not list needs no admission"
 	if action == openapi.ClientEvict {
-		cmd.Flags().BoolVar(&force, "force", false, "also evict a name that the volume does not list, before it connects")
+		cmd.Flags().BoolVar(&force, "force", false, "also evict a name that the volume does not list")
 		hint = "check the name; --force refuses a machine of that name before it connects"
 	}
 	return withTimeout(a, cmd, func(ctx context.Context, m *manage.Manager, args []string) error {

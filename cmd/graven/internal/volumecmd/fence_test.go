@@ -29,7 +29,8 @@ func fenceAt(t *testing.T, input string, fail func(http.ResponseWriter) bool) (s
 		}
 	}))
 	defer api.Close()
-	streams := ui.Streams{In: strings.NewReader("volumes=v1\nplug=h2\nnodes=h2\n" + input), Out: t.Output(), Err: t.Output()}
+	input = "volumes=v1\nplug=h2\nnodes=h2\n" + input
+	streams := ui.Streams{In: strings.NewReader(input), Out: t.Output(), Err: t.Output()}
 	status = cmdtest.Command(NewFence).Run(t.Context(), []string{"fence-agent", "--api", api.URL}, streams)
 	return status, changed.Load()
 }

@@ -81,7 +81,8 @@ func TestEachListenerRefusesOtherUsers(t *testing.T) {
 	t.Parallel()
 	d := stranger.Dialer(t)
 	s := newOpenSite(t)
-	e2e.Must(t, "volume", "create", "v1", "--api", s.API, "--size", "1MiB", "--replicas", "1", "--log-capacity", "64MiB")
+	e2e.Must(t, "volume", "create", "v1", "--api", s.API, "--size", "1MiB", "--replicas", "1",
+		"--log-capacity", "64MiB")
 	gateway := s.ServeVolume(t, "v1", "--metrics-listen", "127.0.0.1:0")
 	nbd, nvme := s.agent.Await(t, `over NBD".* addr=(\S+)`)[1], s.agent.Await(t, `over NVMe/TCP".* addr=(\S+)`)[1]
 
@@ -140,8 +141,9 @@ func TestNoListenerAnswersUnderAnotherSitesName(t *testing.T) {
 				continue
 			}
 			served++
-			if foreign := ask("site.example"); strings.HasPrefix(own, forbidden) || !strings.HasPrefix(foreign, forbidden) {
-				t.Errorf("%s: %q under its address and %q under a site's name, want 403 only there", address, own, foreign)
+			foreign := ask("site.example")
+			if strings.HasPrefix(own, forbidden) || !strings.HasPrefix(foreign, forbidden) {
+				t.Errorf("%s: %q under its address, %q under a site's name; want 403 there", address, own, foreign)
 			}
 		}
 	}
