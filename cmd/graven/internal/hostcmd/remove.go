@@ -166,6 +166,9 @@ func (r *removal) drain(ctx context.Context) error {
 
 // checkNoOnlyKey refuses a host that may have the only copy of a key. The alarm kit-outdated would end with the host.
 func (r *removal) checkNoOnlyKey(ctx context.Context) error {
+	if len(r.target.Unshared) == 0 {
+		return nil
+	}
 	c, err := r.host.List(ctx)
 	if err != nil {
 		return err
