@@ -34,7 +34,7 @@ func (s *Server) GetStatus(ctx context.Context, _ openapi.GetStatusRequestObject
 	body := openapi.Status{
 		ClusterID: s.store.ClusterID(), Version: s.o.Version, OlderServers: view.OlderServers(), Ready: all.ready,
 		Caller: callerOf(identity.From(ctx)), Managed: all.managed,
-		View:   openapi.ViewStatus{Revision: all.generation.encode(all.revision), LagSeconds: lagSeconds(view.Lag())},
+		View: openapi.ViewStatus{Revision: all.generation.encode(all.revision), LagSeconds: lagSeconds(view.Lag())},
 		Daemons: openapi.DaemonCounts{
 			Up: all.daemons[store.DaemonUp], Down: all.daemons[store.DaemonDown], Draining: all.daemons[store.DaemonDraining],
 		},

@@ -14,8 +14,10 @@ import (
 func TestLargeFileIsRefused(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	for name, size := range map[string]int64{"image": 32 << 20, "image.env": 32 << 20, "ca.crt.revoked": 32 << 20,
-		"ca.crt": 0} {
+	for name, size := range map[string]int64{
+		"image": 32 << 20, "image.env": 32 << 20, "ca.crt.revoked": 32 << 20,
+		"ca.crt": 0,
+	} {
 		f, err := os.Create(filepath.Join(dir, name))
 		if err != nil || f.Truncate(size) != nil || f.Close() != nil {
 			t.Fatal("can't create", name, err)

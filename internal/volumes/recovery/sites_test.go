@@ -160,8 +160,8 @@ func TestOnlyTheUserChoosesASite(t *testing.T) {
 		*script
 		want, named string
 	}{
-		"the former site is lost":     {history("v s 0", failover), "v:two-sites", "v@t"},
-		"the former site has returned": {history("v s 0", failover, "v stale 20"), "v:two-sites", "v@t"},
+		"the former site is lost":              {history("v s 0", failover), "v:two-sites", "v@t"},
+		"the former site has returned":         {history("v s 0", failover, "v stale 20"), "v:two-sites", "v@t"},
 		"its backups from before have expired": {history(failover, "v stale 20"), "v:two-sites", "v@t"},
 		"the former site has given way": {
 			history("v s 0", failover, "v demoted:1 20 discarded"), "v@t", "v@t",
