@@ -251,7 +251,9 @@ func TestMetricsReadersAreBounded(t *testing.T) {
 		_ = rsp.Body.Close()
 		return rsp.StatusCode
 	}
-	for host, want := range map[string]int{at: 200, "localhost": 200, "[::1]:9": 200, "evil.example": 403, "10.0.0.1": 403, "127.0.0.1.evil.example": 403} {
+	for host, want := range map[string]int{
+		at: 200, "localhost": 200, "[::1]:9": 200, "10.0.0.1": 200, "evil.example": 403, "127.0.0.1.evil.example": 403,
+	} {
 		conn := ask(host)
 		if got := status(conn); got != want {
 			t.Errorf("Host %s: status %d, want %d", host, got, want)

@@ -51,8 +51,8 @@ func (g Guard) check(conn net.Conn) error {
 	}
 	find := ownerOf
 	isLocal := here.Addr().IsLoopback() || there.Addr().IsLoopback() || here.Addr() == there.Addr()
-	if !isLocal {
-		find = askKernel // it finds a peer at another address of this machine
+	if !isLocal { // the peer may be at another address of this machine, which is not worth reading the tables
+		find = func(at, peer netip.AddrPort) owner { o, _ := askKernel(at, peer); return o }
 	}
 	peer := find(there, here)
 	switch {

@@ -44,8 +44,10 @@ func TestEachAddressFindsItsUser(t *testing.T) {
 		t.Run(host, func(t *testing.T) {
 			client, server := connect(t, &net.Dialer{}, host)
 			at, peer := addressOf(client.LocalAddr()), addressOf(client.RemoteAddr())
-			if got := ownerOf(at, peer); !got.isOpen() || int(got.uid) != os.Geteuid() || got != readTables(at, peer) {
-				t.Errorf("the owner is %v, and by the tables %v; want this user", got, readTables(at, peer))
+			listed := readTables(at, peer)
+			got, ok := askKernel(at, peer)
+			if !listed.isOpen() || int(listed.uid) != os.Geteuid() || (ok && got != listed) {
+				t.Errorf("the owner is %v, and by the tables %v; want this user", got, listed)
 			}
 			if err := errors.Join(client.CloseWrite(), Guard{}.check(server)); err != nil {
 				t.Errorf("this user, who has sent all: %v", err)

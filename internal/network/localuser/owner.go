@@ -41,8 +41,9 @@ type diagAnswer struct {
 	UID, Inode     uint32
 }
 
-// askKernel returns the owner of the socket that has the address at, and is connected to peer.
-func askKernel(at, peer netip.AddrPort) owner {
+// askKernel returns the owner of the socket that has the address at, and is connected to peer. It returns not
+// ok if the kernel can't be asked, or finds no socket; a missing module has the same error.
+func askKernel(at, peer netip.AddrPort) (_ owner, ok bool) {
 	const anyCookie, stateListen = ^uint64(0), 10
 	request := diagRequest{Family: unix.AF_INET6, Protocol: unix.IPPROTO_TCP, ID: diagID{Cookie: anyCookie}}
 	if at.Addr().Is4() {
@@ -56,21 +57,21 @@ func askKernel(at, peer netip.AddrPort) owner {
 
 	kernel, err := netlink.Dial(unix.NETLINK_SOCK_DIAG, nil)
 	if err != nil {
-		return owner{}
+		return owner{}, false
 	}
 	defer kernel.Close()
 	header := netlink.Header{Type: unix.SOCK_DIAG_BY_FAMILY, Flags: netlink.Request}
 	answers, err := kernel.Execute(netlink.Message{Header: header, Data: data})
 	if err != nil || len(answers) != 1 {
-		return owner{}
+		return owner{}, false
 	}
 	var answer diagAnswer
 	// If the connection is gone, the kernel answers with any socket that listens at its address.
 	_, err = binary.Decode(answers[0].Data, binary.NativeEndian, &answer)
 	if err != nil || answer.State == stateListen {
-		return owner{}
+		return owner{}, false
 	}
-	return owner{answer.UID, answer.Inode}
+	return owner{answer.UID, answer.Inode}, true
 }
 
 // readTables is askKernel by the tables in /proc/net. It takes milliseconds, but needs neither netlink nor a module.
@@ -108,7 +109,7 @@ func inTable(address netip.Addr, port uint16) string {
 
 // ownerOf returns the owner of a socket of this machine.
 func ownerOf(at, peer netip.AddrPort) owner {
-	if o := askKernel(at, peer); o.isOpen() {
+	if o, ok := askKernel(at, peer); ok {
 		return o
 	}
 	return readTables(at, peer)

@@ -217,6 +217,7 @@ func Table() []Package {
 		{Path: "textfile", Forwards: true, Imports: []string{"internal/files/textfile"}},
 		// What `graven bench` measures.
 		{Path: "cmd/graven/internal/bench", Imports: []string{
+			"internal/network/localuser",
 			"internal/subprocess", "openapi", "pmemlog", "pmemlog/format", "replog", "server", "store",
 			"volume/objects",
 		}},

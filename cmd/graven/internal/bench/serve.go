@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/internal/network/localuser"
 )
 
 // ServeOptions are those of Serve.
@@ -48,6 +50,7 @@ func (s *blockServer) serve(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	ln = localuser.Guard{}.Listener(ln)
 	defer ln.Close()
 	fmt.Fprintf(out, "listening on %s\n", ln.Addr())
 	defer context.AfterFunc(ctx, func() { _ = ln.Close() })()
