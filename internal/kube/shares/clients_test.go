@@ -62,14 +62,20 @@ func TestNodeIsAdmittedAtItsPluginsAddresses(t *testing.T) {
 	const volume = "csi-nfs-files"
 	for _, c := range []struct{ plugin, annotations, cilium, want string }{
 		{"flannel", "", "", "10.244.1.0, 10.244.1.1"},
-		{"Calico", "projectcalico.org/IPv4Address: 10.0.0.1/24, projectcalico.org/IPv4IPIPTunnelAddr: 10.244.9.64", "",
-			"10.244.9.64"},
-		{"Canal", "projectcalico.org/IPv4Address: 10.0.0.1/24, flannel.alpha.coreos.com/backend-type: vxlan", "",
-			"10.244.1.0, 10.244.1.1"},
+		{
+			"Calico", "projectcalico.org/IPv4Address: 10.0.0.1/24, projectcalico.org/IPv4IPIPTunnelAddr: 10.244.9.64", "",
+			"10.244.9.64",
+		},
+		{
+			"Canal", "projectcalico.org/IPv4Address: 10.0.0.1/24, flannel.alpha.coreos.com/backend-type: vxlan", "",
+			"10.244.1.0, 10.244.1.1",
+		},
 		{"Cilium", "", "spec: {addresses: [{ip: 10.244.7.31}]}", "10.244.7.31"},
-		{"OVN", `k8s.ovn.org/node-subnets: '{"default":["10.128.2.0/23"]}', ` +
-			`k8s.ovn.org/node-gateway-router-lrp-ifaddrs: '{"default":{"ipv4":"100.64.0.4/16"}}'`, "",
-			"10.128.2.2, 100.64.0.4"},
+		{
+			"OVN", `k8s.ovn.org/node-subnets: '{"default":["10.128.2.0/23"]}', ` +
+				`k8s.ovn.org/node-gateway-router-lrp-ifaddrs: '{"default":{"ipv4":"100.64.0.4/16"}}'`, "",
+			"10.128.2.2, 100.64.0.4",
+		},
 	} {
 		k := kubetest.New(t)
 		k.Set("podtemplates/graven-share", "template: {spec: {}}")
