@@ -6,10 +6,13 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
@@ -53,7 +56,10 @@ func (r *released) awaitTarget() {
 	})
 }
 
-// settings returns what the cluster must keep of keys, policies, roles and limits.
+// mappingSecrets finds a host's key and its disk's name in what `volume map` prints.
+var mappingSecrets = regexp.MustCompile(`DHHC-1:[\w+/=:]+|nvme-uuid\.[\w-]+`)
+
+// settings returns what the cluster must keep of keys, policies, roles, limits and mappings.
 func (r *released) settings() (lines []string) {
 	r.t.Helper()
 	for _, v := range asked[openapi.VolumeList](r, "volume", "ls").Items {
@@ -64,6 +70,12 @@ func (r *released) settings() (lines []string) {
 		}
 		if v.Limits.Locked { // only the volume with a changed log
 			line += fmt.Sprint(" locked, log ", len(v.Log.Replicas), v.Log.AckQuorum, v.Log.CapacityBytes)
+		}
+		if v.Spec.Compress != nil && *v.Spec.Compress {
+			line += " compressed"
+		}
+		if v.Publication != nil { // only the mapped volume
+			line += fmt.Sprint(" mapping ", mappingSecrets.FindAllString(r.run("volume", "map", v.Name, "h7"), 2))
 		}
 		lines = append(lines, line)
 	}
@@ -136,6 +148,8 @@ func TestWriteReleasedProtection(t *testing.T) {
 	w.writeBackups()
 	w.writePolicy()
 	w.writeChangedLog()
+	w.writeCompressed()
+	w.writeMapped()
 
 	backups, hashes := map[string]string{}, map[string]string{}
 	for _, b := range asked[openapi.BackupList](&w.released, "backup", "ls").Items {
@@ -237,6 +251,28 @@ func (w *volumesWriter) writeChangedLog() {
 	w.run("volume", "set", "changed", "--replicas=2", "--ack=2", "--capacity=65MiB")
 	w.run("volume", "set", "changed", "--iops=4000", "--lock-limits")
 	w.write("changed", 100, syscall.SIGKILL)
+}
+
+// writeCompressed leaves etcd with schema 5, compressed objects under a snapshot and a clone, and writes that only the
+// log has.
+func (w *volumesWriter) writeCompressed() {
+	w.createSmall("packed", "--size", fmt.Sprint(smallDisk), "--store", apicall.ClusterStore, "--compress")
+	w.disks["packed"] = make([]byte, smallDisk)
+	w.snapshot("packed", "first", 0)
+	w.write("packed", 100, syscall.SIGTERM)
+	w.run("volume", "compact", "packed")
+	if v := asked[openapi.Volume](&w.released, "volume", "show", "packed"); v.Report.Compression.SavedBytes == 0 {
+		w.t.Fatalf("nothing is compressed: %+v", v.Report)
+	}
+	w.clone("packed-clone", "packed@first")
+	w.write("packed", 200, syscall.SIGKILL)
+}
+
+// writeMapped leaves a volume that an NVMe host may use.
+func (w *volumesWriter) writeMapped() {
+	w.create("mapped", apicall.ClusterStore)
+	w.write("mapped", 0, syscall.SIGTERM)
+	w.run("volume", "map", "mapped", "h7", "--host-nqn", "nqn.2014-08.org.nvmexpress:uuid:"+uuid.NewString())
 }
 
 // writeStaged leaves segments that were stages, and writes that only a stage has. A gateway stages the large writes
