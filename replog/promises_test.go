@@ -66,7 +66,7 @@ func TestReadsAskOnlyWithoutPromises(t *testing.T) {
 
 	age(w, promise.Counted(time.Hour))
 	if holds(w) {
-		t.Fatal("the promises count for more than nine tenths of their length")
+		t.Fatal("the promises count for more than four fifths of their length")
 	}
 	next := 3
 	await.Until(t, "acknowledgements renew the lease", func() bool {

@@ -6,7 +6,7 @@
 // While [Left] is positive for a writer, no writer of a later term has opened the log. The rules are these:
 //
 //  1. A replica records a promise before it checks that the session is still the writer's. The answer to that request
-//     then carries the promise, and the writer counts it from when it sent the request, less a tenth.
+//     then carries the promise, and the writer counts it from when it sent the request, less a fifth.
 //  2. A fence ends the former writer's sessions at once, but its answer waits until all promises to other terms have
 //     run out or were returned.
 //  3. A writer returns a promise only after it has forgotten the promise.
@@ -17,7 +17,7 @@
 //
 // # What it assumes
 //
-// The rates of two hosts' clocks differ by less than a tenth. If a writer's monotonic clock stands still, as in a
+// The rate of each host's clock is wrong by at most a tenth. If a writer's monotonic clock stands still, as in a
 // suspended machine, its time of day goes on.
 //
 // # Concurrency

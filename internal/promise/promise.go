@@ -62,8 +62,9 @@ func (g *Given) HoldsBack(term format.Term, report *format.Report) (until time.T
 	return until
 }
 
-// Counted returns how much of a promise its writer counts.
-func Counted(length time.Duration) time.Duration { return length - length/10 }
+// Counted returns how much of a promise its writer counts. Linux lets a time daemon change the rate of its clocks by a
+// tenth, and chrony uses a twelfth. With a slow writer and a fast agent, 0.9/1.1 of the promise are safe.
+func Counted(length time.Duration) time.Duration { return length - length/5 }
 
 // Held is a promise as its writer knows it. The zero value has run out.
 type Held struct {

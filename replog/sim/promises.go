@@ -24,9 +24,9 @@ type promises struct {
 
 func (w *world) clock() time.Time { return time.Unix(0, 0).Add(w.now) }
 
-// clock is the writer's, which is slow in every other epoch.
+// clock is the writer's, which is slow in every other epoch: by as much as if the agents' clocks were fast, too.
 func (x *writer) clock() time.Time {
-	return x.w.clock().Add(-time.Duration(x.term.Epoch%2) * x.w.now * 9 / 100)
+	return x.w.clock().Add(-time.Duration(x.term.Epoch%2) * x.w.now * 18 / 100)
 }
 
 func (n *node) promises() bool { return n.w.cfg.leases && (n.index > 0 || n.w.cfg.Seed%4 > 0) }

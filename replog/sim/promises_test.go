@@ -28,7 +28,7 @@ func promiseMutations() []mutation {
 		one("a fence waits for promises", rules, "p.term != term && p.until.After(until)", "false"),
 		one("a restarted agent has promised", rules, "if wasFenced {", "if false {"),
 		one("only the own seal outlasts forgotten promises", rules, "return s.Fence() == term", "return true"),
-		one("promises allow for drift", rules, "return length - length/10", "return length"),
+		one("promises allow for drift", rules, "return length - length/5", "return length"),
 		one("promises count by quorum", rules, "isQuorum(lasts)", "lasts(0)"),
 		one("a promise counts from the request", model, "Asked: asked,", "Asked: l.x.clock(),"),
 		one("a returned promise is forgotten", model, "l.promises = promises{returned: true}", "_ = l.promises"),
