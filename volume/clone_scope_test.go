@@ -26,24 +26,32 @@ type guarded struct {
 	snapshots map[format.ID]format.ID // by volume
 }
 
-func (g *guarded) allows(text string) error {
+func (g *guarded) allows(text string) (mask *format.Mask, err error) {
 	n, _ := format.ParseName(text)
 	if id, ok := g.snapshots[n.Volume]; ok {
-		return g.guard.Allows(context.Background(), g.Store, scope.Snapshot{Volume: n.Volume, ID: id}, n)
+		mask, err = g.guard.Allows(context.Background(), g.Store, scope.Snapshot{Volume: n.Volume, ID: id}, n)
 	}
-	return nil
+	return mask, err
 }
 
 func (g *guarded) Get(ctx context.Context, name string, off int64, p []byte) error {
-	if err := g.allows(name); err != nil {
+	mask, err := g.allows(name)
+	if err != nil {
 		g.t.Errorf("a clone is refused %s: %v", name, err)
 	}
-	return g.Store.Get(ctx, name, off, p)
+	if err := g.Store.Get(ctx, name, off, p); err != nil || mask == nil {
+		return err
+	}
+	whole, err := g.Store.Tail(ctx, name, 1<<30)
+	if err != nil {
+		return err
+	}
+	return mask.Apply(p, off, bytes.NewReader(whole))
 }
 
 func (g *guarded) Tail(ctx context.Context, name string, most int64) ([]byte, error) {
 	n, _ := format.ParseName(name)
-	switch err := g.allows(name); {
+	switch _, err := g.allows(name); {
 	case errors.Is(err, scope.ErrOutside) && slices.Contains(lookup.Kinds, n.Kind):
 		return g.guard.Excerpt(ctx, g.Store, scope.Snapshot{Volume: n.Volume, ID: g.snapshots[n.Volume]}, n)
 	case err != nil:
@@ -147,7 +155,7 @@ func cloneTwice(t *testing.T, random *rand.Rand, mapOnly bool) {
 				continue
 			}
 			_, needed := shared.sizes[n]
-			if err := seen.allows(text); needed != (err == nil) {
+			if _, err := seen.allows(text); needed != (err == nil) {
 				t.Errorf("object %s is needed: %v; the guard says %v", text, needed, err)
 			}
 			b, _ := store.get(text)

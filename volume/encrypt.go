@@ -68,7 +68,7 @@ func (k *keyring) encryptObject(
 	for one := range o.All() {
 		stored := o.Stored(b, one)
 		isLost := stored == nil
-		if isLost {
+		if isLost || format.IsMasked(stored) {
 			clear(content)
 		} else if err := compress.Expand(content, stored); err != nil {
 			return nil, &DamagedError{from.String(), err}
@@ -156,7 +156,7 @@ func (t *encryptTurn) encrypt(ctx context.Context, m *merger) error {
 		name := m.upload.name(format.KindMerged, m.NewObject())
 		o.Encrypted = true
 		one, cancel := context.WithTimeout(ctx, storeTimeout)
-		size, err := t.flattener.copyObject(one, m.Top, o, name)
+		size, err := t.flattener.copyObject(one, m.Top, o, name, nil)
 		cancel()
 		switch {
 		case errors.Is(err, context.DeadlineExceeded): // the next turn waits for the store

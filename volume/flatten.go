@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +35,11 @@ import (
 //   - An entry is dropped unread if the oldest map does not lead to it, since the origin may have
 //     deleted its object. A later map never gains a shared block that the oldest map lacks, so
 //     writes, snapshots and rollbacks don't outdate a survey.
-//   - Only an intact object is copied, so a second attempt stores the same bytes.
+//   - A copy has zeroes instead of the blocks to which that map does not lead, so the clone's owner
+//     gets nothing that the origin had overwritten or discarded. A read that has located its blocks
+//     before the copy was made starts again; see state.objectOf.
+//   - Only an intact object is copied, and always with the blocks of the writer's first survey. So a
+//     second attempt stores the same bytes.
 //   - The table is the only durable state. After a crash, the next Flatten starts from the table,
 //     and the sweep deletes the copies that no checkpoint has named.
 //
@@ -118,6 +123,7 @@ type flattener struct {
 
 	turn   chan struct{}       // a semaphore: one flatten at a time
 	copied map[format.Ref]bool // entries whose copies the layout knows; guarded by turn
+	live   blockSet            // of the first survey, until nothing is shared; guarded by turn
 }
 
 func newFlattener(io checkpointIO, c *checkpointer, l limits) *flattener {
@@ -165,7 +171,10 @@ func (f *flattener) run(ctx context.Context, o FlattenOptions) error {
 		return err
 	}
 	// The checkpoint in progress may have begun before the last copy.
-	return f.checkpointUntil(ctx, func() bool { return !f.state.layout.Top().Shares })
+	if err = f.checkpointUntil(ctx, func() bool { return !f.state.layout.Top().Shares }); err == nil {
+		f.live = nil
+	}
+	return err
 }
 
 func hasClones(top *format.Checkpoint) bool {
@@ -173,13 +182,17 @@ func hasClones(top *format.Checkpoint) bool {
 }
 
 // toCopy surveys the map. It returns the shared objects that need a copy, and the copies' size.
-func (f *flattener) toCopy(ctx context.Context, limit *rate.Limiter) (left []layout.Shared, bytes int64, _ error) {
+func (f *flattener) toCopy(ctx context.Context, limit *rate.Limiter) (left []layout.Shared, size int64, _ error) {
 	if !f.state.top().Shares {
 		return nil, 0, nil
 	}
-	needed, err := (&survey{checkpointIO: f.checkpointIO, pace: limit}).run(ctx)
+	s := &survey{checkpointIO: f.checkpointIO, pace: limit, live: blockSet{}}
+	needed, err := s.run(ctx)
 	if err != nil {
 		return nil, 0, err
+	}
+	if f.live == nil {
+		f.live = s.live
 	}
 	f.state.mu.Lock()
 	f.state.layout.Surveyed(needed)
@@ -191,9 +204,9 @@ func (f *flattener) toCopy(ctx context.Context, limit *rate.Limiter) (left []lay
 		}
 		s.Encrypted = isPlain(top, s.First)
 		left = append(left, s)
-		bytes += s.CopySize()
+		size += s.CopySize()
 	}
-	return left, bytes, nil
+	return left, size, nil
 }
 
 // copyAll copies objects in their order, and starts a checkpoint after each turn.
@@ -212,7 +225,7 @@ func (f *flattener) copyAll(ctx context.Context, left []layout.Shared, limit *ra
 				break
 			}
 			name := f.upload.name(some[i].Kind, some[i].Number.Number)
-			wg.Go(func() { _, errs[i] = f.copyObject(ctx, f.state.top(), some[i], name) })
+			wg.Go(func() { _, errs[i] = f.copyObject(ctx, f.state.top(), some[i], name, f.live) })
 		}
 		wg.Wait()
 		for i, s := range some {
@@ -245,9 +258,10 @@ func awaitPace(ctx context.Context, limit *rate.Limiter, n int) error {
 }
 
 // copyObject stores an object of a checkpoint under another name, and returns the original's size.
-// The copy leaves the reserve for checkpoints and the collector, and on store disks the guests' room.
+// It masks the blocks that live lacks, unless that is nil. The copy leaves the reserve for
+// checkpoints and the collector, and on store disks the guests' room.
 func (f *flattener) copyObject(
-	ctx context.Context, top *format.Checkpoint, o layout.Shared, name format.Name,
+	ctx context.Context, top *format.Checkpoint, o layout.Shared, name format.Name, live blockSet,
 ) (size int64, _ error) {
 	buf, done := f.upload.buffers.get(o.Blocks)
 	defer done()
@@ -256,6 +270,11 @@ func (f *flattener) copyObject(
 		return 0, err
 	}
 	size = int64(len(b))
+	if live != nil && o.Kind != format.KindPages {
+		if err := maskObject(b, o.Name, live.lacks); err != nil {
+			return 0, err
+		}
+	}
 
 	if o.Encrypted {
 		buf, done := f.upload.buffers.get(o.Blocks)
@@ -276,6 +295,15 @@ func (f *flattener) copyObject(
 		return 0, fmt.Errorf("%w: no space for the copy of object %s: %w", ErrFull, o.Name, err)
 	}
 	return size, err
+}
+
+// maskObject masks blocks of a whole object, in place.
+func maskObject(b []byte, name format.Name, hides func(format.Block) bool) error {
+	t, extents, err := format.DecodeTail(b, name)
+	if err != nil {
+		return err
+	}
+	return format.NewMask(t, extents, hides).Apply(b, 0, bytes.NewReader(b))
 }
 
 // readIntact reads a whole object into buf, from a copy of the store that has it intact.

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -153,6 +154,39 @@ func TestFlatten(t *testing.T) {
 		d.want(v, 0, now)
 		if used, size := v.Stats().Used, store.size(); used != n || size > n*12/10 {
 			t.Errorf("the disk holds %d bytes, and the store %d", used, size)
+		}
+	})
+}
+
+func TestFlattenLeavesOutWhatTheOriginHadDiscarded(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const n, secret = 1 << 20, 0x5e
+		od, store := newSpace(t, 64<<20, func(*Options) {})
+		origin := od.open()
+		od.write(origin, 1, 0, n)
+		od.write(origin, secret, n, block)
+		take(t, origin, "old") // so that the secret shares an object with the other blocks
+		if err := origin.Zero(t.Context(), n, block); err != nil {
+			t.Fatal(err)
+		}
+		d := od.cloneWith(origin, format.ID{2}, nil)
+		v := d.open()
+		defer kill(v)
+		kill(origin)
+		stale := &request{Context: t.Context(), top: v.state.top()}
+		shared := stale.top.Objects[0].First
+		flatten(t, v)
+		store.keepOnly(v.opts.ID)
+		wantWhole(t, v, store)
+		d.want(v, 0, append(fill(1, n), fill(0, block)...))
+		for name, object := range store.objects {
+			if bytes.Contains(object, fill(secret, 64)) {
+				t.Errorf("object %s has the secret", name)
+			}
+		}
+		if _, err := v.state.objectOf(stale, shared); !errors.Is(err, errMoved) {
+			t.Errorf("a read from before the flatten gets %v, want it to start again", err)
 		}
 	})
 }
@@ -362,7 +396,7 @@ func flattenAtRandom(t *testing.T, random *rand.Rand) {
 	kept, keptContent, _ := l.history("kept")
 	openSnapshot(t, l.v, "kept").Close()
 	unknown := format.Name{Volume: id, Kind: format.KindSegment, Number: format.Number{Number: 1 << 30}}
-	if err := guard.Allows(ctx, store, scope.Snapshot{Volume: id, ID: kept}, unknown); !errors.Is(err, scope.ErrOutside) { // the guard remembers the tree
+	if _, err := guard.Allows(ctx, store, scope.Snapshot{Volume: id, ID: kept}, unknown); !errors.Is(err, scope.ErrOutside) { // the guard remembers the tree
 		t.Fatal(err)
 	}
 

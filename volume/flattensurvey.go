@@ -19,6 +19,7 @@ import (
 type survey struct {
 	checkpointIO
 	pace *rate.Limiter
+	live blockSet // all blocks that the maps had; see [flattener.live]
 
 	snapshot format.Number // the checkpoint of the snapshot that was read last
 	tree     []format.Ref  // its map
@@ -44,6 +45,7 @@ func (s *survey) run(ctx context.Context) (map[format.Ref]int, error) {
 		layout.CountShared(needed, s.state.id, top, refs)
 		for _, page := range pages {
 			layout.CountShared(needed, s.state.id, top, page[:])
+			s.live.add(page[:])
 		}
 		if err := awaitPace(ctx, s.pace, len(refs)*block); err != nil {
 			return nil, err
@@ -82,4 +84,27 @@ func (s *survey) oldest(ctx context.Context, top *format.Checkpoint) ([]format.R
 		s.snapshot, s.tree = first.Checkpoint, t.Pages
 	}
 	return s.tree, nil
+}
+
+// blockSet has one bit for each block of a segment, by the segment's number.
+type blockSet map[uint64][]uint64
+
+func (s blockSet) add(refs []format.Ref) {
+	for _, ref := range refs {
+		if !ref.Stored() {
+			continue
+		}
+		bits, word := s[ref.Number()], ref.Block()/64
+		if word >= len(bits) {
+			bits = append(bits, make([]uint64, word+1-len(bits))...)
+			s[ref.Number()] = bits
+		}
+		bits[word] |= 1 << (ref.Block() % 64)
+	}
+}
+
+// lacks reports whether a block of the disk is not in the set.
+func (s blockSet) lacks(b format.Block) bool {
+	bits, word := s[b.Ref.Number()], b.Ref.Block()/64
+	return word >= len(bits) || bits[word]&(1<<(b.Ref.Block()%64)) == 0
 }

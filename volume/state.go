@@ -103,6 +103,11 @@ func (st *state) objectOf(r *request, ref format.Ref) (layout.Object, error) {
 		if old && isPlain(r.top, ref) && !isPlain(top, ref) { // the request would not decrypt the new object
 			return o, errMoved
 		}
+		if old && r.top.Shares { // a flatten has masked the block if it was overwritten since
+			if was, ok := layout.Find(r.top, ref); ok && was.Volume != o.Volume {
+				return o, errMoved
+			}
+		}
 	}
 	switch {
 	case found:

@@ -19,26 +19,45 @@ const maxExcerpts = 4
 // getLimited answers a GET whose grant is limited to a snapshot. The object exists. A refusal is an ErrRights, after which a gateway asks other
 // copies and waits. It must not take the object for lost: this copy may only lack the checkpoints.
 func (h *handler) getLimited(x *exchange, name format.Name, size int64) error {
-	s, err := h.limit(x, x.copy, name)
+	s, mask, err := h.limit(x, x.copy, name)
 	switch {
 	case err == nil:
-		return x.sendObject(name, size)
+		return x.send(size, func(p []byte, off int64) error {
+			if err := h.disk.read(x.copy, name, off, p); err != nil {
+				return err
+			}
+			return h.disk.applyMask(mask, x.copy, name, off, p)
+		})
 	case errors.Is(err, scope.ErrOutside) && (name.Kind == format.KindCheckpoint || name.Kind == format.KindCopy):
 		return h.sendExcerpt(x, s, name)
 	}
 	return err
 }
 
-// limit returns the snapshot to which a grant is limited, and an ErrRights if that snapshot does not need the object.
-func (h *handler) limit(x *exchange, c *volumeCopy, name format.Name) (scope.Snapshot, error) {
+// limit returns the snapshot to which a grant is limited, and the mask of the blocks that this snapshot does not need.
+// The error is an ErrRights if it does not need the object at all.
+func (h *handler) limit(x *exchange, c *volumeCopy, name format.Name) (_ scope.Snapshot, mask *format.Mask, _ error) {
 	s, store, err := h.scopeOf(x, c)
 	if err == nil {
-		err = h.guard.Allows(x.r.Context(), store, s, name)
+		mask, err = h.guard.Allows(x.r.Context(), store, s, name)
 	}
 	if errors.Is(err, scope.ErrOutside) {
 		err = fmt.Errorf("%w: object %s: %w", ErrRights, name, err)
 	}
-	return s, err
+	return s, mask, err
+}
+
+// applyMask masks the bytes of an object from off on.
+func (d *Disk) applyMask(mask *format.Mask, c *volumeCopy, name format.Name, off int64, p []byte) error {
+	if mask == nil {
+		return nil
+	}
+	return mask.Apply(p, off, readerFunc(func(b []byte, at int64) (int, error) {
+		if err := d.read(c, name, at, b); err != nil {
+			return 0, err
+		}
+		return len(b), nil
+	}))
 }
 
 // scopeOf returns the snapshot to which a grant is limited, and the objects that say what this snapshot needs.
@@ -79,11 +98,17 @@ func (h *handler) length(x *exchange, name format.Name) (int64, error) {
 }
 
 // mayNeed returns an ErrRights if the grant is limited to a snapshot that does not need an object.
-func (h *handler) mayNeed(x *exchange, c *volumeCopy, name format.Name) (err error) {
-	if x.snapshot != "" {
-		_, err = h.limit(x, c, name)
-	}
+func (h *handler) mayNeed(x *exchange, c *volumeCopy, name format.Name) error {
+	_, err := h.maskFor(x, c, name)
 	return err
+}
+
+// maskFor is mayNeed for a caller that sends the object's bytes.
+func (h *handler) maskFor(x *exchange, c *volumeCopy, name format.Name) (mask *format.Mask, err error) {
+	if x.snapshot != "" {
+		_, mask, err = h.limit(x, c, name)
+	}
+	return mask, err
 }
 
 // sendExcerpt answers with what a clone needs of a checkpoint.

@@ -41,6 +41,8 @@ type origin struct {
 	newest, tree *format.Checkpoint
 }
 
+const secret = "a discarded password"
+
 var monday = format.ID{'m'} // read-only
 
 func newOrigin(t testing.TB) *origin {
@@ -56,13 +58,18 @@ func newOrigin(t testing.TB) *origin {
 			t.Fatal(err)
 		}
 	}
-	// one stores an object with one block for a place.
+	// one stores an object with one block for a place. A segment also has a secret, which no map leads to.
 	one := func(what string, name format.Name, place uint64, ref format.Ref, content []byte) format.Object {
 		b := format.NewBuilder(format.Trailer{Name: name, Version: format.Version2}, nil)
 		if name.Kind == format.KindMerged {
 			b.Move(place, ref, content, format.Sum(content, ref))
 		} else if _, err := b.Add(place, func(p []byte) error { copy(p, content); return nil }); err != nil {
 			t.Fatal(err)
+		}
+		if name.Kind == format.KindSegment {
+			if _, err := b.Add(9, func(p []byte) error { copy(p, secret); return nil }); err != nil {
+				t.Fatal(err)
+			}
 		}
 		object, _ := b.Finish()
 		store(what, name, object)
@@ -294,6 +301,29 @@ func TestCloneMissesAnObject(t *testing.T) {
 		_, err := c.Tail(t.Context(), o.names[what], 1)
 		if due := o.disk.Copies()[0].Audited == 0; err == nil || due != (what == "its segment") {
 			t.Errorf("%s: an audit is due: %v; %v", what, due, err)
+		}
+	}
+}
+
+func TestCloneGetsNoDiscardedBlock(t *testing.T) {
+	t.Parallel()
+	o := newOrigin(t)
+	c, name := o.clone(t, monday.String()), o.names["its segment"]
+	parsed, _ := format.ParseName(name)
+	whole, err := c.Tail(t.Context(), name, MaxObject)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := format.Verify(whole, parsed); err != nil || !bytes.Contains(whole, bytes.Repeat([]byte{1}, format.BlockSize)) {
+		t.Errorf("the object lacks the snapshot's block, or is damaged: %v", err)
+	}
+	byLine := make([]byte, len(whole))
+	if err := c.getByLine(t.Context(), name, 0, byLine); err != nil {
+		t.Fatal(err)
+	}
+	for how, got := range map[string][]byte{"by HTTP": whole, "by a line": byLine} {
+		if bytes.Contains(got, []byte(secret)) {
+			t.Errorf("%s, the clone gets the secret", how)
 		}
 	}
 }

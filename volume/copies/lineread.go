@@ -20,6 +20,12 @@ type lineRead struct {
 	status *byte
 }
 
+// maskedRead is a range of an object of which the client may not see all blocks.
+type maskedRead struct {
+	lineRead
+	mask *format.Mask
+}
+
 func (r *lineRead) path() string { return r.copy.dir() + "/" + r.name.String() }
 
 // readAll reads the ranges of a request.

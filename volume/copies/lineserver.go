@@ -162,14 +162,27 @@ func (s *lineServer) answer(r *lineRequest) error {
 	b := buffer.Bytes
 	reads, data, status := make([]lineRead, 0, len(r.ranges)), b[:size], b[size:][:len(r.ranges)]
 	clear(status)
+	var masked []maskedRead
 	for i, c := range r.ranges {
-		read := lineRead{s.copyOf(r, i), format.Name{Volume: s.x.copy.volume, Kind: c.kind, Number: c.number}, int64(c.off), data[:c.n], &status[i]}
-		if data = data[c.n:]; read.copy != nil && s.x.h.mayNeed(s.x, read.copy, read.name) == nil {
+		name := format.Name{Volume: s.x.copy.volume, Kind: c.kind, Number: c.number}
+		read := lineRead{s.copyOf(r, i), name, int64(c.off), data[:c.n], &status[i]}
+		if data = data[c.n:]; read.copy == nil {
+			continue
+		}
+		if mask, err := s.x.h.maskFor(s.x, read.copy, name); err == nil {
 			reads = append(reads, read)
+			if mask != nil {
+				masked = append(masked, maskedRead{read, mask})
+			}
 		}
 	}
 	s.x.h.servesGuest()
 	s.readAll(reads, r.stream)
+	for _, m := range masked {
+		if *m.status == rangeDone && s.x.h.disk.applyMask(m.mask, m.copy, m.name, m.off, m.p) != nil {
+			*m.status = 0
+		}
+	}
 	data = b[:size]
 	for i, c := range r.ranges {
 		if status[i] != rangeDone {

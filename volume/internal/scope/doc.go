@@ -5,6 +5,7 @@
 // [Guard.Allows] accepts the snapshot's own checkpoint, the objects with pages of its map, and the objects with a block to which that map leads. It
 // refuses every object with blocks that were written after the snapshot. While a part of the map can't be read, it accepts the objects from before
 // the snapshot to which that part may lead: damage in the origin must not take blocks from a clone that has its own pages for them.
+// In an accepted object, it masks the blocks to which the map does not lead.
 //
 // [Guard.Excerpt] returns what a clone's first gateway needs of any other checkpoint. It has no map, no later object and no other snapshot.
 //

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// maxAllowed is how many accepted objects a guard remembers, in about 16 MiB. They have up to 512 GiB.
+	// maxAllowed is how many accepted objects a guard remembers, in up to 48 MiB. They have up to 512 GiB.
 	maxAllowed = 64 << 10
 	// maxTrees is how many maps of snapshots a guard keeps, and treeMemory how many bytes they may take together. That of a TiB takes up to 8 MiB.
 	maxTrees   = 1024
@@ -50,7 +50,7 @@ func (s Snapshot) ofTree() Snapshot {
 
 // Guard remembers what it has found out about snapshots. Make it with New.
 type Guard struct {
-	allowed  *lru.Cache[use, time.Time] // until when; zero for an object that is known to be needed
+	allowed  *lru.Cache[use, permit]
 	trees    *lru.Cache[Snapshot, *tree]
 	decoding chan struct{} // capacity 1: has an element while a checkpoint is decoded, which may take hundreds of MiB
 }
@@ -61,9 +61,15 @@ type use struct {
 	name format.Name
 }
 
+// permit is what a guard has found out about an object that it accepts.
+type permit struct {
+	until time.Time // zero for an object that is known to be needed
+	mask  *format.Mask
+}
+
 // New returns a guard that knows nothing yet.
 func New() *Guard {
-	allowed, err1 := lru.New[use, time.Time](maxAllowed)
+	allowed, err1 := lru.New[use, permit](maxAllowed)
 	trees, err2 := lru.New[Snapshot, *tree](maxTrees)
 	if err := errors.Join(err1, err2); err != nil {
 		panic(err) // only for a size below 1
@@ -71,22 +77,24 @@ func New() *Guard {
 	return &Guard{allowed: allowed, trees: trees, decoding: make(chan struct{}, 1)}
 }
 
-// Allows returns nil if a clone of the snapshot may read an object of the snapshot's volume, and ErrOutside if not. Other errors are the store's.
-func (g *Guard) Allows(ctx context.Context, store Objects, s Snapshot, name format.Name) error {
-	if until, ok := g.allowed.Get(use{s, name}); ok && (until.IsZero() || time.Now().Before(until)) {
-		return nil
+// Allows returns ErrOutside unless a clone of the snapshot may read an object of the snapshot's volume. The caller
+// applies the mask to whatever it sends of the object. Other errors are the store's.
+func (g *Guard) Allows(ctx context.Context, store Objects, s Snapshot, name format.Name) (*format.Mask, error) {
+	if p, ok := g.allowed.Get(use{s, name}); ok && (p.until.IsZero() || time.Now().Before(p.until)) {
+		return p.mask, nil
 	}
-	switch v, err := g.examine(ctx, store, s, name); {
+	v, mask, err := g.examine(ctx, store, s, name)
+	switch {
 	case err != nil:
-		return err
+		return nil, err
 	case v == needless:
-		return ErrOutside
+		return nil, ErrOutside
 	case v == perhaps:
-		g.allowed.Add(use{s, name}, time.Now().Add(doubtTime))
+		g.allowed.Add(use{s, name}, permit{time.Now().Add(doubtTime), mask})
 	default:
-		g.allowed.Add(use{s, name}, time.Time{})
+		g.allowed.Add(use{s, name}, permit{mask: mask})
 	}
-	return nil
+	return mask, nil
 }
 
 // Listable returns which segments and merged objects a clone may see in a listing: those that an excerpt would name.
@@ -100,21 +108,23 @@ func (g *Guard) Listable(ctx context.Context, store Objects, s Snapshot) (func(f
 
 // examine judges an object by the snapshot's tree. Before it refuses an object by a remembered tree of a clone, it reads the tree again: the clone
 // may have been flattened since. The tree of a map-only snapshot counts as that of a clone, because its table is from another checkpoint.
-func (g *Guard) examine(ctx context.Context, store Objects, s Snapshot, name format.Name) (verdict, error) {
+func (g *Guard) examine(
+	ctx context.Context, store Objects, s Snapshot, name format.Name,
+) (verdict, *format.Mask, error) {
 	s = s.ofTree()
 	known, _ := g.trees.Peek(s)
 	t, err := g.treeOf(ctx, store, s)
 	if err != nil {
-		return needless, err
+		return needless, nil, err
 	}
-	v, err := g.judge(ctx, store, t, name)
+	v, mask, err := g.judge(ctx, store, t, name)
 	if err != nil || v != needless || t != known || t.top == nil || !t.top.Shares ||
 		slices.Contains(lookup.Kinds, name.Kind) {
-		return v, err
+		return v, mask, err
 	}
 	g.trees.Remove(s)
 	if t, err = g.treeOf(ctx, store, s); err != nil {
-		return needless, err
+		return needless, nil, err
 	}
 	return g.judge(ctx, store, t, name)
 }

@@ -25,34 +25,36 @@ func neededIf(ok bool) verdict {
 	return needless
 }
 
-// judge finds out whether a snapshot needs an object.
-func (g *Guard) judge(ctx context.Context, store Objects, t *tree, name format.Name) (verdict, error) {
+// judge finds out whether a snapshot needs an object, and which of its blocks the snapshot does not need.
+func (g *Guard) judge(ctx context.Context, store Objects, t *tree, name format.Name) (verdict, *format.Mask, error) {
 	switch {
 	case name.Volume != t.volume, name.Kind == format.KindStage:
-		return needless, nil
+		return needless, nil, nil
 	case slices.Contains(lookup.Kinds, name.Kind):
-		return neededIf(name.Number == t.Checkpoint), nil
+		return neededIf(name.Number == t.Checkpoint), nil, nil
 	case name.Kind != format.KindMerged && !t.had(name):
-		return needless, nil
+		return needless, nil, nil
 	case name.Kind == format.KindPages:
-		return t.hasPagesIn(name.Number.Number), nil
+		return t.hasPagesIn(name.Number.Number), nil, nil
 	}
+	var trailer format.Trailer
 	var extents []format.Extent
 	tail, err := store.Tail(ctx, name.String(), format.MaxTail)
 	if err == nil {
-		_, extents, err = format.DecodeTail(tail, name)
+		trailer, extents, err = format.DecodeTail(tail, name)
 	}
 	switch {
 	case lookup.IsLost(err, unusable) && name.Kind == format.KindMerged: // its blocks can be read without the directory
-		return g.judgeByTable(ctx, store, t, name)
+		v, err := g.judgeByTable(ctx, store, t, name)
+		return min(v, perhaps), nil, err
 	case lookup.IsLost(err, unusable):
-		return perhaps, nil
+		return perhaps, nil, nil
 	case err != nil:
-		return needless, err
+		return needless, nil, err
 	case slices.ContainsFunc(extents, func(e format.Extent) bool { return e.Ref.Number() > t.LastSegment }):
-		return needless, nil
+		return needless, nil, nil
 	}
-	return t.leadsTo(ctx, store, extents)
+	return t.leadsTo(ctx, store, trailer, extents)
 }
 
 // had reports whether a segment, or an object of pages, existed when the snapshot was taken. The number of a merged object does not say that of
@@ -77,31 +79,42 @@ func (t *tree) hasPagesIn(number uint64) verdict {
 	return neededIf(slices.ContainsFunc(t.top.Pages, func(ref format.Ref) bool { return ref.Stored() && ref.Number() == number }))
 }
 
-// leadsTo says whether the map leads to a block of these extents.
-func (t *tree) leadsTo(ctx context.Context, store Objects, extents []format.Extent) (verdict, error) {
+// leadsTo says whether the map leads to a block of an object, and masks the blocks to which it certainly does not.
+func (t *tree) leadsTo(
+	ctx context.Context, store Objects, trailer format.Trailer, extents []format.Extent,
+) (verdict, *format.Mask, error) {
 	if t.top == nil {
-		return perhaps, nil
+		return perhaps, nil, nil
 	}
-	least, number := needless, ^uint64(0)
-	var page *format.Page
-	for _, e := range extents {
-		for i := uint64(0); e.Ref.Stored() && i < uint64(e.Blocks); i++ {
-			place := e.Place + i
-			if place/format.PageRefs != number {
-				var err error
-				number = place / format.PageRefs
-				if page, err = t.page(ctx, store, number); lookup.IsLost(err, unusable) {
-					least = perhaps
-				} else if err != nil {
-					return needless, err
-				}
-			}
-			if page != nil && page[place%format.PageRefs] == e.Ref.Plus(i) {
-				return needed, nil
-			}
+	var isNeeded, inDoubt bool
+	var failed error
+	pages := map[uint64]*format.Page{} // nil for a page that is not known
+	mask := format.NewMask(trailer, extents, func(b format.Block) bool {
+		number := b.Place / format.PageRefs
+		if number >= uint64(len(t.top.Pages)) || t.top.Pages[number].Empty() {
+			return true
 		}
+		page, isRead := pages[number]
+		if !isRead && failed == nil {
+			var err error
+			if page, err = t.page(ctx, store, number); lookup.IsLost(err, unusable) {
+				inDoubt = true
+			} else {
+				failed = err
+			}
+			pages[number] = page
+		}
+		if page == nil {
+			return false
+		}
+		leads := page[b.Place%format.PageRefs] == b.Ref
+		isNeeded = isNeeded || leads
+		return !leads
+	})
+	if inDoubt {
+		return perhaps, mask, failed
 	}
-	return least, nil
+	return neededIf(isNeeded), mask, failed
 }
 
 // page reads a page of the map. It returns nil for one that can't lead to the volume's objects: a hole, or a page of the volume's own origin.

@@ -77,7 +77,7 @@ func TestObjectIsExaminedOnce(t *testing.T) {
 	g, m := New(), snapshotAt(1)
 	for range 2 {
 		m.requests = 0
-		if err := g.Allows(t.Context(), m, Snapshot{}, nameOf(format.KindSegment, 1)); err != nil {
+		if _, err := g.Allows(t.Context(), m, Snapshot{}, nameOf(format.KindSegment, 1)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -90,11 +90,11 @@ func TestObjectIsExaminedOnce(t *testing.T) {
 func TestGuardFollowsTheCopy(t *testing.T) {
 	t.Parallel()
 	g := New()
-	if err := g.Allows(t.Context(), &memory{}, Snapshot{}, nameOf(format.KindSegment, 1)); !errors.Is(err, ErrOutside) {
+	if _, err := g.Allows(t.Context(), &memory{}, Snapshot{}, nameOf(format.KindSegment, 1)); !errors.Is(err, ErrOutside) {
 		t.Errorf("without a checkpoint: %v", err)
 	}
 	for _, number := range []uint64{1, 2} {
-		if err := g.Allows(t.Context(), snapshotAt(number), Snapshot{}, nameOf(format.KindSegment, number)); err != nil {
+		if _, err := g.Allows(t.Context(), snapshotAt(number), Snapshot{}, nameOf(format.KindSegment, number)); err != nil {
 			t.Errorf("with checkpoint %d: %v", number, err)
 		}
 	}
@@ -128,7 +128,7 @@ func FuzzCheckpoint(f *testing.F) {
 		m.objects[name.String()] = sealed(content, trailer)
 		m.objects[nameOf(format.KindPages, 1).String()] = append(m.objects[nameOf(format.KindPages, 1).String()], make([]byte, format.BlockSize)...)
 		for _, kind := range "spmc" {
-			_ = g.Allows(t.Context(), m, Snapshot{}, nameOf(format.Kind(kind), 1))
+			_, _ = g.Allows(t.Context(), m, Snapshot{}, nameOf(format.Kind(kind), 1))
 		}
 		if b, err := g.Excerpt(t.Context(), m, Snapshot{}, name); err == nil {
 			if _, err := format.DecodeCheckpoint(b, name); err != nil {
@@ -154,7 +154,7 @@ func (o *outdated) List(ctx context.Context, prefix string, visit func(string, i
 func TestCheckpointGoesAfterTheListing(t *testing.T) {
 	t.Parallel()
 	store := &outdated{snapshotAt(2), len(lookup.Kinds)}
-	if err := New().Allows(t.Context(), store, Snapshot{}, nameOf(format.KindSegment, 2)); err != nil {
+	if _, err := New().Allows(t.Context(), store, Snapshot{}, nameOf(format.KindSegment, 2)); err != nil {
 		t.Error(err)
 	}
 }
