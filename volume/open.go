@@ -23,7 +23,14 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := v.open(v.whileLogIsOpen(ctx)); err != nil {
+	opening := v.whileLogIsOpen(ctx)
+	if o.Admit != nil {
+		err = v.store.retry(opening, "read from the store", o.Admit)
+	}
+	if err == nil {
+		err = v.open(opening)
+	}
+	if err != nil {
 		v.life.cancel()
 		return nil, err
 	}

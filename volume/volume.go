@@ -122,6 +122,9 @@ type Options struct {
 	// Degraded reports whether a copy of the store is unavailable or incomplete. Nothing is compressed or expanded in
 	// the background meanwhile. It is called like Tight, and nil means never.
 	Degraded func() bool
+	// Admit, unless nil, may refuse an open by what it finds in the store. Open calls it before any other use of the
+	// store, and repeats it after an error that is not final.
+	Admit func(context.Context) (final bool, err error)
 
 	// SegmentBlocks is the maximum number of blocks in a segment; format.MaxBlocks if zero.
 	SegmentBlocks int

@@ -15,7 +15,9 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/internal/adoption"
+	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/objects"
 )
 
 // Pick selects a volume for [Manager.Adopt].
@@ -63,8 +65,11 @@ type AdoptResult struct {
 }
 
 // Adopt adopts volumes that are in a store and that the cluster does not know, with their origins
-// and clones. Each volume gets a new log, and loses the writes that only its old log had. No other
-// cluster may use the volumes. Adopt needs the rights of an admin.
+// and clones. Each volume gets a new log, and loses the writes that only its old log had. Adopt needs the
+// rights of an admin.
+//
+// In a folder or a bucket, Adopt leaves out the volumes of any cluster that shows signs of life, for which it
+// watches up to 35 s. If such a volume is named, the error is ErrInUse.
 //
 // If the adoption of a volume fails, Adopt goes on with the others. It then returns the result
 // together with the first error.
@@ -93,6 +98,14 @@ func (m *Manager) Adopt(ctx context.Context, store string, o AdoptOptions) (_ *A
 		picks = append(picks, adoption.Pick{Volume: p.Volume, Name: p.Name, Size: p.Size})
 	}
 	plan, err := catalog.Plan(picks, o.All)
+	if err == nil && at.URL != apicall.ClusterStore {
+		if err = c.watch(ctx, catalog, plan); err == nil {
+			plan, err = catalog.Plan(picks, o.All)
+		}
+	}
+	if errors.Is(err, adoption.ErrAlive) {
+		return nil, fault.WithHint(fault.Mark(err, ErrInUse), stopGateways)
+	}
 	if err == nil {
 		err = c.confirmPlan(ctx, plan)
 	}
@@ -107,6 +120,29 @@ type adopter struct {
 	*gateway.Cluster
 	o     AdoptOptions
 	store string
+}
+
+// stopGateways is the remedy for adoption.ErrAlive.
+const stopGateways = "stop all gateways that the volume's former cluster runs in this store, and repeat the command"
+
+// watch looks for gateways that still use the volumes of a plan.
+func (r *adopter) watch(ctx context.Context, catalog *adoption.Catalog, plan *adoption.Plan) error {
+	defer r.Feedback.TrackText(feedback.Search,
+		fmt.Sprint("watching for other users of the volumes, for up to ", adoption.WatchTime))()
+	own, err := r.ID(ctx)
+	if err != nil {
+		return err
+	}
+	where, _, err := gateway.ParseStore(r.store)
+	if err != nil {
+		return err
+	}
+	store, _, err := objects.Find(ctx, where)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = store.Close() }() // it was only read
+	return catalog.Watch(ctx, store, plan, own)
 }
 
 // run carries out the steps, except those whose origin has failed.
@@ -175,6 +211,9 @@ func (r *adopter) confirmPlan(ctx context.Context, plan *adoption.Plan) error {
 	}
 	for _, err := range plan.Left {
 		r.Feedback.Notef("%v", err)
+	}
+	if errors.Is(errors.Join(plan.Left...), adoption.ErrAlive) {
+		r.Feedback.Notef("%s", stopGateways)
 	}
 	for _, text := range plan.Notes {
 		r.Feedback.Notef("%s", text)

@@ -96,6 +96,14 @@ func deleteVolume(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, ke
 			return fault.WithHint(err, "nothing was deleted; if the store has moved, `graven volume set %s --store` says where it is; add --keep-objects only if its data are gone", v.Name)
 		}
 		defer store.Close()
+		other, err := c.AdoptedBy(ctx, store, v.VolumeID)
+		if err != nil {
+			return err
+		}
+		if other != "" {
+			c.Feedback.Warnf("volume %s keeps its objects, because cluster %s has adopted it", v.Name, other)
+			store, keep = nil, true
+		}
 	}
 	d := &deletion{Cluster: c, v: v, store: store}
 	if slices.ContainsFunc(v.Clones, func(clone openapi.Clone) bool { return clone.Held }) {

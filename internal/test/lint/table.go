@@ -260,12 +260,6 @@ func Table() []Package {
 			"volume/internal/readcache", "volume/internal/reserve", "volume/mirror", "volume/move", "volume/nbd",
 			"volume/objects", "volume/rbddiff", "volume/serving", "internal/volumes/recovery",
 		}, Tests: []string{".", "pmemlog/format"}},
-		// Which volumes a store has that the cluster does not know, and in which order they are adopted.
-		{Path: "volume/internal/adoption", Imports: []string{
-			"volume/internal/lookup",
-			"internal/volumes/description", "internal/volumes/partid", "openapi", "volume/copies", "volume/format",
-			"volume/objects",
-		}},
 		// Backups in a bucket or a folder, and the standbys that follow them.
 		{Path: "volume/internal/backup", Imports: []string{
 			"identity", "internal/volumes/damagetext", "internal/volumes/recovery",
@@ -280,7 +274,7 @@ func Table() []Package {
 		}},
 		// Opens a volume's stores, its log and the volume, and connects them to the control plane.
 		{Path: "volume/internal/gateway", Imports: []string{
-			"internal/volumes/successor", "volume/internal/lookup",
+			"internal/volumes/successor", "volume/internal/adoption", "volume/internal/lookup",
 			"internal/network/rawsock",
 			"apiclient", "identity", "internal/apicall", "internal/fault", "internal/logopen", "internal/network/ports",
 			"internal/published/nbdproxy", "internal/published/roster", "internal/release", "internal/socket",
@@ -290,6 +284,12 @@ func Table() []Package {
 			"volume/internal/feedback", "volume/internal/pace", "volume/internal/readcache",
 			"volume/internal/spread", "volume/internal/throttle", "volume/mirror", "volume/move", "volume/nbd",
 			"volume/internal/hostmemory", "volume/objects", "volume/serving",
+		}},
+		// Which volumes a store has that the cluster does not know, and in which order they are adopted.
+		{Path: "volume/internal/adoption", Imports: []string{
+			"volume/internal/lookup",
+			"internal/volumes/description", "internal/volumes/partid", "openapi", "volume/copies", "volume/format",
+			"volume/objects",
 		}},
 		// Claims jobs, renews the claims, and reports progress and outcome.
 		{Path: "volume/internal/owner", Imports: []string{

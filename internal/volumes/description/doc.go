@@ -16,4 +16,6 @@
 //
 // One line of JSON, see [Description]. In a folder or a bucket it is the object VOLUME/graven-volume, which gateways and commands write. It is written only after
 // the volume's first head: a gateway refuses to create a disk whose store has any object. On a store disk, the agent keeps it for each copy, see package volume/copies.
+//
+// Beside it, the object VOLUME/graven-pulse is one line of JSON, too: see [Pulse].
 package description

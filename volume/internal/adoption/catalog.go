@@ -86,7 +86,11 @@ func (c *Catalog) ReadStore(ctx context.Context, store objects.Store) error {
 		all.of(id).describe(text, time.Time{})
 	}
 	for _, h := range all {
-		c.add(h.survey(ctx))
+		v := h.survey(ctx)
+		if v.pulse, err = ReadPulse(ctx, store, v.ID); err != nil {
+			return err
+		}
+		c.add(v)
 	}
 	c.link()
 	return context.Cause(ctx)

@@ -9,7 +9,8 @@
 //
 // # What it assumes
 //
-// No gateway uses the volumes that the cluster does not know.
+// In a folder or a bucket, [Catalog.Watch] finds the gateways that still use a volume. On the store disks, the control
+// plane does.
 //
 // # Concurrency
 //

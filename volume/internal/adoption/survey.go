@@ -44,6 +44,8 @@ type Volume struct {
 	// pruned says that its objects are those of a deleted volume, and no record or user says so.
 	pruned bool
 
+	objects    map[format.Name]*object
+	pulse      description.Pulse       // zero without one
 	about      description.Description // zero without one
 	epoch      uint64                  // the highest in the names of its objects
 	version    uint32
@@ -119,7 +121,7 @@ func (h *holding) has(kind format.Kind, n format.Number) bool {
 
 // survey reads the volume's newest checkpoint, or its segments if there is none.
 func (h *holding) survey(ctx context.Context) *Volume {
-	v := &Volume{ID: h.id.String()}
+	v := &Volume{ID: h.id.String(), objects: h.objects}
 	if h.about != nil {
 		v.about, v.Name, v.Size, v.Deleted, v.version = *h.about, h.about.Name, h.about.SizeBytes, h.about.Deleted, uint32(h.about.InitialFormat)
 	}

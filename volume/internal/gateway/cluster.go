@@ -52,6 +52,12 @@ func (c *Cluster) Find(ctx context.Context, name string) (openapi.Volume, error)
 	return apicall.FindVolume(ctx, c.API, name)
 }
 
+// ID returns the cluster's ID.
+func (c *Cluster) ID(ctx context.Context) (string, error) {
+	status, err := apicall.Answer[openapi.Status](c.API.GetStatusWithResponse(ctx))
+	return status.ClusterID, err
+}
+
 // findUsable is Find for a volume that is to be opened.
 func (c *Cluster) findUsable(ctx context.Context, name string) (openapi.Volume, error) {
 	v, err := c.Find(ctx, name)

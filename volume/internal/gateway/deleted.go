@@ -10,7 +10,8 @@ import (
 	"github.com/gravenio/graven/replog"
 )
 
-// endIfDeleted ends the writer of a log that was deleted while the gateway was suspended or cut off.
+// endIfDeleted ends the writer of a log that was deleted while the gateway was suspended or cut off, or whose volume
+// another cluster has adopted meanwhile.
 //
 // That the control plane does not know the log proves nothing, since etcd may have been restored to before its
 // creation. The daemons then keep their replicas, and the guest can go on. But if they have removed so many that no
@@ -22,6 +23,9 @@ type endIfDeleted struct {
 
 // Renew implements replog.Control.
 func (c endIfDeleted) Renew(ctx context.Context, grant replog.Grant) (replog.Renewed, error) {
+	if adopted := c.g.adopted.Load(); adopted != nil {
+		return replog.Renewed{}, errors.Join(replog.ErrSuperseded, *adopted)
+	}
 	now, err := c.Control.Renew(ctx, grant)
 	if !openapi.IsProblem(err, openapi.ProblemNotFound) || c.g.opened.Load() == nil {
 		return now, err

@@ -47,6 +47,9 @@ func (c *Cluster) Describe(ctx context.Context, v *openapi.Volume) {
 			return err
 		}
 		defer func() { _ = store.Close() }() // what was stored is durable
+		if other, err := c.AdoptedBy(ctx, store, v.VolumeID); err != nil || other != "" {
+			return err
+		}
 		return PutDescription(ctx, store, description.Of(v))
 	})
 	if err != nil {
@@ -112,7 +115,7 @@ func (g *Gateway) keepDescribed(ctx context.Context) (stop func()) {
 	update := func() error {
 		place := g.store.Current()
 		now := described{g.Volume.Size(), place.ID}
-		if (now == last && time.Since(lastAt) < respecifyEvery) || place.Kept {
+		if (now == last && time.Since(lastAt) < respecifyEvery) || place.Kept || g.adopted.Load() != nil {
 			return nil
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), hangTime)

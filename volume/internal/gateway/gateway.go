@@ -87,6 +87,8 @@ type Gateway struct {
 	restarts   atomic.Bool // a handover ends the volume, or is about to
 	handedOver atomic.Bool // the volume has another log
 	deleted    atomic.Bool // see endIfDeleted
+
+	adopted atomic.Pointer[error] // see keepPulsing
 }
 
 // Use opens a volume, by its name or ID, and calls f, which has to call [Gateway.Close]. Then Use
@@ -161,8 +163,12 @@ func (g *Gateway) open(ctx context.Context) (closeRest func() error, err error) 
 	if err := g.correctKeys(ctx, &g.Record); err != nil {
 		g.Logger.Warn("the volume's record has outdated keys; the next open corrects it", "err", err)
 	}
-	stop := g.keepDescribed(ctx)
-	return func() error { stop(); return closeAll() }, nil
+	stopDescribing, stopPulsing := g.keepDescribed(ctx), g.keepPulsing(ctx)
+	return func() error {
+		stopDescribing()
+		stopPulsing()
+		return closeAll()
+	}, nil
 }
 
 func (g *Gateway) closeLog() {

@@ -68,7 +68,7 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 	o.Observe, o.Encryption = g.observe, g.Encryption(&g.Record)
 	o.Encryption.Lazy = !g.needsKeys()
 	o.Tight, o.Share, o.Turn = g.isTight, g.share, g.turn
-	o.Compress, o.Degraded = g.Record.Spec.Compress, g.isDegraded
+	o.Compress, o.Degraded, o.Admit = g.Record.Spec.Compress, g.isDegraded, g.admit
 	o.MissingWrites = (&missingWrites{g: g}).decide
 	vol, err := g.openOrRecover(ctx, o)
 	if errors.Is(err, move.ErrElsewhere) {

@@ -118,6 +118,8 @@ func (s *servedVolume) Err() error {
 		return nil
 	case s.g.deleted.Load():
 		return fmt.Errorf("volume %s was deleted: %w", name, serving.ErrGone)
+	case s.g.adopted.Load() != nil:
+		return fault.Mark(*s.g.adopted.Load(), serving.ErrFenced)
 	case errors.Is(err, replog.ErrFenced), errors.Is(err, replog.ErrSuperseded):
 		return fault.WithHint(fault.Mark(fmt.Errorf("another gateway has taken over volume %s: %w", name, err), serving.ErrFenced), "`graven volume show %s` names it", name)
 	case s.g.restarts.Load():

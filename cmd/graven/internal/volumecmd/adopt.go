@@ -45,9 +45,10 @@ VOLUME is a name or an ID, of which the first 8 characters are enough. =NAME
 gives the volume another name. A volume whose name is not in the store needs
 =NAME, and is called volume-ID if it is adopted as an origin or a clone.
 
-Stop the volumes' gateways first, and start all agents with store disks. Never
-adopt a volume that another cluster still uses: both would damage it. If the
-command is interrupted, repeat it.`,
+Stop the volumes' gateways first, and start all agents with store disks. In a
+folder or a bucket, the command watches up to 35 seconds for gateways that
+still run, and refuses the volumes of their cluster. If the command is
+interrupted, repeat it.`,
 		Example: `  graven volume adopt --all
   graven volume adopt db web --store s3://volumes
   graven volume adopt 4f1c0e6a=db --size 20GiB  # store lacks name and size`,
@@ -109,7 +110,7 @@ func (r *adoptFlags) run(ctx context.Context, a *ui.App, picks []manage.Pick) er
 	o.Without = r.placement.Removed
 	if !r.yes {
 		o.Confirm = func(ctx context.Context, volumes []string) error {
-			ui.Note(a.Err, "This adopts %s. No gateway, also of another cluster, may use them.", words.List(volumes))
+			ui.Note(a.Err, "This adopts %s. Their former cluster can't use them afterwards.", words.List(volumes))
 			return a.ConfirmTo(ctx, "go on", "adopted", "word adopt", "adopt")
 		}
 	}

@@ -1,0 +1,115 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/description"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/internal/adoption"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// Two clusters that use one volume in a folder or a bucket delete each other's objects, and no etcd knows of both. So
+// they meet in the store. A gateway keeps changing the volume's pulse, for which an adoption watches. An adoption marks
+// the pulse before it changes anything else, and the former cluster then leaves the volume alone.
+
+// errAdopted returns an error if another cluster than ours has adopted a volume.
+func errAdopted(name string, p description.Pulse, ours string) error {
+	if !p.Adopted || p.ClusterID == ours {
+		return nil
+	}
+	return fault.WithHint(InUsef("cluster %s has adopted volume %s, on host %s", p.ClusterID, name, p.Host),
+		"use the volume there; `graven volume rm %s` makes this cluster forget the volume, and keeps its objects", name)
+}
+
+// pulse returns the pulse of a volume that this gateway has closed.
+func (g *Gateway) pulse() description.Pulse {
+	return description.Pulse{ClusterID: g.writer.Grant().Cluster.String(), Host: g.Hostname}
+}
+
+// admit is the Admit of volume.Options. It refuses a volume that another cluster has adopted. For an adoption, it marks
+// the pulse.
+func (g *Gateway) admit(ctx context.Context) (final bool, err error) {
+	place, own := g.store.Current(), g.pulse()
+	switch {
+	case place.Kept, len(g.Record.Stores) > 1: // a volume that is being moved may no longer need this store
+		return true, nil
+	case g.o.Adopt != nil:
+		own.Adopted = true
+		err := place.Store.Put(ctx, description.PulseObject(g.Record.VolumeID), own.Encode())
+		if errors.Is(err, objects.ErrFull) {
+			return true, fault.Mark(err, volume.ErrFull)
+		}
+		return false, err
+	case g.Record.Adopting: // the open fails for that reason
+		return true, nil
+	}
+	found, err := adoption.ReadPulse(ctx, place.Store, g.Record.VolumeID)
+	if err != nil {
+		return errors.Is(err, objects.ErrRefused), err
+	}
+	return true, errAdopted(g.Record.Name, found, own.ClusterID)
+}
+
+// AdoptedBy returns the ID of the cluster that has adopted a volume from this cluster, or "".
+func (c *Cluster) AdoptedBy(ctx context.Context, store objects.Store, volumeID string) (string, error) {
+	found, err := adoption.ReadPulse(ctx, store, volumeID)
+	if err != nil || !found.Adopted {
+		return "", err
+	}
+	own, err := c.ID(ctx)
+	if err != nil || own == found.ClusterID {
+		return "", err
+	}
+	return found.ClusterID, nil
+}
+
+// keepPulsing stores the pulse of the open volume until stop. If another cluster has adopted the volume, because this
+// gateway was suspended or cut off from the store, the gateway ends.
+func (g *Gateway) keepPulsing(ctx context.Context) (stop func()) {
+	checked := g.store.Current().ID
+	end := wait.Background(context.WithoutCancel(ctx), func(ctx context.Context) {
+		for stopped := false; g.adopted.Load() == nil; {
+			if place := g.store.Current(); !place.Kept {
+				err := g.beat(ctx, place.Store, place.ID == checked, stopped)
+				if err != nil {
+					g.Logger.Debug("the volume's pulse was not stored", "err", err)
+				} else {
+					checked = place.ID // a move takes over whatever pulse its new store had
+				}
+			}
+			if stopped {
+				return
+			}
+			stopped = wait.Sleep(ctx, wait.UntilBeat(description.PulseEvery)) != nil
+		}
+	})
+	return func() { _ = within(describeEvery, func() error { end(); return nil }) } // else an adoption takes longer
+}
+
+// beat stores one pulse. With check, it first looks whether the volume was adopted.
+func (g *Gateway) beat(ctx context.Context, store objects.Store, check, last bool) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), description.PulseEvery)
+	defer cancel()
+	pulse := g.pulse()
+	if check {
+		found, err := adoption.ReadPulse(ctx, store, g.Record.VolumeID)
+		if err != nil {
+			return err
+		}
+		if err := errAdopted(g.Record.Name, found, pulse.ClusterID); err != nil {
+			g.adopted.Store(&err)
+			return err
+		}
+		pulse.Adopted = found.Adopted
+	}
+	if !last {
+		pulse.Beat = uuid.NewString()
+	}
+	return store.Put(ctx, description.PulseObject(g.Record.VolumeID), pulse.Encode())
+}
