@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/gravenio/graven/internal/apicall"
@@ -47,12 +47,15 @@ type CheckResult struct {
 	Bytes         int64 // of these objects
 	Damaged       []DamagedObject
 	DamagedCopies []DamagedCopy
+	// Unchecked says what could not be checked, and why.
+	Unchecked []string
 
 	record openapi.Volume
 	inLog  *gateway.LogDamage // or nil
 }
 
-// Err returns an error of the kind [ErrDamaged] if anything is damaged, even in only one copy.
+// Err returns an error of the kind [ErrDamaged] if anything is damaged, even in only one copy. Otherwise it
+// returns an error if anything is unchecked.
 func (r *CheckResult) Err() error {
 	switch {
 	case r.inLog != nil:
@@ -62,26 +65,34 @@ func (r *CheckResult) Err() error {
 	case len(r.DamagedCopies) > 0:
 		return fault.WithHint(fault.Mark(fmt.Errorf("the copy on %s has damaged or missing objects", r.DamagedCopies[0].DaemonID), ErrDamaged),
 			"no data is lost: another copy has them, and they are being repaired from it; check again in a minute")
+	case len(r.Unchecked) > 0:
+		return fault.WithHint(fmt.Errorf("volume %s was not wholly checked: %s", r.Volume, strings.Join(r.Unchecked, "; ")),
+			"repeat the check when `graven status` shows no alarm for the volume")
 	}
 	return nil
 }
 
 // Check reads all objects of a volume in every complete copy, also while guests use the volume.
-// Damage is part of the result, and not an error of Check.
+// Damage is part of the result, and not an error of Check. If Check finds no damage but has to leave something out, it
+// returns an error together with the result.
 func (m *Manager) Check(ctx context.Context, name string) (_ *CheckResult, err error) {
 	defer classify(ctx, &err)
 	c := m.begin()
 	v, err := findCurrent(ctx, c, name)
+	var silent error
 	if err == nil { // before the job, whose owner could not open the log during the gateway's grace
-		v, err = afterCrashHere(ctx, c, v)
+		silent = awaitLogKeeper(ctx, c, &v)
 	}
 	if err != nil {
 		return nil, err
 	}
 	var r *CheckResult
 	work := func(ctx context.Context, _ *openapi.Job) (_ *openapi.JobResult, err error) {
-		if r, err = checkVolume(ctx, c, v); err != nil {
+		if r, err = checkVolume(ctx, c, v, silent); err != nil {
 			return nil, err
+		}
+		if len(r.Unchecked) > 0 && len(r.Damaged)+len(r.DamagedCopies) == 0 {
+			return nil, r.Err()
 		}
 		return checked(r), nil
 	}
@@ -92,25 +103,18 @@ func (m *Manager) Check(ctx context.Context, name string) (_ *CheckResult, err e
 			return err
 		},
 	})
-	if err != nil {
-		return nil, err
-	}
-	return r, nil
+	return r, err
 }
 
-func checkVolume(ctx context.Context, c *gateway.Cluster, v openapi.Volume) (*CheckResult, error) {
-	var staged []volume.Damage
+// checkVolume does the check. silent is the error of awaitLogKeeper.
+func checkVolume(ctx context.Context, c *gateway.Cluster, v openapi.Volume, silent error) (*CheckResult, error) {
+	r := &CheckResult{Damaged: []DamagedObject{}, Unchecked: []string{}}
 	inLog, err := c.CheckLog(ctx, &v)
-	if err != nil {
-		c.Feedback.Notef("the newest writes were not checked: %v", err)
-	} else if inLog == nil && (v.Log.Writer != nil || v.Publication != nil) {
-		c.Feedback.Infof("The log of volume %s was not read, because a gateway has it. If that gateway has just "+
-			"ended, repeat the check in a minute.", v.Name)
+	if err = cmp.Or(err, silent); err == nil && inLog == nil {
+		err = checkByOpening(ctx, c, &v)
 	}
-	if err == nil && inLog == nil {
-		staged = checkStages(ctx, c, &v)
-	} else {
-		staged = reportedStage(&v)
+	if err != nil {
+		r.leftOut("the newest writes were not read: %v", err)
 	}
 
 	found, err := readObjects(ctx, c, &v)
@@ -118,15 +122,17 @@ func checkVolume(ctx context.Context, c *gateway.Cluster, v openapi.Volume) (*Ch
 		return nil, err
 	}
 	if from := v.ClonedFrom; from != nil && found.Objects == 0 {
-		c.Feedback.Notef("the clone %s has never been served, so its data is still that of %s: check that volume", v.Name, from.Volume)
+		r.leftOut("the clone has never been opened, so its data is still that of volume %s", from.Volume)
 	}
-	found.Damaged = append(found.Damaged, staged...)
-	judgeGaps(c, &v, found)
-	vanished, err := judgeUnread(ctx, c, &v, found)
+	found.Damaged = append(found.Damaged, reportedStage(&v)...)
+	r.judgeGaps(&v, found)
+	r.judgeCopies(&v, found)
+	now, err := c.Find(ctx, v.VolumeID)
 	if err != nil {
 		return nil, err
 	}
-	r := &CheckResult{Objects: found.Objects, Bytes: found.Bytes, Damaged: []DamagedObject{}, DamagedCopies: append(judgeCopies(c, &v, found), vanished...), record: v}
+	r.judgeUnread(&now, found)
+	r.Objects, r.Bytes, r.record = found.Objects, found.Bytes, v
 	for _, d := range found.Damaged {
 		r.Damaged = append(r.Damaged, DamagedObject{d.Object, gateway.ObjectPlace(v.Stores[0].URL, d.Object), d.Blocks, d.Why.Error()})
 	}
@@ -140,27 +146,9 @@ func checkVolume(ctx context.Context, c *gateway.Cluster, v openapi.Volume) (*Ch
 	return r, nil
 }
 
-// crashedLeaseTime limits afterCrashHere, because a gateway in a container may only seem to be gone.
-const crashedLeaseTime = 30 * time.Second
-
-// afterCrashHere returns a volume's record once a writer that has died on this host has lost its lease. Until then, a
-// check can't read the log, which has the only copy of that writer's newest writes.
-func afterCrashHere(ctx context.Context, c *gateway.Cluster, v openapi.Volume) (_ openapi.Volume, err error) {
-	dead := v.Log.Writer
-	if dead == nil || dead.Host != c.Hostname || !errors.Is(syscall.Kill(int(dead.PID), 0), syscall.ESRCH) {
-		return v, nil
-	}
-	c.Feedback.Report(feedback.Progress{Step: feedback.Wait, Text: "waiting for the end of a dead gateway's lease"})
-	defer c.Feedback.End(feedback.Wait)
-	for begun := time.Now(); time.Since(begun) < crashedLeaseTime; {
-		if err = wait.Sleep(ctx, pollTime); err == nil {
-			v, err = c.Find(ctx, v.VolumeID)
-		}
-		if err != nil || v.Log.Writer == nil || v.Log.Writer.WriterID != dead.WriterID {
-			break
-		}
-	}
-	return v, err
+// leftOut records something that the check could not verify.
+func (r *CheckResult) leftOut(layout string, args ...any) {
+	r.Unchecked = append(r.Unchecked, fmt.Sprintf(layout, args...))
 }
 
 func readObjects(ctx context.Context, c *gateway.Cluster, v *openapi.Volume) (*volume.Checked, error) {
@@ -182,7 +170,24 @@ func readObjects(ctx context.Context, c *gateway.Cluster, v *openapi.Volume) (*v
 	if err != nil {
 		return nil, fmt.Errorf("check volume %s: %w", v.Name, err)
 	}
+	if v.State == openapi.VolumeServed {
+		found.Gaps = awaitSegments(ctx, store, found.Gaps)
+	}
 	return found, nil
+}
+
+// uploadTime is how long a check waits for a segment that a gateway may be storing.
+const uploadTime = 10 * time.Second
+
+// awaitSegments returns the gaps that the volume's gateway does not fill in time.
+func awaitSegments(ctx context.Context, store objects.Store, gaps []volume.Damage) []volume.Damage {
+	for begun := time.Now(); len(gaps) > 0 && time.Since(begun) < uploadTime && wait.Sleep(ctx, pollTime) == nil; {
+		gaps = slices.DeleteFunc(gaps, func(d volume.Damage) bool {
+			_, err := store.Tail(ctx, d.Object, 1)
+			return err == nil
+		})
+	}
+	return gaps
 }
 
 // lacksCopies reports whether a volume's copies have yet to be made, by its first gateway.
@@ -191,60 +196,6 @@ func lacksCopies(ctx context.Context, store objects.Store, v *openapi.Volume) bo
 		return false
 	}
 	return errors.Is(store.List(ctx, v.VolumeID+"/", func(string, int64) error { return nil }), copies.ErrNoCopy)
-}
-
-// judgeUnread returns the copies that their disks have lost, with the prefix of all objects as the object. A copy that
-// has moved during the check is no longer registered.
-func judgeUnread(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, found *volume.Checked) (vanished []DamagedCopy, _ error) {
-	for _, unread := range found.Unread {
-		if errors.Is(unread.Why, copies.ErrNoCopy) {
-			now, err := c.Find(ctx, v.VolumeID)
-			if err != nil {
-				return nil, err
-			}
-			if id := unread.Copy.String(); hasCopy(&now, id) {
-				vanished = append(vanished, DamagedCopy{unread.Daemon, id, v.VolumeID + "/", "missing"})
-				continue
-			}
-		}
-		c.Feedback.Notef("the copy on %s was not checked: %v", unread.Daemon, unread.Why)
-	}
-	return vanished, nil
-}
-
-func hasCopy(v *openapi.Volume, id string) bool {
-	isIt := func(c openapi.VolumeCopy) bool { return c.CopyID == id }
-	return slices.ContainsFunc(v.Copies, isIt) || slices.ContainsFunc(v.Parts, func(p openapi.VolumePart) bool { return slices.ContainsFunc(p.Copies, isIt) })
-}
-
-// judgeCopies returns the objects that are damaged or missing in single copies. It leaves out missing segments that a crashed gateway may not have finished storing.
-func judgeCopies(c *gateway.Cluster, v *openapi.Volume, found *volume.Checked) []DamagedCopy {
-	finished := v.State == openapi.VolumeServed || v.Report != nil && v.Report.UnstoredBytes == 0
-	all := []DamagedCopy{}
-	for _, d := range found.Copies {
-		missing, detail := errors.Is(d.Why, objects.ErrNotExist), "damaged"
-		if missing {
-			detail = "missing"
-		}
-		if d.Recent && missing && !finished {
-			c.Feedback.Notef("the copy on %s does not have %s, and the log may still have it. Check again after the volume has been served.", d.Daemon, d.Object)
-			continue
-		}
-		all = append(all, DamagedCopy{d.Daemon, d.Copy.String(), d.Object, detail})
-	}
-	return all
-}
-
-// judgeGaps counts segments that are missing before later segments as damaged, unless the volume's log may still have them.
-func judgeGaps(c *gateway.Cluster, v *openapi.Volume, found *volume.Checked) {
-	if v.State != openapi.VolumeServed && v.Report != nil && v.Report.UnstoredBytes == 0 {
-		found.Damaged = append(found.Damaged, found.Gaps...)
-		return
-	}
-	for _, d := range found.Gaps {
-		c.Feedback.Notef("the store does not have %s, and the log may still have it. Check again after the volume's gateway has been stopped, or started and stopped.",
-			gateway.ObjectPlace(v.Stores[0].URL, d.Object))
-	}
 }
 
 // damagedHint says what to do. A gateway has the map in memory, and writes all of it with each checkpoint.

@@ -1,14 +1,14 @@
 package manage
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/copies"
 )
 
 // A gateway whose newest checkpoint is lost must not be stopped. That of an old snapshot does not matter to it.
@@ -30,10 +30,34 @@ func TestJudgeGaps(t *testing.T) {
 		unstored int64
 		damaged  int
 	}{{openapi.VolumeIdle, 0, 1}, {openapi.VolumeIdle, 1, 0}, {openapi.VolumeServed, 0, 0}} {
-		cluster, found := &gateway.Cluster{Feedback: &feedback.Sink{}}, &volume.Checked{Gaps: []volume.Damage{{Object: "id/s/1"}}}
-		judgeGaps(cluster, &openapi.Volume{State: c.state, Stores: []openapi.VolumeStore{{}}, Report: &openapi.VolumeReport{UnstoredBytes: c.unstored}}, found)
-		if said := strings.Join(cluster.Feedback.Warnings(), "\n"); len(found.Damaged) != c.damaged || strings.Contains(said, "id/s/1") != (c.damaged == 0) {
-			t.Errorf("%+v: %+v, %s", c, found, said)
+		r, found := &CheckResult{}, &volume.Checked{Gaps: []volume.Damage{{Object: "id/s/1"}}}
+		report := &openapi.VolumeReport{UnstoredBytes: c.unstored}
+		r.judgeGaps(&openapi.Volume{State: c.state, Stores: []openapi.VolumeStore{{}}, Report: report}, found)
+		if len(found.Damaged) != c.damaged || len(r.Unchecked) != 1-c.damaged {
+			t.Errorf("%+v: %+v, unchecked %q", c, found, r.Unchecked)
+		}
+	}
+}
+
+func TestUnreadCopyIsNotWell(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		state  openapi.VolumeCopyState
+		why    error
+		isWell bool
+	}{
+		"all were read":           {openapi.CopyOK, nil, true},
+		"one does not answer":     {openapi.CopyOK, errors.New("connection refused"), false},
+		"one is known to be down": {openapi.CopyDown, nil, false},
+		"one has moved":           {openapi.CopyOK, copies.ErrNoCopy, true},
+	} {
+		r, found := &CheckResult{}, &volume.Checked{}
+		if c.why != nil {
+			found.Unread = []volume.UnreadCopy{{Daemon: "d2", Why: c.why}}
+		}
+		r.judgeUnread(&openapi.Volume{Copies: []openapi.VolumeCopy{{DaemonID: "d2", State: c.state}}}, found)
+		if err := r.Err(); (err == nil) != c.isWell {
+			t.Errorf("%s: the check ends with %v", name, err)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func (j *job) move(ctx context.Context) (*openapi.JobResult, error) {
 // maxDamage is how many damaged objects the result of a check lists.
 const maxDamage = 50
 
-// check is done even if it finds damage, which is its result.
+// check is done even if it finds damage, which is its result. Otherwise it fails if it has left anything out.
 func (j *job) check(ctx context.Context) (*openapi.JobResult, error) {
 	r, err := j.Check(ctx, j.volume.VolumeID)
 	if err != nil {
@@ -107,7 +107,7 @@ func checked(r *CheckResult) *openapi.JobResult {
 		damage = append(damage, openapi.JobDamage{Object: d.Object, DaemonID: d.DaemonID, CopyID: d.CopyID, Detail: d.Detail})
 	}
 	return &openapi.JobResult{
-		Warnings: r.Warnings, Objects: int64(r.Objects), Bytes: r.Bytes,
+		Warnings: append(r.Warnings, r.Unchecked...), Objects: int64(r.Objects), Bytes: r.Bytes,
 		DamagedObjects: int64(len(r.Damaged)), DamagedCopies: int64(len(r.DamagedCopies)), Damage: damage[:min(len(damage), maxDamage)],
 	}
 }

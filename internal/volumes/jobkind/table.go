@@ -1,7 +1,7 @@
 package jobkind
 
 // table is read-only. The kinds that create a volume call deleteVolume if they fail. The second owner of a group's
-// snapshot calls deleteSnapshot for the first owner's snapshots.
+// snapshot calls deleteSnapshot for the first owner's snapshots. A check calls createSnapshot to hear from a gateway.
 var table = []Kind{
 	{
 		Name: "create", Needs: "size_bytes", Takes: "store",
@@ -69,6 +69,7 @@ var table = []Kind{
 	{
 		Name:       "check",
 		Does:       "reads all objects, and lists the damaged objects in `result`",
+		Calls:      "createSnapshot",
 		Background: true, Slow: true, Stoppable: true, Served: true, Beside: true, Opens: true,
 	},
 	{

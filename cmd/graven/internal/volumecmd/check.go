@@ -29,10 +29,11 @@ other copy, usually within a minute.
 
 The command first opens the log of a volume without a gateway, and lists writes
 that no replica has intact as log/LSN. If the last gateway has crashed, it also
-opens the volume, which verifies and stores its newest writes. Nothing else is
-changed.
+opens the volume, which verifies and stores its newest writes. A clone that was
+never opened gets its disk. Nothing else is changed.
 
-The exit status is 1 if something is damaged or missing, even in only one copy.`,
+The exit status is 1 if something is damaged or missing, even in only one copy.
+It is also 1 if something could not be checked, such as a copy that is down.`,
 		Example: `  graven volume check v1`,
 		Args:    ui.Exactly("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -44,16 +45,22 @@ The exit status is 1 if something is damaged or missing, even in only one copy.`
 				return err
 			}
 			r, err := m.WithJobs().Check(cmd.Context(), args[0])
-			if err != nil {
+			if r == nil {
 				return err
 			}
-			result := map[string]any{"volume": r.Volume, "objects": r.Objects, "bytes": r.Bytes, "damaged": r.Damaged, "damaged_copies": r.DamagedCopies}
+			result := map[string]any{
+				"volume": r.Volume, "objects": r.Objects, "bytes": r.Bytes, "damaged": r.Damaged,
+				"damaged_copies": r.DamagedCopies, "unchecked": r.Unchecked,
+			}
 			return cmp.Or(a.ShowValue(result, func(t *ui.Table) {
 				t.Row("volume", r.Volume)
 				t.Row("read", fmt.Sprintf("%s, %s", words.Count(uint64(r.Objects), "object"), words.Size(r.Bytes)))
 				t.Row("damaged", len(r.Damaged))
+				for _, what := range r.Unchecked {
+					t.Row("not checked", what)
+				}
 				damageRows(t, r.Damaged, r.DamagedCopies)
-			}), r.Err())
+			}), r.Err(), err)
 		},
 	}
 	job.register(cmd.Flags())

@@ -17,7 +17,7 @@ import (
 )
 
 // newWritten returns a served volume whose log has several acknowledged writes.
-func newWritten(t *testing.T) (*crashed, *e2e.Gateway) {
+func newWritten(t *testing.T, serveFlags ...string) (*crashed, *e2e.Gateway) {
 	e2e.Long(t)
 	disk.Tool(t, "qemu-io")
 	site := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, e2e.ShortLease, 0)}}
@@ -28,7 +28,7 @@ func newWritten(t *testing.T) (*crashed, *e2e.Gateway) {
 	h.Up()
 	h.Until("the disks are known", func() bool { return len(h.Disks()) == 3 })
 	h.createPlain("v1")
-	g := h.ServeAs("graven", "v1", h.socket, "--no-deferral")
+	g := h.ServeAs("graven", "v1", h.socket, append(serveFlags, "--no-deferral")...)
 	g.Must("write -P 0xa7 0 4k", "write -P 1 4k 4k", "write -P 2 8k 4k", "write -P 3 12k 4k")
 	return h, g
 }
@@ -112,9 +112,9 @@ func TestServeWaitsForTheOnlyIntactReplica(t *testing.T) {
 	h.Graven("volume", "check", "v1")
 }
 
-// The agents have not read the records since, and the dead gateway's lease still lasts.
+// The agents have not read the records since, and the lease of the dead gateway, on another host, still lasts.
 func TestCheckRightAfterACrashReadsTheLog(t *testing.T) {
-	h, g := newWritten(t)
+	h, g := newWritten(t, "--hostname", "elsewhere")
 	for _, a := range h.Agents() {
 		var at int
 		h.Until("each pool has the record", func() bool {
@@ -131,4 +131,12 @@ func TestCheckRightAfterACrashReadsTheLog(t *testing.T) {
 	g.Process.Send(t, syscall.SIGKILL)
 	g.Process.Exit(t)
 	h.wantCheckFails()
+}
+
+func TestCheckFailsWhileACopyIsDown(t *testing.T) {
+	h, g := newWritten(t)
+	g.Stop()
+	down := h.Copies("v1")[0].DaemonID
+	h.OK(h.Agent(down).Kill())
+	h.Fails("the copy on "+down+" was not read", "volume", "check", "v1")
 }
