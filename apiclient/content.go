@@ -30,7 +30,7 @@ type DownloadOptions struct {
 	Diff bool
 	// Since names an older snapshot, and implies Diff. The diff then has only the changes since that snapshot.
 	Since string
-	// Checked adds a checksum and the identity of the snapshots, and implies Diff.
+	// Checked implies Diff. Every diff ends with a checksum and the identity of its snapshots.
 	Checked bool
 }
 
@@ -40,9 +40,9 @@ func (v *Volumes) Download(ctx context.Context, volume, snapshot string, o Downl
 	query, header, want := url.Values{}, http.Header{}, http.StatusOK
 	if o.Diff || o.Since != "" || o.Checked {
 		query.Set("format", string(openapi.ContentDiff))
+		query.Set("checked", "true") // a server of 0.12.0 has another default
 	}
 	setQuery(query, "since", o.Since)
-	setQuery(query, "checked", o.Checked)
 	if o.Offset != 0 || o.Length != 0 {
 		if o.Offset < 0 || o.Length < 0 || len(query) > 0 {
 			return nil, fmt.Errorf("apiclient: %d bytes at offset %d: a range must not be negative, and needs a raw image", o.Length, o.Offset)

@@ -75,7 +75,7 @@ func (s *Server) sendSnapshot(ctx context.Context, w http.ResponseWriter, r *htt
 	header.Set("Content-Type", "application/octet-stream")
 	header.Set("X-Accel-Buffering", "no")
 	if size := found.SizeBytes; isDiff {
-		want.Kind, want.Checked = transfer.Diff, isTrue(query.Get("checked"))
+		want.Kind, want.Checked = transfer.Diff, !query.Has("checked") || isTrue(query.Get("checked"))
 	} else if status, err = chooseRange(r, &want, size, header); err != nil {
 		w.Header().Set("Content-Range", fmt.Sprintf("bytes */%d", size))
 		return err

@@ -108,7 +108,8 @@ func (c *creation) fromImage(ctx context.Context) error {
 	}
 	if c.request.BlockSizeBytes == 0 && im.BlockSize != 0 { // only the copy has told
 		if err := setBlockSize(ctx, c.Cluster, &c.made, im.BlockSize); err != nil {
-			c.Feedback.Notef("the block size was not set: %v", err)
+			return fault.WithHint(fmt.Errorf("volume %s has the data, but not their block size: %w", c.made.Name, err),
+				"run `graven volume set %s --block-size %d`", c.made.Name, im.BlockSize)
 		}
 		c.Describe(ctx, &c.made)
 	}

@@ -22,10 +22,11 @@ import (
 type ExportOptions struct {
 	// From names an older snapshot of the same volume. The export then has only the changes since.
 	From string
-	// Raw writes a disk image, and not the format of `rbd export-diff`. It excludes From and Checked.
+	// Raw writes a disk image, and not the format of `rbd export-diff`. It excludes From.
 	Raw bool
-	// Checked adds a checksum and the identity of the snapshots, which an import checks.
-	Checked bool
+	// An export ends with a checksum and the identity of its snapshots, which an import checks. Unchecked leaves these
+	// out. Checked insists on them, and so excludes Raw and Unchecked.
+	Checked, Unchecked bool
 	// Socket is the socket of the volume's gateway on this host, if that is not the usual socket.
 	Socket string
 }
@@ -44,6 +45,10 @@ func (m *Manager) Export(ctx context.Context, name SnapshotName, out io.Writer, 
 	if o.Raw && (o.From != "" || o.Checked) {
 		return nil, fault.Invalidf("a raw image has the whole disk, and no checksum")
 	}
+	if o.Checked && o.Unchecked {
+		return nil, fault.Invalidf("an export can't be both checked and unchecked")
+	}
+	isChecked := !o.Raw && !o.Unchecked
 	e := &exporter{from: o.From, to: name.Snapshot, socket: o.Socket}
 	if e.target, err = findTarget(ctx, m.begin(), name.Volume); err != nil {
 		return nil, err
@@ -61,7 +66,7 @@ func (m *Manager) Export(ctx context.Context, name SnapshotName, out io.Writer, 
 		if o.Raw {
 			t.Format = image.FormatRaw
 		}
-		if o.Checked {
+		if isChecked {
 			t.Check = &e.ids
 		}
 		return image.Export(ctx, s, t, out, &copied)
@@ -69,7 +74,7 @@ func (m *Manager) Export(ctx context.Context, name SnapshotName, out io.Writer, 
 	if err != nil {
 		return nil, err
 	}
-	if !o.Checked && o.From == "" && e.volume.BlockSizeBytes == BlockSize {
+	if !isChecked && o.From == "" && e.volume.BlockSizeBytes == BlockSize {
 		e.Feedback.Notef("volume %s has blocks of %d bytes, which only a checked export records: restore this file with --block-size %[2]d", e.volume.Name, BlockSize)
 	}
 	return &ExportResult{e.result(), e.to, e.from, int64(copied.Load())}, nil

@@ -65,14 +65,14 @@ type ImportResult struct {
 	Snapshot string // that an export names; "" for an image
 	Format   string
 	Size     int64 // of the image's disk
-	Changed  bool  // false if the volume had the snapshot already, and its disk stays as it was
+	Changed  bool  // false if the disk equalled the volume's snapshot of the export already
 }
 
 // Import copies an image to an idle volume, or applies an incremental export. Until the import has
 // ended, the volume is not served: repeat an import that was interrupted, or roll the volume back.
 //
-// With o.Replace or o.Rollback, success means that the disk equals the file. Without both, an export
-// whose snapshot the volume has leaves later writes alone, with a warning.
+// Success means that the disk equals the file. If the volume has the export's snapshot and later
+// writes, that needs o.Replace or o.Rollback; otherwise the error is ErrLosesData.
 func (m *Manager) Import(ctx context.Context, name string, from Image, o ImportOptions) (_ *ImportResult, err error) {
 	defer classify(ctx, &err)
 	c, err := findTarget(ctx, m.begin(), name)

@@ -49,7 +49,7 @@ func (d *disk) export(snapshot string, o manage.ExportOptions) []byte {
 
 // checked returns options for a checked export, which is incremental unless from is "".
 func checked(from string) manage.ExportOptions {
-	return manage.ExportOptions{From: from, Checked: true}
+	return manage.ExportOptions{From: from}
 }
 
 // A checked increment is applied only to its own base, and only as it was written.
@@ -87,12 +87,25 @@ func TestImportChecksBaseAndData(t *testing.T) {
 	get(db.load(pipe(back), ownBase))(t)
 	db.wantContents(wed)
 
-	plain := newDisk(t, copyOf(pipe(web.export("mon", manage.ExportOptions{}))))
-	r := get(plain.load(pipe(web.export("tue", manage.ExportOptions{From: "mon"})), manage.ImportOptions{}))(t)
+	plain := newDisk(t, copyOf(pipe(web.export("mon", manage.ExportOptions{Unchecked: true}))))
+	unchecked := web.export("tue", manage.ExportOptions{From: "mon", Unchecked: true})
+	r := get(plain.load(pipe(unchecked), manage.ImportOptions{}))(t)
 	wantTexts(t, strings.Join(r.Warnings, "\n"), "--checked")
 	plain.deleteSnapshots("tue")
 	r = get(plain.load(pipe(other), rollback))(t)
 	wantTexts(t, strings.Join(r.Warnings, "\n"), "was imported without")
+}
+
+func TestImportSucceedsOnlyIfTheDiskEqualsTheExport(t *testing.T) {
+	t.Parallel()
+	d := newDisk(t, single(64<<10))
+	d.day("mon", 1, 64<<10)
+	export := d.export("mon", manage.ExportOptions{})
+	d.fill(9, 0, 4096)
+	wantRefusal(t, errorOf(d.load(pipe(export), manage.ImportOptions{})), manage.ErrLosesData, "nothing was imported")
+	export[8192]++
+	other := newDisk(t, single(64<<10))
+	wantRefusal(t, errorOf(other.load(pipe(export), manage.ImportOptions{})), nil, "checksum")
 }
 
 // A file or a pipe that is not one whole disk changes no volume, and creates no volume.
@@ -156,7 +169,10 @@ func TestRawImages(t *testing.T) {
 	data, contents := oddImage()
 	raw, replace := file(t, data), manage.ImportOptions{Replace: true}
 	d := newDisk(t, small(4<<20))
-	get(d.load(pipe(data), manage.ImportOptions{}))(t)
+	wantRefusal(t, errorOf(d.load(pipe(data), replace)), nil, "within a sector", "the disk is as before")
+	piped := pipe(data)
+	piped.Format = "raw"
+	get(d.load(piped, manage.ImportOptions{}))(t)
 	d.wantContents(contents)
 	get(d.load(raw, replace))(t)
 	d.wantContents(contents)
@@ -165,7 +181,7 @@ func TestRawImages(t *testing.T) {
 	wantRefusal(t, errorOf(d.load(raw, manage.ImportOptions{})), manage.ErrLosesData, "add --yes")
 
 	created, o := futureDisk(t), small(4096)
-	o.Image = new(pipe(data))
+	o.Image = &raw
 	r := get(created.Create(t.Context(), created.name, o))(t)
 	wantTexts(t, strings.Join(r.Warnings, "\n"), "whole sectors")
 	created.wantContents(contents)

@@ -76,7 +76,7 @@ func (i *importer) wantSameBase() error {
 	if c := i.image.Check; c != nil && i.base.Name != "" {
 		if same, known := imported.Same(c.From, i.base.ID); known && !same {
 			return fault.WithHint(fault.Infer(fmt.Errorf("%s is based on a snapshot %s that differs from the snapshot of that name in volume %s", i.image.Name, i.base.Name, i.volume.Name), ErrInvalid),
-				"check from which volume it was exported, or begin anew with an export without --from; if both snapshots have the same data, export without --checked")
+				"check from which volume it was exported, or begin anew with an export without --from; if both snapshots have the same data, export with --checked=false")
 		}
 	}
 	return nil
@@ -132,11 +132,15 @@ func (i *importer) checkRead(before uint64) error {
 		return fault.WithHint(err, "if the image was not cut off, `graven volume snapshot rm %s@%s` accepts the disk", i.volume.Name, i.mark.Mark.Name)
 	}
 	switch {
+	case im.HasPartialSector() && im.IsStream() && i.upload == nil: // a pipe does not say that its writer has failed
+		err := fmt.Errorf("%s has ended within a sector, after %d bytes, so it was probably cut off", im.Name, im.Size)
+		return refusal{fault.WithHint(err, "if the image is whole, add --format raw")}
 	case im.HasPartialSector():
 		i.Feedback.Warnf("%s has %d bytes, and disks have whole sectors of 512: it may have been cut off, or be no disk image", im.Name, int64(im.Size))
 	case i.base.Name == "":
 	case im.Check == nil:
-		i.Feedback.Warnf("the increment can't be checked: it may be damaged, or of another volume with a snapshot %s. Export with --checked.", i.base.Name)
+		i.Feedback.Warnf("the increment was exported without --checked, or by rbd: it may be damaged, "+
+			"or of another volume with a snapshot %s", i.base.Name)
 	default:
 		if _, known := imported.Same(im.Check.From, i.base.ID); !known {
 			i.Feedback.Warnf("the increment may be of another volume: snapshot %s was imported without --checked, here or at its source. The next increment can be checked.", i.base.Name)

@@ -29,9 +29,8 @@ func (i *importer) restore(ctx context.Context, g *gateway.Gateway, left *import
 	case err != nil:
 		return err
 	case !allowed:
-		i.unchanged = true
-		i.Feedback.Warnf("the disk of volume %s has changed since snapshot %s, and differs from %s. To restore the disk, add --yes or --rollback.", i.volume.Name, to.Name, i.image.Name)
-		return nil
+		return fault.WithHint(losesDataf("nothing was imported: volume %s has snapshot %s already, "+
+			"and its disk has changed since", i.volume.Name, to.Name), "to lose what was written since, add --rollback")
 	}
 	i.next = func(ctx context.Context, g *gateway.Gateway) error { return g.Unmark(ctx, nil) }
 	return i.rollBackHere(ctx, g, to)

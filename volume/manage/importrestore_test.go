@@ -32,20 +32,20 @@ func TestRestoreOverTheSource(t *testing.T) {
 			if deleted != "none" {
 				d.deleteSnapshots(deleted)
 			}
-			load := func(from manage.Image, o manage.ImportOptions, changed bool, want []byte) []string {
+			load := func(from manage.Image, o manage.ImportOptions, changed bool, want []byte) {
 				t.Helper()
 				r := get(d.load(from, o))(t)
 				if d.wantContents(want); r.Changed != changed {
 					t.Errorf("with %+v: %+v", o, r)
 				}
-				return r.Warnings
 			}
 			d.fill(9, 0, size)
 			load(full, replace, true, mon)
 			load(full, replace, false, mon)
 			load(increment, manage.ImportOptions{}, true, tue)
 			d.fill(9, 0, size)
-			wantTexts(t, strings.Join(load(increment, manage.ImportOptions{}, false, filled(9, size)), "\n"), "--rollback")
+			wantRefusal(t, errorOf(d.load(increment, manage.ImportOptions{})), manage.ErrLosesData, "--rollback")
+			d.wantContents(filled(9, size))
 			d.resize(2*size, manage.ResizeOptions{})
 			load(increment, manage.ImportOptions{Rollback: true}, true, tue)
 		})
@@ -69,7 +69,7 @@ func TestGarbledInputIsNoRawDisk(t *testing.T) {
 	t.Parallel()
 	d, login := newDisk(t, single(256<<10)), []byte("Welcome to backup1\n")
 	raw := d.day("a", 1, 256<<10)
-	export, plain := d.export("a", checked("")), d.export("a", manage.ExportOptions{})
+	export, plain := d.export("a", checked("")), d.export("a", manage.ExportOptions{Unchecked: true})
 	for name, data := range map[string][]byte{
 		"a line before an export":       slices.Concat(login, export),
 		"escape codes before an export": slices.Concat([]byte("\x1b]0;title\a\x00"), plain),
@@ -174,7 +174,7 @@ func TestRestoreKeepsTheBlockSize(t *testing.T) {
 	for _, warnings := range [][]string{
 		get(chosen.Create(t.Context(), chosen.name, o))(t).Warnings,
 		get(newDisk(t, single(1<<20)).load(pipe(export), manage.ImportOptions{}))(t).Warnings,
-		get(source.Export(t.Context(), source.at("a"), io.Discard, manage.ExportOptions{}))(t).Warnings,
+		get(source.Export(t.Context(), source.at("a"), io.Discard, manage.ExportOptions{Raw: true}))(t).Warnings,
 	} {
 		wantTexts(t, strings.Join(warnings, "\n"), "--block-size 4096")
 	}

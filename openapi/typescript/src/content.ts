@@ -12,7 +12,7 @@ export interface DownloadOptions {
   diff?: boolean;
   /** An older snapshot; implies `diff`. The diff then has only the changes since that snapshot. */
   since?: string;
-  /** Add a checksum and the identity of the snapshots; implies `diff`. */
+  /** Whether a diff ends with a checksum and the identity of its snapshots. It does by default; `true` implies `diff`. */
   checked?: boolean;
 }
 
@@ -27,7 +27,7 @@ export function downloadRequest({ offset, length, diff, since, checked }: Downlo
     }
     headers.set("Range", `bytes=${first}-${length === undefined ? "" : first + n - 1}`);
   }
-  return { headers, query: { format, since: since || undefined, checked: checked || undefined } };
+  return { headers, query: { format, since: since || undefined, checked: format && (checked ?? true) } };
 }
 
 /** The parameters of the operation `uploadVolume`, such as `create` and `replace`. If `signal` ends before all bytes are sent, the job fails. */

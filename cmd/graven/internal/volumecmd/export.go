@@ -31,16 +31,16 @@ incremental backup of the blocks that have changed since an older snapshot.
 The format is that of ` + "`rbd export-diff`" + `, which tools for Ceph read. With
 --format raw, it is a disk image.
 
-With --checked, the file ends with a checksum and the identity of its snapshots,
-so that an import refuses it if it is damaged or is an increment of another
-volume. ` + "`rbd import-diff`" + ` reads such a file, and checks nothing.
+The file ends with a checksum and the identity of its snapshots, so that an
+import refuses it if it is damaged or is an increment of another volume.
+` + "`rbd import-diff`" + ` reads such a file, and checks nothing.
 
 The snapshot is read from the volume's gateway if that runs on this host, and
 otherwise from the store. So the command works on any host that reaches the
 store, and gateways can start, stop and migrate meanwhile.`,
-		Example: `  graven volume export v1@mon --checked --out mon.diff
-  graven volume export v1@tue --checked --from mon --out tue.diff
-  graven volume export v1@tue --checked --from mon | graven volume import v2
+		Example: `  graven volume export v1@mon --out mon.diff
+  graven volume export v1@tue --from mon --out tue.diff
+  graven volume export v1@tue --from mon | graven volume import v2
   graven volume export v1@mon --format raw --out disk.raw`,
 		Args: ui.Exactly("VOLUME@SNAPSHOT"),
 	}
@@ -48,10 +48,12 @@ store, and gateways can start, stop and migrate meanwhile.`,
 	f.StringVar(&e.from, "from", "", "write only what has changed since this older `SNAPSHOT`")
 	f.StringVar(&e.out, "out", "", "write to this new `FILE` instead")
 	f.StringVar(&e.format, "format", e.format, "`FORMAT` of the file: diff or raw")
-	f.BoolVar(&e.checked, "checked", false, "add a checksum and the snapshots' identity, which the import checks")
+	f.BoolVar(&e.checked, "checked", true,
+		"end the file with a checksum and the snapshots' identity, which the import checks")
 	f.StringVar(&e.socket, "socket", "", "`PATH` of the gateway's unix socket (default where `graven volume serve` makes it)")
 	transport.Register(f, verbs.Auto)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		e.checked = e.checked && (e.format != formatRaw || f.Changed("checked"))
 		n, err := manage.ParseSnapshotName(args[0])
 		if err == nil {
 			err = e.check(a, n)
@@ -102,7 +104,7 @@ func (e *exportFlags) check(a *ui.App, n manage.SnapshotName) error {
 }
 
 func (e *exportFlags) run(ctx context.Context, a *ui.App, m *manage.Manager, n manage.SnapshotName) error {
-	o := manage.ExportOptions{From: e.from, Raw: e.format == formatRaw, Checked: e.checked, Socket: e.socket}
+	o := manage.ExportOptions{From: e.from, Raw: e.format == formatRaw, Unchecked: !e.checked, Socket: e.socket}
 	if e.out == "" {
 		_, err := m.Export(ctx, n, a.Out, o)
 		if failed, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(failed, syscall.EPIPE) {

@@ -29,8 +29,8 @@ A full export or an image replaces the volume's data. An incremental export is
 applied to the snapshot that it is based on. If the disk has changed since, the
 command refuses it; with --rollback, it first rolls the disk back to that
 snapshot. The base snapshot must have been imported, unless you pass --own-base
-or name a checked file. The command can verify the base snapshot and the
-export's integrity only if the export was made with --checked.
+or name a file that Graven has exported. The command verifies an export's base
+snapshot and its checksum; an export of rbd has neither.
 
 The command refuses archives, compressed files, text files, truncated images,
 images that a guest is writing to, and images that don't fit in the store. It
@@ -43,7 +43,7 @@ roll the volume back. The last step takes the snapshot that was exported.
 
 If the volume has that snapshot already, the command compares it with the file,
 and rolls the disk back to it. If that would lose writes, it does so only with
---yes or --rollback; otherwise it warns, and changes nothing.
+--yes or --rollback; otherwise it fails, and changes nothing.
 
 The volume grows if the input is larger. It shrinks if an incremental export is
 smaller, or with --yes if a full export is smaller. Finally, the command
