@@ -39,7 +39,7 @@ import (
 //
 //	startIfDue          after each head: enough segments, a snapshot change, or a hold
 //	startForGarbage     the volume is idle, and has enough garbage for the fill of its store
-//	startForRoom        the store is full; as a last resort, trims overtake unstored writes
+//	startForRoom        the store is full: it also compresses; as a last resort, trims overtake writes
 //	startEarly          a migration needs a quick open
 //	startToShrinkIndex  a quiet volume has a large index
 //	startToFlatten      a flatten has copied objects
@@ -222,12 +222,13 @@ func (c *checkpointer) startForRoom() {
 	if last := c.lastForRoom.Load(); last > 0 && now-last < int64(forRoomEvery) || !c.lastForRoom.CompareAndSwap(c.lastForRoom.Load(), now) {
 		return
 	}
+	mayCompress := c.deleter.lastRefusal() == nil // else the store would keep the data in both forms
 	c.state.mu.Lock()
 	if c.state.layout == nil { // the open stores the first checkpoint, so nothing can be freed
 		c.state.mu.Unlock()
 		return
 	}
-	next := c.state.layout.FullMerge()
+	next := c.state.layout.FullMerge(mayCompress)
 	if next == nil && !c.deleter.hasPending() {
 		next = c.state.layout.TrimMerge()
 	}

@@ -449,6 +449,29 @@ func TestCompressionInASmallStore(t *testing.T) {
 	})
 }
 
+// The log has more than the store can take until its objects are compressed.
+func TestCompactInAFullStore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		small := newLimited(24 << 20)
+		d, store := newSpace(t, fullDisk, func(o *Options) { o.Store, o.SegmentBlocks = small, squeezedRuns })
+		small.memory = store
+		v := d.open()
+		defer kill(v)
+		data := prose(1, 28<<20)
+		d.must(v.Write(t.Context(), data, 0))
+		full, stop := v.unlessFull(t.Context())
+		err := v.pack(full)
+		if stop(); !errors.Is(err, ErrFull) {
+			t.Fatalf("without compression, the log's data is stored with %v, want ErrFull", err)
+		}
+		v.SetCompress(new(true))
+		d.compact(v)
+		wantShare(t, "compacted", store, len(data), 0.3, 0.45)
+		d.want(v, 0, data)
+	})
+}
+
 // The pages of a database are larger than a block, and may all be filled in the same way.
 func TestSampleSeesEveryPartOfAPage(t *testing.T) {
 	t.Parallel()

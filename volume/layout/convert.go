@@ -244,6 +244,7 @@ func (m *Merge) Converted(g *Group, number uint64, pages int) {
 
 // Refuse leaves a group as it is permanently: compressing it would save too little.
 func (m *Merge) Refuse(g *Group) {
+	m.refused = true
 	for i := range g.n {
 		m.Top.Objects[g.at+i].Examined = true
 	}

@@ -79,7 +79,7 @@ func (l *Layout) HeadCommitted(h format.Head) (segments int) {
 			}
 		}
 		l.dropped, l.futile = append(l.dropped, m.dropped...), len(m.dropped) == 0 && !m.goesOn
-		l.putOff, l.noting = m.putOff, nil
+		l.putOff, l.noting, l.stalled = m.putOff, nil, m.stalled
 		if m.reverts && l.abandoned {
 			l.forgetAbandoned(h.Upto)
 		}
@@ -110,6 +110,7 @@ func (l *Layout) HeadCommitted(h format.Head) (segments int) {
 	}
 	l.filling.First = max(l.filling.First, h.Upto) // a head may pass other heads
 	l.cuts, l.head, l.lastCut, l.futile = l.cuts[n:], h, max(l.lastCut, h.LastSegment), l.futile && segments == 0
+	l.stalled = l.stalled && segments == 0
 	return segments
 }
 

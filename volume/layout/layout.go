@@ -50,6 +50,7 @@ type Layout struct {
 	merged      *merged               // a stored checkpoint that no head names yet
 	dropped     []Dropped             // see Dropped
 	futile      bool                  // the newest checkpoint has freed nothing, and nothing has come since
+	stalled     bool                  // the last conversion has made no progress, and no room has shown since
 	tight       bool                  // see [Layout.SetTight]
 	putOff      bool                  // see [Merge.PutOff]; of the newest checkpoint
 	awaiting    map[string]int        // by the name of a snapshot: how many callers wait for its checkpoint
@@ -84,6 +85,7 @@ type merged struct {
 	goesOn  bool // the next one may free something, also if this one has not
 	putOff  bool // see [Merge.PutOff]
 	reverts bool
+	stalled bool // see Layout.stalled
 }
 
 // Object is an object with blocks.

@@ -42,6 +42,7 @@ type Merge struct {
 
 	unsharing unsharing // see Unshare
 	convert   *convert  // nil unless it converts objects
+	refused   bool      // it has found objects that are not worth compressing
 }
 
 // Dropped is an object that no checkpoint names from one on.
@@ -84,13 +85,20 @@ func (l *Layout) RestMerge() *Merge {
 	return l.startMerge()
 }
 
-// FullMerge is NextMerge for when the store is full: it is time if that may free anything. The same holds for the last one.
-func (l *Layout) FullMerge() *Merge {
-	if l.merging || l.futile || !l.hasDeleted() && !l.mustDelete() && l.gain(l.sum.dead) <= uint64(l.o.SegmentBlocks/16)+uint64(l.top.Bytes())/format.BlockSize {
+// FullMerge is NextMerge for when the store is full: it is time if that may free anything. The same holds for the last
+// one. With mayCompress, the checkpoint also compresses whatever waits for that, however new it is.
+func (l *Layout) FullMerge(mayCompress bool) *Merge {
+	cost := uint64(l.o.SegmentBlocks/16) + uint64(l.top.Bytes())/format.BlockSize
+	collects := !l.futile && (l.hasDeleted() || l.mustDelete() || l.gain(l.sum.dead) > cost)
+	compresses := mayCompress && !l.stalled && l.Compresses() && l.Unconverted(l.head.LastSegment).Waiting > cost
+	if l.merging || (!collects && !compresses) {
 		return nil
 	}
 	m := l.startMerge()
 	m.below = fullBelow
+	if compresses {
+		m.convert = &convert{compress: true, upto: l.head.LastSegment}
+	}
 	return m
 }
 
@@ -150,6 +158,7 @@ func (l *Layout) Merged(name format.Number, m *Merge) {
 	goesOn = goesOn || (m.wasDue && !l.futile)
 	l.merged = &merged{
 		name: name, top: m.Top, sum: m.sum, dropped: m.dropped, goesOn: goesOn, putOff: m.PutOff, reverts: m.Reverts(),
+		stalled: !m.HasFreed() && (l.stalled || m.convert != nil) && !m.refused,
 	}
 }
 

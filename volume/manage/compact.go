@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"sync"
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
@@ -83,6 +84,30 @@ type urgentKey struct{}
 func urgently(work jobFunc) jobFunc {
 	return func(j *job, ctx context.Context) (*openapi.JobResult, error) {
 		return work(j, context.WithValue(ctx, urgentKey{}, true))
+	}
+}
+
+// compressSteps divides the store's free room. An import leaves no more than one such part uncompressed, so that other
+// imports and the guests keep their room.
+const compressSteps = 4
+
+// compressing returns the function Compress of an [image.BoundedDisk], for steps of so many bytes.
+func (i *importer) compressing(g *gateway.Gateway, step uint64) func(context.Context) (uint64, error) {
+	var mu sync.Mutex
+	total, last := uint64(0), g.Volume.Stats().Compression.Saved
+	o := volume.CompactOptions{Record: g.Reporter.Record, Progress: func(int64, int64) {}}
+	o.Enough = 2*step + BlockSize // older data may need hours
+	return func(ctx context.Context) (uint64, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if _, err := g.Volume.Compact(ctx, o); errors.Is(err, volume.ErrFull) {
+			return total, err
+		} else if err != nil {
+			i.Logger.Info("the import goes on without compression for now", "err", err)
+		}
+		now := g.Volume.Stats().Compression.Saved // it falls when former data is given up
+		total, last = total+now-min(now, last), now
+		return total, nil
 	}
 }
 

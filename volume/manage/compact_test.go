@@ -61,6 +61,30 @@ func (d *disk) wantStored(when string, data int, least, most float64) {
 	}
 }
 
+// The data is larger than the store, and its compressed form is not.
+func TestImportCompressesWhatDoesNotFitOtherwise(t *testing.T) {
+	long(t)
+	c := newRestorable(t, testdisk.Tmpfs(t, 64<<20))
+	data := randomBytes(1, 96<<20)
+	for at := 0; at < len(data); at += manage.BlockSize {
+		clear(data[at:][:manage.BlockSize*7/8])
+	}
+	d := c.imported(data, new(true))
+	d.wantContents(data)
+	d.snapshot("a")
+	export := d.export("a", manage.ExportOptions{})
+	d.delete(manage.DeleteOptions{Snapshots: true})
+
+	o := copyOf(pipe(export))
+	o.Store, o.Spec.Compress = c.store, new(true)
+	get(d.Create(t.Context(), d.name, o))(t)
+	d.wantContents(data)
+
+	noise := file(t, randomBytes(2, len(data)))
+	wantKind(t, "data that does not compress", errorOf(d.load(noise, manage.ImportOptions{Replace: true})), manage.ErrFull)
+	d.wantContents(data)
+}
+
 func TestCompressedTemplate(t *testing.T) {
 	t.Parallel()
 	inBothStores(t, func(t *testing.T, c *restorable) {
@@ -233,7 +257,7 @@ func TestCompactionOfTheClusterIsInNobodysWay(t *testing.T) {
 			return errorOf(managerAt(t, c.URL, "h1").Move(ctx, d.name, t.TempDir()))
 		},
 		"deletion": func(ctx context.Context, d *disk) error {
-			return errorOf(apicall.Checked(c.api.DeleteVolumeWithResponse(ctx, d.name, nil)))
+			return errorOf(apicall.Checked(c.api.DeleteVolumeWithResponse(ctx, d.name, nil, apicall.AsStep)))
 		},
 		"deletion beside a clone": func(ctx context.Context, d *disk) error {
 			return errorOf(apicall.Checked(c.api.RetireVolumeWithResponse(ctx, d.name, nil)))

@@ -26,8 +26,9 @@ func canMark(v *volume.Volume) bool {
 // the disk equals the increment's base. Only then does a rollback to the base undo the import.
 func (i *importer) setMark(ctx context.Context, g *gateway.Gateway, left *imported.Unfinished, isAtBase bool) error {
 	if left == nil && !canMark(g.Volume) {
-		i.Feedback.Warnf("volume %s can't have another snapshot, so nothing marks its disk as incomplete if this import is cut off", i.volume.Name)
-		return nil
+		err := fmt.Errorf("volume %s can't have the snapshot that marks its disk during an import", i.volume.Name)
+		return fault.WithHint(fault.Mark(err, ErrInvalid), "delete one of its %d snapshots; "+
+			"a volume of format 1 needs `graven volume upgrade`", volume.MaxSnapshots)
 	}
 	var err error
 	switch {
@@ -114,26 +115,34 @@ func (i *importer) withinRoom(ctx context.Context, g *gateway.Gateway) (*image.B
 	if !known {
 		return to, nil
 	}
+	if stats.Compression.On {
+		to.Step, to.Compress = room.free/compressSteps, i.compressing(g, room.free/compressSteps)
+	}
 	if replaces && stats.Used > room.free/64 { // fewer data are within the margin
 		to.Crowded, to.MakeRoom = room.free/2, func(ctx context.Context) error { return i.giveUpFormer(ctx, g) }
 	}
 	if i.noRoomCheck {
 		return to, nil
 	}
-	if replaces && i.image.IsStream() {
+	var err error
+	if to.Most, to.Place = room.most, room.place; i.image.Data > room.most {
+		err = i.image.WantFit(ctx, room.most, room.place)
+	}
+	mayFit := stats.Compression.On && errors.Is(err, image.ErrNoRoom) // only the copy tells
+	if replaces && (i.image.IsStream() || mayFit) {
 		i.keepFormer(g, to, room)
 	}
-	if to.Most, to.Place = room.most, room.place; i.image.Data <= room.most {
+	if mayFit {
 		return to, nil
 	}
-	return to, i.image.WantFit(ctx, room.most, room.place)
+	return to, err
 }
 
 // leastRoomOf returns the least that a disk's data takes in the store.
 func leastRoomOf(s *volume.Stats) uint64 { return s.Used - min(s.Used, s.Compression.Saved) }
 
-// keepFormer protects the disk's former data from a stream, which may be refused only at its end.
-// They are given up only if the stream needs their room, and is certain to fit then.
+// keepFormer protects the disk's former data from an image that may be refused only at its end.
+// They are given up only if the image needs their room, and is certain to fit then.
 func (i *importer) keepFormer(g *gateway.Gateway, to *image.BoundedDisk, room storeRoom) {
 	v, left := g.Volume, gateway.UnfinishedImport(g.Volume)
 	if left == nil && (to.MakeRoom == nil || !canMark(v)) || left != nil && left.RollbackTo == "" {
@@ -149,6 +158,7 @@ func (i *importer) keepFormer(g *gateway.Gateway, to *image.BoundedDisk, room st
 	case most == 0, most > room.most, shared:
 		to.Disk = &image.BoundedDisk{ // it lies below the disk that leaves out unchanged blocks
 			Disk: to.Disk, Most: spare, Place: room.place + " beside the data that the image would replace",
+			Step: to.Step, Compress: to.Compress,
 			Hint: cmp.Or(to.Hint, "free space there, or add disks; "+
 				"to give up the disk's data although the image may not fit, add --no-space-check"),
 		}

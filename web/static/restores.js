@@ -76,14 +76,13 @@ async function lackOfRoom(items) {
   if (!backups.length) return {};
   const [{ daemons, bytes }, space, volumes] =
     await Promise.all([get("v1/status"), get("v1/space"), get("v1/volumes", { limit: 1 })]);
-  let [needed, logs, data, plain, largest, onDisks, room] = [0, 0, 0, 0, 0, 0, space.usable_bytes];
+  let [needed, logs, data, plain, onDisks, room] = [0, 0, 0, 0, 0, space.usable_bytes];
   for (const { spec, data_bytes: held } of backups) {
     const replicas = Math.min(spec?.replicas ?? USUAL_REPLICAS, USUAL_REPLICAS);
     needed = Math.max(needed, replicas);
     logs += Math.min(replicas, daemons.up) * Math.min(spec?.log_capacity_bytes ?? USUAL_LOG, USUAL_LOG);
     data += held;
-    if (spec?.compress) largest = Math.max(largest, held); // it is compressed only when it is whole
-    else plain += held;
+    if (!spec?.compress) plain += held;
     const copies = spec?.copies ?? space.copies;
     onDisks += held * copies;
     if (copies < space.copies) room = Math.max(room, space.free_bytes / copies); // at most
@@ -106,8 +105,8 @@ async function lackOfRoom(items) {
   }
   if (volumes.default_store !== "cluster://" || daemons.down) return {};
   const lack = `The volumes have ${size(data)} of data, and the store disks have room for ${size(room)}.`;
-  if (Math.max(plain, largest) > room) return { refusal: `${lack} ${remedy}` };
-  if (data > room) return { warning: `${lack} They fit only if they compress well enough. Repeat the restore if one finds no room.` };
+  if (plain > room) return { refusal: `${lack} ${remedy}` };
+  if (data > room) return { warning: `${lack} They fit only if they compress well enough.` };
   return onDisks > room * space.copies
     ? { warning: `${lack} They may fit only with fewer copies than they had: use graven backup restore --copies ${space.copies}.` } : {};
 }

@@ -27,8 +27,15 @@ type BoundedDisk struct {
 	Crowded  uint64
 	MakeRoom func(context.Context) error
 
+	// Compress, unless nil, compresses what was written, and returns how many bytes it has saved in all its calls. It is
+	// called after Step bytes, and before the room runs out. Saved bytes count as room.
+	Step     uint64
+	Compress func(context.Context) (saved uint64, _ error)
+
 	mu      sync.Mutex
 	written uint64
+	plain   uint64 // bytes since the last call of Compress
+	saved   uint64
 	err     error
 }
 
@@ -43,14 +50,31 @@ func (d *BoundedDisk) Write(ctx context.Context, p []byte, off uint64) error {
 func (d *BoundedDisk) count(ctx context.Context, n uint64) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	switch d.written += n; {
+	d.written += n
+	if d.err == nil && d.mustCompress() {
+		d.saved, d.err = d.Compress(ctx)
+		d.plain = 0
+	}
+	d.plain += n
+	switch {
 	case d.err != nil:
-	case d.written > d.Most:
+	case d.taken() > d.Most:
 		d.err = d.noRoom()
-	case d.written > d.Crowded && d.MakeRoom != nil:
+	case d.taken() > d.Crowded && d.MakeRoom != nil:
 		d.err, d.MakeRoom = d.MakeRoom(ctx), nil
 	}
 	return d.err
+}
+
+// taken returns the room that the written bytes take.
+func (d *BoundedDisk) taken() uint64 { return d.written - min(d.written, d.saved) }
+
+// minCompressed is the least number of bytes for which Compress is called.
+const minCompressed = 1 << 20
+
+// mustCompress reports whether the uncompressed bytes are a whole step, or more than the room that is left.
+func (d *BoundedDisk) mustCompress() bool {
+	return d.Compress != nil && d.plain >= max(minCompressed, min(d.Step, d.Most-min(d.Most, d.taken())))
 }
 
 func (d *BoundedDisk) noRoom() error {
@@ -74,11 +98,11 @@ func (im *Image) WantFit(ctx context.Context, room uint64, place string) error {
 	}
 	trial := *im
 	err := trial.CopyTo(ctx, to, new(atomic.Uint64))
+	if _, err := im.file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
 	if to.Failure() != nil {
 		return fmt.Errorf("%s has up to %s of data: %w", im.Name, words.Size(im.Data), to.Failure())
-	}
-	if err == nil {
-		_, err = im.file.Seek(0, io.SeekStart)
 	}
 	return err
 }

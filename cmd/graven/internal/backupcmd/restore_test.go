@@ -89,7 +89,7 @@ func TestCompressedSiteFitsItsOwnDisks(t *testing.T) {
 		{40, false, "--compress", true},
 		{40, true, "--compress=off", false},
 		{40, true, "--encrypt", false},
-		{101, true, "--dry-run", false}, // a volume is compressed only when it is whole
+		{101, true, "--dry-run", true},
 	} {
 		var all []openapi.Backup
 		for _, name := range []string{"a", "b", "c"} {

@@ -76,17 +76,15 @@ type dataToRestore struct {
 	space openapi.Space
 	// room is the most that can fit. The usable space assumes the cluster's default number of copies.
 	room int64
-	// How well a volume compresses is unknown. But it is compressed only when it is whole, so the largest one counts.
-	all, plain, largest int64
-	withCopies          int64
+	// How well a volume compresses is unknown, so only the plain volumes are certain to need their room.
+	all, plain int64
+	withCopies int64
 }
 
 // add counts a volume. Its copies are 0 for the cluster's default.
 func (d *dataToRestore) add(bytes int64, copies int, isCompressed bool) {
 	d.all += bytes
-	if isCompressed {
-		d.largest = max(d.largest, bytes)
-	} else {
+	if !isCompressed {
 		d.plain += bytes
 	}
 
@@ -103,11 +101,10 @@ func (d *dataToRestore) check(a *ui.App) error {
 	lack := fmt.Errorf("the volumes have %s of data, and the store disks have room for %s", words.Size(d.all),
 		words.Size(d.room))
 	switch {
-	case max(d.plain, d.largest) > d.room:
+	case d.plain > d.room:
 		return lack
 	case d.all > d.room:
-		ui.Note(a.Err, "warning: %v, so they fit only if they compress well enough; each is compressed when it is "+
-			"whole, so repeat the command if one finds no room", lack)
+		ui.Note(a.Err, "warning: %v, so they fit only if they compress well enough", lack)
 	case d.withCopies > d.room*int64(d.space.Copies):
 		ui.Note(a.Err, "warning: %v with %d copies, so they may fit only with fewer copies than planned: restore "+
 			"them with --copies %[2]d", lack, d.space.Copies)
