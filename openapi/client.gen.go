@@ -551,9 +551,6 @@ type ClientInterface interface {
 	// With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
 	// store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 	//
-	// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
-	// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
-	//
 	// With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -568,9 +565,6 @@ type ClientInterface interface {
 	// With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
 	// store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 	//
-	// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
-	// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
-	//
 	// With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -582,15 +576,11 @@ type ClientInterface interface {
 
 	// DeleteVolume Delete a volume
 	//
-	// With `Prefer: wait=N`, `with_snapshots` or `keep_objects`, a [job](#operation/createJob) deletes the volume. It refuses a volume
-	// that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
+	// A [job](#operation/createJob) deletes the volume and its objects. It refuses a volume that has a gateway or a guest. It refuses a
+	// volume that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
 	//
-	// **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
-	// at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
-	// That agent leaves the volume's objects in a folder or a bucket.
-	//
-	// A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
-	// With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
+	// `emptied` and `emptied_origin` are for the job's owner. The owner begins the deletion, removes the objects from the store, and repeats
+	// the request with `emptied=true`. It [retires](#operation/retireVolume) a volume that has clones.
 	// If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
 	// objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
 	// which the same holds.
@@ -1898,9 +1888,6 @@ func (c *Client) ListVolumes(ctx context.Context, params *ListVolumesParams, req
 // With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
 // store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 //
-// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
-// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
-//
 // With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 // With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 // knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -1925,9 +1912,6 @@ func (c *Client) CreateVolumeWithBody(ctx context.Context, params *CreateVolumeP
 // With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
 // store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 //
-// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
-// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
-//
 // With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 // With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 // knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -1949,15 +1933,11 @@ func (c *Client) CreateVolume(ctx context.Context, params *CreateVolumeParams, b
 
 // DeleteVolume Delete a volume
 //
-// With `Prefer: wait=N`, `with_snapshots` or `keep_objects`, a [job](#operation/createJob) deletes the volume. It refuses a volume
-// that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
+// A [job](#operation/createJob) deletes the volume and its objects. It refuses a volume that has a gateway or a guest. It refuses a
+// volume that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
 //
-// **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
-// at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
-// That agent leaves the volume's objects in a folder or a bucket.
-//
-// A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
-// With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
+// `emptied` and `emptied_origin` are for the job's owner. The owner begins the deletion, removes the objects from the store, and repeats
+// the request with `emptied=true`. It [retires](#operation/retireVolume) a volume that has clones.
 // If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
 // objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
 // which the same holds.
@@ -6573,9 +6553,6 @@ type ClientWithResponsesInterface interface {
 	// With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
 	// store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 	//
-	// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
-	// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
-	//
 	// With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -6590,9 +6567,6 @@ type ClientWithResponsesInterface interface {
 	// With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
 	// store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 	//
-	// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
-	// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
-	//
 	// With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -6604,15 +6578,11 @@ type ClientWithResponsesInterface interface {
 
 	// DeleteVolumeWithResponse Delete a volume
 	//
-	// With `Prefer: wait=N`, `with_snapshots` or `keep_objects`, a [job](#operation/createJob) deletes the volume. It refuses a volume
-	// that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
+	// A [job](#operation/createJob) deletes the volume and its objects. It refuses a volume that has a gateway or a guest. It refuses a
+	// volume that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
 	//
-	// **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
-	// at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
-	// That agent leaves the volume's objects in a folder or a bucket.
-	//
-	// A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
-	// With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
+	// `emptied` and `emptied_origin` are for the job's owner. The owner begins the deletion, removes the objects from the store, and repeats
+	// the request with `emptied=true`. It [retires](#operation/retireVolume) a volume that has clones.
 	// If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
 	// objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
 	// which the same holds.
@@ -12566,9 +12536,6 @@ func (c *ClientWithResponses) ListVolumesWithResponse(ctx context.Context, param
 // With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
 // store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 //
-// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
-// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
-//
 // With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 // With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 // knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -12589,9 +12556,6 @@ func (c *ClientWithResponses) CreateVolumeWithBodyWithResponse(ctx context.Conte
 // With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
 // store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 //
-// A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
-// pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
-//
 // With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
 // With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 // knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -12609,15 +12573,11 @@ func (c *ClientWithResponses) CreateVolumeWithResponse(ctx context.Context, para
 
 // DeleteVolumeWithResponse Delete a volume
 //
-// With `Prefer: wait=N`, `with_snapshots` or `keep_objects`, a [job](#operation/createJob) deletes the volume. It refuses a volume
-// that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
+// A [job](#operation/createJob) deletes the volume and its objects. It refuses a volume that has a gateway or a guest. It refuses a
+// volume that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
 //
-// **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
-// at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
-// That agent leaves the volume's objects in a folder or a bucket.
-//
-// A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
-// With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
+// `emptied` and `emptied_origin` are for the job's owner. The owner begins the deletion, removes the objects from the store, and repeats
+// the request with `emptied=true`. It [retires](#operation/retireVolume) a volume that has clones.
 // If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
 // objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
 // which the same holds.

@@ -17,9 +17,8 @@ info:
     whose answer was lost: 404 `not-found` then means that the object is deleted.
 
     **Jobs.** The routes that create, snapshot, resize and delete volumes create a job, which the volume's gateway or an agent does.
-    Send `Prefer: wait=N`: the answer is the result, the job's problem, or after N seconds 202 with the job. Without that header, the
-    server asks the gateway of a served volume directly, and waits up to 8 seconds, and growth then ignores
-    `If-Match`. `/v1/jobs` has the other changes, such as rollbacks.
+    The answer is the result, the job's problem, or after 5 seconds 202 with the job. `Prefer: wait=N` changes only that time.
+    `/v1/jobs` has the other changes, such as rollbacks.
 
     **Content.** A disk or a snapshot can be downloaded, and a disk can be uploaded. The server streams such data from or to an agent or
     the volume's gateway, and keeps none.
@@ -1065,9 +1064,6 @@ paths:
         With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
         store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
 
-        A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
-        pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
-
         With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
         With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
         knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -1132,15 +1128,11 @@ paths:
       tags: [volumes]
       summary: Delete a volume
       description: |
-        With `Prefer: wait=N`, `with_snapshots` or `keep_objects`, a [job](#operation/createJob) deletes the volume. It refuses a volume
-        that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
+        A [job](#operation/createJob) deletes the volume and its objects. It refuses a volume that has a gateway or a guest. It refuses a
+        volume that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
 
-        **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
-        at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
-        That agent leaves the volume's objects in a folder or a bucket.
-
-        A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
-        With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
+        `emptied` and `emptied_origin` are for the job's owner. The owner begins the deletion, removes the objects from the store, and repeats
+        the request with `emptied=true`. It [retires](#operation/retireVolume) a volume that has clones.
         If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
         objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
         which the same holds.
@@ -1171,14 +1163,14 @@ paths:
           schema: {$ref: '#/components/schemas/UUID'}
       responses:
         '204':
-          description: The volume is deleted, or `deleting` after a request without `Prefer` and parameters.
+          description: The volume is deleted.
         '202': {$ref: '#/components/responses/Unfinished'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: |
-            A gateway serves the volume, it has clones, it was changed at the same time, it is not `deleting` yet, or objects of a retired
-            volume have to be removed first.
+            The volume has a gateway, a guest or snapshots, or it was changed at the same time. For a step of the job's owner: the volume is
+            not `deleting` yet, or objects of a retired volume have to be removed first.
           x-problem-types: *routeProblems
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -1717,7 +1709,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: No gateway or agent is at hand, the gateway did not answer, or it can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it, or older servers run (conflict).
+          description: The gateway can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it, or older servers run (conflict).
           x-problem-types: *routeProblems
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -2196,7 +2188,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: |
-            Another snapshot of the volume has the name, no gateway or agent is at hand, the gateway did not answer, or it can't take a
+            Another snapshot of the volume has the name, or the gateway can't take a
             snapshot (conflict), for example because the volume has 1024 or is of an old format.
           x-problem-types: *routeProblems
           content: *problem
@@ -2241,7 +2233,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: No gateway or agent is at hand, the gateway did not answer, or it can't delete the snapshot (conflict).
+          description: The gateway can't delete the snapshot (conflict).
           x-problem-types: *routeProblems
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -2274,7 +2266,7 @@ paths:
         - $ref: '#/components/parameters/SinceSnapshot'
         - name: checked
           in: query
-          description: Add a checksum and the IDs of the snapshots to a diff. An upload or an import checks them.
+          description: A diff ends with a checksum and the IDs of its snapshots, unless this is false. An upload or an import checks them.
           schema: {type: boolean}
         - name: Range
           in: header

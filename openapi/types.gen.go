@@ -7949,7 +7949,7 @@ type DownloadSnapshotParams struct {
 	// Since The `snapshot_id` or name of an older snapshot of the volume. The answer then has only the changes since that snapshot.
 	Since *SinceSnapshot `form:"since,omitempty" json:"since,omitempty"`
 
-	// Checked Add a checksum and the IDs of the snapshots to a diff. An upload or an import checks them.
+	// Checked A diff ends with a checksum and the IDs of its snapshots, unless this is false. An upload or an import checks them.
 	Checked bool `form:"checked,omitempty" json:"checked,omitempty,omitzero"`
 
 	// Range One range of a raw image, at any byte. The server ignores a list of ranges.

@@ -30,7 +30,7 @@ func (c *cluster) withSnapshots(daemon *cluster) string {
 	w := c.servedVolume("v1")
 	c.serveSnapshots("v1", w)
 	for _, name := range []string{"a", "b"} {
-		if a := c.do(http.MethodPost, "/v1/volumes/v1/snapshots", `{"name":"`+name+`"}`); a.status != http.StatusCreated {
+		if a := c.step(http.MethodPost, "/v1/volumes/v1/snapshots", `{"name":"`+name+`"}`); a.status != http.StatusCreated {
 			c.t.Fatalf("snapshot: %d %s", a.status, a.body)
 		}
 	}

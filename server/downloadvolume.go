@@ -31,7 +31,7 @@ func (s *Server) sendVolume(ctx context.Context, w http.ResponseWriter, r *http.
 	drop := sync.OnceFunc(func() {
 		defer release() // after a failure, the store deletes the snapshot
 		request := openapi.JobRequest{Kind: openapi.JobDeleteSnapshot, Volume: v.VolumeID, Snapshot: name}
-		_, _ = s.runJob(context.WithoutCancel(ctx), preference{wait: s.o.WriteTimeout}, request, false)
+		_, _ = s.runJob(context.WithoutCancel(ctx), preference{wait: s.o.WriteTimeout}, request)
 	})
 	defer drop()
 	if err := s.snapshotForDownload(ctx, v.VolumeID, name); err != nil {
@@ -65,17 +65,26 @@ func (s *Server) snapshotForDownload(ctx context.Context, volumeID, name string)
 	ctx, cancel := context.WithTimeout(ctx, maxTransferWait/2)
 	defer cancel()
 	request := openapi.JobRequest{Kind: openapi.JobSnapshot, Volume: volumeID, Snapshot: name}
-	_, err := s.runJob(ctx, preference{}, request, true)
+	_, err := s.runJob(ctx, preference{needsTaker: true}, request)
 	for {
 		unfinished, ok := errors.AsType[*unfinishedJobError](err)
 		switch {
 		case !ok:
 			return err
 		case ctx.Err() != nil:
-			return fmt.Errorf("%w: the download has no snapshot: %w", store.ErrUnavailable, s.withdraw(ctx, err))
+			return fmt.Errorf("%w: the download has no snapshot: %w", store.ErrUnavailable, s.withdraw(ctx, unfinished.job))
 		}
 		_, err = outcomeOf(s.awaitJob(ctx, unfinished.job, maxTransferWait))
 	}
+}
+
+// withdraw cancels a job unless it has begun, and says why the job has no result.
+func (s *Server) withdraw(ctx context.Context, j *store.Job) error {
+	if _, err := s.store.CancelJob(context.WithoutCancel(ctx), j.JobID, false); err == nil {
+		return fmt.Errorf("volume %s: %w, and no agent has begun the work in time", j.Volumes[0].Name, store.ErrNotServed)
+	}
+	return &store.JobError{JobID: j.JobID, Err: store.ErrGatewaySilent, Text: fmt.Sprintf(
+		"job %s has not ended in time, and goes on: GET %s/%[1]s shows its outcome", j.JobID, jobsPath)}
 }
 
 // finishingWriter calls finish before it writes the last bytes. A client that has all bytes goes on at once, and

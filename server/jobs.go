@@ -50,10 +50,6 @@ func (s volumeOps) CreateJob(ctx context.Context, r volumeops.CreateJobRequestOb
 		return nil, err
 	}
 	made, err := s.createJob(ctx, *r.Body, deref(r.Params.IdempotencyKey), r.Params.IfMatch)
-	if errors.Is(err, store.ErrJobConflict) && s.replacesCompletion(ctx, r.Body) {
-		s.cancelCompletion(ctx, r.Body.Volume)
-		made, err = s.createJob(ctx, *r.Body, deref(r.Params.IdempotencyKey), r.Params.IfMatch)
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -60,9 +60,6 @@ func TestJobOverHTTP(t *testing.T) {
 	if metrics := c.do(http.MethodGet, "/metrics", ""); !strings.Contains(string(metrics.body), `graven_jobs{state="needs_owner"} 1`) {
 		t.Error("the metrics don't count the job")
 	}
-	if p := c.do(http.MethodPost, "/v1/volumes/v1/snapshots", `{"name":"a"}`).problem(t); p.Type != openapi.ProblemNotServed || !strings.Contains(p.Detail, "/v1/jobs") {
-		t.Errorf("the route for served volumes: %+v", p)
-	}
 	if p := c.do(http.MethodPost, "/v1/jobs", `{"kind":"upgrade","volume":"v1"}`).problem(t); p.Type != openapi.ProblemJobConflict || p.JobID != job.JobID {
 		t.Errorf("an exclusive job beside it: %+v", p)
 	}

@@ -34,7 +34,7 @@ func (s api11) RollbackVolume(
 	ctx context.Context, r ops11.RollbackVolumeRequestObject,
 ) (ops11.RollbackVolumeResponseObject, error) {
 	request := openapi.JobRequest{Kind: openapi.JobRollback, Volume: r.Volume, Snapshot: r.Body.Snapshot}
-	if _, err := s.runJob(ctx, preferenceIn(ctx), request, false); err != nil {
+	if _, err := s.runJob(ctx, preferenceIn(ctx), request); err != nil {
 		return nil, err
 	}
 	return ops11.RollbackVolume204Response{}, nil

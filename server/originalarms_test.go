@@ -28,7 +28,7 @@ func withDisks(t *testing.T, n int) *cluster {
 // created creates a volume.
 func (c *cluster) created(name, body string) openapi.Volume {
 	c.t.Helper()
-	if a := c.do(http.MethodPost, "/v1/volumes", body); a.status != http.StatusCreated {
+	if a := c.step(http.MethodPost, "/v1/volumes", body); a.status != http.StatusCreated {
 		c.t.Fatalf("create %s: %d %s", name, a.status, a.body)
 	}
 	return get[openapi.Volume](c, "/v1/volumes/"+name)
@@ -61,7 +61,8 @@ func TestClonesHaveTheAlarmsOfTheirOrigins(t *testing.T) {
 	template := c.onDisks("template")
 	c.serveSnapshots("template", c.serveCopies(template))
 	for _, pair := range [][2]string{{"template", "c1"}, {"c1", "c2"}} {
-		if a := c.do(http.MethodPost, "/v1/volumes/"+pair[0]+"/snapshots", `{"name":"monday"}`); a.status != http.StatusCreated {
+		a := c.step(http.MethodPost, "/v1/volumes/"+pair[0]+"/snapshots", `{"name":"monday"}`)
+		if a.status != http.StatusCreated {
 			t.Fatalf("%d %s", a.status, a.body)
 		}
 		clone := c.created(pair[1], strings.Replace(cloneBody(pair[1], pair[0]), `"failure_domain":"daemon"`, `"exclude":["d0","d1"]`, 1))

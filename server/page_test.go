@@ -71,7 +71,7 @@ func TestPage(t *testing.T) {
 	}
 	browser.Look(ctx, t, "host", browser.Shows("#detail", "on <b>far</b>"))
 	browser.Look(ctx, t, "snapshot", browser.Shows("#detail", "1 snapshot"))
-	if a := c.do(http.MethodPost, "/v1/volumes", cloneBody("copy", "disk")); a.status != http.StatusCreated {
+	if a := c.step(http.MethodPost, "/v1/volumes", cloneBody("copy", "disk")); a.status != http.StatusCreated {
 		t.Fatalf("clone it: %d %s", a.status, a.body)
 	}
 	browser.Look(ctx, t, "clone", browser.Shows("#detail", "1 snapshot, 1 clone"),

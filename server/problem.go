@@ -350,9 +350,6 @@ func problemOf(err error) openapi.Problem {
 	}
 	p.Detail = unprefixed(err)
 	p.Fields = fieldsOf(err)
-	if is[*idleError](err) {
-		p.Detail += "; with the header `Prefer: wait=10`, or by POST /v1/jobs, the request becomes a job that waits"
-	}
 	if e, ok := errors.AsType[*placement.NoPlacementError](err); ok {
 		p.Placement = placementProblem(e)
 	}

@@ -4,13 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
@@ -18,24 +15,23 @@ import (
 )
 
 // The routes of volumes and snapshots have two kinds of callers. Users want the whole change, which takes
-// a job. The owners of jobs, and commands, want one step, and do the rest themselves. Programs of 0.9.0
-// don't say which they are, and take any 2xx for "done". So a request that does not ask for a job keeps
-// the answers of 0.9.0, and gets a job where that adds to them.
+// a job. The owners of jobs want one step, and do the rest themselves; they say so in each request.
 
 // preference is what a request's headers say about jobs.
 type preference struct {
 	step  bool          // the caller wants no job
-	waits bool          // the caller has named a wait, so it knows that 202 means "not done yet"
 	wait  time.Duration // for the job's end
 	key   string        // Idempotency-Key
 	etags *string       // If-Match
+
+	needsTaker bool // the job is refused unless an agent or a gateway can take it
 }
 
 func preferenceOf(h http.Header) preference {
 	text := strings.Join(h.Values("Prefer"), ",")
 	p := preference{
-		step:  h.Get(jobHeader) != "" || strings.Contains(text, apicall.PreferStep),
-		waits: preferredWait(&text, -1) >= 0, wait: preferredWait(&text, defaultJobWait), key: h.Get(idempotencyHeader),
+		step: h.Get(jobHeader) != "" || strings.Contains(text, apicall.PreferStep),
+		wait: preferredWait(&text, defaultJobWait), key: h.Get(idempotencyHeader),
 	}
 	if len(h.Values(ifMatchHeader)) > 0 {
 		p.etags = new(h.Get(ifMatchHeader))
@@ -57,10 +53,7 @@ func preferenceIn(ctx context.Context) preference {
 func (s *Server) withJobs(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		joinLines(r.Header, "Prefer")
-		p := preferenceOf(r.Header)
-		if p.waits {
-			s.confirmWait(w, p.wait)
-		}
+		s.confirmWait(w, preferenceOf(r.Header).wait)
 		withPreference(next)(w, r)
 	}
 }
@@ -95,12 +88,12 @@ func (s *Server) acceptOrFail(w http.ResponseWriter, r *http.Request, err error)
 }
 
 // runJob creates a route's job, and returns it if it is done within the preferred time.
-func (s *Server) runJob(ctx context.Context, p preference, b openapi.JobRequest, needsTaker bool) (*openapi.Job, error) {
+func (s *Server) runJob(ctx context.Context, p preference, b openapi.JobRequest) (*openapi.Job, error) {
 	request, err := s.jobRequest(b)
 	if err != nil {
 		return nil, err
 	}
-	request.NeedsTaker, request.IdempotencyKey = needsTaker, p.keyFor("job")
+	request.NeedsTaker, request.IdempotencyKey = p.needsTaker, p.keyFor("job")
 	made, err := s.recordJob(ctx, request, p.etags)
 	if err != nil {
 		return nil, err
@@ -122,53 +115,10 @@ func outcomeOf(j *store.Job) (*openapi.Job, error) {
 // stepOrJob makes a change that a volume's gateway can do as one step. It returns the job, or nil after the step.
 func (s *Server) stepOrJob(ctx context.Context, b openapi.JobRequest, step func(context.Context) error) (*openapi.Job, error) {
 	p := preferenceIn(ctx)
-	if p.waits && !p.step {
-		if done, err := s.runJob(ctx, p, b, false); !errors.Is(err, store.ErrJobsUnavailable) {
-			return done, err
-		}
+	if !p.step {
+		return s.runJob(ctx, p, b)
 	}
-	end := time.Now().Add(s.o.GatewayTimeout)
-	stepping, cancel := context.WithDeadline(ctx, end)
+	ctx, cancel := context.WithTimeout(ctx, s.o.GatewayTimeout)
 	defer cancel()
-	refusal := step(stepping)
-	mayRepeatJob := p.key != "" && errors.Is(refusal, store.ErrNameTaken) // a gateway has started since the job
-	if p.step || !errors.Is(refusal, store.ErrNotServed) && !mayRepeatJob {
-		return nil, refusal
-	}
-	p.wait = max(0, time.Until(end))
-	done, err := s.runJob(ctx, p, b, true)
-	if uuid.Validate(b.Volume) == nil { // as the programs of 0.9.0 name it, which open an idle volume themselves
-		err = s.withdraw(ctx, err)
-	}
-	if errors.Is(err, store.ErrJobsUnavailable) {
-		err = refusal
-	}
-	return done, pointToJobs(err)
-}
-
-// withdraw replaces the error of an unfinished job for a caller that would take 202 for success. It cancels
-// a job that has not begun, and then returns store.ErrNotServed.
-func (s *Server) withdraw(ctx context.Context, err error) error {
-	unfinished, ok := errors.AsType[*unfinishedJobError](err)
-	if !ok {
-		return err
-	}
-	j := unfinished.job
-	if _, err := s.store.CancelJob(context.WithoutCancel(ctx), j.JobID, false); err == nil {
-		return fmt.Errorf("volume %s: %w, and no agent has begun the work in time", j.Volumes[0].Name, store.ErrNotServed)
-	}
-	return &store.JobError{JobID: j.JobID, Err: store.ErrGatewaySilent, Text: fmt.Sprintf(
-		"job %s has not ended in time, and goes on: GET %s/%[1]s shows its outcome", j.JobID, jobsPath)}
-}
-
-// idleError refuses a request for which no gateway or agent is at hand.
-type idleError struct{ error }
-
-func (e *idleError) Unwrap() error { return e.error }
-
-func pointToJobs(err error) error {
-	if errors.Is(err, store.ErrNotServed) {
-		return &idleError{err}
-	}
-	return err
+	return nil, step(ctx)
 }

@@ -27,7 +27,7 @@ func (s *Server) ResizeVolume(
 		})
 	case b.Shrink:
 		request := openapi.JobRequest{Kind: openapi.JobShrink, Volume: r.Volume, SizeBytes: b.SizeBytes, Reconnect: b.Reconnect}
-		_, err = s.runJob(ctx, preferenceIn(ctx), request, false)
+		_, err = s.runJob(ctx, preferenceIn(ctx), request)
 	default:
 		grow := s.store.ResizeVolume
 		if b.Reconnect {
@@ -117,7 +117,7 @@ func (s *Server) update(ctx context.Context, id string, b *openapi.UpdateVolumeR
 	}
 
 	grow := openapi.JobRequest{Kind: openapi.JobGrow, Volume: id, SizeBytes: b.SizeBytes}
-	_, outcome := s.runJob(ctx, preference{wait: preferenceIn(ctx).wait, etags: etags}, grow, false)
+	_, outcome := s.runJob(ctx, preference{wait: preferenceIn(ctx).wait, etags: etags}, grow)
 	if outcome != nil && !is[*unfinishedJobError](outcome) {
 		return outcome
 	}

@@ -21,16 +21,17 @@ func TestClones(t *testing.T) {
 	w := c.servedVolume("v1")
 	events := c.follow(c.store.View().Revision())
 	c.serveSnapshots("v1", w)
-	if a := c.do(http.MethodPost, "/v1/volumes/v1/snapshots", `{"name":"monday"}`); a.status != http.StatusCreated {
+	if a := c.step(http.MethodPost, "/v1/volumes/v1/snapshots", `{"name":"monday"}`); a.status != http.StatusCreated {
 		t.Fatalf("%d %s", a.status, a.body)
 	}
-	first := c.do(http.MethodPost, "/v1/volumes", cloneBody("v2", "v1"), "Idempotency-Key", "one")
+	first := c.step(http.MethodPost, "/v1/volumes", cloneBody("v2", "v1"), "Idempotency-Key", "one")
 	var made openapi.Volume
 	if err := json.Unmarshal(first.body, &made); err != nil || first.status != http.StatusCreated || made.ClonedFrom == nil || made.ClonedFrom.Snapshot != "monday" || made.SizeBytes != 1<<30 {
 		t.Fatalf("%d %s", first.status, first.body)
 	}
 	again := get[openapi.Volume](c, "/v1/volumes/v2")
-	if a := c.do(http.MethodPost, "/v1/volumes", cloneBody("v2", "v1"), "Idempotency-Key", "one"); a.status != http.StatusCreated || !strings.Contains(string(a.body), again.VolumeID) {
+	a := c.step(http.MethodPost, "/v1/volumes", cloneBody("v2", "v1"), "Idempotency-Key", "one")
+	if a.status != http.StatusCreated || !strings.Contains(string(a.body), again.VolumeID) {
 		t.Errorf("repeated: %d %s", a.status, a.body)
 	}
 	until(t, events, "a gateway that holds the snapshot", func(e openapi.Event) bool {
@@ -45,22 +46,23 @@ func TestClones(t *testing.T) {
 		"no source":  `{"name":"v3"}`,
 		"more words": strings.Replace(cloneBody("v3", "v1"), `"volume"`, `"colour":"red","volume"`, 1),
 	} {
-		if a := c.do(http.MethodPost, "/v1/volumes", body); a.problem(t).Type != openapi.ProblemInvalidRequest {
+		if a := c.step(http.MethodPost, "/v1/volumes", body); a.problem(t).Type != openapi.ProblemInvalidRequest {
 			t.Errorf("%s: %d %s", what, a.status, a.body)
 		}
 	}
-	if a := c.do(http.MethodPost, "/v1/volumes", cloneBody("v3", "v9")); a.problem(t).Type != openapi.ProblemNotFound {
+	if a := c.step(http.MethodPost, "/v1/volumes", cloneBody("v3", "v9")); a.problem(t).Type != openapi.ProblemNotFound {
 		t.Errorf("of no volume: %d %s", a.status, a.body)
 	}
 	c.do(http.MethodPost, "/v1/logs/"+w.LogID+"/close", writerRef(w))
-	if a := c.do(http.MethodDelete, "/v1/volumes/v1", ""); a.status != http.StatusConflict || !strings.Contains(string(a.body), "v2") {
+	a = c.step(http.MethodDelete, "/v1/volumes/v1", "")
+	if a.status != http.StatusConflict || !strings.Contains(string(a.body), "v2") {
 		t.Errorf("deleted before its clone: %d %s", a.status, a.body)
 	}
 	if v := get[openapi.Volume](c, "/v1/volumes/v1"); len(v.Clones) != 1 || v.Clones[0].Name != "v2" || !v.Clones[0].Held {
 		t.Errorf("the clones of v1 are %+v", v.Clones)
 	}
 	v1 := made.ClonedFrom.VolumeID
-	if a := c.do(http.MethodPost, "/v1/volumes/v1/retire", ""); a.status != http.StatusOK || !strings.Contains(string(a.body), made.VolumeID) {
+	if a := c.step(http.MethodPost, "/v1/volumes/v1/retire", ""); a.status != http.StatusOK || !strings.Contains(string(a.body), made.VolumeID) {
 		t.Fatalf("retire v1: %d %s", a.status, a.body)
 	}
 	if from := get[openapi.Volume](c, "/v1/volumes/v2").ClonedFrom; from.Retired == nil || !from.Held || from.VolumeID != v1 {
@@ -77,7 +79,7 @@ func TestClones(t *testing.T) {
 		{"v2?emptied_origin=" + v1, http.StatusNoContent},
 		{"v2?emptied=true", http.StatusNoContent},
 	} {
-		if a := c.do(http.MethodDelete, "/v1/volumes/"+step.path, ""); a.status != step.status {
+		if a := c.step(http.MethodDelete, "/v1/volumes/"+step.path, ""); a.status != step.status {
 			t.Errorf("delete %s: %d %s", step.path, a.status, a.body)
 		}
 	}

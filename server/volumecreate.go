@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/gravenio/graven/internal/volumes/spec"
@@ -36,10 +35,8 @@ func (s *Server) CreateVolume(
 		err = invalid("inherited_parties", "needs inherited")
 	case step:
 		v, err = s.recordVolume(ctx, b, key)
-	case b.From != nil && b.SizeBytes == 0 && b.Store == "" && !p.waits:
-		v, err = s.cloneAtOnce(ctx, p, b)
 	default:
-		v, err = s.createByJob(ctx, p, b, false)
+		v, err = s.createByJob(ctx, p, b)
 	}
 	if err != nil {
 		return nil, err
@@ -69,9 +66,7 @@ func (s *Server) recordVolume(ctx context.Context, b openapi.CreateVolumeRequest
 	return s.recordInheriting(ctx, b, key, hash)
 }
 
-func (s *Server) createByJob(
-	ctx context.Context, p preference, b openapi.CreateVolumeRequest, needsTaker bool,
-) (*store.Volume, error) {
+func (s *Server) createByJob(ctx context.Context, p preference, b openapi.CreateVolumeRequest) (*store.Volume, error) {
 	request := openapi.JobRequest{
 		Kind: openapi.JobCreate, Volume: b.Name, From: b.From, SizeBytes: b.SizeBytes, Store: b.Store,
 	}
@@ -79,7 +74,7 @@ func (s *Server) createByJob(
 	if b.From != nil {
 		request.Kind = openapi.JobClone
 	}
-	done, err := s.runJob(ctx, p, request, needsTaker)
+	done, err := s.runJob(ctx, p, request)
 	if err != nil {
 		return nil, err
 	}
@@ -87,23 +82,4 @@ func (s *Server) createByJob(
 		return &v, nil
 	}
 	return nil, fmt.Errorf("%w: volume %s was created, and has been deleted since", store.ErrIdempotencyMismatch, b.Name)
-}
-
-// cloneAtOnce answers a request that 0.9.0 answered with the clone, so its caller can't be told to wait.
-// If no job makes the clone in time, the clone is pending until a gateway or a job opens it.
-func (s *Server) cloneAtOnce(ctx context.Context, p preference, b openapi.CreateVolumeRequest) (*store.Volume, error) {
-	v, err := s.createByJob(ctx, p, b, true)
-	if unfinished, ok := errors.AsType[*unfinishedJobError](err); ok {
-		if v, ok := s.store.View().Volume(unfinished.job.Volumes[0].VolumeID); ok {
-			return &v, nil
-		}
-	}
-	switch err = s.withdraw(ctx, err); {
-	case err == nil:
-		return v, nil
-	case errors.Is(err, store.ErrGatewaySilent), errors.Is(err, store.ErrUnavailable), // the job may go on
-		errors.Is(err, store.ErrIdempotencyMismatch), errors.Is(err, store.ErrJobConflict):
-		return nil, err
-	}
-	return s.recordVolume(ctx, b, p.key)
 }

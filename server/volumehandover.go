@@ -23,7 +23,7 @@ func (s *Server) updateLog(ctx context.Context, id string, b openapi.UpdateVolum
 		return invalid("body", "replicas, ack_quorum, log_capacity_bytes and placement can't change together "+
 			"with other members: send two requests")
 	}
-	_, err := s.runJob(ctx, preference{wait: preferenceIn(ctx).wait, etags: etags}, job, false)
+	_, err := s.runJob(ctx, preference{wait: preferenceIn(ctx).wait, etags: etags}, job)
 	return err
 }
 

@@ -124,7 +124,8 @@ func TestForeignVolumeIsRefused(t *testing.T) {
 		{"second deletion", http.MethodDelete, "/v1/volumes/v1?emptied=true", ""},
 	} {
 		eve.refusedAs(openapi.ProblemForeignLog, call.what+" by another client", call.method, call.path, call.body)
-		if a := alice.do(call.method, call.path, call.body); a.status != http.StatusNoContent && a.status != http.StatusCreated {
+		a := alice.step(call.method, call.path, call.body)
+		if a.status != http.StatusNoContent && a.status != http.StatusCreated {
 			t.Errorf("%s by the owner: %d %s", call.what, a.status, a.body)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
@@ -80,7 +81,7 @@ func TestSnapshots(t *testing.T) {
 	w := c.servedVolume("v1")
 	c.beside(controlplane.Options{}).serveSnapshots("v1", w)
 	create := func(name, key string) answer {
-		return c.do(http.MethodPost, "/v1/volumes/v1/snapshots", `{"name":"`+name+`"}`, "Idempotency-Key", key)
+		return c.step(http.MethodPost, "/v1/volumes/v1/snapshots", `{"name":"`+name+`"}`, "Idempotency-Key", key)
 	}
 	first := create("2026-03-02T06:00+01", "one")
 	if first.status != http.StatusCreated {
@@ -105,7 +106,7 @@ func TestSnapshots(t *testing.T) {
 	if a := create("b", "five"); a.status != http.StatusCreated {
 		t.Errorf("%d %s", a.status, a.body)
 	}
-	if a := c.do(http.MethodPost, "/v1/volumes/v1/resize", `{"size_bytes":2147483648}`); a.status != http.StatusNoContent {
+	if a := c.step(http.MethodPost, "/v1/volumes/v1/resize", `{"size_bytes":2147483648}`); a.status != http.StatusNoContent {
 		t.Errorf("resize: %d %s", a.status, a.body)
 	}
 	if v := get[openapi.Volume](c, "/v1/volumes/v1"); v.SizeBytes != 2<<30 {
@@ -119,10 +120,11 @@ func TestSnapshots(t *testing.T) {
 		t.Errorf("the volume has %d snapshots", v.SnapshotCount)
 	}
 	for _, which := range []string{"2026-03-02T06:00+01", list[1].SnapshotID} {
-		if rsp, err := c.api().DeleteSnapshotWithResponse(t.Context(), "v1", which); err != nil || rsp.StatusCode() != http.StatusNoContent {
+		rsp, err := c.api().DeleteSnapshotWithResponse(t.Context(), "v1", which, apicall.AsStep)
+		if err != nil || rsp.StatusCode() != http.StatusNoContent {
 			t.Errorf("delete %s: %v, %s", which, err, rsp.Body)
 		}
-		if a := c.do(http.MethodDelete, "/v1/volumes/v1/snapshots/"+which, ""); a.problem(t).Type != openapi.ProblemNotFound {
+		if a := c.step(http.MethodDelete, "/v1/volumes/v1/snapshots/"+which, ""); a.problem(t).Type != openapi.ProblemNotFound {
 			t.Errorf("delete %s again: %d %s", which, a.status, a.body)
 		}
 	}
@@ -138,9 +140,9 @@ func TestSnapshotsWithoutGateway(t *testing.T) {
 	w := c.servedVolume("v1")
 	refused := func(method, path, body string, want openapi.ProblemType) {
 		t.Helper()
-		a := c.do(method, path, body)
+		a := c.step(method, path, body)
 		for tries := 0; a.status == http.StatusServiceUnavailable && tries < 200; tries++ { // on a busy machine, the time was up before etcd had answered
-			a = c.do(method, path, body)
+			a = c.step(method, path, body)
 		}
 		if a.status != http.StatusConflict || a.problem(t).Type != want {
 			t.Errorf("%s %s: %d %s, want %s", method, path, a.status, a.body, want)
@@ -199,4 +201,10 @@ func TestForeignSnapshotsAreRefused(t *testing.T) {
 	eve.refusedAs(openapi.ProblemForeignLog, "another size", http.MethodPost, "/v1/volumes/v1/resize", `{"size_bytes":8192}`)
 	eve.refusedAs(openapi.ProblemForeignLog, "a deletion", http.MethodDelete, "/v1/volumes/v1/snapshots/a", "")
 	eve.refusedAs(openapi.ProblemForeignLog, "the gateway's part", http.MethodPost, "/v1/volumes/v1/snapshot-tasks", writerRef(w))
+}
+
+// step is do for one step of a job's owner. These tests have no owners, and their gateways claim no jobs.
+func (c *cluster) step(method, path, body string, headers ...string) answer {
+	c.t.Helper()
+	return c.do(method, path, body, append(headers, "Prefer", apicall.PreferStep)...)
 }

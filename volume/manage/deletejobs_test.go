@@ -29,7 +29,7 @@ func TestDeletionEndsAFlattenJob(t *testing.T) {
 	plain := slowClone(t, small(32<<20))
 	id := plain.post(openapi.JobRequest{Kind: openapi.JobFlatten, BytesPerSecond: 1 << 20})
 	await.Until(t, "an agent's open", func() bool { return plain.record().Log.Writer != nil })
-	err := errorOf(apicall.Checked(client(t).DeleteVolumeWithResponse(t.Context(), plain.name, nil)))
+	err := errorOf(apicall.Checked(client(t).DeleteVolumeWithResponse(t.Context(), plain.name, nil, apicall.AsStep)))
 	wantProblem(t, "a deletion without a job", err, openapi.ProblemJobConflict)
 	if state := plain.record().State; state == openapi.VolumeDeleting {
 		t.Errorf("the volume is %s after a refused deletion", state)

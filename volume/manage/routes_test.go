@@ -10,9 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -149,7 +147,6 @@ func TestRoutesRepeated(t *testing.T) {
 	d.wantRoute(200, "GET /V", "")
 }
 
-// No job covers these requests.
 func TestRoutesRepeatedSpareWhatHasTheNameNow(t *testing.T) {
 	t.Parallel()
 	d, renamed := newDisk(t, small(8192)), futureDisk(t)
@@ -160,15 +157,14 @@ func TestRoutesRepeatedSpareWhatHasTheNameNow(t *testing.T) {
 		if again := d.wantRoute(200, "PATCH /V", rename, key+"a"); again != first {
 			t.Errorf("%+v, and then %+v", first, again)
 		}
-		if d.wantRoute(204, "DELETE /V", "", key+"b"); d.wantRoute(200, "GET /V", "").State == "deleting" {
-			d.wantRoute(204, "DELETE /V?emptied=true", "")
-		}
+		d.wantRoute(204, "DELETE /V", "", key+"b", waiting)
 	}
+	d.wantRoute(200, "GET /V", "")
 	d.wantRoute(422, "PATCH /V", `{"size_bytes": 16384}`, key+"a")
 	d.open(manage.GatewayOptions{})
 	for range 2 {
 		d.snapshot("s")
-		d.wantRoute(204, "DELETE /V/snapshots/s", "", key+"c")
+		d.wantRoute(204, "DELETE /V/snapshots/s", "", key+"c", waiting)
 	}
 	d.wantRoute(200, "GET /V/snapshots/s", "")
 }
@@ -232,31 +228,40 @@ func TestRouteChangesRecords(t *testing.T) {
 	}
 }
 
-// After a 204 for its first step, a program of 0.9.0 removes all of a volume's objects.
-func TestRoutesKeepTheTwoStepsOfADeletion(t *testing.T) {
+// Prefer says only how long to wait.
+func TestRouteDeletionGuardsSnapshotsAndGuests(t *testing.T) {
 	t.Parallel()
-	d, clone := newDisk(t, small(8192)), futureDisk(t)
-	d.wantRoute(201, "POST /V/snapshots", `{"name": "s"}`, waiting)
-	d.wantRoute(201, "POST", clone.cloning(d), waiting)
-	d.wantRefusal(openapi.ProblemConflict, "DELETE /V", "")
-	clone.wantRoute(201, "POST /V/snapshots", `{"name": "s"}`, waiting)
-	clone.wantRoute(204, "DELETE /V", "")
-	clone.wantRoute(204, "DELETE /V?emptied=true", "")
-	clone.wantRoute(404, "GET /V", "")
+	for _, prefer := range []string{"", waiting, "Prefer: handling=lenient"} {
+		d, used := newDisk(t, small(8192)), newDisk(t, small(8192))
+		d.snapshot("s")
+		d.wantRefusal(openapi.ProblemLosesData, "DELETE /V", "", prefer)
+		o := socketIn(t)
+		restart := used.startGateway(o)
+		used.connectGuest(o).writes(1)
+		restart()
+		used.wantRoute(409, "DELETE /V", "", prefer)
+		for _, kept := range []*disk{d, used} {
+			if state := kept.record().State; state == openapi.VolumeDeleting {
+				t.Errorf("with %q, the volume is %s after a refusal", prefer, state)
+			}
+		}
+	}
 }
 
-func TestRouteDeletionCompletesByItself(t *testing.T) {
-	if testing.Short() {
-		t.Skip("agents leave the deletion to its caller for 10 s")
-	}
-	t.Parallel()
-	d, left := newDisk(t, small(8192)), newDisk(t, small(8192))
-	left.wantRoute(204, "DELETE /V", "", "Prefer: graven-step")
-	d.wantRoute(204, "DELETE /V", "")
-	await.Until(t, "the volume is gone", func() bool { status, _ := d.route("GET /V", ""); return status == 404 })
-	d.wantRoute(204, "DELETE /V?emptied=true", "") // of a slow caller
-	if got := left.wantRoute(200, "GET /V", ""); got.State != "deleting" {
-		t.Errorf("the volume whose caller wants no job: %+v", got)
+func TestRouteDeletionKeepsObjectsOnlyOnRequest(t *testing.T) { // not parallel: see agentFor
+	o := inFolder(t, 8192)
+	agentFor(t, o.Store)
+	for query, want := range map[string]bool{"": false, "?keep_objects=true": true} {
+		d := newDisk(t, o)
+		d.fill(1, 0, 8192)
+		id := d.record().VolumeID
+		if status, answer := d.route("DELETE /V"+query, ""); status != 204 && status != 202 {
+			t.Fatalf("DELETE%s: %d %s", query, status, answer)
+		}
+		await.Until(t, "the volume is gone", func() bool { status, _ := d.route("GET /V", ""); return status == 404 })
+		if left := get(filepath.Glob(filepath.Join(o.Store, id, "s", "*")))(t); (len(left) > 0) != want {
+			t.Errorf("DELETE%s has left the segments %v", query, left)
+		}
 	}
 }
 
@@ -268,67 +273,4 @@ func TestExportFromAnotherHost(t *testing.T) {
 	var image bytes.Buffer
 	get(d.on("h2").Export(t.Context(), d.at("s"), &image, manage.ExportOptions{Raw: true}))(t)
 	wantFilled(t, bytes.NewReader(image.Bytes()), 5, 0, 8192)
-}
-
-// beginDeletion sends a plain DELETE until that leaves a job. The agent of agentFor shares its ID with an agent that
-// reaches no folder, and the server knows only the newer claim.
-func (d *disk) beginDeletion() {
-	d.t.Helper()
-	id, c := d.record().VolumeID, client(d.t)
-	await.Until(d.t, "a job is to complete the deletion", func() bool {
-		d.wantRoute(204, "DELETE /V", "")
-		return len(get(jobclient.Unfinished(d.t.Context(), c, id))(d.t)) > 0
-	})
-}
-
-// A script of 0.9.0 keeps the objects by sending its later steps, at any time. A script of 0.10.0 waits for the end.
-func TestRouteDeletionKeepsTheObjectsOfASlowCaller(t *testing.T) {
-	if testing.Short() {
-		t.Skip("agents leave the deletion to its caller for 10 s")
-	}
-	o := inFolder(t, 8192)
-	agentFor(t, o.Store)
-	d, clone := newDisk(t, o), futureDisk(t)
-	d.fill(1, 0, 8192)
-	d.snapshot("s")
-	made := d.wantRoute(201, "POST", clone.cloning(d), waiting)
-	clone.fill(2, 0, 4096)
-	d.wantRoute(204, "DELETE /V?with_snapshots=true", "", waiting)
-
-	clone.beginDeletion()
-	await.Until(t, "the volume is gone", func() bool { status, _ := clone.route("GET /V", ""); return status == 404 })
-	for _, id := range []string{made.VolumeID, made.ClonedFrom.VolumeID} {
-		if left := get(filepath.Glob(filepath.Join(o.Store, id, "s", "*")))(t); len(left) == 0 {
-			t.Errorf("the segments of volume %s are removed, want them kept", id)
-		}
-	}
-	clone.wantRoute(204, "DELETE /V?emptied_origin="+made.ClonedFrom.VolumeID, "")
-	clone.wantRoute(204, "DELETE /V?emptied=true", "")
-}
-
-func TestBegunDeletionCanStillRemoveTheObjects(t *testing.T) {
-	if testing.Short() {
-		t.Skip("has to be faster than the agents, which wait for 10 s")
-	}
-	o := inFolder(t, 8192)
-	agentFor(t, o.Store)
-	for name, finish := range map[string]func(*disk){
-		"route": func(d *disk) { d.wantRoute(204, "DELETE /V", "", waiting) },
-		"job": func(d *disk) {
-			job := get(jobsOf(t).Start(t.Context(), openapi.JobRequest{Kind: openapi.JobDelete, Volume: d.name}, ""))(t)
-			await.Until(t, "the job has ended", func() bool {
-				return apiclient.JobEnded(get(jobsOf(t).Get(t.Context(), job.JobID))(t))
-			})
-		},
-		"command": func(d *disk) { get(d.Delete(t.Context(), d.name, manage.DeleteOptions{}))(t) },
-	} {
-		d := newDisk(t, o)
-		d.fill(1, 0, 8192)
-		id := d.record().VolumeID
-		d.beginDeletion()
-		finish(d)
-		if left := get(filepath.Glob(filepath.Join(o.Store, id, "s", "*")))(t); len(left) > 0 {
-			t.Errorf("the %s leaves %q, want no objects", name, left)
-		}
-	}
 }

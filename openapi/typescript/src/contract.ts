@@ -555,9 +555,6 @@ export interface paths {
          * @description With `size_bytes`, the volume is empty. With `from`, it is a copy-on-write clone of a snapshot of another volume, in the same
          *     store. A [job](#operation/createJob) does the work. A snapshot that is being deleted can't be cloned (409).
          *
-         *     A request with `from`, and without `size_bytes` and `Prefer`, never gets 202. If no agent makes the clone in time, the clone is
-         *     pending: the next gateway of either volume holds the snapshot for it, and sets `cloned_from.held`.
-         *
          *     With `stores`, `adopt` or `for_import`, the server only records the volume, and the first gateway makes the disk.
          *     With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
          *     knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -588,15 +585,11 @@ export interface paths {
         post?: never;
         /**
          * Delete a volume
-         * @description With `Prefer: wait=N`, `with_snapshots` or `keep_objects`, a [job](#operation/createJob) deletes the volume. It refuses a volume
-         *     that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
+         * @description A [job](#operation/createJob) deletes the volume and its objects. It refuses a volume that has a gateway or a guest. It refuses a
+         *     volume that has snapshots (`loses-data`), unless `with_snapshots` is true. The volume's clones stay.
          *
-         *     **Without these, the request deletes the volume's snapshots, too,** and refuses a volume that has clones. The volume is `deleting`
-         *     at once, and no gateway can open it. An agent that reaches the store completes the deletion 10 seconds later.
-         *     That agent leaves the volume's objects in a folder or a bucket.
-         *
-         *     A client may complete the deletion itself: it removes the objects from the store, and repeats the request with `emptied=true`.
-         *     With `Prefer: graven-step` in the first request, no agent does. Such a client [retires](#operation/retireVolume) a volume that has clones.
+         *     `emptied` and `emptied_origin` are for the job's owner. The owner begins the deletion, removes the objects from the store, and repeats
+         *     the request with `emptied=true`. It [retires](#operation/retireVolume) a volume that has clones.
          *     If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
          *     objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
          *     which the same holds.
@@ -9356,7 +9349,7 @@ export interface operations {
         requestBody?: never;
         responses: {
             202: components["responses"]["Unfinished"];
-            /** @description The volume is deleted, or `deleting` after a request without `Prefer` and parameters. */
+            /** @description The volume is deleted. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -9366,8 +9359,8 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
             /**
-             * @description A gateway serves the volume, it has clones, it was changed at the same time, it is not `deleting` yet, or objects of a retired
-             *     volume have to be removed first.
+             * @description The volume has a gateway, a guest or snapshots, or it was changed at the same time. For a step of the job's owner: the volume is
+             *     not `deleting` yet, or objects of a retired volume have to be removed first.
              */
             409: {
                 headers: {
@@ -10181,7 +10174,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description No gateway or agent is at hand, the gateway did not answer, or it can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it, or older servers run (conflict). */
+            /** @description The gateway can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it, or older servers run (conflict). */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -10922,7 +10915,7 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
             /**
-             * @description Another snapshot of the volume has the name, no gateway or agent is at hand, the gateway did not answer, or it can't take a
+             * @description Another snapshot of the volume has the name, or the gateway can't take a
              *     snapshot (conflict), for example because the volume has 1024 or is of an old format.
              */
             409: {
@@ -11017,7 +11010,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description No gateway or agent is at hand, the gateway did not answer, or it can't delete the snapshot (conflict). */
+            /** @description The gateway can't delete the snapshot (conflict). */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -11040,7 +11033,7 @@ export interface operations {
                 format?: components["schemas"]["ContentFormat"];
                 /** @description The `snapshot_id` or name of an older snapshot of the volume. The answer then has only the changes since that snapshot. */
                 since?: components["parameters"]["SinceSnapshot"];
-                /** @description Add a checksum and the IDs of the snapshots to a diff. An upload or an import checks them. */
+                /** @description A diff ends with a checksum and the IDs of its snapshots, unless this is false. An upload or an import checks them. */
                 checked?: boolean;
             };
             header?: {

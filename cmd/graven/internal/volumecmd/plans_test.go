@@ -570,7 +570,7 @@ func TestRestoreBesideTheRemainsOfADeletedVolume(t *testing.T) {
 	s.run("volume rename claim " + schedule.DeletedClaimPrefix + "claim")
 	s.run("volume rename renamed deleted.1") // as the plugin for Proxmox VE does
 	for _, name := range []string{"stopped", "deleted.1"} {
-		s.ok(apicall.Checked(s.api.DeleteVolumeWithResponse(t.Context(), name, nil)))
+		s.ok(apicall.Checked(s.api.DeleteVolumeWithResponse(t.Context(), name, nil, apicall.AsStep)))
 	}
 
 	s.restores("backup restore --all", "[{claim restored} {gone restored} {renamed restored} {stopped failed}]")

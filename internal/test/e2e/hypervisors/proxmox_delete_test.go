@@ -42,7 +42,7 @@ func TestProxmoxDeletion(t *testing.T) {
 	a.systemd([]string{"stop", name})
 	api, err := openapi.NewClientWithResponses(p.API)
 	p.check(err)
-	_, err = apicall.Checked(api.DeleteVolumeWithResponse(t.Context(), id, nil))
+	_, err = apicall.Checked(api.DeleteVolumeWithResponse(t.Context(), id, nil, apicall.AsStep))
 	p.check(err)
 	a.hasDisks("gv", nil, volid)
 	a.call("vdisk_free", volid)

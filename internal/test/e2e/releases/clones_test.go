@@ -40,7 +40,7 @@ func TestClonesBesideReleased(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := openapi.CreateVolumeRequest{Name: "v2", From: &openapi.SnapshotOf{Volume: "v1", Snapshot: "monday"}, LogCapacityBytes: 64 << 20}
-	if _, err := apicall.Checked(api.CreateVolumeWithResponse(t.Context(), nil, r)); err != nil {
+	if _, err := apicall.Checked(api.CreateVolumeWithResponse(t.Context(), nil, r, apicall.AsStep)); err != nil {
 		t.Fatal(err)
 	}
 	refused("v2", "is a clone") // its log is empty, like that of a new disk

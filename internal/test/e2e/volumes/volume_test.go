@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/e2e"
@@ -177,6 +178,7 @@ func TestVolumeCannotBeServed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	r.Header.Set("Prefer", apicall.PreferStep)
 	rsp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)
