@@ -30,7 +30,8 @@ func (c *cluster) withSnapshots(daemon *cluster) string {
 	w := c.servedVolume("v1")
 	c.serveSnapshots("v1", w)
 	for _, name := range []string{"a", "b"} {
-		if a := c.step(http.MethodPost, "/v1/volumes/v1/snapshots", `{"name":"`+name+`"}`); a.status != http.StatusCreated {
+		a := c.step(http.MethodPost, "/v1/volumes/v1/snapshots", `{"name":"`+name+`"}`)
+		if a.status != http.StatusCreated {
 			c.t.Fatalf("snapshot: %d %s", a.status, a.body)
 		}
 	}

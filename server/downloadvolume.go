@@ -72,7 +72,8 @@ func (s *Server) snapshotForDownload(ctx context.Context, volumeID, name string)
 		case !ok:
 			return err
 		case ctx.Err() != nil:
-			return fmt.Errorf("%w: the download has no snapshot: %w", store.ErrUnavailable, s.withdraw(ctx, unfinished.job))
+			why := s.withdraw(ctx, unfinished.job)
+			return fmt.Errorf("%w: the download has no snapshot: %w", store.ErrUnavailable, why)
 		}
 		_, err = outcomeOf(s.awaitJob(ctx, unfinished.job, maxTransferWait))
 	}

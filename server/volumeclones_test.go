@@ -50,7 +50,8 @@ func TestClones(t *testing.T) {
 			t.Errorf("%s: %d %s", what, a.status, a.body)
 		}
 	}
-	if a := c.step(http.MethodPost, "/v1/volumes", cloneBody("v3", "v9")); a.problem(t).Type != openapi.ProblemNotFound {
+	a = c.step(http.MethodPost, "/v1/volumes", cloneBody("v3", "v9"))
+	if a.problem(t).Type != openapi.ProblemNotFound {
 		t.Errorf("of no volume: %d %s", a.status, a.body)
 	}
 	c.do(http.MethodPost, "/v1/logs/"+w.LogID+"/close", writerRef(w))
@@ -62,7 +63,8 @@ func TestClones(t *testing.T) {
 		t.Errorf("the clones of v1 are %+v", v.Clones)
 	}
 	v1 := made.ClonedFrom.VolumeID
-	if a := c.step(http.MethodPost, "/v1/volumes/v1/retire", ""); a.status != http.StatusOK || !strings.Contains(string(a.body), made.VolumeID) {
+	a = c.do(http.MethodPost, "/v1/volumes/v1/retire", "")
+	if a.status != http.StatusOK || !strings.Contains(string(a.body), made.VolumeID) {
 		t.Fatalf("retire v1: %d %s", a.status, a.body)
 	}
 	if from := get[openapi.Volume](c, "/v1/volumes/v2").ClonedFrom; from.Retired == nil || !from.Held || from.VolumeID != v1 {

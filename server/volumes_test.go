@@ -91,7 +91,7 @@ func TestVolumes(t *testing.T) {
 		t.Errorf("alarms of a volume without a gateway: %s", got)
 	}
 	for _, path := range []string{"/v1/volumes/v1", "/v1/volumes/v1?emptied=true"} {
-		if a := c.do(http.MethodDelete, path, ""); a.status != http.StatusNoContent {
+		if a := c.step(http.MethodDelete, path, ""); a.status != http.StatusNoContent {
 			t.Errorf("delete %s: %d %s", path, a.status, a.body)
 		}
 	}

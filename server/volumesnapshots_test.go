@@ -106,7 +106,8 @@ func TestSnapshots(t *testing.T) {
 	if a := create("b", "five"); a.status != http.StatusCreated {
 		t.Errorf("%d %s", a.status, a.body)
 	}
-	if a := c.step(http.MethodPost, "/v1/volumes/v1/resize", `{"size_bytes":2147483648}`); a.status != http.StatusNoContent {
+	a := c.step(http.MethodPost, "/v1/volumes/v1/resize", `{"size_bytes":2147483648}`)
+	if a.status != http.StatusNoContent {
 		t.Errorf("resize: %d %s", a.status, a.body)
 	}
 	if v := get[openapi.Volume](c, "/v1/volumes/v1"); v.SizeBytes != 2<<30 {
@@ -124,7 +125,8 @@ func TestSnapshots(t *testing.T) {
 		if err != nil || rsp.StatusCode() != http.StatusNoContent {
 			t.Errorf("delete %s: %v, %s", which, err, rsp.Body)
 		}
-		if a := c.step(http.MethodDelete, "/v1/volumes/v1/snapshots/"+which, ""); a.problem(t).Type != openapi.ProblemNotFound {
+		a := c.step(http.MethodDelete, "/v1/volumes/v1/snapshots/"+which, "")
+		if a.problem(t).Type != openapi.ProblemNotFound {
 			t.Errorf("delete %s again: %d %s", which, a.status, a.body)
 		}
 	}

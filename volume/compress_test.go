@@ -462,7 +462,8 @@ func TestCompactInAFullStore(t *testing.T) {
 		d.must(v.Write(t.Context(), data, 0))
 		full, stop := v.unlessFull(t.Context())
 		err := v.pack(full)
-		if stop(); !errors.Is(err, ErrFull) {
+		stop()
+		if !errors.Is(err, ErrFull) {
 			t.Fatalf("without compression, the log's data is stored with %v, want ErrFull", err)
 		}
 		v.SetCompress(new(true))

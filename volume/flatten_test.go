@@ -396,7 +396,8 @@ func flattenAtRandom(t *testing.T, random *rand.Rand) {
 	kept, keptContent, _ := l.history("kept")
 	openSnapshot(t, l.v, "kept").Close()
 	unknown := format.Name{Volume: id, Kind: format.KindSegment, Number: format.Number{Number: 1 << 30}}
-	if _, err := guard.Allows(ctx, store, scope.Snapshot{Volume: id, ID: kept}, unknown); !errors.Is(err, scope.ErrOutside) { // the guard remembers the tree
+	_, refusal := guard.Allows(ctx, store, scope.Snapshot{Volume: id, ID: kept}, unknown)
+	if err := refusal; !errors.Is(err, scope.ErrOutside) { // the guard remembers the tree
 		t.Fatal(err)
 	}
 

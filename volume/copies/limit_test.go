@@ -314,7 +314,8 @@ func TestCloneGetsNoDiscardedBlock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := format.Verify(whole, parsed); err != nil || !bytes.Contains(whole, bytes.Repeat([]byte{1}, format.BlockSize)) {
+	_, err = format.Verify(whole, parsed)
+	if err != nil || !bytes.Contains(whole, bytes.Repeat([]byte{1}, format.BlockSize)) {
 		t.Errorf("the object lacks the snapshot's block, or is damaged: %v", err)
 	}
 	byLine := make([]byte, len(whole))

@@ -66,8 +66,8 @@ func (r *CheckResult) Err() error {
 		return fault.WithHint(fault.Mark(fmt.Errorf("the copy on %s has damaged or missing objects", r.DamagedCopies[0].DaemonID), ErrDamaged),
 			"no data is lost: another copy has them, and they are being repaired from it; check again in a minute")
 	case len(r.Unchecked) > 0:
-		return fault.WithHint(fmt.Errorf("volume %s was not wholly checked: %s", r.Volume, strings.Join(r.Unchecked, "; ")),
-			"repeat the check when `graven status` shows no alarm for the volume")
+		err := fmt.Errorf("volume %s was not wholly checked: %s", r.Volume, strings.Join(r.Unchecked, "; "))
+		return fault.WithHint(err, "repeat the check when `graven status` shows no alarm for the volume")
 	}
 	return nil
 }

@@ -80,8 +80,8 @@ func TestImportCompressesWhatDoesNotFitOtherwise(t *testing.T) {
 	get(d.Create(t.Context(), d.name, o))(t)
 	d.wantContents(data)
 
-	noise := file(t, randomBytes(2, len(data)))
-	wantKind(t, "data that does not compress", errorOf(d.load(noise, manage.ImportOptions{Replace: true})), manage.ErrFull)
+	_, err := d.load(file(t, randomBytes(2, len(data))), manage.ImportOptions{Replace: true})
+	wantKind(t, "data that does not compress", err, manage.ErrFull)
 	d.wantContents(data)
 }
 

@@ -76,7 +76,8 @@ func (i *importer) wantSameBase() error {
 	if c := i.image.Check; c != nil && i.base.Name != "" {
 		if same, known := imported.Same(c.From, i.base.ID); known && !same {
 			return fault.WithHint(fault.Infer(fmt.Errorf("%s is based on a snapshot %s that differs from the snapshot of that name in volume %s", i.image.Name, i.base.Name, i.volume.Name), ErrInvalid),
-				"check from which volume it was exported, or begin anew with an export without --from; if both snapshots have the same data, export with --checked=false")
+				"check from which volume it was exported, or begin anew with an export without --from; "+
+					"if both snapshots have the same data, export with --checked=false")
 		}
 	}
 	return nil

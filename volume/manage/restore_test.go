@@ -114,7 +114,8 @@ func TestRestoreKeepsAnUnknownClone(t *testing.T) {
 		id := clone.volumeID()
 		c.Restore(t, backup)
 
-		if _, err := apicall.Checked(c.api.DeleteVolumeWithResponse(ctx, origin.name, nil, apicall.AsStep)); !openapi.IsProblem(err, openapi.ProblemConflict) {
+		_, err := apicall.Checked(c.api.DeleteVolumeWithResponse(ctx, origin.name, nil, apicall.AsStep))
+		if !openapi.IsProblem(err, openapi.ProblemConflict) {
 			t.Errorf("a deletion through the API: %v", err)
 		}
 		if _, err := c.m.Delete(ctx, origin.name, manage.DeleteOptions{Snapshots: true}); !errors.Is(err, manage.ErrLosesData) {

@@ -27,8 +27,8 @@ type BoundedDisk struct {
 	Crowded  uint64
 	MakeRoom func(context.Context) error
 
-	// Compress, unless nil, compresses what was written, and returns how many bytes it has saved in all its calls. It is
-	// called after Step bytes, and before the room runs out. Saved bytes count as room.
+	// Compress, unless nil, compresses what was written, and returns how many bytes it has saved in all its calls.
+	// It is called after Step bytes, and before the room runs out. Saved bytes count as room.
 	Step     uint64
 	Compress func(context.Context) (saved uint64, _ error)
 

@@ -90,11 +90,13 @@ func TestObjectIsExaminedOnce(t *testing.T) {
 func TestGuardFollowsTheCopy(t *testing.T) {
 	t.Parallel()
 	g := New()
-	if _, err := g.Allows(t.Context(), &memory{}, Snapshot{}, nameOf(format.KindSegment, 1)); !errors.Is(err, ErrOutside) {
+	_, err := g.Allows(t.Context(), &memory{}, Snapshot{}, nameOf(format.KindSegment, 1))
+	if !errors.Is(err, ErrOutside) {
 		t.Errorf("without a checkpoint: %v", err)
 	}
 	for _, number := range []uint64{1, 2} {
-		if _, err := g.Allows(t.Context(), snapshotAt(number), Snapshot{}, nameOf(format.KindSegment, number)); err != nil {
+		_, err := g.Allows(t.Context(), snapshotAt(number), Snapshot{}, nameOf(format.KindSegment, number))
+		if err != nil {
 			t.Errorf("with checkpoint %d: %v", number, err)
 		}
 	}
