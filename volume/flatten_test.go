@@ -397,8 +397,8 @@ func flattenAtRandom(t *testing.T, random *rand.Rand) {
 	openSnapshot(t, l.v, "kept").Close()
 	unknown := format.Name{Volume: id, Kind: format.KindSegment, Number: format.Number{Number: 1 << 30}}
 	_, refusal := guard.Allows(ctx, store, scope.Snapshot{Volume: id, ID: kept}, unknown)
-	if err := refusal; !errors.Is(err, scope.ErrOutside) { // the guard remembers the tree
-		t.Fatal(err)
+	if !errors.Is(refusal, scope.ErrOutside) { // the guard remembers the tree
+		t.Fatal(refusal)
 	}
 
 	past := map[string][]byte{"kept": keptContent}
