@@ -63,7 +63,8 @@ func TestNodeIsAdmittedAtItsPluginsAddresses(t *testing.T) {
 	for _, c := range []struct{ plugin, annotations, cilium, want string }{
 		{"flannel", "", "", "10.244.1.0, 10.244.1.1"},
 		{
-			"Calico", "projectcalico.org/IPv4Address: 10.0.0.1/24, projectcalico.org/IPv4IPIPTunnelAddr: 10.244.9.64", "",
+			"Calico", "projectcalico.org/IPv4Address: 10.0.0.1/24, projectcalico.org/IPv4IPIPTunnelAddr: 10.244.9.64",
+			"",
 			"10.244.9.64",
 		},
 		{
