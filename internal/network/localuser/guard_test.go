@@ -74,7 +74,7 @@ func TestSocketOfIPv6WithAMappedAddress(t *testing.T) {
 	if err != nil {
 		t.Skip(err)
 	}
-	defer syscall.Close(fd)
+	defer func() { _ = syscall.Close(fd) }()
 	at := addressOf(ln.Addr())
 	if err := syscall.Connect(fd, &syscall.SockaddrInet6{Port: int(at.Port()), Addr: at.Addr().As16()}); err != nil {
 		t.Skip(err)

@@ -42,5 +42,6 @@ func refuseCalls(conn net.Conn, cause error) {
 		w.Header().Set("Grpc-Status", fmt.Sprint(int(codes.PermissionDenied)))
 		w.Header().Set("Grpc-Message", cause.Error())
 	}
+	//nolint:staticcheck // net/http serves only listeners, and this is one connection
 	new(http2.Server).ServeConn(conn, &http2.ServeConnOpts{Handler: http.HandlerFunc(refuse)})
 }
