@@ -173,12 +173,16 @@ func TestWriteReleasedFeatures(t *testing.T) {
 // writeParts leaves a volume with several parts, and a clone of it.
 func (w *volumesWriter) writeParts() {
 	var data []byte
-	for block := range 48 << 20 / 4096 {
-		data = append(data, bytes.Repeat(fmt.Appendf(nil, "%8d", block), 4096/8)...) // which compresses well
-	}
 	image := filepath.Join(w.t.TempDir(), "image")
-	e2e.WriteFile(w.t, image, string(data))
-	w.run("volume", "create", "parts", "--from", image, "--capacity", "64MiB")
+	w.run("volume", "create", "parts", "--size", "48MiB", "--capacity", "64MiB")
+	// A gateway adds parts in the background, and one import may be faster than that.
+	for len(asked[openapi.Volume](&w.released, "volume", "show", "parts").Parts) < 3 && len(data) < 192<<20 {
+		for range 48 << 20 / 4096 {
+			data = append(data, bytes.Repeat(fmt.Appendf(nil, "%8d", len(data)/4096), 4096/8)...) // it compresses well
+		}
+		e2e.WriteFile(w.t, image, string(data))
+		w.run("volume", "import", "parts", image, "--yes")
+	}
 	w.disks["parts"] = data
 	w.snapshot("parts", "first", 0)
 	w.createSmall("heir", "--from", "parts@first")
