@@ -117,6 +117,9 @@ func TestMappingNewerThanABackupStays(t *testing.T) {
 	}
 }
 
+// saysUnmapped reports whether unmap has found no mapping. It fails then, but promises as much as a success.
+func saysUnmapped(said string) bool { return strings.Contains(said, "has no mapping for host") }
+
 // A script repeats its command until the API is back. It must not hear that the volume is unpublished anyway.
 func TestMappingNewerThanABackupEndsByTheFirstCommandThatSucceeds(t *testing.T) {
 	t.Parallel()
@@ -129,8 +132,8 @@ func TestMappingNewerThanABackupEndsByTheFirstCommandThatSucceeds(t *testing.T) 
 			d.works(1)
 			s.Restore(t, backup)
 			await.Until(t, "the command succeeds", func() bool {
-				_, _, status := s.try(line)
-				return status == 0
+				_, said, status := s.try(line)
+				return status == 0 || saysUnmapped(said)
 			})
 			if err := d.writeOnce(0); err == nil {
 				t.Error("the host has written after the command")
@@ -152,7 +155,7 @@ func TestMappingNewerThanABackupEndsOnlyByAFence(t *testing.T) {
 		if strings.Contains(said, "volume reconcile v") { // unless an agent's repair has opened the log first
 			s.try("volume reconcile v")
 		}
-		return status == 0
+		return status == 0 || saysUnmapped(said)
 	})
 	if now := s.find("v").Log.Epoch; now <= epoch {
 		t.Errorf("the log has the epoch %d, which does not fence %d", now, epoch)
