@@ -162,31 +162,31 @@ func (r fenceRequest) runOn(ctx context.Context, m *manage.Manager, name string)
 // evict fails if the node may still use the volume under another name. It records no name that matches nothing, since
 // Pacemaker's next attempt would match that record.
 func (r fenceRequest) evict(ctx context.Context, m *manage.Manager, v *openapi.Volume) error {
-	const hint = "give the node's name as a client in pcmk_host_map; to fence a node that is not connected, " +
-		"list the names of all clients in the parameter nodes"
-	strangers := slices.Clone(v.Clients.Dormant) // they may use the volume, and are not known to be other nodes
+	const hint = "map the node to its name as a client in pcmk_host_map, and list the clients' names of all nodes " +
+		"in the parameter nodes"
+	others := slices.Clone(v.Clients.Dormant) // they may use the volume
 	for _, c := range v.Clients.Items {
 		if mayUse(c) {
-			strangers = append(strangers, c.Name)
+			others = append(others, c.Name)
 		}
 	}
-	strangers = slices.DeleteFunc(strangers, func(name string) bool {
-		return name == r.node || slices.Contains(r.nodes, name)
-	})
-	isAbsent := slices.Contains(r.nodes, r.node) && len(strangers) == 0
-	if !hasClient(v.Clients, r.node) && !isAbsent {
+	others = slices.DeleteFunc(others, func(name string) bool { return name == r.node })
+	var doubt error
+	if i := slices.IndexFunc(others, r.mayBeNode); i >= 0 {
+		doubt = fault.WithHint(fmt.Errorf("client %q still has volume %s, and may be node %s", others[i], v.Name, r.node),
+			hint)
+	}
+	if !hasClient(v.Clients, r.node) && (doubt != nil || !slices.Contains(r.nodes, r.node)) {
 		return fault.WithHint(noClientError(v, r.node), hint)
 	}
+	_, err := m.ChangeClient(ctx, v.VolumeID, openapi.ClientEvict, r.node)
+	return cmp.Or(err, doubt)
+}
 
-	if _, err := m.ChangeClient(ctx, v.VolumeID, openapi.ClientEvict, r.node); err != nil {
-		return err
-	}
-	for _, name := range strangers {
-		one, other := strings.ToLower(name)+".", strings.ToLower(r.node)+"."
-		if strings.HasPrefix(one, other) || strings.HasPrefix(other, one) {
-			return fault.WithHint(fmt.Errorf("client %q still has volume %s, and may be node %s", name, v.Name, r.node),
-				hint)
-		}
-	}
-	return nil
+// mayBeNode reports whether another client may be the machine that is to be fenced: its name differs only by a domain,
+// or it is none of the known nodes.
+func (r fenceRequest) mayBeNode(client string) bool {
+	one, other := strings.ToLower(client)+".", strings.ToLower(r.node)+"."
+	isStranger := len(r.nodes) > 0 && !slices.Contains(r.nodes, client)
+	return isStranger || strings.HasPrefix(one, other) || strings.HasPrefix(other, one)
 }

@@ -79,3 +79,30 @@ func TestFenceGivesUp(t *testing.T) {
 		}
 	}
 }
+
+func TestFenceFailsWhileTheNodeMayWriteUnderAnotherName(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		writer, nodes string
+		fences        bool
+	}{{"h1", "h1,h2", true}, {"h2.site", "h1,h2,h2.site", false}, {"10.0.0.2", "h1,h2", false}} {
+		for _, earlier := range [][]openapi.VolumeClient{nil, {{Name: "h2", State: openapi.ClientEvicted}}} {
+			clients := &openapi.VolumeClients{
+				Items: append(earlier, openapi.VolumeClient{Name: c.writer, State: openapi.ClientWriter}),
+			}
+			v := openapi.Volume{Name: "v1", VolumeID: "id", Publication: &openapi.Publication{}, Clients: clients}
+			isFirst := true
+			status, _ := fenceAt(t, "action=off\nnodes="+c.nodes, func(w http.ResponseWriter) bool {
+				if !isFirst {
+					return false
+				}
+				isFirst = false
+				cmdtest.AnswerJSON(w, http.StatusOK, v)
+				return true
+			})
+			if (status == ui.ExitOK) != c.fences {
+				t.Errorf("%+v, after the evictions %v: exit status %d", c, earlier, status)
+			}
+		}
+	}
+}
