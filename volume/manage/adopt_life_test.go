@@ -35,6 +35,7 @@ func TestFormerClusterLeavesAnAdoptedVolumeAlone(t *testing.T) {
 
 	_, err := former.Open(t.Context(), former.name, socketIn(t))
 	wantRefusal(t, err, manage.ErrInUse, "has adopted")
+	wantRefusal(t, errorOf(former.Move(t.Context(), former.name, t.TempDir())), manage.ErrInUse, "has adopted")
 	former.delete(manage.DeleteOptions{})
 	adopted.want(2, 0, 4096)
 	adopted.want(1, 4096, 4096)

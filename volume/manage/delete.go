@@ -137,7 +137,11 @@ func (d *deletion) emptyFormer(ctx context.Context) {
 		}
 		store, err := d.openFormer(ctx, f)
 		if err == nil {
-			err = errors.Join(objects.RemoveAll(ctx, store, d.v.VolumeID, func() {}), store.Close())
+			var other string
+			if other, err = d.AdoptedBy(ctx, store, d.v.VolumeID); err == nil && other == "" {
+				err = objects.RemoveAll(ctx, store, d.v.VolumeID, func() {})
+			}
+			err = errors.Join(err, store.Close())
 		}
 		if err != nil {
 			d.Feedback.Notef("%s, where the volume was before, still has objects in the folder %s: %v", f.URL, d.v.VolumeID, err)

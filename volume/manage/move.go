@@ -79,6 +79,9 @@ func moveVolume(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to o
 		c.Feedback.Infof("That is the volume's present store, at another place: nothing is copied.")
 		return to, setStore(ctx, c, v, to.URL)
 	}
+	if err := c.RefuseAdopted(ctx, v); err != nil {
+		return to, err
+	}
 	if slices.ContainsFunc(v.FormerStores, func(f openapi.FormerStore) bool { return f.StoreID == to.StoreID }) {
 		if to, err = storeWithin(ctx, to.URL, v); err != nil {
 			return to, err

@@ -55,6 +55,9 @@ func (s *Store) empty(p *place) {
 		}
 	}()
 	done := p.Kept || s.insist("the volume's objects are not all removed from its former store yet", func(ctx context.Context) error {
+		if s.opts.Adopted != nil && s.opts.Adopted(ctx, p.Store) {
+			return s.opts.Emptied(ctx, p.ID)
+		}
 		err := objects.RemoveAll(ctx, p.Store, s.opts.Volume.String(), func() {})
 		if kept := (*objects.KeptError)(nil); errors.As(err, &kept) {
 			s.log.Warn("the volume's former store keeps some of its objects", "store", p.ID, "err", err)
@@ -103,4 +106,6 @@ type Control struct {
 	Arrived func(ctx context.Context, id format.ID) error
 	// Emptied records that a place that was given up has nothing of the volume any more.
 	Emptied func(ctx context.Context, id format.ID) error
+	// Adopted, unless nil, reports whether another cluster has adopted the objects in a former store. They stay then.
+	Adopted func(ctx context.Context, store objects.Store) bool
 }

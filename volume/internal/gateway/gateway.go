@@ -18,6 +18,7 @@ import (
 	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/internal/readcache"
 	"github.com/gravenio/graven/volume/move"
+	"github.com/gravenio/graven/volume/objects"
 	"github.com/gravenio/graven/volume/serving"
 )
 
@@ -69,6 +70,7 @@ type Gateway struct {
 	o       Options
 	lock    *socket.Lock
 	store   *move.Store
+	outside []objects.Store   // the folders and buckets in store, at the open
 	cache   *readcache.Cache  // or nil
 	copies  []*control.Copies // of the stores on the daemons' disks
 	who     control.Gateway   // set once the log is open

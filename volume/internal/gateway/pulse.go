@@ -1,14 +1,17 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/internal/adoption"
 	"github.com/gravenio/graven/volume/objects"
@@ -23,7 +26,7 @@ func errAdopted(name string, p description.Pulse, ours string) error {
 	if !p.Adopted || p.ClusterID == ours {
 		return nil
 	}
-	return fault.WithHint(InUsef("cluster %s has adopted volume %s, on host %s", p.ClusterID, name, p.Host),
+	return fault.WithHint(InUsef("cluster %s has adopted volume %s", p.ClusterID, name),
 		"use the volume there; `graven volume rm %s` makes this cluster forget the volume, and keeps its objects", name)
 }
 
@@ -37,7 +40,12 @@ func (g *Gateway) pulse() description.Pulse {
 func (g *Gateway) admit(ctx context.Context) (final bool, err error) {
 	place, own := g.store.Current(), g.pulse()
 	switch {
-	case place.Kept, len(g.Record.Stores) > 1: // a volume that is being moved may no longer need this store
+	case len(g.Record.Stores) > 1: // a volume that is being moved may no longer need a store that does not answer
+		for _, store := range g.outside {
+			err = cmp.Or(err, g.errAdoptedIn(ctx, store))
+		}
+		return true, err
+	case place.Kept:
 		return true, nil
 	case g.o.Adopt != nil:
 		own.Adopted = true
@@ -54,6 +62,33 @@ func (g *Gateway) admit(ctx context.Context) (final bool, err error) {
 		return errors.Is(err, objects.ErrRefused), err
 	}
 	return true, errAdopted(g.Record.Name, found, own.ClusterID)
+}
+
+// errAdoptedIn is errAdopted by the pulse in a store that the volume does not depend on, if that answers.
+func (g *Gateway) errAdoptedIn(ctx context.Context, store objects.Store) error {
+	ctx, cancel := context.WithTimeout(ctx, hangTime)
+	defer cancel()
+	found, _ := adoption.ReadPulse(ctx, store, g.Record.VolumeID) // whatever else uses the store meets the error, too
+	return errAdopted(g.Record.Name, found, g.pulse().ClusterID)
+}
+
+// RefuseAdopted returns an error if another cluster has adopted a volume from one of its stores.
+func (c *Cluster) RefuseAdopted(ctx context.Context, v *openapi.Volume) error {
+	for i := range v.Stores {
+		if v.Stores[i].URL == apicall.ClusterStore || c.MayUse(v.Stores[i].URL) != nil {
+			continue
+		}
+		store, err := OpenStoreAt(ctx, v, &v.Stores[i])
+		if err != nil {
+			continue // the volume's gateway reaches it, and looks itself
+		}
+		other, _ := c.AdoptedBy(ctx, store, v.VolumeID)
+		_ = store.Close() // it was only read
+		if other != "" {
+			return errAdopted(v.Name, description.Pulse{ClusterID: other, Adopted: true}, "")
+		}
+	}
+	return nil
 }
 
 // AdoptedBy returns the ID of the cluster that has adopted a volume from this cluster, or "".

@@ -31,10 +31,14 @@ func (g *Gateway) openStores(ctx context.Context) error {
 			return err
 		}
 		places = append(places, p)
+		if !p.Kept {
+			g.outside = append(g.outside, p.Store)
+		}
 	}
 	g.store = move.New(move.Options{Volume: id, Logger: g.Logger, Rate: int(g.CopyRate), Control: move.Control{
 		Arrived: func(ctx context.Context, id format.ID) error { return g.who.Arrived(ctx, g.API, id, false) },
 		Emptied: func(ctx context.Context, id format.ID) error { return g.who.Arrived(ctx, g.API, id, true) },
+		Adopted: func(ctx context.Context, in objects.Store) bool { return g.errAdoptedIn(ctx, in) != nil },
 	}}, places...)
 	return nil
 }
