@@ -79,13 +79,12 @@ func TestExportAndImport(t *testing.T) {
 	wantRefusal(t, errorOf(target.load(tuesday, plain)), manage.ErrNotFound, "import the export of monday first")
 	half := len(diffs["monday"]) / 2
 	wantRefusal(t, errorOf(target.load(pipe(diffs["monday"][:half]), plain)), nil, fmt.Sprintf("damaged at byte %d", half))
-	for _, first := range []bool{true, false} {
-		for _, from := range []manage.Image{monday, tuesday} {
-			if r := get(target.load(from, plain))(t); r.Changed != first {
-				t.Errorf("snapshot %s: changed is %t, want %t", r.Snapshot, r.Changed, first)
-			}
+	for i, from := range []manage.Image{monday, monday, tuesday, tuesday} {
+		if r := get(target.load(from, plain))(t); r.Changed != (i%2 == 0) {
+			t.Errorf("import %d, of snapshot %s: changed is %t", i, r.Snapshot, r.Changed)
 		}
 	}
+	wantRefusal(t, errorOf(target.load(monday, plain)), manage.ErrLosesData, "nothing was imported")
 	target.fill(9, 5<<20, 1<<20)
 	wantRefusal(t, errorOf(target.load(wednesday, plain)), manage.ErrLosesData, "add --rollback")
 	get(target.load(wednesday, manage.ImportOptions{Rollback: true}))(t)

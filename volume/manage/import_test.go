@@ -180,7 +180,7 @@ func TestRawImages(t *testing.T) {
 	get(d.load(raw, replace))(t)
 	wantRefusal(t, errorOf(d.load(raw, manage.ImportOptions{})), manage.ErrLosesData, "add --yes")
 
-	created, o := futureDisk(t), small(4096)
+	created, o := futureDisk(t), small(0)
 	o.Image = &raw
 	r := get(created.Create(t.Context(), created.name, o))(t)
 	wantTexts(t, strings.Join(r.Warnings, "\n"), "whole sectors")

@@ -138,5 +138,5 @@ func TestCheckFailsWhileACopyIsDown(t *testing.T) {
 	g.Stop()
 	down := h.Copies("v1")[0].DaemonID
 	h.OK(h.Agent(down).Kill())
-	h.Fails("the copy on "+down+" was not read", "volume", "check", "v1")
+	e2e.IdleSite{CopiesSite: h.CopiesSite}.Fails("the copy on "+down+" was not read", "volume", "check", "v1")
 }
