@@ -31,7 +31,8 @@ func newPackageFiles(*ui.App) *cobra.Command {
 				"completion/graven.fish": func(out *bytes.Buffer) error { return root.GenFishCompletion(out, true) },
 				"completion/_graven":     func(out *bytes.Buffer) error { return root.GenZshCompletion(out) },
 				"etc/server.yaml": func(out *bytes.Buffer) error {
-					return settingsFile(out, root, "server", map[string]string{"etcd-endpoints": "http://127.0.0.1:2379"})
+					set := map[string]string{"etcd-endpoints": "https://127.0.0.1:2379"}
+					return settingsFile(out, root, "server", set)
 				},
 				"etc/agent.yaml": func(out *bytes.Buffer) error {
 					return settingsFile(out, root, "agent", map[string]string{"dir": "/var/lib/graven", "store-dir": "/var/lib/graven/store"})

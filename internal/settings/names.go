@@ -9,7 +9,7 @@ func Names() []string {
 		advertise advertise-untried allow-downgrade api api-file audit-log check-rdma collect-rate compress-volumes
 		config copy-rate create-rate
 		daemons data default-master-key destinations dir durability encrypt-volumes etcd-ca etcd-cert etcd-endpoints
-		etcd-key
+		etcd-insecure etcd-key
 		follow-members freeze-socket
 		gateway-listen gateways hostname hosts id insecure io-flusher job-store jobs jwt-audience
 		jwt-groups-claim jwt-issuer jwt-keys jwt-roles-claim label listen local-time log-level map-only-snapshots

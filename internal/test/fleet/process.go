@@ -21,6 +21,7 @@ type Process struct {
 	dir  string // folder of the log file
 	path string
 	args []string
+	env  []string // further variables
 
 	mu       sync.Mutex
 	child    *subprocess.Process // nil while the process does not run
@@ -96,6 +97,7 @@ func (p *Process) Start() error {
 	}
 	defer log.Close()
 	cmd := exec.Command(p.path, p.args...)
+	cmd.Env = append(os.Environ(), p.env...)
 	cmd.Stdout, cmd.Stderr = log, log
 	child, err := subprocess.Start(cmd, syscall.SIGKILL)
 	if err != nil {

@@ -22,7 +22,7 @@ func (l *Lab) StartGraven(agentFlags string) {
 		graven ca issue server api --dir ca --host ` + Address + `
 		for n in 1 2 3; do graven ca issue daemon d$n --dir ca --host ` + Address + `; done`)
 	l.Start("server", "graven server --etcd-endpoints http://127.0.0.1:2379 --listen "+Address+":7070"+
-		" --tls-ca ca/ca.crt --tls-cert api.crt --tls-key api.key")
+		" --etcd-insecure --tls-ca ca/ca.crt --tls-cert api.crt --tls-key api.key")
 	l.Setenv("GRAVEN_API", API)
 	l.Setenv("GRAVEN_TLS_CA", "ca/ca.crt")
 	l.Setenv("GRAVEN_TLS_CERT", "admin.crt")

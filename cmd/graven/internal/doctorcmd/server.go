@@ -32,7 +32,7 @@ func newDoctorServer(a *ui.App, all *bool) *cobra.Command {
 and their names, its port, the space for its audit log, and each member of etcd
 with its version, health and clock.`,
 		Example: `  graven doctor server --config server.yaml
-  graven doctor server --etcd-endpoints http://10.0.0.1:2379 -v`,
+  graven doctor server --config server.yaml --listen 10.0.0.9:7070 -v`,
 		Args: ui.Exactly(),
 	}
 	fl.Register(cmd.Flags())

@@ -28,7 +28,8 @@ type IdentityFlags struct {
 	rate     int
 	insecure bool
 
-	etcdLoaded *identity.TLS // nil until etcd has read EtcdTLS, or without
+	etcdInsecure bool
+	etcdLoaded   *identity.TLS // nil until etcd has read EtcdTLS, or without
 }
 
 func (fl *IdentityFlags) flags(f *pflag.FlagSet) {
@@ -41,6 +42,8 @@ func (fl *IdentityFlags) flags(f *pflag.FlagSet) {
 	f.StringVar(&fl.EtcdTLS.CA, "etcd-ca", "", "PEM `FILE` with the certificate authority of etcd")
 	f.StringVar(&fl.EtcdTLS.Cert, "etcd-cert", "", "PEM `FILE` with the client certificate for etcd")
 	f.StringVar(&fl.EtcdTLS.Key, "etcd-key", "", "PEM `FILE` with the private key of --etcd-cert")
+	f.BoolVar(&fl.etcdInsecure, "etcd-insecure", false,
+		"use etcd without a client certificate: anyone who can connect to etcd can read and change everything")
 	f.StringSliceVar(&fl.hosts, "hosts", nil, "host names and addresses under which the server answers (default any, "+
 		"but without authentication only localhost and IP addresses)")
 	originsFlag(f, &fl.origins)
@@ -94,6 +97,10 @@ func (fl *IdentityFlags) options(a *ui.App, log *slog.Logger) (server.Options, e
 // etcd returns the options for the connection to etcd.
 func (fl *IdentityFlags) etcd(log *slog.Logger) (store.DialOptions, error) {
 	o := store.DialOptions{Logger: log}
+	if fl.EtcdTLS.Cert == "" && !fl.etcdInsecure {
+		return o, fault.Invalidf("an etcd that needs no client certificate lets anyone who can connect to it read " +
+			"and change everything: set --etcd-ca, --etcd-cert and --etcd-key, or accept that with --etcd-insecure")
+	}
 	if fl.EtcdTLS.Empty() {
 		return o, nil
 	}

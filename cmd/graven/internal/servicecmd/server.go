@@ -91,9 +91,12 @@ with a certificate of --tls-ca, a token of --tokens, or a JSON Web Token.
 Without TLS, the server listens on loopback only, unless --insecure is set.
 Without TLS and tokens, every client is an admin, and of this machine's users
 only root and the server's own user and group may connect.
-docs/operate/security.md describes roles and rights.`,
-		Example: `  graven server --etcd-endpoints http://10.0.0.1:2379,http://10.0.0.2:2379
-  graven server --etcd-endpoints http://127.0.0.1:2379 --listen 127.0.0.1:7070
+docs/operate/security.md describes roles and rights.
+
+Whoever can write to etcd is an admin, too. So the server needs a client
+certificate for etcd, unless --etcd-insecure is set.`,
+		Example: `  graven server --etcd-endpoints https://10.0.0.1:2379,https://10.0.0.2:2379 \
+    --etcd-ca ca.crt --etcd-cert api1.crt --etcd-key api1.key
   graven server --etcd-endpoints https://10.0.0.1:2379 \
     --etcd-ca ca.crt --etcd-cert api1.crt --etcd-key api1.key \
     --tls-ca ca.crt --tls-cert api1.crt --tls-key api1.key \

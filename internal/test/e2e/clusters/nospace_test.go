@@ -38,7 +38,8 @@ func TestEtcdHasNoSpace(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	out, _, status := e2e.Run(t, nil, "doctor", "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", s.Endpoints()[0])
+	out, _, status := e2e.Run(t, nil, "doctor", "server", "--listen", "127.0.0.1:0",
+		"--etcd-insecure", "--etcd-endpoints", s.Endpoints()[0])
 	if status != e2e.ExitFailed || !strings.Contains(out, "alarm nospace; compact, defragment") {
 		t.Errorf("doctor: status %d, %s", status, out)
 	}

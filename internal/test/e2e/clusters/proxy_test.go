@@ -72,7 +72,7 @@ func TestServicesPassAProxyBy(t *testing.T) {
 		proxy, api := newRefuser(t), testport.Reserve(t)
 		etcd := startEtcd(t, proxy, "")
 		awaitListener(t, etcd)
-		start(t, proxy, "server --listen "+api+" --etcd-endpoints "+asRemote(etcd))
+		start(t, proxy, "server --listen "+api+" --etcd-insecure --etcd-endpoints "+asRemote(etcd))
 		awaitDirect(t, proxy, "the server is ready", func() bool {
 			_, _, status := e2e.Run(t, nil, "status", "--api", api)
 			return status == 0

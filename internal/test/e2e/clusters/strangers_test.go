@@ -33,7 +33,8 @@ func newOpenSite(t *testing.T) openSite {
 	t.Helper()
 	s := openSite{Dev: e2e.StartDev(t, t.TempDir(), "--daemons", "1", "--pool-size", e2e.SmallPool)}
 	s.etcd = s.Process.Await(t, `(?m)^etcd .* http://(\S+)$`)[1]
-	s.server = e2e.Start(t, nil, "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", "http://"+s.etcd)
+	s.server = e2e.Start(t, nil, "server", "--listen", "127.0.0.1:0",
+		"--etcd-insecure", "--etcd-endpoints", "http://"+s.etcd)
 	dir := t.TempDir()
 	s.agent = e2e.Start(t, nil, "agent", "--api", s.API, "--id", "d9", "--dir", dir, "--pool-size", e2e.SmallPool,
 		"--store-dir", filepath.Join(dir, "store"), "--metrics-listen", "127.0.0.1:0",

@@ -79,7 +79,7 @@ func TestNobodyReadsTheLog(t *testing.T) {
 	c := e2e.StartDev(t, t.TempDir(), "--daemons", "1", "--pool-size", e2e.SmallPool)
 	etcd := c.Process.Await(t, `(?m)^etcd .* (http://\S+)$`)[1]
 	for word, args := range map[string][]string{
-		"serving the API": {"server", "--listen", "127.0.0.1:0", "--etcd-endpoints", etcd},
+		"serving the API": {"server", "--listen", "127.0.0.1:0", "--etcd-insecure", "--etcd-endpoints", etcd},
 		"registered":      {"agent", "--id", "d9", "--dir", filepath.Join(t.TempDir(), "d9"), "--api", c.API, "--pool-size", e2e.SmallPool},
 		"ready":           {"dev", "--daemons", "1", "--data", t.TempDir(), "--api", "127.0.0.1:0", "--pool-size", e2e.SmallPool},
 	} {
@@ -99,7 +99,8 @@ func TestReaderOfTheLogHangs(t *testing.T) {
 	e2e.Long(t)
 	c := e2e.StartDev(t, t.TempDir(), "--daemons", "1", "--pool-size", e2e.SmallPool)
 	etcd := c.Process.Await(t, `(?m)^etcd .* (http://\S+)$`)[1]
-	cmd, _, line := piped(t, "serving the API", "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", etcd)
+	cmd, _, line := piped(t, "serving the API", "server", "--listen", "127.0.0.1:0",
+		"--etcd-insecure", "--etcd-endpoints", etcd)
 	_, address, _ := strings.Cut(line, "address=")
 	address, _, _ = strings.Cut(address, " ")
 	api := e2e.Observer{T: t, API: address}.Client().API()

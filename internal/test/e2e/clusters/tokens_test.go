@@ -32,7 +32,8 @@ func newTokenSite(t *testing.T, signers ...ed25519.PrivateKey) *tokenSite {
 	s := &tokenSite{t: t, tokens: filepath.Join(dir, "tokens"), keys: filepath.Join(dir, "jwks.json")}
 	e2e.WriteFile(t, s.tokens, "")
 	s.believe(signers...)
-	p := e2e.Start(t, nil, "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", c.Process.Await(t, `(?m)^etcd .* (http://\S+)$`)[1],
+	p := e2e.Start(t, nil, "server", "--listen", "127.0.0.1:0",
+		"--etcd-insecure", "--etcd-endpoints", c.Process.Await(t, `(?m)^etcd .* (http://\S+)$`)[1],
 		"--tokens", s.tokens, "--jwt-keys", s.keys, "--jwt-issuer", "https://id.example", "--jwt-audience", "graven",
 		"--jwt-roles-claim", "roles", "--jwt-groups-claim", "teams")
 	s.api = "http://" + p.Await(t, `serving the API" address=(\S+)`)[1]

@@ -33,7 +33,7 @@ func newNetwork(b *testing.B) *network {
 	h.run("ip link add name hub address 02:00:00:00:00:01 up type bridge")
 	h.run("ip address add %s/24 dev hub", address)
 	h.exec("etcd --data-dir %s --listen-client-urls %[2]s --advertise-client-urls %[2]s --listen-peer-urls %[3]s --initial-advertise-peer-urls %[3]s --initial-cluster default=%[3]s", b.TempDir(), etcd, peer)
-	server := h.exec("graven server --insecure --listen %s:7070 --etcd-endpoints %s", address, etcd)
+	server := h.exec("graven server --insecure --listen %s:7070 --etcd-insecure --etcd-endpoints %s", address, etcd)
 	await.Until(b, server.Stderr, func() bool { return h.start("daemon ls").Exit(b) == 0 })
 	return &network{host: h}
 }

@@ -227,7 +227,7 @@ func TestAppendGoesOnWithoutAPI(t *testing.T) {
 	e2e.Long(t)
 	c := e2e.StartDev(t, t.TempDir(), "--daemons", "2", "--pool-size", e2e.SmallPool)
 	etcd := c.Process.Await(t, `(?m)^etcd .* (http://\S+)$`)[1]
-	srv := e2e.Start(t, nil, "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", etcd)
+	srv := e2e.Start(t, nil, "server", "--listen", "127.0.0.1:0", "--etcd-insecure", "--etcd-endpoints", etcd)
 	api := "http://" + srv.Await(t, `serving the API" address=(\S+)`)[1]
 	d3 := []string{
 		"agent", "--id", "d3", "--dir", filepath.Join(t.TempDir(), "d3"), "--listen", testport.Reserve(t),
@@ -260,7 +260,8 @@ func TestAppendGoesOnWithoutAPI(t *testing.T) {
 		t.Fatalf("append: exit status %d\n%s", status, p.Stderr())
 	}
 	// A new writer needs d3, and d3 serves none before it is registered again.
-	e2e.Start(t, nil, "server", "--listen", strings.TrimPrefix(api, "http://"), "--etcd-endpoints", etcd)
+	e2e.Start(t, nil, "server", "--listen", strings.TrimPrefix(api, "http://"),
+		"--etcd-insecure", "--etcd-endpoints", etcd)
 	c.AwaitState("d3", openapi.DaemonUp)
 	got := []byte(e2e.Must(t, "log", "read", "l1", "--takeover", "--api", c.API))
 	e2e.Compare(t, got, data)

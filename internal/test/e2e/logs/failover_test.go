@@ -24,7 +24,8 @@ func TestServerKilled(t *testing.T) {
 	var servers [2]*e2e.Process
 	var urls [2]string
 	for i := range servers {
-		servers[i] = e2e.Start(t, nil, "server", "--listen", "127.0.0.1:0", "--ttl", e2e.ShortLease.String(), "--etcd-endpoints", etcd)
+		servers[i] = e2e.Start(t, nil, "server", "--listen", "127.0.0.1:0", "--ttl", e2e.ShortLease.String(),
+			"--etcd-insecure", "--etcd-endpoints", etcd)
 		urls[i] = "http://" + servers[i].Await(t, `serving the API" address=(\S+)`)[1]
 	}
 	api := urls[0] + "," + urls[1]
