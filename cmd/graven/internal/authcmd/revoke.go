@@ -26,6 +26,7 @@ import (
 
 func newCARevoke(a app) *cobra.Command {
 	var dir string
+	var force bool
 	cmd := &cobra.Command{
 		Use:   "revoke FILE|NAME",
 		Short: "Revoke a certificate, or all certificates of a name",
@@ -33,19 +34,23 @@ func newCARevoke(a app) *cobra.Command {
 servers, agents and proxies then refuse them, also on open connections. A
 revocation is permanent; issue a new certificate if you need one.
 
+The authority keeps no list of names. So NAME needs --force, unless its
+certificate is in the current folder as NAME.crt.
+
 On a host of graven cluster, all hosts follow within seconds. Elsewhere, the
 command writes ca.crt.revoked in --dir: copy it beside ca.crt on every host.`,
 		Example: `  graven ca revoke alice.crt
-  graven ca revoke alice`,
+  graven ca revoke alice --force`,
 		Args: ui.Exactly("FILE|NAME"),
 	}
 	dirFlag(cmd, &dir)
+	cmd.Flags().BoolVar(&force, "force", false, "also revoke a name that no certificate confirms")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		h, err := a.revocationHost(cmd, dir)
 		if err != nil {
 			return err
 		}
-		entries, err := a.revoke(cmd.Context(), h, dir, args[0])
+		entries, err := a.revoke(cmd.Context(), h, dir, args[0], force)
 		if err != nil {
 			return err
 		}
@@ -58,7 +63,7 @@ command writes ca.crt.revoked in --dir: copy it beside ca.crt on every host.`,
 }
 
 // revoke changes the list of the host's cluster, or without a host that in a folder.
-func (a app) revoke(ctx context.Context, h *manager.Host, dir, what string) ([]revocation.Entry, error) {
+func (a app) revoke(ctx context.Context, h *manager.Host, dir, what string, force bool) ([]revocation.Entry, error) {
 	authorities := filepath.Join(dir, CACertName)
 	if h != nil {
 		authorities = h.Machine.Path(machine.CAFile)
@@ -69,6 +74,11 @@ func (a app) revoke(ctx context.Context, h *manager.Host, dir, what string) ([]r
 	}
 	if err := a.checkNotOwn(r, h != nil); err != nil {
 		return nil, err
+	}
+	if r.Name != "" && !force {
+		if err := confirmName(r.Name, authorities); err != nil {
+			return nil, err
+		}
 	}
 	if h != nil {
 		entries, late, err := h.Revoke(ctx, r)
@@ -112,6 +122,21 @@ func revocationOf(what, authorities string) (r manager.Revocation, _ error) {
 		return r, fault.WithHint(fmt.Errorf("%s is of another authority than %s", what, authorities), "revoke it in its own cluster; certificates for etcd can't be revoked")
 	}
 	return manager.Revocation{Holder: identity.HolderOf(chain[0])}, nil
+}
+
+// confirmName looks for a name's certificate where `graven ca issue` writes it. The revocation of a mistyped name would
+// leave the intended certificates valid.
+func confirmName(name, authorities string) error {
+	if _, err := readList(authorities); err != nil { // with a damaged list, no certificate would be trusted
+		return err
+	}
+	r, err := revocationOf(name+".crt", authorities)
+	if err == nil && revocation.ParseHolder(r.Holder).Name == name {
+		return nil
+	}
+	return fault.WithHint(
+		fmt.Errorf("the current folder has no certificate of %s from this authority, so nothing was revoked", name),
+		"name the certificate's file; or check the name's spelling, and add --force")
 }
 
 // checkNotOwn keeps an admin from locking themselves out.

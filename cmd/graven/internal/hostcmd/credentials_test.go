@@ -81,7 +81,7 @@ func TestCredentialsCountOnAllServers(t *testing.T) {
 
 	for range 2 {
 		h3.auth(t, "", "token", "rm", "me")
-		h2.auth(t, "", "ca", "revoke", "alice", "--dir", h2.Path(machine.AuthorityDir))
+		h2.auth(t, "", "ca", "revoke", "alice", "--force", "--dir", h2.Path(machine.AuthorityDir))
 	}
 	for server := 1; server <= 3; server++ {
 		if got := problem(server, token) + problem(server, alice); strings.Count(got, "was revoked") != 2 {
