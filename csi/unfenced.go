@@ -59,11 +59,23 @@ func (p *nodePod) wouldRunTwice() bool {
 	isOfNode := slices.ContainsFunc(p.Metadata.Owners, func(o kube.Reference) bool {
 		return o.Kind == "DaemonSet" || o.Kind == "Node"
 	})
-	stays := p.Metadata.Deleted == "" && slices.ContainsFunc(p.Spec.Tolerations, func(t toleration) bool {
-		return t.Operator == "Exists" && t.TolerationSeconds == nil && (t.Key == "" || t.Key == outOfService) &&
-			(t.Effect == "" || t.Effect == "NoExecute")
-	})
+	// When the other taint evicts the pod, ours lets Kubernetes delete it without the node's word.
+	stays := p.Metadata.Deleted == "" && p.outlasts(outOfService) && p.outlasts("node.kubernetes.io/unreachable")
 	return !isOfNode && !stays && p.Status.Phase != "Succeeded" && p.Status.Phase != "Failed"
+}
+
+// outlasts reports whether the pod tolerates a taint, and none of its tolerations for that taint has a limit.
+func (p *nodePod) outlasts(taint string) (tolerates bool) {
+	for _, t := range p.Spec.Tolerations {
+		if !slices.Contains([]string{"", taint}, t.Key) || !slices.Contains([]string{"", "NoExecute"}, t.Effect) {
+			continue
+		}
+		if t.TolerationSeconds != nil {
+			return false
+		}
+		tolerates = tolerates || t.Operator == "Exists"
+	}
+	return tolerates
 }
 
 func (p *nodePod) writesTo(volume string) bool {
@@ -105,8 +117,9 @@ func (l *LostNodes) isSafeClaim(ctx context.Context, namespace, name string) (bo
 	type claim struct{ Spec struct{ VolumeName string } }
 	type volume struct {
 		Spec struct {
-			CSI                           struct{ Driver string }
-			Local, HostPath, NodeAffinity *struct{}
+			CSI             struct{ Driver string }
+			Local, HostPath *struct{}
+			NodeAffinity    struct{ Required nodeSelector }
 		}
 	}
 	path := kube.Path("v1", "namespaces", namespace, "persistentvolumeclaims", name)
@@ -118,6 +131,28 @@ func (l *LostNodes) isSafeClaim(ctx context.Context, namespace, name string) (bo
 	if v == nil {
 		return false, err
 	}
-	isLocal := v.Spec.NodeAffinity != nil && (v.Spec.Local != nil || v.Spec.HostPath != nil)
+	isLocal := v.Spec.NodeAffinity.Required.namesOneNode() && (v.Spec.Local != nil || v.Spec.HostPath != nil)
 	return v.Spec.CSI.Driver == Name || isLocal, nil
+}
+
+// nodeSelector chooses the nodes that fulfill all requirements of any term.
+type nodeSelector struct {
+	NodeSelectorTerms []struct{ MatchExpressions, MatchFields []nodeRequirement }
+}
+
+type nodeRequirement struct {
+	Key, Operator string
+	Values        []string
+}
+
+// namesOneNode tells a node's own disk from shared storage that several nodes have mounted.
+func (s nodeSelector) namesOneNode() bool {
+	if len(s.NodeSelectorTerms) != 1 {
+		return false
+	}
+	term := s.NodeSelectorTerms[0]
+	return slices.ContainsFunc(slices.Concat(term.MatchExpressions, term.MatchFields), func(r nodeRequirement) bool {
+		isName := r.Key == "kubernetes.io/hostname" || r.Key == "metadata.name"
+		return isName && r.Operator == "In" && len(r.Values) == 1
+	})
 }

@@ -25,13 +25,31 @@ func TestNodeWithUnfencedStorageStaysInService(t *testing.T) {
 	}
 
 	const claimed, ofNode = "persistentVolumeClaim: {claimName: p-v}", "hostPath: {path: /mnt}"
+	const (
+		onOne   = "{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [n1]}]}"
+		onOther = "{matchFields: [{key: metadata.name, operator: In, values: [n0]}]}"
+		onTwo   = "{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [n0, n1]}]}"
+		onAll   = "{matchExpressions: [{key: kubernetes.io/os, operator: In, values: [linux]}]}"
+
+		tolerant = "spec: {tolerations: [{key: " + outOfService + ", operator: Exists}, " +
+			"{key: node.kubernetes.io/unreachable, operator: Exists"
+	)
+	local := func(terms string) string {
+		return "local: {}, nodeAffinity: {required: {nodeSelectorTerms: [" + terms + "]}}"
+	}
 	for _, c := range []struct {
 		name, volume, pv, pod string
 		marked                bool
 	}{
 		{name: "Graven's claim", volume: claimed, pv: "csi: {driver: " + Name + "}", marked: true},
 		{name: "a secret", volume: "secret: {}", marked: true},
-		{name: "a local disk", volume: claimed, pv: "local: {}, nodeAffinity: {required: {}}", marked: true},
+		{name: "a local disk", volume: claimed, pv: local(onOne), marked: true},
+		{name: "a local disk by the node's name", volume: claimed, pv: local(onOther), marked: true},
+		{name: "a local folder of two nodes", volume: claimed, pv: local(onTwo)},
+		{name: "a local folder with two terms", volume: claimed, pv: local(onOne + ", " + onOther)},
+		{name: "a local folder of all nodes", volume: claimed, pv: local(onAll)},
+		{name: "a pod that tolerates both taints", volume: ofNode, pod: tolerant + "}]}", marked: true},
+		{name: "a pod that the other taint evicts", volume: ofNode, pod: tolerant + ", tolerationSeconds: 300}]}"},
 		{name: "NFS", volume: "nfs: {server: s}"},
 		{name: "a kind of the future", volume: "unheardOf: {}"},
 		{name: "a claim of NFS", volume: claimed, pv: "nfs: {server: s}"},
