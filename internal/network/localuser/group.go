@@ -10,19 +10,21 @@ import (
 )
 
 // isMember reports whether a socket's owner has a group: by the machine's list of users, or else by the credentials of
-// its process, as systemd's SupplementaryGroups= and a container's runtime set them.
-func isMember(o owner, gid string) bool {
+// its process, as systemd's SupplementaryGroups= and a container's runtime set them. It is unsure if only some of the
+// processes that may hold the socket have the group.
+func isMember(o owner, gid string) (member, unsure bool) {
 	if u, err := user.LookupId(fmt.Sprint(o.uid)); err == nil {
 		if groups, _ := u.GroupIds(); u.Gid == gid || slices.Contains(groups, gid) {
-			return true
+			return true, false
 		}
 	}
-	return processesHave(o, gid)
+	with, without := processesHave(o, gid)
+	return with && !without, with && without
 }
 
-// processesHave reports whether all processes that may hold the socket have a group. A socket does not record its
-// groups or its process, and only root sees the descriptors of another user.
-func processesHave(o owner, gid string) (found bool) {
+// processesHave reports whether processes with a group, and processes without it, may hold the socket. A socket does
+// not record its groups or its process, and only root sees the descriptors of another user.
+func processesHave(o owner, gid string) (with, without bool) {
 	const effective = 1                           // in the lines Uid and Gid
 	processes, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
 	for _, process := range processes {
@@ -36,12 +38,10 @@ func processesHave(o owner, gid string) (found bool) {
 		if min(len(uids), len(gids)) <= effective || uids[effective] != fmt.Sprint(o.uid) || !mayHold(process, o) {
 			continue
 		}
-		if gids[effective] != gid && !slices.Contains(lines["Groups"], gid) {
-			return false
-		}
-		found = true
+		has := gids[effective] == gid || slices.Contains(lines["Groups"], gid)
+		with, without = with || has, without || !has
 	}
-	return found
+	return with, without
 }
 
 func mayHold(process string, o owner) bool {

@@ -34,10 +34,18 @@ type Guard struct {
 	Advice string
 	// Logger gets the refusals, at a limited rate; nil for none.
 	Logger *slog.Logger
+
+	warnSlow func() // nil without a logger
 }
 
 // Listener returns a listener whose Accept returns only the admitted connections of ln, unchanged.
 func (g Guard) Listener(ln net.Listener) net.Listener {
+	if g.Logger != nil {
+		g.warnSlow = sync.OnceFunc(func() {
+			g.Logger.Warn("new connections are slow, because their users are looked up in /proc/net; "+
+				"allow AF_NETLINK in the service's unit, and load the module tcp_diag", "addr", ln.Addr())
+		})
+	}
 	l := &listener{Listener: ln, guard: g, room: make(chan struct{}, maxRefusals), warnings: rate.NewLimiter(1, 20)}
 	l.closed, l.close = context.WithCancel(context.Background())
 	return l
@@ -49,26 +57,37 @@ func (g Guard) check(conn net.Conn) error {
 	if !there.IsValid() {
 		return nil // no TCP
 	}
-	find := ownerOf
 	isLocal := here.Addr().IsLoopback() || there.Addr().IsLoopback() || here.Addr() == there.Addr()
-	if !isLocal { // the peer may be at another address of this machine, which is not worth reading the tables
-		find = func(at, peer netip.AddrPort) owner { o, _ := askKernel(at, peer); return o }
+	peer, ok := askKernel(there, here)
+	if !ok && isLocal { // another peer may be at another address of this machine, which is not worth reading the tables
+		peer = g.fromTables(there, here)
 	}
-	peer := find(there, here)
 	switch {
 	case !peer.isOpen() && !isLocal:
 		return nil
-	// A peer may send a request and reset its connection, and another user may then connect from the same port. Our end
-	// of that second connection has not been accepted, so no process has it open.
-	case !peer.isOpen() || !find(here, there).isOpen():
+	// A peer may send a request and reset its connection, and another user may then connect from the same port.
+	case !peer.isOpen() || !isConnected(conn):
 		return errClosed
 	}
 	return g.checkUser(peer)
 }
 
+// fromTables warns if the tables have a socket that the kernel did not name.
+func (g Guard) fromTables(at, peer netip.AddrPort) owner {
+	o := readTables(at, peer)
+	if o.isOpen() && g.warnSlow != nil {
+		g.warnSlow()
+	}
+	return o
+}
+
 func (g Guard) checkUser(peer owner) error {
 	uid, own, gid := fmt.Sprint(peer.uid), fmt.Sprint(os.Geteuid()), fmt.Sprint(os.Getegid())
-	if uid == "0" || uid == own || (g.Also != nil && uid == g.Also.Uid) || isMember(peer, gid) {
+	if uid == "0" || uid == own || (g.Also != nil && uid == g.Also.Uid) {
+		return nil
+	}
+	member, unsure := isMember(peer, gid)
+	if member {
 		return nil
 	}
 	group, advice := gid, g.Advice
@@ -77,6 +96,9 @@ func (g Guard) checkUser(peer owner) error {
 	}
 	if advice == "" {
 		advice = "run the client as one of these, or set up TLS"
+	}
+	if unsure {
+		advice = "only some of this user's processes have that group, so add the user to it with usermod -aG"
 	}
 	admitted := "root"
 	if own != "0" {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -187,5 +188,43 @@ func TestListenerTellsTheCauseAndGoesOn(t *testing.T) {
 	defer conn.Close()
 	if conn.RemoteAddr().String() != own.LocalAddr().String() {
 		t.Errorf("accepted %v, want %v", conn.RemoteAddr(), own.LocalAddr())
+	}
+}
+
+func TestRefusalNamesProcessesWithoutTheGroup(t *testing.T) {
+	const otherGroup = 54322
+	client, server := connect(t, stranger.Dialer(t), "127.0.0.1")
+	for _, gid := range []uint32{uint32(os.Getegid()), otherGroup} {
+		socket, err := client.File()
+		if err != nil {
+			t.Fatal(err)
+		}
+		holder := exec.Command(disk.Tool(t, "cat"))
+		holder.Stdin = socket
+		holder.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: stranger.UID, Gid: gid}}
+		if err := errors.Join(holder.Start(), socket.Close()); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _, _ = holder.Process.Kill(), holder.Wait() })
+	}
+	if err := (Guard{}).check(server); !strings.Contains(fmt.Sprint(err), "usermod") {
+		t.Errorf("got %v, want a refusal that names usermod", err)
+	}
+}
+
+func TestListenerWarnsOnceOfTheTables(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var log strings.Builder
+	l := Guard{Logger: slog.New(slog.NewTextHandler(&log, nil))}.Listener(ln).(*listener)
+	defer l.Close()
+	client, _ := connect(t, &net.Dialer{}, "127.0.0.1")
+	for range 2 {
+		l.guard.fromTables(addressOf(client.LocalAddr()), addressOf(client.RemoteAddr()))
+	}
+	if strings.Count(log.String(), "AF_NETLINK") != 1 {
+		t.Errorf("the log has %q, want one warning", &log)
 	}
 }

@@ -3,10 +3,12 @@ package localuser
 import (
 	"encoding/binary"
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
@@ -77,12 +79,15 @@ func askKernel(at, peer netip.AddrPort) (_ owner, ok bool) {
 // readTables is askKernel by the tables in /proc/net. It takes milliseconds, but needs neither netlink nor a module.
 func readTables(at, peer netip.AddrPort) owner {
 	const fieldAt, fieldPeer, fieldUID, fieldInode = 1, 2, 7, 9
-	for file, form := range map[string]func(netip.Addr) netip.Addr{
-		"/proc/net/tcp":  netip.Addr.Unmap,
-		"/proc/net/tcp6": func(a netip.Addr) netip.Addr { return netip.AddrFrom16(a.As16()) },
+	for _, t := range []struct {
+		file string
+		form func(netip.Addr) netip.Addr
+	}{
+		{"/proc/net/tcp", netip.Addr.Unmap}, // first, because most clients are here
+		{"/proc/net/tcp6", func(a netip.Addr) netip.Addr { return netip.AddrFrom16(a.As16()) }},
 	} {
-		table, _ := os.ReadFile(file) // a kernel without IPv6 lacks one
-		wantAt, wantPeer := inTable(form(at.Addr()), at.Port()), inTable(form(peer.Addr()), peer.Port())
+		table, _ := os.ReadFile(t.file) // a kernel without IPv6 lacks one
+		wantAt, wantPeer := inTable(t.form(at.Addr()), at.Port()), inTable(t.form(peer.Addr()), peer.Port())
 		for line := range strings.Lines(string(table)) {
 			f := strings.Fields(line)
 			if len(f) <= fieldInode || f[fieldAt] != wantAt || f[fieldPeer] != wantPeer {
@@ -107,10 +112,19 @@ func inTable(address netip.Addr, port uint16) string {
 	return fmt.Sprintf("%s:%04X", text.String(), port)
 }
 
-// ownerOf returns the owner of a socket of this machine.
-func ownerOf(at, peer netip.AddrPort) owner {
-	if o, ok := askKernel(at, peer); ok {
-		return o
+// isConnected reports whether a connection has not been reset, so that no other connection can have its addresses.
+func isConnected(conn net.Conn) bool {
+	socket, ok := conn.(syscall.Conn)
+	if !ok { // a wrapped connection; the next one has not been accepted, so no process has it open
+		here, there := addressOf(conn.LocalAddr()), addressOf(conn.RemoteAddr())
+		o, _ := askKernel(here, there)
+		return o.isOpen() || readTables(here, there).isOpen()
 	}
-	return readTables(at, peer)
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return false
+	}
+	var noPeer error
+	err = raw.Control(func(fd uintptr) { _, noPeer = unix.Getpeername(int(fd)) })
+	return err == nil && noPeer == nil
 }

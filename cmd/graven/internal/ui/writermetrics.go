@@ -97,7 +97,24 @@ func CheckMetricsAddress(address string) error {
 
 // MetricsUserFlag adds --metrics-user. The process's group would give Prometheus far more than the metrics.
 func (a *App) MetricsUserFlag(f *pflag.FlagSet) {
-	f.StringVar(&a.metricsUser, "metrics-user", "", "another `USER` who may read the metrics, such as prometheus")
+	f.StringVar(&a.metricsUser, "metrics-user", "",
+		"another `USER` who may read the metrics, by name or number, such as prometheus")
+}
+
+// metricsReader returns the user of --metrics-user, or nil. An unknown user must not cost a guest its gateway.
+func (a *App) metricsReader() *user.User {
+	if a.metricsUser == "" {
+		return nil
+	}
+	if uid, err := strconv.ParseUint(a.metricsUser, 10, 32); err == nil {
+		return &user.User{Uid: fmt.Sprint(uid)}
+	}
+	u, err := user.Lookup(a.metricsUser)
+	if err != nil {
+		Note(a.Err, "warning: --metrics-user is %q, and this host has no such user; give the user's number",
+			a.metricsUser)
+	}
+	return u
 }
 
 // ServeMetrics serves the metrics on /metrics until stop is called.
@@ -106,11 +123,7 @@ func (a *App) ServeMetrics(address string, metrics ...prometheus.Collector) (sto
 		return func() {}, nil
 	}
 	guard := localuser.Guard{Tell: localuser.TellHTTP, Advice: "name another user with --metrics-user"}
-	if a.metricsUser != "" {
-		if guard.Also, err = user.Lookup(a.metricsUser); err != nil {
-			return nil, fault.Invalidf("--metrics-user is %q, and this host has no such user", a.metricsUser)
-		}
-	}
+	guard.Also = a.metricsReader()
 	registry := prometheus.NewRegistry()
 	for _, m := range metrics {
 		if err := registry.Register(m); err != nil {
