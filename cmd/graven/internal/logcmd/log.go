@@ -54,6 +54,9 @@ func newLogCreate(a *ui.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if err := a.CheckExcluded(cmd.Context(), r.Exclude); err != nil {
+			return err
+		}
 		key := uuid.NewString()
 		rsp, err := apicall.Checked(api.CreateLogWithResponse(cmd.Context(), &openapi.CreateLogParams{IdempotencyKey: &key}, openapi.CreateLogRequest{
 			Name: args[0], Replicas: replicas, AckQuorum: ack, CapacityBytes: int64(capacity), Placement: r.Placement(),

@@ -35,6 +35,9 @@ func NewPlace(a *ui.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if err := a.CheckExcluded(cmd.Context(), r.Exclude); err != nil {
+			return err
+		}
 		labels, _ := labels.Parse(r.Labels) // they were checked
 		rsp, err := apicall.Checked(api.GetPlacementWithResponse(cmd.Context(), &openapi.GetPlacementParams{
 			Replicas:      replicas,

@@ -1,12 +1,15 @@
 package ui
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/internal/volumes/limits"
@@ -58,6 +61,34 @@ func (r *PlacementFlags) Check() error {
 	}
 	_, err := labels.Parse(r.Labels)
 	return err
+}
+
+// CheckExcluded refuses a value of --exclude that is no daemon, because the intended daemon would be used.
+func (a *App) CheckExcluded(ctx context.Context, daemons []string) error {
+	if len(daemons) == 0 {
+		return nil
+	}
+	api, err := a.Client()
+	if err != nil {
+		return err
+	}
+	body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+		return api.ListDaemonsWithResponse(ctx, &openapi.ListDaemonsParams{Limit: limit, Continue: from})
+	})
+	if err != nil {
+		return err
+	}
+	list, err := apicall.Decoded[openapi.DaemonList](body)
+	if err != nil {
+		return err
+	}
+	for _, id := range daemons {
+		if !slices.ContainsFunc(list.Items, func(d openapi.Daemon) bool { return d.DaemonID == id }) {
+			return fault.WithHint(fmt.Errorf("--exclude has %.80q, and the cluster has no such daemon", id),
+				"`graven daemon ls` lists the daemons")
+		}
+	}
+	return nil
 }
 
 // CheckMedia checks the value of --media.

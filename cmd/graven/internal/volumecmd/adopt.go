@@ -106,6 +106,9 @@ func (r *adoptFlags) run(ctx context.Context, a *ui.App, picks []manage.Pick) er
 	if err != nil {
 		return err
 	}
+	if err := a.CheckExcluded(ctx, r.placement.Exclude); err != nil {
+		return err
+	}
 	o := manage.AdoptOptions{Volumes: picks, All: r.all, Deleted: r.deleted, AcceptDataLoss: r.accept, Replicas: r.replicas, LogCapacity: int64(r.capacity), Placement: r.placement.Placement()}
 	o.Without = r.placement.Removed
 	if !r.yes {

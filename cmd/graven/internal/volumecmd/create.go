@@ -116,6 +116,9 @@ volume is deleted; if the command is killed, repeat it.`,
 		if err != nil {
 			return err
 		}
+		if err := a.CheckExcluded(cmd.Context(), r.Exclude); err != nil {
+			return err
+		}
 		if job.noWait {
 			request, err := o.JobRequest(args[0])
 			if err != nil {

@@ -142,7 +142,8 @@ func releaseNamed(ctx context.Context, m *manage.Manager, name, host string) (*m
 	if err != nil {
 		return nil, err
 	}
-	if all := v.Clients; v.Publication != nil && all != nil && len(all.Items) > 0 && !hasClient(all, host) {
+	all := v.Clients
+	if v.Publication != nil && all != nil && len(all.Items)+len(all.Dormant) > 0 && !hasClient(all, host) {
 		return nil, noClientError(v, host)
 	}
 	r, err := m.RemoveHost(ctx, v.VolumeID, host, "")

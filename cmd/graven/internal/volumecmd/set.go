@@ -90,6 +90,9 @@ all groups; --add-group and --remove-group keep the others.`,
 			return fault.Invalidf("--shared can't change together with the volume's log: run two commands")
 		}
 
+		if err := a.CheckExcluded(cmd.Context(), *exclude); err != nil {
+			return err
+		}
 		m, err := a.Volumes(ui.TransportFlags{})
 		if err == nil && f.Changed("exclude") {
 			err = addExclusion(cmd.Context(), m, args[0], o.Update, *exclude)
