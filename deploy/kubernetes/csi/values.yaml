@@ -48,6 +48,9 @@ shares:
   clients: []
   # Also keeps pods from the servers by NetworkPolicies. Turn it off if the network plugin's policies can't admit nodes.
   networkPolicy: true
+  # A pod with an inline nfs volume of the path / or /share is refused, because it could mount any share. These NFS
+  # servers, written as in the pods, are not Graven's, and stay allowed.
+  otherServers: []
   resources: {requests: {cpu: 50m, memory: 128Mi}}
   nodeSelector: {}
   tolerations: []

@@ -120,6 +120,30 @@ template:
       - {name: export, emptyDir: {}}
       - name: clients
         downwardAPI: {items: [{path: clients, fieldRef: {fieldPath: "metadata.annotations['graven.io/clients']"}}]}
+{{- if semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version }}
+---
+# kubelet mounts a pod's inline volume from the node's address, which a server admits. A server has many names and
+# addresses, so the rule goes by the paths that lead to its export. A server with a slash could hide such a path.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: graven-share}
+spec:
+  matchConstraints:
+    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
+  validations:
+    - expression: >-
+        !has(object.spec.volumes) || object.spec.volumes.all(v, !has(v.nfs) ||
+        v.nfs.server in {{ toJson ($shares.otherServers | default list) }} ||
+        !(v.nfs.server.contains("/") || v.nfs.path.matches("^[/.]*(share(/|$)|$)")))
+      message: >-
+        an inline nfs volume with the path / or /share could mount another claim's files: use a claim, or have an admin
+        add the NFS server to shares.otherServers of Graven's chart
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: graven-share}
+spec: {policyName: graven-share, validationActions: [Deny]}
+{{- end }}
 {{- if ne (toString $shares.networkPolicy) "false" }}
 ---
 # Keeps pods from the servers. For each share, the controller adds a policy that admits its nodes.

@@ -74,6 +74,29 @@ func TestChartKeepsWhatNodesNeed(t *testing.T) {
 	c.await("1", "-n graven daemonset graven-gateways", wanted)
 }
 
+func TestChartRefusesInlineMountsOfShares(t *testing.T) {
+	c := startEtcd(t)
+	c.startKubernetes(",-node-lifecycle-controller")
+	c.Run("helm template" + chart + required + ",shares.otherServers={10.0.0.9} -n default -s templates/shares.yaml |" +
+		" kubectl apply -f -")
+	pod := func(volumes string) string {
+		return `echo '{apiVersion: v1, kind: Pod, metadata: {name: p}, spec: {containers: [{name: a, image: a}],
+			` + volumes + `}}' | sed '1i ---' | kubectl create --dry-run=server -f - 2>&1`
+	}
+	inline := func(source string) string { return pod("volumes: [{name: v, nfs: {" + source + "}}]") }
+	const refusal = "shares.otherServers"
+	c.Await("(?s).*"+refusal+".*", inline("server: 10.0.0.8, path: /share")+" || true")
+	for _, path := range []string{"/", "/share/", "/share/a", "//share", "/../share", "/./"} {
+		c.wantRefused(inline("server: 10.0.0.8, path: "+path), refusal)
+	}
+	c.wantRefused(inline(`server: "10.0.0.8:/share", path: /a`), refusal)
+
+	c.Run(inline("server: 10.0.0.9, path: /share"))
+	c.Run(inline("server: 10.0.0.8, path: /shared"))
+	c.Run(pod("volumes: [{name: v, emptyDir: {}}]"))
+	c.Run(pod("automountServiceAccountToken: false"))
+}
+
 // kubelet stops the pods below the system classes first, and GKE admits the others only with a quota.
 func TestChartPriorities(t *testing.T) {
 	l := lab.New(t)
