@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -46,6 +47,8 @@ type AdoptOptions struct {
 	Placement   openapi.PlacementRules
 	// Without names the options that the volumes don't keep, by the names of their flags, such as failure-domain.
 	Without []string
+
+	watch time.Duration // 0 for adoption.WatchTime; tests shorten it
 }
 
 // AdoptedVolume is a volume that was adopted.
@@ -69,7 +72,7 @@ type AdoptResult struct {
 // rights of an admin.
 //
 // In a folder or a bucket, Adopt leaves out the volumes of any cluster that shows signs of life, for which it
-// watches up to 35 s. If such a volume is named, the error is ErrInUse.
+// watches for 35 s. If such a volume is named, the error is ErrInUse.
 //
 // If the adoption of a volume fails, Adopt goes on with the others. It then returns the result
 // together with the first error.
@@ -99,6 +102,10 @@ func (m *Manager) Adopt(ctx context.Context, store string, o AdoptOptions) (_ *A
 	}
 	plan, err := catalog.Plan(picks, o.All)
 	if err == nil && at.URL != apicall.ClusterStore {
+		if c.shared, err = openShared(ctx, store); err != nil {
+			return nil, err
+		}
+		defer func() { _ = c.shared.Close() }() // it was only read
 		if err = c.watch(ctx, catalog, plan); err == nil {
 			plan, err = catalog.Plan(picks, o.All)
 		}
@@ -120,6 +127,8 @@ type adopter struct {
 	*gateway.Cluster
 	o     AdoptOptions
 	store string
+
+	shared objects.Store // the folder or the bucket; nil for the store disks
 }
 
 // stopGateways is the remedy for adoption.ErrAlive.
@@ -128,21 +137,21 @@ const stopGateways = "stop all gateways that the volume's former cluster runs in
 // watch looks for gateways that still use the volumes of a plan.
 func (r *adopter) watch(ctx context.Context, catalog *adoption.Catalog, plan *adoption.Plan) error {
 	defer r.Feedback.TrackText(feedback.Search,
-		fmt.Sprint("watching for other users of the volumes, for up to ", adoption.WatchTime))()
+		fmt.Sprint("watching for other users of the volumes, for ", adoption.WatchTime))()
 	own, err := r.ID(ctx)
 	if err != nil {
 		return err
 	}
-	where, _, err := gateway.ParseStore(r.store)
+	return catalog.Watch(ctx, r.shared, plan, own, cmp.Or(r.o.watch, adoption.WatchTime))
+}
+
+func openShared(ctx context.Context, place string) (objects.Store, error) {
+	where, _, err := gateway.ParseStore(place)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	store, _, err := objects.Find(ctx, where)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = store.Close() }() // it was only read
-	return catalog.Watch(ctx, store, plan, own)
+	return store, err
 }
 
 // run carries out the steps, except those whose origin has failed.
@@ -194,6 +203,8 @@ func (r *adopter) warnOfOtherStores(c *adoption.Catalog, known *openapi.VolumeLi
 func adoptionFailed(name string, err error) error {
 	err = fmt.Errorf("adopt volume %s: %w", name, err)
 	switch {
+	case errors.Is(err, adoption.ErrAlive):
+		return fault.WithHint(fault.Mark(err, ErrInUse), stopGateways)
 	case openapi.IsProblem(err, openapi.ProblemNoPlacement):
 		return fault.WithHint(err, "its new log does not fit: start more agents, or repeat the command with a lower --replicas or --capacity")
 	case errors.Is(err, volume.ErrFull):
@@ -243,6 +254,11 @@ func (r *adopter) confirmPlan(ctx context.Context, plan *adoption.Plan) error {
 // adopt gives a volume its record, unless an earlier call has done so, and recovers its disk.
 func (r *adopter) adopt(ctx context.Context, s *adoption.Step, store openapi.VolumeStore) (AdoptedVolume, error) {
 	out := AdoptedVolume{Volume: s.Request.Name, VolumeID: s.ID, SizeBytes: s.Request.SizeBytes, Snapshots: s.Snapshots}
+	if r.shared != nil && !s.Unfinished { // the question and the other volumes have taken time since the watch
+		if err := s.Unchanged(ctx, r.shared); err != nil {
+			return out, err
+		}
+	}
 	if !s.Unfinished {
 		req, key := s.Request, uuid.NewString()
 		req.Stores, req.Placement, req.LogCapacityBytes = []openapi.VolumeStore{store}, r.o.Placement, cmp.Or(r.o.LogCapacity, req.LogCapacityBytes)

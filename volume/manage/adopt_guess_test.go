@@ -72,7 +72,7 @@ func TestAdoptOriginThatLooksDeleted(t *testing.T) {
 			case c.overruled:
 				o.Volumes = []manage.Pick{{Volume: id, Name: origin.name}}
 			}
-			r := get(origin.Adopt(ctx, f.dir, o))(t)
+			r := get(origin.Adopt(ctx, f.dir, o.Quickly()))(t)
 			if told := strings.Contains(strings.Join(r.Warnings, "\n"), "deleted"); told == c.overruled {
 				t.Errorf("the warnings: %q", r.Warnings)
 			}
@@ -94,10 +94,12 @@ func TestAdoptTwoVolumesWithOneName(t *testing.T) {
 	id := f.stored(b).VolumeID
 	f.forget(a, b)
 	f.redescribe(id, func(d *description.Description) { d.Name = a.name })
-	if r := get(a.Adopt(t.Context(), f.dir, manage.AdoptOptions{All: true}))(t); len(r.Adopted) > 0 || r.Left != 2 {
+	r := get(a.Adopt(t.Context(), f.dir, manage.AdoptOptions{All: true}.Quickly()))(t)
+	if len(r.Adopted) > 0 || r.Left != 2 {
 		t.Fatalf("without a choice: %+v", r)
 	}
-	get(a.Adopt(t.Context(), f.dir, manage.AdoptOptions{All: true, Volumes: []manage.Pick{{Volume: id, Name: b.name}}}))(t)
+	picked := manage.AdoptOptions{All: true, Volumes: []manage.Pick{{Volume: id, Name: b.name}}}
+	get(a.Adopt(t.Context(), f.dir, picked.Quickly()))(t)
 	a.want(1, 0, 4096)
 	b.want(2, 0, 4096)
 }
@@ -109,7 +111,8 @@ func TestAdoptGoesOnAfterAFailure(t *testing.T) {
 	id := f.stored(a).VolumeID
 	f.forget(a, b)
 	f.redescribe(id, func(d *description.Description) { d.Replicas, d.AckQuorum = 7, 4 })
-	r, err := a.Adopt(t.Context(), f.dir, manage.AdoptOptions{All: true, Volumes: []manage.Pick{{Volume: id}}})
+	picked := manage.AdoptOptions{All: true, Volumes: []manage.Pick{{Volume: id}}}
+	r, err := a.Adopt(t.Context(), f.dir, picked.Quickly())
 	if err == nil || r == nil || r.Left != 1 || len(r.Adopted) != 1 {
 		t.Fatalf("%+v, %v", r, err)
 	}

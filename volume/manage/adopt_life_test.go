@@ -1,9 +1,11 @@
 package manage_test
 
 import (
+	"context"
 	"testing"
 
 	"github.com/gravenio/graven/volume/manage"
+	"github.com/gravenio/graven/volume/serving"
 )
 
 func TestAdoptionSparesALivingCluster(t *testing.T) {
@@ -16,7 +18,8 @@ func TestAdoptionSparesALivingCluster(t *testing.T) {
 	if err != nil || len(r.Adopted) > 0 || r.Left != 2 {
 		t.Fatalf("got %+v and %v, want both volumes left", r, err)
 	}
-	wantKind(t, "the adoption of the idle volume", second.adopt(idle.volumeID(), ""), manage.ErrInUse)
+	_, err = second.m.Adopt(t.Context(), folder, manage.AdoptOptions{Volumes: []manage.Pick{{Volume: idle.name}}})
+	wantKind(t, "the adoption of the idle volume", err, manage.ErrInUse)
 	get(v.WriteAt(filled(3, 4096), 0))(t)
 	must(t, v.Close())
 	served.want(3, 0, 4096)
@@ -28,13 +31,20 @@ func TestFormerClusterLeavesAnAdoptedVolumeAlone(t *testing.T) {
 	o := small(4 << 20)
 	o.Store = folder
 	former, second := newDisk(t, o), newRestorable(t, folder)
-	former.fill(1, 0, 8192)
+	former.fill(2, 0, 8192)
+	meanwhile := manage.AdoptOptions{All: true, LogCapacity: 64 << 20, Confirm: func(context.Context, []string) error {
+		former.fill(1, 0, 8192)
+		return nil
+	}}
+	_, err := second.m.Adopt(t.Context(), folder, meanwhile.Quickly())
+	wantKind(t, "an adoption after a write during its question", err, manage.ErrInUse)
 	must(t, second.adopt(former.volumeID(), ""))
 	adopted := &disk{second.m, t, former.name}
 	adopted.fill(2, 0, 4096)
 
-	_, err := former.Open(t.Context(), former.name, socketIn(t))
+	_, err = former.Open(t.Context(), former.name, socketIn(t))
 	wantRefusal(t, err, manage.ErrInUse, "has adopted")
+	wantKind(t, "a gateway that has waited would retry", err, serving.ErrGone)
 	wantRefusal(t, errorOf(former.Move(t.Context(), former.name, t.TempDir())), manage.ErrInUse, "has adopted")
 	former.delete(manage.DeleteOptions{})
 	adopted.want(2, 0, 4096)

@@ -160,7 +160,7 @@ func TestAdoptionKeepsCompression(t *testing.T) {
 	f, data := lostFolder{t, t.TempDir()}, halfRandom(1, 4<<20)
 	d := newRestorable(t, f.dir).imported(data, new(true))
 	f.forget(d)
-	get(d.Adopt(t.Context(), f.dir, manage.AdoptOptions{All: true}))(t)
+	get(d.Adopt(t.Context(), f.dir, manage.AdoptOptions{All: true}.Quickly()))(t)
 	if on := d.record().Spec.Compress; on == nil || !*on {
 		t.Error("the volume has lost the option")
 	}
@@ -208,7 +208,7 @@ func TestAdoptedSnapshotRefusesOlderGateways(t *testing.T) {
 		d.setCompress(false)
 		c.compact(d)
 		f.forget(d)
-		get(d.Adopt(t.Context(), f.dir, manage.AdoptOptions{All: true}))(t)
+		get(d.Adopt(t.Context(), f.dir, manage.AdoptOptions{All: true}.Quickly()))(t)
 
 		older := openapi.OpenLogRequest{Volume: true, ClientLevel: 2}
 		older.Writer = openapi.WriterInfo{Name: "older", Host: "h1", PID: 1}

@@ -71,7 +71,8 @@ func classify(ctx context.Context, failed *error) {
 		}
 	}
 	mark(ErrInvalid, problem(openapi.ProblemInvalidRequest))
-	mark(ErrNotFound, problem(openapi.ProblemNotFound) || is(volume.ErrNoSnapshot, gateway.ErrDeleting) || is(serving.ErrGone) && !is(ErrUnfinished))
+	mark(ErrNotFound, problem(openapi.ProblemNotFound) || is(volume.ErrNoSnapshot, gateway.ErrDeleting) ||
+		(is(serving.ErrGone) && !is(ErrUnfinished, gateway.ErrInUse)))
 	mark(ErrExists, problem(openapi.ProblemNameTaken) || is(volume.ErrSnapshotExists))
 	mark(ErrInUse, problem(openapi.ProblemLogInUse, openapi.ProblemOtherHost) || is(gateway.ErrInUse, socket.ErrInUse, serving.ErrElsewhere))
 	mark(ErrUnavailable, gateway.IsUnreachable(err) || logopen.LacksReplicas(err) || is(replog.ErrNoQuorum))

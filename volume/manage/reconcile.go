@@ -167,6 +167,9 @@ func withSurvey(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, f fu
 // reconcileForDeletion returns an error if the deletion could destroy something that a restored
 // etcd does not know. The volume may have been deleted already, so its store decides if it can't be opened.
 func reconcileForDeletion(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, o *DeleteOptions) error {
+	if err := refuseTwin(v, o); err != nil {
+		return err
+	}
 	opening, cancel := context.WithTimeout(ctx, reconcileTime)
 	defer cancel()
 	err := reconcileAgain(opening, c, v)
@@ -232,4 +235,15 @@ func isStored(v *openapi.Volume, kind openapi.DifferenceKind, value string) bool
 // settled removes a difference from a record, as the control plane has just done.
 func settled(v *openapi.Volume, kind openapi.DifferenceKind) {
 	v.Differences = slices.DeleteFunc(v.Differences, func(d openapi.Difference) bool { return d.Kind == kind })
+}
+
+// refuseTwin keeps a rehearsal from removing the real cluster's objects. A cluster that was restored on spare hosts has
+// the same records, and may reach the same folder or bucket. But it has no replica of the volume's log.
+func refuseTwin(v *openapi.Volume, o *DeleteOptions) error {
+	isAvailable := func(r openapi.Replica) bool { return !apicall.IsUnavailable(&r) }
+	if !v.Unreconciled || o.KeepObjects || apicall.InCluster(v) || slices.ContainsFunc(v.Log.Replicas, isAvailable) {
+		return nil
+	}
+	return fault.WithHint(losesDataf("etcd was restored, and no replica of the log of volume %s is available, "+
+		"so another cluster may still use its objects", v.Name), "start the volume's agents, or add --keep-objects")
 }

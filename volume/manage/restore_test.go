@@ -99,7 +99,8 @@ func (c *restorable) awaitUnknown(id string) {
 }
 
 func (c *restorable) adopt(id, name string) error {
-	return errorOf(c.m.Adopt(c.t.Context(), c.store, manage.AdoptOptions{Volumes: []manage.Pick{{Volume: id, Name: name, Size: 4 << 20}}, LogCapacity: 64 << 20}))
+	o := manage.AdoptOptions{Volumes: []manage.Pick{{Volume: id, Name: name, Size: 4 << 20}}, LogCapacity: 64 << 20}
+	return errorOf(c.m.Adopt(c.t.Context(), c.store, o.Quickly()))
 }
 
 func (d *disk) volumeID() string { return get(d.Find(d.t.Context(), d.name))(d.t).VolumeID }

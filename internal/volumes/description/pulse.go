@@ -13,8 +13,8 @@ const PulseEvery = 10 * time.Second
 type Pulse struct {
 	ClusterID string `json:"cluster_id"`
 	Host      string `json:"host"`
-	// Beat changes with each pulse while a gateway has the volume open. It is empty after an orderly close.
-	Beat string `json:"beat,omitempty"`
+	// Beat changes with each pulse.
+	Beat string `json:"beat"`
 	// Adopted says that the cluster has adopted the volume, so any other cluster's record of the volume is outdated.
 	Adopted bool `json:"adopted,omitempty"`
 }

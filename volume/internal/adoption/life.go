@@ -33,31 +33,34 @@ func ReadPulse(ctx context.Context, store objects.Store, volumeID string) (descr
 	return description.DecodePulse(text), nil
 }
 
-// Watch looks for signs of life in a folder or a bucket, for up to WatchTime. ownCluster is the ID of the cluster that
-// wants to carry out the plan. Make the plan again afterwards: it then leaves out the volumes that are in use.
+// Watch looks for signs of life in a folder or a bucket, for as long as it is told. ownCluster is the ID of the cluster
+// that wants to carry out the plan. Make the plan again afterwards: it then leaves out the volumes that are in use.
 //
 // A volume is in use if it changes, or if one of its origins or clones does. It is also in use if it belongs to another
 // cluster of which any volume changes: that cluster still exists, and may open its idle volumes at any time.
-func (c *Catalog) Watch(ctx context.Context, store objects.Store, plan *Plan, ownCluster string) error {
+//
+// No pulse makes the watch needless. A gateway may be restarting under its guest, and one of 0.12.0 stores no pulse.
+func (c *Catalog) Watch(ctx context.Context, store objects.Store, plan *Plan, ownCluster string, d time.Duration) error {
 	var wanted []*Volume
 	for _, s := range plan.Steps {
 		if !s.Unfinished {
 			wanted = append(wanted, s.Volume)
 		}
 	}
-	for end := time.Now().Add(WatchTime); time.Now().Before(end); {
-		suspects := c.suspects(wanted, ownCluster)
-		if len(suspects) == 0 {
-			return nil
-		}
-		if err := wait.Sleep(ctx, watchPause); err != nil {
+	for end := time.Now().Add(d); time.Now().Before(end) && len(wanted) > 0; {
+		if err := wait.Sleep(ctx, min(d, watchPause)); err != nil {
 			return err
 		}
-		for _, v := range suspects {
+		for _, v := range c.dependents(wanted, ownCluster) {
 			if errors.Is(v.Err, ErrAlive) {
 				continue
 			}
-			if err := c.look(ctx, store, v, ownCluster); err != nil {
+			err := v.Unchanged(ctx, store)
+			if errors.Is(err, ErrAlive) {
+				for _, other := range c.dependents([]*Volume{v}, ownCluster) {
+					other.Err = err
+				}
+			} else if err != nil {
 				return err
 			}
 		}
@@ -81,38 +84,20 @@ func (c *Catalog) dependents(some []*Volume, ownCluster string) []*Volume {
 	return slices.DeleteFunc(c.relatives(all), func(v *Volume) bool { return v.Known })
 }
 
-// suspects returns the volumes that may have a gateway which the adoption of wanted would harm.
-func (c *Catalog) suspects(wanted []*Volume, ownCluster string) []*Volume {
-	return slices.DeleteFunc(c.dependents(wanted, ownCluster), func(v *Volume) bool {
-		if v.pulse.ClusterID == "" { // a gateway of 0.12.0 stores no pulse, but always a description
-			return v.about.VolumeID == "" || v.Deleted
-		}
-		return v.pulse.Beat == ""
-	})
-}
-
-// look compares a volume with what the catalog has read, and marks its dependents if it has changed.
-func (c *Catalog) look(ctx context.Context, store objects.Store, v *Volume, ownCluster string) error {
+// Unchanged returns ErrAlive if a volume's pulse or objects have changed since its catalog was read.
+func (v *Volume) Unchanged(ctx context.Context, store objects.Store) error {
 	pulse, err := ReadPulse(ctx, store, v.ID)
 	if err != nil {
 		return err
 	}
-	var sign error
 	if pulse != v.pulse {
-		sign = fmt.Errorf("%w: host %s of cluster %s has just used volume %s",
+		return fmt.Errorf("%w: host %s of cluster %s has just used volume %s",
 			ErrAlive, pulse.Host, pulse.ClusterID, v.Title())
-	} else {
-		err = store.List(ctx, v.ID+"/", func(name string, _ int64) error {
-			if n, ok := format.ParseName(name); ok && v.objects[n] == nil {
-				sign = fmt.Errorf("%w: a gateway has just written to volume %s", ErrAlive, v.Title())
-			}
-			return nil
-		})
 	}
-	if sign != nil {
-		for _, other := range c.dependents([]*Volume{v}, ownCluster) {
-			other.Err = sign
+	return store.List(ctx, v.ID+"/", func(name string, _ int64) error {
+		if n, ok := format.ParseName(name); ok && v.objects[n] == nil {
+			return fmt.Errorf("%w: a gateway has just written to volume %s", ErrAlive, v.Title())
 		}
-	}
-	return err
+		return nil
+	})
 }

@@ -18,17 +18,15 @@ func TestWatch(t *testing.T) {
 	t.Parallel()
 	// The volumes are a, b and c. The first two are of one cluster, and a may have a gateway.
 	for name, c := range map[string]struct {
-		cluster, beat string
-		later         func(*shelf)
-		want          []string
-		waits         bool
+		cluster string
+		later   func(*shelf)
+		want    []string
 	}{
-		"all are closed":    {"east", "", func(*shelf) {}, []string{"a", "b", "c"}, false},
-		"a crashed gateway": {"east", "1", func(*shelf) {}, []string{"a", "b", "c"}, true},
-		"an idle guest":     {"east", "1", func(s *shelf) { s.pulse(1, "east", "2") }, []string{"c"}, true},
-		"a stopping guest":  {"east", "1", func(s *shelf) { s.pulse(1, "east", "") }, []string{"c"}, true},
-		"a restored etcd":   {"ours", "1", func(s *shelf) { s.pulse(1, "ours", "2") }, []string{"b", "c"}, true},
-		"a write, no pulse": {"", "", func(s *shelf) { s.segment(1, 2, 1) }, []string{"b", "c"}, true},
+		"no gateway":                 {"east", func(*shelf) {}, []string{"a", "b", "c"}},
+		"an idle guest":              {"east", func(s *shelf) { s.pulse(1, "east", "2") }, []string{"c"}},
+		"a restored etcd":            {"ours", func(s *shelf) { s.pulse(1, "ours", "2") }, []string{"b", "c"}},
+		"a write without pulses":     {"", func(s *shelf) { s.segment(1, 2, 1) }, []string{"b", "c"}},
+		"a write after older pulses": {"east", func(s *shelf) { s.segment(1, 2, 1) }, []string{"c"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -39,17 +37,13 @@ func TestWatch(t *testing.T) {
 					s.segment(byte(i+1), 1, 1)
 				}
 				if c.cluster != "" {
-					s.pulse(1, c.cluster, c.beat)
-					s.pulse(2, c.cluster, "")
+					s.pulse(1, c.cluster, "1")
+					s.pulse(2, c.cluster, "1")
 				}
-				s.pulse(3, "west", "")
+				s.pulse(3, "west", "1")
 				defer time.AfterFunc(3*description.PulseEvery+time.Second, func() { c.later(s) }).Stop()
-				begun := time.Now() // of the bubble's clock
 				if got := s.adoptable(); !slices.Equal(got, c.want) {
 					t.Errorf("%q can be adopted, want %q", got, c.want)
-				}
-				if waited := time.Now().After(begun); waited != c.waits {
-					t.Errorf("the watch has waited: %v, want %v", waited, c.waits)
 				}
 			})
 		})
@@ -65,7 +59,7 @@ func (s *shelf) adoptable() (names []string) {
 	if err := errors.Join(err, planned); err != nil {
 		s.t.Fatal(err)
 	}
-	err = catalog.Watch(s.t.Context(), s.store, plan, "ours")
+	err = catalog.Watch(s.t.Context(), s.store, plan, "ours", WatchTime)
 	plan, planned = catalog.Plan(nil, true)
 	if err := errors.Join(err, planned); err != nil {
 		s.t.Fatal(err)

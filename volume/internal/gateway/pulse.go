@@ -15,6 +15,7 @@ import (
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/internal/adoption"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/serving"
 )
 
 // Two clusters that use one volume in a folder or a bucket delete each other's objects, and no etcd knows of both. So
@@ -26,13 +27,14 @@ func errAdopted(name string, p description.Pulse, ours string) error {
 	if !p.Adopted || p.ClusterID == ours {
 		return nil
 	}
-	return fault.WithHint(InUsef("cluster %s has adopted volume %s", p.ClusterID, name),
+	err := InUsef("cluster %s has adopted volume %s", p.ClusterID, name)
+	return fault.WithHint(fault.Mark(err, serving.ErrGone), // which ends a gateway instead of letting it wait
 		"use the volume there; `graven volume rm %s` makes this cluster forget the volume, and keeps its objects", name)
 }
 
-// pulse returns the pulse of a volume that this gateway has closed.
+// pulse returns a new pulse.
 func (g *Gateway) pulse() description.Pulse {
-	return description.Pulse{ClusterID: g.writer.Grant().Cluster.String(), Host: g.Hostname}
+	return description.Pulse{ClusterID: g.writer.Grant().Cluster.String(), Host: g.Hostname, Beat: uuid.NewString()}
 }
 
 // admit is the Admit of volume.Options. It refuses a volume that another cluster has adopted. For an adoption, it marks
@@ -109,26 +111,24 @@ func (c *Cluster) AdoptedBy(ctx context.Context, store objects.Store, volumeID s
 func (g *Gateway) keepPulsing(ctx context.Context) (stop func()) {
 	checked := g.store.Current().ID
 	end := wait.Background(context.WithoutCancel(ctx), func(ctx context.Context) {
-		for stopped := false; g.adopted.Load() == nil; {
+		for g.adopted.Load() == nil {
 			if place := g.store.Current(); !place.Kept {
-				err := g.beat(ctx, place.Store, place.ID == checked, stopped)
-				if err != nil {
+				if err := g.beat(ctx, place.Store, place.ID == checked); err != nil {
 					g.Logger.Debug("the volume's pulse was not stored", "err", err)
 				} else {
 					checked = place.ID // a move takes over whatever pulse its new store had
 				}
 			}
-			if stopped {
+			if wait.Sleep(ctx, wait.UntilBeat(description.PulseEvery)) != nil {
 				return
 			}
-			stopped = wait.Sleep(ctx, wait.UntilBeat(description.PulseEvery)) != nil
 		}
 	})
-	return func() { _ = within(describeEvery, func() error { end(); return nil }) } // else an adoption takes longer
+	return func() { _ = within(describeEvery, func() error { end(); return nil }) }
 }
 
 // beat stores one pulse. With check, it first looks whether the volume was adopted.
-func (g *Gateway) beat(ctx context.Context, store objects.Store, check, last bool) error {
+func (g *Gateway) beat(ctx context.Context, store objects.Store, check bool) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), description.PulseEvery)
 	defer cancel()
 	pulse := g.pulse()
@@ -142,9 +142,6 @@ func (g *Gateway) beat(ctx context.Context, store objects.Store, check, last boo
 			return err
 		}
 		pulse.Adopted = found.Adopted
-	}
-	if !last {
-		pulse.Beat = uuid.NewString()
 	}
 	return store.Put(ctx, description.PulseObject(g.Record.VolumeID), pulse.Encode())
 }

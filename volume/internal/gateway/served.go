@@ -119,7 +119,7 @@ func (s *servedVolume) Err() error {
 	case s.g.deleted.Load():
 		return fmt.Errorf("volume %s was deleted: %w", name, serving.ErrGone)
 	case s.g.adopted.Load() != nil:
-		return fault.Mark(*s.g.adopted.Load(), serving.ErrFenced)
+		return *s.g.adopted.Load()
 	case errors.Is(err, replog.ErrFenced), errors.Is(err, replog.ErrSuperseded):
 		return fault.WithHint(fault.Mark(fmt.Errorf("another gateway has taken over volume %s: %w", name, err), serving.ErrFenced), "`graven volume show %s` names it", name)
 	case s.g.restarts.Load():

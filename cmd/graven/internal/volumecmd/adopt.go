@@ -46,7 +46,7 @@ gives the volume another name. A volume whose name is not in the store needs
 =NAME, and is called volume-ID if it is adopted as an origin or a clone.
 
 Stop the volumes' gateways first, and start all agents with store disks. In a
-folder or a bucket, the command watches up to 35 seconds for gateways that
+folder or a bucket, the command watches 35 seconds for gateways that
 still run, and refuses the volumes of their cluster. If the command is
 interrupted, repeat it.`,
 		Example: `  graven volume adopt --all
