@@ -30,13 +30,18 @@ type preference struct {
 func preferenceOf(h http.Header) preference {
 	text := strings.Join(h.Values("Prefer"), ",")
 	p := preference{
-		step: h.Get(jobHeader) != "" || strings.Contains(text, apicall.PreferStep),
+		step: h.Get(jobHeader) != "" || h.Get(apicall.StepHeader) != "" || isStepOf12(h, text),
 		wait: preferredWait(&text, defaultJobWait), key: h.Get(idempotencyHeader),
 	}
 	if len(h.Values(ifMatchHeader)) > 0 {
 		p.etags = new(h.Get(ifMatchHeader))
 	}
 	return p
+}
+
+// isStepOf12 reports whether a program of 0.12.0 asks for a step, as it may during an upgrade. It names no User-Agent.
+func isStepOf12(h http.Header, prefer string) bool {
+	return strings.Contains(prefer, apicall.PreferStep) && strings.HasPrefix(h.Get("User-Agent"), "Go-http-client/")
 }
 
 type preferenceKey struct{}

@@ -208,5 +208,5 @@ func TestForeignSnapshotsAreRefused(t *testing.T) {
 // step is do for one step of a job's owner. These tests have no owners, and their gateways claim no jobs.
 func (c *cluster) step(method, path, body string, headers ...string) answer {
 	c.t.Helper()
-	return c.do(method, path, body, append(headers, "Prefer", apicall.PreferStep)...)
+	return c.do(method, path, body, append(headers, apicall.StepHeader, "true")...)
 }

@@ -21,11 +21,13 @@ func WithHeader(api *openapi.ClientWithResponses, name, value string) *openapi.C
 	return &openapi.ClientWithResponses{ClientInterface: &with}
 }
 
-// PreferStep is a value of the header Prefer. It asks a route of volumes or snapshots for its step, without a job.
-const PreferStep = "graven-step"
+// StepHeader asks a route of volumes or snapshots for its step, without a job. PreferStep is the value of the header
+// Prefer that did so in 0.12.0, whose servers need it during an upgrade.
+const StepHeader, PreferStep = "Graven-Step", "graven-step"
 
 // AsStep edits the request of a caller that does the rest of the operation itself.
 func AsStep(_ context.Context, r *http.Request) error {
+	r.Header.Set(StepHeader, "true")
 	r.Header.Add("Prefer", PreferStep)
 	return nil
 }

@@ -231,15 +231,15 @@ func TestRouteChangesRecords(t *testing.T) {
 // Prefer says only how long to wait.
 func TestRouteDeletionGuardsSnapshotsAndGuests(t *testing.T) {
 	t.Parallel()
-	for _, prefer := range []string{"", waiting, "Prefer: handling=lenient"} {
+	for _, prefer := range []string{"", waiting, "Prefer: graven-step"} {
 		d, used := newDisk(t, small(8192)), newDisk(t, small(8192))
 		d.snapshot("s")
-		d.wantRefusal(openapi.ProblemLosesData, "DELETE /V", "", prefer)
+		d.wantRefusal(openapi.ProblemLosesData, "DELETE /V", "", prefer, "User-Agent: curl")
 		o := socketIn(t)
 		restart := used.startGateway(o)
 		used.connectGuest(o).writes(1)
 		restart()
-		used.wantRoute(409, "DELETE /V", "", prefer)
+		used.wantRoute(409, "DELETE /V", "", prefer, "User-Agent: curl")
 		for _, kept := range []*disk{d, used} {
 			if state := kept.record().State; state == openapi.VolumeDeleting {
 				t.Errorf("with %q, the volume is %s after a refusal", prefer, state)

@@ -178,7 +178,7 @@ func TestVolumeCannotBeServed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Header.Set("Prefer", apicall.PreferStep)
+	r.Header.Set(apicall.StepHeader, "true")
 	rsp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)
