@@ -2326,6 +2326,9 @@ type CreateVolumeRequest struct {
 
 	// Together As in `SetProtectionRequest`.
 	Together string `json:"together,omitempty,omitzero"`
+
+	// WithholdPolicies The volume gets its policies, and the default policies, only when it is renamed. A restore sends this for a copy beside its original.
+	WithholdPolicies bool `json:"withhold_policies,omitempty,omitzero"`
 }
 
 // Daemon defines model for Daemon.

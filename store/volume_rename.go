@@ -66,6 +66,9 @@ func (s *Store) tryRename(
 	if err := s.publications.LeaveName(ctx, tx, v); err != nil {
 		return err
 	}
+	if err := s.protection.EndWithholding(ctx, tx, v.ID, &l.Rec); err != nil {
+		return err
+	}
 	next := v.Rec
 	next.Name = name
 	tx.If(v.Entry.Unchanged(), free.Unchanged(), l.Writer.Unchanged())

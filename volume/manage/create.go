@@ -56,6 +56,7 @@ type CreateOptions struct {
 
 	inherited        *spec.Spec // from a backup
 	inheritedParties *[]string
+	withholdPolicies bool
 	// holdOnly leaves the disk of a clone to its first gateway, once the origin keeps the snapshot. The
 	// creation then need not wait until the new log's replicas are written.
 	holdOnly bool
@@ -130,7 +131,7 @@ func (m *Manager) Create(ctx context.Context, name string, o CreateOptions) (_ *
 		wanted.LogCapacityBytes = cmp.Or(wanted.LogCapacityBytes, limits.DefaultLogCapacity)
 	}
 	c := &creation{Cluster: m.begin(), o: o, request: openapi.CreateVolumeRequest{Name: name, Inherited: o.inherited}}
-	c.request.InheritedParties = o.inheritedParties
+	c.request.InheritedParties, c.request.WithholdPolicies = o.inheritedParties, o.withholdPolicies
 	spec.Into(&c.request, wanted)
 	if err := m.do(ctx, c.Cluster, operation{request: c.jobRequest(), work: c.work, adopt: c.adopt}); err != nil {
 		return nil, err
@@ -218,7 +219,7 @@ func (c *creation) record(ctx context.Context) error {
 
 // mayInherit lets a creation go without what an older server can't inherit.
 func mayInherit(ctx context.Context) context.Context {
-	return apiclient.Optional(ctx, "inherited", "inherited_parties")
+	return apiclient.Optional(ctx, "inherited", "inherited_parties", "withhold_policies")
 }
 
 func (c *creation) post(ctx context.Context) error {

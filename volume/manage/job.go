@@ -31,6 +31,8 @@ type job struct {
 	volume   openapi.JobVolume // the first
 	deadline time.Time         // of a snapshot; zero if there is none
 	gateway  *gateway.Gateway  // nil unless the owner is the volume's gateway
+
+	withholds bool // see withholdPolicies
 }
 
 // again reports whether an earlier owner may have done the job, or a part of it.

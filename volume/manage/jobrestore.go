@@ -148,7 +148,7 @@ func (j *job) createFrom(ctx context.Context, t *openTarget, b *backup.Backup, p
 		return err
 	}
 	j.noteLeft(t, b.Volume.Specification(), inherited)
-	o.inherited, o.BlockSize = &inherited, inherited.BlockSizeBytes
+	o.inherited, o.BlockSize, o.withholdPolicies = &inherited, inherited.BlockSizeBytes, j.withholds
 	if inherited.Together != "" || j.request.Standby { // or else the user has chosen the group
 		o.inheritedParties = b.Volume.KnownParties()
 	}
@@ -182,7 +182,7 @@ func (j *job) inheritedFrom(ctx context.Context, t *openTarget, b *backup.Backup
 		}
 		if known := planner.VolumeOf(original); !known.IsDeleted() {
 			former.Together, former.Claim = "", ""
-			j.leavePolicies(b, &former)
+			j.withholdPolicies(b)
 		}
 		if original.Limits.Locked || former.Limits.Locked { // an admin's present decision counts
 			former.Limits = openapi.SetVolumeLimitsRequest(original.Limits)
@@ -206,12 +206,10 @@ func (j *job) inheritedFrom(ctx context.Context, t *openTarget, b *backup.Backup
 	return inherited, nil
 }
 
-// leavePolicies is for a copy beside the volume that has the place of the backup's volume. Such a copy mostly tests the
-// backup. Its first backup would be a full one, which no policy deletes once the copy is gone.
-func (j *job) leavePolicies(b *backup.Backup, former *spec.Spec) {
-	if !j.request.Standby && j.volume.Name != b.Volume.Name && len(j.request.Policies) == 0 {
-		former.Policies, former.DefaultPolicy = nil, new(false)
-	}
+// withholdPolicies is for a copy beside the volume that has the place of the backup's volume. Such a copy mostly tests
+// the backup. Its first backup would be a full one, which no policy deletes once the copy is gone.
+func (j *job) withholdPolicies(b *backup.Backup) {
+	j.withholds = !j.request.Standby && j.volume.Name != b.Volume.Name && len(j.request.Policies) == 0
 }
 
 // takeLastRights is for a volume that is gone. Whoever had lost it by its last backup gets no rights on its copy from
@@ -248,8 +246,9 @@ func (j *job) noteLeft(t *openTarget, ofBackup, inherited spec.Spec) {
 	if ofBackup.Claim != inherited.Claim && isWanted("claim", j.request.Claim) {
 		flags += " --claim " + ofBackup.Claim
 	}
-	if len(ofBackup.Policies) > len(inherited.Policies) && isWanted("policy", strings.Join(j.request.Policies, ",")) {
-		flags += " --policy " + strings.Join(ofBackup.Policies, ",")
+	if j.withholds && len(inherited.Policies) > 0 {
+		t.notes.Notef("volume %s gets no backups until you rename it, or give it --policy %s with `graven volume set`",
+			j.volume.Name, strings.Join(inherited.Policies, ","))
 	}
 	if flags != "" && !j.request.Standby {
 		t.notes.Notef("volume %s does not get%s, which another volume has; if it replaces that volume, move that "+
@@ -272,7 +271,7 @@ func (j *job) leaveToSuccessor(ctx context.Context, b *backup.Backup, former *sp
 		if v.IsDeleted() || (!isOfSeries && v.Name != b.Volume.Name) {
 			continue
 		}
-		j.leavePolicies(b, former)
+		j.withholdPolicies(b)
 		if isOfSeries || v.Protection.Together == former.Together {
 			former.Together = ""
 		}

@@ -23,7 +23,7 @@ const text = async (stream) => new Response(await stream).text();
 test("a download names its range or its diff", async (t) => {
   const client = await clientOf(t, (r, w) => w.writeHead(r.headers.range ? 206 : 200, BYTES).end(`${r.url} ${r.headers.range}`));
   assert.equal(await text(client.download("v1", "a+b", { offset: 5, length: 3 })), "/v1/volumes/v1/snapshots/a%2Bb/content bytes=5-7");
-  assert.equal(await text(client.download("v1", "b", { since: "a" })), "/v1/volumes/v1/snapshots/b/content?format=diff&since=a undefined");
+  assert.equal(await text(client.download("v1", "b", { since: "a" })), "/v1/volumes/v1/snapshots/b/content?format=diff&since=a&checked=true undefined");
   await assert.rejects(client.download("v1", "b", { diff: true, offset: 1 }), TypeError);
 });
 

@@ -58,6 +58,15 @@ type ProtectionRecord struct {
 	// FreezeError says why the last freeze of the guest has failed, and ThawError why the guest is still frozen.
 	FreezeError string `json:"freeze_error,omitempty"`
 	ThawError   string `json:"thaw_error,omitempty"`
+	// Withheld is nil unless the volume is a restored copy that has not been renamed, and has got no policy since. A
+	// server of 0.12.0 drops it, and the copy then needs `graven volume set --policy`.
+	Withheld *WithheldPolicies `json:"withheld,omitempty"`
+}
+
+// WithheldPolicies is what a restored copy gets when it is renamed.
+type WithheldPolicies struct {
+	Policies  []string `json:"policies,omitempty"`
+	NoDefault bool     `json:"no_default,omitempty"`
 }
 
 // TargetState is what the cluster knows of a volume's backups in one target. The target itself decides.

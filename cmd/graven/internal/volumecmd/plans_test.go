@@ -623,7 +623,7 @@ func TestRestoredVolumeReplacesADiskOfAGuest(t *testing.T) {
 	s.run("backup create data")
 	s.run("backup restore data --to fresh")
 	s.run("volume set data --policy none --together none --claim none")
-	s.run("volume set fresh --policy nightly --together vm1 --claim shop/db:ext4")
+	s.run("volume set fresh --together vm1 --claim shop/db:ext4")
 	s.run("volume rename data retired")
 	s.run("volume rename fresh data")
 	for name, want := range map[string]string{"data": "vm1 shop/db:ext4 [nightly]", "retired": "  []"} {

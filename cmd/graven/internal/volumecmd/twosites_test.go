@@ -81,6 +81,7 @@ func TestCopyOfABackupMakesNoBackups(t *testing.T) {
 	s.create("v", "a", "--policy nightly")
 	s.awaitBackup("v")
 	s.run("backup restore v --to test")
+	s.run("backup restore v --to chosen")
 	if got := s.find("test").Spec; len(got.Policies) > 0 || got.DefaultPolicy == nil || *got.DefaultPolicy {
 		t.Errorf("the copy has the policies %v, or gets the default policy", got.Policies)
 	}
@@ -90,4 +91,14 @@ func TestCopyOfABackupMakesNoBackups(t *testing.T) {
 	s.run("volume rename v former")
 	s.run("backup restore v --to v")
 	s.awaitBackup("v")
+
+	patch := openapi.UpdateVolumeRequest{Name: "plain", Policies: &[]string{}}
+	s.ok(apicall.Checked(apiclient.ManageOps(s.api).UpdateVolumeWithResponse(t.Context(), "chosen", nil, patch)))
+	if got := s.find("plain").Spec.Policies; len(got) > 0 {
+		t.Errorf("a copy that was to have no policy has %v", got)
+	}
+	s.run("volume rename test kept")
+	if got := s.find("kept").Spec; len(got.Policies) != 1 || got.DefaultPolicy != nil {
+		t.Errorf("after its rename, the copy has the policies %v, or no default policy", got.Policies)
+	}
 }
