@@ -116,6 +116,11 @@ func checkVolume(ctx context.Context, c *gateway.Cluster, v openapi.Volume, sile
 	if err != nil {
 		r.leftOut("the newest writes were not read: %v", err)
 	}
+	for _, replica := range apicall.Members(&v.Log) {
+		if apicall.IsUnavailable(&replica) {
+			r.leftOut("the log's replica on %s was not read: it is unavailable", replica.DaemonID)
+		}
+	}
 
 	found, err := readObjects(ctx, c, &v)
 	if err != nil {

@@ -101,7 +101,7 @@ func TestExportAndImport(t *testing.T) {
 
 	source.rollBack("monday")
 	source.deleteSnapshots("tuesday")
-	wantRefusal(t, errorOf(source.load(tuesday, plain)), nil, "was not imported")
+	wantRefusal(t, errorOf(source.load(pipe(diffs["tuesday"]), plain)), nil, "was not imported")
 	get(source.load(tuesday, manage.ImportOptions{OwnBase: true}))(t)
 	source.wantContents(images["tuesday"])
 }

@@ -43,11 +43,13 @@ func TestProgressAndWarnings(t *testing.T) {
 		}
 	})
 	in := io.MultiReader(bytes.NewReader(filled(0xe5, size)), heldReader{seen})
-	r := get(m.Import(t.Context(), d.name, manage.Image{Reader: in, Name: "the pipe"}, manage.ImportOptions{}))(t)
+	get(m.Import(t.Context(), d.name, manage.Image{Reader: in, Format: "raw"}, manage.ImportOptions{}))(t)
 	if !last.Ended {
 		t.Errorf("the last progress of the step is %+v", last)
 	}
-	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], "the pipe has 2097252 bytes") || !slices.Contains(notices, manage.Notice{Level: manage.LevelWarning, Text: r.Warnings[0]}) {
+	r := get(m.Import(t.Context(), d.name, file(t, filled(0xe5, size)), manage.ImportOptions{Replace: true}))(t)
+	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], "has 2097252 bytes") ||
+		!slices.Contains(notices, manage.Notice{Level: manage.LevelWarning, Text: r.Warnings[0]}) {
 		t.Errorf("the warnings are %q, and the notices %v; want the partial sector in both", r.Warnings, notices)
 	}
 	if r.Volume != d.name || r.Size != 2<<20+4096 || r.Format != "raw" || !r.Changed {

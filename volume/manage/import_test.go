@@ -90,10 +90,13 @@ func TestImportChecksBaseAndData(t *testing.T) {
 	plain := newDisk(t, copyOf(pipe(web.export("mon", manage.ExportOptions{Unchecked: true}))))
 	unchecked := web.export("tue", manage.ExportOptions{From: "mon", Unchecked: true})
 	r := get(plain.load(pipe(unchecked), manage.ImportOptions{}))(t)
-	wantTexts(t, strings.Join(r.Warnings, "\n"), "--checked")
+	wantTexts(t, strings.Join(r.Warnings, "\n"), "has no checksum")
 	plain.deleteSnapshots("tue")
-	r = get(plain.load(pipe(other), rollback))(t)
+	wantRefusal(t, errorOf(plain.load(pipe(other), rollback)), nil, "was imported without", "--own-base")
+	r = get(plain.load(pipe(other), manage.ImportOptions{Rollback: true, OwnBase: true}))(t)
 	wantTexts(t, strings.Join(r.Warnings, "\n"), "was imported without")
+	backup.deleteSnapshots("tue", "wed")
+	wantRefusal(t, errorOf(backup.load(pipe(unchecked), rollback)), nil, "has no checksum", "--own-base")
 }
 
 func TestImportSucceedsOnlyIfTheDiskEqualsTheExport(t *testing.T) {

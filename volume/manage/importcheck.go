@@ -109,7 +109,7 @@ func (i *importer) copyFailed(ctx context.Context, err error) error {
 		cutOff = i.upload.broken
 	}
 	refused := damaged && !cutOff || errors.Is(err, image.ErrNoRoom) || errors.Is(err, image.ErrTooLarge) ||
-		isOverQuota(err)
+		isOverQuota(err) || (i.mayNotFit && errors.Is(err, volume.ErrFull))
 	if err = fmt.Errorf("import %s: %w", i.image.Name, err); ctx.Err() == nil && refused {
 		return refusal{err}
 	}
@@ -138,14 +138,30 @@ func (i *importer) checkRead(before uint64) error {
 		return refusal{fault.WithHint(err, "if the image is whole, add --format raw")}
 	case im.HasPartialSector():
 		i.Feedback.Warnf("%s has %d bytes, and disks have whole sectors of 512: it may have been cut off, or be no disk image", im.Name, int64(im.Size))
-	case i.base.Name == "":
-	case im.Check == nil:
-		i.Feedback.Warnf("the increment was exported without --checked, or by rbd: it may be damaged, "+
-			"or of another volume with a snapshot %s", i.base.Name)
-	default:
-		if _, known := imported.Same(im.Check.From, i.base.ID); !known {
-			i.Feedback.Warnf("the increment may be of another volume: snapshot %s was imported without --checked, here or at its source. The next increment can be checked.", i.base.Name)
-		}
+	case i.base.Name != "":
+		return i.wantKnownBase()
 	}
 	return nil
+}
+
+// wantKnownBase refuses an increment if only one of it and its base says which snapshot it is. A whole chain of rbd's
+// exports says nothing, and only gets a warning.
+func (i *importer) wantKnownBase() error {
+	check := i.image.Check
+	if check != nil {
+		if _, known := imported.Same(check.From, i.base.ID); known {
+			return nil
+		}
+	}
+	doubt := fmt.Sprintf("the increment may be of another volume: snapshot %s was imported without a checksum, "+
+		"here or at its source", i.base.Name)
+	if check == nil {
+		doubt = fmt.Sprintf("the increment has no checksum: it may be cut off, damaged, "+
+			"or of another volume with a snapshot %s", i.base.Name)
+	}
+	if i.o.OwnBase || i.isOfBackup() || (check == nil && imported.IsUnchecked(i.base.ID)) {
+		i.Feedback.Warnf("%s", doubt)
+		return nil
+	}
+	return refusal{fault.WithHint(errors.New(doubt), "if you are sure of its base, add --own-base")}
 }

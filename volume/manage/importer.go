@@ -33,6 +33,7 @@ type importer struct {
 	from, to backup.Position
 
 	copied    atomic.Uint64
+	mayNotFit bool                 // the image fits only if it compresses well enough
 	unchanged bool                 // the volume had the snapshot already, and its disk stays
 	base      volume.SnapshotInfo  // to which an increment is applied
 	mark      *imported.Unfinished // once the disk may have been changed

@@ -128,11 +128,11 @@ func (i *importer) withinRoom(ctx context.Context, g *gateway.Gateway) (*image.B
 	if to.Most, to.Place = room.most, room.place; i.image.Data > room.most {
 		err = i.image.WantFit(ctx, room.most, room.place)
 	}
-	mayFit := stats.Compression.On && errors.Is(err, image.ErrNoRoom) // only the copy tells
-	if replaces && (i.image.IsStream() || mayFit) {
+	i.mayNotFit = stats.Compression.On && errors.Is(err, image.ErrNoRoom) // only the copy tells
+	if replaces && (i.image.IsStream() || i.mayNotFit) {
 		i.keepFormer(g, to, room)
 	}
-	if mayFit {
+	if i.mayNotFit {
 		return to, nil
 	}
 	return to, err

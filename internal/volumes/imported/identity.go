@@ -34,7 +34,7 @@ func Unchecked() ID { return newID(0x80, identity(uuid.New())) }
 // CopyOf returns the ID for a snapshot that was exported from this one.
 func CopyOf(original ID) ID {
 	id := newID(checked, identity(original))
-	if isUnchecked(original) {
+	if IsUnchecked(original) {
 		id[kindAt] = original[kindAt]
 	}
 	if IsFrozen(original) {
@@ -46,12 +46,13 @@ func CopyOf(original ID) ID {
 // Is reports whether a snapshot has the data of an export.
 func Is(id ID) bool { return id[6]>>4 == version && id[kindAt] < marks }
 
-func isUnchecked(id ID) bool { return Is(id) && id[kindAt] < checked }
+// IsUnchecked reports whether a snapshot has the data of an export that did not name its original.
+func IsUnchecked(id ID) bool { return Is(id) && id[kindAt] < checked }
 
 // Same reports whether two snapshots have the same original, and whether that can be known.
 func Same(a, b ID) (same, known bool) {
 	same = identity(a) == identity(b)
-	return same, same || !isUnchecked(a) && !isUnchecked(b)
+	return same, same || !IsUnchecked(a) && !IsUnchecked(b)
 }
 
 // Identity returns what a snapshot has in common with its imported copies.

@@ -53,7 +53,8 @@ func notOffered(cmd *cobra.Command, word string) string {
 		return "a daemon is a process: run `systemctl stop graven-agent` on its host; for more than a few minutes, first `graven daemon drain ID`"
 	case stop && !cmd.HasParent():
 		return "Ctrl-C or SIGTERM stops a gateway, an agent, a server or `graven dev`; the units are graven-volume@NAME, graven-agent and graven-server"
-	case word == "restore" && (cmd.Name() == "volume" || cmd.Name() == "snapshot" || !cmd.HasParent()):
+	case word == "recover" && !cmd.HasParent(),
+		word == "restore" && (cmd.Name() == "volume" || cmd.Name() == "snapshot" || !cmd.HasParent()):
 		return "`graven backup restore` restores a backup, and `graven volume clone` makes a volume of a snapshot; " +
 			"`graven volume rollback` and `graven cluster restore` replace the present state"
 	case cmd.Name() == "log" && (word == "resize" || slices.Contains(synonyms["resize"], word)):

@@ -173,8 +173,8 @@ func (r fenceRequest) evict(ctx context.Context, m *manage.Manager, v *openapi.V
 	others = slices.DeleteFunc(others, func(name string) bool { return name == r.node })
 	var doubt error
 	if i := slices.IndexFunc(others, r.mayBeNode); i >= 0 {
-		doubt = fault.WithHint(fmt.Errorf("client %q still has volume %s, and may be node %s", others[i], v.Name, r.node),
-			hint)
+		doubt = fmt.Errorf("client %q still has volume %s, and may be node %s", others[i], v.Name, r.node)
+		doubt = fault.WithHint(doubt, hint)
 	}
 	if !hasClient(v.Clients, r.node) && (doubt != nil || !slices.Contains(r.nodes, r.node)) {
 		return fault.WithHint(noClientError(v, r.node), hint)

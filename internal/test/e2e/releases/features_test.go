@@ -98,7 +98,8 @@ func (r *releasedVolumes) awaitOnlyPublishedServed() {
 	r.t.Helper()
 	await.Until(r.t, func() string { return r.run("volume", "ls") }, func() bool {
 		return !slices.ContainsFunc(asked[openapi.VolumeList](&r.released, "volume", "ls").Items, func(v openapi.Volume) bool {
-			return (v.State == openapi.VolumeServed) != (v.Name == "shared" || v.Name == "single")
+			isPublished := slices.Contains([]string{"shared", "single", "mapped"}, v.Name)
+			return (v.State == openapi.VolumeServed) != isPublished
 		})
 	})
 }
