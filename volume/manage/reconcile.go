@@ -241,7 +241,8 @@ func settled(v *openapi.Volume, kind openapi.DifferenceKind) {
 // the same records, and may reach the same folder or bucket. But it has no replica of the volume's log.
 func refuseTwin(v *openapi.Volume, o *DeleteOptions) error {
 	isAvailable := func(r openapi.Replica) bool { return !apicall.IsUnavailable(&r) }
-	if !v.Unreconciled || o.KeepObjects || apicall.InCluster(v) || slices.ContainsFunc(v.Log.Replicas, isAvailable) {
+	isOurs := slices.ContainsFunc(v.Log.Replicas, isAvailable) || gateway.IsLogGone(&v.Log) // as its agents say
+	if !v.Unreconciled || o.KeepObjects || apicall.InCluster(v) || isOurs {
 		return nil
 	}
 	return fault.WithHint(losesDataf("etcd was restored, and no replica of the log of volume %s is available, "+

@@ -52,7 +52,7 @@ func IsUnchecked(id ID) bool { return Is(id) && id[kindAt] < checked }
 // Same reports whether two snapshots have the same original, and whether that can be known.
 func Same(a, b ID) (same, known bool) {
 	same = identity(a) == identity(b)
-	return same, same || !IsUnchecked(a) && !IsUnchecked(b)
+	return same, same || (!IsUnchecked(a) && !IsUnchecked(b))
 }
 
 // Identity returns what a snapshot has in common with its imported copies.

@@ -40,7 +40,9 @@ func ReadPulse(ctx context.Context, store objects.Store, volumeID string) (descr
 // cluster of which any volume changes: that cluster still exists, and may open its idle volumes at any time.
 //
 // No pulse makes the watch needless. A gateway may be restarting under its guest, and one of 0.12.0 stores no pulse.
-func (c *Catalog) Watch(ctx context.Context, store objects.Store, plan *Plan, ownCluster string, d time.Duration) error {
+func (c *Catalog) Watch(
+	ctx context.Context, store objects.Store, plan *Plan, ownCluster string, d time.Duration,
+) error {
 	var wanted []*Volume
 	for _, s := range plan.Steps {
 		if !s.Unfinished {
