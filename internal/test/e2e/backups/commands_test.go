@@ -67,12 +67,12 @@ func TestVolumeBackupCommands(t *testing.T) {
 	}
 	e2e.Compare(t, m.Must("export backup@tue --format raw"), tue)
 
-	unchecked := m.Must("export original@tue --from mon")
+	unchecked := m.Must("export original@tue --from mon --checked=false")
 	prints(m, "snapshot rollback original@mon --yes", "rolled back to mon")
 	prints(m, "snapshot ls original", "original@mon", "original@tue")
 	m.Must("snapshot rm original@tue")
 	m.Run(unchecked, "import original", e2e.ExitFailed, "add --own-base")
-	m.Run(unchecked, "import original --own-base", e2e.ExitOK, "warning", "--checked")
+	m.Run(unchecked, "import original --own-base", e2e.ExitOK, "warning", "has no checksum")
 
 	prints(m, "create cloned --from backup@tue --size 2MiB", "size 2 MiB", "cloned from backup@tue")
 	prints(m, "show backup", "clones cloned")

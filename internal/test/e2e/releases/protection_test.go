@@ -100,6 +100,11 @@ func TestReleasedProtection(t *testing.T) {
 				t.Errorf("the settings are\n%q, want\n%q", got, want)
 			}
 			for _, name := range slices.Sorted(maps.Keys(r.disks)) {
+				if name == "mapped" { // only its NVMe host may connect
+					r.run("volume", "snapshot", "create", "mapped@now")
+					r.has("mapped@now", name)
+					continue
+				}
 				r.has(name, name)
 			}
 			for name, want := range expected[map[string]string](&r.released, "backups.json") {
