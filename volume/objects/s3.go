@@ -45,6 +45,8 @@ type S3 struct {
 	signs atomic.Bool
 	// plain is set when the bucket was seen to keep no versions of removed objects.
 	plain atomic.Bool
+	// unpruned is set when the bucket was seen to have no former versions that Replace could remove.
+	unpruned atomic.Bool
 }
 
 func newS3(l Location, getenv func(string) string) (*S3, error) {

@@ -739,7 +739,8 @@ func TestRemoveAllVersions(t *testing.T) {
 	}
 }
 
-// An object that is removed takes no space in a bucket with versioning either. A bucket without it is asked for versions once.
+// An object that is removed or replaced takes no space in a bucket with versioning either. A bucket without it is asked
+// for versions once.
 func TestRemoveVersionsOfOne(t *testing.T) {
 	t.Parallel()
 	server := miniotest.Start(t)
@@ -759,8 +760,11 @@ func TestRemoveVersionsOfOne(t *testing.T) {
 		for _, name := range []string{"v1/s/1", "v1/s/3"} {
 			err = errors.Join(err, Remove(ctx, s, name))
 		}
-		if err != nil {
-			t.Fatal(err)
+		for range 3 {
+			err = errors.Join(err, Replace(ctx, s, "v1/s/2", []byte("y")))
+		}
+		if err != nil || s.unpruned.Load() == versioned {
+			t.Fatalf("bucket %s: %v, unpruned is %v", bucket, err, s.unpruned.Load())
 		}
 		var left []string
 		for v := range s.client.ListObjectsIter(ctx, bucket, minio.ListObjectsOptions{Recursive: true, WithVersions: true}) {

@@ -71,6 +71,33 @@ func (s *S3) removeVersions(ctx context.Context, prefix string, removed func()) 
 	return err
 }
 
+// Replace stores an object that changes often. A bucket with versioning keeps none of its former versions, if it lets
+// them be removed.
+func Replace(ctx context.Context, s Store, name string, b []byte) error {
+	if err := s.Put(ctx, name, b); err != nil {
+		return err
+	}
+	bucket, ok := s.(*S3)
+	if !ok || bucket.unpruned.Load() {
+		return nil
+	}
+	v := &versions{S3: bucket}
+	err := v.list(ctx, name, minio.ListObjectsOptions{WithVersions: true}, func(info *minio.ObjectInfo) error {
+		switch {
+		case info.Key != v.prefix+name:
+		case !info.IsLatest:
+			return v.removeVersion(ctx, info)
+		case info.VersionID == "null": // the bucket makes no versions
+			v.unpruned.Store(true)
+		}
+		return nil
+	})
+	if isRefusal(err) || isUnsupported(err) {
+		v.unpruned.Store(true)
+	}
+	return nil // the next call removes what is left
+}
+
 // removeObject removes all versions of an object, and then its delete markers. Without these, a version that has to stay would be an
 // object again.
 func (v *versions) removeObject(ctx context.Context, all []minio.ObjectInfo) error {
