@@ -26,6 +26,8 @@ type Checked struct {
 	// Gaps are missing segments that precede a stored segment of the same gateway. The gateway
 	// stores segments concurrently, so a gap is damage only if the log no longer has its records.
 	Gaps []Damage
+	// LastSegment is the number of the newest segment that the store has, or that its newest checkpoint covers.
+	LastSegment uint64
 	// Copies has the objects that are damaged or missing in one copy of the store and intact in
 	// another copy, sorted by name. Their daemons have been notified.
 	Copies []CopyDamage
@@ -243,6 +245,12 @@ func (c *checker) classify(ctx context.Context) error {
 		last = top.LastSegment
 	}
 	c.findGaps(last)
+	c.out.LastSegment = last
+	for n := range c.stored {
+		if n.Volume == c.id && n.Kind == format.KindSegment {
+			c.out.LastSegment = max(c.out.LastSegment, n.Number.Number)
+		}
+	}
 	for n, d := range c.suspects {
 		_, isNeeded := needed[n]
 		_, isThere := c.stored[n]

@@ -177,6 +177,11 @@ func readObjects(ctx context.Context, c *gateway.Cluster, v *openapi.Volume) (*v
 	}
 	if v.State == openapi.VolumeServed {
 		found.Gaps = awaitSegments(ctx, store, found.Gaps)
+	} else if v.Report != nil && len(found.Damaged) == 0 { // no later segment reveals that the newest ones are lost
+		if last, _ := format.ParseNumber(v.Report.LastSegment); last.Number > found.LastSegment {
+			name := format.Name{Volume: id, Kind: format.KindSegment, Number: last}
+			found.Damaged = append(found.Damaged, volume.Damage{Object: name.String(), Why: objects.ErrNotExist})
+		}
 	}
 	return found, nil
 }

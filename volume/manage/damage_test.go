@@ -46,6 +46,20 @@ func TestCheck(t *testing.T) {
 	d.wantIntact()
 }
 
+func TestCheckFindsThatTheNewestSegmentIsLost(t *testing.T) {
+	t.Parallel()
+	o := inFolder(t, 64<<20)
+	d := newDisk(t, o)
+	d.fill(1, 0, 1<<20)
+	d.snapshot("s")
+	d.fill(2, 0, 1<<20)
+	d.wantIntact()
+	segments := get(filepath.Glob(filepath.Join(o.Store, "*", "s", "*")))(t)
+	newest := segments[len(segments)-1]
+	must(t, os.Remove(newest))
+	wantRefusal(t, get(d.Check(t.Context(), d.name))(t).Err(), manage.ErrDamaged, newest)
+}
+
 // flip returns a function that changes one bit near the end of an object.
 func flip(fromEnd int) func([]byte) []byte {
 	return func(b []byte) []byte {
