@@ -106,15 +106,23 @@ func (m *Manager) Adopt(ctx context.Context, store string, o AdoptOptions) (_ *A
 			return nil, err
 		}
 		defer func() { _ = c.shared.Close() }() // it was only read
-		if err = c.watch(ctx, catalog, plan); err == nil {
+		if err = c.watch(ctx, catalog, plan, cmp.Or(o.watch, adoption.WatchTime)); err == nil {
 			plan, err = catalog.Plan(picks, o.All)
+		}
+	}
+	if err == nil {
+		err = c.confirmPlan(ctx, plan)
+	}
+	if err == nil && c.shared != nil { // the question has taken time, and one volume's life protects the others
+		err = c.watch(ctx, catalog, plan, 0)
+		for i := range plan.Steps {
+			if errors.Is(plan.Steps[i].Err, adoption.ErrAlive) {
+				err = plan.Steps[i].Err
+			}
 		}
 	}
 	if errors.Is(err, adoption.ErrAlive) {
 		return nil, fault.WithHint(fault.Mark(err, ErrInUse), stopGateways)
-	}
-	if err == nil {
-		err = c.confirmPlan(ctx, plan)
 	}
 	if err != nil {
 		return nil, err
@@ -135,14 +143,14 @@ type adopter struct {
 const stopGateways = "stop all gateways that the volume's former cluster runs in this store, and repeat the command"
 
 // watch looks for gateways that still use the volumes of a plan.
-func (r *adopter) watch(ctx context.Context, catalog *adoption.Catalog, plan *adoption.Plan) error {
+func (r *adopter) watch(ctx context.Context, catalog *adoption.Catalog, plan *adoption.Plan, d time.Duration) error {
 	defer r.Feedback.TrackText(feedback.Search,
 		fmt.Sprint("watching for other users of the volumes, for ", adoption.WatchTime))()
 	own, err := r.ID(ctx)
 	if err != nil {
 		return err
 	}
-	return catalog.Watch(ctx, r.shared, plan, own, cmp.Or(r.o.watch, adoption.WatchTime))
+	return catalog.Watch(ctx, r.shared, plan, own, d)
 }
 
 func openShared(ctx context.Context, place string) (objects.Store, error) {
@@ -167,8 +175,9 @@ func (r *adopter) run(ctx context.Context, plan *adoption.Plan, store openapi.Vo
 			out.Adopted = append(out.Adopted, adopted)
 			continue
 		}
+		isAlive := errors.Is(err, adoption.ErrAlive) // so is the cluster of the other volumes
 		err = adoptionFailed(s.Request.Name, err)
-		if failed[s.ID], first = true, cmp.Or(first, err); ctx.Err() != nil {
+		if failed[s.ID], first = true, cmp.Or(first, err); ctx.Err() != nil || isAlive {
 			break
 		}
 		if len(plan.Steps) > 1 {
@@ -254,7 +263,7 @@ func (r *adopter) confirmPlan(ctx context.Context, plan *adoption.Plan) error {
 // adopt gives a volume its record, unless an earlier call has done so, and recovers its disk.
 func (r *adopter) adopt(ctx context.Context, s *adoption.Step, store openapi.VolumeStore) (AdoptedVolume, error) {
 	out := AdoptedVolume{Volume: s.Request.Name, VolumeID: s.ID, SizeBytes: s.Request.SizeBytes, Snapshots: s.Snapshots}
-	if r.shared != nil && !s.Unfinished { // the question and the other volumes have taken time since the watch
+	if r.shared != nil && !s.Unfinished { // the other volumes have taken time since the watch
 		if err := s.Unchanged(ctx, r.shared); err != nil {
 			return out, err
 		}

@@ -25,6 +25,23 @@ func TestAdoptionSparesALivingCluster(t *testing.T) {
 	served.want(3, 0, 4096)
 }
 
+func TestLifeDuringTheQuestionSparesTheOtherVolumes(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	first, second := newRestorable(t, folder), newRestorable(t, folder)
+	used := first.disk(1)
+	first.disk(2)
+	meanwhile := manage.AdoptOptions{All: true, LogCapacity: 64 << 20, Confirm: func(context.Context, []string) error {
+		used.fill(3, 0, 8192)
+		return nil
+	}}
+	r, err := second.m.Adopt(t.Context(), folder, meanwhile.Quickly())
+	wantKind(t, "the adoption", err, manage.ErrInUse)
+	if r != nil && len(r.Adopted) > 0 {
+		t.Errorf("%+v was taken from a cluster that lives", r.Adopted)
+	}
+}
+
 func TestFormerClusterLeavesAnAdoptedVolumeAlone(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()

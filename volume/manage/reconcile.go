@@ -237,12 +237,9 @@ func settled(v *openapi.Volume, kind openapi.DifferenceKind) {
 	v.Differences = slices.DeleteFunc(v.Differences, func(d openapi.Difference) bool { return d.Kind == kind })
 }
 
-// refuseTwin keeps a rehearsal from removing the real cluster's objects. A cluster that was restored on spare hosts has
-// the same records, and may reach the same folder or bucket. But it has no replica of the volume's log.
+// refuseTwin keeps a rehearsal from removing the real cluster's objects.
 func refuseTwin(v *openapi.Volume, o *DeleteOptions) error {
-	isAvailable := func(r openapi.Replica) bool { return !apicall.IsUnavailable(&r) }
-	isOurs := slices.ContainsFunc(v.Log.Replicas, isAvailable) || gateway.IsLogGone(&v.Log) // as its agents say
-	if !v.Unreconciled || o.KeepObjects || apicall.InCluster(v) || isOurs {
+	if o.KeepObjects || !gateway.MayBeTwin(v) {
 		return nil
 	}
 	return fault.WithHint(losesDataf("etcd was restored, and no replica of the log of volume %s is available, "+

@@ -33,8 +33,8 @@ func ReadPulse(ctx context.Context, store objects.Store, volumeID string) (descr
 	return description.DecodePulse(text), nil
 }
 
-// Watch looks for signs of life in a folder or a bucket, for as long as it is told. ownCluster is the ID of the cluster
-// that wants to carry out the plan. Make the plan again afterwards: it then leaves out the volumes that are in use.
+// Watch looks for signs of life in a folder or a bucket, for as long as it is told, and at least once. ownCluster is
+// the ID of the cluster that wants to carry out the plan. A new plan then leaves out the volumes that are in use.
 //
 // A volume is in use if it changes, or if one of its origins or clones does. It is also in use if it belongs to another
 // cluster of which any volume changes: that cluster still exists, and may open its idle volumes at any time.
@@ -49,7 +49,7 @@ func (c *Catalog) Watch(
 			wanted = append(wanted, s.Volume)
 		}
 	}
-	for end := time.Now().Add(d); time.Now().Before(end) && len(wanted) > 0; {
+	for end, again := time.Now().Add(d), true; again && len(wanted) > 0; again = time.Now().Before(end) {
 		if err := wait.Sleep(ctx, min(d, watchPause)); err != nil {
 			return err
 		}
@@ -69,6 +69,21 @@ func (c *Catalog) Watch(
 		wanted = slices.DeleteFunc(wanted, func(v *Volume) bool { return errors.Is(v.Err, ErrAlive) })
 	}
 	return nil
+}
+
+// WatchPulse returns ErrAlive if a volume's pulse changes within WatchTime.
+func WatchPulse(ctx context.Context, store objects.Store, volumeID string) error {
+	first, err := ReadPulse(ctx, store, volumeID)
+	for end := time.Now().Add(WatchTime); err == nil && time.Now().Before(end); {
+		if err = wait.Sleep(ctx, watchPause); err != nil {
+			break
+		}
+		var now description.Pulse
+		if now, err = ReadPulse(ctx, store, volumeID); err == nil && now != first {
+			return fmt.Errorf("%w: host %s has just used it", ErrAlive, now.Host)
+		}
+	}
+	return err
 }
 
 // dependents returns the unknown volumes that are in use if one of some volumes is, and the other way round.

@@ -48,6 +48,9 @@ func (r *Recovery) replaceLog(ctx context.Context, g *Gateway) error {
 	if err := r.Confirm(ctx, g.Record.Name, LosesLog); err != nil {
 		return err
 	}
+	if err := g.refuseTwin(ctx); err != nil {
+		return err
+	}
 	key := uuid.NewString()
 	now, err := apicall.Answer[openapi.Volume](g.API.ReplaceVolumeLogWithResponse(ctx, g.Record.VolumeID,
 		&openapi.ReplaceVolumeLogParams{IdempotencyKey: &key}, openapi.ReplaceVolumeLogRequest{LogID: old.LogID}))

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
 
 	"github.com/google/uuid"
 
@@ -14,6 +17,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/internal/adoption"
+	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/objects"
 	"github.com/gravenio/graven/volume/serving"
 )
@@ -106,16 +110,44 @@ func (c *Cluster) AdoptedBy(ctx context.Context, store objects.Store, volumeID s
 	return found.ClusterID, nil
 }
 
+// MayBeTwin reports whether a volume's record may be that of a rehearsal. A cluster that was restored on spare hosts
+// has the real cluster's records, and may reach the same folder or bucket. But it has no agent of the volume's log.
+func MayBeTwin(v *openapi.Volume) bool {
+	hasAgent := slices.ContainsFunc(v.Log.Replicas, func(r openapi.Replica) bool {
+		return r.DaemonState != openapi.DaemonDown && r.Lacks != openapi.LacksDaemon
+	})
+	return v.Unreconciled && !apicall.InCluster(v) && !hasAgent
+}
+
+// refuseTwin keeps a rehearsal from giving a new log to a volume that the real cluster serves.
+func (g *Gateway) refuseTwin(ctx context.Context) error {
+	if !MayBeTwin(&g.Record) || len(g.outside) == 0 {
+		return nil
+	}
+	defer g.Feedback.TrackText(feedback.Search,
+		fmt.Sprint("watching for other users of the volume, for ", adoption.WatchTime))()
+	err := adoption.WatchPulse(ctx, g.outside[0], g.Record.VolumeID)
+	if !errors.Is(err, adoption.ErrAlive) {
+		return err
+	}
+	err = InUsef("volume %s was not recovered, because %v", g.Record.Name, err)
+	return fault.WithHint(fault.Mark(err, serving.ErrGone),
+		"the cluster from whose backup of etcd this cluster was restored still runs; in a rehearsal, restore a backup")
+}
+
 // keepPulsing stores the pulse of the open volume until stop. If another cluster has adopted the volume, because this
 // gateway was suspended or cut off from the store, the gateway ends.
 func (g *Gateway) keepPulsing(ctx context.Context) (stop func()) {
 	checked := g.store.Current().ID
 	end := wait.Background(context.WithoutCancel(ctx), func(ctx context.Context) {
+		level := slog.LevelWarn // for the first failure in a row
 		for g.adopted.Load() == nil {
 			if place := g.store.Current(); !place.Kept {
 				if err := g.beat(ctx, place.Store, place.ID == checked); err != nil {
-					g.Logger.Debug("the volume's pulse was not stored", "err", err)
+					g.Logger.Log(ctx, level, "the volume's pulse was not stored", "err", err)
+					level = slog.LevelDebug
 				} else {
+					level = slog.LevelWarn
 					checked = place.ID // a move takes over whatever pulse its new store had
 				}
 			}
@@ -143,5 +175,5 @@ func (g *Gateway) beat(ctx context.Context, store objects.Store, check bool) err
 		}
 		pulse.Adopted = found.Adopted
 	}
-	return store.Put(ctx, description.PulseObject(g.Record.VolumeID), pulse.Encode())
+	return objects.Replace(ctx, store, description.PulseObject(g.Record.VolumeID), pulse.Encode())
 }
