@@ -6504,9 +6504,10 @@ components:
           x-go-type-skip-optional-pointer: false
           maxItems: 64
           items: {type: string, maxLength: 128}
-        withhold_policies:
-          type: boolean
-          description: The volume gets its policies, and the default policies, only when it is renamed. A restore sends this for a copy beside its original.
+        copy_of:
+          type: string
+          maxLength: 64
+          description: The ID of a volume that this one is a restored copy of. The copy gets its policies, and the default policies, only when it is renamed or that volume is deleted.
         for_import:
           type: boolean
           description: The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended.

@@ -2250,6 +2250,9 @@ type CreateVolumeRequest struct {
 	// origin, and another volume has the `default_copies` of the list of volumes.
 	Copies CopyCount `json:"copies,omitempty,omitzero"`
 
+	// CopyOf The ID of a volume that this one is a restored copy of. The copy gets its policies, and the default policies, only when it is renamed or that volume is deleted.
+	CopyOf string `json:"copy_of,omitempty,omitzero"`
+
 	// DefaultPolicy Whether the volume gets the cluster's default policy if it has no other; true if absent.
 	DefaultPolicy *bool `json:"default_policy,omitempty"`
 
@@ -2326,9 +2329,6 @@ type CreateVolumeRequest struct {
 
 	// Together As in `SetProtectionRequest`.
 	Together string `json:"together,omitempty,omitzero"`
-
-	// WithholdPolicies The volume gets its policies, and the default policies, only when it is renamed. A restore sends this for a copy beside its original.
-	WithholdPolicies bool `json:"withhold_policies,omitempty,omitzero"`
 }
 
 // Daemon defines model for Daemon.

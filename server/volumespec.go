@@ -34,10 +34,10 @@ func (s *Server) recordWith(
 			Copies: int(b.Copies), MinCopies: int(b.MinCopies), Exclude: b.Placement.Exclude,
 			NoLocality: b.Locality != nil && !*b.Locality, Owners: store.Ownership{Owner: b.Owner, Groups: b.Groups},
 			Limits: storeLimits(b.Limits), Policies: b.Policies, Together: b.Together, Claim: b.Claim,
-			Compress:         b.Compress,
-			FormerParties:    b.InheritedParties,
-			WithholdPolicies: b.WithholdPolicies,
-			NoDefaultPolicy:  b.DefaultPolicy != nil && !*b.DefaultPolicy,
+			Compress:        b.Compress,
+			FormerParties:   b.InheritedParties,
+			CopyOf:          b.CopyOf,
+			NoDefaultPolicy: b.DefaultPolicy != nil && !*b.DefaultPolicy,
 			Keys: func(ctx context.Context, id string, origin store.OriginKeys) (*store.VolumeKeys, error) {
 				return s.keysForNewVolume(ctx, b, id, origin)
 			},

@@ -48,8 +48,8 @@ type CreateVolumeRequest struct {
 	Together string
 	// FormerParties, unless nil, are the [Protection.Parties] of the volume that this one is restored from.
 	FormerParties *[]string `json:"-"`
-	// WithholdPolicies keeps Policies and the default policy from the volume until it is renamed.
-	WithholdPolicies bool `json:"-"`
+	// CopyOf is the ID of an original. Its copy gets no policies until it is renamed, or the original is deleted.
+	CopyOf string `json:"-"`
 	// NoDefaultPolicy keeps the default policy from the volume. Claim is its claim in Kubernetes.
 	NoDefaultPolicy bool   `json:",omitempty"`
 	Claim           string `json:",omitempty"`
@@ -211,7 +211,7 @@ func (s *Store) addSettings(ctx context.Context, tx *txn.Txn, v *volumeCreation,
 		Policies: v.wanted.Policies, Together: v.wanted.Together, Claim: v.wanted.Claim,
 		NoDefault:     v.wanted.NoDefaultPolicy,
 		FormerParties: v.wanted.FormerParties,
-		Withhold:      v.wanted.WithholdPolicies,
+		CopyOf:        v.wanted.CopyOf,
 	})
 }
 

@@ -21,9 +21,12 @@ func WithHeader(api *openapi.ClientWithResponses, name, value string) *openapi.C
 	return &openapi.ClientWithResponses{ClientInterface: &with}
 }
 
-// StepHeader asks a route of volumes or snapshots for its step, without a job. PreferStep is the value of the header
-// Prefer that did so in 0.12.0, whose servers need it during an upgrade.
-const StepHeader, PreferStep = "Graven-Step", "graven-step"
+const (
+	// StepHeader asks a route of volumes or snapshots for its step, without a job.
+	StepHeader = "Graven-Step"
+	// PreferStep is the value of the header Prefer that did so in 0.12.0, whose servers need it during an upgrade.
+	PreferStep = "graven-step"
+)
 
 // AsStep edits the request of a caller that does the rest of the operation itself.
 func AsStep(_ context.Context, r *http.Request) error {

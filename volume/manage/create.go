@@ -56,7 +56,7 @@ type CreateOptions struct {
 
 	inherited        *spec.Spec // from a backup
 	inheritedParties *[]string
-	withholdPolicies bool
+	copyOf           string
 	// holdOnly leaves the disk of a clone to its first gateway, once the origin keeps the snapshot. The
 	// creation then need not wait until the new log's replicas are written.
 	holdOnly bool
@@ -131,7 +131,7 @@ func (m *Manager) Create(ctx context.Context, name string, o CreateOptions) (_ *
 		wanted.LogCapacityBytes = cmp.Or(wanted.LogCapacityBytes, limits.DefaultLogCapacity)
 	}
 	c := &creation{Cluster: m.begin(), o: o, request: openapi.CreateVolumeRequest{Name: name, Inherited: o.inherited}}
-	c.request.InheritedParties, c.request.WithholdPolicies = o.inheritedParties, o.withholdPolicies
+	c.request.InheritedParties, c.request.CopyOf = o.inheritedParties, o.copyOf
 	spec.Into(&c.request, wanted)
 	if err := m.do(ctx, c.Cluster, operation{request: c.jobRequest(), work: c.work, adopt: c.adopt}); err != nil {
 		return nil, err
@@ -180,7 +180,11 @@ func (c *creation) work(ctx context.Context, _ *openapi.Job) (_ *openapi.JobResu
 	if err != nil {
 		return nil, err
 	}
-	warnUnmet(c.Cluster, &c.made, c.o.inherited)
+	wanted := c.o.inherited
+	if c.o.copyOf != "" { // its policies are withheld
+		wanted = new(spec.Without(*wanted, "policy", "default-policy"))
+	}
+	warnUnmet(c.Cluster, &c.made, wanted)
 	explainRedundancy(c.Cluster, &c.made)
 	warnHostRisk(c.Cluster, &c.made)
 	warnDegraded(c.Cluster, &c.made)
@@ -219,7 +223,7 @@ func (c *creation) record(ctx context.Context) error {
 
 // mayInherit lets a creation go without what an older server can't inherit.
 func mayInherit(ctx context.Context) context.Context {
-	return apiclient.Optional(ctx, "inherited", "inherited_parties", "withhold_policies")
+	return apiclient.Optional(ctx, "inherited", "inherited_parties", "copy_of")
 }
 
 func (c *creation) post(ctx context.Context) error {

@@ -20,6 +20,7 @@ import (
 	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/internal/owner"
+	"github.com/gravenio/graven/volume/serving"
 )
 
 // job is a job that this process does. The requests of its Manager name the claim, and the
@@ -32,7 +33,7 @@ type job struct {
 	deadline time.Time         // of a snapshot; zero if there is none
 	gateway  *gateway.Gateway  // nil unless the owner is the volume's gateway
 
-	withholds bool // see withholdPolicies
+	copyOf string // see withholdPolicies
 }
 
 // again reports whether an earlier owner may have done the job, or a part of it.
@@ -144,6 +145,7 @@ func (j *job) verdictOn(err error, as *gateway.Owner) error {
 	case isUnnamed && kind.Served && unnamed.asGiven != j.request.Store:
 		// the gateway that was to do the work has stopped
 		return owner.Wait(err, kind.Opens && !as.HasOpened())
+	case errors.Is(err, serving.ErrGone) && errors.Is(err, ErrInUse): // another cluster has adopted the volume
 	case gateway.IsTakenOver(err), errors.Is(err, ErrInUse), logopen.LacksReplicas(err),
 		errors.Is(err, gateway.ErrStalled):
 		return owner.Wait(err, kind.Opens && !as.HasOpened())

@@ -148,7 +148,7 @@ func (j *job) createFrom(ctx context.Context, t *openTarget, b *backup.Backup, p
 		return err
 	}
 	j.noteLeft(t, b.Volume.Specification(), inherited)
-	o.inherited, o.BlockSize, o.withholdPolicies = &inherited, inherited.BlockSizeBytes, j.withholds
+	o.inherited, o.BlockSize, o.copyOf = &inherited, inherited.BlockSizeBytes, j.copyOf
 	if inherited.Together != "" || j.request.Standby { // or else the user has chosen the group
 		o.inheritedParties = b.Volume.KnownParties()
 	}
@@ -182,7 +182,7 @@ func (j *job) inheritedFrom(ctx context.Context, t *openTarget, b *backup.Backup
 		}
 		if known := planner.VolumeOf(original); !known.IsDeleted() {
 			former.Together, former.Claim = "", ""
-			j.withholdPolicies(b)
+			j.withholdPolicies(b, original.VolumeID)
 		}
 		if original.Limits.Locked || former.Limits.Locked { // an admin's present decision counts
 			former.Limits = openapi.SetVolumeLimitsRequest(original.Limits)
@@ -208,8 +208,10 @@ func (j *job) inheritedFrom(ctx context.Context, t *openTarget, b *backup.Backup
 
 // withholdPolicies is for a copy beside the volume that has the place of the backup's volume. Such a copy mostly tests
 // the backup. Its first backup would be a full one, which no policy deletes once the copy is gone.
-func (j *job) withholdPolicies(b *backup.Backup) {
-	j.withholds = !j.request.Standby && j.volume.Name != b.Volume.Name && len(j.request.Policies) == 0
+func (j *job) withholdPolicies(b *backup.Backup, originalID string) {
+	if !j.request.Standby && j.volume.Name != b.Volume.Name && len(j.request.Policies) == 0 {
+		j.copyOf = originalID
+	}
 }
 
 // takeLastRights is for a volume that is gone. Whoever had lost it by its last backup gets no rights on its copy from
@@ -246,9 +248,9 @@ func (j *job) noteLeft(t *openTarget, ofBackup, inherited spec.Spec) {
 	if ofBackup.Claim != inherited.Claim && isWanted("claim", j.request.Claim) {
 		flags += " --claim " + ofBackup.Claim
 	}
-	if j.withholds && len(inherited.Policies) > 0 {
-		t.notes.Notef("volume %s gets no backups until you rename it, or give it --policy %s with `graven volume set`",
-			j.volume.Name, strings.Join(inherited.Policies, ","))
+	if j.copyOf != "" && len(inherited.Policies) > 0 {
+		t.notes.Notef("volume %s gets no backups until you rename it, delete its original, or give it --policy %s "+
+			"with `graven volume set`", j.volume.Name, strings.Join(inherited.Policies, ","))
 	}
 	if flags != "" && !j.request.Standby {
 		t.notes.Notef("volume %s does not get%s, which another volume has; if it replaces that volume, move that "+
@@ -271,7 +273,7 @@ func (j *job) leaveToSuccessor(ctx context.Context, b *backup.Backup, former *sp
 		if v.IsDeleted() || (!isOfSeries && v.Name != b.Volume.Name) {
 			continue
 		}
-		j.withholdPolicies(b)
+		j.withholdPolicies(b, v.ID)
 		if isOfSeries || v.Protection.Together == former.Together {
 			former.Together = ""
 		}

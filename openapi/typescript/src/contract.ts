@@ -4516,8 +4516,8 @@ export interface components {
             inherited?: components["schemas"]["VolumeSpec"];
             /** @description With `inherited`: the `parties` of that volume's `Protection`. A client gets only those of its own groups. */
             inherited_parties?: string[];
-            /** @description The volume gets its policies, and the default policies, only when it is renamed. A restore sends this for a copy beside its original. */
-            withhold_policies?: boolean;
+            /** @description The ID of a volume that this one is a restored copy of. The copy gets its policies, and the default policies, only when it is renamed or that volume is deleted. */
+            copy_of?: string;
             /** @description The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended. */
             for_import?: boolean;
         };

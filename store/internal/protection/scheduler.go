@@ -78,7 +78,8 @@ func (c *Scheduler) Run(ctx context.Context) {
 
 // Round creates the jobs that are due. It returns the first error.
 func (c *Scheduler) Round(ctx context.Context, now time.Time) (first error) {
-	if first = c.s.giveDefaults(ctx, now); len(c.plan(now)) == 0 {
+	first = cmp.Or(c.s.protectSuccessors(ctx), c.s.giveDefaults(ctx, now))
+	if len(c.plan(now)) == 0 {
 		return first
 	}
 	if err := c.catchUp(ctx); err != nil {

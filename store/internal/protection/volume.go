@@ -41,8 +41,8 @@ type First struct {
 	NoDefault       bool
 	// FormerParties, unless nil, are the parties of the volume that this one is restored from.
 	FormerParties *[]string
-	// Withhold keeps Policies and the default policy from the volume until [Service.EndWithholding].
-	Withhold bool
+	// CopyOf is the ID of an original. It keeps Policies and the default policy from the volume, see withheld.go.
+	CopyOf string
 }
 
 // Report is what a client has found in a backup target, or done there. A nil member keeps its value.
@@ -131,8 +131,8 @@ func (s *Service) SetProtection(ctx context.Context, idOrName string, c Change) 
 // AddFirst adds the protection of a new volume to the transaction that creates it.
 func (s *Service) AddFirst(ctx context.Context, tx *txn.Txn, volumeID string, log *schema.LogRecord, f First) error {
 	var withheld *schema.WithheldPolicies
-	if f.Withhold {
-		withheld = &schema.WithheldPolicies{Policies: f.Policies, NoDefault: f.NoDefault}
+	if f.CopyOf != "" {
+		withheld = &schema.WithheldPolicies{CopyOf: f.CopyOf, Policies: f.Policies, NoDefault: f.NoDefault}
 		f.Policies, f.NoDefault = nil, true
 	}
 	if len(f.Policies) == 0 && f.Together == "" && f.Claim == "" && !f.NoDefault {
@@ -150,33 +150,6 @@ func (s *Service) AddFirst(ctx context.Context, tx *txn.Txn, volumeID string, lo
 	}
 	tx.Put(schema.PrefixProtection+volumeID, v.ProtectionRecord)
 	return s.view.RequireLevel(view.ProtectionLevel)
-}
-
-// EndWithholding gives a restored copy its policies, in the transaction that renames it: a copy that only tests a
-// backup keeps its name, and one that replaces its original must not go without backups.
-func (s *Service) EndWithholding(ctx context.Context, tx *txn.Txn, volumeID string, log *schema.LogRecord) error {
-	row, err := txn.Get[schema.ProtectionRecord](ctx, s.DB, schema.PrefixProtection+volumeID)
-	if err != nil || row.Rec.Withheld == nil {
-		return err
-	}
-	var names []string
-	for _, name := range row.Rec.Withheld.Policies {
-		p, err := txn.Get[schema.PolicyRecord](ctx, s.DB, schema.PrefixPolicies+name)
-		if err != nil {
-			return err
-		}
-		if p.Exists() {
-			names = append(names, name)
-		}
-	}
-	row.Rec.NoDefault, row.Rec.Withheld = row.Rec.Withheld.NoDefault, nil
-	v := volume{ProtectionRecord: &row.Rec, id: volumeID, log: log}
-	if err := s.apply(ctx, tx, v, Change{Policies: &names}); err != nil {
-		return err
-	}
-	tx.If(row.Unchanged())
-	tx.Put(row.Key, row.Rec)
-	return nil
 }
 
 // apply changes a volume's record.

@@ -58,13 +58,14 @@ type ProtectionRecord struct {
 	// FreezeError says why the last freeze of the guest has failed, and ThawError why the guest is still frozen.
 	FreezeError string `json:"freeze_error,omitempty"`
 	ThawError   string `json:"thaw_error,omitempty"`
-	// Withheld is nil unless the volume is a restored copy that has not been renamed, and has got no policy since. A
+	// Withheld is nil unless the volume is a restored copy beside its original, and has got no policy since. A
 	// server of 0.12.0 drops it, and the copy then needs `graven volume set --policy`.
 	Withheld *WithheldPolicies `json:"withheld,omitempty"`
 }
 
-// WithheldPolicies is what a restored copy gets when it is renamed.
+// WithheldPolicies is what a restored copy gets when it is renamed, or when the volume CopyOf is deleted.
 type WithheldPolicies struct {
+	CopyOf    string   `json:"copy_of"`
 	Policies  []string `json:"policies,omitempty"`
 	NoDefault bool     `json:"no_default,omitempty"`
 }

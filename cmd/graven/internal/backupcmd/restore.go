@@ -54,8 +54,8 @@ volume is left out. Repeat the command to continue it.
 
 A new volume has the options of the backup's volume, as far as this cluster
 allows. A flag replaces an option, and its value none removes the option. A copy
-beside the original gets its policies only when it is renamed, so a test makes
-no backups of its own.
+beside the original gets its policies only when it is renamed or the original is
+deleted, so a test makes no backups of its own.
 
 With --standby, no gateway may serve the new volume. Its policy then imports
 each later backup, until ` + "`graven volume promote`" + ` makes it the primary.`,

@@ -719,7 +719,7 @@ func TestRestoreWarnsOfAPolicyWithoutATarget(t *testing.T) {
 	first.create("v", "a", "--policy nightly")
 	first.run("backup create v")
 	for s, want := range map[*site]bool{first: false, second: true} {
-		if said := s.run("backup restore v --to copy"); strings.Contains(said, "gets no backups") != want {
+		if said := s.run("backup restore v --to copy"); strings.Contains(said, "which has no target") != want {
 			t.Errorf("the restore said %q, want a warning: %t", said, want)
 		}
 	}

@@ -80,8 +80,11 @@ func TestCopyOfABackupMakesNoBackups(t *testing.T) {
 	s.run("policy set nightly --every 7d --keep-last 3 --backup offsite --default")
 	s.create("v", "a", "--policy nightly")
 	s.awaitBackup("v")
-	s.run("backup restore v --to test")
-	s.run("backup restore v --to chosen")
+	for _, name := range []string{"test", "chosen", "successor"} {
+		if said := s.run("backup restore v --to " + name); strings.Contains(said, "does not have its former") {
+			t.Errorf("the restore warns of the policies that it withholds: %s", said)
+		}
+	}
 	if got := s.find("test").Spec; len(got.Policies) > 0 || got.DefaultPolicy == nil || *got.DefaultPolicy {
 		t.Errorf("the copy has the policies %v, or gets the default policy", got.Policies)
 	}
@@ -101,4 +104,10 @@ func TestCopyOfABackupMakesNoBackups(t *testing.T) {
 	if got := s.find("kept").Spec; len(got.Policies) != 1 || got.DefaultPolicy != nil {
 		t.Errorf("after its rename, the copy has the policies %v, or no default policy", got.Policies)
 	}
+
+	if got := s.find("successor").Spec.Policies; len(got) > 0 {
+		t.Errorf("beside its original, the copy has got the policies %v", got)
+	}
+	s.run("volume rm former --yes --snapshots")
+	s.awaitBackup("successor")
 }
