@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -30,7 +33,18 @@ type family struct {
 
 func (f *family) run(args ...string) {
 	f.T.Helper()
-	e2e.Output(f.T, f.program, append(args, "--api", f.API)...)
+	api := f.API
+	if f.program != "graven" { // a program from before the jobs does each step itself, but does not say so
+		server, err := url.Parse(strings.Split(f.API, ",")[0])
+		f.OK(err)
+		proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(server)
+			r.Out.Header.Set(apicall.StepHeader, "true")
+		}})
+		defer proxy.Close()
+		api = proxy.URL
+	}
+	e2e.Output(f.T, f.program, append(args, "--api", api)...)
 }
 
 func (f *family) write(volume string, n int) {
