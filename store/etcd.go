@@ -54,6 +54,10 @@ func StartEmbedded(ctx context.Context, dir string, o EmbeddedOptions) (*Embedde
 	return etcd.StartEmbedded(ctx, dir, o)
 }
 
+// IsGuarded reports whether an endpoint is that of an embedded etcd without TLS on this machine. Such an etcd admits
+// only root and its own user and group.
+func IsGuarded(endpoint string) bool { return etcd.IsGuarded(endpoint) }
+
 // Dial connects to etcd and checks that it responds. Otherwise the error wraps ErrUnavailable and
 // names the endpoints. It is ErrInvalid if a member is older than OldestEtcd.
 func Dial(ctx context.Context, endpoints []string, o DialOptions) (*External, error) {

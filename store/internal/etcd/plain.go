@@ -1,16 +1,22 @@
 package etcd
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
+	"strings"
+	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3rpc"
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/gravenio/graven/internal/network/localuser"
@@ -25,6 +31,7 @@ func (e *Embedded) servePlain(config *embed.Config, log *slog.Logger) error {
 	}
 	pings := grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: config.GRPCKeepAliveMinTime})
 	server := v3rpc.Server(e.etcd.Server, nil, nil, pings, grpc.WaitForHandlers(true))
+	server.RegisterService(&guardService, nil)
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(localuser.Guard{Tell: refuseCalls, Logger: log}.Listener(ln)) }()
 	e.endpoint = "http://" + ln.Addr().String()
@@ -33,6 +40,34 @@ func (e *Embedded) servePlain(config *embed.Config, log *slog.Logger) error {
 		<-served
 	}
 	return nil
+}
+
+// guardService is what only the listener of servePlain has. Its one method does nothing.
+var guardService = grpc.ServiceDesc{ServiceName: "graven.LocalUsers", Methods: []grpc.MethodDesc{{
+	MethodName: "Guarded",
+	Handler: func(any, context.Context, func(any) error, grpc.UnaryServerInterceptor) (any, error) {
+		return &etcdserverpb.StatusRequest{}, nil // an empty message
+	},
+}}}
+
+// guardTime is how long IsGuarded waits for an answer.
+const guardTime = 5 * time.Second
+
+// IsGuarded reports whether an endpoint is that of an embedded member on this machine, which admits only its own users.
+func IsGuarded(endpoint string) bool {
+	at, err := netip.ParseAddrPort(strings.TrimPrefix(endpoint, "http://"))
+	if err != nil || !at.Addr().IsLoopback() {
+		return false
+	}
+	conn, err := grpc.NewClient(at.String(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		return false
+	}
+	defer func() { _ = conn.Close() }() // the answer is known
+	ctx, cancel := context.WithTimeout(context.Background(), guardTime)
+	defer cancel()
+	method := "/" + guardService.ServiceName + "/" + guardService.Methods[0].MethodName
+	return conn.Invoke(ctx, method, &etcdserverpb.StatusRequest{}, &etcdserverpb.StatusRequest{}) == nil
 }
 
 // refuseCalls answers each call of gRPC with the cause.

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -95,9 +96,10 @@ func (fl *IdentityFlags) options(a *ui.App, log *slog.Logger) (server.Options, e
 }
 
 // etcd returns the options for the connection to etcd.
-func (fl *IdentityFlags) etcd(log *slog.Logger) (store.DialOptions, error) {
+func (fl *IdentityFlags) etcd(endpoints []string, log *slog.Logger) (store.DialOptions, error) {
 	o := store.DialOptions{Logger: log}
-	if fl.EtcdTLS.Cert == "" && !fl.etcdInsecure {
+	isOpen := func(endpoint string) bool { return !store.IsGuarded(endpoint) }
+	if fl.EtcdTLS.Cert == "" && !fl.etcdInsecure && slices.ContainsFunc(endpoints, isOpen) {
 		return o, fault.Invalidf("an etcd that needs no client certificate lets anyone who can connect to it read " +
 			"and change everything: set --etcd-ca, --etcd-cert and --etcd-key, or accept that with --etcd-insecure")
 	}

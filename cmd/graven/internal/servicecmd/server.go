@@ -146,7 +146,7 @@ func (fl *ServerFlags) Options(a *ui.App, log *slog.Logger) (o server.Options, d
 	if o, err = fl.Identity.options(a, log); err != nil {
 		return o, dial, err
 	}
-	if dial, err = fl.Identity.etcd(log); err != nil {
+	if dial, err = fl.Identity.etcd(fl.Endpoints, log); err != nil {
 		return o, dial, err
 	}
 	o.EtcdTLS, o.EtcdEndpoints = fl.Identity.etcdLoaded, fl.Endpoints

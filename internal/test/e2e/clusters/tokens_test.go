@@ -33,7 +33,7 @@ func newTokenSite(t *testing.T, signers ...ed25519.PrivateKey) *tokenSite {
 	e2e.WriteFile(t, s.tokens, "")
 	s.believe(signers...)
 	p := e2e.Start(t, nil, "server", "--listen", "127.0.0.1:0",
-		"--etcd-insecure", "--etcd-endpoints", c.Process.Await(t, `(?m)^etcd .* (http://\S+)$`)[1],
+		"--etcd-endpoints", c.Process.Await(t, `(?m)^etcd .* (http://\S+)$`)[1],
 		"--tokens", s.tokens, "--jwt-keys", s.keys, "--jwt-issuer", "https://id.example", "--jwt-audience", "graven",
 		"--jwt-roles-claim", "roles", "--jwt-groups-claim", "teams")
 	s.api = "http://" + p.Await(t, `serving the API" address=(\S+)`)[1]

@@ -175,7 +175,7 @@ func (r *releasedVolumes) useSettings() {
 
 	ca := r.file("ca/ca.crt")
 	server := e2e.Start(r.t, nil, "server", "--config", r.file("server.yaml"),
-		"--etcd-insecure", "--etcd-endpoints", r.Process.Await(r.t, `(?m)^etcd .*(unix:\S+|http://\S+)`)[1],
+		"--etcd-endpoints", r.Process.Await(r.t, `(?m)^etcd .*(unix:\S+|http://\S+)`)[1],
 		"--tls-ca", ca, "--tls-cert", r.file("api.crt"), "--tls-key", r.file("api.key"), "--tokens", r.file("tokens"))
 	client := []string{"--api", "https://" + server.Await(r.t, `address=(127\.0\.0\.1:[0-9]+)\s`)[1], "--tls-ca", ca, "--config", r.file("client.yaml")}
 	admin, viewer := []string{"--tls-cert", r.file("admin.crt"), "--tls-key", r.file("admin.key")}, []string{"--token-file", r.file("viewer.token")}
