@@ -42,7 +42,7 @@ func (e *Embedded) servePlain(config *embed.Config, log *slog.Logger) error {
 	return nil
 }
 
-// guardService is what only the listener of servePlain has. Its one method does nothing.
+// guardService is what only the listener of servePlain has. Its one method does nothing. It is read-only.
 var guardService = grpc.ServiceDesc{ServiceName: "graven.LocalUsers", Methods: []grpc.MethodDesc{{
 	MethodName: "Guarded",
 	Handler: func(any, context.Context, func(any) error, grpc.UnaryServerInterceptor) (any, error) {
